@@ -160,20 +160,19 @@ fn first_incomplete(lessons: &[Lesson], progress: &Progress) -> usize {
 }
 
 fn list(lessons: &[Lesson], progress: &Progress) -> String {
-    let width = lessons.iter().map(|lesson| lesson.id.len()).max().unwrap_or(0);
+    let mut rows = vec![["NUMBER", "NAME", "CORRECT", "TITLE"].map(str::to_owned)];
+    rows.extend(lessons.iter().zip(1_usize..).map(|(lesson, number)| {
+        let done = progress.of(&lesson.id);
+        let correct = done.map_or_else(|| "-".to_owned(), |done| format!("{}/{}", done.right, done.of));
+        [number.to_string(), clean(&lesson.id).into_owned(), correct, clean(&lesson.title).into_owned()]
+    }));
+    let width = rows.iter().map(|[_, name, ..]| name.chars().count()).max().unwrap_or(0);
     let mut text = String::new();
-    for (i, lesson) in lessons.iter().enumerate() {
-        let mark = match progress.of(&lesson.id) {
-            Some(done) => format!("done {}/{}", done.right, done.of),
-            None => String::new(),
-        };
-        let line =
-            format!("{:>2}  {:width$}  {:8}  {}", i + 1, clean(&lesson.id), mark, clean(&lesson.title));
-        text.push_str(line.trim_end());
-        text.push('\n');
+    for [number, name, correct, title] in rows {
+        text.push_str(&format!("{number:6}   {name:width$}   {correct:7}   {title}\n"));
     }
     let n_done = lessons.iter().filter(|lesson| progress.of(&lesson.id).is_some()).count();
-    text.push_str(&format!("{n_done} of {} lessons are done\n", lessons.len()));
+    text.push_str(&format!("\nCompleted: {n_done} of {}\n", lessons.len()));
     text
 }
 

@@ -220,16 +220,6 @@ actions! {
     Back "escape" [Global] hint 1 "close" "Clear the filter, leave zoom or the details, or cancel an operation";
     OpenPalette "palette" [Global] hint 9 "command" "Type a command";
     OpenHelp "help" [Global] hint 0 "help" "Show the keys, and search commands and terms";
-    LessonAnswer "lesson-answer" [Global] "In a lesson: answer the question, or continue";
-    LessonText "lesson-text" [Global] palette true "In a lesson: read the whole text";
-    LessonMore "lesson-more" [Global] "In a lesson: show more of the text in its panel";
-    LessonHint "lesson-hint" [Global] palette true "In a lesson: get a hint";
-    LessonReveal "lesson-reveal" [Global] palette true "In a lesson: reveal the answer";
-    LessonNext "lesson-next" [Global] palette true "In a lesson: go to the next lesson";
-    LessonPrevious "lesson-previous" [Global] palette true "In a lesson: go to the previous lesson";
-    LessonRestart "lesson-restart" [Global] palette true "In a lesson: restart it";
-    LessonList "lesson-list" [Global] palette true "In a lesson: list the lessons";
-    LessonPanel "lesson-panel" [Global] palette true "In a lesson: hide or show its panel";
     Redraw "redraw" [Global] "Redraw the screen";
     Suspend "suspend" [Global] "Suspend to the shell; resume with `fg`";
     Quit "quit" [Global] hint 0 "quit" "Quit";

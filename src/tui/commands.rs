@@ -178,8 +178,8 @@ pub const COMMANDS: &[CommandInfo] = commands! {
     "set" "SETTING VALUE" [Setting Setting] "Set ascii, mouse or reduced-motion for this session"
         => console::set;
     "answer" "[ANSWER]" [] "In a lesson: answer the question, or continue" => console::answer;
-    "lesson" "[N|NAME|text|hint|reveal|next|previous|restart|list]" []
-        "In a lesson: read it, or go to another one" => console::lesson;
+    "lesson" "[N|NAME|hint|reveal|next|previous|restart|list]" []
+        "In a lesson: show a hint or the answer, or open another lesson" => console::lesson;
     "help" "[WORD]" [Term] "Show the keys, or define a plugin, extension point, status code or field"
         => console::help;
 };

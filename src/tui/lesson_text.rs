@@ -1,10 +1,9 @@
-//! Renders lesson blocks as styled lines for the side panel and the overlays.
+//! Renders the blocks and the menu of a lesson as styled lines.
 
-use ratatui::buffer::Buffer;
-use ratatui::layout::Rect;
+use std::ops::Range;
 
-use crate::lessons::Block;
-use crate::theme::{Role, Theme};
+use crate::lessons::{Block, MenuItem};
+use crate::theme::Role;
 use crate::widgets::glyphs::Glyphs;
 use crate::widgets::text;
 
@@ -13,23 +12,10 @@ use crate::widgets::text;
 pub struct LessonLine {
     /// The styled spans.
     pub parts: Vec<(Role, String)>,
-    /// The index of the answer choice that the line belongs to.
-    pub choice: Option<usize>,
-    /// Whether that choice is selected.
-    pub is_chosen: bool,
-    /// Whether a question, hint or answer result starts here. Anchors have priority when not all lines fit.
+    /// Whether a question, hint or result starts here. The last anchor is visible when not all lines fit.
     pub is_anchor: bool,
-}
-
-/// Which blocks are shown.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Part {
-    /// All blocks.
-    All,
-    /// All blocks except the title, which is drawn in the frame.
-    Body,
-    /// The question, its choices and its hints.
-    Question,
+    /// The menu items on this line, as their index and their columns.
+    pub items: Vec<(usize, Range<usize>)>,
 }
 
 struct Writer<'a> {
@@ -39,16 +25,14 @@ struct Writer<'a> {
 }
 
 impl Writer<'_> {
-    /// Appends a paragraph with a hanging indent after `prefix`. Returns the index of its first line.
-    fn paragraph(&mut self, prefix: (Role, &str), body: &str, role: Role) -> usize {
-        let first = self.lines.len();
+    /// Appends a paragraph with a hanging indent after `prefix`.
+    fn paragraph(&mut self, prefix: (Role, &str), body: &str, role: Role) {
         let indent = text::width(prefix.1);
-        for (i, line) in text::wrap(body, self.width.saturating_sub(indent).max(1)).into_iter().enumerate() {
+        for (i, line) in text::wrap(body, self.width.saturating_sub(indent)).into_iter().enumerate() {
             let head =
                 if i == 0 { (prefix.0, prefix.1.to_owned()) } else { (Role::Text, " ".repeat(indent)) };
             self.lines.push(LessonLine { parts: vec![head, (role, line)], ..LessonLine::default() });
         }
-        first
     }
 
     fn gap(&mut self) {
@@ -57,127 +41,113 @@ impl Writer<'_> {
         }
     }
 
-    fn anchor(&mut self, index: usize) {
-        if let Some(line) = self.lines.get_mut(index) {
+    /// Appends a paragraph that is an anchor.
+    fn heading(&mut self, prefix: (Role, &str), body: &str, role: Role) {
+        self.gap();
+        let first = self.lines.len();
+        self.paragraph(prefix, body, role);
+        if let Some(line) = self.lines.get_mut(first) {
             line.is_anchor = true;
         }
     }
 
-    fn evidence(&mut self, lines: &[String]) {
-        for line in lines {
-            let prefix = format!("  {} ", self.glyphs.dot);
-            self.paragraph((Role::Muted, &prefix), line, Role::Text);
+    fn result(&mut self, (role, glyph): (Role, &str), verdict: &str, evidence: &[String]) {
+        self.heading((role, &format!("{glyph} ")), verdict, Role::Strong);
+        let bullet = format!("{} ", self.glyphs.dot);
+        for line in evidence {
+            self.paragraph((Role::Muted, &bullet), line, Role::Text);
         }
     }
 
     fn block(&mut self, block: &Block) {
+        let glyphs = self.glyphs;
         match block {
-            Block::Title(number, n, title) => {
-                let prefix = format!("{number}/{n}  ");
-                self.paragraph((Role::Number, &prefix), title, Role::Strong);
-            }
             Block::Text(body) | Block::Because(body) => {
                 self.gap();
                 self.paragraph((Role::Text, ""), body, Role::Text);
             }
             Block::Question(number, n, question) => {
-                self.gap();
-                let prefix = if *n > 1 { format!("{number}/{n} ") } else { format!("{} ", self.glyphs.next) };
-                let index = self.paragraph((Role::Accent, &prefix), question, Role::Strong);
-                self.anchor(index);
+                self.heading((Role::Accent, &format!("{number}/{n} ")), question, Role::Strong);
             }
-            Block::Choice(letter, body, mark) => {
-                let (glyph, role) = match mark {
-                    Some(true) => (self.glyphs.success, Role::StatusSuccess),
-                    Some(false) => (self.glyphs.failure, Role::StatusUnschedulable),
-                    None => (" ", Role::Text),
-                };
-                let prefix = format!("  {glyph} {letter}  ");
-                let prefix_role = if mark.is_some() { role } else { Role::Key };
-                let first = self.paragraph((prefix_role, &prefix), body, role);
-                let index = (*letter as usize).checked_sub('a' as usize);
-                for line in self.lines.iter_mut().skip(first) {
-                    line.choice = index;
-                }
+            Block::Hint(hint) => self.heading((Role::Info, "Hint: "), hint, Role::Text),
+            Block::Incorrect(answer, reason) => {
+                let mark = (Role::StatusUnschedulable, glyphs.failure);
+                self.result(mark, &format!("Incorrect: {answer}"), reason);
             }
-            Block::Kind(kind) => {
-                self.paragraph((Role::Text, "    "), &format!("Enter {kind}."), Role::Muted);
+            Block::Correct(answer, evidence) => {
+                self.result((Role::StatusSuccess, glyphs.success), &format!("Correct: {answer}"), evidence);
             }
-            Block::Hint(hint) => {
-                self.gap();
-                let index = self.paragraph((Role::Info, "Hint  "), hint, Role::Text);
-                self.anchor(index);
-            }
-            Block::Wrong(answer, evidence) => {
-                self.gap();
-                let prefix = format!("{} ", self.glyphs.failure);
-                let index = self.paragraph(
-                    (Role::StatusUnschedulable, &prefix),
-                    &format!("Not {answer}."),
-                    Role::Strong,
-                );
-                self.anchor(index);
-                self.evidence(evidence);
-            }
-            Block::Right(answer, is_correct, lines) => {
-                self.gap();
-                let (glyph, role) = if *is_correct {
-                    (self.glyphs.success, Role::StatusSuccess)
-                } else {
-                    (self.glyphs.arrow, Role::Info)
-                };
-                let verdict =
-                    if *is_correct { format!("Right: {answer}.") } else { format!("The answer: {answer}.") };
-                let index = self.paragraph((role, &format!("{glyph} ")), &verdict, Role::Strong);
-                self.anchor(index);
-                self.evidence(lines);
+            Block::Revealed(answer, evidence) => {
+                self.result((Role::Info, glyphs.arrow), &format!("Answer: {answer}"), evidence);
             }
             Block::Done(n_correct, n_questions) => {
-                self.gap();
                 let summary =
-                    format!("Lesson complete: {n_correct} of {n_questions} correct on the first try.");
+                    format!("Lesson complete: {n_correct} of {n_questions} correct the first time.");
                 self.paragraph((Role::StatusSuccess, ""), &summary, Role::StatusSuccess);
             }
         }
     }
 }
 
-/// Renders the blocks as lines.
-pub fn lines(blocks: &[Block], part: Part, width: usize, glyphs: &Glyphs) -> Vec<LessonLine> {
+/// Renders blocks as lines.
+pub fn lines(blocks: &[Block], width: usize, glyphs: &Glyphs) -> Vec<LessonLine> {
     let mut writer = Writer { lines: Vec::new(), width, glyphs };
     for block in blocks {
-        let is_shown = match part {
-            Part::All => true,
-            Part::Body => !matches!(block, Block::Title(..)),
-            Part::Question => {
-                matches!(block, Block::Question(..) | Block::Choice(..) | Block::Kind(_) | Block::Hint(_))
-            }
-        };
-        if is_shown {
-            writer.block(block);
-        }
+        writer.block(block);
     }
     writer.lines
 }
 
-/// Draws lines into an area, starting at `offset`.
-pub fn put_lines(
-    area: Rect,
-    buf: &mut Buffer,
-    lines: &[LessonLine],
-    offset: usize,
-    theme: &Theme,
-    glyphs: &Glyphs,
-) {
-    for (line, y) in lines.iter().skip(offset).zip(area.y..area.bottom()) {
-        if line.is_chosen {
-            buf.set_style(Rect { y, height: 1, ..area }, theme.style(Role::Selection));
+/// Returns the label of a menu item.
+fn label(item: &MenuItem, glyphs: &Glyphs) -> (Role, String) {
+    let (role, label) = match item {
+        MenuItem::Choice { text, is_incorrect: true } => (Role::Muted, format!("{} {text}", glyphs.failure)),
+        MenuItem::Choice { text, is_incorrect: false } => (Role::Strong, text.clone()),
+        MenuItem::TypeAnswer(kind) => (Role::Strong, format!("Type {kind}{}", glyphs.ellipsis)),
+        MenuItem::NextQuestion => (Role::Strong, "Next question".to_owned()),
+        MenuItem::NextLesson => (Role::Strong, "Next lesson".to_owned()),
+        MenuItem::Hint => (Role::Muted, "Hint".to_owned()),
+        MenuItem::Reveal => (Role::Muted, "Show answer".to_owned()),
+        MenuItem::Restart => (Role::Muted, "Restart".to_owned()),
+        MenuItem::List => (Role::Muted, "All lessons".to_owned()),
+    };
+    (role, format!("[{label}]"))
+}
+
+/// Renders a menu as buttons, on as many lines as they need. Choices have their own lines.
+pub fn menu(items: &[MenuItem], selected: Option<usize>, width: usize, glyphs: &Glyphs) -> Vec<LessonLine> {
+    let mut lines = Vec::new();
+    let (mut line, mut used, mut has_choices) = (LessonLine::default(), 0, false);
+    for (index, item) in items.iter().enumerate() {
+        let (role, label) = label(item, glyphs);
+        let is_choice = matches!(item, MenuItem::Choice { .. });
+        let (marker, role) =
+            if selected == Some(index) { (glyphs.next, Role::Selection) } else { (" ", role) };
+        let item_width = text::width(marker) + text::width(&label);
+        if used > 0 && (used + item_width > width || has_choices != is_choice) {
+            lines.push(std::mem::take(&mut line));
+            used = 0;
         }
-        let mut x = area.x;
-        for (role, part) in &line.parts {
-            let room = area.right().saturating_sub(x);
-            let style = if line.is_chosen { theme.style(Role::Selection) } else { theme.style(*role) };
-            x = text::put(buf, x, y, room, part, style, glyphs);
-        }
+        line.parts.extend([(Role::Accent, marker.to_owned()), (role, label), (Role::Text, " ".to_owned())]);
+        line.items.push((index, used..used + item_width));
+        used += item_width + 1;
+        has_choices = is_choice;
     }
+    lines.push(line);
+    lines
+}
+
+/// Describes a menu as the commands that plain mode accepts.
+pub fn commands(items: &[MenuItem]) -> String {
+    let commands = items.iter().map(|item| match item {
+        MenuItem::Choice { text, .. } => format!("answer {}", text::clean(text)),
+        MenuItem::TypeAnswer(kind) => format!("answer VALUE ({kind})"),
+        MenuItem::NextQuestion => "answer (next question)".to_owned(),
+        MenuItem::NextLesson => "lesson next".to_owned(),
+        MenuItem::Hint => "lesson hint".to_owned(),
+        MenuItem::Reveal => "lesson reveal".to_owned(),
+        MenuItem::Restart => "lesson restart".to_owned(),
+        MenuItem::List => "lesson list".to_owned(),
+    });
+    format!("Commands: {}", commands.collect::<Vec<_>>().join(" | "))
 }

@@ -26,7 +26,7 @@ use crate::action::{Action, Context};
 use crate::chrome::SessionRole;
 use crate::commands::{CommandCx, FileKind, LayoutCommand, LessonCommand, ParsedCommand, Setting};
 use crate::keymap::{Key, Keymap, Target};
-use crate::layout::{SavedLayout, Splits};
+use crate::layout::{Preset, SavedLayout, Splits};
 use crate::lessons::{Course, CourseStep};
 use crate::log_lines::LogLines;
 use crate::overlays::arm::Arm;
@@ -145,6 +145,7 @@ impl Shell {
 
     /// Opens a course. The session must be at the start of the course's current lesson.
     pub fn open_course(&mut self, course: Course) {
+        self.workspace.apply_layout(SavedLayout { preset: Preset::Teach, splits: Splits::NONE }, &self.model);
         self.focus_lesson_target(&course.step());
         self.lesson = Some(LessonPanel::new(course));
     }
@@ -298,9 +299,10 @@ impl Shell {
     pub fn on_key(&mut self, key: Key) -> Vec<Effect> {
         self.model.dismiss_notice();
         self.screen.is_outdated |= mem::take(&mut self.model.has_welcome);
-        let contexts = self.overlays.contexts().map_or_else(|| self.workspace.contexts(), <[_]>::to_vec);
+        let contexts = self.overlays.contexts().or_else(|| self.lesson.as_ref()?.contexts());
+        let contexts = contexts.map_or_else(|| self.workspace.contexts(), <[_]>::to_vec);
         match (self.model.appearance.keymap.lookup(&contexts, key).cloned(), key.typed()) {
-            (Some(Target::Action(action)), _) => self.dispatch(action),
+            (Some(Target::Action(action)), _) => self.dispatch_key(action),
             // Overlays share the list context with the panes, but commands apply only to the panes.
             (Some(Target::Command(line)), _) if self.overlays.is_empty() => self.execute(&line),
             (None, Some(c)) if contexts.first() == Some(&Context::TextInput) => {
@@ -353,6 +355,9 @@ impl Shell {
 
     fn click(&mut self, position: Position) {
         self.model.has_welcome = false;
+        if let Some(outcome) = self.lesson.as_mut().and_then(|lesson| lesson.click(position)) {
+            return self.apply_lesson_outcome(outcome);
+        }
         let tab = self.screen.tab_at(position);
         if tab.is_none() {
             self.drag = BorderDrag::start(position, &self.screen.places);
@@ -413,6 +418,15 @@ impl Shell {
     fn go_to(&mut self, subject: Subject) {
         self.workspace.reveal_in_lists(&subject, &self.model);
         self.open_details(subject);
+    }
+
+    /// Like `dispatch`, but the lesson panel, which only keys operate, comes before the panes.
+    fn dispatch_key(&mut self, action: Action) {
+        let lesson = self.lesson.as_mut().filter(|_| self.overlays.is_empty());
+        match lesson.and_then(|lesson| lesson.handle(action)) {
+            Some(outcome) => self.apply_lesson_outcome(outcome),
+            None => self.dispatch(action),
+        }
     }
 
     /// Dispatches an action to the top overlay, else to the focused pane, else performs it in the shell.
@@ -568,9 +582,6 @@ impl Shell {
         if let Some(command) = actions::session_command(action) {
             return self.send(command);
         }
-        if let Some(command) = actions::lesson_command(action) {
-            return self.execute_lesson_command(command);
-        }
         match action {
             Action::Run | Action::Pause | Action::ToggleRun => {
                 let command = self.model.run_request.request(action, self.model.view.run_state);
@@ -622,6 +633,12 @@ impl Shell {
         } else if self.model.view.run_state == RunState::RunningToOutcome {
             // A run to the next outcome can take long, so Esc pauses it.
             self.send(RunCommand::Pause);
+        } else if let Some(lesson) = &mut self.lesson {
+            // Leave the details too, so that the cycle and the matrix are visible again.
+            lesson.focus();
+            if self.focused() == PaneId::Details {
+                self.jump(Direction::Back);
+            }
         } else if self.focused() == PaneId::Details {
             self.jump_back();
         } else {
@@ -740,17 +757,20 @@ impl Shell {
 
     fn execute_lesson_command(&mut self, command: LessonCommand) {
         let Some(lesson) = &mut self.lesson else {
-            return self.notify(NoticeLevel::Info, "no lesson is open here: `schedscope learn` opens one");
+            return self.notify(NoticeLevel::Info, "No lesson is open: run schedscope learn.");
         };
-        match lesson.execute(command, self.model.appearance.glyphs) {
+        let outcome = lesson.execute(command);
+        self.apply_lesson_outcome(outcome);
+    }
+
+    fn apply_lesson_outcome(&mut self, outcome: LessonOutcome) {
+        match outcome {
             LessonOutcome::Changed => {}
             LessonOutcome::Open(overlay) => self.overlays.push(overlay),
-            LessonOutcome::Warning(text) => self.notify(NoticeLevel::Warning, text),
+            LessonOutcome::Rejected(error) => self.notify(NoticeLevel::Warning, error.to_string()),
             LessonOutcome::Step(step) => {
                 self.overlays = OverlayStack::default();
                 self.focus_lesson_target(&step);
-                // Clear the notice about the previous answer.
-                self.model.take_notice();
                 if let Some(notice) = step.notice {
                     self.notify(NoticeLevel::Warning, notice);
                 }
@@ -764,6 +784,8 @@ impl Shell {
     /// Focuses the pane and selects the pod that a lesson step names.
     fn focus_lesson_target(&mut self, step: &CourseStep) {
         if let Some(id) = step.look.as_deref().and_then(pane_named) {
+            // The pane beside the cycle is the last one that had the focus.
+            self.focus_pane(PaneId::Matrix);
             self.focus_pane(id);
         }
         if let Some(pod) = &step.pod {

@@ -60,19 +60,21 @@ fn lesson_runs_in_plain_mode_and_saves_progress() {
     let done = dir.learn(&["--plain", "filter"], "answer 3\nanswer 1\nanswer\nanswer no\nquit\n");
     assert_eq!(done.code, 0, "{}", done.stderr);
     for words in [
-        "Resource requests",
-        "Not 3.",
-        "Right: 1.",
+        "Filtering by resource requests",
+        "Incorrect: 3",
+        "NodeResourcesFit rejects node-1",
+        "answer yes | answer no",
+        "Correct: 1",
         "Could preemption help",
-        "1 of 2 correct on the first try",
+        "1 of 2 correct the first time",
     ] {
         assert!(done.stdout.contains(words), "{words:?} is not in\n{}", done.stdout);
     }
     let n = schedscope::tui::lessons::bundled::course().unwrap().len();
     let list = dir.learn(&["--list"], "").stdout;
-    assert!(list.contains("done 1/2") && list.contains(&format!("1 of {n} lessons are done")), "{list}");
+    assert!(list.contains(" 1/2 ") && list.contains(&format!("Completed: 1 of {n}")), "{list}");
     assert_eq!(dir.learn(&["--forget"], "").code, 0);
-    assert!(dir.learn(&["--list"], "").stdout.contains(&format!("0 of {n} lessons are done")));
+    assert!(dir.learn(&["--list"], "").stdout.contains(&format!("Completed: 0 of {n}")));
 }
 
 #[test]

@@ -90,15 +90,15 @@ fn teacher_steps_through_a_cycle_and_runs_a_lesson() {
 
         let arguments = ["learn", "filter", "--theme", theme, "--settings", &settings];
         let mut terminal = PtyCommand::new(&arguments).size(80, 24).env("COLORTERM", "truecolor").start();
-        terminal.wait_text("Resource requests").wait_text("On how many nodes can it run?");
+        terminal.wait_text("resource requests").wait_text("On how many nodes");
         assert!(backgrounds.contains(&background(&terminal)), "{theme}: {}", background(&terminal));
-        terminal.send("Q").wait_text("answer");
-        terminal.send("3\r").wait_text("Not 3.").wait_text("pending 1");
-        terminal.send("Q1\r").wait_text("Right: 1.").wait_text("1 of 4 fits").wait_gone("3 is incorrect");
+        terminal.send("\r3\r").wait_text("Incorrect: 3").wait_text("NodeResourcesFit rejects node-1");
+        terminal.send("\r1\r").wait_text("Correct: 1").wait_text("1 of 4");
         // Stepping backward keeps the lesson open.
-        terminal.send("\x7f").wait_text("lesson 4/").wait_text("past");
-        terminal.send("Q").wait_text("2/2");
-        terminal.send(":lesson list\r").wait_text("Host port conflicts");
+        terminal.send("\x7f").wait_text("lesson 4/").wait_text("back to the lesson");
+        terminal.escape().wait_text("Next question");
+        terminal.send("\r").wait_text("2/2");
+        terminal.send("G\r").wait_text("Host port conflicts");
         terminal.escape().wait_gone("Host port conflicts");
         terminal.send("q");
         assert_eq!(terminal.wait_exit(), 0);

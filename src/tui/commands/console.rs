@@ -54,7 +54,7 @@ pub(super) fn answer(call: &Invocation<'_>) -> ParseResult {
 
 pub(super) fn lesson(call: &Invocation<'_>) -> ParseResult {
     Ok(ParsedCommand::Lesson(match call.args {
-        [] | ["text"] => LessonCommand::Text,
+        [] => LessonCommand::Show,
         ["next"] => LessonCommand::Next,
         ["previous"] => LessonCommand::Previous,
         ["restart"] => LessonCommand::Restart,

@@ -78,10 +78,8 @@ pub enum LessonCommand {
     AnswerOrContinue,
     /// Submits an answer.
     Answer(String),
-    /// Shows the whole text.
-    Text,
-    /// Shows more of the text in the panel.
-    More,
+    /// Focuses the lesson panel.
+    Show,
     /// Shows a hint.
     Hint,
     /// Reveals the answer.
@@ -94,8 +92,6 @@ pub enum LessonCommand {
     Restart,
     /// Lists the lessons.
     List,
-    /// Hides or shows the panel.
-    TogglePanel,
     /// Opens the lesson with the given number or name.
     GoTo(String),
 }

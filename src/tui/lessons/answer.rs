@@ -5,8 +5,8 @@
 use std::collections::BTreeSet;
 use std::fmt;
 
-use schedscope_api::Duration;
 use schedscope_api::time::human_duration;
+use schedscope_api::{Duration, NamespacedName};
 
 use super::script::parse_duration;
 
@@ -50,12 +50,7 @@ impl Answer {
                 Some(typed.as_millis().abs_diff(time.as_millis()) <= TOLERANCE_MS)
             }
             Self::Names(names) => {
-                let typed: BTreeSet<String> = typed
-                    .split([',', ' '])
-                    .filter(|word| !word.is_empty() && *word != "and")
-                    .map(normalize)
-                    .filter(|word| word != "none")
-                    .collect();
+                let typed: BTreeSet<String> = names_in(typed).map(normalize).collect();
                 Some(typed == names.iter().map(|name| normalize(name)).collect())
             }
             Self::YesNo(yes) => match typed.to_ascii_lowercase().as_str() {
@@ -72,7 +67,7 @@ impl Answer {
             Self::Name(_) => "a name",
             Self::Number(_) => "a whole number",
             Self::Time(_) => "a time such as 10s or 1m30s",
-            Self::Names(_) => "a comma-separated list of names, or none",
+            Self::Names(_) => "a list of names",
             Self::YesNo(_) => "yes or no",
         }
     }
@@ -119,6 +114,16 @@ impl fmt::Display for Answer {
 /// Strips the `default` namespace from a name.
 pub(super) fn short(name: &str) -> &str {
     name.strip_prefix("default/").unwrap_or(name)
+}
+
+/// Returns an object's name, with its namespace unless that is `default`.
+pub(super) fn display_name(key: &NamespacedName) -> String {
+    short(&key.to_string()).to_owned()
+}
+
+/// Splits a list of names. The list `none` is empty.
+pub(super) fn names_in(list: &str) -> impl Iterator<Item = &str> {
+    list.split([',', ' ']).filter(|word| !word.is_empty() && *word != "and" && normalize(word) != "none")
 }
 
 /// Normalizes a name for comparison.

@@ -2,7 +2,7 @@
 
 use schedscope_scheduler::framework::runtime::Registry;
 
-use super::answer::{Answer, normalize};
+use super::answer::Answer;
 use super::file::{Lesson, LessonError, Question};
 use super::play::{PlayError, play};
 
@@ -63,14 +63,4 @@ fn compare(question: &Question, answer: &Answer) -> Vec<(&'static str, String)> 
         }
     }
     found
-}
-
-/// Returns the choice that the input selects, by text or by letter.
-pub(super) fn choice<'a>(question: &'a Question, typed: &str) -> Option<&'a String> {
-    let normalized = normalize(typed);
-    if let Some(choice) = question.choices.iter().find(|choice| normalize(choice) == normalized) {
-        return Some(choice);
-    }
-    let mut letters = ('a'..='i').zip(&question.choices);
-    letters.find(|(letter, _)| normalized == letter.to_string()).map(|(_, choice)| choice)
 }

@@ -1,7 +1,7 @@
 //! The state of a learner's course: the current lesson and question, the answers given, and the feedback.
 //!
 //! The course does no rendering. For each input it returns what the session should do ([`CourseStep`]), and
-//! it provides the content to display as [`Block`]s.
+//! it provides the content to display as [`Block`]s and [`MenuItem`]s.
 
 use std::rc::Rc;
 use std::sync::Arc;
@@ -11,7 +11,7 @@ use schedscope_sandbox::Sandbox;
 use schedscope_scheduler::framework::runtime::Registry;
 use schedscope_session::Preset;
 
-use super::check::choice;
+use super::answer::normalize;
 use super::feedback;
 use super::file::{Lesson, Question};
 use super::play::{PlayError, Played, PlayedQuestion, play};
@@ -51,9 +51,12 @@ pub enum CourseError {
     /// The lesson index is beyond this number of lessons.
     #[error("there are {0} lessons")]
     OutOfRange(usize),
-    /// The input matches no choice. The second field is the letter of the last choice.
-    #[error("{0:?} is not one of the choices: enter a letter from a to {1}")]
-    NotAChoice(String, char),
+    /// No lesson has this number or name.
+    #[error("unknown lesson {0:?}: enter a lesson number or name")]
+    UnknownLesson(String),
+    /// The input matches none of the choices in the second field.
+    #[error("{0:?} is not one of the choices: {choices}", choices = .1.join(" | "))]
+    NotAChoice(String, Vec<String>),
     /// The input does not have the type of the answer, which is described by the second field.
     #[error("{0:?} is not {1}")]
     WrongType(String, &'static str),
@@ -65,28 +68,49 @@ pub enum CourseError {
 /// A block of lesson content to display.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Block {
-    /// The lesson number, the number of lessons, and the title.
-    Title(usize, usize, String),
     /// A paragraph of the scenario description.
     Text(String),
     /// The question number, the number of questions, and the question text.
     Question(usize, usize, String),
-    /// A choice: its letter, its text and its mark. The mark is `Some(true)` for the correct choice once it
-    /// is revealed, and `Some(false)` for a wrong choice that the learner picked.
-    Choice(char, String, Option<bool>),
-    /// The expected input format, for a question without choices.
-    Kind(String),
     /// A hint.
     Hint(String),
-    /// A wrong answer and the evidence against it.
-    Wrong(String, Vec<String>),
-    /// The correct answer, whether the learner found it, and its explanation.
-    Right(String, bool, Vec<String>),
+    /// An incorrect answer and the reason why it is incorrect.
+    Incorrect(String, Vec<String>),
+    /// The learner's correct answer and its explanation.
+    Correct(String, Vec<String>),
+    /// The correct answer, shown on request, and its explanation.
+    Revealed(String, Vec<String>),
     /// The takeaway of the question.
     Because(String),
     /// The lesson result: the number of questions answered correctly the first time, and the number of
     /// questions.
     Done(usize, usize),
+}
+
+/// Something that the learner can do next.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum MenuItem {
+    /// Submit one of the question's choices.
+    Choice {
+        /// The choice.
+        text: String,
+        /// Whether it has already been submitted.
+        is_incorrect: bool,
+    },
+    /// Type an answer in the described format.
+    TypeAnswer(&'static str),
+    /// Show the next hint.
+    Hint,
+    /// Reveal the answer.
+    Reveal,
+    /// Continue with the next question.
+    NextQuestion,
+    /// Open the next lesson.
+    NextLesson,
+    /// Restart the lesson.
+    Restart,
+    /// List the lessons.
+    List,
 }
 
 /// The updates to apply to the session and the UI.
@@ -115,7 +139,7 @@ struct QuestionState {
 #[derive(Clone, Debug)]
 struct Wrong {
     typed: String,
-    against: Vec<String>,
+    reason: Vec<String>,
     /// The number of hints shown before this answer.
     n_hints: usize,
 }
@@ -231,7 +255,7 @@ impl Course {
         CourseStep { preset: Some(self.preset(played.answered_at)), look, pod, notice: None }
     }
 
-    /// Submits an answer: a choice, by letter or text, or free text.
+    /// Submits an answer: the text of a choice, or any text if the question has no choices.
     ///
     /// # Errors
     /// Returns an error, and leaves the state unchanged, if the input is not a valid answer or the question
@@ -243,13 +267,10 @@ impl Course {
         if self.is_revealed() {
             return Err(CourseError::AlreadyAnswered);
         }
-        let typed = match choice(question, typed) {
+        let typed = match question.choices.iter().find(|choice| normalize(choice) == normalize(typed)) {
             Some(choice) => choice.clone(),
             None if question.choices.is_empty() => typed.trim().to_owned(),
-            None => {
-                let last = ('a'..='i').nth(question.choices.len() - 1).unwrap_or('i');
-                return Err(CourseError::NotAChoice(typed.to_owned(), last));
-            }
+            None => return Err(CourseError::NotAChoice(typed.to_owned(), question.choices.clone())),
         };
         match played.answer.is(&typed) {
             None => Err(CourseError::WrongType(typed, played.answer.kind())),
@@ -258,11 +279,10 @@ impl Course {
                 Ok(self.finish_question(true, is_first))
             }
             Some(false) => {
-                let against = feedback::against(&question.answer, &played.lesson_state, &typed);
-                let notice = Some(format!("{typed} is incorrect"));
+                let reason = feedback::explain_incorrect(&question.answer, &played.lesson_state, &typed);
                 self.state.wrong.retain(|before| before.typed != typed);
-                self.state.wrong.push(Wrong { typed, against, n_hints: self.state.n_hints });
-                Ok(CourseStep { notice, ..CourseStep::default() })
+                self.state.wrong.push(Wrong { typed, reason, n_hints: self.state.n_hints });
+                Ok(CourseStep::default())
             }
         }
     }
@@ -366,9 +386,13 @@ impl Course {
     }
 
     /// Returns the index of the lesson with this one-based number or ID.
-    pub fn find(&self, word: &str) -> Option<usize> {
+    ///
+    /// # Errors
+    /// Returns an error if the word is neither a number nor the ID of a lesson.
+    pub fn find(&self, word: &str) -> Result<usize, CourseError> {
         let by_number = word.parse::<usize>().ok().and_then(|number| number.checked_sub(1));
-        by_number.or_else(|| self.lessons.iter().position(|lesson| lesson.id == word))
+        let index = by_number.or_else(|| self.lessons.iter().position(|lesson| lesson.id == word));
+        index.ok_or_else(|| CourseError::UnknownLesson(word.to_owned()))
     }
 
     /// Returns the content to display for the current lesson.
@@ -378,44 +402,58 @@ impl Course {
         else {
             return Vec::new();
         };
-        let mut blocks = vec![Block::Title(self.at + 1, self.lessons.len(), lesson.title.clone())];
-        if self.question == 0 {
+        let mut blocks: Vec<Block> = Vec::new();
+        if self.question == 0 && !self.is_revealed() {
             blocks.extend(lesson.text.split("\n\n").map(|text| Block::Text(text.to_owned())));
         }
         let n = lesson.questions.len();
         blocks.push(Block::Question(self.question + 1, n, question.ask.clone()));
-        for (letter, text) in ('a'..='i').zip(&question.choices) {
-            let is_right = played.answer.is(text) == Some(true);
-            let was_tried = self.state.wrong.iter().any(|wrong| wrong.typed == *text);
-            let mark = if is_right && self.is_revealed() { Some(true) } else { was_tried.then_some(false) };
-            blocks.push(Block::Choice(letter, text.clone(), mark));
-        }
-        if question.choices.is_empty() && !self.is_revealed() {
-            blocks.push(Block::Kind(played.answer.kind().to_owned()));
-        }
-        let explanation = self
-            .state
-            .revealed
-            .map(|is_found| (is_found, feedback::explain_correct(&question.answer, &played.lesson_state)));
-        // Hints and feedback are listed in chronological order.
-        let mut hints = question.hints.iter().take(self.state.n_hints).cloned().map(Block::Hint);
-        if let Some(wrong) = self.state.wrong.last() {
-            blocks.extend(hints.by_ref().take(wrong.n_hints));
-            let is_revealed_again =
-                |line: &&String| explanation.as_ref().is_some_and(|(_, lines)| lines.contains(line));
-            let against = wrong.against.iter().filter(|line| !is_revealed_again(line)).cloned().collect();
-            blocks.push(Block::Wrong(wrong.typed.clone(), against));
-        }
-        blocks.extend(hints);
-        if let Some((is_found, lines)) = explanation {
-            blocks.push(Block::Right(played.answer.to_string(), is_found, lines));
-            if !question.because.is_empty() {
-                blocks.push(Block::Because(question.because.clone()));
+        let Some(is_found) = self.state.revealed else {
+            // Hints and the last incorrect answer are in chronological order.
+            let mut hints = question.hints.iter().take(self.state.n_hints).cloned().map(Block::Hint);
+            if let Some(wrong) = self.state.wrong.last() {
+                blocks.extend(hints.by_ref().take(wrong.n_hints));
+                blocks.push(Block::Incorrect(wrong.typed.clone(), wrong.reason.clone()));
             }
-            if self.is_done() {
-                blocks.push(Block::Done(self.n_correct, n));
-            }
+            blocks.extend(hints);
+            return blocks;
+        };
+        let result = if is_found { Block::Correct } else { Block::Revealed };
+        let evidence = feedback::explain_correct(&question.answer, &played.lesson_state);
+        blocks.push(result(played.answer.to_string(), evidence));
+        if !question.because.is_empty() {
+            blocks.push(Block::Because(question.because.clone()));
+        }
+        if self.is_done() {
+            blocks.push(Block::Done(self.n_correct, n));
         }
         blocks
+    }
+
+    /// Returns what the learner can do now, the most likely item first.
+    pub fn menu(&self) -> Vec<MenuItem> {
+        let (Some(question), Some(played)) = (self.question(), self.played_question()) else {
+            return vec![MenuItem::List];
+        };
+        if self.is_revealed() {
+            return match (self.is_done(), self.has_next()) {
+                (false, _) => vec![MenuItem::NextQuestion, MenuItem::Restart, MenuItem::List],
+                (true, true) => vec![MenuItem::NextLesson, MenuItem::Restart, MenuItem::List],
+                (true, false) => vec![MenuItem::List, MenuItem::Restart],
+            };
+        }
+        let choices = question.choices.iter().map(|text| MenuItem::Choice {
+            text: text.clone(),
+            is_incorrect: self.state.wrong.iter().any(|wrong| wrong.typed == *text),
+        });
+        let mut items: Vec<MenuItem> = choices.collect();
+        if items.is_empty() {
+            items.push(MenuItem::TypeAnswer(played.answer.kind()));
+        }
+        if self.state.n_hints < question.hints.len() {
+            items.push(MenuItem::Hint);
+        }
+        items.extend([MenuItem::Reveal, MenuItem::List]);
+        items
     }
 }

@@ -135,6 +135,15 @@ impl Expression {
         &self.left
     }
 
+    /// Returns the function calls of both operands.
+    pub fn calls(&self) -> impl Iterator<Item = &Call> {
+        let right = match &self.compared {
+            Some((_, Operand::Call(call))) => Some(call),
+            Some((_, Operand::Literal(_))) | None => None,
+        };
+        std::iter::once(&self.left).chain(right)
+    }
+
     /// Whether the expression is a comparison.
     pub const fn is_comparison(&self) -> bool {
         self.compared.is_some()
@@ -194,7 +203,7 @@ fn call(text: &str) -> Result<Call, ExpressionError> {
 }
 
 impl Call {
-    fn evaluate(&self, state: &LessonState) -> Result<Answer, EvalError> {
+    pub(super) fn evaluate(&self, state: &LessonState) -> Result<Answer, EvalError> {
         (self.function.evaluate)(state, &self.arguments)
     }
 

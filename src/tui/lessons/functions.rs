@@ -78,6 +78,55 @@ pub enum EvalError {
 /// The result of a function.
 type Evaluated = Result<Answer, EvalError>;
 
+/// The part of a run that determines a function's value, from which answers are explained.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Evidence {
+    /// The choice among the nodes in the pod's last attempt.
+    Selection,
+    /// The node that the pod is on.
+    Placement,
+    /// The topology domain that the pod is in.
+    Domain,
+    /// The plugin that rejected one node.
+    RejectingPlugin,
+    /// The Filter status of one node.
+    StatusCode,
+    /// The plugins that rejected any node.
+    RejectingPlugins,
+    /// The nodes that passed Filter.
+    FeasibleNodes,
+    /// The Filter results of all nodes.
+    Filter,
+    /// The point at which Filter stopped.
+    Sampling,
+    /// One plugin's score for one node.
+    PluginScore,
+    /// The total scores.
+    Totals,
+    /// The results of the Permit plugins.
+    Permit,
+    /// The victims of the pod's preemption.
+    Victims,
+    /// The candidates of the pod's preemption.
+    Preemption,
+    /// The pod that a cycle popped.
+    QueueOrder,
+    /// The queue or node that holds the pod.
+    PodState,
+    /// The pod's attempts.
+    Attempts,
+    /// The event that requeued the pod.
+    Trigger,
+    /// The pods on a node.
+    NodePods,
+    /// The volumes that match a PersistentVolumeClaim.
+    Volume,
+    /// The devices that match a ResourceClaim.
+    Devices,
+    /// The objects of a kind.
+    Objects,
+}
+
 /// A function in a lesson expression.
 #[derive(Debug)]
 pub struct Function {
@@ -87,6 +136,7 @@ pub struct Function {
     pub arguments: &'static [&'static str],
     /// A description of the return value.
     pub about: &'static str,
+    pub(super) evidence: Evidence,
     pub(super) evaluate: fn(&LessonState, &[String]) -> Evaluated,
 }
 
@@ -106,35 +156,41 @@ impl Function {
 }
 
 macro_rules! functions {
-    ($($name:literal ($($argument:literal),*) $about:literal => $evaluate:expr;)+) => {
+    ($($name:literal ($($argument:literal),*) $evidence:ident $about:literal => $evaluate:expr;)+) => {
         /// All functions.
         pub const FUNCTIONS: &[Function] = &[$(
-            Function { name: $name, arguments: &[$($argument),*], about: $about, evaluate: $evaluate },
+            Function {
+                name: $name,
+                arguments: &[$($argument),*],
+                about: $about,
+                evidence: Evidence::$evidence,
+                evaluate: $evaluate,
+            },
         )+];
     };
 }
 
 functions! {
-    "chosen" ("POD") "the node selected in the pod's last attempt, or none" => |state, args| {
+    "chosen" ("POD") Selection "the node selected in the pod's last attempt, or none" => |state, args| {
         let trace = last_attempt(state, args)?;
         Ok(Answer::name_or_none(trace.selection.as_ref().map(|selection| &selection.host)))
     };
-    "node" ("POD") "the node that the pod is on, or none" => |state, args| {
+    "node" ("POD") Placement "the node that the pod is on, or none" => |state, args| {
         Ok(Answer::name_or_none(node_of(state, argument(args, 0)?)))
     };
-    "domain" ("POD", "LABEL") "the value of that label on the node that the pod is on, or none" => |state, args| {
+    "domain" ("POD", "LABEL") Domain "the value of that label on the node that the pod is on, or none" => |state, args| {
         let node = node_of(state, argument(args, 0)?).and_then(|node| info(state, &node));
         let value = node.and_then(|info| info.node()).and_then(|node| node.metadata.labels.get(argument(args, 1).ok()?));
         Ok(Answer::name_or_none(value))
     };
-    "plugin" ("POD", "NODE") "the plugin that rejected the node in the pod's last attempt, or none" => |state, args| {
+    "plugin" ("POD", "NODE") RejectingPlugin "the plugin that rejected the node in the pod's last attempt, or none" => |state, args| {
         Ok(Answer::name_or_none(rejection(state, args)?.map(|status| status.plugin().to_owned())))
     };
-    "code" ("POD", "NODE") "the status code of that plugin, or Success" => |state, args| {
+    "code" ("POD", "NODE") StatusCode "the status code of that plugin, or Success" => |state, args| {
         let rejected = rejection(state, args)?;
         Ok(Answer::Name(rejected.map_or("Success", |status| status.code().as_str()).to_owned()))
     };
-    "plugins" ("POD") "the plugins that rejected the pod in its last attempt" => |state, args| {
+    "plugins" ("POD") RejectingPlugins "the plugins that rejected the pod in its last attempt" => |state, args| {
         let trace = last_attempt(state, args)?;
         let in_filter = trace.filter.iter().flat_map(|filter| &filter.verdicts).filter_map(|verdict| match verdict {
             NodeVerdict::Rejected(status) => Some(status.plugin().to_owned()),
@@ -145,37 +201,37 @@ functions! {
         let in_steps = in_steps.filter(|verdict| verdict.status.is_rejected()).map(|verdict| verdict.plugin.to_owned());
         Ok(Answer::Names(in_filter.chain(in_steps).collect()))
     };
-    "permit" ("POD") "the Permit result of the pod's last attempt: Success, Wait or a rejection code; none if Permit did not run" => |state, args| {
+    "permit" ("POD") Permit "the Permit result of the pod's last attempt: Success, Wait or a rejection code; none if Permit did not run" => |state, args| {
         let verdict = last_attempt(state, args)?.permit.as_ref().map(|verdicts| permit_code(verdicts));
         Ok(Answer::name_or_none(verdict))
     };
-    "gate" ("POD") "the plugin that keeps the pod out of activeQ, or none" => |state, args| {
+    "gate" ("POD") PodState "the plugin that keeps the pod out of activeQ, or none" => |state, args| {
         let key = object_name(argument(args, 0)?);
         let row = locate_pod(&state.view, &key).and_then(|location| location.queue_row());
         Ok(Answer::name_or_none(row.and_then(|row| row.gated_by.clone())))
     };
-    "feasible" ("POD") "the number of feasible nodes in the pod's last attempt" => |state, args| {
+    "feasible" ("POD") FeasibleNodes "the number of feasible nodes in the pod's last attempt" => |state, args| {
         count(filter(last_attempt(state, args)?)?.n_feasible())
     };
-    "evaluated" ("POD") "the number of nodes that Filter evaluated in the pod's last attempt" => |state, args| {
+    "evaluated" ("POD") Sampling "the number of nodes that Filter evaluated in the pod's last attempt" => |state, args| {
         let verdicts = &filter(last_attempt(state, args)?)?.verdicts;
         count(verdicts.iter().filter(|v| matches!(v, NodeVerdict::Feasible | NodeVerdict::Rejected(_))).count())
     };
-    "rejected" ("POD", "PLUGIN") "the number of nodes that the plugin rejected in the pod's last attempt" => |state, args| {
+    "rejected" ("POD", "PLUGIN") Filter "the number of nodes that the plugin rejected in the pod's last attempt" => |state, args| {
         let plugin = argument(args, 1)?;
         let verdicts = &filter(last_attempt(state, args)?)?.verdicts;
         count(verdicts.iter().filter(|v| matches!(v, NodeVerdict::Rejected(status) if status.plugin() == plugin)).count())
     };
-    "raw" ("POD", "PLUGIN", "NODE") "the plugin's score for the node before normalization" => |state, args| {
+    "raw" ("POD", "PLUGIN", "NODE") PluginScore "the plugin's score for the node before normalization" => |state, args| {
         points(state, args, |raw, _, _| raw)
     };
-    "score" ("POD", "PLUGIN", "NODE") "the normalized score, from 0 to 100" => |state, args| {
+    "score" ("POD", "PLUGIN", "NODE") PluginScore "the normalized score, from 0 to 100" => |state, args| {
         points(state, args, |_, normalized, _| normalized)
     };
-    "weighted" ("POD", "PLUGIN", "NODE") "the normalized score multiplied by the plugin's weight" => |state, args| {
+    "weighted" ("POD", "PLUGIN", "NODE") PluginScore "the normalized score multiplied by the plugin's weight" => |state, args| {
         points(state, args, |_, normalized, weight| normalized.saturating_mul(weight))
     };
-    "total" ("POD", "NODE") "the node's total score in the pod's last attempt" => |state, args| {
+    "total" ("POD", "NODE") Totals "the node's total score in the pod's last attempt" => |state, args| {
         let trace = last_attempt(state, args)?;
         let node = argument(args, 1)?;
         let score = trace.score.as_ref().ok_or(EvalError::ScoreDidNotRun)?;
@@ -183,85 +239,85 @@ functions! {
         let total = at.and_then(|at| score.scores.totals.get(at).copied());
         total.map(Answer::Number).ok_or_else(|| EvalError::NodeNotScored(node.to_owned()))
     };
-    "ties" ("POD") "the number of nodes tied for the highest total score in the pod's last attempt" => |state, args| {
+    "ties" ("POD") Totals "the number of nodes tied for the highest total score in the pod's last attempt" => |state, args| {
         let selection = last_attempt(state, args)?.selection.as_ref();
         count(selection.ok_or(EvalError::NoSelection)?.ties.len())
     };
-    "queue" ("POD") "the pod's state: active, backoff, unschedulable, gated, waiting, binding, bound, gone" => |state, args| {
+    "queue" ("POD") PodState "the pod's state: active, backoff, unschedulable, gated, waiting, binding, bound, gone" => |state, args| {
         Ok(Answer::Name(queue(state, &object_name(argument(args, 0)?)).to_owned()))
     };
-    "place" ("POD") "the pod's position in activeQ, starting at 1; 0 if it is not in activeQ" => |state, args| {
+    "place" ("POD") PodState "the pod's position in activeQ, starting at 1; 0 if it is not in activeQ" => |state, args| {
         match locate_pod(&state.view, &object_name(argument(args, 0)?)) {
             Some(PodLocation::Active(location, _)) => count(location),
             _ => count(0),
         }
     };
-    "attempts" ("POD") "the number of scheduling attempts for the pod" => |state, args| {
+    "attempts" ("POD") Attempts "the number of scheduling attempts for the pod" => |state, args| {
         let key = object_name(argument(args, 0)?);
         count(state.attempts.iter().filter(|trace| trace.pod_key() == key).count())
     };
-    "tried" ("N") "the pod of the attempt with that number" => |state, args| {
+    "tried" ("N") QueueOrder "the pod of the attempt with that number" => |state, args| {
         let number = number(argument(args, 0)?)?;
         let trace = state.attempts.iter().find(|trace| trace.number == number);
         trace.map(|trace| Answer::pod(trace.pod_key())).ok_or(EvalError::UnknownAttempt(number))
     };
-    "tried-at" ("POD") "the start time of the pod's last attempt, relative to the start of the lesson" => |state, args| {
+    "tried-at" ("POD") Attempts "the start time of the pod's last attempt, relative to the start of the lesson" => |state, args| {
         Ok(Answer::Time(last_attempt(state, args)?.started.saturating_since(state.start)))
     };
-    "backoff" ("POD") "the total duration of the pod's current backoff; 0 if it is not in backoff" => |state, args| {
+    "backoff" ("POD") PodState "the total duration of the pod's current backoff; 0 if it is not in backoff" => |state, args| {
         match locate_pod(&state.view, &object_name(argument(args, 0)?)) {
             Some(PodLocation::Backoff(row)) => Ok(Answer::Time(row.backoff_duration.unwrap_or_default())),
             _ => Ok(Answer::Time(schedscope_api::Duration::ZERO)),
         }
     };
-    "woken-by" ("POD") "the kube-scheduler name of the event that triggered the pod's last attempt" => |state, args| {
+    "woken-by" ("POD") Trigger "the kube-scheduler name of the event that triggered the pod's last attempt" => |state, args| {
         let trace = last_attempt(state, args)?;
         let log = state.view.pod_logs.get(&trace.pod_key());
         let attempt: Option<&Attempt> =
             log.and_then(|log| log.attempts.iter().find(|attempt| attempt.number == trace.number)).map(|a| &**a);
         Ok(Answer::name_or_none(attempt.and_then(|attempt| attempt.triggered_by.as_ref()).map(|trigger| trigger.event.label())))
     };
-    "message" ("POD") "the text of the pod's last FailedScheduling event, or none" => |state, args| {
+    "message" ("POD") Filter "the text of the pod's last FailedScheduling event, or none" => |state, args| {
         let key = object_name(argument(args, 0)?);
         let failed = |event: &&schedscope_scheduler::view::ObjectEvent| event.reason == "FailedScheduling" && event.regarding == key;
         Ok(Answer::name_or_none(state.view.events.iter().rev().find(failed).map(|event| &event.note)))
     };
-    "victims" ("POD") "the pods that the pod preempted" => |state, args| {
+    "victims" ("POD") Victims "the pods that the pod preempted" => |state, args| {
         let key = object_name(argument(args, 0)?);
         let evicted = state.view.events.iter().filter(|event| event.reason == "Preempted");
         let victims = evicted.filter(|event| event.related.as_ref() == Some(&key));
         Ok(names(victims.map(|event| event.regarding.to_string())))
     };
-    "nominated" ("POD") "the node that the pod is nominated to, or none" => |state, args| {
+    "nominated" ("POD") Preemption "the node that the pod is nominated to, or none" => |state, args| {
         let pod = state.objects.pods.get(&object_name(argument(args, 0)?));
         let node = pod.map(|pod| &pod.status.nominated_node_name).filter(|node| !node.is_empty());
         Ok(Answer::name_or_none(node))
     };
-    "candidates" ("POD") "the preemption candidate nodes in the pod's last attempt that ran PostFilter" => |state, args| {
+    "candidates" ("POD") Preemption "the preemption candidate nodes in the pod's last attempt that ran PostFilter" => |state, args| {
         let key = object_name(argument(args, 0)?);
         let traces = state.attempts.iter().rev().filter(|trace| trace.pod_key() == key);
         let evidence = traces.filter_map(|trace| trace.post_filter.as_ref()?.evidence.as_ref()).next();
         let evidence = evidence.ok_or(EvalError::NoPreemption)?;
         Ok(names(evidence.candidates.iter().map(|candidate| candidate.node_name.to_string())))
     };
-    "pods" ("NODE") "the number of pods on the node" => |state, args| {
+    "pods" ("NODE") NodePods "the number of pods on the node" => |state, args| {
         let node = argument(args, 0)?;
         count(info(state, node).ok_or_else(|| EvalError::NodeNotFound(node.to_owned()))?.pods().len())
     };
-    "claim" ("NAME") "the volume that the claim is bound to, or none" => |state, args| {
+    "claim" ("NAME") Volume "the volume that the claim is bound to, or none" => |state, args| {
         let name = argument(args, 0)?;
         let claim = state.objects.persistent_volume_claims.get(&object_name(name));
         let claim = claim.ok_or_else(|| EvalError::ClaimNotFound(name.to_owned()))?;
         Ok(Answer::name_or_none(Some(&claim.spec.volume_name).filter(|volume| !volume.is_empty())))
     };
-    "devices" ("CLAIM") "the devices that are allocated to the resource claim" => |state, args| {
+    "devices" ("CLAIM") Devices "the devices that are allocated to the resource claim" => |state, args| {
         let name = argument(args, 0)?;
         let claim = state.objects.resource_claims.get(&object_name(name));
         let claim = claim.ok_or_else(|| EvalError::ResourceClaimNotFound(name.to_owned()))?;
         let results = claim.status.allocation.iter().flat_map(|allocation| &allocation.devices.results);
         Ok(names(results.map(|result| result.device.to_string())))
     };
-    "objects" ("KIND") "the number of objects of that kind" => |state, args| {
+    "objects" ("KIND") Objects "the number of objects of that kind" => |state, args| {
         let kind = argument(args, 0)?;
         let existing = Kind::ALL.iter().find(|existing| existing.as_str().eq_ignore_ascii_case(kind));
         count(state.objects.count(*existing.ok_or_else(|| EvalError::UnknownKind(kind.to_owned()))?))

@@ -23,7 +23,7 @@ pub mod script;
 
 pub use answer::Answer;
 pub use check::{LessonProblem, check};
-pub use course::{Block, Course, CourseError, CourseStep};
+pub use course::{Block, Course, CourseError, CourseStep, MenuItem};
 pub use expression::{Expression, LessonState};
 pub use file::{Lesson, LessonError, Question};
 pub use play::{PlayError, Played, play};

@@ -1,9 +1,8 @@
-//! Lookup tables for the actions that translate directly to a session command, a lesson command or a prompt.
+//! Lookup tables for the actions that translate directly to a session command or a prompt.
 
 use schedscope_session::{Command, NavigateCommand, RunCommand, SessionView};
 
 use crate::action::Action;
-use crate::commands::LessonCommand;
 use crate::overlays::input::Input;
 
 pub(super) fn session_command(action: Action) -> Option<Command> {
@@ -16,22 +15,6 @@ pub(super) fn session_command(action: Action) -> Option<Command> {
         Action::Slower => Command::Run(RunCommand::Slower),
         Action::GoToEnd => Command::Navigate(NavigateCommand::ToEnd),
         Action::Fork => Command::Navigate(NavigateCommand::Fork),
-        _ => return None,
-    })
-}
-
-pub(super) fn lesson_command(action: Action) -> Option<LessonCommand> {
-    Some(match action {
-        Action::LessonAnswer => LessonCommand::AnswerOrContinue,
-        Action::LessonText => LessonCommand::Text,
-        Action::LessonMore => LessonCommand::More,
-        Action::LessonHint => LessonCommand::Hint,
-        Action::LessonReveal => LessonCommand::Reveal,
-        Action::LessonNext => LessonCommand::Next,
-        Action::LessonPrevious => LessonCommand::Previous,
-        Action::LessonRestart => LessonCommand::Restart,
-        Action::LessonList => LessonCommand::List,
-        Action::LessonPanel => LessonCommand::TogglePanel,
         _ => return None,
     })
 }

@@ -36,8 +36,10 @@ pub(super) fn draw(
     let mut map = ScreenMap { area: screen, ..ScreenMap::default() };
     workspace.visible.clear();
 
+    let is_zoomed = workspace.arrangement.is_zoomed;
     let (lesson_area, main) =
-        lesson.as_ref().map_or((Rect::ZERO, screen), |it| it.split(screen, &appearance.glyphs));
+        lesson.as_ref().map_or((Rect::ZERO, screen), |it| it.split(screen, is_zoomed, &appearance.glyphs));
+    let has_focus = !lesson.as_ref().is_some_and(|lesson| lesson.is_focused());
     // The warning belongs to the status bar, which moves up by one row.
     let warning = input::headline(view).filter(|_| main.height > MIN_HEIGHT);
     let n_warnings = u16::from(warning.is_some());
@@ -69,7 +71,7 @@ pub(super) fn draw(
         }
         let status = Rect { y: status.y - n_warnings, ..status };
         chrome::status_bar(status, buf, model.log.n_dropped, &model.chrome_cx());
-        PaneRenderer { model, workspace, buf, map: &mut map }.draw_all(&panes, tabs, has_strip);
+        PaneRenderer { model, workspace, buf, map: &mut map, has_focus }.draw_all(&panes, tabs, has_strip);
         map.places = panes;
 
         let contexts = overlays.contexts().map_or_else(|| workspace.contexts(), <[_]>::to_vec);
@@ -86,10 +88,8 @@ pub(super) fn draw(
         let footer = Rect { y: footer.y + n_watches + n_banners, ..footer };
         crate::footer::draw(footer, buf, &contents, &model.chrome_cx());
 
-        if let Some(card) = lesson.and_then(|lesson| lesson.draw(lesson_area, buf, appearance))
-            && overlays.is_empty()
-        {
-            overlays.open(card);
+        if let Some(lesson) = lesson {
+            lesson.draw(lesson_area, buf, appearance);
         }
         workspace.with_overlay_cx(model, |cx| overlays.render(buf, cx));
     } else {
@@ -122,6 +122,8 @@ struct PaneRenderer<'a> {
     workspace: &'a mut Workspace,
     buf: &'a mut Buffer,
     map: &'a mut ScreenMap,
+    /// Whether a pane has the focus, rather than the lesson panel.
+    has_focus: bool,
 }
 
 impl PaneRenderer<'_> {
@@ -160,7 +162,7 @@ impl PaneRenderer<'_> {
         let appearance = &self.model.appearance;
         let ActiveAppearance { theme, glyphs, .. } = appearance;
         let is_armed = live::is_armed(&self.model.view);
-        let (border_role, title_role) = frame_roles(id == self.workspace.focused());
+        let (border_role, title_role) = frame_roles(self.has_focus && id == self.workspace.focused());
         let border = theme.style(if is_armed { Role::ArmedBorder } else { border_role });
         let inner = frame::frame(area, self.buf, &Line::default(), border, glyphs);
         let mut title = self.workspace.with_pane(id, self.model, |pane, cx| {

@@ -1,39 +1,54 @@
 //! The lesson panel, which displays a course beside or above the panes and executes lesson commands.
+//!
+//! The panel has no keys of its own, so it cannot shadow a binding. While it has the focus, the list actions
+//! operate its menu. Other actions move the focus to the panes.
 
 use ratatui::buffer::Buffer;
-use ratatui::layout::Rect;
+use ratatui::layout::{Margin, Position, Rect};
 use ratatui::text::Line;
+use ratatui::widgets::{Clear, Widget as _};
 
 use super::appearance::ActiveAppearance;
 use crate::action::{Action, Context};
 use crate::commands::LessonCommand;
+use crate::layout::MIN_HEIGHT;
 use crate::lesson_text;
-use crate::lesson_text::Part;
-use crate::lessons::{Block, Course, CourseStep};
+use crate::lesson_text::LessonLine;
+use crate::lessons::{Block, Course, CourseError, CourseStep, MenuItem};
 use crate::overlays::Overlay;
-use crate::overlays::lesson::{AnswerPrompt, Card, LessonList, ListedLesson};
+use crate::overlays::input::Input;
+use crate::overlays::lesson::{LessonList, ListedLesson};
 use crate::theme::Role;
 use crate::widgets::glyphs::Glyphs;
 use crate::widgets::{frame, text};
 
-/// Minimum screen width for placing the panel beside the panes instead of above them.
-const SIDE_PANEL_MIN_SCREEN_WIDTH: u16 = 118;
-const SIDE_PANEL_MAX_WIDTH: u16 = 58;
-/// Maximum height of the top panel, including its frame and key hints.
-const TOP_PANEL_MAX_HEIGHT: u16 = 10;
-/// Width reserved for the panes.
-const PANES_WIDTH: u16 = 80;
-/// Height reserved for the panes.
-const PANES_HEIGHT: u16 = 13;
+/// The key contexts of the focused panel.
+const CONTEXTS: &[Context] = &[Context::List, Context::Stepper, Context::Global];
+/// Width that the cycle and the matrix get before the panel moves beside them.
+const PANES_WIDTH: u16 = 120;
+const SIDE_PANEL_MIN_WIDTH: u16 = 48;
+const SIDE_PANEL_MAX_WIDTH: u16 = 64;
+/// Height that the focused panes get before the top panel shrinks to the question.
+const PANES_HEIGHT: u16 = 22;
+/// The height below which a top panel is too small to scroll in, and covers the panes instead.
+const TOP_PANEL_MIN_HEIGHT: u16 = 10;
+/// The frame, and a column of padding on each side.
+const MARGIN: Margin = Margin::new(2, 1);
 /// Line width of lesson text in plain mode.
 const PLAIN_WIDTH: usize = 100;
 
 /// A course and its display state.
 pub(super) struct LessonPanel {
     course: Course,
-    is_hidden: bool,
+    is_focused: bool,
+    /// The index of the selected menu item.
+    selected: usize,
     scroll: Scroll,
-    /// Whether there is new text that the user should read before using the panes.
+    /// The panel's area in the last frame.
+    area: Rect,
+    /// The index and area of each menu item in the last frame.
+    item_areas: Vec<(usize, Rect)>,
+    /// Whether the text has changed since plain mode printed it.
     has_unread_text: bool,
 }
 
@@ -48,16 +63,9 @@ struct Scroll {
 }
 
 impl Scroll {
-    const fn fits(self) -> bool {
-        self.n_lines <= self.height
-    }
-
-    /// Returns the first line of the next page, with one line of overlap. Wraps to the top after the end.
-    fn next_page(self) -> usize {
-        if self.first + self.height >= self.n_lines {
-            return 0;
-        }
-        (self.first + self.height.saturating_sub(1).max(1)).min(self.n_lines.saturating_sub(self.height))
+    /// Returns the distance of a page, with one line of overlap.
+    fn page(self) -> usize {
+        self.height.saturating_sub(1).max(1)
     }
 }
 
@@ -68,74 +76,139 @@ pub(super) enum LessonOutcome {
     Open(Box<dyn Overlay>),
     /// The course moved to this step.
     Step(Box<CourseStep>),
-    /// The command had no effect; this notice explains why.
-    Warning(String),
+    /// The command had no effect.
+    Rejected(CourseError),
 }
 
 impl LessonPanel {
     pub(super) fn new(course: Course) -> Self {
-        Self { course, is_hidden: false, scroll: Scroll::default(), has_unread_text: true }
+        Self {
+            course,
+            is_focused: true,
+            selected: 0,
+            scroll: Scroll::default(),
+            area: Rect::ZERO,
+            item_areas: Vec::new(),
+            has_unread_text: true,
+        }
     }
 
-    pub(super) fn execute(&mut self, command: LessonCommand, glyphs: Glyphs) -> LessonOutcome {
+    pub(super) const fn is_focused(&self) -> bool {
+        self.is_focused
+    }
+
+    pub(super) const fn focus(&mut self) {
+        self.is_focused = true;
+    }
+
+    /// Returns the panel's key contexts if it has the focus.
+    pub(super) fn contexts(&self) -> Option<&'static [Context]> {
+        self.is_focused.then_some(CONTEXTS)
+    }
+
+    /// Handles the action of a key. Returns `None` if the action is for the rest of the console.
+    pub(super) fn handle(&mut self, action: Action) -> Option<LessonOutcome> {
+        if !self.is_focused {
+            return None;
+        }
+        let last = self.course.menu().len().saturating_sub(1);
+        match action {
+            Action::SelectNext | Action::ScrollRight => self.selected = (self.selected + 1).min(last),
+            Action::SelectPrevious | Action::ScrollLeft => self.selected = self.selected.saturating_sub(1),
+            Action::SelectFirst => self.selected = 0,
+            Action::SelectLast => self.selected = last,
+            Action::PageDown => self.scroll_to(self.scroll.first + self.scroll.page()),
+            Action::PageUp => self.scroll_to(self.scroll.first.saturating_sub(self.scroll.page())),
+            Action::Open => return self.activate(),
+            Action::FocusNext | Action::FocusPrevious => self.is_focused = false,
+            Action::Back | Action::OpenHelp | Action::Redraw | Action::Suspend => return None,
+            _ => {
+                self.is_focused = false;
+                return None;
+            }
+        }
+        Some(LessonOutcome::Changed)
+    }
+
+    /// Handles a click. Returns `None` if it is outside the panel.
+    pub(super) fn click(&mut self, position: Position) -> Option<LessonOutcome> {
+        self.is_focused = self.area.contains(position);
+        let Some((index, _)) = self.item_areas.iter().find(|(_, area)| area.contains(position)) else {
+            return self.is_focused.then_some(LessonOutcome::Changed);
+        };
+        self.selected = *index;
+        self.activate()
+    }
+
+    fn scroll_to(&mut self, first: usize) {
+        self.scroll.first = first.min(self.scroll.n_lines.saturating_sub(self.scroll.height));
+        self.scroll.requested = Some(self.scroll.first);
+    }
+
+    /// Executes the selected menu item.
+    fn activate(&mut self) -> Option<LessonOutcome> {
+        let command = match self.course.menu().into_iter().nth(self.selected)? {
+            MenuItem::Choice { text, .. } => LessonCommand::Answer(text),
+            MenuItem::TypeAnswer(_) | MenuItem::NextQuestion => LessonCommand::AnswerOrContinue,
+            MenuItem::Hint => LessonCommand::Hint,
+            MenuItem::Reveal => LessonCommand::Reveal,
+            MenuItem::NextLesson => LessonCommand::Next,
+            MenuItem::Restart => LessonCommand::Restart,
+            MenuItem::List => LessonCommand::List,
+        };
+        Some(self.execute(command))
+    }
+
+    pub(super) fn execute(&mut self, command: LessonCommand) -> LessonOutcome {
+        self.is_focused = true;
+        let is_answer = matches!(command, LessonCommand::Answer(_));
         let course = &mut self.course;
         let step = match command {
+            LessonCommand::Show => Ok(CourseStep::default()),
             LessonCommand::AnswerOrContinue if course.is_revealed() => course.advance(),
+            LessonCommand::AnswerOrContinue => {
+                let question = course.question().map(|question| question.ask.clone()).unwrap_or_default();
+                return LessonOutcome::Open(Box::new(Input::new(
+                    "answer",
+                    "answer",
+                    String::new(),
+                    question,
+                )));
+            }
             LessonCommand::Answer(answer) => course.answer(&answer),
             LessonCommand::Hint => course.hint(),
             LessonCommand::Reveal => course.reveal(),
             LessonCommand::Next => course.next_lesson(),
             LessonCommand::Previous => course.previous_lesson(),
             LessonCommand::Restart => Ok(course.restart()),
-            LessonCommand::GoTo(name) => match course.find(&name) {
-                Some(index) => course.go_to(index),
-                None => {
-                    return LessonOutcome::Warning(format!(
-                        "unknown lesson {name:?}: enter a lesson number or name"
-                    ));
-                }
-            },
-            LessonCommand::AnswerOrContinue => {
-                return LessonOutcome::Open(Box::new(self.answer_prompt(glyphs)));
-            }
-            LessonCommand::Text => return LessonOutcome::Open(Box::new(self.card(false, glyphs))),
+            LessonCommand::GoTo(name) => course.find(&name).and_then(|index| course.go_to(index)),
             LessonCommand::List => return LessonOutcome::Open(Box::new(self.list())),
-            LessonCommand::More => {
-                if !self.scroll.fits() {
-                    self.scroll.requested = Some(self.scroll.next_page());
-                }
-                return LessonOutcome::Changed;
-            }
-            LessonCommand::TogglePanel => {
-                self.is_hidden = !self.is_hidden;
-                return LessonOutcome::Changed;
-            }
         };
-        self.has_unread_text |= step.is_ok();
-        match step {
-            Ok(step) => LessonOutcome::Step(Box::new(step)),
-            Err(error) => LessonOutcome::Warning(error.to_string()),
+        let step = match step {
+            Ok(step) => step,
+            Err(error) => return LessonOutcome::Rejected(error),
+        };
+        // After an incorrect answer, the menu is the same.
+        if !is_answer || self.course.is_revealed() {
+            self.selected = 0;
         }
-    }
-
-    fn card(&self, is_at_end: bool, glyphs: Glyphs) -> Card {
-        let blocks = self.course.blocks();
-        Card::new(Box::new(move |width| lesson_text::lines(&blocks, Part::All, width, &glyphs)), is_at_end)
-    }
-
-    fn answer_prompt(&self, glyphs: Glyphs) -> AnswerPrompt {
-        let n_choices = self.course.question().map_or(0, |question| question.choices.len());
-        let blocks = self.course.blocks();
-        let text = Box::new(move |width| lesson_text::lines(&blocks, Part::Question, width, &glyphs));
-        AnswerPrompt::new(text, n_choices)
+        self.scroll.requested = None;
+        self.has_unread_text = true;
+        LessonOutcome::Step(Box::new(step))
     }
 
     fn list(&self) -> LessonList {
         let lessons = self.course.lessons().iter().map(|lesson| ListedLesson {
-            title: format!("{} ({})", lesson.title, lesson.topic),
+            title: lesson.title.clone(),
+            topic: lesson.topic.clone(),
             done: self.course.progress().of(&lesson.id).map(|done| (done.right, done.of)),
         });
         LessonList::new(lessons.collect(), self.course.at())
+    }
+
+    fn title(&self) -> (String, &str) {
+        let position = format!("lesson {}/{}", self.course.at() + 1, self.course.lessons().len());
+        (position, self.course.lesson().map_or("", |lesson| &lesson.title))
     }
 
     /// Takes the lesson text as plain lines if it is unread.
@@ -143,99 +216,132 @@ impl LessonPanel {
         if !std::mem::take(&mut self.has_unread_text) {
             return Vec::new();
         }
-        let lines = lesson_text::lines(&self.course.blocks(), Part::All, PLAIN_WIDTH, glyphs).into_iter();
-        let joined = lines.map(|line| line.parts.into_iter().map(|(_, part)| part).collect::<String>());
-        joined.map(|line| line.trim_end().to_owned()).collect()
+        let (position, title) = self.title();
+        let mut lines = vec![format!("{position}: {}", text::clean(title))];
+        lines.extend(lesson_text::lines(&self.course.blocks(), PLAIN_WIDTH, glyphs).into_iter().map(
+            |line| line.parts.into_iter().map(|(_, part)| part).collect::<String>().trim_end().to_owned(),
+        ));
+        lines.push(lesson_text::commands(&self.course.menu()));
+        lines
     }
 
-    /// Splits the screen into the panel, which may be empty, and the rest.
-    pub(super) fn split(&self, screen: Rect, glyphs: &Glyphs) -> (Rect, Rect) {
-        if self.is_hidden {
+    /// Returns the text and the menu for a panel of this width.
+    fn contents(&self, width: u16, glyphs: &Glyphs) -> (Vec<LessonLine>, Vec<LessonLine>) {
+        let width = usize::from(width.saturating_sub(2 * MARGIN.horizontal));
+        let selected = self.is_focused.then_some(self.selected);
+        let menu = lesson_text::menu(&self.course.menu(), selected, width, glyphs);
+        (lesson_text::lines(&self.course.blocks(), width, glyphs), menu)
+    }
+
+    /// Returns the question alone, for a panel of this width that has shrunk.
+    fn question(&self, width: u16, glyphs: &Glyphs) -> Vec<LessonLine> {
+        let mut blocks = self.course.blocks();
+        blocks.retain(|block| matches!(block, Block::Question(..)));
+        lesson_text::lines(&blocks, usize::from(width.saturating_sub(2 * MARGIN.horizontal)), glyphs)
+    }
+
+    /// Returns the areas of the panel, which may be empty, and of the rest of the console. On a very small
+    /// screen, they overlap.
+    pub(super) fn split(&self, screen: Rect, is_zoomed: bool, glyphs: &Glyphs) -> (Rect, Rect) {
+        if is_zoomed && !self.is_focused {
             return (Rect::ZERO, screen);
         }
-        if screen.width >= SIDE_PANEL_MIN_SCREEN_WIDTH {
+        if screen.width >= PANES_WIDTH + SIDE_PANEL_MIN_WIDTH {
             let width = (screen.width - PANES_WIDTH).min(SIDE_PANEL_MAX_WIDTH);
             let rest = Rect { width: screen.width - width, ..screen };
             return (Rect { x: rest.right(), width, ..screen }, rest);
         }
-        let text_width = usize::from(screen.width.saturating_sub(4));
-        let n_lines = lesson_text::lines(&self.course.blocks(), Part::Body, text_width, glyphs).len();
-        let height = u16::try_from(n_lines + 3).unwrap_or(u16::MAX).min(TOP_PANEL_MAX_HEIGHT);
-        let height = height.min(screen.height.saturating_sub(PANES_HEIGHT));
-        if height < 5 {
-            return (Rect::ZERO, screen);
-        }
+        let framed = |n_lines: usize| u16::try_from(n_lines + 2).unwrap_or(u16::MAX);
+        let (text, menu) = self.contents(screen.width, glyphs);
+        // A blank line separates the menu from the text.
+        let needed = framed(text.len() + 1 + menu.len());
+        let available = screen.height.saturating_sub(MIN_HEIGHT);
+        let height = if self.is_focused {
+            if available < needed.min(TOP_PANEL_MIN_HEIGHT) {
+                return (Rect { height: screen.height.saturating_sub(1), ..screen }, screen);
+            }
+            needed.min(available)
+        } else if needed <= screen.height.saturating_sub(PANES_HEIGHT) {
+            needed
+        } else {
+            Some(framed(self.question(screen.width, glyphs).len()))
+                .filter(|height| *height <= available)
+                .unwrap_or(0)
+        };
         (Rect { height, ..screen }, Rect { y: screen.y + height, height: screen.height - height, ..screen })
     }
 
-    /// Draws the panel. Returns an overlay with unread text, once, if there is no panel or the lesson's
-    /// introduction does not fit in it.
-    pub(super) fn draw(
-        &mut self,
-        area: Rect,
-        buf: &mut Buffer,
-        appearance: &ActiveAppearance,
-    ) -> Option<Card> {
+    pub(super) fn draw(&mut self, area: Rect, buf: &mut Buffer, appearance: &ActiveAppearance) {
         let ActiveAppearance { theme, glyphs, .. } = appearance;
-        let blocks = self.course.blocks();
-        let is_unread = std::mem::take(&mut self.has_unread_text);
-        let requested = self.scroll.requested.filter(|_| !is_unread);
-        self.scroll = Scroll { requested, ..Scroll::default() };
-        if !area.is_empty() {
-            let title = match blocks.first() {
-                Some(Block::Title(number, n, title)) => Line::from(vec![
-                    text::span(format!("lesson {number}/{n} "), theme.style(Role::TitleFocused)),
-                    text::span(title, theme.style(Role::Title)),
-                ]),
-                _ => Line::from("lesson"),
-            };
-            let inner = frame::frame(area, buf, &title, theme.style(Role::Border), glyphs);
-            let inner = Rect { x: inner.x + 1, width: inner.width.saturating_sub(2), ..inner };
-            let body = Rect { height: inner.height.saturating_sub(1), ..inner };
-            let lines = lesson_text::lines(&blocks, Part::Body, usize::from(body.width), glyphs);
-            let (height, n_lines) = (usize::from(body.height), lines.len());
-            let first = requested.or_else(|| lines.iter().rposition(|line| line.is_anchor)).unwrap_or(0);
-            self.scroll =
-                Scroll { requested, first: first.min(n_lines.saturating_sub(height)), height, n_lines };
-            lesson_text::put_lines(body, buf, &lines, self.scroll.first, theme, glyphs);
-            self.draw_hints(
-                Rect { y: inner.bottom().saturating_sub(1), height: 1, ..inner },
-                buf,
-                appearance,
-            );
+        self.area = area;
+        self.item_areas.clear();
+        if area.is_empty() {
+            return;
         }
-        let is_introduction = blocks.iter().any(|block| matches!(block, Block::Text(_)))
-            && !blocks
-                .iter()
-                .any(|block| matches!(block, Block::Hint(_) | Block::Wrong(..) | Block::Right(..)));
-        let needs_card = area.is_empty() || is_introduction && !self.scroll.fits();
-        (is_unread && needs_card).then(|| self.card(self.course.is_revealed(), *glyphs))
+        Clear.render(area, buf);
+        buf.set_style(area, theme.style(Role::Screen));
+        let (border, title_role) = if self.is_focused {
+            (Role::BorderFocused, Role::TitleFocused)
+        } else {
+            (Role::Border, Role::Title)
+        };
+        let (position, title) = self.title();
+        let title =
+            Line::from(text::span(format!("{position} {} {title}", glyphs.dot), theme.style(title_role)));
+        frame::frame(area, buf, &title, theme.style(border), glyphs);
+
+        let body = area.inner(MARGIN);
+        let height = usize::from(body.height);
+        let (mut text, mut menu) = self.contents(area.width, glyphs);
+        let n_lines = text.len() + menu.len();
+        if n_lines < height {
+            text.push(LessonLine::default());
+        } else if n_lines > height && !self.is_focused {
+            (text, menu) = (self.question(area.width, glyphs), Vec::new());
+        }
+        let text_height = height.saturating_sub(menu.len()).min(text.len());
+        let newest = text.iter().rposition(|line| line.is_anchor).unwrap_or(0);
+        let first = self.scroll.requested.unwrap_or(newest).min(text.len() - text_height);
+        self.scroll = Scroll { first, height: text_height, n_lines: text.len(), ..self.scroll };
+        let lines = text.iter().skip(first).take(text_height).chain(&menu);
+        for (line, row) in lines.zip(body.rows()) {
+            let spans = line.parts.iter().map(|(role, part)| text::span(part, theme.style(*role)));
+            text::put_line(buf, row.x, row.y, row.width, &spans.collect::<Line<'_>>(), glyphs);
+            let column = |column: usize| u16::try_from(column).unwrap_or(u16::MAX).min(row.width);
+            self.item_areas.extend(line.items.iter().map(|(index, columns)| {
+                let (start, end) = (column(columns.start), column(columns.end));
+                (*index, Rect { x: row.x + start, width: end - start, ..row })
+            }));
+        }
+        let border = Rect { y: area.bottom() - 1, height: 1, ..area };
+        frame::put_title(border, buf, &self.hints(area.width, appearance), glyphs);
     }
 
-    fn draw_hints(&self, area: Rect, buf: &mut Buffer, appearance: &ActiveAppearance) {
-        let is_unanswered = !self.course.is_revealed();
-        let can_continue = self.course.has_next() || !self.course.is_done();
-        let more = if self.scroll.next_page() == 0 { "from the top" } else { "more" };
-        let hints = [
-            (is_unanswered, Action::LessonAnswer, "answer"),
-            (!is_unanswered && can_continue, Action::LessonAnswer, "next"),
-            (!self.scroll.fits(), Action::LessonMore, more),
-            (is_unanswered, Action::LessonHint, "hint"),
-            (is_unanswered, Action::LessonReveal, "reveal"),
-            (true, Action::LessonRestart, "again"),
-            (true, Action::LessonList, "list"),
+    /// Returns as many key hints as fit in the bottom border.
+    fn hints(&self, width: u16, appearance: &ActiveAppearance) -> Line<'static> {
+        let Scroll { first, height, n_lines, .. } = self.scroll;
+        let hints: &[(bool, &[Action], &str)] = &[
+            (!self.is_focused, &[Action::Back], "back to the lesson"),
+            (self.is_focused && first + height < n_lines, &[Action::PageDown], "more below"),
+            (self.is_focused, &[Action::ScrollLeft, Action::ScrollRight], "select"),
+            (self.is_focused, &[Action::Open], "confirm"),
+            (self.is_focused && first > 0, &[Action::PageUp], "more above"),
+            (self.is_focused, &[Action::FocusNext], "panes"),
         ];
         let mut line = Line::default();
-        let mut width = 0;
-        for (_, action, label) in hints.into_iter().filter(|(applies, ..)| *applies) {
-            let Some(key) = appearance.keymap.key_for(action, &[Context::Global]) else { continue };
-            width += text::width(&key) + text::width(label) + 3;
-            if width > usize::from(area.width) + 2 {
-                break;
+        for (_, actions, label) in hints.iter().filter(|(applies, ..)| *applies) {
+            // The last key of a movement is its arrow key.
+            let keys =
+                actions.iter().filter_map(|action| appearance.keymap.keys_for(*action, CONTEXTS).last());
+            let keys = keys.collect::<Vec<_>>().join("/");
+            let gap = if line.spans.is_empty() { "" } else { "  " };
+            let (keys, label) = (format!("{gap}{keys}"), format!(" {label}"));
+            let used = line.width() + text::width(&keys) + text::width(&label);
+            if keys.len() > gap.len() && used <= usize::from(width.saturating_sub(2 * MARGIN.horizontal)) {
+                line.push_span(text::span(keys, appearance.theme.style(Role::Key)));
+                line.push_span(text::span(label, appearance.theme.style(Role::KeyLabel)));
             }
-            line.push_span(text::span(key, appearance.theme.style(Role::Key)));
-            line.push_span(text::span(format!(" {label}  "), appearance.theme.style(Role::KeyLabel)));
         }
-        text::put_line(buf, area.x, area.y, area.width, &line, &appearance.glyphs);
+        line
     }
 }

@@ -6,12 +6,13 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
 use schedscope_scheduler::plugins::registry::in_tree_registry;
-use schedscope_session::{BackTo, Command, NavigateCommand, SessionHandle, spawn_sandbox};
+use schedscope_session::{Command, SessionHandle, spawn_sandbox};
 use schedscope_tui::keymap::Key;
-use schedscope_tui::keymap::key::parse_chord;
+use schedscope_tui::keymap::load::{built_in, with_overrides};
 use schedscope_tui::lessons::{Course, Progress, bundled};
+use schedscope_tui::panes::PaneId;
 use schedscope_tui::settings::Appearance;
-use schedscope_tui::shell::{Effect, Shell};
+use schedscope_tui::shell::{Effect, MouseInput, Shell};
 use schedscope_tui::theme::{ColorDepth, Theme};
 
 struct Console {
@@ -20,24 +21,42 @@ struct Console {
 }
 
 impl Console {
-    fn open(id: &str, theme: Theme) -> Self {
+    fn open(id: &str) -> Self {
+        Self::with_appearance(id, Appearance::with_theme(dark(), false))
+    }
+
+    fn with_appearance(id: &str, appearance: Appearance) -> Self {
         let lessons = bundled::course().unwrap();
         let at = lessons.iter().position(|lesson| lesson.id == id).unwrap();
         let course = Course::open(lessons.into(), at, in_tree_registry(), Progress::default(), None).unwrap();
         let session = spawn_sandbox(course.initial(), "lesson".into(), None, None).unwrap();
-        let mut shell = Shell::new(session.view(), Appearance::with_theme(theme, false));
+        let mut shell = Shell::new(session.view(), appearance);
         shell.open_course(course);
         Self { shell, session }
     }
 
     fn keys(&mut self, keys: &str) {
-        let keys: Vec<Key> = parse_chord(keys).unwrap();
-        for key in keys {
-            for effect in self.shell.on_key(key) {
-                let Effect::Session(command) = effect else { continue };
-                self.send(command);
-            }
+        for key in keys.split(' ') {
+            let effects = self.shell.on_key(Key::parse(key).unwrap());
+            self.apply(effects);
         }
+    }
+
+    fn command(&mut self, line: &str) {
+        self.keys(":");
+        self.shell.on_paste(line);
+        self.keys("enter");
+    }
+
+    fn apply(&mut self, effects: Vec<Effect>) {
+        for effect in effects {
+            let Effect::Session(command) = effect else { continue };
+            self.send(command);
+        }
+    }
+
+    fn n_cycles(&self) -> u64 {
+        self.session.view().scheduler.counts.cycles
     }
 
     /// Sends a command to the session and waits until it has been processed.
@@ -75,125 +94,185 @@ fn n_lessons() -> usize {
     bundled::course().unwrap().len()
 }
 
-#[test]
-fn whole_lesson_fits_beside_the_panes() {
-    let mut console = Console::open("filter", dark());
-    let screen = console.screen(120, 36);
-    assert!(screen.contains(&format!("lesson 4/{}", n_lessons())), "{screen}");
-    assert!(screen.contains("On how many") && screen.contains("Q answer"), "{screen}");
-    insta::assert_snapshot!("lesson_120", screen);
-    assert!(!console.shell.has_overlay());
+/// Returns the column and row at which a text starts.
+fn find(screen: &str, text: &str) -> (usize, usize) {
+    let position = |(y, line): (usize, &str)| Some((line[..line.find(text)?].chars().count(), y));
+    screen.lines().enumerate().find_map(position).unwrap_or_else(|| panic!("no {text:?} in\n{screen}"))
 }
 
 #[test]
-fn on_a_small_screen_the_question_stays_above_the_panes() {
-    let mut console = Console::open("filter", dark());
-    let screen = console.screen(80, 24);
-    assert!(!console.shell.has_overlay(), "the text fits in the panel: {screen}");
-    assert!(screen.contains("On how many nodes can it run?"), "{screen}");
-    insta::assert_snapshot!("lesson_80", screen);
+fn cycle_and_matrix_are_side_by_side_where_there_is_room() {
+    for (width, height) in [(120, 36), (200, 60)] {
+        let mut console = Console::open("score");
+        console.keys("n");
+        let screen = console.screen(width, height);
+        assert_eq!(find(&screen, "╭ cycle").1, find(&screen, "╭ matrix").1, "{screen}");
+        assert!(screen.contains("Both nodes are feasible") && screen.contains("[Hint]"), "{screen}");
+    }
 }
 
 #[test]
-fn lesson_text_that_does_not_fit_opens_in_an_overlay() {
-    let mut console = Console::open("filter", dark());
-    let screen = console.screen(60, 20);
-    assert!(console.shell.has_overlay(), "{screen}");
-    assert!(screen.contains("Actual container usage"), "{screen}");
+fn lesson_screens() {
+    let mut console = Console::open("ports");
+    insta::assert_snapshot!("lesson_80", console.screen(80, 24));
     console.keys("enter");
-    let screen = console.screen(60, 20);
-    assert!(!console.shell.has_overlay() && screen.contains("On how many"), "{screen}");
+    insta::assert_snapshot!("lesson_120", console.screen(120, 36));
+    console.keys("down down enter");
+    insta::assert_snapshot!("lesson_200", console.screen(200, 60));
 }
 
 #[test]
-fn correct_answer_advances_the_session_to_show_the_result() {
-    let mut console = Console::open("filter", dark());
-    console.screen(200, 60);
-    console.keys("Q");
-    assert!(console.shell.has_overlay());
-    console.keys("3 enter");
-    let screen = console.screen(200, 60);
-    assert!(screen.contains("Not 3."), "{screen}");
-    assert_eq!(console.session.view().scheduler.counts.cycles, 0, "a wrong answer changes nothing");
-    console.keys("Q 1 enter");
-    let screen = console.screen(200, 60);
-    assert!(screen.contains("Right: 1."), "{screen}");
-    assert_eq!(console.session.view().scheduler.counts.cycles, 1);
-    // Rewinding returns to the start of the lesson.
-    console.send(Command::Navigate(NavigateCommand::Back(BackTo::Start)));
-    assert_eq!(console.session.view().scheduler.counts.cycles, 0);
-    console.keys("Q");
-    let screen = console.screen(200, 60);
-    assert!(screen.contains("2/2 Could preemption help"), "{screen}");
-    insta::assert_snapshot!("lesson_200", screen);
+fn every_question_fits_at_80x24_and_the_course_can_be_completed() {
+    let mut console = Console::open("queues");
+    for lesson in bundled::course().unwrap() {
+        for question in &lesson.questions {
+            let screen = console.screen(80, 24);
+            assert!(screen.contains(&lesson.title) && screen.contains("[Show answer]"), "{screen}");
+            assert!(!screen.contains("more above") && !screen.contains("more below"), "{screen}");
+            match question.choices.iter().position(|choice| *choice == question.expect) {
+                Some(index) => console.keys(&format!("{}enter", "down ".repeat(index))),
+                None => {
+                    console.keys("enter");
+                    console.shell.on_paste(&question.expect);
+                    console.keys("enter");
+                }
+            }
+            let screen = console.screen(80, 24);
+            assert!(screen.contains("Correct: "), "{screen}");
+            console.keys("enter");
+        }
+    }
+    let n = n_lessons();
+    assert!(console.screen(80, 24).contains(&format!("{n} of {n} completed")));
 }
 
 #[test]
-fn keys_switch_list_and_close_lessons() {
-    let mut console = Console::open("queues", dark());
-    console.keys(": l e s s o n - n e x t enter");
-    assert!(console.screen(120, 36).contains(&format!("lesson 2/{}", n_lessons())));
-    console.keys(": l e s s o n - p r e v i o u s enter : l e s s o n - l i s t enter");
-    assert!(console.screen(120, 36).contains(&format!("0 of {} done", n_lessons())));
-    console.keys("esc : l e s s o n - p a n e l enter");
+fn at_80x24_a_step_shows_the_question_the_cycle_and_the_matrix() {
+    let mut console = Console::open("filter");
+    console.keys("n");
+    let screen = console.screen(80, 24);
+    for text in ["On how many nodes", "╭ cycle", "╭ matrix", "node-4", "esc back to the lesson"] {
+        assert!(screen.contains(text), "no {text:?} in\n{screen}");
+    }
+    console.keys("esc");
+    assert!(console.screen(80, 24).contains("Actual container usage"));
+}
+
+#[test]
+fn correct_answer_advances_the_session_and_an_incorrect_one_does_not() {
+    let mut console = Console::open("filter");
+    console.keys("enter 3 enter");
     let screen = console.screen(120, 36);
-    assert!(!screen.contains("lesson 1/"), "{screen}");
+    assert!(
+        screen.contains("Incorrect: 3") && screen.contains("NodeResourcesFit rejects node-1"),
+        "{screen}"
+    );
+    assert_eq!(console.n_cycles(), 0);
+    console.keys("enter 1 enter");
+    let screen = console.screen(120, 36);
+    assert!(screen.contains("Correct: 1") && !screen.contains("Incorrect"), "{screen}");
+    assert_eq!(console.n_cycles(), 1);
+    console.keys("b");
+    assert_eq!(console.n_cycles(), 0);
+    console.keys("esc enter");
+    assert!(console.screen(120, 36).contains("2/2 Could preemption help"));
+}
+
+#[test]
+fn no_letter_or_digit_submits_an_answer_and_all_keep_their_meaning() {
+    let mut console = Console::open("queues");
+    for key in ('a'..='z').chain('A'..='Z').chain('0'..='9') {
+        console.shell.on_key(Key::parse(&key.to_string()).unwrap());
+        console.keys("esc esc esc");
+        let screen = console.screen(120, 36);
+        assert!(!screen.contains("orrect: ") && screen.contains("enter confirm"), "{key}: {screen}");
+    }
+    console.keys("5");
+    assert_eq!(console.shell.focused(), PaneId::Nodes);
+    console.keys("esc");
+    assert_eq!(console.shell.on_key(Key::parse("q").unwrap()), [Effect::Quit]);
+}
+
+#[test]
+fn menu_follows_the_users_keymap() {
+    let keys = "[[list]]\non = 'enter'\nrun = 'none'\n[[list]]\non = 'o'\nrun = 'open'\n\
+                [[stepper]]\non = 'a'\nrun = 'cycle'\n";
+    let mut appearance = Appearance::with_theme(dark(), false);
+    appearance.keymap = with_overrides(built_in(), "keys.toml", keys).unwrap();
+    let mut console = Console::with_appearance("queues", appearance);
+    console.keys("enter");
+    let screen = console.screen(80, 24);
+    assert!(screen.contains("o confirm") && !screen.contains("Incorrect"), "{screen}");
+    console.keys("o");
+    assert!(console.screen(80, 24).contains("Incorrect: report-job"));
+    console.keys("a");
+    assert_eq!(console.n_cycles(), 1);
+}
+
+#[test]
+fn list_keys_go_to_the_panes_after_tab() {
+    let mut console = Console::open("queues");
+    console.screen(120, 36);
+    console.keys("tab down enter");
+    assert_eq!(console.shell.focused(), PaneId::Details);
+    assert!(!console.screen(120, 36).contains("Incorrect"));
+    console.keys("esc enter");
+    assert_eq!(console.shell.focused(), PaneId::Queues);
+    assert!(console.screen(120, 36).contains("Incorrect: report-job"));
+}
+
+#[test]
+fn click_on_a_choice_submits_it() {
+    let mut console = Console::open("queues");
+    let (x, y) = find(&console.screen(80, 24), "[checkout]");
+    let effects = console.shell.on_mouse(MouseInput::Click, x.try_into().unwrap(), y.try_into().unwrap());
+    console.apply(effects);
+    assert!(console.screen(80, 24).contains("Correct: checkout"));
+}
+
+#[test]
+fn commands_and_the_list_switch_lessons() {
+    let mut console = Console::open("queues");
+    console.command("lesson next");
+    assert!(console.screen(120, 36).contains(&format!("lesson 2/{}", n_lessons())));
+    console.keys("G enter");
+    assert!(console.screen(120, 36).contains(&format!("0 of {} completed", n_lessons())));
+    console.keys("up enter");
+    assert!(console.screen(120, 36).contains("lesson 1/"));
+}
+
+#[test]
+fn zoom_hides_the_panel() {
+    let mut console = Console::open("queues");
+    console.keys("z");
+    assert!(!console.screen(120, 36).contains("lesson 1/"));
+    console.keys("esc");
+    assert!(console.screen(120, 36).contains("lesson 1/"));
+}
+
+#[test]
+fn text_that_does_not_fit_is_paged_and_the_menu_stays() {
+    for (width, height) in [(60, 20), (40, 12)] {
+        let mut console = Console::open("backoff");
+        let screen = console.screen(width, height);
+        assert!(screen.contains("1/3 What is") && !screen.contains("Pod postgres"), "{screen}");
+        console.keys(&["pgup"; 8].join(" "));
+        let screen = console.screen(width, height);
+        for text in ["Pod postgres", "pgdn more below", "[unschedulable]"] {
+            assert!(screen.contains(text), "no {text:?} in\n{screen}");
+        }
+    }
 }
 
 #[test]
 fn drawing_does_not_panic_at_any_size() {
-    let mut console = Console::open("reading", dark());
-    for width in (0..=250).step_by(7) {
-        for height in (0..=70).step_by(3) {
-            console.screen(width, height);
+    let mut console = Console::open("reading");
+    for key in ["enter", "tab"] {
+        console.keys(key);
+        for width in (0..=250).step_by(13) {
+            for height in (0..=70).step_by(5) {
+                console.screen(width, height);
+            }
         }
     }
-}
-
-#[test]
-fn lesson_and_console_keys_work_while_the_lesson_text_is_open() {
-    let mut console = Console::open("filter", dark());
-    console.keys(": l e s s o n - t e x t enter");
-    assert!(console.screen(120, 36).contains("On how many"));
-    assert!(console.shell.has_overlay());
-    console.keys("Q 1 enter");
-    console.screen(120, 36);
-    console.keys(": l e s s o n - t e x t enter : l e s s o n - l i s t enter");
-    let n = n_lessons();
-    assert!(console.screen(120, 36).contains(&format!("0 of {n} done")), "the list replaces the text");
-    console.keys("esc : l e s s o n - t e x t enter n");
-    assert!(!console.shell.has_overlay(), "a step shows the panes");
-    assert_eq!(console.session.view().scheduler.counts.cycles, 1);
-}
-
-#[test]
-fn panes_stay_visible_after_an_answer_and_the_text_is_paged() {
-    let mut console = Console::open("filter", dark());
-    console.screen(80, 24);
-    console.keys("Q 3 enter Q 1 enter");
-    let screen = console.screen(80, 24);
-    assert!(!console.shell.has_overlay(), "{screen}");
-    assert!(screen.contains("matrix") && screen.contains("P more"), "{screen}");
-    let mut seen = screen;
-    for _ in 0..8 {
-        console.keys("P");
-        seen.push_str(&console.screen(80, 24));
-        if seen.contains("P from the top") {
-            break;
-        }
-    }
-    assert!(seen.contains("Right: 1.") && seen.contains("P from the top"), "{seen}");
-}
-
-#[test]
-fn wrong_answer_evidence_is_not_repeated_for_the_correct_answer() {
-    let mut console = Console::open("filter", dark());
-    console.screen(200, 60);
-    console.keys("Q 3 enter Q 1 enter");
-    let screen = console.screen(200, 60);
-    assert!(screen.contains("Not 3.") && screen.contains("Right: 1."), "{screen}");
-    let panel: Vec<&str> = screen.lines().filter_map(|line| line.rsplit('│').nth(1)).collect();
-    let evidence =
-        panel.iter().filter(|line| line.contains("node(s) had") || line.contains("Insufficient")).count();
-    assert!(evidence <= 3, "{screen}");
 }

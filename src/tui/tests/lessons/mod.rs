@@ -2,6 +2,7 @@
 //! complete a course.
 
 mod console;
+mod reasons;
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -12,7 +13,7 @@ use schedscope_scheduler::framework::runtime::Registry;
 use schedscope_scheduler::plugins::registry::in_tree_registry;
 use schedscope_tui::lessons::functions::FUNCTIONS;
 use schedscope_tui::lessons::script::{STEP_NAMES, UNTIL};
-use schedscope_tui::lessons::{Block, Course, Lesson, Progress, ProgressStore, bundled, check};
+use schedscope_tui::lessons::{Block, Course, Lesson, Progress, ProgressStore, bundled, check, play};
 
 fn course() -> Vec<Lesson> {
     bundled::course().unwrap_or_else(|errors| panic!("{errors:#?}"))
@@ -61,6 +62,24 @@ fn lessons_are_short_and_explain_every_answer() {
             assert!(!question.because.is_empty(), "{}: {}", lesson.id, question.ask);
             assert!(question.because.chars().count() <= 330, "{}: {}", lesson.id, question.because);
             assert!(question.ask.ends_with(['?', '.']), "{}: {}", lesson.id, question.ask);
+        }
+    }
+}
+
+#[test]
+fn titles_are_distinct_and_objects_are_not_named_like_adjectives() {
+    let lessons = course();
+    let titles: BTreeSet<&str> = lessons.iter().map(|lesson| lesson.title.as_str()).collect();
+    assert_eq!(titles.len(), lessons.len());
+    let adjectives = ["big", "old", "free", "gated", "urgent", "lost", "first", "second", "third"];
+    for lesson in &lessons {
+        let sandbox = play(lesson, &in_tree_registry()).unwrap().initial;
+        let view = sandbox.scheduler().view();
+        for node in &view.nodes {
+            assert!(node.name().starts_with("node-"), "{}: {}", lesson.id, node.name());
+        }
+        for (pod, _) in view.pods.iter() {
+            assert!(!adjectives.contains(&&*pod.name), "{}: {pod}", lesson.id);
         }
     }
 }
@@ -176,19 +195,19 @@ fn open_with(text: &str, registry: Registry) -> (Course, Arc<MemoryStore>) {
 #[test]
 fn a_wrong_answer_is_explained_by_the_trace_and_can_be_tried_again() {
     let (mut course, saved) = open(SMALL);
-    let step = course.answer("a").unwrap();
+    let step = course.answer("small").unwrap();
     assert_eq!(step.preset, None, "the session does not move");
     let wrong = course.blocks().into_iter().find_map(|block| match block {
-        Block::Wrong(typed, evidence) => Some((typed, evidence)),
+        Block::Incorrect(typed, evidence) => Some((typed, evidence)),
         _ => None,
     });
     let (typed, evidence) = wrong.unwrap();
     assert_eq!(typed, "small");
     assert!(
-        evidence[0].starts_with("NodeResourcesFit rejects small. cpu 2000m requested, 1000m free"),
+        evidence[0].starts_with("NodeResourcesFit rejects small: cpu 2000m requested, 1000m free"),
         "{evidence:?}"
     );
-    assert!(course.answer("c").unwrap_err().to_string().contains("a letter from a to b"));
+    assert!(course.answer("c").unwrap_err().to_string().contains("small | large"));
     let step = course.answer("LARGE").unwrap();
     assert!(step.preset.is_some() && step.pod.is_some());
     assert!(course.is_revealed() && !course.is_done());
@@ -213,10 +232,7 @@ fn hints_are_given_one_at_a_time_and_the_answer_can_be_revealed() {
     assert!(course.advance().unwrap_err().to_string().contains("answer the question first"));
     course.reveal().unwrap();
     assert!(
-        course
-            .blocks()
-            .iter()
-            .any(|block| matches!(block, Block::Right(answer, false, _) if answer == "large"))
+        course.blocks().iter().any(|block| matches!(block, Block::Revealed(answer, _) if answer == "large"))
     );
     course.restart();
     assert!(!course.is_revealed());

@@ -1,0 +1,114 @@
+//! Explains why an answer is correct or incorrect, from the scheduler's traces and state.
+//!
+//! Every function of the expression language declares its kind of [`Evidence`], so every question has an
+//! explanation. An incorrect answer gets the facts that contradict that particular answer. If there are none
+//! besides the result itself, it gets the explanation of the correct answer.
+
+mod allocation;
+mod nodes;
+mod preemption;
+mod queue;
+
+use schedscope_api::NamespacedName;
+use schedscope_scheduler::trace::CycleTrace;
+
+use super::expression::{Call, Expression, LessonState};
+use super::functions::Evidence;
+use super::script::object_name;
+
+/// Maximum number of lines of an explanation.
+const LINES_MAX: usize = 6;
+
+/// Returns the reason why `answer` is incorrect.
+pub fn explain_incorrect(expression: &Expression, state: &LessonState, answer: &str) -> Vec<String> {
+    // The answer to a comparison is yes or no, not a value of the function.
+    let lines =
+        if expression.is_comparison() { None } else { contradiction(expression.call(), state, answer) };
+    lines.filter(|lines| !lines.is_empty()).map_or_else(|| explain_correct(expression, state), limited)
+}
+
+/// Returns the explanation of the correct answer.
+pub fn explain_correct(expression: &Expression, state: &LessonState) -> Vec<String> {
+    limited(expression.calls().filter_map(|call| evidence(call, state)).flatten().collect())
+}
+
+/// Returns the facts that rule out `answer` as the value of a call.
+fn contradiction(call: &Call, state: &LessonState, answer: &str) -> Option<Vec<String>> {
+    let trace = || last_attempt(call, state);
+    match call.function.evidence {
+        Evidence::Selection => nodes::not_selected(trace()?, answer),
+        Evidence::Placement => nodes::not_placed(state, &pod(call)?, answer),
+        Evidence::RejectingPlugin => nodes::not_rejected_by(trace()?, call.argument("NODE")?, answer),
+        Evidence::RejectingPlugins => nodes::not_the_rejecting_plugins(trace()?, answer),
+        Evidence::FeasibleNodes => nodes::not_the_feasible_count(trace()?, answer),
+        Evidence::Victims => preemption::not_the_victims(state, &pod(call)?, answer),
+        Evidence::QueueOrder => queue::not_popped(state, cycle(call, state)?, answer),
+        Evidence::Trigger => queue::not_the_trigger(state, &pod(call)?, answer),
+        Evidence::Devices => allocation::devices(state, &object_name(call.argument("CLAIM")?), Some(answer)),
+        Evidence::Domain
+        | Evidence::StatusCode
+        | Evidence::Filter
+        | Evidence::Sampling
+        | Evidence::PluginScore
+        | Evidence::Totals
+        | Evidence::Permit
+        | Evidence::Preemption
+        | Evidence::PodState
+        | Evidence::Attempts
+        | Evidence::NodePods
+        | Evidence::Volume
+        | Evidence::Objects => None,
+    }
+}
+
+/// Returns the facts from which the value of a call follows.
+fn evidence(call: &Call, state: &LessonState) -> Option<Vec<String>> {
+    let trace = || last_attempt(call, state);
+    let node = || call.argument("NODE");
+    match call.function.evidence {
+        Evidence::Selection => Some(nodes::selection(trace()?)),
+        Evidence::Placement | Evidence::Domain => Some(nodes::placement(state, &pod(call)?)),
+        Evidence::RejectingPlugin => Some(vec![nodes::filter_result(trace()?, node()?)?]),
+        Evidence::StatusCode => nodes::status_code(trace()?, node()?),
+        Evidence::RejectingPlugins | Evidence::FeasibleNodes | Evidence::Filter => match trace() {
+            Some(trace) => Some(nodes::filter_results(trace)),
+            None => Some(queue::state(state, &pod(call)?)),
+        },
+        Evidence::Sampling => nodes::sampling(trace()?),
+        Evidence::PluginScore => Some(nodes::plugin_score(trace()?, call.argument("PLUGIN")?, node()?)),
+        Evidence::Totals => Some(nodes::totals(trace()?, node())),
+        Evidence::Permit => Some(nodes::permit(trace()?)),
+        Evidence::Victims | Evidence::Preemption => Some(preemption::outcome(state, &pod(call)?)),
+        Evidence::QueueOrder => Some(vec![queue::popped(cycle(call, state)?)]),
+        Evidence::PodState => Some(queue::state(state, &pod(call)?)),
+        Evidence::Attempts | Evidence::Trigger => Some(queue::attempts(state, &pod(call)?)),
+        Evidence::NodePods => nodes::pods(state, node()?),
+        Evidence::Volume => allocation::volume(state, &object_name(call.argument("NAME")?)),
+        Evidence::Devices => allocation::devices(state, &object_name(call.argument("CLAIM")?), None),
+        Evidence::Objects => {
+            let (kind, count) = (call.argument("KIND")?, call.evaluate(state).ok()?);
+            Some(vec![format!("Objects of kind {kind} in the cluster: {count}.")])
+        }
+    }
+}
+
+fn pod(call: &Call) -> Option<NamespacedName> {
+    call.argument("POD").map(object_name)
+}
+
+fn last_attempt<'a>(call: &Call, state: &'a LessonState) -> Option<&'a CycleTrace> {
+    state.last_attempt(&pod(call)?).map(AsRef::as_ref)
+}
+
+fn cycle<'a>(call: &Call, state: &'a LessonState) -> Option<&'a CycleTrace> {
+    let number: u64 = call.argument("N")?.parse().ok()?;
+    state.attempts.iter().find(|trace| trace.number == number).map(AsRef::as_ref)
+}
+
+fn limited(mut lines: Vec<String>) -> Vec<String> {
+    if lines.len() > LINES_MAX {
+        let n_more = lines.split_off(LINES_MAX - 1).len();
+        lines.push(format!("{n_more} more results are in the cycle and matrix panes."));
+    }
+    lines
+}

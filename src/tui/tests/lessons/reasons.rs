@@ -1,0 +1,140 @@
+//! Tests that the scheduler's results explain every correct and incorrect answer.
+
+use schedscope_scheduler::plugins::registry::in_tree_registry;
+use schedscope_tui::lessons::feedback::{explain_correct, explain_incorrect};
+use schedscope_tui::lessons::functions::FUNCTIONS;
+use schedscope_tui::lessons::{Answer, Block, Course, Expression, Progress, Question, play};
+
+use super::course;
+
+/// Returns the incorrect choices of a question, or a range of incorrect inputs if it has none.
+fn incorrect_answers(question: &Question, answer: &Answer) -> Vec<String> {
+    let mut inputs = question.choices.clone();
+    if inputs.is_empty() {
+        inputs.extend((-1..=101).map(|number| number.to_string()));
+        inputs.extend(["none", "yes", "no", "node-1", "web", "NodePorts"].map(str::to_owned));
+    }
+    inputs.retain(|input| answer.is(input) == Some(false));
+    inputs
+}
+
+fn reason(course: &mut Course, answer: &str) -> String {
+    course.answer(answer).unwrap();
+    match course.blocks().pop() {
+        Some(Block::Incorrect(_, lines)) => lines.join("\n"),
+        other => panic!("{answer}: {other:?}"),
+    }
+}
+
+fn open(id: &str, question: usize) -> Course {
+    let lessons = course();
+    let at = lessons.iter().position(|lesson| lesson.id == id).unwrap();
+    let mut course = Course::open(lessons.into(), at, in_tree_registry(), Progress::default(), None).unwrap();
+    for _ in 1..question {
+        course.reveal().unwrap();
+        course.advance().unwrap();
+    }
+    course
+}
+
+#[test]
+fn every_incorrect_answer_of_every_lesson_has_a_reason() {
+    for lesson in course() {
+        let played = play(&lesson, &in_tree_registry()).unwrap();
+        let mut course = open(&lesson.id, 1);
+        for (question, played) in lesson.questions.iter().zip(&played.questions) {
+            let answers = incorrect_answers(question, &played.answer);
+            assert!(!answers.is_empty(), "{}", question.ask);
+            for answer in answers {
+                let reason = reason(&mut course, &answer);
+                println!("{} | {} | {answer}\n{reason}", lesson.id, question.answer.text());
+                assert!(!reason.is_empty(), "{}: {}: {answer}", lesson.id, question.ask);
+            }
+            println!(
+                "{} | CORRECT\n{}",
+                lesson.id,
+                explain_correct(&question.answer, &played.lesson_state).join("\n")
+            );
+            course.reveal().unwrap();
+            if !course.is_done() {
+                course.advance().unwrap();
+            }
+        }
+    }
+}
+
+#[test]
+fn reasons_state_the_facts_of_the_lessons_manifests() {
+    let cases: &[(&str, usize, &str, &[&str])] = &[
+        ("queues", 1, "report-job", &["report-job has priority 0", "priority 1000"]),
+        ("queues", 2, "3", &["web is Pending", "NodeResourcesFit rejects node-1"]),
+        ("backoff", 1, "backoff", &["Unschedulable", "NodeResourcesFit"]),
+        ("backoff", 2, "unschedulable", &["NodeAdd", "node-2", "returned Queue"]),
+        ("backoff", 3, "yes", &["popped from backoffQ"]),
+        ("gates", 1, "1", &["example.com/quota"]),
+        ("filter", 1, "5", &["only 4 nodes"]),
+        ("filter", 1, "0", &["node-4 passes"]),
+        ("filter", 2, "yes", &["UnschedulableAndUnresolvable"]),
+        ("score", 2, "node-1", &["NodeResourcesFit scores it 60 and the best node 90"]),
+        ("node-affinity", 2, "none", &["nothing evicts it"]),
+        ("ports", 1, "node-2", &["NodePorts rejects node-2", "8080"]),
+        ("spread", 2, "PodTopologySpread", &["Not run"]),
+        ("preemption", 1, "catalog", &["only on node-1", "10 on node-2", "node-1 with 100"]),
+        ("preemption", 1, "batch-1", &["If batch-2 stays on node-2", "Insufficient cpu"]),
+        ("preemption", 2, "yes", &["Nominated to node-2"]),
+        ("budgets", 1, "report-job", &["PDB violations"]),
+        ("budgets", 2, "checkout-1", &["checkout-1 has priority 1000", "below 1000"]),
+        ("volumes", 1, "disk-1", &["NodeResourcesFit rejects node-1"]),
+        ("devices", 1, "gpu-0", &["node-1/gpu-0 is unusable", "node-2/gpu-0 is unusable"]),
+        ("gangs", 1, "none", &["only 2 of its pods exist"]),
+        ("gangs", 3, "Success", &["GangScheduling returns Wait"]),
+        ("profiles", 3, "1", &["no profile is named missing"]),
+        ("hints", 2, "yes", &["NodeAdd", "returned Skip"]),
+        ("hints", 3, "UnschedulableTimeout", &["at 10s", "no UnschedulableTimeout event"]),
+        ("reading", 2, "NodePorts, NodeAffinity", &["NodePorts rejects no node", "rejects node-4"]),
+        ("reading", 3, "yes", &["NodeResourcesFit rejects node-1"]),
+    ];
+    let mut missing = Vec::new();
+    for (id, question, answer, facts) in cases {
+        let reason = reason(&mut open(id, *question), answer);
+        let absent = facts.iter().filter(|fact| !reason.contains(**fact));
+        missing.extend(absent.map(|fact| format!("{id} {question}, {answer}: no {fact:?} in {reason:?}")));
+    }
+    assert!(missing.is_empty(), "{}", missing.join("\n"));
+}
+
+/// Custom lessons can use any function on any object, so this evaluates them all in the built-in clusters.
+#[test]
+fn every_function_explains_every_value_that_it_returns() {
+    let mut unused: Vec<&str> = FUNCTIONS.iter().map(|function| function.name).collect();
+    for lesson in course() {
+        for question in play(&lesson, &in_tree_registry()).unwrap().questions {
+            let state = &question.lesson_state;
+            for function in FUNCTIONS {
+                for (pod, _) in state.objects.pods.iter() {
+                    let arguments = function.arguments.iter().map(|parameter| match *parameter {
+                        "POD" => &*pod.name,
+                        "NODE" => "node-1",
+                        "PLUGIN" => "NodeResourcesFit",
+                        "LABEL" => "zone",
+                        "N" => "1",
+                        "NAME" => "db-data",
+                        "CLAIM" => "trainer-gpu",
+                        "KIND" => "Pod",
+                        other => panic!("no sample value for {other}"),
+                    });
+                    let text = format!("{}({})", function.name, arguments.collect::<Vec<_>>().join(", "));
+                    let expression = Expression::parse(&text).unwrap();
+                    let Ok(value) = expression.evaluate(state) else { continue };
+                    unused.retain(|name| *name != function.name);
+                    assert!(!explain_correct(&expression, state).is_empty(), "{}: {text}", lesson.id);
+                    for answer in ["none", "node-2", "web", "0", "7"] {
+                        let is_explained = || !explain_incorrect(&expression, state, answer).is_empty();
+                        assert!(value.is(answer) != Some(false) || is_explained(), "{}: {text}", lesson.id);
+                    }
+                }
+            }
+        }
+    }
+    assert!(unused.is_empty(), "{unused:?}");
+}
