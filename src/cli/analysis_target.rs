@@ -209,6 +209,7 @@ pub(super) fn assemble_live(
         name: format!("context {context}").into(),
         start: setup::START,
         controllers: args.input.controllers.settings()?,
+        is_grouping: true,
         prepare: Box::new(|_, _, _| {}),
     };
     drop(dump);

@@ -111,6 +111,7 @@ pub(super) fn build(
         name,
         start: START,
         controllers,
+        is_grouping: true,
         prepare: Box::new(|_, _, _| {}),
     };
     let mut setup = setup::assemble(configuration, inputs, &args, record, mode, program)?;

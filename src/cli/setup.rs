@@ -142,6 +142,8 @@ pub(super) fn build_prepared(
         name,
         start,
         controllers: args.controllers.settings()?,
+        // Within a pod group cycle, no step would end with the pods of the sample's gang waiting at Permit.
+        is_grouping: mode == RunMode::Headless || with_gates.gates.list == args.gates.list,
         prepare: Box::new(prepare),
     };
     assemble(configuration, inputs, args, record, mode, program)
@@ -160,6 +162,8 @@ pub(super) struct SandboxInputs<'a> {
     pub start: Time,
     /// The settings of the optional controllers, if they are requested.
     pub controllers: Option<ControllerSettings>,
+    /// Whether the pods of a group share one scheduling cycle, as in kube-scheduler.
+    pub is_grouping: bool,
     /// The callback that modifies the configuration and the cluster first.
     pub prepare: Box<Prepare<'a>>,
 }
@@ -173,7 +177,7 @@ pub(super) fn assemble(
     mode: RunMode,
     program: &Program,
 ) -> anyhow::Result<Setup> {
-    let SandboxInputs { input, name, start, controllers: settings, prepare } = inputs;
+    let SandboxInputs { input, name, start, controllers: settings, is_grouping, prepare } = inputs;
     let LoadedInput { mut loaded, sources, files } = input;
     if loaded.report.documents == 0 {
         // Most likely the command that should have produced the input failed.
@@ -224,7 +228,7 @@ pub(super) fn assemble(
     notes.extend(rejections::notes(api.rejections()));
     notes.extend(configuration_notes);
     notes.extend(dump_notes);
-    let options = options(&configuration, args.seed, mode);
+    let options = SchedulerOptions { is_grouping, ..options(&configuration, args.seed, mode) };
     let header = Header::new(&configuration, &options, start, &name);
     let (recorder, input_log) = start_recording(record, &header, mode, program)?.unzip();
     let (input_log, recording_control) = match (mode, header) {

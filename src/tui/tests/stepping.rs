@@ -3,8 +3,11 @@
 use std::sync::Arc;
 
 use schedscope_api::NamespacedName;
-use schedscope_sandbox::testkit::Rig;
+use schedscope_sandbox::testkit::plugins::Calls;
+use schedscope_sandbox::testkit::sandboxes::build;
 use schedscope_sandbox::{Sandbox, sample};
+use schedscope_scheduler::SchedulerOptions;
+use schedscope_scheduler::config::FeatureGates;
 use schedscope_session::{RunState, SessionView};
 use schedscope_tui::action::Action;
 use schedscope_tui::panes::cycle::CyclePane;
@@ -20,9 +23,10 @@ const LARGE: (u16, u16) = (200, 60);
 
 /// Returns the sample cluster after a number of cycles.
 fn sample_after(n_cycles: usize) -> Sandbox {
-    let config = "{apiVersion: kubescheduler.config.k8s.io/v1, kind: KubeSchedulerConfiguration}";
-    let mut sandbox =
-        Rig::with_gates([], config, &sample::feature_gates("")).apply(sample::TEXT).sandbox().clone();
+    let gates = FeatureGates::parse(&sample::feature_gates("")).unwrap();
+    let options =
+        SchedulerOptions { gates, is_grouping: false, is_tracing: true, ..SchedulerOptions::default() };
+    let mut sandbox = build(sample::TEXT, None, &Calls::default(), options);
     for _ in 0..n_cycles {
         assert!(sandbox.step_cycle());
     }

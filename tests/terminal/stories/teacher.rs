@@ -24,7 +24,7 @@ fn each_phase_takes_one_key_and_shows_its_outcome() {
 }
 
 #[test]
-fn ten_keys_show_scoring_rejection_preemption_backoff_and_permit() {
+fn nine_keys_show_scoring_rejection_preemption_backoff_and_permit() {
     let mut story = start();
     story.press("n").sees(&["Score: c-2 wins", "★ c-2", "Filter: 7 of 12 fit", "untolerated taint"]);
     story.press("n").sees(&["bound to b-4"]);
@@ -32,9 +32,8 @@ fn ten_keys_show_scoring_rejection_preemption_backoff_and_permit() {
     story.press("n").sees(&["cycle 4"]);
     story.press("n").sees(&["bound to c-4"]);
     story.press("n").sees(&["nominated to a-3, preempting batch/nightly-1", "backoffQ 1"]);
-    story.press("n").sees(&["group ml/train"]);
     story.press("n").sees(&["ml/train-1", "at Permit by GangScheduling"]);
     story.press("n").sees(&["ml/train-2", "at Permit by GangScheduling"]);
     story.press("n").sees(&["ml/train-3", "bound to a-4"]);
-    assert_eq!(story.finish(), 10);
+    assert_eq!(story.finish(), 9);
 }

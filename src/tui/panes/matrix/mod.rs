@@ -576,7 +576,8 @@ impl Pane for MatrixPane {
         };
         let sections =
             [(options, model)].into_iter().chain(rejected.iter().map(|(options, model)| (options, model)));
-        let rows = sections.flat_map(|(options, model)| model.rows.iter().map(|row| (options.kind, row)));
+        let rows =
+            sections.flat_map(|(options, model)| model.rows.iter().map(move |row| (options.kind, row)));
         let rows = rows.map(|(kind, row)| match *row {
             MatrixRow::Node(index) => {
                 format!("{}: {}", node_name(trace, kind, index), label(kind, index).unwrap_or_default())
