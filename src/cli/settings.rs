@@ -13,7 +13,6 @@ use crate::cli::directories;
 use crate::recording::secret_file;
 use crate::tui::file_error::{self, FileError};
 use crate::tui::keymap::load::KeymapSource;
-use crate::tui::layout::SavedLayout;
 use crate::tui::settings::{Appearance, SettingError, Settings, SettingsSource, SourceError};
 use crate::tui::suggest::nearest;
 use crate::tui::theme::ColorDepth;
@@ -43,8 +42,6 @@ pub(super) enum SettingsError {
     UnknownTheme { location: String, name: String, hint: String, available: Vec<String> },
     #[error("{location}: {key}: {error}")]
     Invalid { location: String, key: &'static str, error: SettingError },
-    #[error("Cannot determine the settings directory: set HOME.")]
-    NoDirectory,
 }
 
 /// The sources of the console's appearance: the command line, the environment and the settings files.
@@ -107,11 +104,6 @@ impl SettingsFiles {
             depth,
             has_mouse,
         })
-    }
-
-    /// Returns the path of the user's saved layout.
-    fn layout_file(&self) -> Option<PathBuf> {
-        self.directory.as_ref().map(|directory| directory.join("layout.toml"))
     }
 
     /// Loads the user's themes.
@@ -192,17 +184,10 @@ impl SettingsSource for SettingsFiles {
             keymap_source.files.push((file, text));
         }
         let keymap = keymap_source.read().map_err(SettingsError::Keymap)?;
-        let saved_layout = match self.layout_file() {
-            Some(path) => read_optional(&path)?
-                .map(|text| SavedLayout::parse(&path.display().to_string(), &text))
-                .transpose()?,
-            None => None,
-        };
-        let layout = settings.layout(saved_layout).map_err(|error| invalid("layout", error))?;
+        let layout = settings.layout().map_err(|error| invalid("layout", error))?;
         Ok(Appearance {
             depth: self.depth,
             layout,
-            saved_layout,
             theme,
             themes,
             keymap,
@@ -234,18 +219,6 @@ impl SettingsSource for SettingsFiles {
             .open(&part)
             .and_then(|mut file| file.write_all(text.as_bytes()));
         Ok(written.and_then(|()| fs::rename(&part, path)).map_err(io_error)?)
-    }
-
-    fn save_layout(&self, text: &str) -> Result<PathBuf, SourceError> {
-        let path = self.layout_file().ok_or(SettingsError::NoDirectory)?;
-        let io_error = |error| SettingsError::Io { path: path.clone(), error };
-        if let Some(directory) = path.parent() {
-            fs::create_dir_all(directory).map_err(io_error)?;
-        }
-        // Write and rename, so that the file is replaced atomically.
-        let part = path.with_extension("toml.part");
-        fs::write(&part, text).and_then(|()| fs::rename(&part, &path)).map_err(io_error)?;
-        Ok(path)
     }
 }
 

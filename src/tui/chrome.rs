@@ -10,7 +10,6 @@ use schedscope_api::time::human_duration;
 use schedscope_api::{Duration, Kind};
 use schedscope_cluster::engine::Mode;
 use schedscope_cluster::leadership::Leadership;
-use schedscope_recording::recorder::RecorderStats;
 use schedscope_session::{ForkView, RunState, SessionView};
 
 use crate::input;
@@ -119,7 +118,7 @@ fn left_segments(cx: &ChromeCx<'_>) -> Vec<Segment> {
     };
     let times = cx.glyphs.times;
     let mut segments = vec![
-        Segment { rank: 7, line: Line::styled("schedscope", style(Role::StatusBarName)) },
+        Segment { rank: 9, line: Line::styled("schedscope", style(Role::StatusBarName)) },
         labeled(
             if view.fork_view.is_some() { 0 } else { 5 },
             session_label(view),
@@ -164,7 +163,7 @@ fn left_segments(cx: &ChromeCx<'_>) -> Vec<Segment> {
             segments.insert(3, Segment { rank: 0, line: Line::styled(text, style(Role::Warning)) });
         } else if let Some(rate) = live.rate {
             let n: u64 = live.counts.iter().map(|(_, n)| n).sum();
-            segments.push(labeled(3, "agree", &format!("{rate:.1} % of {n}"), cx));
+            segments.push(labeled(3, "agreement", &format!("{rate:.1}% of {n}"), cx));
         }
     }
     segments.extend(input::controllers(view).map(|controllers| labeled(2, "controllers", &controllers, cx)));
@@ -173,7 +172,7 @@ fn left_segments(cx: &ChromeCx<'_>) -> Vec<Segment> {
         let label = stopped.split(" at ").next().unwrap_or_default();
         segments.push(Segment { rank: 2, line: Line::styled(label.to_owned(), style(Role::Warning)) });
     }
-    segments.extend(position(cx).map(|line| Segment { rank: 1, line }));
+    segments.extend(position(cx));
     segments.extend(recorder(cx));
     if cx.is_redraw_pending {
         segments.push(Segment { rank: 1, line: Line::styled("updating", style(Role::Warning)) });
@@ -215,48 +214,44 @@ fn whole_secs(duration: Duration) -> Duration {
     Duration::from_secs(duration.as_secs())
 }
 
-/// Returns the recording indicator, if the session is being recorded: the input count, waits for the file, or
-/// a failure.
+/// Returns the recording indicator, if the session is being recorded.
 fn recorder(cx: &ChromeCx<'_>) -> Option<Segment> {
     let recorder = cx.view.recorder.as_ref()?;
     let sign = if cx.glyphs.is_ascii { "*" } else { "●" };
     let (text, role) = match &recorder.failure {
-        Some(_) => (format!("{sign} rec failed"), Role::Error),
+        Some(_) => (format!("{sign} recording failed"), Role::Error),
         None => {
-            let RecorderStats { inputs, waits, .. } = recorder.stats;
-            let waited = if waits == 0 { String::new() } else { format!(" waited {waits}") };
-            (format!("{sign} rec {inputs}{waited}"), Role::Warning)
+            let slow = if recorder.stats.waits == 0 { "" } else { " (slow disk)" };
+            (format!("{sign} recording{slow}"), Role::Warning)
         }
     };
     Some(Segment { rank: 1, line: Line::styled(text, cx.theme.style(role)) })
 }
 
-/// Returns the position in the history, or `None` at the end of the only branch.
-fn position(cx: &ChromeCx<'_>) -> Option<Line<'static>> {
+/// Returns where in the history the screen is. Empty at the end of the only branch.
+fn position(cx: &ChromeCx<'_>) -> Vec<Segment> {
     let position = &cx.view.position;
-    let mut text = String::new();
+    let segment = |text: String| Segment { rank: 1, line: Line::styled(text, cx.theme.style(Role::Warning)) };
+    let mut segments = Vec::new();
     let is_live = cx.view.live.is_some() && cx.view.fork_view.is_none();
-    if position.is_past() || (position.is_recorded && !is_live) {
-        let word = if position.is_recorded { "at" } else { "past" };
-        text = format!("{word} {}/{}", position.index, position.end);
-        if position.phases_inside > 0 {
-            text.push_str(&format!("+{}", position.phases_inside));
-        }
+    if position.is_recorded && cx.view.live.is_none() {
+        segments.push(segment(format!("replayed {}%", position.index * 100 / position.end.max(1))));
+    } else if position.is_past() {
+        segments.push(segment("rewound".to_owned()));
     }
     if position.n_branches > 1 && !is_live {
-        let gap = if text.is_empty() { "" } else { " " };
-        text.push_str(&format!("{gap}branch {}", position.branch));
+        segments.push(segment(format!("branch {}", position.branch)));
     }
-    (!text.is_empty()).then(|| Line::styled(text, cx.theme.style(Role::Warning)))
+    segments
 }
 
-/// Returns the label and the number of bound pods. A session that only observes has bound nothing.
+/// Returns the label and the number of the pods bound in this session. A session that only observes binds none.
 pub(crate) fn bound_count(view: &SessionView) -> (&'static str, u64) {
     let counts = &view.scheduler.counts;
     match view.live.as_ref().filter(|_| view.fork_view.is_none()) {
         Some(live) if live.armed_periods.is_empty() => ("predicted", counts.bound + counts.binding as u64),
-        Some(live) => ("bound", live.operator.n_bound),
-        None => ("bound", counts.bound),
+        Some(live) => ("newly bound", live.operator.n_bound),
+        None => ("newly bound", counts.bound),
     }
 }
 
@@ -268,7 +263,7 @@ fn right_segments(n_log_dropped: u64, cx: &ChromeCx<'_>) -> Vec<Segment> {
         labeled(3, "cycle", &counts.cycles.to_string(), cx),
         labeled(6, bound, &n_bound.to_string(), cx),
         labeled(2, "pending", &input::count(cx.view, Kind::Pod, pending), cx),
-        labeled(8, "nodes", &input::count(cx.view, Kind::Node, counts.nodes), cx),
+        labeled(7, "nodes", &input::count(cx.view, Kind::Node, counts.nodes), cx),
     ];
     if let n @ 1.. = cx.view.scheduler.foreign_pods.len() {
         // The name of a live cluster is more important.
@@ -276,7 +271,7 @@ fn right_segments(n_log_dropped: u64, cx: &ChromeCx<'_>) -> Vec<Segment> {
         segments.insert(3, labeled(rank, "not evaluated", &n.to_string(), cx));
     }
     if counts.preempted > 0 {
-        segments.push(labeled(9, "evicted", &counts.preempted.to_string(), cx));
+        segments.push(labeled(8, "evicted", &counts.preempted.to_string(), cx));
     }
     if n_log_dropped > 0 {
         let line = Line::styled(format!("{n_log_dropped} log lines dropped"), cx.theme.style(Role::Warning));
@@ -299,56 +294,31 @@ fn clock(elapsed: Duration) -> String {
     format!("{:02}:{:02}:{:02}", secs / 3600, secs / 60 % 60, secs % 60)
 }
 
-/// The panes whose tabs show counts. If space is short, the last ones lose their counts first.
-const PANES_WITH_COUNTS: [PaneId; 5] =
-    [PaneId::Queues, PaneId::Waiting, PaneId::Matrix, PaneId::Nodes, PaneId::Cycle];
-
-/// The form of the pane names in the tabs.
-#[derive(Clone, Copy)]
-enum Names {
-    Whole,
-    Short,
-    None,
-}
-
-/// Draws the tabs and returns their areas. `counts` has one entry per pane, in pane order.
+/// Draws the tabs and returns their areas. If space is short, the longest names are truncated first.
 pub fn tabs(
     area: Rect,
     buf: &mut Buffer,
     visible: &[PaneId],
     focus: PaneId,
-    counts: &[String],
     cx: &ChromeCx<'_>,
 ) -> Vec<(PaneId, Rect)> {
-    let all = PaneId::of(cx.view.live.is_some());
-    let labels = |counted: &[PaneId], names: Names| -> Vec<String> {
-        all.iter()
-            .map(|id| {
-                let name = match names {
-                    _ if *id == focus => format!(" {}", id.as_str()),
-                    Names::Whole => format!(" {}", id.as_str()),
-                    Names::Short => format!(" {}", id.short_name()),
-                    Names::None => String::new(),
-                };
-                let count = counts.get(id.index()).filter(|count| counted.contains(id) && !count.is_empty());
-                let count = count.map(|count| format!(" {count}")).unwrap_or_default();
-                format!("{}{name}{count}", id.label())
-            })
-            .collect()
+    let mut all = PaneId::of(cx.view.live.is_some()).to_vec();
+    all.retain(|id| !id.label().is_empty() || *id == focus);
+    let name = |id: PaneId, max: usize| {
+        text::truncate(id.as_str(), if id == focus { usize::MAX } else { max }, cx.glyphs)
     };
-    let width =
-        |labels: &[String], gap: usize| labels.iter().map(|label| text::width(label) + gap).sum::<usize>();
-    let available = usize::from(area.width);
-    let whole = (0..=PANES_WITH_COUNTS.len())
-        .rev()
-        .map(|n| (labels(PANES_WITH_COUNTS.get(..n).unwrap_or_default(), Names::Whole), 2));
-    let (labels, gap) = whole
-        .chain([(labels(&[], Names::Short), 1)])
-        .find(|(labels, gap)| width(labels, *gap) <= available)
-        .unwrap_or_else(|| (labels(&[], Names::None), 2));
+    let width = |(gap, max): (u16, usize)| {
+        let tab = |id: &PaneId| match text::width(&name(*id, max)) {
+            0 => id.label().len(),
+            width => id.label().len() + 1 + width,
+        };
+        all.iter().map(|id| tab(id) + usize::from(gap)).sum::<usize>()
+    };
+    let mut forms = [(2, usize::MAX), (1, usize::MAX), (1, 7), (1, 6), (1, 5)].into_iter();
+    let (gap, max) = forms.find(|form| width(*form) <= usize::from(area.width)).unwrap_or((2, 0));
     let mut areas = Vec::new();
     let mut x = area.x + 1;
-    for (id, label) in all.iter().copied().zip(&labels) {
+    for id in all.iter().copied() {
         let role = if id == focus {
             Role::TabFocused
         } else if visible.contains(&id) {
@@ -356,9 +326,10 @@ pub fn tabs(
         } else {
             Role::Tab
         };
-        let end = cx.put(buf, x, area.y, area.right().saturating_sub(x), label, role);
+        let label = format!("{} {}", id.label(), name(id, max));
+        let end = cx.put(buf, x, area.y, area.right().saturating_sub(x), label.trim(), role);
         areas.push((id, Rect { x, y: area.y, width: end.saturating_sub(x), height: 1 }));
-        x = end.saturating_add(gap as u16);
+        x = end.saturating_add(gap);
     }
     areas
 }

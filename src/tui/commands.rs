@@ -35,7 +35,7 @@ pub use history::parse_duration;
 pub use invocation::CommandCx;
 use invocation::{Invocation, ParseResult, session};
 pub use manifest::ManifestError;
-pub use parsed::{FileKind, LayoutCommand, LessonCommand, ParsedCommand, Setting};
+pub use parsed::{FileKind, LessonCommand, ParsedCommand, Setting};
 
 /// The type of an argument, for completion.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -173,7 +173,7 @@ pub const COMMANDS: &[CommandInfo] = commands! {
     "disarm" "" [] "On a live cluster: disable writes" => live::disarm;
     "confirm" "[on|off]" [] "On a live cluster: require confirmation of each bind" => live::confirm;
     "theme" "NAME" [Theme] "Change the theme" => |call| Ok(ParsedCommand::Theme(call.single()?.to_owned()));
-    "layout" "operate|teach|debug|own|save" [Layout] "Change the pane layout, or save it as your own"
+    "layout" "operate|teach" [Layout] "Change the pane layout"
         => console::layout;
     "set" "SETTING VALUE" [Setting Setting] "Set ascii, mouse or reduced-motion for this session"
         => console::set;

@@ -266,7 +266,6 @@ impl Console {
                 Err(error) => self.shell.notify(NoticeLevel::Error, error.to_string()),
             },
             Effect::Copy(text) => self.terminal.copy(&text)?,
-            Effect::SaveLayout(text) => self.save_layout(&text),
             Effect::Mouse(is_on) => self.terminal.set_mouse(is_on)?,
             Effect::Redraw => self.terminal.invalidate(),
             Effect::Suspend => self.suspend()?,
@@ -279,22 +278,6 @@ impl Console {
         if !self.session.send(command) {
             self.shell.notify(NoticeLevel::Error, SESSION_ENDED);
         }
-    }
-
-    fn save_layout(&mut self, text: &str) {
-        let (level, notice) = match self.settings.as_ref().map(|settings| settings.save_layout(text)) {
-            Some(Ok(path)) => {
-                let path = path.display();
-                (
-                    NoticeLevel::Info,
-                    format!("Saved as {path}: :layout own, or layout = \"own\" in settings.toml."),
-                )
-            }
-            Some(Err(error)) => (NoticeLevel::Error, error.to_string()),
-            None => (NoticeLevel::Warning, "Applied to this session only: no settings directory.".to_owned()),
-        };
-        self.watch.ignore_own_write(Instant::now());
-        self.shell.notify(level, notice);
     }
 
     fn suspend(&mut self) -> Result<(), TuiError> {

@@ -169,7 +169,7 @@ fn informer_sections(live: &LiveView) -> Vec<Vec<String>> {
             .push(vec!["With permissions in one namespace, run: schedscope live -n NAMESPACE".to_owned()]);
     }
     let headings = [
-        ("Warning: These kinds are forbidden. The kinds pane shows the missing RBAC rules.", forbidden),
+        ("Warning: These kinds are forbidden. The informers pane shows the missing RBAC rules.", forbidden),
         ("Warning: These kinds are not synced. Failed requests are retried.", unsynced),
     ];
     for (heading, lines) in headings.into_iter().filter(|(_, lines)| !lines.is_empty()) {

@@ -218,7 +218,6 @@ impl Plain {
                 Err(error) => print(&error.to_string())?,
             },
             Effect::Copy(text) => print(&text)?,
-            Effect::SaveLayout(_) => print("Layouts cannot be saved in plain mode.")?,
             Effect::Quit => return Ok(Some(ExitReason::Quit)),
             Effect::Mouse(_) | Effect::Redraw | Effect::Suspend => {}
         }

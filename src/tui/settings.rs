@@ -11,7 +11,7 @@ use thiserror::Error;
 use crate::file_error::{FileError, position};
 use crate::keymap::Keymap;
 use crate::keymap::load::{KeymapSource, built_in};
-use crate::layout::{Preset as LayoutPreset, SavedLayout};
+use crate::layout::Preset as LayoutPreset;
 use crate::suggest::nearest_or_all;
 use crate::theme::library::Themes;
 use crate::theme::{ColorDepth, Theme};
@@ -40,15 +40,8 @@ pub struct Settings {
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 pub enum SettingError {
     /// `layout` names no layout.
-    #[error("unknown layout {0:?}{hint}", hint = nearest_or_all(.0, layout_names()))]
+    #[error("unknown layout {0:?}{hint}", hint = nearest_or_all(.0, LayoutPreset::ALL.map(LayoutPreset::as_str)))]
     UnknownLayout(String),
-    /// `layout` is `own`, but no layout was saved.
-    #[error("no saved layout: remove this line, then run :layout save to create one")]
-    NoSavedLayout,
-}
-
-fn layout_names() -> impl Iterator<Item = &'static str> {
-    LayoutPreset::ALL.map(LayoutPreset::as_str).into_iter().chain(["own"])
 }
 
 impl Settings {
@@ -69,18 +62,15 @@ impl Settings {
         Some(position(text, &table.get_ref().get(key)?.span()).0)
     }
 
-    /// Returns the configured layout with its name. `saved` is the user's saved layout.
+    /// Returns the configured layout, if any.
     ///
     /// # Errors
-    /// Returns an error if the name is unknown, or if it is `own` and no layout was saved.
-    pub fn layout(&self, saved: Option<SavedLayout>) -> Result<Option<(String, SavedLayout)>, SettingError> {
-        let Some(name) = &self.layout else { return Ok(None) };
-        let layout = match LayoutPreset::parse(name) {
-            Some(preset) => SavedLayout { preset, ..SavedLayout::default() },
-            None if name == "own" => saved.ok_or(SettingError::NoSavedLayout)?,
-            None => return Err(SettingError::UnknownLayout(name.clone())),
+    /// Returns an error if the name is unknown.
+    pub fn layout(&self) -> Result<Option<LayoutPreset>, SettingError> {
+        let parse = |name: &String| {
+            LayoutPreset::parse(name).ok_or_else(|| SettingError::UnknownLayout(name.clone()))
         };
-        Ok(Some((name.clone(), layout)))
+        self.layout.as_ref().map(parse).transpose()
     }
 }
 
@@ -101,10 +91,8 @@ pub struct Appearance {
     pub is_ascii: bool,
     /// Whether transient highlights are disabled.
     pub is_motion_reduced: bool,
-    /// The configured layout and its name, if any.
-    pub layout: Option<(String, SavedLayout)>,
-    /// The user's saved layout, if any.
-    pub saved_layout: Option<SavedLayout>,
+    /// The configured layout, if any.
+    pub layout: Option<LayoutPreset>,
     /// Warnings about ignored theme entries, one line each.
     pub warnings: Vec<String>,
 }
@@ -126,7 +114,6 @@ impl Appearance {
             is_ascii,
             is_motion_reduced: true,
             layout: None,
-            saved_layout: None,
             warnings: Vec::new(),
         }
     }
@@ -145,12 +132,6 @@ pub trait SettingsSource: fmt::Debug + Send + Sync {
     /// # Errors
     /// Returns the parse errors, one per line, each with its file and line number.
     fn read(&self) -> Result<Appearance, SourceError>;
-
-    /// Saves the user's layout and returns the file's path.
-    ///
-    /// # Errors
-    /// Returns an error if the file cannot be written.
-    fn save_layout(&self, text: &str) -> Result<PathBuf, SourceError>;
 
     /// Returns the saved command history, oldest first. Empty if there is none or it cannot be read.
     fn history(&self) -> Vec<String>;

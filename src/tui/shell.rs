@@ -24,9 +24,9 @@ use schedscope_session::{
 
 use crate::action::{Action, Context};
 use crate::chrome::SessionRole;
-use crate::commands::{CommandCx, FileKind, LayoutCommand, LessonCommand, ParsedCommand, Setting};
+use crate::commands::{CommandCx, FileKind, LessonCommand, ParsedCommand, Setting};
 use crate::keymap::{Key, Keymap, Target};
-use crate::layout::{Preset, SavedLayout, Splits};
+use crate::layout::Preset;
 use crate::lessons::{Course, CourseStep};
 use crate::log_lines::LogLines;
 use crate::overlays::arm::Arm;
@@ -67,7 +67,7 @@ use history::Direction;
 use lesson::{LessonOutcome, LessonPanel};
 use model::Model;
 pub use mouse::MouseInput;
-use mouse::{BorderDrag, ScreenMap};
+use mouse::ScreenMap;
 pub(crate) use overlay_stack::ExpectedInput;
 use overlay_stack::OverlayStack;
 use workspace::Workspace;
@@ -88,8 +88,6 @@ pub enum Effect {
     LoadFile(FileKind, String),
     /// Copy text to the clipboard.
     Copy(String),
-    /// Save this text as the user's layout.
-    SaveLayout(String),
     /// Enable or disable mouse capture.
     Mouse(bool),
     /// Clear the terminal and redraw everything.
@@ -107,7 +105,6 @@ pub struct Shell {
     overlays: OverlayStack,
     lesson: Option<LessonPanel>,
     screen: ScreenMap,
-    drag: Option<BorderDrag>,
     /// The number of the last canceled job, or 0 if there is none.
     canceled_job: u64,
     /// The effects of the input that is being handled.
@@ -128,8 +125,8 @@ impl Shell {
     ) -> Self {
         let model = Model::new(view, appearance);
         let mut workspace = Workspace::new(panes, &model);
-        if let Some(layout) = model.appearance.configured_layout() {
-            workspace.apply_layout(layout, &model);
+        if let Some(preset) = model.appearance.configured_layout {
+            workspace.arrangement.set_preset(preset);
         }
         Self {
             model,
@@ -137,7 +134,6 @@ impl Shell {
             overlays: OverlayStack::default(),
             lesson: None,
             screen: ScreenMap::default(),
-            drag: None,
             canceled_job: 0,
             effects: Vec::new(),
         }
@@ -145,7 +141,7 @@ impl Shell {
 
     /// Opens a course. The session must be at the start of the course's current lesson.
     pub fn open_course(&mut self, course: Course) {
-        self.workspace.apply_layout(SavedLayout { preset: Preset::Teach, splits: Splits::NONE }, &self.model);
+        self.workspace.arrangement.set_preset(Preset::Teach);
         self.focus_lesson_target(&course.step());
         self.lesson = Some(LessonPanel::new(course));
     }
@@ -186,6 +182,7 @@ impl Shell {
         self.overlays.on_view(&old, &self.model.view);
         if model::is_step(&old, &self.model.view) {
             self.workspace.following.on_step(self.workspace.selected.as_ref());
+            self.workspace.arrangement.is_stepping = true;
         }
         self.workspace.follow_selection(&self.model);
         if self.model.view.debug.stopped != old.debug.stopped && self.overlays.is_empty() {
@@ -255,8 +252,8 @@ impl Shell {
     pub fn reload_appearance(&mut self, mut appearance: Appearance) {
         self.overlays.close_message(SETTINGS_ERRORS_TITLE);
         let warnings = mem::take(&mut appearance.warnings);
-        if let Some(layout) = self.model.appearance.reload(appearance) {
-            self.workspace.apply_layout(layout, &self.model);
+        if let Some(preset) = self.model.appearance.reload(appearance) {
+            self.workspace.arrangement.set_preset(preset);
         }
         match warnings.first() {
             None => self.notify(NoticeLevel::Info, "Reloaded settings, keys and themes."),
@@ -339,12 +336,6 @@ impl Shell {
             (MouseInput::ScrollDown, true) => self.scroll_overlay([Action::HistoryNext, Action::SelectNext]),
             (_, true) => {}
             (MouseInput::Click, _) => self.click(position),
-            (MouseInput::Drag | MouseInput::Release, _) => {
-                if let Some(drag) = &mut self.drag {
-                    drag.move_to(position, &self.screen.places, &mut self.workspace.arrangement.splits);
-                }
-                self.drag.take_if(|_| input == MouseInput::Release);
-            }
             (MouseInput::ScrollUp, _) => self.scroll_pane(position, Action::SelectPrevious),
             (MouseInput::ScrollDown, _) => self.scroll_pane(position, Action::SelectNext),
             (MouseInput::ScrollLeft, _) => self.scroll_pane(position, Action::ScrollLeft),
@@ -358,14 +349,7 @@ impl Shell {
         if let Some(outcome) = self.lesson.as_mut().and_then(|lesson| lesson.click(position)) {
             return self.apply_lesson_outcome(outcome);
         }
-        let tab = self.screen.tab_at(position);
-        if tab.is_none() {
-            self.drag = BorderDrag::start(position, &self.screen.places);
-            if self.drag.is_some() {
-                return;
-            }
-        }
-        if let Some(id) = tab.or_else(|| self.screen.frame_at(position)) {
+        if let Some(id) = self.screen.tab_at(position).or_else(|| self.screen.frame_at(position)) {
             self.go_to_pane(id);
         }
         if let Some(id) = self.screen.contents_at(position) {
@@ -568,7 +552,7 @@ impl Shell {
             ParsedCommand::Show(id) => self.go_to_pane(id),
             ParsedCommand::Theme(name) => self.use_theme(&name),
             ParsedCommand::Set(setting) => self.change_setting(setting),
-            ParsedCommand::Layout(command) => self.change_layout(command),
+            ParsedCommand::Layout(preset) => self.workspace.arrangement.set_preset(preset),
             ParsedCommand::Lesson(command) => self.execute_lesson_command(command),
             ParsedCommand::Glossary(Some(term)) => self.explain_term(&term),
             ParsedCommand::Glossary(None) => self.explain_selection(),
@@ -642,7 +626,6 @@ impl Shell {
         } else if self.focused() == PaneId::Details {
             self.jump_back();
         } else {
-            self.workspace.arrangement.halves = None;
             self.workspace.following = Following::Cycle;
         }
     }
@@ -726,32 +709,6 @@ impl Shell {
         self.model.appearance.add_override(setting);
         if let Setting::Mouse(is_on) = setting {
             self.effects.push(Effect::Mouse(is_on));
-        }
-    }
-
-    fn change_layout(&mut self, command: LayoutCommand) {
-        let arrangement = &mut self.workspace.arrangement;
-        match (command, self.model.appearance.saved_layout) {
-            (LayoutCommand::Preset(preset), _) => {
-                arrangement.is_zoomed = false;
-                self.workspace.apply_layout(SavedLayout { preset, splits: Splits::NONE }, &self.model);
-                self.notify(NoticeLevel::Info, format!("layout {}", preset.as_str()));
-            }
-            (LayoutCommand::Restore, Some(layout)) => {
-                self.workspace.apply_layout(layout, &self.model);
-                self.notify(NoticeLevel::Info, "layout own");
-            }
-            (LayoutCommand::Restore, None) => {
-                self.notify(
-                    NoticeLevel::Warning,
-                    "No saved layout: run :layout save to save the current one.",
-                );
-            }
-            (LayoutCommand::Save, _) => {
-                let layout = SavedLayout { preset: arrangement.preset, splits: arrangement.splits };
-                self.model.appearance.saved_layout = Some(layout);
-                self.effects.push(Effect::SaveLayout(layout.to_text()));
-            }
         }
     }
 

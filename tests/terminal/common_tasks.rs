@@ -101,21 +101,19 @@ fn one_of_five_thousand_nodes_is_found_by_a_part_of_its_name() {
 }
 
 #[test]
-fn term_is_looked_up_and_a_saved_layout_is_restored() {
+fn term_is_looked_up_and_the_layout_is_read_from_the_settings() {
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().display().to_string();
     let mut terminal = PtyCommand::new(&["--settings", &path]).start();
     terminal.wait_console();
     terminal.send(":help backoffQ\r").wait_text("podInitialBackoffSeconds");
     terminal.send("\x1b").wait_gone("podInitialBackoffSeconds");
-    terminal.send(":layout debug\r").wait_gone("backoffQ is empty");
-    terminal.send(":layout save\r").wait_text("layout.toml");
     terminal.send("q");
     assert_eq!(terminal.wait_exit(), 0);
-    std::fs::write(directory.path().join("settings.toml"), "layout = \"own\"\n").unwrap();
+    std::fs::write(directory.path().join("settings.toml"), "layout = \"teach\"\n").unwrap();
     let mut again = PtyCommand::new(&["--settings", &path]).start();
     again.wait_console().wait_text("cycle 0");
-    assert!(!again.text().contains("backoffQ is empty"), "{}", again.text());
+    again.send("n").wait_text("╮╭ matrix");
     again.send("q");
     assert_eq!(again.wait_exit(), 0);
 }

@@ -30,14 +30,14 @@ fn commands_print_lines_without_escape_sequences() {
     let (printed, code) = plain(&["sandbox"], &["cycle", "cycle", "back cycle", ":cycle", "where", "quit"]);
     assert_eq!(code, Some(0));
     assert!(!printed.contains('\x1b'), "{printed:?}");
-    assert!(printed.starts_with("sample, paused, time 0ms: cycle 0, 0 bound"), "{printed}");
+    assert!(printed.starts_with("sample, paused, time 0ms: cycle 0, 0 newly bound"), "{printed}");
     let attempts: Vec<&str> = printed.lines().filter(|line| line.starts_with("Cycle ")).collect();
     assert_eq!(attempts.len(), 4, "{printed}");
     assert!(attempts[0].starts_with("Cycle 1, shop/search-3: bound to c-2"), "{printed}");
     assert!(attempts[1].starts_with("Cycle 2, kube-system/log-agent-b-4: "), "{printed}");
     assert!(attempts[2].starts_with("Cycle 1, "), "one step back: {printed}");
     assert_eq!(attempts[3], attempts[1], "the same again: {printed}");
-    assert!(printed.contains("cycle 2, 2 bound, "), "{printed}");
+    assert!(printed.contains("cycle 2, 2 newly bound, "), "{printed}");
 }
 
 #[test]

@@ -18,7 +18,7 @@ fn a_bundled_recording_is_played_stepped_and_searched() {
     terminal.send(":next preemption\r").wait_text("cycle 1").wait_text("evicted 1");
     terminal.send(":goto final state\r").wait_text("evicted 3");
     terminal.send("n").wait_text("the recording ends here");
-    terminal.send(":back start\r").wait_text("at 0/");
+    terminal.send(":back start\r").wait_text("replayed 0%");
     terminal.send(":search critical-2\r").wait_text("critical-2");
     terminal.send(":fork\r").wait_text("branch 1");
     terminal.send("q");
@@ -44,7 +44,7 @@ fn session_is_recorded_from_the_console_and_replayed() {
     let mut terminal = PtyCommand::new(&[]).size(160, 40).start();
     terminal.wait_console();
     terminal.send("nn").wait_text("cycle 2");
-    terminal.send(&*format!(":record {name}\r")).wait_text("rec ");
+    terminal.send(&*format!(":record {name}\r")).wait_text(" recording");
     terminal.send("n").wait_text("cycle 3");
     terminal.send(":mark here it is\r").wait_text("marked as");
     terminal.send("R").wait_text("recorded ");

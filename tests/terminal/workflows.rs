@@ -78,7 +78,7 @@ fn teacher_steps_through_a_cycle_and_runs_a_lesson() {
         let mut terminal = PtyCommand::new(&flags).size(80, 24).env("COLORTERM", "truecolor").start();
         terminal.wait_console();
         assert!(backgrounds.contains(&background(&terminal)), "{theme}: {}", background(&terminal));
-        terminal.send(":layout teach\r").wait_text("2 cycle").wait_text("matrix").wait_gone("backoffQ");
+        terminal.send(":layout teach\r").wait_text("2 cycle");
         // Each key steps one phase. Stepping back restores the previous screen.
         terminal.send("s").wait_text("next: PreFilter");
         terminal.send("s").wait_text("next: Filter");
@@ -201,7 +201,7 @@ fn plugin_author_breaks_on_a_rejection_and_replays_it() {
     std::fs::write(&cluster, nodes + &pod("even-0", "") + &pinned).unwrap();
 
     let mut terminal = custom_program(&["sandbox", "-f", &cluster]);
-    terminal.send(&*format!(":record {recording}\r")).wait_text("rec ");
+    terminal.send(&*format!(":record {recording}\r")).wait_text(" recording");
     // Run until the plugin rejects a node. The session stops after the whole Filter phase.
     terminal.send(":break plugin == EvenNumbers && code == UnschedulableAndUnresolvable\r");
     terminal.wait_text("breakpoint 1: plugin");

@@ -163,7 +163,7 @@ fn words(command: &str, kind: Arg, previous: &[&str], typed: &str, cx: &CommandC
         }
         Arg::NodeSetting => owned(&["cpu=", "memory=", "zone=", "pods="]),
         Arg::Occurrence => owned(&["marker", "failure", "preemption", "match", "pod"]),
-        Arg::Layout => owned(&["operate", "teach", "debug", "own", "save"]),
+        Arg::Layout => owned(&["operate", "teach"]),
         Arg::Term => {
             glossary::session_entries(&cx.view.scheduler).map(|entry| entry.term.to_owned()).collect()
         }

@@ -2,22 +2,18 @@
 
 use super::error::CommandLineError;
 use super::invocation::{Invocation, ParseResult};
-use super::parsed::{LayoutCommand, LessonCommand, ParsedCommand, Setting};
+use super::parsed::{LessonCommand, ParsedCommand, Setting};
 use crate::action::Action;
 use crate::layout::Preset;
 use crate::panes::PaneId;
 use crate::suggest::nearest;
 
 pub(super) fn layout(call: &Invocation<'_>) -> ParseResult {
-    Ok(ParsedCommand::Layout(match call.args {
-        ["own"] => LayoutCommand::Restore,
-        ["save"] => LayoutCommand::Save,
-        [name] => LayoutCommand::Preset(Preset::parse(name).ok_or_else(|| {
-            let valid = Preset::ALL.map(Preset::as_str).into_iter().chain(["own", "save"]);
-            CommandLineError::UnknownLayout { name: (*name).to_owned(), hint: nearest(name, valid) }
-        })?),
-        _ => return Err(call.usage_with("operate, teach, debug, own or save")),
-    }))
+    let [name] = call.args else { return Err(call.usage_with("operate or teach")) };
+    Preset::parse(name).map(ParsedCommand::Layout).ok_or_else(|| CommandLineError::UnknownLayout {
+        name: (*name).to_owned(),
+        hint: nearest(name, Preset::ALL.map(Preset::as_str)),
+    })
 }
 
 pub(super) fn show(call: &Invocation<'_>) -> ParseResult {

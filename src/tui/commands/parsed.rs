@@ -39,8 +39,8 @@ pub enum ParsedCommand {
     Theme(String),
     /// Changes a setting until the console exits.
     Set(Setting),
-    /// Changes or saves the layout.
-    Layout(LayoutCommand),
+    /// Changes the layout.
+    Layout(layout::Preset),
     /// Runs a lesson command.
     Lesson(LessonCommand),
     /// Defines a term, or the terms of the selection if none is given.
@@ -58,17 +58,6 @@ pub enum FileKind {
     Manifest,
     /// A `KubeSchedulerConfiguration`.
     Config,
-}
-
-/// A layout command.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum LayoutCommand {
-    /// Switches to a preset.
-    Preset(layout::Preset),
-    /// Switches to the saved layout.
-    Restore,
-    /// Saves the current layout.
-    Save,
 }
 
 /// A lesson command.

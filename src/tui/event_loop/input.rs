@@ -87,8 +87,6 @@ const fn mouse_input(event: &MouseEvent) -> Option<MouseInput> {
         MouseEventKind::ScrollDown => Some(MouseInput::ScrollDown),
         MouseEventKind::ScrollLeft => Some(MouseInput::ScrollLeft),
         MouseEventKind::ScrollRight => Some(MouseInput::ScrollRight),
-        MouseEventKind::Drag(MouseButton::Left) => Some(MouseInput::Drag),
-        MouseEventKind::Up(MouseButton::Left) => Some(MouseInput::Release),
         MouseEventKind::Down(_) | MouseEventKind::Up(_) | MouseEventKind::Drag(_) | MouseEventKind::Moved => {
             None
         }

@@ -19,8 +19,6 @@ pub(super) struct SettingsWatch {
     changes: UnboundedReceiver<()>,
     /// When to reload the files.
     due: Option<Instant>,
-    /// The time until which changes are attributed to the console's own writes.
-    ignore_until: Option<Instant>,
 }
 
 impl SettingsWatch {
@@ -52,12 +50,12 @@ impl SettingsWatch {
                 log_watch_error(&error);
             }
         }
-        Self { _watcher: watcher, directories: directories.to_vec(), changes, due: None, ignore_until: None }
+        Self { _watcher: watcher, directories: directories.to_vec(), changes, due: None }
     }
 
     /// Recreates the watches, because directories may have been created and symlinks retargeted.
     fn renew(&mut self) {
-        *self = Self { due: self.due, ignore_until: self.ignore_until, ..Self::new(&self.directories) };
+        *self = Self { due: self.due, ..Self::new(&self.directories) };
     }
 
     /// Waits for a change.
@@ -70,15 +68,7 @@ impl SettingsWatch {
     /// Records a change at `now` and schedules a reload.
     pub(super) fn record_change(&mut self, now: Instant) {
         while self.changes.try_recv().is_ok() {}
-        if self.ignore_until.is_none_or(|until| until < now) {
-            self.due = Some(now + DEBOUNCE);
-        }
-    }
-
-    /// Ignores the change events from a file that the console has just written.
-    pub(super) fn ignore_own_write(&mut self, now: Instant) {
-        self.ignore_until = Some(now + DEBOUNCE);
-        self.renew();
+        self.due = Some(now + DEBOUNCE);
     }
 
     /// Returns when to reload the files.

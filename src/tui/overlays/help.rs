@@ -269,7 +269,6 @@ fn symbols(glyphs: &Glyphs) -> Vec<(String, String)> {
         (glyphs.tie, "same score as the chosen node"),
         (glyphs.arrow, "the node that a pod is nominated to"),
         ("sysnode", "the priority of system-node-critical"),
-        ("past 4/9+2", "rewound to step 4 of 9, plus 2 phases"),
         ("updating", "a command or a pane is still being computed"),
     ]
     .map(|(sign, meaning)| (sign.to_owned(), meaning.to_owned()))

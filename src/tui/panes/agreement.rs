@@ -19,11 +19,11 @@ use schedscope_cluster::view::LiveView;
 
 use super::find::Find;
 use super::informers::{put_details, put_details_below};
-use super::{Cx, Outcome, Pane, PaneId, Request, Subject, names};
+use super::{Content, Cx, Outcome, Pane, PaneId, Request, Subject, names};
 use crate::action::{Action, Context};
 use crate::theme::Role;
 use crate::widgets::cursor::Cursor;
-use crate::widgets::table::{Column, Row, Table, Width, cell, flexible_width, spans};
+use crate::widgets::table::{self, Column, Row, Table, cell, spans};
 use crate::widgets::{frame, text};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -47,7 +47,7 @@ impl Mode {
             Self::Compared => "compared",
             Self::Differing => "differing",
             Self::Open => "open",
-            Self::Mutations => "done",
+            Self::Mutations => "writes",
         }
     }
 
@@ -263,23 +263,32 @@ impl Pane for AgreementPane {
     }
 
     fn title(&self, cx: &Cx<'_>) -> Line<'static> {
-        let Some(live) = &cx.view.live else { return Line::from("agree") };
+        let Some(live) = &cx.view.live else { return Line::from("agreement") };
         let number = cx.theme.style(Role::Strong);
         let dot = cx.glyphs.dot;
-        let mut spans = vec![Span::raw("agree")];
+        let mut spans = vec![Span::raw("agreement")];
         if let Some(rate) = live.rate {
             let n: u64 = live.counts.iter().map(|(_, n)| n).sum();
-            spans.push(Span::styled(format!(" {rate:.1} %"), number));
+            spans.push(Span::styled(format!(" {rate:.1}%"), number));
             spans.push(Span::raw(format!(" of {n}")));
         }
         spans.push(Span::raw(format!(" {dot} open")));
         spans.push(Span::styled(format!(" {}", live.open.len()), number));
         if live.operator.n_mutations > 0 {
-            spans.push(Span::raw(format!(" {dot} done")));
+            spans.push(Span::raw(format!(" {dot} written")));
             spans.push(Span::styled(format!(" {}", live.operator.n_mutations), number));
         }
         spans.push(Span::styled(format!(" {dot} {}", self.mode(live).as_str()), cx.theme.style(Role::Muted)));
         Line::from(spans)
+    }
+
+    fn content(&self, cx: &Cx<'_>) -> Content {
+        match cx.view.live.as_deref() {
+            Some(live) if self.mode(live) == Mode::Compared && live.comparisons.is_empty() => {
+                Content::Empty("none yet")
+            }
+            _ => Content::Fill,
+        }
     }
 
     fn contexts(&self) -> &'static [Context] {
@@ -338,13 +347,13 @@ impl Pane for AgreementPane {
             return;
         }
         let name = self.cursor.key().map(|(_, name)| name.to_string()).unwrap_or_default();
-        self.area = put_details_below(area, buf, entries.len(), &name, &lines, cx);
-        let columns = columns(mode, area.width);
+        self.area = put_details_below(area, buf, entries.len() + 1, &name, &lines, cx);
         let find = &self.find;
-        let table = Table::new(&columns).without_header();
-        table.render(self.area, buf, &mut self.cursor, cx, |index| match entries.get(index) {
-            Some(entry) => row(entry, &columns, area.width, find, cx),
-            None => Row::default(),
+        Table::new(&columns(mode)).render(self.area, buf, &mut self.cursor, cx, |index| {
+            match entries.get(index) {
+                Some(entry) => row(entry, find, cx),
+                None => Row::default(),
+            }
         });
     }
 
@@ -352,8 +361,7 @@ impl Pane for AgreementPane {
         let Some(live) = &cx.view.live else { return Outcome::Ignored };
         let entries = self.entries(live);
         self.sync(&entries);
-        let columns = columns(self.mode(live), self.area.width);
-        match Table::new(&columns).without_header().row_at(self.area, position, &self.cursor) {
+        match table::row_at(self.area, position, &self.cursor) {
             Some(index) if !self.is_open => {
                 self.cursor.select(index, |index| key_at(&entries, index));
                 Outcome::Changed
@@ -381,49 +389,41 @@ impl Pane for AgreementPane {
     }
 }
 
-fn columns(mode: Mode, width: u16) -> Vec<Column> {
-    let mut columns = vec![Column::left("", Width::Fixed(0)), Column::left("what", Width::AtLeast(8))];
-    if mode != Mode::Mutations {
-        columns.push(Column::left("nodes", Width::Fixed((width * 2 / 5).clamp(8, 40))));
+fn columns(mode: Mode) -> Vec<Column> {
+    let (pod, predicted, age) =
+        (Column::name("POD"), Column::name("PREDICTED"), Column::right("AGE").optional(1));
+    match mode {
+        Mode::Compared | Mode::Differing => {
+            vec![pod, predicted.optional(2), Column::name("ACTUAL").optional(2), Column::left("RESULT"), age]
+        }
+        Mode::Open => vec![pod, Column::text("PREDICTION"), age],
+        Mode::Mutations => vec![Column::text("WRITE"), Column::left("RESULT"), age],
     }
-    columns.push(Column::left("how", Width::Fixed(9)));
-    if width >= 40 {
-        columns.push(Column::right("age", Width::Fixed(6)));
-    }
-    columns.push(Column::left("", Width::Fixed(0)));
-    columns
 }
 
-fn row(entry: &Entry<'_>, columns: &[Column], width: u16, find: &Find, cx: &Cx<'_>) -> Row {
+fn row(entry: &Entry<'_>, find: &Find, cx: &Cx<'_>) -> Row {
     let now = cx.view.scheduler.now;
-    let available = flexible_width(columns, usize::from(width));
-    let text_style = cx.theme.style(Role::Text);
-    let mut cells = vec![Line::default()];
-    let (status, role, age) = match entry {
-        Entry::Comparison(row) => {
-            cells.push(spans(names::pod(&row.pod, available, find, cx)));
-            let ours = row.ours.as_ref().map_or_else(|| "-".to_owned(), ToString::to_string);
-            let nodes = match row.agreement {
-                Agreement::Same => ours,
-                _ => format!("{ours} {} {}", cx.glyphs.arrow, row.theirs),
-            };
-            cells.push(cell(nodes, text_style));
-            (row.agreement.as_str(), role_of(row.agreement), now.saturating_since(row.at))
+    let style = |role| cx.theme.style(role);
+    let age = |age| cell(human_duration(age), style(Role::Number));
+    Row::new(match entry {
+        Entry::Comparison(row) => vec![
+            names::pod(&row.pod, find, cx),
+            cell(row.ours.as_ref().map_or_else(|| "-".to_owned(), ToString::to_string), style(Role::Text)),
+            cell(row.theirs.to_string(), style(Role::Text)),
+            cell(row.agreement.as_str(), style(role_of(row.agreement))),
+            age(now.saturating_since(row.at)),
+        ],
+        Entry::Open((pod, decision, since)) => {
+            vec![
+                names::pod(pod, find, cx),
+                cell(describe_prediction(decision), style(Role::Text)),
+                age(*since),
+            ]
         }
-        Entry::Open((pod, decision, age)) => {
-            cells.push(spans(names::pod(pod, available, find, cx)));
-            cells.push(cell(describe_prediction(decision), text_style));
-            ("open", Role::StatusWait, *age)
-        }
-        Entry::Mutation(row) => {
-            cells.push(spans(find.spans(&row.mutation.summary, cx.theme.style(Role::Name), cx)));
-            let (_, role) = describe_outcome(&row.outcome);
-            (row.outcome.as_str(), role, now.saturating_since(row.at))
-        }
-    };
-    cells.push(cell(status, cx.theme.style(role)));
-    if columns.iter().any(|column| column.header == "age") {
-        cells.push(cell(human_duration(age), cx.theme.style(Role::Number)));
-    }
-    Row::new(cells)
+        Entry::Mutation(row) => vec![
+            spans(find.spans(&row.mutation.summary, style(Role::Name), cx)),
+            cell(row.outcome.as_str(), style(describe_outcome(&row.outcome).1)),
+            age(now.saturating_since(row.at)),
+        ],
+    })
 }

@@ -239,6 +239,14 @@ impl Pane for CyclePane {
         cx.view.scheduler.cycle.as_ref().map(|trace| trace.number.to_string()).unwrap_or_default()
     }
 
+    fn content(&self, cx: &Cx<'_>) -> super::Content {
+        if cx.view.scheduler.cycle.is_some() {
+            super::Content::Fill
+        } else {
+            super::Content::Empty("no scheduling cycle yet")
+        }
+    }
+
     fn contexts(&self) -> &'static [Context] {
         &[Context::Cycle, Context::List]
     }

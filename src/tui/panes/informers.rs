@@ -1,4 +1,4 @@
-//! The kinds pane: each kind's watch state, undecodable objects and missing RBAC permissions.
+//! The informers pane: each kind's watch state, undecodable objects and missing RBAC permissions.
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Position, Rect};
@@ -15,13 +15,18 @@ use super::{Cx, Outcome, Pane, PaneId, Request};
 use crate::action::{Action, Context};
 use crate::theme::Role;
 use crate::widgets::cursor::Cursor;
-use crate::widgets::table::{Column, Row, Table, Width, cell, spans};
+use crate::widgets::table::{self, Column, Row, Table, cell, spans};
 use crate::widgets::{frame, text};
 
-/// Minimum pane width for showing the changes column.
-const CHANGES_FROM_WIDTH: u16 = 58;
+const COLUMNS: [Column; 5] = [
+    Column::name("RESOURCE"),
+    Column::text("STATE"),
+    Column::right("OBJECTS").optional(1),
+    Column::right("LAST SEEN").optional(2),
+    Column::right("CHANGES").optional(3),
+];
 
-/// The kinds pane.
+/// The informers pane.
 #[derive(Debug, Default)]
 pub struct InformersPane {
     find: Find,
@@ -149,7 +154,7 @@ impl Pane for InformersPane {
     }
 
     fn title(&self, cx: &Cx<'_>) -> Line<'static> {
-        let mut spans = vec![Span::raw("kinds")];
+        let mut spans = vec![Span::raw("informers")];
         let Some(live) = &cx.view.live else { return Line::from(spans) };
         let count = |word: &str| live.informers.iter().filter(|row| row.state.as_str() == word).count();
         for (word, role) in [
@@ -215,36 +220,30 @@ impl Pane for InformersPane {
         }
         let name = self.cursor.key().map(|kind| kind.resource().to_owned()).unwrap_or_default();
         self.area = put_details_below(area, buf, rows.len() + 1, &name, &lines, cx);
-        let columns = columns(area.width);
         let (find, now) = (&self.find, cx.view.scheduler.now);
-        Table::new(&columns).render(self.area, buf, &mut self.cursor, cx, |index| {
+        Table::new(&COLUMNS).render(self.area, buf, &mut self.cursor, cx, |index| {
             let Some(row) = rows.get(index) else { return Row::default() };
             let state = match row.n_unreadable {
                 0 if row.namespace.is_some() && row.state == InformerState::Synced => "partial".to_owned(),
                 0 => row.state.as_str().to_owned(),
-                n => format!("{} {n} bad", row.state.as_str()),
+                n => format!("{}, {n} unreadable", row.state.as_str()),
             };
             let last = row.last_report.map(|at| human_duration(now.saturating_since(at))).unwrap_or_default();
             let number = cx.theme.style(Role::Number);
-            let mut cells = vec![
-                Line::default(),
+            Row::new(vec![
                 spans(find.spans(row.kind.resource(), cx.theme.style(Role::Name), cx)),
                 cell(state, cx.theme.style(role_of(row))),
                 cell(row.n_objects.to_string(), number),
                 cell(last, number),
-            ];
-            if columns.len() > 6 {
-                cells.push(cell(row.n_changes.to_string(), number));
-            }
-            Row::new(cells)
+                cell(row.n_changes.to_string(), number),
+            ])
         });
     }
 
     fn hit(&mut self, position: Position, cx: &Cx<'_>) -> Outcome {
         let Some(live) = &cx.view.live else { return Outcome::Ignored };
         let rows = self.rows(live);
-        let columns = columns(self.area.width);
-        match Table::new(&columns).row_at(self.area, position, &self.cursor) {
+        match table::row_at(self.area, position, &self.cursor) {
             Some(index) if !self.is_open => {
                 self.cursor.select(index, |index| key_at(&rows, index));
                 Outcome::Changed
@@ -256,21 +255,6 @@ impl Pane for InformersPane {
     fn set_filter(&mut self, filter: Option<&str>) {
         self.find.set(filter);
     }
-}
-
-fn columns(width: u16) -> Vec<Column> {
-    let mut columns = vec![
-        Column::left("", Width::Fixed(0)),
-        Column::left("kind", Width::AtLeast(12)),
-        Column::left("state", Width::Fixed(12)),
-        Column::right("objects", Width::Fixed(7)),
-        Column::right("last", Width::Fixed(6)),
-    ];
-    if width >= CHANGES_FROM_WIDTH {
-        columns.push(Column::right("changes", Width::Fixed(8)));
-    }
-    columns.push(Column::left("", Width::Fixed(0)));
-    columns
 }
 
 /// Draws titled details below a list of `n_rows` if there is space, and returns the area left for the list.

@@ -1,6 +1,7 @@
 //! The log pane: Kubernetes Events, queue moves and the program's own log lines in chronological order.
 //!
 //! Timestamps are in session time. A program log line gets the session time at which the console received it.
+//! The selected entry is wrapped; the others are truncated to one line.
 
 use std::collections::VecDeque;
 
@@ -15,22 +16,20 @@ use schedscope_scheduler::trace::CycleOutcome;
 use schedscope_scheduler::view::{CycleSummary, ObjectEvent, QueueMoveRecord};
 
 use super::find::Find;
-use super::{Cx, Outcome, Pane, PaneId, Request, Subject, predicted};
+use super::{Content, Cx, Outcome, Pane, PaneId, Request, Subject, predicted};
 use crate::action::{Action, Context};
 use crate::log_lines::{LogLevel, LogLine};
 use crate::theme::Role;
 use crate::widgets::cursor::Cursor;
-use crate::widgets::table::selection;
+use crate::widgets::table::{self, selection};
 use crate::widgets::{frame, text};
 
-/// Columns per horizontal scroll step.
-const SCROLL_STEP: usize = 8;
 /// Width of a timestamp such as `00:02:14`.
 const TIME_WIDTH: u16 = 8;
 /// Width of the kind column.
 const KIND_WIDTH: u16 = 7;
 /// Minimum pane width for showing the kind column.
-const KIND_FROM_WIDTH: u16 = 40;
+const KIND_FROM_WIDTH: u16 = 100;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Kind {
@@ -106,10 +105,9 @@ pub struct LogPane {
     mode: Mode,
     /// Whether the newest line stays selected.
     is_following: bool,
-    /// The horizontal scroll offset in columns.
-    scroll_x: usize,
     cursor: Cursor<Key>,
-    area: Rect,
+    /// The area and index of each entry that was last drawn.
+    drawn: Vec<(Rect, usize)>,
 }
 
 impl Default for LogPane {
@@ -118,9 +116,8 @@ impl Default for LogPane {
             find: Find::default(),
             mode: Mode::All,
             is_following: true,
-            scroll_x: 0,
             cursor: Cursor::default(),
-            area: Rect::default(),
+            drawn: Vec::new(),
         }
     }
 }
@@ -215,6 +212,12 @@ impl Pane for LogPane {
         Line::from(spans)
     }
 
+    fn content(&self, cx: &Cx<'_>) -> Content {
+        let view = &cx.view.scheduler;
+        let is_empty = view.history.is_empty() && view.moves.is_empty() && view.events.is_empty();
+        if is_empty && cx.log.lines.is_empty() { Content::Empty("empty") } else { Content::Fill }
+    }
+
     fn contexts(&self) -> &'static [Context] {
         &[Context::Log, Context::List]
     }
@@ -225,8 +228,6 @@ impl Pane for LogPane {
         match action {
             Action::ToggleFollow => self.is_following = !self.is_following,
             Action::NextMode => self.mode = self.mode.next(),
-            Action::ScrollLeft => self.scroll_x = self.scroll_x.saturating_sub(SCROLL_STEP),
-            Action::ScrollRight => self.scroll_x = self.scroll_x.saturating_add(SCROLL_STEP),
             Action::Open => {
                 return match self.subject(&entries, cx) {
                     Some(subject) => Outcome::Request(Request::OpenDetails(subject)),
@@ -245,7 +246,8 @@ impl Pane for LogPane {
     }
 
     fn render(&mut self, area: Rect, buf: &mut Buffer, cx: &Cx<'_>) {
-        self.area = area.intersection(buf.area);
+        let area = area.intersection(buf.area);
+        self.drawn.clear();
         let entries = self.entries(cx);
         self.sync(&entries);
         if entries.is_empty() {
@@ -253,33 +255,41 @@ impl Pane for LogPane {
             if self.mode == Mode::All && !self.find.is_on() {
                 why.push_str(&format!(" Press {} for a whole cycle.", cx.key(Action::StepCycle)));
             }
-            frame::empty(self.area, buf, &why, cx);
+            frame::empty(area, buf, &why, cx);
             return;
         }
-        self.cursor.set_height(usize::from(self.area.height));
-        let drawer = LineDrawer { find: &self.find, area: self.area, cx };
-        // Limit horizontal scrolling by the longest visible line.
-        let first = self.cursor.offset();
-        let visible = || entries.iter().skip(first).take(usize::from(self.area.height));
-        let longest = visible().map(|entry| drawer.length(entry)).max().unwrap_or_default();
-        self.scroll_x = self.scroll_x.min(longest.saturating_sub(usize::from(drawer.text_width()) / 2));
-        for (entry, y) in visible().zip(self.area.y..) {
-            drawer.draw(entry, y, self.scroll_x, buf);
+        if area.is_empty() {
+            return;
         }
-        if let Some(row) = self.cursor.index().and_then(|index| index.checked_sub(first)) {
-            let y = self.area.y.saturating_add(u16::try_from(row).unwrap_or(u16::MAX));
-            buf.set_style(Rect { y, height: 1, ..self.area }.intersection(self.area), selection(cx));
+        let body = table::body(area);
+        let drawer = LineDrawer { find: &self.find, area, cx };
+        if body != area {
+            drawer.draw_headings(buf);
         }
-        frame::scrollbar(self.area, buf, first, entries.len(), cx);
+        let selected = self.cursor.index();
+        let max_lines = usize::from(body.height.div_ceil(2));
+        let wrapped =
+            selected.and_then(|index| entries.get(index)).map(|entry| drawer.wrapped(entry, max_lines));
+        let n_extra = wrapped.as_ref().map_or(0, |lines| lines.len().saturating_sub(1));
+        self.cursor.set_height(usize::from(body.height) - n_extra);
+        let mut y = body.y;
+        for index in self.cursor.visible() {
+            let lines = wrapped.as_deref().filter(|_| selected == Some(index));
+            let row = Rect { y, height: drawer.draw(&entries[index], lines, y, buf), ..body };
+            if lines.is_some() {
+                buf.set_style(row, selection(cx));
+            }
+            self.drawn.push((row, index));
+            y = row.bottom();
+        }
+        frame::scrollbar(body, buf, self.cursor.offset(), entries.len() + n_extra, cx);
     }
 
     fn hit(&mut self, position: Position, cx: &Cx<'_>) -> Outcome {
         let entries = self.entries(cx);
         self.sync(&entries);
-        let row = usize::from(position.y.saturating_sub(self.area.y)) + self.cursor.offset();
-        if !self.area.contains(position) || row >= entries.len() {
-            return Outcome::Ignored;
-        }
+        let row = self.drawn.iter().find(|(area, row)| area.contains(position) && *row < entries.len());
+        let Some(&(_, row)) = row else { return Outcome::Ignored };
         self.is_following = row + 1 == entries.len();
         self.cursor.select(row, |index| key_at(&entries, index));
         Outcome::Changed
@@ -346,29 +356,46 @@ impl LineDrawer<'_> {
         self.area.width.saturating_sub(self.text_start() + 1)
     }
 
-    fn draw(&self, entry: &Entry, y: u16, scroll_x: usize, buf: &mut Buffer) {
-        let glyphs = self.cx.glyphs;
-        let x = self.area.x + 1;
-        let muted = self.cx.theme.style(Role::Muted);
-        let time_width = TIME_WIDTH.min(self.area.width.saturating_sub(1));
-        text::put(buf, x, y, time_width, &self.time(entry.at), muted, glyphs);
-        let (kind, style, line) = self.parts(entry);
-        if self.has_kind() {
-            text::put(buf, x + TIME_WIDTH + 1, y, KIND_WIDTH, kind, style, glyphs);
-        }
-        let (line, has_more_left) =
-            if scroll_x == 0 { (line, false) } else { (scrolled(line, scroll_x), true) };
-        let start = self.area.x.saturating_add(self.text_start());
-        if self.text_width() > 0 {
-            text::put_line(buf, start, y, self.text_width(), &Line::from(line), glyphs);
-            if has_more_left {
-                text::put(buf, start.saturating_sub(1), y, 1, glyphs.more_left, muted, glyphs);
-            }
-        }
+    fn draw_headings(&self, buf: &mut Buffer) {
+        let style = self.cx.theme.style(Role::Heading);
+        self.draw_line(self.area.y, ("TIME", style), ("TYPE", style), &Line::styled("MESSAGE", style), buf);
     }
 
-    fn length(&self, entry: &Entry) -> usize {
-        self.parts(entry).2.iter().map(Span::width).sum()
+    fn wrapped(&self, entry: &Entry, max_lines: usize) -> Vec<Line<'static>> {
+        text::wrap_line(&Line::from(self.parts(entry).2), usize::from(self.text_width()), max_lines)
+    }
+
+    /// Draws an entry, on one line unless its `wrapped` lines are given. Returns its height.
+    fn draw(&self, entry: &Entry, wrapped: Option<&[Line<'static>]>, y: u16, buf: &mut Buffer) -> u16 {
+        let muted = self.cx.theme.style(Role::Muted);
+        let (kind, style, spans) = self.parts(entry);
+        let whole = Line::from(spans);
+        let (first, rest) = wrapped.and_then(<[_]>::split_first).unwrap_or((&whole, &[]));
+        self.draw_line(y, (&self.time(entry.at), muted), (kind, style), first, buf);
+        let mut height = 1;
+        for line in rest {
+            self.draw_line(y + height, ("", muted), ("", muted), line, buf);
+            height += 1;
+        }
+        height
+    }
+
+    fn draw_line(
+        &self,
+        y: u16,
+        time: (&str, Style),
+        kind: (&str, Style),
+        message: &Line<'_>,
+        buf: &mut Buffer,
+    ) {
+        let (x, glyphs) = (self.area.x + 1, self.cx.glyphs);
+        text::put(buf, x, y, TIME_WIDTH.min(self.area.width.saturating_sub(1)), time.0, time.1, glyphs);
+        if self.has_kind() {
+            text::put(buf, x + TIME_WIDTH + 1, y, KIND_WIDTH, kind.0, kind.1, glyphs);
+        }
+        if self.text_width() > 0 {
+            text::put_line(buf, self.area.x + self.text_start(), y, self.text_width(), message, glyphs);
+        }
     }
 
     /// Formats the time since the session started as `HH:MM:SS`.
@@ -442,24 +469,6 @@ impl LineDrawer<'_> {
         spans.push(text::span(format!("  {}", line.target), self.cx.theme.style(Role::Muted)));
         Some((kind, style, spans))
     }
-}
-
-/// Removes the first `columns` columns from a line.
-fn scrolled(spans: Vec<Span<'static>>, columns: usize) -> Vec<Span<'static>> {
-    let mut left = columns;
-    spans
-        .into_iter()
-        .filter_map(|span| {
-            let width = span.width();
-            if left >= width {
-                left -= width;
-                return None;
-            }
-            let skipped = text::prefix(&span.content, left).len();
-            left = 0;
-            Some(Span::styled(span.content[skipped..].to_owned(), span.style))
-        })
-        .collect()
 }
 
 pub(super) const fn outcome_role(outcome: &CycleOutcome) -> Role {

@@ -101,8 +101,8 @@ impl PaneId {
             Self::Details => "details",
             Self::Log => "log",
             Self::Timeline => "timeline",
-            Self::Agreement => "agree",
-            Self::Informers => "kinds",
+            Self::Agreement => "agreement",
+            Self::Informers => "informers",
         }
     }
 
@@ -125,17 +125,6 @@ impl PaneId {
     /// Returns the index in [`PaneId::ALL`].
     pub const fn index(self) -> usize {
         self as usize
-    }
-
-    /// Returns a short name for narrow layouts.
-    pub const fn short_name(self) -> &'static str {
-        match self {
-            Self::Queues => "queue",
-            Self::Waiting => "wait",
-            Self::Details => "info",
-            Self::Timeline => "time",
-            other => other.as_str(),
-        }
     }
 
     /// Returns the default key that focuses the pane.
@@ -387,6 +376,17 @@ impl Cx<'_> {
     }
 }
 
+/// How much space a pane can use. It must not change with every step, or the panes would move.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Content {
+    /// Nothing to show yet. Unless the pane has the focus, only its title is drawn, followed by these words.
+    Empty(&'static str),
+    /// At most this many lines.
+    Lines(u16),
+    /// Any number of lines.
+    Fill,
+}
+
 /// A framed region of the console.
 pub trait Pane {
     /// Returns the pane's identifier.
@@ -400,6 +400,11 @@ pub trait Pane {
     /// Returns the counts for the pane's tab, such as `4·2·5`, or an empty string.
     fn tab_counts(&self, _cx: &Cx<'_>) -> String {
         String::new()
+    }
+
+    /// Returns how much space the pane can use. Called for every frame, also while the pane is hidden.
+    fn content(&self, _cx: &Cx<'_>) -> Content {
+        Content::Fill
     }
 
     /// Returns the pane's key contexts, most specific first. The shell adds the global ones.

@@ -1,8 +1,8 @@
-//! Abbreviates plugin names and truncates object names to fit narrow columns.
+//! Formats the names of plugins and objects.
+//!
+//! A plugin has its full name and one abbreviation, which is used only where the full name does not fit.
 
-use std::borrow::Cow;
-
-use ratatui::text::Span;
+use ratatui::text::{Line, Span};
 
 use schedscope_api::NamespacedName;
 
@@ -15,32 +15,13 @@ use crate::widgets::text;
 /// The node label that holds the zone.
 pub(super) const ZONE_LABEL: &str = "topology.kubernetes.io/zone";
 
-/// Returns a plugin's name without common prefixes: `NodeResourcesFit` becomes `Fit`.
-pub fn medium(plugin: &str) -> &str {
-    match plugin {
-        "NodeResourcesFit" => "Fit",
-        "NodeResourcesBalancedAllocation" => "Balanced",
-        "NodeUnschedulable" => "Unschedulable",
-        "TaintToleration" => "Taints",
-        "ImageLocality" => "Images",
-        "InterPodAffinity" => "PodAffinity",
-        "PodTopologySpread" => "Spread",
-        "NodeDeclaredFeatures" => "Features",
-        "DynamicResources" => "Dynamic",
-        "SchedulingGates" => "Gates",
-        "DefaultPreemption" => "Preemption",
-        "DefaultBinder" => "Binder",
-        _ => plugin.strip_prefix("Node").filter(|rest| !rest.is_empty()).unwrap_or(plugin),
-    }
-}
-
-/// Returns a plugin's abbreviation, which is at most six columns for known plugins.
+/// Returns a plugin's abbreviation, or the name of a plugin that has none.
 pub fn short(plugin: &str) -> &str {
     match plugin {
         "NodeUnschedulable" => "Unsch",
         "NodeName" => "Name",
         "TaintToleration" => "Taint",
-        "NodeAffinity" => "Aff",
+        "NodeAffinity" => "NodeAff",
         "NodePorts" => "Ports",
         "NodeResourcesFit" => "Fit",
         "NodeResourcesBalancedAllocation" => "Bal",
@@ -50,26 +31,29 @@ pub fn short(plugin: &str) -> &str {
         "VolumeBinding" => "VolBin",
         "VolumeZone" => "VolZon",
         "PodTopologySpread" => "Spread",
-        "InterPodAffinity" => "IPA",
+        "InterPodAffinity" => "PodAff",
         "NodeDeclaredFeatures" => "Feat",
         "DynamicResources" => "DRA",
-        _ => medium(plugin),
+        "SchedulingGates" => "Gates",
+        "DefaultPreemption" => "Preempt",
+        "DefaultBinder" => "Binder",
+        _ => plugin,
     }
 }
 
-/// Returns whether a word is an abbreviation of the plugin's name, ignoring case.
+/// Returns whether a word is the abbreviation of the plugin's name, ignoring case.
 pub fn is_short_for(word: &str, plugin: &str) -> bool {
-    [medium(plugin), short(plugin)].iter().any(|form| form.eq_ignore_ascii_case(word))
+    short(plugin).eq_ignore_ascii_case(word)
 }
 
-/// Returns the longest form of a plugin's name that fits in `columns`, or else the shortest.
+/// Returns a plugin's name if it fits in `columns`, and otherwise its abbreviation.
 pub fn plugin(name: &str, columns: usize) -> &str {
-    [name, medium(name)].into_iter().find(|form| text::width(form) <= columns).unwrap_or_else(|| short(name))
+    if text::width(name) <= columns { name } else { short(name) }
 }
 
 /// Joins plugin names in one common form to fit in `columns`. Names that do not fit are shown as a count.
 pub fn plugins<S: AsRef<str>>(names: &[S], columns: usize) -> String {
-    let forms: [fn(&str) -> &str; 3] = [|name| name, medium, short];
+    let forms: [fn(&str) -> &str; 2] = [|name| name, short];
     let joined = |form: fn(&str) -> &str, n: usize| {
         let mut text = String::new();
         for name in names.iter().take(n) {
@@ -86,44 +70,19 @@ pub fn plugins<S: AsRef<str>>(names: &[S], columns: usize) -> String {
     whole.chain(parts).find(|text| text::width(text) <= columns).unwrap_or_else(|| joined(short, 1))
 }
 
-/// Truncates a sanitized name in the middle to at most `columns` columns, because the start and end
-/// distinguish objects.
-pub fn middle<'t>(name: &'t str, columns: usize, glyphs: &Glyphs) -> Cow<'t, str> {
-    let width = text::width(name);
-    if width <= columns {
-        return Cow::Borrowed(name);
-    }
-    let available = columns.saturating_sub(text::width(glyphs.ellipsis));
-    let head = text::prefix(name, available - available / 2);
-    let tail = name
-        .char_indices()
-        .map(|(at, _)| &name[at..])
-        .find(|tail| text::width(tail) <= available / 2)
-        .unwrap_or_default();
-    if columns == 0 { Cow::Borrowed("") } else { Cow::Owned(format!("{head}{}{tail}", glyphs.ellipsis)) }
+/// Truncates a sanitized name to at most `columns` columns. See [`text::truncate_name`].
+pub fn middle(name: &str, columns: usize, glyphs: &Glyphs) -> String {
+    text::truncate_name(&Line::from(name), columns, glyphs).to_string()
 }
 
-/// Formats a pod's name in at most `columns` columns, with the namespace if it fits.
-pub fn pod(key: &NamespacedName, columns: usize, find: &Find, cx: &Cx<'_>) -> Vec<Span<'static>> {
+/// Formats a pod's namespace and name, with the matches of a filter highlighted.
+pub fn pod(key: &NamespacedName, find: &Find, cx: &Cx<'_>) -> Line<'static> {
     let name_style = cx.theme.style(Role::Name);
-    let (namespace, name) = (text::clean(&key.namespace), text::clean(&key.name));
-    let whole = text::width(&namespace) + 1 + text::width(&name);
-    if whole <= columns {
-        if find.is_on() {
-            return find.spans(&format!("{namespace}/{name}"), name_style, cx);
-        }
-        let muted = cx.theme.style(Role::Muted);
-        return vec![
-            Span::styled(format!("{namespace}/"), muted),
-            Span::styled(name.into_owned(), name_style),
-        ];
+    if find.is_on() {
+        return Line::from(find.spans(&key.to_string(), name_style, cx));
     }
-    if text::width(&name) + 2 <= columns {
-        let mut spans = vec![Span::styled(format!("{}/", cx.glyphs.ellipsis), cx.theme.style(Role::Muted))];
-        spans.extend(find.spans(&name, name_style, cx));
-        return spans;
-    }
-    find.spans(&middle(&name, columns, cx.glyphs), name_style, cx)
+    let namespace = Span::styled(format!("{}/", text::clean(&key.namespace)), cx.theme.style(Role::Muted));
+    Line::from(vec![namespace, text::span(&key.name, name_style)])
 }
 
 /// Formats a priority in at most seven columns. The two system priority classes are shown by name.
@@ -139,27 +98,16 @@ pub fn priority(priority: i32) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::widgets::glyphs::{ASCII, UNICODE};
 
     #[test]
-    fn plugin_names_use_the_longest_form_that_fits() {
+    fn plugin_names_are_abbreviated_only_if_they_do_not_fit() {
         assert_eq!(plugin("NodeResourcesFit", 16), "NodeResourcesFit");
-        assert_eq!(plugin("NodeUnschedulable", 14), "Unschedulable");
-        assert_eq!(plugin("NodeUnschedulable", 5), "Unsch");
-        assert_eq!(plugin("SomebodysOwn", 4), "SomebodysOwn");
-        assert_eq!(plugins(&["NodeResourcesFit", "TaintToleration"], 12), "Fit, Taints");
+        assert_eq!(plugin("NodeUnschedulable", 16), "Unsch");
+        assert_eq!(plugin("NodeOutOfTree", 4), "NodeOutOfTree");
+        assert_eq!(plugins(&["NodeResourcesFit", "TaintToleration"], 12), "Fit, Taint");
         let four = ["NodeAffinity", "NodeResourcesFit", "NodeUnschedulable", "TaintToleration"];
-        assert_eq!(plugins(&four, 17), "Aff, Fit +2");
-        assert_eq!(plugins(&four, 3), "Aff +3");
-    }
-
-    #[test]
-    fn names_are_truncated_in_the_middle() {
-        assert_eq!(middle("web-7d4b9c6f5-x2x7z", 11, &UNICODE), "web-7…x2x7z");
-        assert_eq!(middle("web-7d4b9c6f5-x2x7z", 4, &ASCII), "we~z");
-        assert_eq!(middle("世界世界世界", 5, &UNICODE), "世…界");
-        assert_eq!(middle("abc", 0, &UNICODE), "");
-        assert_eq!(middle("abc", 1, &UNICODE), "…");
+        assert_eq!(plugins(&four, 17), "NodeAff, Fit +2");
+        assert_eq!(plugins(&four, 3), "NodeAff +3");
     }
 
     #[test]

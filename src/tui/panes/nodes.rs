@@ -18,18 +18,20 @@ use schedscope_scheduler::framework::resource::names as resources;
 use schedscope_scheduler::view::View;
 
 use super::find::Find;
-use super::{Cx, Outcome, Pane, PaneId, Request, Subject, names};
+use super::{Content, Cx, Outcome, Pane, PaneId, Request, Subject, names};
 use crate::action::{Action, Context};
 use crate::input;
 use crate::prepared::{Freshness, Prepared};
 use crate::theme::Role;
 use crate::widgets::cursor::Cursor;
-use crate::widgets::table::{Cell, Column, Row, Table, Width, cell, spans};
+use crate::widgets::table::{self, Cell, Column, Row, Table, cell, spans};
 use crate::widgets::{bar, frame, text};
 use packing::{Block, BlockMap};
 
 /// The key of the taint on a cordoned node.
 const CORDON_TAINT: &str = "node.kubernetes.io/unschedulable";
+/// The number of nodes from which the list is assumed to fill any screen.
+const FILLS_FROM: usize = 64;
 
 /// The identity of a row, used to track the selection.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -112,8 +114,7 @@ impl NodeSummaries {
     }
 
     fn summary(&mut self, node: &Arc<NodeInfo>) -> NodeSummary {
-        let zone = node.node().and_then(|node| node.metadata.labels.get(names::ZONE_LABEL)).cloned();
-        let zone = zone.unwrap_or_else(|| Str::from(""));
+        let zone = zone_of(node).cloned().unwrap_or_else(|| Str::from(""));
         let n_zones = self.zones.len();
         let zone = *self.zones.entry(zone).or_insert(n_zones);
         let (used, allocatable) = (node.requested(), node.allocatable());
@@ -293,9 +294,13 @@ impl Model {
     }
 }
 
+fn zone_of(node: &NodeInfo) -> Option<&Str> {
+    node.node()?.metadata.labels.get(names::ZONE_LABEL)
+}
+
 /// Returns a node's searchable text as one string, because reading 5,000 nodes directly takes a whole frame.
 fn texts(node: &NodeInfo) -> Box<str> {
-    let zone = node.node().and_then(|node| node.metadata.labels.get(names::ZONE_LABEL));
+    let zone = zone_of(node);
     let taints = node.node().map_or(&[][..], |node| &node.spec.taints);
     let texts = [node.name().as_ref(), zone.map(AsRef::as_ref).unwrap_or_default()];
     let taints = taints.iter().map(|taint| taint.key.as_ref());
@@ -341,8 +346,13 @@ impl Pane for NodesPane {
         Line::from(spans)
     }
 
-    fn tab_counts(&self, cx: &Cx<'_>) -> String {
-        input::count(cx.view, Kind::Node, cx.view.scheduler.counts.nodes)
+    fn content(&self, cx: &Cx<'_>) -> Content {
+        let nodes = &cx.view.scheduler.nodes;
+        if self.options.is_block_map || nodes.len() >= FILLS_FROM {
+            return Content::Fill;
+        }
+        let zones: BTreeSet<_> = nodes.iter().map(|info| zone_of(info)).collect();
+        Content::Lines(u16::try_from(1 + zones.len() + nodes.len()).unwrap_or(u16::MAX))
     }
 
     fn contexts(&self) -> &'static [Context] {
@@ -411,24 +421,25 @@ impl Pane for NodesPane {
         let shape = Shape::of(self.area.width, model, options);
         let columns = shape.columns();
         let drawer = NodeDrawer { shape, options, cx };
-        table(&columns).render(self.area, buf, &mut self.cursor, cx, |index| match model.rows.get(index) {
-            Some(NodeRow::Zone(zone)) => drawer.zone(zone),
-            Some(NodeRow::Node(index)) => match model.nodes.get(*index) {
-                Some((node, _)) => drawer.node(node).highlighted(cx.is_node_highlighted(node.name())),
+        Table::new(&columns).render(self.area, buf, &mut self.cursor, cx, |index| {
+            match model.rows.get(index) {
+                Some(NodeRow::Zone(zone)) => drawer.zone(zone),
+                Some(NodeRow::Node(index)) => match model.nodes.get(*index) {
+                    Some((node, _)) => drawer.node(node).highlighted(cx.is_node_highlighted(node.name())),
+                    None => Row::default(),
+                },
                 None => Row::default(),
-            },
-            None => Row::default(),
+            }
         });
     }
 
     fn hit(&mut self, position: Position, _cx: &Cx<'_>) -> Outcome {
         let Some(model) = self.model.get() else { return Outcome::Ignored };
         let options = &model.options;
-        let columns = Shape::of(self.area.width, model, options).columns();
         let index = if options.is_block_map {
             self.block_map.row_at(position)
         } else {
-            table(&columns).row_at(self.area, position, &self.cursor)
+            table::row_at(self.area, position, &self.cursor)
         };
         let Some(index) = index else { return Outcome::Ignored };
         let was_selected = self.cursor.index() == Some(index);
@@ -465,10 +476,6 @@ impl Pane for NodesPane {
     }
 }
 
-fn table(columns: &[Column]) -> Table<'_> {
-    Table { n_frozen: 2, ..Table::new(columns) }
-}
-
 /// How resource usage is displayed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Gauge {
@@ -480,22 +487,11 @@ enum Gauge {
     Amounts(u16),
 }
 
-impl Gauge {
-    const fn width(self, amounts: u16) -> u16 {
-        match self {
-            Self::Percent => 4,
-            Self::Bar(bar) => bar + 5,
-            Self::Amounts(bar) => bar + 1 + amounts,
-        }
-    }
-}
-
 /// The column layout for a pane width.
 #[derive(Clone, Copy, Debug)]
 struct Shape {
-    name_width: u16,
+    name_width: usize,
     gauge: Gauge,
-    has_pods: bool,
     has_pods_bar: bool,
     has_taints: bool,
 }
@@ -504,54 +500,32 @@ const CPU_AMOUNTS: u16 = 11;
 const MEMORY_AMOUNTS: u16 = 13;
 
 impl Shape {
+    /// Selects the columns for the width that the longest name leaves.
     fn of(width: u16, model: &Model, options: &ViewOptions) -> Self {
-        let indent = if options.is_flat { 0 } else { 2 };
-        let longest = u16::try_from(model.name_width).unwrap_or(u16::MAX).saturating_add(indent);
-        let (gauge, has_pods, has_taints) = match width {
-            0..36 => (Gauge::Percent, false, false),
-            36..52 => (Gauge::Bar(5), true, false),
-            // Long names displace the amounts, not the taints and cordons.
-            52..110 if width < longest.saturating_add(66).max(74) => (Gauge::Bar(6), true, true),
-            52..110 => (Gauge::Amounts(6), true, true),
-            _ => (Gauge::Amounts(12), true, true),
+        let name_width = model.name_width + if options.is_flat { 0 } else { 2 };
+        let rest = usize::from(width).saturating_sub(name_width);
+        let gauge = match rest {
+            0..32 => Gauge::Percent,
+            32..66 => Gauge::Bar(6),
+            66..102 => Gauge::Amounts(6),
+            _ => Gauge::Amounts(12),
         };
-        Self {
-            name_width: longest.clamp(8, (width / 3).max(8)),
-            gauge,
-            has_pods,
-            has_pods_bar: width >= 110,
-            has_taints,
-        }
+        Self { name_width, gauge, has_pods_bar: rest >= 102, has_taints: rest >= 50 }
     }
 
     fn columns(self) -> Vec<Column> {
-        let fixed = |width| Width::Fixed(width);
-        let name = if self.has_taints { fixed(self.name_width) } else { Width::AtLeast(self.name_width) };
-        let mut columns = vec![
-            Column::left("", fixed(0)),
-            Column::left("node", name),
-            Column::left(self.head("cpu"), fixed(self.gauge.width(CPU_AMOUNTS))),
-            Column::left(self.head("memory"), fixed(self.gauge.width(MEMORY_AMOUNTS))),
-        ];
-        if self.has_pods {
-            let pods = if self.has_pods_bar { Gauge::Amounts(6).width(7) } else { 7 };
-            columns.push(Column {
-                align: crate::widgets::table::Align::Right,
-                ..Column::left("pods", fixed(pods))
-            });
-        }
-        columns.push(Column::left("", fixed(0)));
-        if self.has_taints {
-            columns.push(Column::left("taints", Width::AtLeast(8)));
-        }
+        let is_percent = self.gauge == Gauge::Percent;
+        let resource = |heading| if is_percent { Column::right(heading) } else { Column::left(heading) };
+        let name = Column::name("NODE").with_min_width(self.name_width);
+        let pods = Column::right("PODS");
+        let mut columns = vec![name, resource("CPU"), resource("MEMORY")];
+        // Whether there is space for the pods must not depend on the taints of the visible nodes.
+        columns.extend(if self.has_taints {
+            vec![pods, Column::text("TAINTS")]
+        } else {
+            vec![pods.optional(1)]
+        });
         columns
-    }
-
-    fn head(self, name: &'static str) -> &'static str {
-        match (self.gauge, name) {
-            (Gauge::Percent, "memory") => "mem",
-            _ => name,
-        }
     }
 }
 
@@ -575,16 +549,13 @@ impl NodeDrawer<'_> {
         let glyphs = self.cx.glyphs;
         let sign = if self.options.folded.contains(&zone.name) { glyphs.folded } else { glyphs.unfolded };
         let name = if zone.name.is_empty() { "no zone" } else { &zone.name };
-        let available = usize::from(self.shape.name_width).saturating_sub(2);
         let heading = self.style(Role::Heading);
         let mut title = vec![Span::styled(format!("{sign} "), heading)];
-        let clean = text::clean(name).into_owned();
-        title.extend(self.options.find.spans(&names::middle(&clean, available, glyphs), heading, self.cx));
-        let mut cells = vec![Line::default(), spans(title)];
+        title.extend(self.options.find.spans(name, heading, self.cx));
+        let mut cells = vec![spans(title)];
         cells.extend(self.gauges(&zone.sums));
         if self.shape.has_taints {
             let count = explain::counted(zone.n_nodes, "node");
-            cells.push(Line::default());
             cells.push(cell(count, self.style(Role::Muted)));
         }
         Row::new(cells)
@@ -594,18 +565,11 @@ impl NodeDrawer<'_> {
         let is_cordoned = info.node().is_some_and(|node| node.spec.unschedulable);
         let name_style = self.style(if is_cordoned { Role::Muted } else { Role::Name });
         let indent = if self.options.is_flat { "" } else { "  " };
-        let available = usize::from(self.shape.name_width).saturating_sub(indent.len());
-        let clean = text::clean(info.name()).into_owned();
         let mut name = vec![Span::raw(indent)];
-        name.extend(self.options.find.spans(
-            &names::middle(&clean, available, self.cx.glyphs),
-            name_style,
-            self.cx,
-        ));
-        let mut cells = vec![Line::default(), spans(name)];
+        name.extend(self.options.find.spans(info.name(), name_style, self.cx));
+        let mut cells = vec![spans(name)];
         cells.extend(self.gauges(&explain::main_uses(info)));
         if self.shape.has_taints {
-            cells.push(Line::default());
             cells.push(self.restrictions(info, is_cordoned));
         }
         Row::new(cells)
@@ -619,7 +583,7 @@ impl NodeDrawer<'_> {
         ];
         if self.shape.has_pods_bar {
             cells.push(self.gauge(pods, Gauge::Amounts(6), 7));
-        } else if self.shape.has_pods {
+        } else {
             let role = match bar::level(pods.requested, pods.allocatable) {
                 Role::BarFull => Role::StatusUnschedulable,
                 _ => Role::Number,

@@ -1,10 +1,14 @@
 //! The queues pane: sections for activeQ, backoffQ, unschedulablePods, and waiting or binding pods.
 //!
-//! A single selection spans all sections and follows its pod when the pod moves to another section.
+//! A single selection spans all sections and follows its pod when the pod moves to another section. An empty
+//! section is only its title. A pane that is too low for sections is a single list, with the counts in its title.
 
+mod lines;
+mod reason;
 mod row;
 
 use std::hash::Hasher;
+use std::ops::Range;
 use std::sync::Arc;
 
 use ratatui::buffer::Buffer;
@@ -19,19 +23,21 @@ use schedscope_api::{Kind, NamespacedName};
 use schedscope_scheduler::view::{QueueRow, View};
 
 use super::find::{Find, Haystack, RowVersion, VisibleRows};
-use super::{Cx, Outcome, Pane, PaneId, Subject};
+use super::{Cx, Outcome, Pane, PaneId, Subject, predicted};
 use crate::action::{Action, Context};
 use crate::input;
 use crate::prepared::{Freshness, Prepared};
 use crate::theme::Role;
 use crate::widgets::cursor::Cursor;
-use crate::widgets::table::{Row, Table};
+use crate::widgets::table::{self, Row, cell};
 use crate::widgets::{frame, text};
-use row::{RowDrawer, columns};
+use lines::Lines;
+use reason::Causes;
+use row::{RowBuilder, columns};
 
 const N_SECTIONS: usize = 4;
-/// Minimum height for showing the section of waiting and binding pods.
-const IN_FLIGHT_FROM_HEIGHT: u16 = 16;
+/// Minimum height for dividing the pane into sections.
+const SECTIONS_FROM_HEIGHT: u16 = 9;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Section {
@@ -44,11 +50,12 @@ enum Section {
 impl Section {
     const ALL: [Self; N_SECTIONS] = [Self::Active, Self::Backoff, Self::Unschedulable, Self::InFlight];
 
-    /// Returns the section's relative share of the height.
-    const fn share(self) -> u16 {
+    const fn name(self) -> (&'static str, Role) {
         match self {
-            Self::Active | Self::Unschedulable => 4,
-            Self::Backoff | Self::InFlight => 2,
+            Self::Active => ("activeQ", Role::QueueActive),
+            Self::Backoff => ("backoffQ", Role::QueueBackoff),
+            Self::Unschedulable => ("unschedulable", Role::QueueUnschedulable),
+            Self::InFlight => ("waiting", Role::StatusWait),
         }
     }
 }
@@ -61,19 +68,16 @@ pub struct QueuesPane {
     cursor: Cursor<NamespacedName>,
     /// The viewport of each section.
     viewports: [Cursor<NamespacedName>; N_SECTIONS],
-    layout: Layout,
+    /// Whether the pane was last drawn as a single list.
+    is_single_list: bool,
+    /// The area and index of each row that was last drawn.
+    drawn: Vec<(Rect, usize)>,
     /// The pod that each section's viewport follows.
     anchors: [Option<Arc<Pod>>; N_SECTIONS],
-    /// The rows, cached by the filter and by whether the waiting pane is visible.
-    rows: Prepared<(Find, bool), Rows>,
-}
-
-/// The section heights. They change as little as possible when the data changes.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-struct Layout {
-    area: Rect,
-    n_sections: usize,
-    heights: [u16; N_SECTIONS],
+    /// The rows, cached by the filter.
+    rows: Prepared<Find, Rows>,
+    /// The root causes, cached by the filter and the visible rows.
+    causes: Prepared<(Find, Vec<Range<usize>>), Causes>,
 }
 
 /// The rows of each section that pass the filter.
@@ -89,7 +93,7 @@ struct Rows {
 }
 
 impl Rows {
-    fn new(view: Arc<View>, find: &Find, has_waiting_pane: bool, before: Option<&Self>) -> Self {
+    fn new(view: Arc<View>, find: &Find, before: Option<&Self>) -> Self {
         let previous = before.and_then(|before| before.haystacks.clone());
         let is_newer = before.is_some_and(|before| !Arc::ptr_eq(&before.view, &view));
         let haystacks = if is_newer || previous.is_none() && find.is_on() {
@@ -97,7 +101,7 @@ impl Rows {
         } else {
             previous
         };
-        let mut visible = match &haystacks {
+        let visible = match &haystacks {
             Some(haystacks) if find.is_on() => {
                 haystacks.each_ref().map(|haystack| VisibleRows::matching(find, haystack))
             }
@@ -107,10 +111,6 @@ impl Rows {
                     .map(VisibleRows::All)
             }
         };
-        // Do not duplicate the pods shown in the waiting pane.
-        if has_waiting_pane {
-            visible[Section::InFlight as usize] = VisibleRows::All(0);
-        }
         Self { view, visible, haystacks, located: None }
     }
 
@@ -122,12 +122,14 @@ impl Rows {
     ) -> [Haystack; N_SECTIONS] {
         fn texts(row: &QueueRow) -> impl Iterator<Item = &str> {
             let plugins = row.unschedulable_plugins.iter().chain(&row.gated_by);
-            pod_texts(&row.pod).into_iter().chain(plugins.flat_map(|plugin| [" ", plugin]))
+            let reasons =
+                plugins.map(|plugin| &**plugin).chain(row.message.as_deref().map(reason::rejections));
+            pod_texts(&row.pod).into_iter().chain(reasons.flat_map(|reason| [" ", reason]))
         }
         fn versioned(row: &QueueRow) -> (RowVersion, &QueueRow) {
-            let plugins = row.unschedulable_plugins.iter().chain(&row.gated_by);
+            let texts = row.unschedulable_plugins.iter().chain(&row.gated_by).chain(&row.message);
             let mut hasher = FxHasher::default();
-            plugins.for_each(|plugin| hasher.write_usize(plugin.as_ptr().addr()));
+            texts.for_each(|text| hasher.write_usize(text.as_ptr().addr()));
             (RowVersion { row: Arc::as_ptr(&row.pod).addr(), version: hasher.finish() }, row)
         }
         let waiting = view.waiting.iter().map(|row| &row.pod);
@@ -220,20 +222,39 @@ impl Rows {
         Some(self.start(section) + self.visible[section as usize].index_of(position)?)
     }
 
+    /// Returns the row at an index across all sections, unless its pod is waiting or binding.
+    fn queue_row(&self, index: usize) -> Option<&QueueRow> {
+        let (section, local) = self.locate(index)?;
+        self.queue(section).get(self.visible[section as usize].get(local)?)
+    }
+
+    /// Builds the cells of the row at an index across all sections.
+    fn build(&self, index: usize, has_sections: bool, builder: &RowBuilder<'_>) -> Option<Row> {
+        let (section, local) = self.locate(index)?;
+        let at = self.visible[section as usize].get(local)?;
+        let (mut name, role) = section.name();
+        let mut row = match (section, at.checked_sub(self.view.waiting.len())) {
+            (Section::InFlight, None) => builder.waiting(self.view.waiting.get(at)?),
+            (Section::InFlight, Some(at)) => {
+                name = "binding";
+                builder.binding(self.view.binding.get(at)?)
+            }
+            _ => builder.queued(self.queue(section).get(at)?),
+        };
+        let theme = builder.cx.theme;
+        if !has_sections {
+            row.cells[0] = cell(name, theme.style(role));
+        } else if section == Section::Active {
+            row.cells[0] = cell((at + 1).to_string(), theme.style(Role::Muted));
+        }
+        Some(row)
+    }
+
     fn key_at(&self, index: usize) -> NamespacedName {
         match self.locate(index) {
             Some((section, local)) => self.key(section, local),
             None => NamespacedName::cluster(""),
         }
-    }
-}
-
-/// Returns the number of sections shown at this height.
-fn n_sections(height: u16, cx: &Cx<'_>) -> usize {
-    match height {
-        0..=4 => 1,
-        IN_FLIGHT_FROM_HEIGHT.. if !cx.shown.contains(&PaneId::Waiting) => N_SECTIONS,
-        _ => N_SECTIONS - 1,
     }
 }
 
@@ -249,18 +270,18 @@ impl QueuesPane {
 
     /// Updates the rows and the selection.
     fn sync(&mut self, freshness: Freshness, cx: &Cx<'_>) -> Option<Arc<Rows>> {
-        let query = (self.find.clone(), cx.shown.contains(&PaneId::Waiting));
         // While the user types, filter the cached view first; the latest view follows.
-        let rows = self.rows.update_quickly(&query, cx.job_request(freshness), |before, reuses_view| {
-            let ((find, has_waiting_pane), selected) = (query.clone(), self.cursor.key().cloned());
-            let view = Arc::clone(
-                before.as_ref().filter(|_| reuses_view).map_or(&cx.view.scheduler, |rows| &rows.view),
-            );
-            move || {
-                let rows = Rows::new(view, &find, has_waiting_pane, before.as_deref());
-                Rows { located: selected.map(|pod| (pod.clone(), rows.find(&pod))), ..rows }
-            }
-        })?;
+        let rows =
+            self.rows.update_quickly(&self.find, cx.job_request(freshness), |before, reuses_view| {
+                let (find, selected) = (self.find.clone(), self.cursor.key().cloned());
+                let view = Arc::clone(
+                    before.as_ref().filter(|_| reuses_view).map_or(&cx.view.scheduler, |rows| &rows.view),
+                );
+                move || {
+                    let rows = Rows::new(view, &find, before.as_deref());
+                    Rows { located: selected.map(|pod| (pod.clone(), rows.find(&pod))), ..rows }
+                }
+            })?;
         self.cursor.sync_by(rows.total(), |index| rows.key_at(index), |key| rows.find(key));
         Some(rows)
     }
@@ -292,19 +313,16 @@ impl Pane for QueuesPane {
         let Some(rows) = self.rows.get() else { return Line::from("activeQ") };
         let view = &rows.view;
         let mut title = section_title(Section::Active, rows, cx);
-        if !view.active_q.is_empty() {
+        if self.is_single_list {
+            for section in &Section::ALL[1..] {
+                title.spans.push(Span::raw(format!(" {} ", cx.glyphs.dot)));
+                title.spans.extend(section_title(*section, rows, cx).spans);
+            }
+        } else if !view.active_q.is_empty() {
             let why = format!(" {} {}", cx.glyphs.dot, explain::first_in_queue(view));
             title.spans.push(text::span(why, cx.theme.style(Role::Muted)));
         }
         title
-    }
-
-    fn tab_counts(&self, cx: &Cx<'_>) -> String {
-        let counts = &cx.view.scheduler.counts;
-        let dot = cx.glyphs.dot;
-        [counts.active, counts.backoff, counts.unschedulable]
-            .map(|n| input::count(cx.view, Kind::Pod, n))
-            .join(dot)
     }
 
     fn contexts(&self) -> &'static [Context] {
@@ -324,54 +342,24 @@ impl Pane for QueuesPane {
 
     fn render(&mut self, area: Rect, buf: &mut Buffer, cx: &Cx<'_>) {
         let area = area.intersection(buf.area);
+        self.is_single_list = area.height < SECTIONS_FROM_HEIGHT;
+        self.drawn.clear();
+        let Some(rows) = self.sync(Freshness::Any, cx) else { return };
         if area.is_empty() {
             return;
         }
-        let Some(rows) = self.sync(Freshness::Any, cx) else { return };
-        let needs = Section::ALL.map(|section| u16::try_from(rows.len(section)).unwrap_or(u16::MAX));
-        let n_sections = n_sections(area.height, cx);
-        self.layout = self.layout.adapted(area, n_sections, needs);
-        // The page size is the height of the section that has the selection.
-        let selected = self.cursor.index().and_then(|index| rows.locate(index));
-        if let Some((section, _)) = selected {
-            self.cursor.set_height(usize::from(self.layout.heights[section as usize]));
-        }
-        let mut y = area.y;
-        for section in Section::ALL {
-            let height = self.layout.heights[section as usize];
-            if height == 0 {
-                continue;
-            }
-            if section != Section::Active {
-                frame::divider(area, y, buf, &section_title(section, &rows, cx), cx);
-                y += 1;
-            }
-            let body = Rect { y, height, ..area };
-            let here = selected.filter(|(at, _)| *at == section).map(|(_, local)| local);
-            self.render_section(section, here, body, buf, &rows, cx);
-            y += height;
+        if self.is_single_list {
+            self.render_list(area, buf, &rows, cx);
+        } else {
+            self.render_sections(area, buf, &rows, cx);
         }
     }
 
     fn hit(&mut self, position: Position, _cx: &Cx<'_>) -> Outcome {
-        let Some(rows) = self.rows.get() else { return Outcome::Ignored };
-        let mut y = self.layout.area.y;
-        for section in Section::ALL {
-            let height = self.layout.heights[section as usize];
-            if height == 0 {
-                continue;
-            }
-            y += u16::from(section != Section::Active);
-            let body = Rect { y, height, ..self.layout.area };
-            let line = usize::from(position.y.saturating_sub(y));
-            let local = self.viewports[section as usize].offset() + line;
-            if body.contains(position) && local < rows.len(section) {
-                self.cursor.select(rows.start(section) + local, |index| rows.key_at(index));
-                return Outcome::Changed;
-            }
-            y += height;
-        }
-        Outcome::Ignored
+        let row = self.drawn.iter().find(|(area, _)| area.contains(position));
+        let Some((rows, (_, index))) = self.rows.get().zip(row) else { return Outcome::Ignored };
+        self.cursor.select(*index, |index| rows.key_at(index));
+        Outcome::Changed
     }
 
     fn on_hide(&mut self) {
@@ -402,109 +390,140 @@ impl Pane for QueuesPane {
 }
 
 impl QueuesPane {
-    fn render_section(
+    /// Builds the rows in ranges of indexes across all sections.
+    fn build(&mut self, ranges: Vec<Range<usize>>, rows: &Rows, cx: &Cx<'_>) -> Vec<Vec<Row>> {
+        let query = (self.find.clone(), ranges);
+        // Diagnose the unschedulable pods first, in case there are more pods than the limit allows.
+        let queued = query.1.iter().rev().cloned().flatten().filter_map(|index| rows.queue_row(index));
+        let request = cx.job_request(Freshness::Any);
+        let causes = self.causes.update(&query, request, |before| Causes::job(queued, before, cx));
+        let builder = RowBuilder { find: &self.find, causes: &causes.unwrap_or_default(), cx };
+        let build = |index| rows.build(index, !self.is_single_list, &builder).unwrap_or_default();
+        query.1.iter().map(|range| range.clone().map(build).collect()).collect()
+    }
+
+    /// Draws a row at the top of `area`, and returns its height.
+    fn draw_row(
         &mut self,
-        section: Section,
-        selected: Option<usize>,
+        (index, row): (usize, &Row),
+        lines: &Lines,
         area: Rect,
         buf: &mut Buffer,
-        rows: &Rows,
         cx: &Cx<'_>,
-    ) {
-        let n_rows = rows.len(section);
-        if n_rows == 0 {
-            frame::empty(area, buf, &empty_message(section, self.find.is_on(), cx), cx);
-            return;
+    ) -> u16 {
+        if area.is_empty() {
+            return 0;
         }
+        lines.grid.draw_row(row, area.y, buf, cx);
+        let mut height = 1;
+        for (line, y) in lines.reason_lines(row).iter().zip(area.y + 1..area.bottom()) {
+            text::put_line(buf, lines.below.x, y, lines.below.width, line, cx.glyphs);
+            height += 1;
+        }
+        let area = Rect { height, ..area };
+        row.mark(area, buf, self.cursor.index() == Some(index), cx);
+        self.drawn.push((area, index));
+        height
+    }
+
+    fn render_list(&mut self, area: Rect, buf: &mut Buffer, rows: &Rows, cx: &Cx<'_>) {
+        if rows.total() == 0 {
+            return frame::empty(area, buf, &empty_message(self.find.is_on(), cx), cx);
+        }
+        let body = table::body(area);
+        self.cursor.set_height(usize::from(body.height));
+        let visible = self.cursor.visible();
+        let built = self.build(vec![visible.clone()], rows, cx);
+        let built: Vec<&Row> = built.iter().flatten().collect();
+        let lines = Lines::beside(&columns(false), &built, area);
+        if body != area {
+            lines.grid.draw_headings(area.y, buf, cx);
+        }
+        for (row, line) in visible.zip(built).zip(body.rows()) {
+            self.draw_row(row, &lines, line, buf, cx);
+        }
+        frame::scrollbar(body, buf, self.cursor.offset(), rows.total(), cx);
+    }
+
+    fn render_sections(&mut self, area: Rect, buf: &mut Buffer, rows: &Rows, cx: &Cx<'_>) {
+        // Each section has a line above it: the headings, or its title.
+        let available = area.height - N_SECTIONS as u16;
+        // No row is lower than one line, so these windows contain all rows that can be visible.
+        let heights = lines::heights(available, rows.visible.iter().map(VisibleRows::len));
+        let windows = Section::ALL.map(|section| self.scroll(section, heights[section as usize], rows));
+        let built = self.build(windows.to_vec(), rows, cx);
+        let all: Vec<&Row> = built.iter().flatten().collect();
+        let lines =
+            Lines::new(&columns(true), &all, area, usize::from(available).saturating_sub(rows.total()));
+        let row_heights: Vec<Vec<usize>> =
+            built.iter().map(|section| section.iter().map(|row| lines.height(row)).collect()).collect();
+        let needs = Section::ALL.map(|section| match &row_heights[section as usize] {
+            heights if heights.len() == rows.len(section) => heights.iter().sum(),
+            _ => usize::MAX,
+        });
+        if all.is_empty() {
+            frame::empty(Rect { height: 1, ..area }, buf, &empty_message(self.find.is_on(), cx), cx);
+        } else {
+            lines.grid.draw_headings(area.y, buf, cx);
+        }
+        let mut y = area.y;
+        for (section, height) in Section::ALL.into_iter().zip(lines::heights(available, needs.into_iter())) {
+            if section != Section::Active {
+                frame::divider(area, y, buf, &section_title(section, rows, cx), cx);
+            }
+            let at = section as usize;
+            let body = Rect { y: y + 1, height: u16::try_from(height).unwrap_or(0), ..area };
+            let mut first = windows[at].start;
+            if height < needs[at] {
+                let tallest = row_heights[at].iter().copied().max().unwrap_or(1);
+                first = self.scroll(section, height / tallest, rows).start;
+                let n_lines = rows.len(section).saturating_mul(tallest).max(height + 1);
+                frame::scrollbar(body, buf, (first - rows.start(section)) * tallest, n_lines, cx);
+            }
+            let mut rest = body;
+            for row in windows[at].clone().zip(&built[at]).skip_while(|(index, _)| *index < first) {
+                let height = self.draw_row(row, &lines, rest, buf, cx);
+                rest = Rect { y: rest.y + height, height: rest.height - height, ..rest };
+            }
+            y = body.bottom();
+        }
+    }
+
+    /// Scrolls a section that shows `n_rows` rows. Returns their indexes across all sections.
+    fn scroll(&mut self, section: Section, n_rows: usize, rows: &Rows) -> Range<usize> {
         let viewport = &mut self.viewports[section as usize];
         // A scrolled viewport follows its pod by pointer, which avoids comparing very many names. An
         // unscrolled one stays at the top, where the highest-priority pod appears.
-        let first = self.anchors[section as usize].take().filter(|_| viewport.offset() > 0);
-        let find = |_: &NamespacedName| first.as_ref().and_then(|pod| rows.find_object_in(section, pod));
-        viewport.sync_by(n_rows, |local| rows.key(section, local), find);
-        if let Some(local) = selected {
-            viewport.set_height(usize::from(area.height));
+        let anchor = self.anchors[section as usize].take().filter(|_| viewport.offset() > 0);
+        let find = |_: &NamespacedName| anchor.as_ref().and_then(|pod| rows.find_object_in(section, pod));
+        viewport.sync_by(rows.len(section), |local| rows.key(section, local), find);
+        viewport.set_height(n_rows);
+        let selected = self.cursor.index().and_then(|index| rows.locate(index));
+        if let Some((_, local)) = selected.filter(|(at, _)| *at == section) {
             viewport.select(local, |local| rows.key(section, local));
+            // A page is as high as the section that has the selection.
+            self.cursor.set_height(n_rows);
         }
         self.anchors[section as usize] =
             viewport.index().and_then(|local| rows.pod(section, local)).map(Arc::clone);
-        let columns = columns(section, area.width, rows.queue(section).len());
-        let table = Table::new(&columns).without_header().with_selection(selected.is_some());
-        let drawer = RowDrawer { find: &self.find, width: usize::from(area.width), columns: &columns, cx };
-        table.render(area, buf, viewport, cx, |local| {
-            let Some(index) = rows.visible[section as usize].get(local) else { return Row::default() };
-            let cells = match section {
-                Section::Active => rows.view.active_q.get(index).map(|row| drawer.active(index, row)),
-                Section::Backoff => rows.view.backoff_q.get(index).map(|row| drawer.backoff(row)),
-                Section::Unschedulable => {
-                    rows.view.unschedulable_pods.get(index).map(|row| drawer.unschedulable(row))
-                }
-                Section::InFlight => match index.checked_sub(rows.view.waiting.len()) {
-                    None => rows.view.waiting.get(index).map(|row| drawer.waiting(row)),
-                    Some(index) => rows.view.binding.get(index).map(|row| drawer.binding(row)),
-                },
-            };
-            Row::new(cells.unwrap_or_default()).highlighted(cx.is_pod_highlighted(&rows.key(section, local)))
-        });
-    }
-}
-
-impl Layout {
-    /// Returns the heights for an area and the row counts in `needs`. Sections keep their height. One that
-    /// needs more takes spare lines from the others and keeps them until another section needs them.
-    fn adapted(self, area: Rect, n_sections: usize, needs: [u16; N_SECTIONS]) -> Self {
-        let n_dividers = u16::try_from(n_sections - 1).unwrap_or(0);
-        let available = area.height.saturating_sub(n_dividers);
-        let is_same = self.area.height == area.height && self.n_sections == n_sections;
-        let heights = if is_same { self.heights } else { Self::shares(available, n_sections) };
-        let mut layout = Self { area, n_sections, heights };
-        for section in 0..n_sections {
-            while layout.heights[section] < needs[section] {
-                let spare = |at: &usize| layout.heights[*at].saturating_sub(needs[*at].max(1));
-                let Some(donor) =
-                    (0..n_sections).filter(|at| *at != section).max_by_key(spare).filter(|at| spare(at) > 0)
-                else {
-                    break;
-                };
-                layout.heights[donor] -= 1;
-                layout.heights[section] += 1;
-            }
-        }
-        layout
-    }
-
-    /// Divides the lines among the sections by share, with at least one each while lines remain.
-    fn shares(available: u16, n_sections: usize) -> [u16; N_SECTIONS] {
-        let mut heights = [0; N_SECTIONS];
-        let sections = &Section::ALL[..n_sections];
-        let whole: u16 = sections.iter().map(|section| section.share()).sum();
-        let mut left = available;
-        for section in sections {
-            let share = u32::from(available) * u32::from(section.share()) / u32::from(whole);
-            let height = u16::try_from(share).unwrap_or(available).max(1).min(left);
-            heights[*section as usize] = height;
-            left -= height;
-        }
-        heights[0] += left;
-        heights
+        let (start, visible) = (rows.start(section), viewport.visible());
+        start + visible.start..start + visible.end
     }
 }
 
 fn section_title(section: Section, rows: &Rows, cx: &Cx<'_>) -> Line<'static> {
     let view = &rows.view;
-    let (name, role) = match section {
-        Section::Active => ("activeQ", Role::QueueActive),
-        Section::Backoff => ("backoffQ", Role::QueueBackoff),
-        Section::Unschedulable => ("unschedulable", Role::QueueUnschedulable),
-        Section::InFlight => ("waiting", Role::StatusWait),
-    };
+    let (name, role) = section.name();
     let number = cx.theme.style(Role::Strong);
     let muted = cx.theme.style(Role::Muted);
     let mut spans = vec![Span::styled(name, cx.theme.style(role))];
     if section == Section::InFlight {
         spans.push(Span::styled(format!(" {}", view.waiting.len()), number));
-        spans.push(Span::styled(format!(" {} binding", cx.glyphs.dot), cx.theme.style(role)));
-        spans.push(Span::styled(format!(" {}", view.binding.len()), number));
+        if !view.binding.is_empty() {
+            let binding = if predicted::observes(cx) { "predicted" } else { "binding" };
+            spans.push(Span::styled(format!(" {} {binding}", cx.glyphs.dot), cx.theme.style(role)));
+            spans.push(Span::styled(format!(" {}", view.binding.len()), number));
+        }
         return Line::from(spans);
     }
     let n_all = rows.queue(section).len();
@@ -515,63 +534,15 @@ fn section_title(section: Section, rows: &Rows, cx: &Cx<'_>) -> Line<'static> {
         spans.push(Span::styled(format!(" {}", input::count(cx.view, Kind::Pod, n_all)), number));
     }
     if section == Section::Unschedulable && view.counts.gated > 0 {
-        spans.push(Span::styled(format!(" {} {} gated", cx.glyphs.dot, view.counts.gated), muted));
+        spans.push(Span::styled(format!(" ({} gated)", view.counts.gated), muted));
     }
     Line::from(spans)
 }
 
-fn empty_message(section: Section, is_filtered: bool, cx: &Cx<'_>) -> String {
+fn empty_message(is_filtered: bool, cx: &Cx<'_>) -> String {
     if is_filtered {
-        let finder = cx.key(Action::OpenFinder);
-        return match section {
-            Section::Active => {
-                format!("Nothing here matches. Esc clears the filter; {finder} searches all pods.")
-            }
-            _ => String::from("Nothing here matches."),
-        };
+        return format!("Nothing here matches. {} clears the filter.", cx.key(Action::Back));
     }
-    if let Some(why) = input::why_unknown(cx.view, Kind::Pod) {
-        return why;
-    }
-    String::from(match section {
-        Section::Active => {
-            let add = cx.key(Action::AddPod);
-            return format!("activeQ is empty: no pod is ready to schedule. {add} adds one.");
-        }
-        Section::Backoff => "backoffQ is empty: no pod is backing off.",
-        Section::Unschedulable => "No pod is unschedulable.",
-        Section::InFlight => "No pod is waiting or binding.",
-    })
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn area(height: u16) -> Rect {
-        Rect::new(0, 0, 40, height)
-    }
-
-    #[test]
-    fn every_section_gets_a_line_if_height_allows() {
-        for height in 0..60_u16 {
-            for n_sections in [3, 4] {
-                let layout = Layout::default().adapted(area(height), n_sections, [0; 4]);
-                let n_dividers = u16::try_from(n_sections - 1).unwrap_or(0);
-                let sum: u16 = layout.heights.iter().sum();
-                assert_eq!(sum, height.saturating_sub(n_dividers), "{height}");
-                if height > 2 * n_dividers + 2 {
-                    assert!(layout.heights.iter().take(n_sections).all(|height| *height > 0));
-                }
-            }
-        }
-    }
-
-    #[test]
-    fn long_section_borrows_lines_and_keeps_them_when_it_shrinks() {
-        let first = Layout::default().adapted(area(15), 3, [2, 1, 1, 0]);
-        let grown = first.adapted(area(15), 3, [9, 1, 1, 0]);
-        assert_eq!(grown.heights, [9, 2, 2, 0]);
-        assert_eq!(grown.adapted(area(15), 3, [1, 1, 1, 0]), grown);
-    }
+    input::why_unknown(cx.view, Kind::Pod)
+        .unwrap_or_else(|| "No pod is queued. :add-pod adds one.".to_owned())
 }

@@ -15,11 +15,11 @@ use schedscope_debugger::search::SeekTo;
 use schedscope_debugger::timeline::{Bin, Timeline, TimelineMark};
 use schedscope_session::{Command, NavigateCommand};
 
-use super::{Cx, Outcome, Pane, PaneId, Request};
+use super::{Content, Cx, Outcome, Pane, PaneId, Request};
 use crate::action::{Action, Context};
 use crate::theme::Role;
 use crate::widgets::cursor::Cursor;
-use crate::widgets::{frame, text};
+use crate::widgets::{frame, table, text};
 
 /// Minimum span of simulated time for defaulting to the time axis.
 const TIME_MIN: Duration = Duration::from_secs(1);
@@ -303,6 +303,9 @@ impl Pane for TimelinePane {
         let timeline = &cx.view.timeline;
         let strong = cx.theme.style(Role::Strong);
         let mut spans = vec![Span::raw("timeline")];
+        if timeline.n_operations == 0 {
+            return Line::from(spans);
+        }
         match self.axis(timeline) {
             Axis::Time => {
                 spans.push(Span::styled(format!(" {}", human_duration(cx.view.elapsed)), strong));
@@ -310,8 +313,8 @@ impl Pane for TimelinePane {
             }
             Axis::Order => {
                 let position = &cx.view.position;
-                spans.push(Span::styled(format!(" {}", position.index), strong));
-                spans.push(Span::raw(format!(" of {} steps", position.end)));
+                spans.push(Span::styled(format!(" step {}", position.index), strong));
+                spans.push(Span::raw(format!(" of {}", position.end)));
             }
         }
         if let Some(replay) = &cx.view.replay {
@@ -330,13 +333,16 @@ impl Pane for TimelinePane {
                 spans.push(Span::raw(format!(" {dot} indexed to {} %", replay.percent_scanned)));
             }
         }
-        spans.push(Span::raw(format!(" {} {} failed P evicted", cx.glyphs.dot, cx.glyphs.failure)));
+        spans.push(Span::raw(format!(" (bars: cycles, {}: failed, P: preemption)", cx.glyphs.failure)));
         Line::from(spans)
     }
 
-    fn tab_counts(&self, cx: &Cx<'_>) -> String {
-        let n = cx.view.timeline.marks.len();
-        if n == 0 { String::new() } else { n.to_string() }
+    fn content(&self, cx: &Cx<'_>) -> Content {
+        match &*cx.view.timeline {
+            Timeline { n_operations: 0, .. } => Content::Empty("nothing has happened yet"),
+            Timeline { marks, .. } if marks.is_empty() => Content::Lines(STRIP),
+            _ => Content::Lines(2 * STRIP),
+        }
     }
 
     fn contexts(&self) -> &'static [Context] {
@@ -386,7 +392,11 @@ impl Pane for TimelinePane {
             1..=NEAREST => {
                 self.draw_nearest(Rect { y: self.list.y, height: self.list.height, ..inside }, buf, cx);
             }
-            _ => self.draw_list(self.list, buf, cx),
+            _ => {
+                cx.put(buf, inside.x, self.list.y, inside.width, "     TIME   MARKER", Role::Heading);
+                self.list = table::body(self.list);
+                self.draw_list(self.list, buf, cx);
+            }
         }
     }
 

@@ -16,12 +16,18 @@ use super::{Cx, Outcome, Pane, PaneId, Subject, names, predicted};
 use crate::action::{Action, Context};
 use crate::theme::Role;
 use crate::widgets::cursor::Cursor;
-use crate::widgets::table::{Column, Row, Table, Width, cell, flexible_width, spans};
+use crate::widgets::table::{self, Column, Row, Table, cell, spans};
 use crate::widgets::{bar, frame, text};
 
-/// Minimum pane width for showing the remaining-time bar.
-const BAR_FROM_WIDTH: u16 = 64;
 const BAR: u16 = 10;
+const COLUMNS: [Column; 6] = [
+    Column::name("POD"),
+    Column::name("NODE"),
+    Column::text("STATUS"),
+    Column::right("ELAPSED").optional(2),
+    Column::right("TIMEOUT").optional(1),
+    Column::left("").optional(3),
+];
 
 /// The waiting pane.
 #[derive(Debug, Default)]
@@ -75,7 +81,7 @@ impl WaitingPane {
             .collect();
         let n_assumptions = u16::try_from(assumptions.len()).unwrap_or(u16::MAX);
         // Pods have priority: they keep up to two thirds of the height.
-        let needed = u16::try_from(n_entries).unwrap_or(u16::MAX).saturating_add(1);
+        let needed = u16::try_from(n_entries).unwrap_or(u16::MAX).saturating_add(2);
         let available = area.height.saturating_sub(needed.min(area.height * 2 / 3));
         if n_assumptions == 0 || available < 2 || area.width < 12 {
             return area;
@@ -175,11 +181,6 @@ impl Pane for WaitingPane {
         ])
     }
 
-    fn tab_counts(&self, cx: &Cx<'_>) -> String {
-        let counts = &cx.view.scheduler.counts;
-        format!("{}{}{}", counts.waiting, cx.glyphs.dot, counts.binding)
-    }
-
     fn contexts(&self) -> &'static [Context] {
         &[Context::Waiting, Context::List]
     }
@@ -214,11 +215,9 @@ impl Pane for WaitingPane {
             cx.put(buf, area.x + 1, area.y, width, &blocking_summary(view, cx), Role::Muted);
         }
         self.area = Rect { y: area.y + head, height: area.height - head, ..area };
-        let columns = columns(area.width);
-        let table = Table::new(&columns).without_header();
         let find = &self.find;
-        table.render(self.area, buf, &mut self.cursor, cx, |index| match entries.get(index) {
-            Some(entry) => row(*entry, &columns, area.width, find, cx),
+        Table::new(&COLUMNS).render(self.area, buf, &mut self.cursor, cx, |index| match entries.get(index) {
+            Some(entry) => row(*entry, find, cx),
             None => Row::default(),
         });
     }
@@ -226,8 +225,7 @@ impl Pane for WaitingPane {
     fn hit(&mut self, position: Position, cx: &Cx<'_>) -> Outcome {
         let entries = self.entries(&cx.view.scheduler);
         self.sync(&entries);
-        let columns = columns(self.area.width);
-        match Table::new(&columns).without_header().row_at(self.area, position, &self.cursor) {
+        match table::row_at(self.area, position, &self.cursor) {
             Some(index) => {
                 self.cursor.select(index, |index| key_at(&entries, index));
                 Outcome::Changed
@@ -252,22 +250,6 @@ impl Pane for WaitingPane {
     }
 }
 
-fn columns(width: u16) -> Vec<Column> {
-    let mut columns = vec![
-        Column::left("edge", Width::Fixed(0)),
-        Column::left("pod", Width::AtLeast(8)),
-        Column::left("place", Width::Fixed((width * 2 / 5).clamp(7, 34))),
-    ];
-    if width >= BAR_FROM_WIDTH {
-        columns.push(Column::left("bar", Width::Fixed(BAR)));
-    }
-    if width >= 30 {
-        columns.push(Column::right("time", Width::Fixed(9)));
-    }
-    columns.push(Column::left("edge", Width::Fixed(0)));
-    columns
-}
-
 /// Returns a bar for the remaining wait time.
 fn gauge(left: Duration, all: Duration, cx: &Cx<'_>) -> Vec<Span<'static>> {
     let millis = |duration: Duration| i64::try_from(duration.as_millis()).unwrap_or(i64::MAX);
@@ -283,57 +265,34 @@ fn bind_status(key: &NamespacedName, phase: String, cx: &Cx<'_>) -> String {
     if predicted::observes(cx) && phase == "Bind" { String::from("would bind") } else { phase }
 }
 
-fn row(entry: Entry<'_>, columns: &[Column], width: u16, find: &Find, cx: &Cx<'_>) -> Row {
+fn row(entry: Entry<'_>, find: &Find, cx: &Cx<'_>) -> Row {
     let now = cx.view.scheduler.now;
     let key = entry.key();
-    let status_width = columns.get(2).map_or(0, |column| match column.width {
-        Width::Fixed(width) | Width::AtLeast(width) => usize::from(width),
-    });
-    let (node, status, role, gauge, time) = match entry {
+    let (node, since, phase, plugins, deadline): (_, _, _, Vec<&str>, _) = match entry {
         Entry::Waiting(row) => {
-            let plugins: Vec<&str> = row.plugins.iter().map(|(plugin, _)| plugin.as_ref()).collect();
-            let plugin_names = names::plugins(&plugins, status_width.saturating_sub(7));
-            let deadline = first_deadline(row).map(|(_, deadline)| deadline);
-            let left = deadline.map(|deadline| deadline.saturating_since(now)).unwrap_or_default();
-            let all = deadline.map(|deadline| deadline.saturating_since(row.since)).unwrap_or_default();
-            let time = format!("in {}", human_duration(left));
-            (&row.node, format!("Permit {plugin_names}"), Role::StatusWait, gauge(left, all, cx), time)
+            let plugins = row.plugins.iter().map(|(plugin, _)| plugin.as_ref()).collect();
+            (&row.node, row.since, "Permit".to_owned(), plugins, first_deadline(row))
         }
         Entry::Binding(row) => {
-            let plugins: Vec<&str> = row.waits.iter().map(|wait| wait.plugin).collect();
-            let phase = row.phase.to_string();
-            let status = match plugins.as_slice() {
-                [] => bind_status(&key, phase, cx),
-                plugins => {
-                    let available = status_width.saturating_sub(phase.len() + 1);
-                    format!("{phase} {}", names::plugins(plugins, available))
-                }
-            };
-            match first_pre_bind_deadline(row) {
-                Some((_, until)) => {
-                    let left = until.saturating_since(now);
-                    let gauge = gauge(left, until.saturating_since(row.since), cx);
-                    (&row.node, status, Role::StatusWait, gauge, format!("in {}", human_duration(left)))
-                }
-                None => {
-                    let since = human_duration(now.saturating_since(row.since));
-                    (&row.node, status, Role::StatusSuccess, Vec::new(), since)
-                }
-            }
+            let plugins = row.waits.iter().map(|wait| wait.plugin).collect();
+            (&row.node, row.since, row.phase.to_string(), plugins, first_pre_bind_deadline(row))
         }
     };
-    let mut available = flexible_width(columns, usize::from(width));
-    let to = format!(" {}{node}", cx.glyphs.arrow);
-    let fits = text::width(&to) + 10 <= available;
-    available -= if fits { text::width(&to) } else { 0 };
-    let mut pod = names::pod(&key, available, find, cx);
-    if fits {
-        pod.push(text::span(to, cx.theme.style(Role::Tie)));
+    let status = match plugins.as_slice() {
+        [] => bind_status(&key, phase, cx),
+        plugins => format!("{phase} {}", plugins.join(", ")),
+    };
+    let style = |role| cx.theme.style(role);
+    let mut cells = vec![
+        names::pod(&key, find, cx),
+        spans(find.spans(node, style(Role::Tie), cx)),
+        cell(status, style(if deadline.is_some() { Role::StatusWait } else { Role::StatusSuccess })),
+        cell(human_duration(now.saturating_since(since)), style(Role::Number)),
+    ];
+    if let Some((_, deadline)) = deadline {
+        let left = deadline.saturating_since(now);
+        cells.push(cell(format!("in {}", human_duration(left)), style(Role::Number)));
+        cells.push(spans(gauge(left, deadline.saturating_since(since), cx)));
     }
-    let mut cells = vec![Line::default(), spans(pod), cell(status, cx.theme.style(role))];
-    if columns.iter().any(|column| column.header == "bar") {
-        cells.push(spans(gauge));
-    }
-    cells.push(cell(time, cx.theme.style(Role::Number)));
     Row::new(cells).highlighted(cx.is_pod_highlighted(&key))
 }

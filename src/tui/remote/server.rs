@@ -478,10 +478,6 @@ impl<'a> Console<'a> {
                 let area = self.terminal.get_frame().area();
                 self.terminal.resize(area)?;
             }
-            Effect::SaveLayout(_) => {
-                let text = "layouts cannot be saved from an attached console";
-                self.shell.notify(NoticeLevel::Warning, text);
-            }
             Effect::Mouse(_) => {
                 self.shell.notify(NoticeLevel::Warning, "attach again, with or without --no-mouse")
             }

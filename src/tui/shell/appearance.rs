@@ -4,7 +4,7 @@ use schedscope_session::NoticeLevel;
 
 use crate::commands::Setting;
 use crate::keymap::Keymap;
-use crate::layout::SavedLayout;
+use crate::layout::Preset;
 use crate::settings::Appearance;
 use crate::suggest::nearest_or_all;
 use crate::theme::library::Themes;
@@ -17,10 +17,9 @@ pub(super) struct ActiveAppearance {
     pub(super) glyphs: Glyphs,
     pub(super) keymap: Keymap,
     pub(super) is_motion_reduced: bool,
-    pub(super) saved_layout: Option<SavedLayout>,
+    pub(super) configured_layout: Option<Preset>,
     depth: ColorDepth,
     configured_theme: String,
-    configured_layout: Option<(String, SavedLayout)>,
     /// Settings changed by commands, oldest first. Like command-line flags, they override the files.
     overrides: Vec<Setting>,
 }
@@ -35,19 +34,14 @@ impl ActiveAppearance {
             glyphs: Glyphs::new(appearance.is_ascii),
             keymap: appearance.keymap,
             is_motion_reduced: appearance.is_motion_reduced,
-            saved_layout: appearance.saved_layout,
             depth: appearance.depth,
             overrides: Vec::new(),
         }
     }
 
-    pub(super) fn configured_layout(&self) -> Option<SavedLayout> {
-        self.configured_layout.as_ref().map(|(_, layout)| *layout)
-    }
-
     /// Replaces the configuration, keeping the current theme unless the configured name has changed. Returns
-    /// the configured layout if its name has changed.
-    pub(super) fn reload(&mut self, appearance: Appearance) -> Option<SavedLayout> {
+    /// the configured layout if it has changed.
+    pub(super) fn reload(&mut self, appearance: Appearance) -> Option<Preset> {
         let old = std::mem::replace(self, Self::new(appearance));
         for setting in old.overrides {
             self.add_override(setting);
@@ -57,8 +51,7 @@ impl ActiveAppearance {
         {
             self.theme = theme;
         }
-        let (name, layout) = self.configured_layout.as_ref()?;
-        old.configured_layout.is_none_or(|(old_name, _)| old_name != *name).then_some(*layout)
+        self.configured_layout.filter(|preset| old.configured_layout != Some(*preset))
     }
 
     /// Changes a setting until the console exits.

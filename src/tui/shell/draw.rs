@@ -2,7 +2,7 @@
 
 use ratatui::buffer::{Buffer, Cell};
 use ratatui::layout::Rect;
-use ratatui::text::{Line, Span};
+use ratatui::text::Span;
 
 use super::appearance::ActiveAppearance;
 use super::lesson::LessonPanel;
@@ -12,10 +12,9 @@ use super::overlay_stack::OverlayStack;
 use super::workspace::Workspace;
 use super::{live, watches, welcome};
 use crate::footer::Footer;
-use crate::layout::{Arrangement, Layout, MIN_HEIGHT, MIN_WIDTH, Place, SHARED};
-use crate::panes::PaneId;
+use crate::layout::{Layout, MIN_HEIGHT, MIN_WIDTH, Place};
+use crate::panes::Content;
 use crate::theme::Role;
-use crate::widgets::glyphs::Glyphs;
 use crate::widgets::{frame, text};
 use crate::{chrome, input, layout};
 
@@ -52,11 +51,11 @@ pub(super) fn draw(
     let n_banners =
         u16::try_from(banners.len()).unwrap_or(0).min(main.height.saturating_sub(MIN_HEIGHT + n_watches));
     let main = Rect { height: main.height - n_watches - n_banners, ..main };
-    // A replay shows the timeline strip whenever it fits.
-    let has_strip = view.replay.is_some();
-    let arrangement = Arrangement { has_strip, is_live: view.live.is_some(), ..workspace.arrangement };
+    let contents = workspace.contents(model);
 
-    if let Layout::Panes { status, tabs, panes, footer } = layout::layout(main, &arrangement) {
+    if let Layout::Panes { status, tabs, panes, footer } =
+        layout::layout(main, &workspace.arrangement, &contents)
+    {
         watches::draw(Rect { height: n_watches, ..footer }, buf, view, appearance);
         let banner_area = Rect { y: footer.y + n_watches, height: n_banners, ..footer };
         live::draw_banners(banner_area, buf, &banners, appearance);
@@ -71,7 +70,8 @@ pub(super) fn draw(
         }
         let status = Rect { y: status.y - n_warnings, ..status };
         chrome::status_bar(status, buf, model.log.n_dropped, &model.chrome_cx());
-        PaneRenderer { model, workspace, buf, map: &mut map, has_focus }.draw_all(&panes, tabs, has_strip);
+        PaneRenderer { model, workspace, buf, map: &mut map, has_focus }.draw_all(&panes, &contents.panes);
+        map.tabs = chrome::tabs(tabs, buf, &workspace.visible, workspace.focused(), &model.chrome_cx());
         map.places = panes;
 
         let contexts = overlays.contexts().map_or_else(|| workspace.contexts(), <[_]>::to_vec);
@@ -116,7 +116,7 @@ fn draw_too_small(buf: &mut Buffer, appearance: &ActiveAppearance) {
     );
 }
 
-/// Draws the panes with their frames and tabs, and records their clickable areas.
+/// Draws the panes with their frames, and records their clickable areas.
 struct PaneRenderer<'a> {
     model: &'a Model,
     workspace: &'a mut Workspace,
@@ -127,109 +127,53 @@ struct PaneRenderer<'a> {
 }
 
 impl PaneRenderer<'_> {
-    fn draw_all(&mut self, places: &[Place], tabs: Option<Rect>, has_strip: bool) {
+    fn draw_all(&mut self, places: &[Place], contents: &[Content]) {
         self.workspace.visible.extend(places.iter().map(|place| place.pane));
-        // The timeline strip has its own slot.
-        let is_shared = |id: PaneId| SHARED.contains(&id) && !(has_strip && id == PaneId::Timeline);
-        let has_shared_slot = places.iter().filter(|place| is_shared(place.pane)).count() == 1;
         // Draw the focused pane first: drawing may move its selection, which the others then follow in the
         // same frame.
         let (focused, others): (Vec<&Place>, Vec<&Place>) =
             places.iter().partition(|place| place.pane == self.workspace.focused());
         for place in focused.into_iter().chain(others) {
-            self.draw_pane(place.pane, place.area, tabs.is_none());
+            self.draw_pane(place, contents[place.pane.index()]);
             self.workspace.follow_selection(self.model);
-            if tabs.is_none() && has_shared_slot && is_shared(place.pane) {
-                self.draw_shared_labels(place.pane, place.area);
-            }
-        }
-        if let Some(area) = tabs {
-            let counts = PaneId::ALL
-                .map(|id| self.workspace.with_pane(id, self.model, |pane, cx| pane.tab_counts(cx)));
-            let (visible, focused) = (&self.workspace.visible, self.workspace.focused());
-            self.map.tabs.extend(chrome::tabs(
-                area,
-                self.buf,
-                visible,
-                focused,
-                &counts,
-                &self.model.chrome_cx(),
-            ));
         }
     }
 
-    fn draw_pane(&mut self, id: PaneId, area: Rect, is_numbered: bool) {
+    fn draw_pane(&mut self, place: &Place, content: Content) {
+        let Place { pane: id, area, .. } = *place;
         let appearance = &self.model.appearance;
         let ActiveAppearance { theme, glyphs, .. } = appearance;
         let is_armed = live::is_armed(&self.model.view);
         let (border_role, title_role) = frame_roles(self.has_focus && id == self.workspace.focused());
         let border = theme.style(if is_armed { Role::ArmedBorder } else { border_role });
-        let inner = frame::frame(area, self.buf, &Line::default(), border, glyphs);
+        frame::stacked(area, self.buf, (place.is_first, place.is_last), border, glyphs);
         let mut title = self.workspace.with_pane(id, self.model, |pane, cx| {
-            pane.render(inner, self.buf, cx);
+            pane.render(place.inner(), self.buf, cx);
             // Get the title after rendering, so that its counts match.
-            pane.title(cx).style(theme.style(title_role))
+            let mut title = pane.title(cx).style(theme.style(title_role));
+            if let (Content::Empty(message), true) = (content, place.is_collapsed()) {
+                let message = format!(" {} {message}", glyphs.dot);
+                title.push_span(text::span(message, theme.style(Role::Muted).not_bold()));
+            }
+            title
         });
         if let Some(filter) = self.workspace.filter(id) {
             title.push_span(Span::raw(" "));
             title.push_span(text::span(format!("/{filter}"), theme.style(Role::Match)));
         }
-        let reserved = if is_numbered { 8 } else { 4 };
-        let title = truncate(title, usize::from(area.width).saturating_sub(reserved), glyphs);
-        frame::put_title(area.intersection(self.buf.area), self.buf, &title, glyphs);
-        if is_armed {
+        let label = if id.label().is_empty() { String::new() } else { format!(" {} ", id.label()) };
+        let label_width = u16::try_from(label.len()).unwrap_or(0);
+        let title_area = Rect { width: area.width.saturating_sub(label_width + 1), ..area };
+        frame::put_title(title_area, self.buf, &title, glyphs);
+        text::put(self.buf, title_area.right(), area.y, label_width, &label, theme.style(title_role), glyphs);
+        if is_armed && place.is_last {
             live::draw_armed_label(area, self.buf, appearance);
         }
-        self.map.contents.push((id, inner));
-        if is_numbered {
-            self.draw_labels(&[(id, id.label().to_owned())], id, Rect { height: 1, ..area });
-        }
-    }
-
-    /// Draws the names of the panes that share a slot in its bottom border.
-    fn draw_shared_labels(&mut self, current: PaneId, area: Rect) {
-        let available = SHARED.into_iter().filter(|id| self.model.available_panes().contains(id));
-        let labels: Vec<_> = available.map(|id| (id, format!("{} {}", id.label(), id.as_str()))).collect();
-        self.draw_labels(&labels, current, Rect { y: area.bottom() - 1, height: 1, ..area });
-    }
-
-    /// Draws clickable labels at the right end of a border, if all of them fit.
-    fn draw_labels(&mut self, labels: &[(PaneId, String)], current: PaneId, border: Rect) {
-        let ActiveAppearance { theme, glyphs, .. } = &self.model.appearance;
-        let width = labels.iter().map(|(_, label)| text::width(label) + 2).sum::<usize>();
-        let Some(offset) = usize::from(border.width).checked_sub(width + 2) else { return };
-        let (_, title_role) = frame_roles(current == self.workspace.focused());
-        let mut x = border.x + 1 + u16::try_from(offset).unwrap_or(0);
-        for (id, label) in labels {
-            let style = theme.style(if *id == current { title_role } else { Role::Muted });
-            let end = text::put(self.buf, x, border.y, border.width, &format!(" {label} "), style, glyphs);
-            self.map.tabs.push((*id, Rect { x, width: end - x, ..border }));
-            x = end;
-        }
+        self.map.contents.push((id, place.inner()));
     }
 }
 
 /// Returns the roles of a frame and its title.
 const fn frame_roles(is_focused: bool) -> (Role, Role) {
     if is_focused { (Role::BorderFocused, Role::TitleFocused) } else { (Role::Border, Role::Title) }
-}
-
-/// Truncates a title to `columns` columns.
-fn truncate(line: Line<'static>, columns: usize, glyphs: &Glyphs) -> Line<'static> {
-    if line.width() <= columns {
-        return line;
-    }
-    let mut remaining = columns.saturating_sub(text::width(glyphs.ellipsis));
-    let mut spans = Vec::new();
-    for span in line.spans {
-        let head = text::prefix(&span.content, remaining).to_owned();
-        remaining -= text::width(&head);
-        let is_truncated = head.len() < span.content.len();
-        spans.push(Span::styled(head, span.style));
-        if is_truncated {
-            spans.push(Span::styled(glyphs.ellipsis, span.style));
-            break;
-        }
-    }
-    Line { spans, ..Line::default().style(line.style) }
 }

@@ -1,8 +1,8 @@
-//! Mouse input: hit testing against the last frame, and dragging of borders.
+//! Mouse input and hit testing against the last frame.
 
 use ratatui::layout::{Position, Rect};
 
-use crate::layout::{Axis, Place, Splits, border_at};
+use crate::layout::Place;
 use crate::panes::PaneId;
 
 /// A mouse event.
@@ -10,10 +10,6 @@ use crate::panes::PaneId;
 pub enum MouseInput {
     /// The left button was pressed.
     Click,
-    /// The mouse moved with the left button down.
-    Drag,
-    /// The button was released.
-    Release,
     /// The wheel scrolled up.
     ScrollUp,
     /// The wheel scrolled down.
@@ -53,38 +49,4 @@ impl ScreenMap {
 
 fn pane_at(areas: &[(PaneId, Rect)], position: Position) -> Option<PaneId> {
     areas.iter().find(|(_, area)| area.contains(position)).map(|(id, _)| *id)
-}
-
-/// A border between two layout slots that is being dragged.
-pub(super) struct BorderDrag {
-    first: PaneId,
-    second: PaneId,
-    axis: Axis,
-    /// The column or row at which the border last moved.
-    at: u16,
-}
-
-impl BorderDrag {
-    /// Starts dragging the border at a position, if there is one.
-    pub(super) fn start(position: Position, places: &[Place]) -> Option<Self> {
-        let (first, second, axis) = border_at(places, position.x, position.y)?;
-        let at = if axis == Axis::Width { position.x } else { position.y };
-        Some(Self { first: first.slot, second: second.slot, axis, at })
-    }
-
-    pub(super) fn move_to(&mut self, position: Position, places: &[Place], splits: &mut Splits) {
-        let (at, extent) = match self.axis {
-            Axis::Width => (position.x, places.iter().map(|place| place.area.right()).max()),
-            Axis::Height => (position.y, places.iter().map(|place| place.area.bottom()).max()),
-        };
-        let distance = i32::from(at) - i32::from(self.at);
-        // The timeline strip is sized in rows.
-        let is_strip = self.axis == Axis::Height && self.second == PaneId::Timeline;
-        let scale = if is_strip { 100 } else { i32::from(extent.unwrap_or(1).max(1)) };
-        let by = i8::try_from((distance * 100 / scale).clamp(-80, 80)).unwrap_or(0);
-        if by != 0 {
-            splits.move_border(self.first, self.second, self.axis, by);
-            self.at = at;
-        }
-    }
 }

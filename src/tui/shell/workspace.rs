@@ -12,7 +12,7 @@ use super::following::Following;
 use super::history::{Direction, JumpHistory, Location};
 use super::model::Model;
 use crate::action::Context;
-use crate::layout::{Arrangement, Preset, SavedLayout};
+use crate::layout::{Arrangement, Contents};
 use crate::overlays::OverlayCx;
 use crate::panes::{CellKind, Cx, Pane, PaneId, Subject};
 use crate::widgets::text::clean;
@@ -181,6 +181,8 @@ impl Workspace {
 
     /// Focuses a pane and records the jump.
     pub(super) fn go_to_pane(&mut self, id: PaneId, model: &Model) {
+        // Going to the queues enlarges them even if they already have the focus.
+        self.arrangement.is_stepping = false;
         if id != self.focused() {
             self.jumps.record(self.location());
             self.focus(id, model);
@@ -262,16 +264,14 @@ impl Workspace {
         }
     }
 
-    pub(super) fn apply_layout(&mut self, layout: SavedLayout, model: &Model) {
-        // The other layouts have no slot for the queues, which would displace another pane.
-        if layout.preset != Preset::Operate && self.focused() == PaneId::Queues {
-            self.go_to_pane(PaneId::Cycle, model);
-            self.arrangement.teach_pane = PaneId::Matrix;
-            self.arrangement.extra = PaneId::Log;
+    /// Returns what the panes contain, for the layout.
+    pub(super) fn contents(&self, model: &Model) -> Contents {
+        let cx = model.pane_cx(self.selected.as_ref(), &self.visible, false);
+        Contents {
+            panes: self.panes.each_ref().map(|pane| pane.content(&cx)),
+            is_live: model.view.live.is_some(),
+            is_replay: model.view.replay.is_some(),
         }
-        self.arrangement.halves = None;
-        self.arrangement.preset = layout.preset;
-        self.arrangement.splits = layout.splits;
     }
 
     /// Renders a pane's title and contents as lines of text, with a temporary filter. Also returns whether the

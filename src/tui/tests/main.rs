@@ -10,6 +10,7 @@ mod harness;
 mod hostile;
 mod hostile_input;
 mod input;
+mod layout;
 mod lessons;
 mod live_view;
 mod matrix;

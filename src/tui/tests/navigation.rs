@@ -1,4 +1,4 @@
-//! Tests for navigation history, layouts, borders, the glossary and the finder.
+//! Tests for navigation history, layouts, the glossary and the finder.
 
 use std::sync::Arc;
 
@@ -8,7 +8,7 @@ use schedscope_scheduler::framework::NodeInfo;
 use schedscope_scheduler::trace::Phase;
 use schedscope_scheduler::view::View;
 use schedscope_tui::panes::{PaneId, Subject};
-use schedscope_tui::shell::{Effect, MouseInput, Shell};
+use schedscope_tui::shell::Shell;
 
 use super::console::{dark_shell, press, screen, session, type_command, type_text};
 use super::fixture;
@@ -77,45 +77,6 @@ fn links_in_the_details_can_be_followed_and_navigated_back() {
     assert_ne!(shell.selected().cloned(), node, "the last link was followed");
     press(&mut shell, "esc esc");
     assert_eq!((shell.focused(), shell.selected().cloned()), (PaneId::Details, node));
-}
-
-#[test]
-fn layouts_are_switched_and_saved() {
-    let mut shell = console();
-    press(&mut shell, ":layout_teach");
-    let teach = screen(&mut shell, (120, 36));
-    assert!(teach.contains("cycle") && teach.contains("matrix") && !teach.contains("╭ activeQ"), "{teach}");
-    press(&mut shell, ":layout_debug");
-    let debug = screen(&mut shell, (120, 36));
-    assert!(debug.contains("details") && !debug.contains("╭ activeQ"), "{debug}");
-    screen(&mut shell, (120, 36));
-    let effects = type_command(&mut shell, "layout save");
-    let [Effect::SaveLayout(text)] = effects.as_slice() else { panic!("{effects:?}") };
-    assert!(text.contains("preset = \"debug\""), "{text}");
-    press(&mut shell, ":layout_operate");
-    assert!(screen(&mut shell, (120, 36)).contains("╭ activeQ"));
-    type_command(&mut shell, "layout own");
-    assert!(!screen(&mut shell, (120, 36)).contains("╭ activeQ"));
-    type_command(&mut shell, "layout teech");
-    assert!(screen(&mut shell, (120, 36)).contains("did you mean \"teach\"?"));
-}
-
-#[test]
-fn a_border_is_dragged_by_the_mouse() {
-    let mut shell = console();
-    let corner = |shell: &mut Shell| {
-        screen(shell, (120, 36)).lines().nth(1).unwrap().chars().position(|c| c == '╮').unwrap()
-    };
-    let before = corner(&mut shell);
-    let x = u16::try_from(before).unwrap();
-    shell.on_mouse(MouseInput::Click, x, 10);
-    shell.on_mouse(MouseInput::Drag, x + 12, 10);
-    shell.on_mouse(MouseInput::Release, x + 12, 10);
-    let after = corner(&mut shell);
-    assert!((11..=13).contains(&(after - before)), "{before} {after}");
-    // After the release, dragging has no effect.
-    shell.on_mouse(MouseInput::Drag, x, 10);
-    assert_eq!(corner(&mut shell), after);
 }
 
 #[test]

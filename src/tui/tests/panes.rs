@@ -20,7 +20,7 @@ use schedscope_tui::panes::matrix::MatrixPane;
 use schedscope_tui::panes::nodes::NodesPane;
 use schedscope_tui::panes::queues::QueuesPane;
 use schedscope_tui::panes::waiting::WaitingPane;
-use schedscope_tui::panes::{CellKind, Outcome, PaneId, Request, Subject, set};
+use schedscope_tui::panes::{CellKind, Outcome, Request, Subject, set};
 
 use super::fixture::{self, Stage, ago, pod, queue_row, scheduler};
 use super::harness::{Screen, check};
@@ -43,13 +43,12 @@ fn line_with<'t>(text: &'t str, part: &str) -> &'t str {
 #[test]
 fn queues_pane_matches_snapshots() {
     check!("queues_80x24", Screen::new(QueuesPane::new(), scheduler(Stage::Filtered), 80, 21));
-    let mut highlighted = Screen::new(QueuesPane::new(), scheduler(Stage::Filtered), 44, 26).highlighting(
+    let highlighted = Screen::new(QueuesPane::new(), scheduler(Stage::Filtered), 44, 26).highlighting(
         &["shop/api-2"],
         &[],
         &[],
     );
-    highlighted.shown = vec![PaneId::Waiting];
-    check!("queues_120x36", highlighted);
+    check!("queues_120x36", { highlighted });
     let mut wide = Screen::new(QueuesPane::new(), scheduler(Stage::Filtered), 52, 45);
     wide.act(&[NextSection, SelectNext]);
     check!("queues_200x60", wide);
@@ -88,17 +87,68 @@ fn the_selection_stays_on_a_pod_that_moves_to_another_queue() {
 }
 
 #[test]
-fn sections_keep_their_positions_when_a_pod_moves() {
-    let mut screen = Screen::new(QueuesPane::new(), scheduler(Stage::Filtered), 44, 26);
-    let dividers = |text: &str| -> Vec<usize> {
-        text.lines().enumerate().filter(|(_, line)| line.starts_with('├')).map(|(y, _)| y).collect()
+fn empty_section_is_only_its_title() {
+    let view = View { backoff_q: Vec::new(), ..scheduler(Stage::Filtered) };
+    let text = Screen::new(QueuesPane::new(), view, 44, 40).text();
+    let after: Vec<&str> = text.lines().skip_while(|line| !line.contains("backoffQ 0")).collect();
+    assert!(after[1].contains("unschedulable 5"), "{text}");
+}
+
+#[test]
+fn low_pane_has_the_size_of_every_queue_in_its_title() {
+    let text = Screen::new(QueuesPane::new(), scheduler(Stage::Filtered), 80, 5).text();
+    assert!(
+        text.contains("activeQ 4 · backoffQ 2 · unschedulable 5 (1 gated) · waiting 1 · binding 2"),
+        "{text}"
+    );
+    assert!(line_with(&text, "shop/search-1").contains("activeQ"), "{text}");
+}
+
+#[test]
+fn names_and_reasons_are_whole_at_every_width_that_has_space_for_the_name() {
+    let name = "payments/checkout-api-7d4b9c6f5d-h2j4l";
+    let reason = "3 Insufficient cpu, 9 node(s) didn't match Pod's node affinity/selector";
+    let mut row = queue_row(pod(name).pod(), 1, ago(1_000));
+    row.message = Some(Str::from(format!("0/12 nodes are available: {reason}. preemption: not helpful.")));
+    for width in 42..200 {
+        let view = View { unschedulable_pods: vec![row.clone()], ..fixture::empty_view() };
+        let text = Screen::new(QueuesPane::new(), view, width, 20).text();
+        let words = text.replace('│', " ").split_whitespace().collect::<Vec<_>>().join(" ");
+        assert!(words.contains(name) && words.contains(reason), "{text}");
+    }
+}
+
+#[test]
+fn every_row_can_be_selected_and_seen_when_reasons_take_a_second_line() {
+    let rejected = |i| {
+        let mut row = queue_row(pod(&format!("x/p-{i:02}")).pod(), 1, ago(1_000));
+        row.message = Some(Str::from(format!("reason of pod {i:02}, too long for a column")));
+        row
     };
-    let before = dividers(&screen.text());
-    let mut view = scheduler(Stage::Filtered);
-    let moved = view.active_q.remove(0);
-    view.unschedulable_pods.push(moved);
-    screen.show(view);
-    assert_eq!(dividers(&screen.text()), before);
+    let view = View { unschedulable_pods: (0..30).map(rejected).collect(), ..fixture::empty_view() };
+    let mut screen = Screen::new(QueuesPane::new(), view, 44, 17);
+    for (i, action) in (0..29).map(|i| (i, SelectNext)).chain((0..30).rev().map(|i| (i, SelectPrevious))) {
+        let text = screen.text();
+        assert!(
+            text.contains(&format!("x/p-{i:02}")) && text.contains(&format!("pod {i:02}")),
+            "{i}\n{text}"
+        );
+        screen.act(&[action]);
+    }
+}
+
+#[test]
+fn every_list_has_column_headings() {
+    for (id, headings) in [
+        ("queues", "POD PRIORITY AGE"),
+        ("waiting", "POD NODE STATUS"),
+        ("nodes", "NODE CPU MEMORY"),
+        ("log", "TIME MESSAGE"),
+    ] {
+        let pane = set::all().into_iter().find(|pane| pane.id().as_str() == id).unwrap();
+        let text = Screen::boxed(pane, scheduler(Stage::Filtered), 80, 21).text();
+        assert!(text.split_whitespace().collect::<Vec<_>>().join(" ").contains(headings), "{text}");
+    }
 }
 
 #[test]
@@ -118,7 +168,7 @@ fn a_click_selects_the_pod_under_it() {
     let y = screen.text().lines().position(|line| line.contains("etl-9")).unwrap_or_default();
     assert_eq!(screen.click(5, u16::try_from(y).unwrap_or_default()), Outcome::Changed);
     assert_eq!(screen.subject(), Some(Subject::Pod(key("batch", "etl-9"))));
-    assert_eq!(screen.click(5, 5), Outcome::Ignored);
+    assert_eq!(screen.click(5, 1), Outcome::Ignored, "the headings are no row");
 }
 
 #[test]
@@ -510,12 +560,11 @@ fn log_follows_new_lines_until_the_user_scrolls_back() {
 }
 
 #[test]
-fn long_lines_scroll_to_the_side() {
-    let mut screen = log_screen(60, 12);
-    screen.act(&[ScrollRight, ScrollRight, ScrollRight]);
-    assert!(line_with(&screen.text(), "0/12").contains('‹'));
-    screen.act(&[ScrollLeft, ScrollLeft, ScrollLeft]);
-    assert!(line_with(&screen.text(), "db/pg-2").contains("FailedScheduling"));
+fn selected_log_entry_is_shown_in_full() {
+    let mut screen = log_screen(50, 12);
+    screen.pane.set_filter(Some("Widget"));
+    let text = screen.text();
+    assert!(text.contains("Widget") && text.contains("driver") && !text.contains('…'), "{text}");
 }
 
 // ---- all of them ----

@@ -153,7 +153,7 @@ fn conditions_plugins_changes_and_paths_are_completed() {
 #[test]
 fn abbreviations_and_symbols_are_explained() {
     let mut console = Console::new();
-    assert_has(&console.command("help IPA"), &["InterPodAffinity: plugin"]);
+    assert_has(&console.command("help PodAff"), &["InterPodAffinity: plugin"]);
     assert_has(&console.keys("esc ? ⊘"), &["preemption cannot help"]);
     assert_has(&console.keys("⊘"), &["No matching key, command or term"]);
 }

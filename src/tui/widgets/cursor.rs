@@ -3,6 +3,8 @@
 //! The selection is tracked by key. When the data changes, it follows its object, and the object stays on the
 //! same screen line if possible.
 
+use std::ops::Range;
+
 use crate::action::Action;
 
 /// The selection and scroll position of a list with keyed rows.
@@ -11,14 +13,13 @@ pub struct Cursor<K> {
     key: Option<K>,
     index: usize,
     offset: usize,
-    column: usize,
     n_rows: usize,
     height: usize,
 }
 
 impl<K> Default for Cursor<K> {
     fn default() -> Self {
-        Self { key: None, index: 0, offset: 0, column: 0, n_rows: 0, height: 1 }
+        Self { key: None, index: 0, offset: 0, n_rows: 0, height: 1 }
     }
 }
 
@@ -75,9 +76,9 @@ impl<K: Clone + PartialEq> Cursor<K> {
         self.offset
     }
 
-    /// Returns the number of columns scrolled off to the left.
-    pub fn column(&self) -> usize {
-        self.column
+    /// Returns the visible rows.
+    pub fn visible(&self) -> Range<usize> {
+        self.offset..self.n_rows.min(self.offset + self.height)
     }
 
     /// Returns the number of rows.
@@ -114,14 +115,6 @@ impl<K: Clone + PartialEq> Cursor<K> {
             Action::SelectLast => usize::MAX,
             Action::PageDown => self.index.saturating_add(page),
             Action::PageUp => self.index.saturating_sub(page),
-            Action::ScrollLeft => {
-                self.column = self.column.saturating_sub(1);
-                return true;
-            }
-            Action::ScrollRight => {
-                self.column = self.column.saturating_add(1);
-                return true;
-            }
             _ => return false,
         };
         self.select(target, key_at);
@@ -132,11 +125,6 @@ impl<K: Clone + PartialEq> Cursor<K> {
     pub fn set_height(&mut self, height: usize) {
         self.height = height.max(1);
         self.clamp();
-    }
-
-    /// Limits the horizontal scroll position to `max`.
-    pub fn set_max_column(&mut self, max: usize) {
-        self.column = self.column.min(max);
     }
 
     fn clamp(&mut self) {

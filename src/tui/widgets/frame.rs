@@ -10,28 +10,48 @@ use super::text;
 use crate::panes::Cx;
 use crate::theme::Role;
 
-/// Draws a pane's frame and returns its inner area.
+/// Draws a closed frame and returns its inner area.
 pub fn frame(area: Rect, buf: &mut Buffer, title: &Line<'_>, border: Style, glyphs: &Glyphs) -> Rect {
     let area = area.intersection(buf.area);
     if area.width < 2 || area.height < 2 {
         return Rect::new(area.x, area.y, 0, 0);
     }
-    let set = &glyphs.border;
-    let (left, right, top, bottom) = (area.x, area.right() - 1, area.y, area.bottom() - 1);
-    for x in left + 1..right {
-        buf[(x, top)].set_symbol(set.horizontal_top).set_style(border);
-        buf[(x, bottom)].set_symbol(set.horizontal_bottom).set_style(border);
-    }
-    for y in top + 1..bottom {
-        buf[(left, y)].set_symbol(set.vertical_left).set_style(border);
-        buf[(right, y)].set_symbol(set.vertical_right).set_style(border);
-    }
-    buf[(left, top)].set_symbol(set.top_left).set_style(border);
-    buf[(right, top)].set_symbol(set.top_right).set_style(border);
-    buf[(left, bottom)].set_symbol(set.bottom_left).set_style(border);
-    buf[(right, bottom)].set_symbol(set.bottom_right).set_style(border);
+    stacked(area, buf, (true, true), border, glyphs);
     put_title(area, buf, title, glyphs);
-    Rect::new(left + 1, top + 1, area.width - 2, area.height - 2)
+    Rect::new(area.x + 1, area.y + 1, area.width - 2, area.height - 2)
+}
+
+/// Draws the borders of a pane in a column. A pane that is not the first continues the frame above it, and only
+/// the last one has a bottom border.
+pub fn stacked(
+    area: Rect,
+    buf: &mut Buffer,
+    (is_first, is_last): (bool, bool),
+    border: Style,
+    glyphs: &Glyphs,
+) {
+    let area = area.intersection(buf.area);
+    if area.width < 2 || area.height == 0 {
+        return;
+    }
+    let set = &glyphs.border;
+    for y in area.top()..area.bottom() {
+        let (is_top, is_end) = (y == area.top(), is_last && y + 1 == area.bottom());
+        let (left, right) = match (is_top && is_first, is_end) {
+            (true, true) => (set.horizontal_top, set.horizontal_top),
+            (true, false) => (set.top_left, set.top_right),
+            (false, true) => (set.bottom_left, set.bottom_right),
+            (false, false) if is_top => (glyphs.join_left, glyphs.join_right),
+            (false, false) => (set.vertical_left, set.vertical_right),
+        };
+        buf[(area.x, y)].set_symbol(left).set_style(border);
+        buf[(area.right() - 1, y)].set_symbol(right).set_style(border);
+        if is_top || is_end {
+            for x in area.x + 1..area.right() - 1 {
+                buf[(x, y)].set_symbol(set.horizontal_top).set_style(border);
+            }
+        }
+    }
 }
 
 /// Draws a titled divider across a pane's inner area at row `y`, joined to the frame on each side that has

@@ -5,5 +5,6 @@ pub mod cursor;
 pub mod frame;
 pub mod glyphs;
 pub mod line_editor;
+pub mod share;
 pub mod table;
 pub mod text;

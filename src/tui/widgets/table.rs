@@ -1,7 +1,7 @@
-//! A table that builds only the rows that are visible.
+//! Tables whose column widths follow their contents.
 //!
-//! The rendering cost is independent of the row count. The header is fixed, leading columns can be frozen,
-//! and the others scroll by whole columns.
+//! Only the visible rows are built and measured, so the cost is independent of the row count. If the width is
+//! short, optional columns are dropped first, then text is truncated, and names are truncated last.
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Position, Rect};
@@ -13,44 +13,63 @@ use super::{frame, text};
 use crate::panes::Cx;
 use crate::theme::Role;
 
-/// The text alignment of a column.
+/// The width to which text is truncated before any name is.
+const TEXT_MIN: usize = 16;
+/// The width below which names and text are not truncated to make space for other columns.
+const CELL_MIN: usize = 8;
+
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Align {
-    /// Left-aligned, for names and sentences.
+enum Kind {
+    Name,
+    Text,
     Left,
-    /// Right-aligned, for numbers and times.
     Right,
 }
 
-/// The width constraint of a column.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Width {
-    /// A fixed number of screen columns.
-    Fixed(u16),
-    /// A minimum width. Such columns share the remaining space equally.
-    AtLeast(u16),
-}
-
 /// A column.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Column {
-    /// The header text.
-    pub header: String,
-    /// The width constraint.
-    pub width: Width,
-    /// The text alignment.
-    pub align: Align,
+    heading: &'static str,
+    kind: Kind,
+    drop_rank: Option<u8>,
+    min_width: usize,
 }
 
 impl Column {
-    /// Creates a left-aligned column.
-    pub fn left(header: impl Into<String>, width: Width) -> Self {
-        Self { header: header.into(), width, align: Align::Left }
+    const fn new(heading: &'static str, kind: Kind) -> Self {
+        Self { heading, kind, drop_rank: None, min_width: 0 }
     }
 
-    /// Creates a right-aligned column.
-    pub fn right(header: impl Into<String>, width: Width) -> Self {
-        Self { header: header.into(), width, align: Align::Right }
+    /// Creates a column of object names. See [`text::truncate_name`].
+    pub const fn name(heading: &'static str) -> Self {
+        Self::new(heading, Kind::Name)
+    }
+
+    /// Creates a column of reasons or messages, which are truncated at the end.
+    pub const fn text(heading: &'static str) -> Self {
+        Self::new(heading, Kind::Text)
+    }
+
+    /// Creates a left-aligned column of short values.
+    pub const fn left(heading: &'static str) -> Self {
+        Self::new(heading, Kind::Left)
+    }
+
+    /// Creates a right-aligned column of numbers or times.
+    pub const fn right(heading: &'static str) -> Self {
+        Self::new(heading, Kind::Right)
+    }
+
+    /// Drops the column before any name or text is truncated. The highest rank is dropped first.
+    #[must_use]
+    pub const fn optional(self, rank: u8) -> Self {
+        Self { drop_rank: Some(rank), ..self }
+    }
+
+    /// Reserves space for cells that are not visible, so that scrolling does not move the columns.
+    #[must_use]
+    pub const fn with_min_width(self, min_width: usize) -> Self {
+        Self { min_width, ..self }
     }
 }
 
@@ -60,6 +79,11 @@ pub type Cell = Line<'static>;
 /// Creates a single-style cell from unsanitized text.
 pub fn cell(text: impl AsRef<str>, style: impl Into<Style>) -> Cell {
     Line::from(text::span(text, style))
+}
+
+/// Creates a cell from several spans.
+pub fn spans(spans: Vec<Span<'static>>) -> Cell {
+    Line::from(spans)
 }
 
 /// A row.
@@ -83,47 +107,142 @@ impl Row {
         self.is_highlighted = is_highlighted;
         self
     }
+
+    /// Applies the highlight and the selection to the lines on which the row was drawn.
+    pub fn mark(&self, area: Rect, buf: &mut Buffer, is_selected: bool, cx: &Cx<'_>) {
+        if self.is_highlighted {
+            buf.set_style(area, cx.theme.style(Role::Lit));
+        }
+        if is_selected {
+            buf.set_style(area, selection(cx));
+        }
+    }
 }
 
-/// A table's configuration, without its rows.
+/// A column that is shown, with its index and width.
+#[derive(Clone, Copy, Debug)]
+struct Slot {
+    index: usize,
+    column: Column,
+    width: usize,
+}
+
+/// Columns fitted to a set of rows and to the width of an area.
+#[derive(Clone, Debug)]
+pub struct Grid {
+    slots: Vec<Slot>,
+    gap: usize,
+    /// The area without the margins next to the frame.
+    area: Rect,
+    is_complete: bool,
+}
+
+impl Grid {
+    /// Fits the columns to the rows.
+    pub fn fit<'r>(columns: &[Column], rows: impl IntoIterator<Item = &'r Row>, area: Rect) -> Self {
+        let area = Rect { x: area.x.saturating_add(1), width: area.width.saturating_sub(2), ..area };
+        let slot = |(index, column): (usize, &Column)| Slot {
+            index,
+            column: *column,
+            width: column.min_width.max(column.heading.len()),
+        };
+        let mut slots: Vec<Slot> = columns.iter().enumerate().map(slot).collect();
+        for row in rows {
+            for (slot, cell) in slots.iter_mut().zip(&row.cells) {
+                slot.width = slot.width.max(text::line_width(cell));
+            }
+        }
+        let mut grid = Self { slots, gap: 1, area, is_complete: true };
+        grid.is_complete = grid.excess(1) == 0;
+        while grid.excess(1) > 0
+            && let Some(rank) = grid.slots.iter().filter_map(|slot| slot.column.drop_rank).max()
+        {
+            grid.slots.retain(|slot| slot.column.drop_rank != Some(rank));
+        }
+        for (kind, min) in [(Kind::Text, TEXT_MIN), (Kind::Name, CELL_MIN), (Kind::Text, CELL_MIN)] {
+            grid.shrink(kind, min);
+        }
+        if grid.excess(2) == 0 {
+            grid.gap = 2;
+        }
+        grid
+    }
+
+    /// Returns whether every column is shown and no cell is truncated.
+    pub const fn is_complete(&self) -> bool {
+        self.is_complete
+    }
+
+    /// Returns the column at which the cells of the table column `index` start.
+    pub fn x_of(&self, index: usize) -> u16 {
+        let before = self.slots.iter().take_while(|slot| slot.index < index);
+        let offset = before.map(|slot| slot.width + self.gap).sum::<usize>();
+        self.area.x.saturating_add(u16::try_from(offset).unwrap_or(u16::MAX))
+    }
+
+    /// Returns by how much the columns exceed the available width.
+    fn excess(&self, gap: usize) -> usize {
+        let needed: usize = self.slots.iter().map(|slot| slot.width + gap).sum();
+        needed.saturating_sub(gap + usize::from(self.area.width))
+    }
+
+    /// Narrows the columns of a kind, last one first, until all columns fit or they are `min` wide.
+    fn shrink(&mut self, kind: Kind, min: usize) {
+        let mut excess = self.excess(1);
+        for slot in self.slots.iter_mut().rev().filter(|slot| slot.column.kind == kind) {
+            let by = excess.min(slot.width.saturating_sub(min));
+            slot.width -= by;
+            excess -= by;
+        }
+    }
+
+    /// Draws the headings on line `y`.
+    pub fn draw_headings(&self, y: u16, buf: &mut Buffer, cx: &Cx<'_>) {
+        let style = cx.theme.style(Role::Heading);
+        for slot in &self.slots {
+            self.draw_cell(slot, &Line::from(Span::styled(slot.column.heading, style)), y, buf, cx);
+        }
+    }
+
+    /// Draws a row's cells on line `y`.
+    pub fn draw_row(&self, row: &Row, y: u16, buf: &mut Buffer, cx: &Cx<'_>) {
+        for slot in &self.slots {
+            if let Some(cell) = row.cells.get(slot.index) {
+                self.draw_cell(slot, cell, y, buf, cx);
+            }
+        }
+    }
+
+    fn draw_cell(&self, slot: &Slot, cell: &Cell, y: u16, buf: &mut Buffer, cx: &Cx<'_>) {
+        let x = self.x_of(slot.index);
+        let width = u16::try_from(slot.width).unwrap_or(u16::MAX).min(self.area.right().saturating_sub(x));
+        let needed = u16::try_from(text::line_width(cell)).unwrap_or(u16::MAX);
+        match slot.column.kind {
+            Kind::Name if needed > width => {
+                let name = text::truncate_name(cell, usize::from(width), cx.glyphs);
+                text::put_line(buf, x, y, width, &name, cx.glyphs)
+            }
+            Kind::Right if needed < width => {
+                text::put_line(buf, x + width - needed, y, needed, cell, cx.glyphs)
+            }
+            _ => text::put_line(buf, x, y, width, cell, cx.glyphs),
+        };
+    }
+}
+
+/// A scrolling list of rows below a line of headings.
 #[derive(Clone, Debug)]
 pub struct Table<'a> {
-    /// The columns.
-    pub columns: &'a [Column],
-    /// Whether the header is drawn.
-    pub has_header: bool,
-    /// The number of leading columns that do not scroll.
-    pub n_frozen: usize,
-    /// Whether the selected row is highlighted.
-    pub has_selection: bool,
+    columns: &'a [Column],
 }
 
 impl<'a> Table<'a> {
-    /// Creates a table with a header and a frozen first column.
+    /// Creates a table with these columns.
     pub const fn new(columns: &'a [Column]) -> Self {
-        Self { columns, has_header: true, n_frozen: 1, has_selection: true }
+        Self { columns }
     }
 
-    /// Hides the header.
-    #[must_use]
-    pub const fn without_header(mut self) -> Self {
-        self.has_header = false;
-        self
-    }
-
-    /// Sets whether the selected row is highlighted.
-    #[must_use]
-    pub const fn with_selection(mut self, has_selection: bool) -> Self {
-        self.has_selection = has_selection;
-        self
-    }
-
-    /// Returns the header's height in lines.
-    pub const fn header_height(&self) -> u16 {
-        if self.has_header { 1 } else { 0 }
-    }
-
-    /// Draws the header and the visible rows. `cursor` must be synced with the rows. `row_at` is called only
+    /// Draws the headings and the visible rows. `cursor` must be synced with the rows. `row_at` is called only
     /// for visible rows.
     pub fn render<K: Clone + PartialEq>(
         &self,
@@ -134,146 +253,39 @@ impl<'a> Table<'a> {
         row_at: impl Fn(usize) -> Row,
     ) {
         let area = area.intersection(buf.area);
-        let header_height = self.header_height().min(area.height);
-        let body = Rect { y: area.y + header_height, height: area.height - header_height, ..area };
         if area.is_empty() {
             return;
         }
+        let body = body(area);
         cursor.set_height(usize::from(body.height));
-        let slots = self.slots(area, cursor);
-        if header_height > 0 {
-            self.render_header(area, buf, &slots, cursor.column(), cx);
+        let visible = cursor.visible();
+        let rows: Vec<Row> = visible.clone().map(row_at).collect();
+        let grid = Grid::fit(self.columns, &rows, area);
+        if body != area {
+            grid.draw_headings(area.y, buf, cx);
         }
-        let last = cursor.n_rows().min(cursor.offset() + usize::from(body.height));
-        for (index, y) in (cursor.offset()..last).zip(body.y..body.bottom()) {
-            let line = Rect { y, height: 1, ..body };
-            let row = row_at(index);
-            for slot in &slots {
-                if let Some(cell) = row.cells.get(slot.column) {
-                    put_cell(buf, slot, y, cell, self.columns[slot.column].align, cx);
-                }
-            }
-            if row.is_highlighted {
-                buf.set_style(line, cx.theme.style(Role::Lit));
-            }
-            if self.has_selection && cursor.index() == Some(index) {
-                buf.set_style(line, selection(cx));
-            }
+        for ((index, row), line) in visible.zip(&rows).zip(body.rows()) {
+            grid.draw_row(row, line.y, buf, cx);
+            row.mark(line, buf, cursor.index() == Some(index), cx);
         }
         frame::scrollbar(body, buf, cursor.offset(), cursor.n_rows(), cx);
     }
+}
 
-    /// Returns the row at a position in the area where the table was last drawn.
-    pub fn row_at<K: Clone + PartialEq>(
-        &self,
-        area: Rect,
-        position: Position,
-        cursor: &Cursor<K>,
-    ) -> Option<usize> {
-        let line = position.y.checked_sub(area.y)?.checked_sub(self.header_height())?;
-        let index = cursor.offset() + usize::from(line);
-        (area.contains(position) && index < cursor.n_rows()).then_some(index)
-    }
+/// Returns the area below the headings. A table of one line has no headings.
+pub const fn body(area: Rect) -> Rect {
+    if area.height > 1 { Rect { y: area.y + 1, height: area.height - 1, ..area } } else { area }
+}
 
-    fn render_header(&self, area: Rect, buf: &mut Buffer, slots: &[Slot], n_hidden: usize, cx: &Cx<'_>) {
-        let style = cx.theme.style(Role::Heading);
-        for slot in slots {
-            let column = &self.columns[slot.column];
-            put_cell(buf, slot, area.y, &cell(&column.header, style), column.align, cx);
-        }
-        let muted = cx.theme.style(Role::Muted);
-        if n_hidden > 0
-            && let Some(gap) = slots.get(self.n_frozen).and_then(|slot| slot.x.checked_sub(1))
-        {
-            text::put(buf, gap, area.y, 1, cx.glyphs.more_left, muted, cx.glyphs);
-        }
-        if slots.last().is_some_and(|slot| slot.column + 1 < self.columns.len() || slot.is_cut) {
-            text::put(buf, area.right() - 1, area.y, 1, cx.glyphs.more_right, muted, cx.glyphs);
-        }
-    }
-
-    /// Computes the position of each visible column. Resets the horizontal scroll if all columns fit.
-    fn slots<K: Clone + PartialEq>(&self, area: Rect, cursor: &mut Cursor<K>) -> Vec<Slot> {
-        let n_frozen = self.n_frozen.min(self.columns.len());
-        let widths = self.widths(area.width);
-        let needed: u32 = widths.iter().map(|width| u32::from(*width) + 1).sum();
-        let scrolls = needed.saturating_sub(1) > u32::from(area.width);
-        let n_scrolling = self.columns.len() - n_frozen;
-        cursor.set_max_column(if scrolls { n_scrolling.saturating_sub(1) } else { 0 });
-        let visible = (0..n_frozen).chain(n_frozen + cursor.column()..self.columns.len());
-        let mut slots = Vec::new();
-        let mut x = area.x;
-        for column in visible {
-            let width = widths[column];
-            // A zero-width column needs no space; it only pads its neighbor away from the frame.
-            let Some(available) =
-                area.right().checked_sub(x).filter(|available| *available > 0 || width == 0)
-            else {
-                break;
-            };
-            slots.push(Slot { column, x, width: width.min(available), is_cut: width > available });
-            x = x.saturating_add(width).saturating_add(1);
-        }
-        slots
-    }
-
-    fn widths(&self, whole: u16) -> Vec<u16> {
-        let gaps = u16::try_from(self.columns.len().saturating_sub(1)).unwrap_or(u16::MAX);
-        let least = |column: &Column| match column.width {
-            Width::Fixed(width) | Width::AtLeast(width) => width,
-        };
-        let taken = self.columns.iter().map(least).fold(gaps, u16::saturating_add);
-        let n_growing =
-            self.columns.iter().filter(|column| matches!(column.width, Width::AtLeast(_))).count();
-        let n_growing = u16::try_from(n_growing).unwrap_or(u16::MAX);
-        let spare = whole.saturating_sub(taken);
-        let mut n_done = 0;
-        let mut grow = |column: &Column| match column.width {
-            Width::Fixed(width) => width,
-            Width::AtLeast(width) => {
-                n_done += 1;
-                // The first columns get the remainder of the division.
-                width + spare / n_growing + u16::from(n_done <= spare % n_growing)
-            }
-        };
-        self.columns.iter().map(&mut grow).collect()
-    }
+/// Returns the row at a position in the area where a table was last drawn.
+pub fn row_at<K: Clone + PartialEq>(area: Rect, position: Position, cursor: &Cursor<K>) -> Option<usize> {
+    let index = cursor.offset() + usize::from(position.y.checked_sub(body(area).y)?);
+    (area.contains(position) && index < cursor.n_rows()).then_some(index)
 }
 
 /// Returns the style of the selected row.
 pub fn selection(cx: &Cx<'_>) -> Style {
     cx.theme.style(if cx.focused { Role::Selection } else { Role::SelectionUnfocused })
-}
-
-struct Slot {
-    column: usize,
-    x: u16,
-    width: u16,
-    is_cut: bool,
-}
-
-fn put_cell(buf: &mut Buffer, slot: &Slot, y: u16, cell: &Line<'_>, align: Align, cx: &Cx<'_>) {
-    let available = usize::from(slot.width).saturating_sub(text::line_width(cell));
-    let indent = match align {
-        Align::Left => 0,
-        Align::Right => available,
-    };
-    let indent = u16::try_from(indent).unwrap_or(0);
-    text::put_line(buf, slot.x + indent, y, slot.width - indent, cell, cx.glyphs);
-}
-
-/// Creates a cell from several spans.
-pub fn spans(spans: Vec<Span<'static>>) -> Cell {
-    Line::from(spans)
-}
-
-/// Returns how much of `width` the fixed columns and their gaps leave for the others.
-pub fn flexible_width(columns: &[Column], width: usize) -> usize {
-    let fixed = columns.iter().map(|column| match column.width {
-        Width::Fixed(width) => usize::from(width) + 1,
-        Width::AtLeast(_) => 0,
-    });
-    width.saturating_sub(fixed.sum())
 }
 
 #[cfg(test)]
@@ -283,7 +295,6 @@ mod tests {
     use std::time::Duration;
 
     use super::*;
-    use crate::action::Action;
     use crate::changes::Changes;
     use crate::keymap::load::built_in;
     use crate::log_lines::LogLines;
@@ -291,13 +302,18 @@ mod tests {
     use crate::widgets::glyphs::UNICODE;
     use schedscope_api::Str;
     use schedscope_scheduler::view::View;
-    use schedscope_session::{SessionView, Speed};
+    use schedscope_session::SessionView;
 
-    fn with_cx(test: impl FnOnce(&Cx<'_>)) {
-        let view =
-            SessionView { speed: Speed::Max, ..SessionView::new(Str::from(""), Arc::new(View::default())) };
+    const COLUMNS: [Column; 4] = [
+        Column::name("POD"),
+        Column::right("CPU").optional(2),
+        Column::right("AGE").optional(1),
+        Column::text("REASON"),
+    ];
+
+    fn with_cx<T>(test: impl FnOnce(&Cx<'_>) -> T) -> T {
         test(&Cx {
-            view: &view,
+            view: &SessionView::new(Str::from(""), Arc::new(View::default())),
             theme: &Theme::mono(),
             glyphs: &UNICODE,
             focused: true,
@@ -308,26 +324,12 @@ mod tests {
             jobs: None,
             shown: &[],
             keymap: &built_in(),
-        });
+        })
     }
 
-    fn columns() -> [Column; 4] {
-        [
-            Column::left("name", Width::AtLeast(6)),
-            Column::right("cpu", Width::Fixed(4)),
-            Column::left("ok", Width::Fixed(2)),
-            Column::left("why", Width::Fixed(4)),
-        ]
-    }
-
-    fn row(index: usize) -> Row {
-        let plain = Style::new();
-        Row::new(vec![
-            cell(format!("n-{index}"), plain),
-            cell("1500m", plain),
-            cell("+", plain),
-            cell("fits", plain),
-        ])
+    fn row(_index: usize) -> Row {
+        let cells = ["shop/checkout-h2j4l", "1500m", "4m", "Insufficient cpu on 3 nodes"];
+        Row::new(cells.map(|text| cell(text, Style::new())).into())
     }
 
     fn cursor(n_rows: usize) -> Cursor<usize> {
@@ -336,73 +338,63 @@ mod tests {
         cursor
     }
 
-    fn lines(buf: &Buffer) -> Vec<String> {
-        let rows = buf.content().chunks(usize::from(buf.area.width));
-        rows.map(|row| row.iter().map(|cell| cell.symbol()).collect::<String>().trim_end().to_owned())
-            .collect()
+    fn lines(width: u16) -> Vec<String> {
+        let mut buf = Buffer::empty(Rect::new(0, 0, width, 2));
+        with_cx(|cx| Table::new(&COLUMNS).render(buf.area, &mut buf, &mut cursor(1), cx, row));
+        let rows = buf.content().chunks(usize::from(width));
+        rows.map(|row| row.iter().map(|cell| cell.symbol()).collect::<String>().trim().to_owned()).collect()
     }
 
     #[test]
     fn only_visible_rows_are_built() {
+        let n_built = Counter::new(0);
+        let mut buf = Buffer::empty(Rect::new(0, 0, 20, 5));
         with_cx(|cx| {
-            let (columns, n_built) = (columns(), Counter::new(0));
-            let mut buf = Buffer::empty(Rect::new(0, 0, 20, 5));
-            Table::new(&columns).render(buf.area, &mut buf, &mut cursor(100_000), cx, |index| {
+            Table::new(&COLUMNS).render(buf.area, &mut buf, &mut cursor(100_000), cx, |index| {
                 n_built.set(n_built.get() + 1);
                 row(index)
             });
-            assert_eq!(n_built.get(), 4);
         });
+        assert_eq!(n_built.get(), 4);
     }
 
     #[test]
-    fn columns_keep_their_widths_and_truncate_with_an_ellipsis() {
-        with_cx(|cx| {
-            let columns = columns();
-            let mut buf = Buffer::empty(Rect::new(0, 0, 22, 2));
-            Table::new(&columns).render(buf.area, &mut buf, &mut cursor(1), cx, row);
-            // The first column gets the three spare screen columns.
-            assert_eq!(lines(&buf), ["name       cpu ok why", "n-0       150… +  fits"]);
-        });
+    fn columns_are_as_wide_as_their_contents() {
+        let expected = [
+            "POD                    CPU  AGE  REASON",
+            "shop/checkout-h2j4l  1500m   4m  Insufficient cpu on 3 nodes",
+        ];
+        assert_eq!(lines(200), expected);
     }
 
     #[test]
-    fn first_column_is_frozen_while_the_others_scroll() {
-        with_cx(|cx| {
-            let columns = columns();
-            let mut cursor = cursor(1);
-            let mut buf = Buffer::empty(Rect::new(0, 0, 12, 2));
-            Table::new(&columns).render(buf.area, &mut buf, &mut cursor, cx, row);
-            assert_eq!(lines(&buf), ["name    cpu›", "n-0    150…"]);
-            cursor.handle(Action::ScrollRight, |index| index);
-            let mut buf = Buffer::empty(Rect::new(0, 0, 12, 2));
-            Table::new(&columns).render(buf.area, &mut buf, &mut cursor, cx, row);
-            assert_eq!(lines(&buf), ["name  ‹ok w›", "n-0    +  f…"]);
-        });
+    fn optional_columns_go_first_then_text_and_names_last() {
+        assert_eq!(lines(53)[1], "shop/checkout-h2j4l  4m Insufficient cpu on 3 nodes");
+        assert_eq!(lines(49)[1], "shop/checkout-h2j4l Insufficient cpu on 3 nodes");
+        assert_eq!(lines(39)[1], "shop/checkout-h2j4l Insufficient cpu…");
+        assert_eq!(lines(35)[1], "…/checkout-h2j4l Insufficient cp…");
+        assert_eq!(lines(30)[1], "check…h2j4l Insufficient cp…");
     }
 
     #[test]
     fn row_at_maps_a_position_to_its_row() {
-        let columns = columns();
-        let table = Table::new(&columns);
         let area = Rect::new(2, 1, 20, 5);
         let mut cursor = cursor(9);
         cursor.set_height(4);
         cursor.select(8, |index| index);
-        assert_eq!(table.row_at(area, Position::new(3, 1), &cursor), None, "the header is no row");
-        assert_eq!(table.row_at(area, Position::new(3, 2), &cursor), Some(5));
-        assert_eq!(table.row_at(area, Position::new(0, 2), &cursor), None);
-        assert_eq!(table.row_at(area, Position::new(3, 9), &cursor), None);
+        assert_eq!(row_at(area, Position::new(3, 1), &cursor), None, "the headings are no row");
+        assert_eq!(row_at(area, Position::new(3, 2), &cursor), Some(5));
+        assert_eq!(row_at(area, Position::new(0, 2), &cursor), None);
+        assert_eq!(row_at(area, Position::new(3, 9), &cursor), None);
     }
 
     #[test]
     fn rendering_in_a_tiny_area_does_not_panic() {
-        with_cx(|cx| {
-            let columns = columns();
-            for (width, height) in [(0, 0), (1, 1), (0, 9), (9, 0), (3, 2)] {
-                let mut buf = Buffer::empty(Rect::new(0, 0, width, height));
-                Table::new(&columns).render(Rect::new(0, 0, 50, 50), &mut buf, &mut cursor(3), cx, row);
-            }
-        });
+        for (width, height) in [(0, 0), (1, 1), (0, 9), (9, 0), (3, 2)] {
+            let mut buf = Buffer::empty(Rect::new(0, 0, width, height));
+            with_cx(|cx| {
+                Table::new(&COLUMNS).render(Rect::new(0, 0, 50, 50), &mut buf, &mut cursor(3), cx, row)
+            });
+        }
     }
 }

@@ -6,6 +6,7 @@
 
 use std::borrow::Cow;
 use std::fmt::Write;
+use std::ops::Range;
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
@@ -125,6 +126,70 @@ pub fn prefix(text: &str, columns: usize) -> &str {
         }
     }
     text
+}
+
+/// Returns the longest suffix that fits in `columns` columns.
+fn suffix(text: &str, columns: usize) -> &str {
+    let mut used = 0;
+    for (at, grapheme) in text.grapheme_indices(true).rev() {
+        used += grapheme.width();
+        if used > columns {
+            return &text[at + grapheme.len()..];
+        }
+    }
+    text
+}
+
+/// Returns the spans of a byte range of a line's text.
+fn slice(line: &Line<'_>, range: Range<usize>) -> Vec<Span<'static>> {
+    let mut start = 0;
+    let parts = line.spans.iter().filter_map(|span| {
+        let len = span.content.len();
+        let within = range.start.saturating_sub(start).min(len)..range.end.saturating_sub(start).min(len);
+        start += len;
+        let part = span.content.get(within).filter(|part| !part.is_empty())?;
+        Some(Span::styled(part.to_owned(), line.style.patch(span.style)))
+    });
+    parts.collect()
+}
+
+/// Truncates a sanitized `NAME` or `NAMESPACE/NAME` to at most `columns` columns. The namespace is cut first,
+/// then the middle of the name, because its start and end distinguish objects.
+pub fn truncate_name(name: &Line<'_>, columns: usize, glyphs: &Glyphs) -> Line<'static> {
+    let text = name.to_string();
+    if width(&text) <= columns {
+        return Line::from(slice(name, 0..text.len()));
+    }
+    let Some(available) = columns.checked_sub(width(glyphs.ellipsis)) else { return Line::default() };
+    let slash = text.find('/');
+    let own = slash.map_or(0, |at| at + 1);
+    let (head, tail) = match slash.and_then(|at| Some((at, available.checked_sub(width(&text[at..]))?))) {
+        Some((at, for_namespace)) => (0..prefix(&text, for_namespace).len(), at),
+        None if width(&text[own..]) <= columns => return Line::from(slice(name, own..text.len())),
+        None => {
+            let head = prefix(&text[own..], available - available / 2);
+            (own..own + head.len(), text.len() - suffix(&text, available / 2).len())
+        }
+    };
+    let mut spans = slice(name, head);
+    let style = spans.last().map(|span| span.style).or_else(|| name.spans.first().map(|span| span.style));
+    spans.push(Span::styled(glyphs.ellipsis, style.unwrap_or_default()));
+    spans.extend(slice(name, tail..text.len()));
+    Line::from(spans)
+}
+
+/// Wraps a line of sanitized spans into at most `max_lines` lines. The last one holds all remaining text, so
+/// that it ends in an ellipsis when it is drawn.
+pub fn wrap_line(line: &Line<'_>, columns: usize, max_lines: usize) -> Vec<Line<'static>> {
+    let text = line.to_string();
+    let mut lines = Vec::new();
+    let mut end = 0;
+    for part in wrap(&text, columns).iter().filter(|part| !part.is_empty()).take(max_lines) {
+        let Some(start) = text[end..].find(part.as_str()).map(|at| end + at) else { break };
+        end = if lines.len() + 1 == max_lines { text.len() } else { start + part.len() };
+        lines.push(Line::from(slice(line, start..end)));
+    }
+    lines
 }
 
 /// Right-aligns text in exactly `columns` columns, truncating it if necessary.
@@ -294,6 +359,29 @@ mod tests {
         assert_eq!(truncate("e\u{301}e\u{301}e\u{301}", 2, &UNICODE), "e\u{301}…");
         assert_eq!(truncate("abc", 1, &UNICODE), "…");
         assert_eq!(truncate("abc", 0, &UNICODE), "");
+    }
+
+    #[test]
+    fn names_lose_their_namespace_first_and_then_their_middle() {
+        let name = Line::from(vec![Span::raw("shop/"), Span::raw("web-7d4b9-x2x7z")]);
+        let cut = |columns| truncate_name(&name, columns, &UNICODE).to_string();
+        assert_eq!(cut(20), "shop/web-7d4b9-x2x7z");
+        assert_eq!(cut(19), "sh…/web-7d4b9-x2x7z");
+        assert_eq!(cut(16), "web-7d4b9-x2x7z");
+        assert_eq!(cut(11), "web-7…x2x7z");
+        assert_eq!((cut(1), cut(0)), ("…".to_owned(), String::new()));
+        assert_eq!(truncate_name(&Line::from("世界世界世界"), 5, &UNICODE).to_string(), "世…界");
+    }
+
+    #[test]
+    fn wrapped_line_keeps_its_styles_and_all_of_its_text() {
+        let bold = Style::new().bold();
+        let line = Line::from(vec![Span::raw("one "), Span::styled("two three four", bold)]);
+        let lines = wrap_line(&line, 7, 2);
+        assert_eq!(lines[0].spans, [Span::raw("one "), Span::styled("two", bold)]);
+        assert_eq!(lines[1].spans, [Span::styled("three four", bold)]);
+        assert_eq!(wrap_line(&line, 7, 9).len(), 3);
+        assert!(wrap_line(&Line::default(), 7, 9).is_empty());
     }
 
     #[test]

@@ -121,15 +121,14 @@ impl Drawer<'_> {
             CellKind::Score if available < 40 => (TOTAL, TOTALS),
             CellKind::Score => (TOTALS, TOTALS),
         };
-        let forms: [(Shorten, u16); 3] =
-            [(|name| name, good_tail), (names::medium, good_tail), (names::short, least_tail)];
+        let forms: [(Shorten, u16); 2] = [(|name| name, good_tail), (names::short, least_tail)];
         let width_of = |headers: &[String], has_skipped: bool| -> u16 {
             let label =
                 headers.iter().enumerate().filter(|(column, _)| has_skipped || !self.is_skipped(*column));
             label.map(|(_, header)| self.column_width(header) + 1).sum()
         };
         // Skipped plugins have no per-node results, so they get columns only if there is spare width.
-        let has_skipped = width_of(&self.headers(names::medium), true) + RULE + good_tail <= available;
+        let has_skipped = width_of(&self.headers(names::short), true) + RULE + good_tail <= available;
         let mut headers = Vec::new();
         let mut tail_width = 0;
         for (form, tail) in forms {
@@ -309,7 +308,7 @@ impl Drawer<'_> {
         let glyphs = self.cx.glyphs;
         text::put(buf, line.x, line.y, 1, sign, name_style, glyphs);
         let width = geometry.name_width;
-        let cut = names::middle(&text::clean(&name), usize::from(width), glyphs).into_owned();
+        let cut = names::middle(&text::clean(&name), usize::from(width), glyphs);
         let spans = self.options.query.find.spans(&cut, name_style, self.cx);
         text::put_line(buf, line.x + GUTTER, line.y, width, &Line::from(spans), glyphs);
         self.rule(line.y, buf, geometry);
@@ -472,7 +471,7 @@ impl Drawer<'_> {
                 spans.extend(unevaluated);
                 for (plugin, n) in &self.stats.rejections {
                     spans.push(Span::styled(dot.clone(), muted));
-                    spans.push(text::span(names::medium(plugin), self.style(Role::Text)));
+                    spans.push(text::span(plugin, self.style(Role::Text)));
                     spans.push(Span::styled(format!(" {n}"), self.style(Role::StatusUnschedulable)));
                 }
             }
@@ -483,7 +482,7 @@ impl Drawer<'_> {
                 spans.extend(unevaluated);
                 for (plugin, margin) in &self.stats.margins {
                     spans.push(Span::styled(dot.clone(), muted));
-                    spans.push(text::span(names::medium(plugin), self.style(Role::Text)));
+                    spans.push(text::span(plugin, self.style(Role::Text)));
                     spans.push(Span::styled(format!(" {margin:+}"), muted));
                 }
             }

@@ -464,6 +464,14 @@ impl Pane for MatrixPane {
         filter.map(|filter| format!("{}/{}", filter.n_feasible(), filter.verdicts.len())).unwrap_or_default()
     }
 
+    fn content(&self, cx: &Cx<'_>) -> super::Content {
+        if cx.view.scheduler.cycle.is_some() {
+            super::Content::Fill
+        } else {
+            super::Content::Empty("no node evaluated yet")
+        }
+    }
+
     fn contexts(&self) -> &'static [Context] {
         &[Context::Matrix, Context::List]
     }

@@ -51,7 +51,7 @@ impl Order {
             Self::Name => "by name",
             Self::Zone => "by zone",
             Self::Best => "best first",
-            Self::Column(plugin) => &format!("by {}", names::medium(plugin)),
+            Self::Column(plugin) => &format!("by {}", names::short(plugin)),
         };
         if is_reversed { format!("{label}, reversed") } else { label.to_owned() }
     }

@@ -1,0 +1,90 @@
+//! Why a queued pod is not scheduled: its root cause if that is known, and otherwise the scheduler's message.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Weak};
+
+use schedscope_api::objects::Pod;
+use schedscope_api::{Kind, Uid};
+use schedscope_scheduler::view::QueueRow;
+use schedscope_session::Diagnoser;
+
+use crate::panes::Cx;
+
+/// The number of pairs of pod and node that are evaluated for one state of the cluster, within a frame and on
+/// another thread. Pods beyond the limit show the scheduler's message.
+const MAX_INLINE_EVALUATIONS: usize = 2_000;
+const MAX_BACKGROUND_EVALUATIONS: usize = 15_000;
+
+/// The root causes of the visible pods in one state of the cluster.
+#[derive(Debug, Default)]
+pub(super) struct Causes {
+    diagnoser: Weak<Diagnoser>,
+    by_pod: BTreeMap<Uid, Option<String>>,
+}
+
+impl Causes {
+    /// Returns the job that diagnoses the rejected pods among `rows`. It reuses `before` if the cluster's state is
+    /// the same.
+    pub(super) fn job<'r, I: Iterator<Item = &'r QueueRow>>(
+        rows: I,
+        before: Option<Arc<Self>>,
+        cx: &Cx<'_>,
+    ) -> impl FnOnce() -> Self + Send + use<I> {
+        // "No nodes" would be wrong if they are only unknown.
+        let diagnoser = cx.view.diagnoser.clone().filter(|_| !cx.view.input.is_unknown(Kind::Node));
+        let limit = if cx.jobs.is_some() { MAX_BACKGROUND_EVALUATIONS } else { MAX_INLINE_EVALUATIONS };
+        let n_pods = limit.div_ceil(cx.view.scheduler.nodes.len().max(1));
+        let rejected = rows.filter(|row| needs_diagnosis(row, cx));
+        let pods: Vec<Arc<Pod>> = rejected.take(n_pods).map(|row| Arc::clone(&row.pod)).collect();
+        move || {
+            let Some(diagnoser) = diagnoser else { return Self::default() };
+            let before = before.filter(|before| before.diagnoser.as_ptr() == Arc::as_ptr(&diagnoser));
+            let cause = |pod: &Pod| match before.as_ref().and_then(|before| before.by_pod.get(pod.uid())) {
+                Some(known) => known.clone(),
+                None => diagnoser.cause(pod).map(|cause| cause.to_string()),
+            };
+            let by_pod = pods.iter().map(|pod| (pod.uid().clone(), cause(pod))).collect();
+            Self { diagnoser: Arc::downgrade(&diagnoser), by_pod }
+        }
+    }
+
+    /// Returns why the pod of a row was rejected, by this scheduler or else by the cluster's.
+    pub(super) fn reason(&self, row: &QueueRow, cx: &Cx<'_>) -> Option<String> {
+        let cause = self.by_pod.get(row.pod.uid()).and_then(Option::as_deref);
+        let reason = match (cause.filter(|_| needs_diagnosis(row, cx)), &row.message) {
+            (Some(cause), _) => cause.to_owned(),
+            (None, Some(message)) => rejections(message).to_owned(),
+            (None, None) => {
+                let verdict = cx.view.input.verdict(&row.pod)?;
+                return Some(format!("In the cluster: {}", rejections(&verdict.recorded.message)));
+            }
+        };
+        Some(cx.view.input.pod_warnings.reword(&reason))
+    }
+}
+
+/// Returns whether plugins rejected the pod, here or in the cluster that it was loaded from.
+fn needs_diagnosis(row: &QueueRow, cx: &Cx<'_>) -> bool {
+    let is_rejected = row.message.is_some() || cx.view.input.verdict(&row.pod).is_some();
+    is_rejected && !row.is_error_backoff && row.gated_by.is_none() && row.nominated_node.is_none()
+}
+
+/// Returns the reasons in a `FailedScheduling` message, without the node count and the result of preemption.
+pub(super) fn rejections(message: &str) -> &str {
+    let Some((_, reasons)) = message.split_once(" nodes are available: ") else { return message };
+    reasons.split_once(". ").map_or(reasons, |(first, _)| first).trim_end_matches('.')
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn message_is_reduced_to_its_rejections() {
+        let message = "0/3 nodes are available: 1 Insufficient example.com/gpu, 2 Too many pods. no new claims to \
+                       deallocate, preemption: 0/3 nodes are available: 3 No preemption victims found for incoming pod.";
+        assert_eq!(rejections(message), "1 Insufficient example.com/gpu, 2 Too many pods");
+        assert_eq!(rejections("0/1 nodes are available: 1 Insufficient cpu."), "1 Insufficient cpu");
+        assert_eq!(rejections("binding rejected. Try again"), "binding rejected. Try again");
+    }
+}
