@@ -325,6 +325,7 @@ fn custom_workload_with_claim_templates_is_not_simulated() {
     for (claims, expected) in [("[]", 0), ("[{metadata: {name: data}}]", 1)] {
         let text =
             workload("StatefulSet", "name: w", &format!("replicas: 1\n  volumeClaimTemplates: {claims}"));
+        let text = text.replace("{a: b}}}", "{a: b}}, spec: {containers: [{name: c, image: i}]}}");
         let loaded = named(&text.replace("apps/v1", "apps.kruise.io/v1beta1"));
         assert_eq!(loaded.inventory.not_simulated.len(), expected, "{claims}");
     }
