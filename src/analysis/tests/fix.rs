@@ -446,10 +446,10 @@ fn the_fix_for_a_misspelled_scheduler_name_is_conclusive() {
 #[test]
 fn no_command_deletes_a_pod_that_is_pending_only_in_the_simulation() {
     // `urgent` preempts web-0, whose replacement has the same name and is then Pending.
-    let running = owned_pod("web-0", "StatefulSet", "3", ", nodeName: n1");
+    let running = owned_pod("web-0", "StatefulSet", "1500m", ", nodeName: n1");
     let urgent = pod("urgent", "3", "", ", priority: 100");
     let base =
-        loaded(&[node("n1", "4"), running, urgent, owned_pod("web-1", "StatefulSet", "3", "")].concat());
+        loaded(&[node("n1", "4"), running, urgent, owned_pod("web-1", "StatefulSet", "1500m", "")].concat());
     let report =
         FixQuery { max_fixes: 10, ..FixQuery::new(key("web-1")) }.run(&base, &JobHandle::default()).unwrap();
     let commands: Vec<String> = report.fixes.iter().flat_map(commands).collect();
