@@ -212,7 +212,7 @@ actions! {
     FocusDetails "show details" [Global] "Go to the details of the selected item";
     FocusLog "show log" [Global] "Go to the events and log lines";
     FocusTimeline "show timeline" [Global] "Go to the timeline";
-    FocusAgreement "show agree" [Global] "On a live cluster: go to predictions, actual decisions and writes";
+    FocusAgreement "show agreement" [Global] "On a live cluster: go to predictions, actual decisions and writes";
     ReviewBinds "review-binds" [Global] palette true "On a live cluster: confirm or reject the waiting binds";
     OpenFinder "find" [Global] palette true "Find a pod, node or plugin by part of its name";
     Zoom "zoom" [Global] hint 16 "zoom" "Zoom the focused pane to full screen, or restore it";

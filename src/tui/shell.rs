@@ -621,7 +621,7 @@ impl Shell {
             // Leave the details too, so that the cycle and the matrix are visible again.
             lesson.focus();
             if self.focused() == PaneId::Details {
-                self.jump(Direction::Back);
+                self.jump_back();
             }
         } else if self.focused() == PaneId::Details {
             self.jump_back();

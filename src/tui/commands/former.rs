@@ -75,7 +75,7 @@ fn replacement(name: &str) -> Option<&'static str> {
         "copy-text" => "copy-details",
         "focus-next" => "next-pane",
         "focus-previous" => "previous-pane",
-        "focus-agreement" => "show agree",
+        "focus-agreement" => "show agreement",
         "arm-disarm" => "arm",
         "toggle-confirming" => "confirm",
         "jump-back" => "escape",

@@ -235,10 +235,6 @@ impl Pane for CyclePane {
         Line::from(spans)
     }
 
-    fn tab_counts(&self, cx: &Cx<'_>) -> String {
-        cx.view.scheduler.cycle.as_ref().map(|trace| trace.number.to_string()).unwrap_or_default()
-    }
-
     fn content(&self, cx: &Cx<'_>) -> super::Content {
         if cx.view.scheduler.cycle.is_some() {
             super::Content::Fill

@@ -127,7 +127,7 @@ impl PaneId {
         self as usize
     }
 
-    /// Returns the default key that focuses the pane.
+    /// Returns the default key that focuses the pane, or an empty string if it has none.
     pub const fn label(self) -> &'static str {
         match self {
             Self::Queues => "1",
@@ -139,7 +139,7 @@ impl PaneId {
             Self::Log => "7",
             Self::Timeline => "8",
             Self::Agreement => "9",
-            Self::Informers => "K",
+            Self::Informers => "",
         }
     }
 }
@@ -396,11 +396,6 @@ pub trait Pane {
     /// padding, the pane number and the filter. Called after [`Pane::render`], so the counts match what was
     /// drawn.
     fn title(&self, cx: &Cx<'_>) -> Line<'static>;
-
-    /// Returns the counts for the pane's tab, such as `4·2·5`, or an empty string.
-    fn tab_counts(&self, _cx: &Cx<'_>) -> String {
-        String::new()
-    }
 
     /// Returns how much space the pane can use. Called for every frame, also while the pane is hidden.
     fn content(&self, _cx: &Cx<'_>) -> Content {

@@ -396,7 +396,9 @@ impl QueuesPane {
         // Diagnose the unschedulable pods first, in case there are more pods than the limit allows.
         let queued = query.1.iter().rev().cloned().flatten().filter_map(|index| rows.queue_row(index));
         let request = cx.job_request(Freshness::Any);
-        let causes = self.causes.update(&query, request, |before| Causes::job(queued, before, cx));
+        let causes = self
+            .causes
+            .update(&query, request, |before| Causes::job(&queued.collect::<Vec<_>>(), before, cx));
         let builder = RowBuilder { find: &self.find, causes: &causes.unwrap_or_default(), cx };
         let build = |index| rows.build(index, !self.is_single_list, &builder).unwrap_or_default();
         query.1.iter().map(|range| range.clone().map(build).collect()).collect()

@@ -273,7 +273,7 @@ proptest! {
             let label = Str::from(format!("going to {HOSTILE}").as_str());
             shell.set_job_progress(Some(JobProgress { number: 1, label, done: n_done, total: 2 * (n_done - 1) }));
         }
-        press(&mut shell, ["1", "2", "3", "4", "5", "6", "7", "8", "9", ":show_kinds"][pane]);
+        press(&mut shell, ["1", "2", "3", "4", "5", "6", "7", "8", "9", ":show_informers"][pane]);
         for line in lines {
             draw(&mut shell, sizes[0], LINES[line]);
             type_command(&mut shell, LINES[line]);

@@ -60,7 +60,7 @@ fn cases() -> Vec<Case> {
         case("live cluster", on_live(at(Stage::Filtered), false, ""), "", ""),
         case("armed live cluster", on_live(at(Stage::Filtered), true, ""), "", ""),
         case("agreement", on_live(at(Stage::Filtered), false, ""), "", "9 z"),
-        case("kinds", on_live(at(Stage::Filtered), true, ""), "", ":show_kinds z"),
+        case("kinds", on_live(at(Stage::Filtered), true, ""), "", ":show_informers z"),
         case("arming", on_live(at(Stage::Filtered), false, ""), "arm", ""),
         case("confirmation", at(Stage::Filtered), "delete pod shop/search-1", ""),
         case("branches", overlays::view(), "branches", ""),

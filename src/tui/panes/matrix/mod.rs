@@ -459,11 +459,6 @@ impl Pane for MatrixPane {
         Line::from(spans)
     }
 
-    fn tab_counts(&self, cx: &Cx<'_>) -> String {
-        let filter = cx.view.scheduler.cycle.as_ref().and_then(|trace| trace.filter.as_ref());
-        filter.map(|filter| format!("{}/{}", filter.n_feasible(), filter.verdicts.len())).unwrap_or_default()
-    }
-
     fn content(&self, cx: &Cx<'_>) -> super::Content {
         if cx.view.scheduler.cycle.is_some() {
             super::Content::Fill

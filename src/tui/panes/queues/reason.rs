@@ -25,16 +25,16 @@ pub(super) struct Causes {
 impl Causes {
     /// Returns the job that diagnoses the rejected pods among `rows`. It reuses `before` if the cluster's state is
     /// the same.
-    pub(super) fn job<'r, I: Iterator<Item = &'r QueueRow>>(
-        rows: I,
+    pub(super) fn job(
+        rows: &[&QueueRow],
         before: Option<Arc<Self>>,
         cx: &Cx<'_>,
-    ) -> impl FnOnce() -> Self + Send + use<I> {
+    ) -> impl FnOnce() -> Self + Send + use<> {
         // "No nodes" would be wrong if they are only unknown.
         let diagnoser = cx.view.diagnoser.clone().filter(|_| !cx.view.input.is_unknown(Kind::Node));
         let limit = if cx.jobs.is_some() { MAX_BACKGROUND_EVALUATIONS } else { MAX_INLINE_EVALUATIONS };
         let n_pods = limit.div_ceil(cx.view.scheduler.nodes.len().max(1));
-        let rejected = rows.filter(|row| needs_diagnosis(row, cx));
+        let rejected = rows.iter().filter(|row| needs_diagnosis(row, cx));
         let pods: Vec<Arc<Pod>> = rejected.take(n_pods).map(|row| Arc::clone(&row.pod)).collect();
         move || {
             let Some(diagnoser) = diagnoser else { return Self::default() };

@@ -143,7 +143,7 @@ fn bind_confirmation_requires_the_prompt_and_applies_to_the_shown_bind() {
 #[test]
 fn forbidden_kind_shows_the_rbac_rule_and_the_impact() {
     let mut console = Console::with_view(view(Some(live())));
-    console.command("show kinds");
+    console.command("show informers");
     let screen = console.screen(80, 24);
     assert!(screen.contains("resources: [\"csinodes\"]"), "{screen}");
     assert!(screen.contains("not enforced"), "{screen}");
