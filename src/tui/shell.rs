@@ -617,16 +617,15 @@ impl Shell {
         } else if self.model.view.run_state == RunState::RunningToOutcome {
             // A run to the next outcome can take long, so Esc pauses it.
             self.send(RunCommand::Pause);
-        } else if let Some(lesson) = &mut self.lesson {
-            // Leave the details too, so that the cycle and the matrix are visible again.
-            lesson.focus();
+        } else {
             if self.focused() == PaneId::Details {
                 self.jump_back();
+            } else {
+                self.workspace.following = Following::Cycle;
             }
-        } else if self.focused() == PaneId::Details {
-            self.jump_back();
-        } else {
-            self.workspace.following = Following::Cycle;
+            if let Some(lesson) = &mut self.lesson {
+                lesson.focus();
+            }
         }
     }
 
@@ -741,8 +740,6 @@ impl Shell {
     /// Focuses the pane and selects the pod that a lesson step names.
     fn focus_lesson_target(&mut self, step: &CourseStep) {
         if let Some(id) = step.look.as_deref().and_then(pane_named) {
-            // The pane beside the cycle is the last one that had the focus.
-            self.focus_pane(PaneId::Matrix);
             self.focus_pane(id);
         }
         if let Some(pod) = &step.pod {

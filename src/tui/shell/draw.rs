@@ -12,11 +12,15 @@ use super::overlay_stack::OverlayStack;
 use super::workspace::Workspace;
 use super::{live, watches, welcome};
 use crate::footer::Footer;
+use crate::action::Context;
 use crate::layout::{Layout, MIN_HEIGHT, MIN_WIDTH, Place};
 use crate::panes::Content;
 use crate::theme::Role;
 use crate::widgets::{frame, text};
 use crate::{chrome, input, layout};
+
+/// The key contexts that apply regardless of the focused pane.
+const CONSOLE_CONTEXTS: &[Context] = &[Context::Stepper, Context::Global];
 
 /// Draws the model on the whole of `buf` and returns where the panes are. The components are mutable because
 /// their scroll positions depend on their sizes.
@@ -74,7 +78,9 @@ pub(super) fn draw(
         map.tabs = chrome::tabs(tabs, buf, &workspace.visible, workspace.focused(), &model.chrome_cx());
         map.places = panes;
 
-        let contexts = overlays.contexts().map_or_else(|| workspace.contexts(), <[_]>::to_vec);
+        // The lesson panel shows its own hints.
+        let contexts = overlays.contexts().or((!has_focus).then_some(CONSOLE_CONTEXTS));
+        let contexts = contexts.map_or_else(|| workspace.contexts(), <[_]>::to_vec);
         let contents = Footer {
             keymap: &appearance.keymap,
             contexts: &contexts,
