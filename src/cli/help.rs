@@ -22,7 +22,7 @@ type Example = (&'static str, &'static str);
 const EXAMPLES: &[(&str, &[Example])] = &[
     ("", &[
         ("Open the console on the sample cluster", ""),
-        ("Open the console on a dump of your cluster", "sandbox -f cluster.tar.gz"),
+        ("Open the console on a dump of your cluster", "-f cluster.tar.gz"),
         ("List the Pending pods of the current kubeconfig context", "pending --live"),
     ]),
     ("pending", &[

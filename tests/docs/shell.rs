@@ -17,7 +17,7 @@ use crate::support::wait::wait_for;
 /// Programs of other projects. A command that uses only these is not run.
 const EXTERNAL: &[&str] = &["cargo", "dist", "docker", "export", "kube-scheduler", "kubectl"];
 /// Standard programs that are run.
-const STANDARD: &[&str] = &["cat", "mkdir", "printf", "rm", "tee"];
+const STANDARD: &[&str] = &["cat", "head", "mkdir", "printf", "rm", "tee", "yes"];
 
 /// Scripts on `PATH`. Exit codes are logged, because a pipeline hides them.
 const SCRIPTS: [(&str, &str); 4] = [
