@@ -130,15 +130,16 @@ impl Target {
         }
     }
 
-    /// Returns a clone of the sandbox, or a [fork](Self::fork) of the replay.
+    /// Returns a clone of the sandbox, or a [fork](Self::fork) of the replay. The clone has no injected faults,
+    /// which would distort an analysis.
     pub fn to_sandbox(&self) -> Sandbox {
         match self {
             Self::Replay(replay) => replay.fork(true, |_| {}),
-            Self::Sandbox(sandbox) => sandbox.clone(),
+            Self::Sandbox(sandbox) => sandbox.clone().without_faults(),
         }
     }
 
-    /// Like `to_sandbox`, but starts no controllers in the fork of a replay.
+    /// Like `to_sandbox`, but keeps the faults of a sandbox and starts no controllers in the fork of a replay.
     pub fn to_sandbox_without_controllers(&self) -> Sandbox {
         match self {
             Self::Replay(replay) => replay.fork(false, |_| {}),

@@ -2,13 +2,14 @@
 //!
 //! Start at [`Sandbox`]. It simulates the API server with its defaults and responses ([`store`]), enough of the
 //! kubelet to remove an evicted pod after its grace period, and the [`controllers`]. An [`edit`] changes the
-//! cluster, and a [`scenario`] scripts changes over time.
+//! cluster, a [`scenario`] scripts changes over time, and [`faults`] disturb the scheduler's calls.
 
 pub mod change_feed;
 pub mod controllers;
 pub mod declared_spec;
 pub mod edit;
 pub mod extender;
+pub mod faults;
 pub mod generate;
 pub mod import;
 pub mod job;

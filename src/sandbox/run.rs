@@ -121,6 +121,7 @@ pub fn run_with_observer(
 ) -> bool {
     let mut last = ProgressCounters::new(sandbox);
     let mut n_idle = 0;
+    let mut has_waited_for_faults = false;
     let horizon = sandbox.now() + CRON_JOB_HORIZON;
     let mut should_continue = true;
     let mut apply = |sandbox: &mut Sandbox, step: RunStep| {
@@ -145,13 +146,17 @@ pub fn run_with_observer(
         let progress = ProgressCounters::new(sandbox);
         if progress != last || has_scenario_work {
             last = progress;
+            has_waited_for_faults = false;
             n_idle = 0;
         } else if has_stepped {
             n_idle += 1;
         }
         if n_idle > 2 * sandbox.scheduler().n_pending() + 2 {
             // Further attempts are pointless until a terminating pod is gone, however long its grace period is.
-            let Some(at) = sandbox.api().next_timeout() else { return true };
+            // Delayed calls and events are awaited only once, because every further attempt may add some.
+            let delayed = sandbox.faults.last_timeout().filter(|_| !has_waited_for_faults);
+            has_waited_for_faults |= delayed.is_some();
+            let Some(at) = delayed.or_else(|| sandbox.api().next_timeout()) else { return true };
             let to = at.max(sandbox.now() + TICK);
             if !apply(sandbox, RunStep::TimeTo(to)) {
                 return false;
@@ -259,6 +264,8 @@ struct ProgressCounters {
     n_pods: usize,
     /// Number of controller events that made progress.
     n_progress: u64,
+    /// Number of calls that faults still affect.
+    n_faults: u64,
 }
 
 impl ProgressCounters {
@@ -269,6 +276,7 @@ impl ProgressCounters {
             preempted: counts.preempted,
             n_pods: sandbox.api().objects().pods.len(),
             n_progress: sandbox.controllers().map_or(0, ControllerEventLog::n_progress),
+            n_faults: sandbox.faults.n_remaining(),
         }
     }
 }

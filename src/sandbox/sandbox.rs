@@ -1,6 +1,6 @@
 //! The sandbox driver, which connects the scheduler core, the in-memory API and simulated time.
 //!
-//! Effects are executed immediately, and their changes return to the core as watch events, so the scheduler
+//! Effects are executed immediately unless a fault delays them, and their changes return to the core as watch events, so the scheduler
 //! observes its own writes no earlier than in a real cluster. This module reads no clock; the caller advances
 //! time.
 
@@ -27,6 +27,7 @@ use crate::controllers::manager::{ControllersView, workloads};
 use crate::controllers::{ControllerEventLog, Controllers, RunningControllers, workload_status};
 use crate::edit::{self, ApplySummary, Edit, EditError, EditOutcome};
 use crate::extender::{RequestKey, StoredResponse};
+use crate::faults::{FaultsView, Injector};
 use crate::scenario::plan::Plan;
 use crate::scenario::{self, Scenario};
 use crate::store::object_limit::ObjectLimit;
@@ -56,6 +57,7 @@ pub struct Sandbox {
     start: Time,
     /// Effects from the core that have not been executed yet.
     effects: VecDeque<Effect>,
+    pub(crate) faults: Injector,
     transport: Arc<dyn ExtenderTransport>,
     pub(crate) controllers: Controllers,
     /// The running scenario, if any.
@@ -156,6 +158,7 @@ impl Sandbox {
             now: start,
             start,
             effects: VecDeque::new(),
+            faults: Injector::default(),
             transport: Arc::new(NoTransport),
             controllers: Controllers::default(),
             scenario: None,
@@ -213,6 +216,8 @@ impl Sandbox {
         let previous = std::mem::replace(&mut self.scheduler, scheduler);
         self.input_log = Some(log);
         self.effects.clear();
+        // The cycles that rebuild the queues must not use up any faults.
+        let faults = std::mem::take(&mut self.faults).restarted();
         self.api.take_events();
         let view = previous.view();
         let rows = view.unschedulable_pods.iter().chain(&view.active_q).chain(&view.backoff_q);
@@ -246,6 +251,7 @@ impl Sandbox {
             }
         }
         self.settle();
+        self.faults = faults;
     }
 
     /// Whether nothing is in flight: no cycle, binding, eviction or pod waiting at Permit.
@@ -254,6 +260,22 @@ impl Sandbox {
             && !self.scheduler.has_background_work()
             && self.effects.is_empty()
             && self.api.next_timeout().is_none()
+            && self.faults.next_timeout().is_none()
+    }
+
+    /// Returns the injected faults and what they hold back.
+    pub fn faults(&self) -> FaultsView {
+        self.faults.view(self.now)
+    }
+
+    /// Removes the injected faults, and completes what they hold back.
+    #[must_use]
+    pub fn without_faults(mut self) -> Self {
+        if !self.faults().is_empty() {
+            self.faults.clear();
+            self.settle();
+        }
+        self
     }
 
     /// Sets the transport for extender calls.
@@ -604,13 +626,18 @@ impl Sandbox {
         let controllers = self.controllers.next_timeout();
         let scenario = self.scenario.as_ref().and_then(Scenario::next_timeout);
         // On a tie, the scheduler's timer is reported last.
-        [scenario, controllers, api, scheduler].into_iter().flatten().min_by_key(|(at, _)| *at)
+        [scenario, controllers, api, self.faults.next_timeout(), scheduler]
+            .into_iter()
+            .flatten()
+            .min_by_key(|(at, _)| *at)
     }
 
-    /// Whether the sandbox is idle, apart from the periodic flush of unschedulable pods.
+    /// Whether the sandbox is idle, apart from the periodic flush of unschedulable pods and from calls that hang.
     pub fn is_settled(&self) -> bool {
+        let is_hung = self.faults.has_hung_call() && !self.scheduler.has_timed_work();
         !self.scheduler.can_schedule()
-            && !self.scheduler.has_pending_work()
+            && (is_hung || !self.scheduler.has_pending_work())
+            && self.faults.next_timeout().is_none()
             && self.api.next_timeout().is_none()
             && !self.controllers.has_pending_work()
             && !self.scenario.as_ref().is_some_and(Scenario::has_pending_work)
@@ -705,8 +732,16 @@ impl Sandbox {
             {
                 continue;
             }
+            if let Some(effect) = self.faults.pop_call(self.now) {
+                self.execute_effect(effect);
+                continue;
+            }
             match self.effects.pop_front() {
-                Some(effect) => self.execute_effect(effect),
+                Some(effect) => {
+                    if let Some(effect) = self.faults.pass_call(effect, self.now) {
+                        self.execute_effect(effect);
+                    }
+                }
                 None if self.change_feed.is_enabled
                     && workload_status::publish(&mut self.controllers, &mut self.api, self.now) => {}
                 None => return,
@@ -722,24 +757,40 @@ impl Sandbox {
     }
 
     fn deliver_events(&mut self) {
+        while let Some(event) = self.faults.pop_event(self.now) {
+            self.deliver_to_scheduler(event);
+        }
         for event in self.api.take_events() {
-            if let Some(capture) = &mut self.capture {
-                capture.events.push(event.clone());
-            }
             self.controllers.observe(&event, &mut self.api, self.now);
             if let Some(scenario) = &mut self.scenario {
                 scenario.observe(&event, self.now);
             }
             self.change_feed.push(|| FeedEntry::Object(event.clone()));
-            self.handle(watch_input(event));
+            if let Some(event) = self.faults.pass_event(event, self.now) {
+                self.deliver_to_scheduler(event);
+            }
         }
         for change in self.api.take_unstructured_changes() {
             self.change_feed.push(|| FeedEntry::Document(change));
         }
     }
 
-    fn execute_effect(&mut self, Effect { id, kind }: Effect) {
-        let result = match kind {
+    fn deliver_to_scheduler(&mut self, event: WatchEvent) {
+        if let Some(capture) = &mut self.capture {
+            capture.events.push(event.clone());
+        }
+        self.handle(watch_input(event));
+    }
+
+    fn execute_effect(&mut self, effect: Effect) {
+        let id = effect.id;
+        if let Some(failure) = self.faults.fail_call(&effect) {
+            return self.handle(match effect.kind {
+                EffectKind::Write(_) => Input::Written { id, result: Err(failure) },
+                _ => Input::EffectDone { id, result: Err(failure) },
+            });
+        }
+        let result = match effect.kind {
             EffectKind::Event(event) => return self.change_feed.push(|| FeedEntry::Event(event)),
             EffectKind::CallExtender(call) => {
                 let answer = self.call_extender(&call);

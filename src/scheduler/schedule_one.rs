@@ -177,6 +177,7 @@ impl Scheduler {
             pre_bind: None,
             bind: None,
             post_bind: None,
+            unreserve: None,
             cycle_state: CycleState::new(),
             filter_state: CycleState::new(),
             outcome: CycleOutcome::InProgress,
@@ -698,6 +699,10 @@ impl Scheduler {
             self.forget_in_snapshot(cycle);
             return true;
         }
+        cycle.update_trace(|trace| {
+            let plugins = framework.plugins.reserve.iter().rev();
+            trace.unreserve = Some(plugins.map(|plugin| plugin.name()).collect());
+        });
         let forgotten = self.cache.forget_pod(&assumed.pod);
         let is_forgotten = forgotten.is_ok();
         self.record_cache_error(forgotten);

@@ -198,6 +198,11 @@ impl Scheduler {
         [self.queue.next_timeout(self.shared.now), self.next_wait_deadline()].into_iter().flatten().min()
     }
 
+    /// Returns whether a backoff, a Permit wait or a PreBind plugin ends or continues when time advances.
+    pub fn has_timed_work(&self) -> bool {
+        self.queue.len(crate::queue::QueueName::Backoff) > 0 || self.next_wait_deadline().is_some()
+    }
+
     /// Returns whether scheduling can proceed: a cycle is in progress and not blocked, or a pod can be
     /// popped.
     pub fn can_schedule(&self) -> bool {

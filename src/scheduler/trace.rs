@@ -272,6 +272,8 @@ pub struct CycleTrace {
     pub bind: Option<Vec<PluginVerdict>>,
     /// The PostBind plugins that ran.
     pub post_bind: Option<Vec<&'static str>>,
+    /// The Unreserve plugins in the order in which they ran, if the pod was assumed and then forgotten.
+    pub unreserve: Option<Vec<&'static str>>,
     /// The plugins' cycle state.
     pub cycle_state: CycleState,
     /// The cycle state at the end of Filter, from which the Filter results derive.

@@ -18,6 +18,7 @@ use schedscope_recording::Divergence;
 use schedscope_recording::recorder::RecorderStats;
 use schedscope_sandbox::controllers::RunningControllers;
 use schedscope_sandbox::controllers::manager::ControllersView;
+use schedscope_sandbox::faults::FaultsView;
 use schedscope_scheduler::view::View;
 
 use crate::causes::Diagnoser;
@@ -68,6 +69,8 @@ pub struct SessionView {
     pub recorder: Option<RecorderView>,
     /// Set if simulated controllers are running.
     pub controllers: Option<Arc<ControllersView>>,
+    /// The injected faults of a sandbox.
+    pub faults: FaultsView,
     /// Plugin latencies so far, if they are measured.
     pub latency: Option<Arc<LatencyView>>,
     /// The result of the latest inspection.
@@ -109,6 +112,7 @@ impl SessionView {
             replay: None,
             recorder: None,
             controllers: None,
+            faults: FaultsView::default(),
             latency: None,
             inspected: None,
             diagnoser: None,

@@ -167,6 +167,9 @@ fn left_segments(cx: &ChromeCx<'_>) -> Vec<Segment> {
         }
     }
     segments.extend(input::controllers(view).map(|controllers| labeled(2, "controllers", &controllers, cx)));
+    if let Some(faults) = crate::faults::indicator(&view.faults) {
+        segments.push(Segment { rank: 0, line: Line::styled(faults, style(Role::Warning)) });
+    }
     if let Some(stopped) = &view.debug.stopped {
         // Show only the number. The breakpoint list has the details.
         let label = stopped.split(" at ").next().unwrap_or_default();

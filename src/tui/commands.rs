@@ -17,6 +17,7 @@ mod console;
 mod controllers;
 mod edit;
 mod error;
+mod fault;
 mod former;
 mod history;
 mod invocation;
@@ -63,6 +64,7 @@ enum Arg {
     Weight,
     Marker,
     Change,
+    Fault,
     Setting,
     Pane,
 }
@@ -158,6 +160,8 @@ pub const COMMANDS: &[CommandInfo] = commands! {
     "drain" "[NODE] [--force]" [Node] "Cordon a node and evict its pods" => controllers::drain;
     "node-down" "[NODE]" [Node] "Make a node unreachable" => controllers::node_down;
     "node-up" "[NODE]" [Node] "Recover an unreachable node" => controllers::node_up;
+    "fault" "[bind|evict|api fail|hang|slow 5s | watch delay 5s | clear]" [Fault]
+        "Inject a fault into the scheduler's API calls or watch, or list the faults" => fault::fault;
     "fix" "[POD]" [Pod]
         "Find fixes for a pod, each verified by simulation" => analysis::fix;
     "try-fix" "N" [] "Apply a fix from the last search, on a new branch if needed" => analysis::try_fix;

@@ -25,6 +25,7 @@ pub mod commands;
 pub mod event_loop;
 mod exit;
 pub mod export;
+mod faults;
 pub mod file_error;
 mod footer;
 mod glossary;

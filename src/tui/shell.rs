@@ -556,6 +556,9 @@ impl Shell {
             ParsedCommand::Lesson(command) => self.execute_lesson_command(command),
             ParsedCommand::Glossary(Some(term)) => self.explain_term(&term),
             ParsedCommand::Glossary(None) => self.explain_selection(),
+            ParsedCommand::Faults => {
+                self.overlays.open_message("faults", crate::faults::report(&self.model.view.faults))
+            }
             ParsedCommand::Input => self.overlays.open_message("input", input::report(&self.model.view)),
             ParsedCommand::Workloads => self.overlays.open(WorkloadsOverlay::default()),
         }

@@ -5,6 +5,7 @@ use proptest::prelude::*;
 use schedscope::recording::recorder::RecorderOptions;
 use schedscope::recording::{Compression, Divergence, Record, ReplayError};
 use schedscope::sandbox::edit::Edit;
+use schedscope::sandbox::faults::FaultChange;
 use schedscope::session::{BackTo, Backend, Command, NavigateCommand, RunCommand, SandboxBackend};
 use schedscope::testkit::sandboxes::{node, pod};
 
@@ -31,6 +32,25 @@ fn random_sessions_replay_identically() {
     for (seed, compression) in [(1, Compression::None), (2, Compression::Zstd)] {
         assert!(assert_replays(&session(seed, 2_500, compression)) >= 2_500);
     }
+}
+
+#[test]
+fn session_with_faults_replays_identically_and_has_a_marker_for_each() {
+    let faults = ["bind fail count=3", "api slow 2s count=20", "evict hang", "watch delay 3s", "clear"];
+    let mut session = Session::new(3, Compression::None);
+    for (n, fault) in (1..).zip(faults) {
+        let words: Vec<&str> = fault.split(' ').collect();
+        session.sandbox.edit(&Edit::Fault(FaultChange::parse(&words).unwrap())).unwrap();
+        session.run(n * 200);
+    }
+    let bytes = session.finish();
+    assert_replays(&bytes);
+    assert!(String::from_utf8_lossy(&bytes).contains("Internal error occurred: injected"));
+    let markers = records(&bytes).into_iter().filter_map(|record| match record {
+        Record::Marker { name, .. } => name.strip_prefix("fault ").map(str::to_owned),
+        _ => None,
+    });
+    assert_eq!(markers.collect::<Vec<_>>(), faults);
 }
 
 proptest! {

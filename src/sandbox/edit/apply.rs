@@ -9,6 +9,7 @@ use super::{
 };
 use crate::controllers::Controllers;
 use crate::controllers::manager::workloads;
+use crate::faults::{CallFault, Fault, FaultChange};
 use crate::sandbox::{Sandbox, TICK};
 use crate::store::{ApiError, SandboxApi, eviction};
 use crate::workloads::Workloads;
@@ -130,12 +131,37 @@ fn dispatch(sandbox: &mut Sandbox, edit: &Edit) -> Result<EditOutcome, EditError
             sandbox.add_node_like(&node)?;
             Ok(EditOutcome::NodesAdded(1, like.clone()))
         }
+        Edit::Fault(change) => {
+            let outcome = change_faults(sandbox, change);
+            // A recording has only the scheduler's inputs, which do not show that a failure was injected.
+            if sandbox.is_recording() {
+                sandbox.mark(&edit.to_string());
+            }
+            Ok(outcome)
+        }
         Edit::Batch { description, edits } => {
             // A dry run on a copy makes the batch atomic.
             let mut copy = sandbox.clone();
             edits.iter().try_for_each(|edit| apply(&mut copy, edit).map(drop))?;
             edits.iter().try_for_each(|edit| apply(sandbox, edit).map(drop))?;
             Ok(EditOutcome::Batch(description.clone()))
+        }
+    }
+}
+
+fn change_faults(sandbox: &mut Sandbox, change: &FaultChange) -> EditOutcome {
+    match change {
+        FaultChange::Inject(fault) => {
+            let pods = &sandbox.api.objects().pods;
+            let is_pod_missing =
+                matches!(fault, Fault::Call(CallFault { pod: Some(pod), .. }) if !pods.contains_key(pod));
+            sandbox.faults.inject(fault.clone());
+            EditOutcome::FaultInjected { fault: fault.clone(), is_pod_missing }
+        }
+        FaultChange::Clear => {
+            let was_active = !sandbox.faults().is_empty();
+            sandbox.faults.clear();
+            EditOutcome::FaultsCleared { was_active }
         }
     }
 }

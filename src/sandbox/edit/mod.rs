@@ -23,6 +23,7 @@ use schedscope_api::{Kind, NamespacedName, Str};
 use schedscope_scheduler::config::Preset;
 
 use crate::controllers::manager::ControllerKind;
+use crate::faults::FaultChange;
 pub use node_selection::NodeSelection;
 pub use outcome::{ApplySummary, EditError, EditOutcome};
 
@@ -148,6 +149,8 @@ pub enum Edit {
         /// The labels to set.
         labels: Vec<(Str, Str)>,
     },
+    /// Injects a fault into the scheduler's connection to the API, or clears the faults.
+    Fault(FaultChange),
     /// Applies several edits in order, atomically.
     Batch {
         /// Description of the batch.
@@ -196,6 +199,8 @@ impl Edit {
             Self::Weight { plugin, weight } => return format!("set {plugin} weight to {weight}"),
             Self::NodeDown(node) => return format!("took {node} down"),
             Self::NodeUp(node) => return format!("brought {node} back"),
+            Self::Fault(FaultChange::Inject(fault)) => return format!("injected the fault {fault}"),
+            Self::Fault(FaultChange::Clear) => return "cleared the faults".to_owned(),
             Self::Batch { description, .. } => return description.clone(),
             _ => self.verb_and_arguments(),
         };
@@ -239,6 +244,7 @@ impl Edit {
             Self::Patch(patch) => ("patch", object(patch.target.as_str(), &patch.key)),
             Self::Evict(pod) => ("evict", format!("pod {pod}")),
             Self::AddNode { like, .. } => ("add", format!("1 like {like}")),
+            Self::Fault(change) => ("fault", change.to_string()),
             Self::Batch { description, .. } => ("", description.clone()),
         }
     }

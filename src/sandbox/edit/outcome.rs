@@ -12,6 +12,7 @@ use schedscope_scheduler::config::{AddProfileError, ImportError};
 
 use super::{WorkloadSelector, on_or_off};
 use crate::controllers::manager::{ControllerKind, ControllerSettings, UnknownController};
+use crate::faults::Fault;
 use crate::store::{ApiError, Applied};
 
 /// Maximum plugin weight, chosen so that total scores cannot overflow.
@@ -87,6 +88,18 @@ pub enum EditOutcome {
     Rejected(NamespacedName, String),
     /// The pod was moved to activeQ.
     Activated(NamespacedName),
+    /// A fault was injected.
+    FaultInjected {
+        /// The fault.
+        fault: Fault,
+        /// Whether the fault is for a pod that does not exist yet.
+        is_pod_missing: bool,
+    },
+    /// All faults were removed.
+    FaultsCleared {
+        /// Whether there were any.
+        was_active: bool,
+    },
     /// All edits of the batch with this description were applied.
     Batch(String),
 }
@@ -154,6 +167,12 @@ impl fmt::Display for EditOutcome {
             }
             Self::Rejected(pod, plugin) => write!(f, "pod {pod} was rejected on behalf of {plugin}"),
             Self::Activated(pod) => write!(f, "pod {pod} activated"),
+            Self::FaultInjected { fault, is_pod_missing } => {
+                let note = if *is_pod_missing { " (that pod does not exist yet)" } else { "" };
+                write!(f, "fault injected: {}{note}", fault.description())
+            }
+            Self::FaultsCleared { was_active: true } => f.write_str("faults cleared"),
+            Self::FaultsCleared { was_active: false } => f.write_str("no faults are active"),
             Self::Batch(description) => write!(f, "done: {description}"),
         }
     }

@@ -217,7 +217,7 @@ impl fmt::Display for AdmissionErrors {
 }
 
 /// Returns the group-qualified resource name used in API server errors.
-pub(super) fn resource_name(kind: Kind) -> String {
+pub(crate) fn resource_name(kind: Kind) -> String {
     match kind.api_version().rsplit_once('/') {
         Some((group, _)) => format!("{}.{group}", kind.resource()),
         None => kind.resource().to_owned(),

@@ -24,6 +24,7 @@ pub mod writes;
 
 pub use api::{Applied, SandboxApi};
 pub(crate) use api::{grace_period, pod_condition, set_condition};
+pub(crate) use error::resource_name;
 pub use error::{AdmissionError, AdmissionErrors, ApiError, DecodeError, FieldError, not_found};
 pub(crate) use namespaced::in_namespace;
 pub use preserved_fields::keep_status;

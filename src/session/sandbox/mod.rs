@@ -547,6 +547,7 @@ impl Backend for SandboxBackend {
             replay: self.replay_view().map(Arc::new),
             recorder: self.recorder_view(),
             controllers: target.sandbox().and_then(Sandbox::controllers_view).map(Arc::new),
+            faults: target.sandbox().map(Sandbox::faults).unwrap_or_default(),
             latency: self.latencies.as_ref().map(|latencies| Arc::new(latencies.view())),
             inspected,
             comparison: self.comparison().cloned(),

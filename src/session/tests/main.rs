@@ -3,6 +3,7 @@
 
 mod branches;
 mod breakpoints;
+mod faults;
 mod helpers;
 mod jobs;
 mod pod_groups;

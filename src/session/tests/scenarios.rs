@@ -54,6 +54,29 @@ cluster:
 ";
 
 #[test]
+fn scenario_injects_and_clears_faults() {
+    let text = format!(
+        "{CLUSTER}
+steps:
+- {{at: 1s, do: fault bind hang pod=web}}
+- at: 2s
+  apply: {{apiVersion: v1, kind: Pod, metadata: {{name: web}}, spec: {{containers: [{{name: c, image: i}}]}}}}
+- {{at: 30s, do: fault clear}}
+"
+    );
+    let mut cluster = started(&try_read("x.yaml", &text).unwrap());
+    let mut bound_at = None;
+    run_with_cycle_time(&mut cluster, Duration::ZERO, &mut |cluster, _| {
+        bound_at = bound_at.or((cluster.scheduler().counts().bound > 0).then(|| cluster.elapsed().as_secs()));
+        true
+    });
+    assert_eq!(bound_at, Some(30));
+
+    let error = try_read("x.yaml", &text.replace("bind hang", "bind slow soon")).err().unwrap();
+    assert!(error.contains("x.yaml:8") && error.contains("\"soon\" is not a duration"), "{error}");
+}
+
+#[test]
 fn scenario_is_equivalent_to_the_same_manual_edits() {
     let text = format!(
         "{CLUSTER}

@@ -10,6 +10,7 @@ use schedscope_analysis::explain::glossary::TermKind;
 use schedscope_api::Kind;
 use schedscope_debugger::breakpoints::expr::Field;
 use schedscope_sandbox::edit::parse::FORMS;
+use schedscope_sandbox::faults;
 use schedscope_scheduler::trace::Phase;
 use schedscope_scheduler::view::View;
 
@@ -88,6 +89,9 @@ fn complete_name(typed: &str) -> Vec<Candidate> {
 }
 
 fn complete_argument(info: &CommandInfo, rest: &str, cx: &CommandCx<'_>) -> Vec<Candidate> {
+    if info.completions == [Arg::Fault] {
+        return complete_fault(rest);
+    }
     let (previous, typed) = rest
         .rsplit_once(char::is_whitespace)
         .map_or(("", rest), |(previous, typed)| (previous.trim_end(), typed));
@@ -135,6 +139,20 @@ fn complete_argument(info: &CommandInfo, rest: &str, cx: &CommandCx<'_>) -> Vec<
             description: "",
             action: Action::parse(&format!("{prefix} {word}")),
             is_complete: is_last && !is_template(kind) && !word.ends_with('/'),
+        })
+        .collect()
+}
+
+/// Returns the forms of `:fault` that start with the typed arguments.
+fn complete_fault(typed: &str) -> Vec<Candidate> {
+    let forms = faults::FORMS.into_iter().filter(|(form, _)| form.starts_with(typed));
+    forms
+        .map(|(form, description)| Candidate {
+            line: format!("fault {form}"),
+            arguments: "",
+            description,
+            action: None,
+            is_complete: true,
         })
         .collect()
 }
@@ -189,6 +207,8 @@ fn words(command: &str, kind: Arg, previous: &[&str], typed: &str, cx: &CommandC
             .map(|mark| mark.text.to_string())
             .collect(),
         Arg::Change => next_words(FORMS.iter().map(|(form, _)| (*form).to_owned()), previous),
+        // Completed as whole lines.
+        Arg::Fault => Vec::new(),
         Arg::Setting => next_words(Setting::all().map(|setting| setting.to_string()), previous),
     }
 }

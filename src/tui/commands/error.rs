@@ -7,6 +7,7 @@ use schedscope_cluster::informers::PartialView;
 use schedscope_debugger::breakpoints::ParseError;
 use schedscope_debugger::breakpoints::expr::Field;
 use schedscope_sandbox::edit::parse::FORMS;
+use schedscope_sandbox::faults::FaultSyntaxError;
 
 use super::manifest::ManifestError;
 
@@ -77,6 +78,10 @@ pub enum CommandLineError {
     NoControllers,
     #[error("this requires a live cluster: run schedscope live")]
     NotLive,
+    #[error("faults can only be injected into a sandbox: run :fork first")]
+    LiveFault,
+    #[error(transparent)]
+    Fault(#[from] FaultSyntaxError),
     #[error(transparent)]
     Duration(#[from] DurationError),
     #[error(transparent)]

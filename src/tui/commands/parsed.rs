@@ -47,6 +47,8 @@ pub enum ParsedCommand {
     Glossary(Option<String>),
     /// Shows the workloads of a cluster with simulated controllers.
     Workloads,
+    /// Lists the injected faults.
+    Faults,
     /// Shows the load summary and the warnings about the input.
     Input,
 }

@@ -26,6 +26,7 @@ const FILES: &[(&str, &str)] = files! {
     "budgets"
     "volumes"
     "volume-limits"
+    "binding"
     "devices"
     "gangs"
     "profiles"

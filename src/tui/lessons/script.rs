@@ -6,6 +6,7 @@
 use schedscope_api::time::parse_human_duration;
 use schedscope_api::{Duration, Kind, NamespacedName, Str};
 use schedscope_sandbox::edit::Edit;
+use schedscope_sandbox::faults::{FaultChange, FaultSyntaxError};
 
 /// A step in a lesson script.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -42,7 +43,7 @@ pub const UNTIL: &str =
     "`rest`, `settled`, `now`, `attempt N`, `tried POD`, or a time after the start such as `10s`";
 /// The syntax of a step, for error messages.
 pub const STEP_NAMES: &str = "`wait TIME`, `delete pod POD`, `delete node NODE`, `delete KIND NAME`, `cordon NODE`, `uncordon NODE`, \
-     `taint NODE KEY=VALUE:EFFECT`, `label NODE KEY=VALUE`, `allow POD`, `reject POD`, or a manifest";
+     `taint NODE KEY=VALUE:EFFECT`, `label NODE KEY=VALUE`, `allow POD`, `reject POD`, `fault ...`, or a manifest";
 
 /// An invalid script step or stop condition.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -62,6 +63,9 @@ pub enum ScriptError {
     /// The object kind is unknown.
     #[error("unknown kind {0:?}")]
     UnknownKind(String),
+    /// The arguments of `fault` are invalid.
+    #[error(transparent)]
+    Fault(#[from] FaultSyntaxError),
 }
 
 /// Parses `namespace/name`. A bare `name` is in the `default` namespace.
@@ -126,6 +130,7 @@ impl ScriptStep {
             ["label", node, label] => Edit::Label { node: Str::from(*node), label: (*label).to_owned() },
             ["allow", pod] => Edit::Allow(object_name(pod)),
             ["reject", pod] => Edit::Reject(object_name(pod)),
+            ["fault", arguments @ ..] => Edit::Fault(FaultChange::parse(arguments)?),
             _ => return Err(ScriptError::Step(text.to_owned())),
         };
         Ok(Self::Edit(edit))

@@ -4,6 +4,7 @@
 mod analysis;
 mod console;
 mod explanations;
+mod faults;
 mod fixture;
 mod harness;
 #[path = "../../../tests/support/hostile.rs"]

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, VecDeque};
 
 use super::api::{ConditionPatch, RunApi, truncate_to_millis};
 use super::lines::Lines;
-use super::script::{Fault, FaultKind, Graceful};
+use super::script::{Fault, Graceful};
 use super::{groups, lines};
 use crate::api::watch::WatchEvent;
 use crate::api::{Duration, Kind, NamespacedName, Object, Str, Time};
@@ -17,10 +17,11 @@ use crate::plugins::names;
 use crate::recording::handle_input;
 use crate::recording::recorder::InputLog;
 use crate::sandbox::extender::{FakeExtenderError, FakeExtenders, FakeResponse};
+use crate::sandbox::faults::InjectedError;
 use crate::sandbox::store::ApiError;
 use crate::sandbox::store::admission::PriorityClasses;
 use crate::scheduler::Scheduler;
-use crate::scheduler::effect::{ApiFailure, ApiFailureReason, Effect, EffectId, EffectKind};
+use crate::scheduler::effect::{ApiFailure, Effect, EffectId, EffectKind};
 use crate::scheduler::input::{Command, Input};
 use crate::scheduler::tasks::{BackgroundTask, ReadyTask};
 use crate::testkit::plugins::Calls;
@@ -438,22 +439,8 @@ impl Driver {
     fn fault(&mut self, verb: &str, pod: &NamespacedName) -> Option<(ApiFailure, bool)> {
         let fault = self.faults.get_mut(&(verb.to_owned(), pod.clone())).filter(|fault| fault.times > 0)?;
         fault.times -= 1;
-        let name = &fault.name;
-        let (reason, message, is_retried) = match fault.kind {
-            FaultKind::Error => {
-                (ApiFailureReason::Other, "Internal error occurred: injected".to_owned(), true)
-            }
-            FaultKind::Conflict => (
-                ApiFailureReason::Conflict,
-                format!("Operation cannot be fulfilled on pods \"{name}\": injected"),
-                true,
-            ),
-            FaultKind::NotFound => (ApiFailureReason::NotFound, format!("pods \"{name}\" not found"), false),
-            FaultKind::Forbidden => {
-                (ApiFailureReason::Other, format!("pods \"{name}\" is forbidden: injected"), false)
-            }
-        };
-        Some((ApiFailure { reason, message }, is_retried))
+        let is_retried = matches!(fault.error, InjectedError::Internal | InjectedError::Conflict);
+        Some((fault.error.response("pods", &fault.name), is_retried))
     }
 
     fn bind(&mut self, id: EffectId, pod: &NamespacedName, node: &Str) {

@@ -2,6 +2,7 @@
 
 use crate::api::GoDuration;
 use crate::api::{Duration, Kind, NamespacedName};
+use crate::sandbox::faults::InjectedError;
 
 /// The reason that a script line is invalid.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -109,17 +110,9 @@ impl CyclePoint {
 pub(super) struct Fault {
     /// Number of calls that are still to fail.
     pub times: u32,
-    pub kind: FaultKind,
+    pub error: InjectedError,
     /// The pod's name as written in the script, for the error message.
     pub name: String,
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum FaultKind {
-    Error,
-    Conflict,
-    NotFound,
-    Forbidden,
 }
 
 /// The kinds that a script can delete, by their names in scripts.
@@ -185,15 +178,15 @@ pub(super) fn parse(line: &str) -> Result<Command, SyntaxError> {
 
 fn fail(words: &[&str]) -> Result<Command, SyntaxError> {
     let word = |index: usize| words.get(index).copied().unwrap_or_default();
-    let mut fault = Fault { times: 1, kind: FaultKind::Error, name: word(2).to_owned() };
+    let mut fault = Fault { times: 1, error: InjectedError::Internal, name: word(2).to_owned() };
     for text in words.iter().skip(3) {
         match (*text, text.parse()) {
             (_, Ok(times)) => fault.times = times,
-            ("error", _) => fault.kind = FaultKind::Error,
-            ("conflict", _) => fault.kind = FaultKind::Conflict,
-            ("notfound", _) => fault.kind = FaultKind::NotFound,
-            ("forbidden", _) => fault.kind = FaultKind::Forbidden,
-            (text, _) => return Err(SyntaxError::UnknownReason(text.to_owned())),
+            ("error", _) => fault.error = InjectedError::Internal,
+            (text, _) => {
+                fault.error = InjectedError::from_name(text)
+                    .ok_or_else(|| SyntaxError::UnknownReason(text.to_owned()))?;
+            }
         }
     }
     Ok(Command::Fail { verb: word(1).to_owned(), pod: pod_name(word(2)), fault })

@@ -5,6 +5,7 @@ use schedscope_api::manifest::load;
 use super::tree::Field;
 use super::{ExternalSources, expect, manifest};
 use crate::edit::{Edit, parse};
+use crate::faults::FaultChange;
 use crate::scenario::plan::{Step, StepAction};
 
 /// The action fields of a step. A step has exactly one of them in addition to `at`.
@@ -27,6 +28,13 @@ fn read_step(field: &Field<'_>, sources: ExternalSources<'_>) -> Vec<Step> {
         for line in field.one_or_more() {
             let Some(text) = line.text() else { continue };
             let split: Vec<&str> = text.split_whitespace().collect();
+            if let ["fault", arguments @ ..] = split.as_slice() {
+                match FaultChange::parse(arguments) {
+                    Ok(change) => actions.push((StepAction::Edit(Edit::Fault(change)), line.line())),
+                    Err(error) => line.report(error),
+                }
+                continue;
+            }
             match parse::parse(&split, sources.file) {
                 Ok(edits) if edits.is_empty() => line.report("no command specified"),
                 Ok(edits) => {

@@ -4,6 +4,7 @@ mod binding;
 mod concurrency;
 mod determinism;
 mod extenders;
+mod faults;
 mod fixture;
 mod plugin_writes;
 mod pre_bind;
