@@ -11,6 +11,8 @@ mod conformance;
 mod docs;
 mod measure;
 mod recordings;
+#[cfg(unix)]
+mod release;
 mod servers;
 mod simulation;
 mod support;

@@ -1,27 +1,17 @@
-# The manifest for krew, filled in by `deploy/krew/package`.
+# The template of the krew manifest. `deploy/krew/manifest` sets the version and appends the platforms.
 apiVersion: krew.googlecontainertools.github.com/v1alpha2
 kind: Plugin
 metadata:
   name: schedscope
 spec:
   version: v@VERSION@
-  shortDescription: See and steer every scheduling decision
+  shortDescription: Explain Pending pods and debug scheduling
   description: |
-    A terminal console with a complete Kubernetes scheduler inside it. It watches a cluster and predicts each decision
-    of its scheduler, with every verdict and score; it plays clusters from files; and it is the scheduler of a cluster
-    where you want that. Nothing is written before you arm it.
+    A terminal console with an embedded Kubernetes scheduler. It explains why a
+    pod is Pending, verifies fixes by simulation, and steps through scheduling
+    cycles as in a debugger. It reads a live cluster or a dump, and writes to a
+    cluster only if you explicitly run it as a scheduler.
   caveats: |
-    Watching takes the right to list and watch what a scheduler reads: see deploy/observe.yaml in the archive's source.
+    Reading a live cluster requires permission to list and watch the resources
+    that a scheduler reads, such as nodes and pods, in all namespaces.
   platforms:
-    - selector:
-        matchLabels:
-          os: @OS@
-          arch: @ARCH@
-      uri: @URI@
-      sha256: @SHA256@
-      bin: schedscope
-      files:
-        - from: schedscope
-          to: .
-        - from: LICENSE
-          to: .

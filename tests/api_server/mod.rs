@@ -3,6 +3,8 @@
 //! The tests with kubectl and kube-scheduler are ignored by default; `tests/cluster` builds both programs with Go.
 
 mod harness;
+#[cfg(unix)]
+mod k9s;
 mod kubectl;
 mod rewind;
 mod scheduler;

@@ -164,7 +164,7 @@ fn shorter_watch_delay_does_not_reorder_events() {
     fault(&mut sandbox, "watch delay 1s");
     sandbox.edit(&Edit::Uncordon("a".into())).unwrap();
     advance(&mut sandbox, 61);
-    assert!(!sandbox.scheduler().objects().node("a").unwrap().spec.unschedulable);
+    assert!(!sandbox.scheduler().objects().node(&"a".into()).unwrap().spec.unschedulable);
 }
 
 #[test]
