@@ -54,7 +54,7 @@ fn recording_exports_as_asciicast_markdown_and_svg() {
 fn animation_shows_one_cycle_at_a_time_and_the_first_without_css() {
     use schedscope::testkit::sandboxes::{node, pod};
     let pods: String = (1..=3).map(|n| pod(&format!("web-{n}"), "1", "", "")).collect();
-    let dir = TestDir::with(&[("three.yaml", &(node("n", "4") + &pods))]);
+    let dir = TestDir::with(&[("three.yaml", &(node("node-1", "4") + &pods))]);
     dir.run(&["run", "-f", "three.yaml", "--record", "a.rec"]);
     let export = "recording export a.rec --animated-svg --from 1 --to 3 --frame-min 1s --frame-max 2s";
     let done = dir.run(&export.split(' ').collect::<Vec<_>>());
@@ -82,7 +82,7 @@ fn animation_shows_one_cycle_at_a_time_and_the_first_without_css() {
 fn animation_of_too_many_cycles_is_refused() {
     use schedscope::testkit::sandboxes::{node, pod};
     let pods: String = (0..301).map(|n| pod(&format!("web-{n}"), "8", "", "")).collect();
-    let dir = TestDir::with(&[("many.yaml", &(node("n", "4") + &pods))]);
+    let dir = TestDir::with(&[("many.yaml", &(node("node-1", "4") + &pods))]);
     dir.run(&["run", "-f", "many.yaml", "--record", "a.rec"]);
     let done = dir.run(&["recording", "export", "a.rec", "--animated-svg", "--size", "80x24"]);
     assert!(done.code == 2 && done.stdout.is_empty() && done.stderr.contains("--from and --to"), "{done:?}");

@@ -84,6 +84,11 @@ impl Overlay for LessonList {
                 buf.set_style(line, cx.theme.style(Role::Selection));
             }
         }
+        let n_below = self.lessons.len().saturating_sub(offset + self.height);
+        if n_below > 0 {
+            let more = format!("{} {n_below} more", cx.glyphs.ellipsis);
+            cx.put(buf, area.x, area.bottom(), area.width, &more, Role::Muted);
+        }
         let hints = Rect { y: inner.bottom().saturating_sub(1), height: 1, ..area };
         put_hints(hints, buf, &[(Action::Accept, "open"), (Action::Close, "close")], LIST_CONTEXTS, cx);
     }

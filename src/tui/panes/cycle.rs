@@ -79,6 +79,8 @@ enum RowId {
     Skipped(Phase),
     /// The preemption candidates that have no row of their own.
     MoreCandidates,
+    /// The rollback after a failure of an assumed pod.
+    Unreserve,
     /// A pod group's cycle.
     Group,
     Placement(usize),
@@ -183,6 +185,7 @@ impl CyclePane {
             | RowId::Placement(_)
             | RowId::Search
             | RowId::Skipped(_)
+            | RowId::Unreserve
             | RowId::MoreCandidates => None,
             RowId::Victim(uid) => {
                 let evidence = trace.post_filter.as_ref()?.evidence.as_ref()?;
@@ -521,8 +524,22 @@ impl TreeDrawer<'_> {
 
     fn items(&self) -> Vec<Item> {
         let group = group_of(self.trace, self.cx).and_then(|group| group::group_row(self, group));
-        let phases = pipeline::phases(self.trace).into_iter().filter_map(|phase| self.phase(phase));
+        let phases = pipeline::phases(self.trace).into_iter().flat_map(|phase| {
+            let rollback = (phase == self.trace.phase).then(|| self.unreserve()).flatten();
+            self.phase(phase).into_iter().chain(rollback)
+        });
         group.into_iter().chain(phases).collect()
+    }
+
+    /// Returns the row that follows the failed phase of an assumed pod.
+    fn unreserve(&self) -> Option<Item> {
+        const NAME: &str = "Unreserve";
+        let plugins = self.trace.unreserve.as_ref().filter(|_| self.find.matches([NAME]))?;
+        let plugins = if plugins.is_empty() { "no plugins".to_owned() } else { plugins.join(", ") };
+        let mut spans = self.find.spans(NAME, self.style(Role::Strong), self.cx);
+        spans.push(Span::raw(" ".repeat(PHASE_WIDTH - NAME.len())));
+        spans.push(text::span(format!("{plugins}; assumed pod forgotten"), self.style(Role::Warning)));
+        Some(TreeItem::new_leaf(RowId::Unreserve, self.line(spans, 0, false)))
     }
 
     fn phase(&self, phase: Phase) -> Option<Item> {

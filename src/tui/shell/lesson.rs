@@ -27,7 +27,7 @@ const CONTEXTS: &[Context] = &[Context::List, Context::Stepper, Context::Global]
 /// Width that the cycle and the matrix get before the panel moves beside them.
 const PANES_WIDTH: u16 = 120;
 const SIDE_PANEL_MIN_WIDTH: u16 = 48;
-const SIDE_PANEL_MAX_WIDTH: u16 = 64;
+const SIDE_PANEL_MAX_WIDTH: u16 = 54;
 /// Height that the focused panes get before the top panel shrinks to the question.
 const PANES_HEIGHT: u16 = 22;
 /// The height below which a top panel is too small to scroll in, and covers the panes instead.
@@ -78,6 +78,13 @@ pub(super) enum LessonOutcome {
     Step(Box<CourseStep>),
     /// The command had no effect.
     Rejected(CourseError),
+}
+
+/// Returns the line from which `height` lines show the newest text without starting inside a paragraph.
+fn newest_text(text: &[LessonLine], height: usize) -> usize {
+    let n_hidden = text.len().saturating_sub(height);
+    let is_start = |index: &usize| *index == 0 || text.get(*index).is_some_and(|line| line.is_anchor);
+    (n_hidden..text.len()).find(is_start).or_else(|| (0..n_hidden).rfind(is_start)).unwrap_or(0)
 }
 
 impl LessonPanel {
@@ -300,10 +307,13 @@ impl LessonPanel {
             (text, menu) = (self.question(area.width, glyphs), Vec::new());
         }
         let text_height = height.saturating_sub(menu.len()).min(text.len());
-        let newest = text.iter().rposition(|line| line.is_anchor).unwrap_or(0);
-        let first = self.scroll.requested.unwrap_or(newest).min(text.len() - text_height);
+        let first = self
+            .scroll
+            .requested
+            .map_or_else(|| newest_text(&text, text_height), |first| first.min(text.len() - text_height));
         self.scroll = Scroll { first, height: text_height, n_lines: text.len(), ..self.scroll };
-        let lines = text.iter().skip(first).take(text_height).chain(&menu);
+        text.resize_with(first + text_height, LessonLine::default);
+        let lines = text.iter().skip(first).chain(&menu);
         for (line, row) in lines.zip(body.rows()) {
             let spans = line.parts.iter().map(|(role, part)| text::span(part, theme.style(*role)));
             text::put_line(buf, row.x, row.y, row.width, &spans.collect::<Line<'_>>(), glyphs);

@@ -1,5 +1,7 @@
 //! Evidence about the volumes and devices that are allocated to claims.
 
+use std::collections::BTreeSet;
+
 use schedscope_analysis::explain;
 use schedscope_analysis::explain::ResultPhase;
 use schedscope_api::NamespacedName;
@@ -47,7 +49,7 @@ pub(super) fn devices(
     };
     let claims = trace.nodes().iter().filter_map(|node| explain::devices(&state.view, trace, node));
     let requests = claims.flat_map(|(_, claims)| claims).flat_map(|claim| claim.requests);
-    let mut lines = Vec::new();
+    let (mut lines, mut selectors) = (Vec::new(), BTreeSet::new());
     for request in requests {
         for device in &request.devices {
             let short_name = device.device.rsplit('/').next().unwrap_or_default();
@@ -55,6 +57,8 @@ pub(super) fn devices(
             if answer.is_some_and(|answer| device.is_usable || !is_named(answer)) {
                 continue;
             }
+            selectors
+                .extend(request.selectors.iter().map(|(letter, text)| format!("Selector {letter}: {text}")));
             lines.push(if device.is_usable {
                 format!("{} matches the request and is free.", device.device)
             } else {
@@ -62,5 +66,6 @@ pub(super) fn devices(
             });
         }
     }
+    lines.extend(selectors);
     Some(if lines.is_empty() && answer.is_none() { nodes::filter_results(trace) } else { lines })
 }

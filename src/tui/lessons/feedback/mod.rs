@@ -68,7 +68,7 @@ fn evidence(call: &Call, state: &LessonState) -> Option<Vec<String>> {
     match call.function.evidence {
         Evidence::Selection => Some(nodes::selection(trace()?)),
         Evidence::Placement | Evidence::Domain => Some(nodes::placement(state, &pod(call)?)),
-        Evidence::RejectingPlugin => Some(vec![nodes::filter_result(trace()?, node()?)?]),
+        Evidence::RejectingPlugin => nodes::filter_calculation(trace()?, node()?),
         Evidence::StatusCode => nodes::status_code(trace()?, node()?),
         Evidence::RejectingPlugins | Evidence::FeasibleNodes | Evidence::Filter => match trace() {
             Some(trace) => Some(nodes::filter_results(trace)),

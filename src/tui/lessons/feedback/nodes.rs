@@ -19,15 +19,27 @@ fn verdicts(trace: &CycleTrace) -> impl Iterator<Item = (&str, &NodeVerdict)> {
 }
 
 /// Describes a node's Filter result, or returns `None` if the node was not evaluated.
-pub(super) fn filter_result(trace: &CycleTrace, node: &str) -> Option<String> {
+fn filter_result(trace: &CycleTrace, node: &str) -> Option<String> {
     match verdicts(trace).find(|(name, _)| *name == node)?.1 {
         NodeVerdict::Rejected(status) => {
             let result = explain::plugin_result(trace, ResultPhase::Filter, node, status.plugin());
-            Some(format!("{} rejects {node}: {}", status.plugin(), result.sentence))
+            // A plugin without a sentence of its own repeats its name before its message.
+            let is_generic = result.sentence.starts_with(status.plugin());
+            let reason = if is_generic { format!("{}.", status.message()) } else { result.sentence };
+            Some(format!("{} rejects {node}: {reason}", status.plugin()))
         }
         NodeVerdict::Feasible => Some(format!("{node} passes all filters.")),
         NodeVerdict::Excluded | NodeVerdict::NotEvaluated => None,
     }
+}
+
+/// Describes a node's Filter result with the values that the rejecting plugin compared.
+pub(super) fn filter_calculation(trace: &CycleTrace, node: &str) -> Option<Vec<String>> {
+    let mut lines = vec![filter_result(trace, node)?];
+    if let (_, NodeVerdict::Rejected(status)) = verdicts(trace).find(|(name, _)| *name == node)? {
+        lines.extend(explain::plugin_result(trace, ResultPhase::Filter, node, status.plugin()).arithmetic);
+    }
+    Some(lines)
 }
 
 /// Describes the Filter result of every evaluated node.
@@ -151,7 +163,7 @@ pub(super) fn not_selected(trace: &CycleTrace, answer: &str) -> Option<Vec<Strin
         return Some(vec![format!("Node {answer} does not exist.")]);
     };
     Some(match explain::node_outcome(trace, node)? {
-        NodeOutcome::Rejected { .. } => vec![filter_result(trace, node)?],
+        NodeOutcome::Rejected { .. } => filter_calculation(trace, node)?,
         NodeOutcome::Behind(behind) => {
             let (best, total) = behind.totals;
             let gaps = behind.gaps.iter().filter(|gap| gap.points != 0).map(|gap| {
@@ -196,7 +208,7 @@ pub(super) fn not_rejected_by(trace: &CycleTrace, node: &str, answer: &str) -> O
         return Some(vec![format!("{answer} is not a Filter plugin of this profile.")]);
     };
     let result = explain::plugin_result(trace, ResultPhase::Filter, node, plugin);
-    let verdict = format!("{plugin} does not reject {node}. {}", result.sentence);
+    let verdict = format!("{plugin} on {node}: {}", result.sentence);
     Some(std::iter::once(verdict).chain(result.arithmetic).collect())
 }
 

@@ -33,6 +33,11 @@ pub(super) fn state(state: &LessonState, pod: &NamespacedName) -> Vec<String> {
     let mut lines = vec![location(state, pod)];
     let gang = state.objects.pods.get(pod).and_then(|pod| explain::gang(&state.view, pod));
     lines.extend(gang.as_ref().map(explain::gang_headline));
+    // An event can requeue a gated pod only as far as PreEnqueue, so its hints explain nothing.
+    let row = explain::locate_pod(&state.view, pod).and_then(|location| location.queue_row());
+    if row.is_some_and(|row| row.gated_by.is_some()) {
+        return lines;
+    }
     match queueing_hints(state, pod).pop() {
         Some(line) => lines.push(line),
         None => lines.extend(state.last_attempt(pod).map(|trace| attempt(state, trace))),

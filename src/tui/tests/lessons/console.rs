@@ -151,7 +151,7 @@ fn at_80x24_a_step_shows_the_question_the_cycle_and_the_matrix() {
     let mut console = Console::open("filter");
     console.keys("n");
     let screen = console.screen(80, 24);
-    for text in ["On how many nodes", "╭ cycle", "╭ matrix", "node-4", "esc back to the lesson"] {
+    for text in ["On how many nodes", " cycle 1 · ", " matrix · ", "★ node-4", "esc back to the lesson"] {
         assert!(screen.contains(text), "no {text:?} in\n{screen}");
     }
     console.keys("esc");

@@ -47,14 +47,8 @@ fn every_incorrect_answer_of_every_lesson_has_a_reason() {
             assert!(!answers.is_empty(), "{}", question.ask);
             for answer in answers {
                 let reason = reason(&mut course, &answer);
-                println!("{} | {} | {answer}\n{reason}", lesson.id, question.answer.text());
                 assert!(!reason.is_empty(), "{}: {}: {answer}", lesson.id, question.ask);
             }
-            println!(
-                "{} | CORRECT\n{}",
-                lesson.id,
-                explain_correct(&question.answer, &played.lesson_state).join("\n")
-            );
             course.reveal().unwrap();
             if !course.is_done() {
                 course.advance().unwrap();
@@ -78,6 +72,8 @@ fn reasons_state_the_facts_of_the_lessons_manifests() {
         ("score", 2, "node-1", &["NodeResourcesFit scores it 60 and the best node 90"]),
         ("node-affinity", 2, "none", &["nothing evicts it"]),
         ("ports", 1, "node-2", &["NodePorts rejects node-2", "8080"]),
+        ("spread", 1, "node-a1", &["PodTopologySpread rejects node-a1", "maxSkew"]),
+        ("pod-affinity", 1, "node-a1", &["anti-affinity", "web-1"]),
         ("spread", 2, "PodTopologySpread", &["Not run"]),
         ("preemption", 1, "catalog", &["only on node-1", "10 on node-2", "node-1 with 100"]),
         ("preemption", 1, "batch-1", &["If batch-2 stays on node-2", "Insufficient cpu"]),
@@ -85,12 +81,13 @@ fn reasons_state_the_facts_of_the_lessons_manifests() {
         ("budgets", 1, "report-job", &["PDB violations"]),
         ("budgets", 2, "checkout-1", &["checkout-1 has priority 1000", "below 1000"]),
         ("volumes", 1, "disk-1", &["NodeResourcesFit rejects node-1"]),
-        ("devices", 1, "gpu-0", &["node-1/gpu-0 is unusable", "node-2/gpu-0 is unusable"]),
+        ("devices", 1, "gpu-0", &["node-1/gpu-0 is unusable", "node-2/gpu-0 is unusable", "40Gi"]),
         ("gangs", 1, "none", &["only 2 of its pods exist"]),
         ("gangs", 3, "Success", &["GangScheduling returns Wait"]),
         ("profiles", 3, "1", &["no profile is named missing"]),
         ("hints", 2, "yes", &["NodeAdd", "returned Skip"]),
-        ("hints", 3, "UnschedulableTimeout", &["at 10s", "no UnschedulableTimeout event"]),
+        // The pod is deleted after 10s, and its grace period is 30s.
+        ("hints", 3, "UnschedulableTimeout", &["at 40s", "no UnschedulableTimeout event"]),
         ("reading", 2, "NodePorts, NodeAffinity", &["NodePorts rejects no node", "rejects node-4"]),
         ("reading", 3, "yes", &["NodeResourcesFit rejects node-1"]),
     ];
