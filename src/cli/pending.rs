@@ -5,8 +5,8 @@ use clap::{Args, ValueEnum};
 use serde_json::{Value, json};
 
 use crate::analysis::Analysis as _;
+use crate::analysis::explain::first_and_more;
 use crate::analysis::explain::report::TextFormat;
-use crate::analysis::explain::{counted, first_and_more};
 use crate::analysis::pending::{PendingGroup, PendingQuery, PendingReport, Reason};
 use crate::analysis::warnings;
 use crate::api::shell::{ConnectionFlags, ShellCommand};
@@ -147,7 +147,7 @@ fn without_ages(report: &PendingReport) -> Vec<String> {
     let rows = report.groups.iter().map(|group| {
         // This sentence contains an age.
         let code = group.reason.code();
-        let cause = if code == "scheduler-down" { code.to_owned() } else { sentence(group) };
+        let cause = if code == "scheduler-down" { code.to_owned() } else { group.sentence() };
         format!("{} {} {}/{} {cause}", group.workload.key.namespace, group.workload, group.count, group.total)
     });
     rows.chain(report.warnings.headline()).collect()
@@ -203,18 +203,11 @@ fn table(report: &PendingReport, is_wide: bool) -> String {
             let pods = group.pods.iter().map(|pod| &pod.key.name).collect();
             cells.extend([group.reason.code().to_owned(), names(pods), names(nodes)]);
         }
-        cells.push(report.warnings.reword(&sentence(group)));
+        cells.push(report.warnings.reword(&group.sentence()));
         cells
     };
     let rows: Vec<Vec<String>> = report.groups.iter().map(row).collect();
     tables::table(TextFormat::Text, &header, &rows, header.len())
-}
-
-fn sentence(group: &PendingGroup) -> String {
-    match group.n_similar() {
-        0 => group.reason.to_string(),
-        n => format!("{} (similar for {})", group.reason, counted(n, "other pod")),
-    }
 }
 
 /// Returns the command that shows more about a group, or `None` if a name cannot be printed safely.

@@ -144,6 +144,7 @@ fn change_text(op: &Operation) -> String {
         Operation::Restart(_) => "restarted the scheduler".to_owned(),
         Operation::StepPhase => "stepped by phases".to_owned(),
         Operation::StepCycle => "ran a scheduling cycle".to_owned(),
+        Operation::Pop(pod) => format!("scheduled {pod} ahead of the queue"),
         Operation::NextTimeout | Operation::TimeTo(_) => "advanced the clock".to_owned(),
         Operation::Request(request) => request.text(),
         Operation::Edit(edit) => edit.past_tense(),

@@ -21,6 +21,7 @@ use crate::history::{BranchId, Entry, History, HistoryLimits};
 use crate::live::{LIVE, LiveBranch, LiveUpdate};
 use crate::marks::{Mark, Marks};
 use crate::operation::{Operation, OperationResult};
+use crate::pod_step::{self, CannotStep, Readiness};
 use crate::recorded::scan::{ScanProgress, ScanResult};
 use crate::recorded::{Ending, RecordedSession};
 use crate::search::{self, SearchQuery, SeekResult, SeekTo};
@@ -251,6 +252,34 @@ impl Debugger {
             return StepOutcome::Idle;
         }
         if self.check_breakpoints(start) { StepOutcome::Stopped } else { StepOutcome::Moved }
+    }
+
+    /// Takes a step in the cycle of one pod. If the pod is in a queue, finishes the current cycle and pops the pod
+    /// first, which counts as a phase. That forks a replay, and starts a branch at a past position.
+    ///
+    /// # Errors
+    /// Returns an error if the scheduler cannot attempt the pod.
+    pub fn step_pod(&mut self, pod: &NamespacedName, step: Step) -> Result<StepOutcome, CannotStep> {
+        // A fork completes the pending bindings, so it may have bound a pod that is in flight in the replay.
+        let fork = self.target().sandbox().is_none().then(|| self.target().to_sandbox_without_controllers());
+        let scheduler = fork.as_ref().map_or_else(|| self.target().scheduler(), Sandbox::scheduler);
+        if pod_step::readiness(scheduler, pod)? == Readiness::Queued && scheduler.is_in_cycle() {
+            self.apply(Operation::StepCycle);
+        } else if fork.is_some() {
+            self.fork();
+        }
+        if pod_step::readiness(self.target().scheduler(), pod)? == Readiness::Queued {
+            if self.target().scheduler().is_in_cycle() {
+                return Err(CannotStep::Blocked);
+            }
+            if self.apply_checked(Operation::Pop(pod.clone())) {
+                return Ok(StepOutcome::Stopped);
+            }
+            if step != Step::Cycle || !self.target().scheduler().is_in_cycle() {
+                return Ok(StepOutcome::Moved);
+            }
+        }
+        Ok(self.step(step))
     }
 
     /// Takes a step, ignoring breakpoints. Returns false if there is nothing to do.

@@ -21,6 +21,8 @@ pub enum Operation {
     StepPhase,
     /// Finishes the current scheduling cycle or runs a whole one.
     StepCycle,
+    /// Starts the scheduling cycle of this pod ahead of the queue.
+    Pop(NamespacedName),
     /// Advances time to the next timer.
     NextTimeout,
     /// Advances time directly to the given instant.
@@ -71,7 +73,8 @@ impl From<RunStep> for Operation {
 impl Operation {
     /// Whether the operation runs a scheduling cycle or a phase.
     pub fn is_step(&self) -> bool {
-        matches!(self, Self::StepPhase | Self::StepCycle) || self.segment().is_some_and(Segment::is_step)
+        matches!(self, Self::StepPhase | Self::StepCycle | Self::Pop(_))
+            || self.segment().is_some_and(Segment::is_step)
     }
 
     /// Whether the operation runs a whole scheduling cycle, or the rest of one.
@@ -105,6 +108,7 @@ impl Operation {
         match self {
             Self::StepPhase => return OperationResult::Moved(sandbox.step_phase()),
             Self::StepCycle => return OperationResult::Moved(sandbox.step_cycle()),
+            Self::Pop(pod) => return OperationResult::Moved(sandbox.pop(pod)),
             Self::NextTimeout => return OperationResult::Moved(sandbox.advance_to_next_timeout()),
             Self::Edit(edit) => return OperationResult::Edited(sandbox.edit(edit)),
             Self::Request(request) => return OperationResult::Responded(sandbox.execute_request(request)),

@@ -199,6 +199,7 @@ impl Fields<'_> {
             "timeout" => Input::Timeout,
             "scheduleOne" => Input::Command(Command::ScheduleOne),
             "nextPhase" => Input::Command(Command::NextPhase),
+            "pop" => Input::Command(Command::Pop(Str::from(required(self.uid, "uid")?))),
             "goOn" => Input::Command(Command::ResumeTask(self.background_task()?)),
             "activate" => Input::Command(Command::Activate(self.pods()?)),
             "setWeight" => Input::Command(Command::SetWeight {

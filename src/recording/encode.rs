@@ -155,6 +155,9 @@ impl Line {
             Command::NextPhase => {
                 self.value("nextPhase");
             }
+            Command::Pop(uid) => {
+                self.value("pop").field("uid", &**uid);
+            }
             Command::ResumeTask(task) => {
                 let (name, uid) = match task {
                     BackgroundTask::Preemption(uid) => ("preemption", Some(uid)),

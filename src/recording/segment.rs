@@ -25,7 +25,7 @@ impl SegmentKind {
     const fn from_input(input: &Input) -> Self {
         match input {
             Input::Command(Command::ScheduleOne) => Self::Cycle,
-            Input::Command(Command::NextPhase) => Self::Phase,
+            Input::Command(Command::NextPhase | Command::Pop(_)) => Self::Phase,
             Input::Timeout => Self::Timeout,
             _ => Self::Other,
         }

@@ -504,6 +504,17 @@ impl Sandbox {
         self.step(Command::NextPhase)
     }
 
+    /// Starts the cycle of a pod ahead of the queue, and runs its Pop phase. Returns false if no cycle has started.
+    pub fn pop(&mut self, pod: &NamespacedName) -> bool {
+        let Some(uid) = self.scheduler.objects().pods.get(pod).map(|pod| pod.uid().clone()) else {
+            return false;
+        };
+        let was_queued = self.scheduler.is_queued(&uid);
+        self.now += TICK;
+        self.input(Input::Command(Command::Pop(uid.clone())));
+        was_queued && !self.scheduler.is_queued(&uid)
+    }
+
     /// Whether a step would do anything.
     pub fn can_step(&self) -> bool {
         self.scheduler.can_schedule() || self.scheduler.has_stepped_binding_cycle()

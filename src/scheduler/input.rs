@@ -60,6 +60,9 @@ pub enum Command {
     ScheduleOne,
     /// Runs one phase of the current cycle, or starts a new cycle.
     NextPhase,
+    /// Starts a cycle for this pod, from whichever queue contains it, and runs only the Pop phase. Does nothing if
+    /// a cycle is in progress, or if the pod is gated or in no queue.
+    Pop(Uid),
     /// Resumes a background task that is ready. See [`Scheduler::ready_tasks`](super::Scheduler::ready_tasks).
     ResumeTask(BackgroundTask),
     /// Moves pods to activeQ immediately, from any queue.

@@ -12,8 +12,9 @@ use crate::framework::{
     CycleState, Diagnosis, FitError, Framework, NodeInfo, NodeToStatus, NominatingInfo, PodInfo,
     QueuedPodInfo, Status, TieBreak,
 };
-use schedscope_api::Str;
+use crate::queue::Popped;
 use schedscope_api::objects::Pod;
+use schedscope_api::{Str, Uid};
 
 use crate::plugins::dynamic_resources::node_allocatable_claim_statuses;
 
@@ -105,9 +106,24 @@ impl Scheduler {
     /// Pops a pod and updates the snapshot (`ScheduleOne` up to `schedulingCycle`).
     fn begin_cycle(&mut self, is_stepped: bool) -> bool {
         let Some(popped) = self.queue.pop(self.shared.now) else { return false };
+        self.begin_popped_cycle(popped, is_stepped);
+        true
+    }
+
+    /// Activates a pod and pops it ahead of all others, unless a cycle is in progress.
+    pub(super) fn begin_cycle_of(&mut self, uid: &Uid) {
+        let queued = self.queue.get(uid).filter(|_| !self.is_in_cycle());
+        let Some(pod) = queued.map(|(info, _)| Arc::clone(info.pod())) else { return };
+        let Some(info) = self.queue.pop_specific_pod(&self.shared.queue_env(), &pod) else { return };
+        // The activation is the trigger of this attempt.
+        self.collect_moves();
+        self.binding_cycles.release_stepped();
+        self.begin_popped_cycle(Popped { info, from: PoppedFrom::ActiveQ }, true);
+    }
+
+    fn begin_popped_cycle(&mut self, popped: Popped, is_stepped: bool) {
         if self.is_scheduled_with_group(popped.info.pod()) {
-            self.begin_group_cycle(popped, is_stepped);
-            return true;
+            return self.begin_group_cycle(popped, is_stepped);
         }
         self.shared.metering().record_pop(popped.from == PoppedFrom::BackoffQ);
         self.counts.cycles += 1;
@@ -120,7 +136,6 @@ impl Scheduler {
             Some(reason) => self.skip_attempt(cycle, reason),
             None => self.cycle = Some(cycle),
         }
-        true
     }
 
     /// Creates a cycle that has not run any phase.

@@ -290,6 +290,7 @@ impl Scheduler {
                     self.next_phase(true);
                 }
             }
+            Command::Pop(uid) => self.begin_cycle_of(&uid),
             Command::ResumeTask(task) => self.resume_task(&task),
             Command::Activate(pods) => self.queue.activate(&self.shared.queue_env(), &pods),
             Command::SetWeight { plugin, weight } => self.set_weight(&plugin, weight),

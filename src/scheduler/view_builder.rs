@@ -213,6 +213,11 @@ impl Scheduler {
         self.shared.profile(scheduler_name).is_some()
     }
 
+    /// Returns whether a pod is in activeQ, backoffQ or unschedulablePods.
+    pub fn is_queued(&self, uid: &Uid) -> bool {
+        self.queue.get(uid).is_some()
+    }
+
     /// Returns the PreEnqueue plugin that gates a pod, if any.
     pub fn gating_plugin(&self, uid: &Uid) -> Option<Str> {
         let (info, _) = self.queue.get(uid)?;

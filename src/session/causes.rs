@@ -1,24 +1,58 @@
-//! Lets the console diagnose any Pending pod on one of its own threads, without a command to the session.
+//! Lets the console diagnose the Pending pods on one of its own threads, without a command to the session.
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use schedscope_analysis::causes::{Cause, ClusterState, diagnose};
-use schedscope_api::NamespacedName;
-use schedscope_api::inventory::Inventory;
+use schedscope_analysis::pending::{PendingQuery, PendingReport};
+use schedscope_analysis::{Analysis as _, AnalysisError};
+use schedscope_api::inventory::{Inventory, PendingPod};
 use schedscope_api::objects::Pod;
-use schedscope_debugger::Position;
+use schedscope_api::{NamespacedName, Time};
+use schedscope_cluster::metrics::plugin_latency::Latencies;
+use schedscope_debugger::{Position, Target};
 use schedscope_sandbox::Sandbox;
+use schedscope_sandbox::job::JobHandle;
 use schedscope_scheduler::Scheduler;
+use schedscope_scheduler::framework::meter::Meter;
 
-/// Maximum age of the copy while a session runs.
+/// Maximum age of the copy while the cluster changes.
 const REFRESH_INTERVAL: Duration = Duration::from_secs(1);
+/// Maximum age of the copy of an idle live cluster with Pending pods, whose ages keep growing.
+const AGE_INTERVAL: Duration = Duration::from_secs(10);
 
 /// A copy of a session's cluster, which shares its objects.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 enum Cluster {
     Sandbox(Box<Sandbox>),
-    Scheduler(Box<Scheduler>, Arc<Inventory>),
+    Scheduler(Box<Scheduler>, Arc<Inventory>, Time),
+}
+
+impl Cluster {
+    /// Returns a sandbox with this state, and the time to which ages refer unless it is that of a snapshot.
+    fn into_sandbox(self) -> (Sandbox, Option<Time>) {
+        match self {
+            Self::Sandbox(sandbox) => {
+                let now = sandbox.inventory().pending_pods.is_empty().then(|| sandbox.now());
+                (*sandbox, now)
+            }
+            Self::Scheduler(scheduler, inventory, now) => {
+                let mut inventory = Arc::unwrap_or_clone(inventory);
+                if inventory.is_snapshot {
+                    let unscheduled = scheduler.objects().pods.values().filter(|pod| !pod.is_assigned());
+                    inventory.pending_pods = unscheduled.map(|pod| (pod.key(), as_listed(pod))).collect();
+                    inventory.captured_at = Some(now);
+                }
+                (Sandbox::resume(*scheduler, now, now, []).with_inventory(inventory), Some(now))
+            }
+        }
+    }
+}
+
+/// Returns what a dump would state about a pod without a node.
+fn as_listed(pod: &Pod) -> PendingPod {
+    let created = pod.metadata.creation_timestamp;
+    PendingPod { uid: pod.uid().clone(), node: pod.spec.node_name.clone(), created, container: None }
 }
 
 /// Finds the root causes of the Pending pods in one state of a cluster.
@@ -30,14 +64,22 @@ pub struct Diagnoser {
 }
 
 impl Diagnoser {
+    fn new(cluster: Cluster) -> Arc<Self> {
+        Arc::new(Self { cluster: Mutex::new(cluster), last: Mutex::default() })
+    }
+
+    fn cluster(&self) -> MutexGuard<'_, Cluster> {
+        self.cluster.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
     /// Returns why a pod stays Pending, or `None` if it does not or has changed nodes since the copy was made.
     ///
     /// Costs one full evaluation, unless the pod is that of the previous call.
     pub fn cause(&self, pod: &Pod) -> Option<Cause> {
-        let cluster = self.cluster.lock().unwrap_or_else(PoisonError::into_inner);
+        let cluster = self.cluster();
         let state = match &*cluster {
             Cluster::Sandbox(sandbox) => ClusterState::of(sandbox),
-            Cluster::Scheduler(scheduler, inventory) => {
+            Cluster::Scheduler(scheduler, inventory, _) => {
                 ClusterState { inventory: Some(inventory), ..ClusterState::of_scheduler(scheduler) }
             }
         };
@@ -48,42 +90,85 @@ impl Diagnoser {
         last.take_if(|(known, _)| *known != key);
         last.get_or_insert_with(|| (key, diagnose(state, copy).cause().cloned())).1.clone()
     }
+
+    /// Returns the report of `schedscope pending`. It can take seconds, during which [`Self::cause`] is not blocked.
+    ///
+    /// # Errors
+    /// Returns the error of the analysis.
+    pub fn pending(&self) -> Result<PendingReport, AnalysisError> {
+        let cluster = self.cluster().clone();
+        let (mut sandbox, now) = cluster.into_sandbox();
+        // The cycles of the analysis must not count toward the session's plugin latencies.
+        let discarded: Arc<dyn Meter> = Latencies::new();
+        sandbox.scheduler_mut().measure(&discarded);
+        PendingQuery { now, ..PendingQuery::default() }.run(&sandbox, &JobHandle::default())
+    }
 }
 
 /// Provides the [`Diagnoser`] for each view of a session.
 #[derive(Debug, Default)]
 pub(crate) struct Diagnosers {
-    current: Option<(Option<Position>, Instant, Arc<Diagnoser>)>,
+    current: Option<Current>,
+}
+
+#[derive(Debug)]
+struct Current {
+    diagnoser: Arc<Diagnoser>,
+    /// The position of a paused sandbox or replay.
+    position: Option<Position>,
+    made: Instant,
+    /// How long the diagnoser is used, or `None` if it stays valid.
+    lifetime: Option<Duration>,
 }
 
 impl Diagnosers {
-    /// Returns the diagnoser for a scheduler and its sandbox, or `None` if no pod is Pending. `position` is `None`
-    /// while the session runs.
-    pub(crate) fn get(
+    /// Returns the diagnoser for a sandbox or a replay. `position` is `None` while the session runs.
+    pub(crate) fn of_target(&mut self, target: &Target, position: Option<Position>) -> Arc<Diagnoser> {
+        self.expire();
+        self.current.take_if(|current| current.position != position);
+        let current = self.current.get_or_insert_with(|| {
+            let of_replay = || {
+                let scheduler = Box::new(target.scheduler().clone());
+                Cluster::Scheduler(scheduler, Arc::clone(target.inventory()), target.now())
+            };
+            let cluster =
+                target.sandbox().map_or_else(of_replay, |it| Cluster::Sandbox(Box::new(it.clone())));
+            let lifetime = position.is_none().then_some(REFRESH_INTERVAL);
+            Current { diagnoser: Diagnoser::new(cluster), position, made: Instant::now(), lifetime }
+        });
+        Arc::clone(&current.diagnoser)
+    }
+
+    /// Returns the diagnoser for a live cluster. `scheduler` has its actual state, without predictions.
+    pub(crate) fn of_live(
         &mut self,
         scheduler: &Scheduler,
-        sandbox: Option<&Sandbox>,
         inventory: &Arc<Inventory>,
-        position: Option<Position>,
-    ) -> Option<Arc<Diagnoser>> {
-        if scheduler.n_pending() == 0 && inventory.pending_pods.is_empty() {
-            self.current = None;
-            return None;
+        now: Time,
+    ) -> Arc<Diagnoser> {
+        let current = self.current.get_or_insert_with(|| {
+            let cluster = Cluster::Scheduler(Box::new(scheduler.clone()), Arc::clone(inventory), now);
+            let lifetime = (scheduler.n_pending() > 0).then_some(AGE_INTERVAL);
+            Current { diagnoser: Diagnoser::new(cluster), position: None, made: Instant::now(), lifetime }
+        });
+        Arc::clone(&current.diagnoser)
+    }
+
+    /// Notes that the live cluster has changed.
+    pub(crate) const fn invalidate(&mut self) {
+        if let Some(current) = &mut self.current {
+            current.lifetime = Some(REFRESH_INTERVAL);
         }
-        self.current.take_if(|(at, made, _)| {
-            *at != position || position.is_none() && made.elapsed() >= REFRESH_INTERVAL
-        });
-        let (_, _, diagnoser) = self.current.get_or_insert_with(|| {
-            let cluster = match sandbox {
-                Some(sandbox) => Cluster::Sandbox(Box::new(sandbox.clone())),
-                None => Cluster::Scheduler(Box::new(scheduler.clone()), Arc::clone(inventory)),
-            };
-            (
-                position,
-                Instant::now(),
-                Arc::new(Diagnoser { cluster: Mutex::new(cluster), last: Mutex::default() }),
-            )
-        });
-        Some(Arc::clone(diagnoser))
+    }
+
+    /// Returns the time until the diagnoser expires.
+    pub(crate) fn due_in(&self) -> Option<Duration> {
+        let current = self.current.as_ref()?;
+        Some(current.lifetime?.saturating_sub(current.made.elapsed()))
+    }
+
+    /// Drops the diagnoser if it has expired, and returns whether it has.
+    pub(crate) fn expire(&mut self) -> bool {
+        self.due_in() == Some(Duration::ZERO) && self.current.take().is_some()
     }
 }

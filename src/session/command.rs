@@ -5,10 +5,10 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use schedscope_analysis::fix::FixQuery;
 use schedscope_api::{Duration, Kind, NamespacedName};
-use schedscope_debugger::Operation;
 use schedscope_debugger::breakpoints::DebugCommand;
 use schedscope_debugger::inspect::Inspect;
 use schedscope_debugger::search::SeekTo;
+use schedscope_debugger::{Operation, Step};
 use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::edit::Edit;
 use schedscope_scheduler::effect::EffectId;
@@ -18,6 +18,9 @@ use schedscope_scheduler::effect::EffectId;
 pub enum Command {
     /// Runs, pauses or steps the scheduler.
     Run(RunCommand),
+    /// Takes a step in the cycle of one pod, whatever its position in the queues, and pauses. Forks a replay or a
+    /// live cluster first.
+    StepPod(NamespacedName, Step),
     /// Moves to another position in the history, and pauses.
     Navigate(NavigateCommand),
     /// Edits the sandbox.

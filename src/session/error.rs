@@ -3,6 +3,7 @@
 use schedscope_analysis::AnalysisError;
 use schedscope_api::{NamespacedName, Str};
 use schedscope_cluster::informers::PartialView;
+use schedscope_debugger::CannotStep;
 use schedscope_debugger::breakpoints::BreakpointError;
 use schedscope_debugger::restart::RestartError;
 use schedscope_recording::recorder::{LogTruncated, RecorderError};
@@ -23,6 +24,8 @@ pub enum CommandError {
     Edit(#[from] EditError),
     #[error(transparent)]
     Breakpoint(#[from] BreakpointError),
+    #[error(transparent)]
+    CannotStep(#[from] CannotStep),
 
     #[error("there is no branch {branch}; branches are 0 to {last}")]
     BranchNotFound { branch: usize, last: usize },
@@ -105,6 +108,7 @@ impl CommandError {
     pub const fn level(&self) -> NoticeLevel {
         match self {
             Self::Canceled
+            | Self::CannotStep(_)
             | Self::NoSearch
             | Self::AtEndOfBranch(_)
             | Self::NoWhatIf

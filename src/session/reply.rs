@@ -247,7 +247,9 @@ fn marks_text(marks: &[Mark]) -> String {
 
 fn cause_text(cause: &Operation, cycle: u64) -> String {
     let text = match cause {
-        Operation::StepPhase | Operation::StepCycle => return format!("in cycle {cycle}"),
+        Operation::StepPhase | Operation::StepCycle | Operation::Pop(_) => {
+            return format!("in cycle {cycle}");
+        }
         Operation::Recorded(segment) if segment.is_step() => return format!("in cycle {cycle}"),
         Operation::Recorded(segment) if segment.kind == SegmentKind::Load => "when the recording began",
         Operation::Recorded(_) => "externally",

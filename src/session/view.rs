@@ -4,8 +4,10 @@ use std::sync::Arc;
 
 use schedscope_analysis::capacity::CapacityReport;
 use schedscope_analysis::fix::FixReport;
+use schedscope_analysis::pending::age_in_snapshot;
 use schedscope_analysis::whatif::WhatIfReport;
-use schedscope_api::{Duration, Str};
+use schedscope_api::objects::Pod;
+use schedscope_api::{Duration, Str, Time};
 use schedscope_cluster::metrics::plugin_latency::LatencyView;
 use schedscope_cluster::view::LiveView;
 use schedscope_debugger::Position;
@@ -45,6 +47,8 @@ pub struct SessionView {
     pub run_state: RunState,
     /// The simulation speed.
     pub speed: Speed,
+    /// The time of the displayed state: simulated, recorded or that of the wall clock.
+    pub now: Time,
     /// Simulated time since the start.
     pub elapsed: Duration,
     /// Time until the next timer, and its description.
@@ -100,6 +104,7 @@ impl SessionView {
             n_processed: 0,
             run_state: RunState::Paused,
             speed: Speed::Times(1),
+            now: scheduler.now,
             elapsed: Duration::ZERO,
             next_timeout: None,
             scheduler,
@@ -122,6 +127,18 @@ impl SessionView {
             notice: None,
             failure: None,
         }
+    }
+
+    /// Returns the age of a pod, if its creation time is known. For a Pending pod of a dump, this is its age when
+    /// the dump was taken plus the simulated time, because the simulated clock is unrelated to the dump's.
+    pub fn age_of(&self, pod: &Pod) -> Option<Duration> {
+        let inventory = &self.input.inventory;
+        if inventory.is_snapshot && inventory.pending_pod(pod).is_some() {
+            return age_in_snapshot(inventory, pod).map(|age| age.saturating_add(self.elapsed));
+        }
+        // The clocks of an API server and of this machine may differ.
+        let created = pod.metadata.creation_timestamp.filter(|it| *it <= self.now || self.live.is_some())?;
+        Some(self.now.saturating_since(created))
     }
 }
 

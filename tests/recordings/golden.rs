@@ -15,12 +15,14 @@ fn directory() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/recordings")
 }
 
-/// Records a complete run of the sample cluster, with a marker and a note.
+/// Records a complete run of the sample cluster, with a marker, a note and a pod that is popped out of order.
 fn sample_recording(compression: Compression) -> Vec<u8> {
     let options = RecorderOptions { compression, digest_interval_min: 10, ..RecorderOptions::default() };
     let (mut sandbox, recorder, memory) = recorded(&sample::source().text, options);
     sandbox.mark("loaded");
     sandbox.note("everything before this was loaded");
+    let last = sandbox.scheduler().view().active_q.last().unwrap().pod.key();
+    assert!(sandbox.pop(&last));
     schedscope::sandbox::run::run_until_idle(&mut sandbox);
     sandbox.finish_recording("at rest");
     recorder.finish().unwrap();
@@ -31,7 +33,11 @@ fn sample_recording(compression: Compression) -> Vec<u8> {
 /// version.
 #[test]
 fn recordings_of_every_version_are_replayed() {
-    let files = [("format-1.rec", Compression::None), ("format-1.rec.zst", Compression::Zstd)];
+    let files = [
+        ("format-1.rec", Compression::None),
+        ("format-1.rec.zst", Compression::Zstd),
+        ("format-2.rec.zst", Compression::Zstd),
+    ];
     for (name, compression) in files {
         let path = directory().join(name);
         if !path.exists() && std::env::var_os("UPDATE_RECORDINGS").is_some() {

@@ -137,6 +137,7 @@ fn every_kind_of_input_round_trips() {
         Input::ExtenderResponded { id: EffectId(11), answer: ExtenderResponse::Failed("timeout".to_owned()) },
         Input::Command(Command::ScheduleOne),
         Input::Command(Command::NextPhase),
+        Input::Command(Command::Pop("uid-1".into())),
         Input::Command(Command::ResumeTask(BackgroundTask::Preemption(Str::from("u")))),
         Input::Command(Command::ResumeTask(BackgroundTask::Binding(Str::from("")))),
         Input::Command(Command::ResumeTask(BackgroundTask::BackoffFlush)),

@@ -8,5 +8,5 @@ mod query;
 mod report;
 mod together;
 
-pub use query::PendingQuery;
+pub use query::{PendingQuery, age_in_snapshot};
 pub use report::{PendingGroup, PendingPod, PendingReport, Reason};

@@ -4,6 +4,7 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use schedscope_api::inventory::Inventory;
 use schedscope_api::objects::Pod;
 use schedscope_api::url::mask_urls;
 use schedscope_api::{Duration, Selector, Str, Time};
@@ -226,7 +227,11 @@ fn age(base: &Sandbox, pod: &Pod, now: Option<Time>) -> Option<Duration> {
         // A dump in a sandbox has times that are later than the simulated one.
         return pod.metadata.creation_timestamp.filter(|it| *it <= now).map(|it| now.saturating_since(it));
     }
-    let inventory = base.inventory();
+    age_in_snapshot(base.inventory(), pod)
+}
+
+/// Returns the age that a Pending pod had when the input was captured, if the input has both times.
+pub fn age_in_snapshot(inventory: &Inventory, pod: &Pod) -> Option<Duration> {
     let first_rejection = || RecordedVerdict::of(pod, inventory).filter(|it| !it.is_from_event)?.at;
     let created = inventory.pending_pod(pod)?.created.or_else(first_rejection)?;
     Some(inventory.captured_at?.saturating_since(created))

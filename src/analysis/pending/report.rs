@@ -45,6 +45,14 @@ pub struct PendingGroup {
 }
 
 impl PendingGroup {
+    /// Returns the text of the CAUSE column, which is not sanitized.
+    pub fn sentence(&self) -> String {
+        match self.n_similar() {
+            0 => self.reason.to_string(),
+            n => format!("{} (similar for {})", self.reason, counted(n, "other pod")),
+        }
+    }
+
     /// Returns the number of pods whose reason differs from [`Self::reason`] in a detail, such as a node.
     pub fn n_similar(&self) -> usize {
         let text = self.reason.to_string();

@@ -186,7 +186,8 @@ impl Lockstep {
 
     fn input(&mut self, at: Time, input: Input) {
         let n_cycles = self.recorded.scheduler().counts().cycles;
-        let is_step = matches!(input, Input::Command(Command::ScheduleOne | Command::NextPhase));
+        let is_step =
+            matches!(input, Input::Command(Command::ScheduleOne | Command::NextPhase | Command::Pop(_)));
         self.recorded.input(at, input.clone());
         let effects = self.recorded.effects();
         self.writes.record(effects);
@@ -203,6 +204,7 @@ impl Lockstep {
                 self.sandbox.step_cycle();
             }
             Input::Command(Command::NextPhase) => self.phase(started_cycle),
+            Input::Command(Command::Pop(uid)) => self.pop(&uid),
             Input::Timeout => self.sandbox.fire_timers(),
             Input::Command(Command::ResumeTask(_)) => {}
             Input::Command(Command::SetWeight { .. } | Command::Configure { .. }) => {
@@ -234,6 +236,17 @@ impl Lockstep {
         }
         if started_cycle || is_in_cycle {
             self.sandbox.step_phase();
+        }
+    }
+
+    /// Starts the cycle of the pod that the recorded scheduler has popped ahead of its queue.
+    fn pop(&mut self, uid: &str) {
+        self.has_started = true;
+        if self.sandbox.scheduler().is_in_cycle() {
+            self.sandbox.step_cycle();
+        }
+        if let Some(pod) = self.recorded.scheduler().in_flight_pods().iter().find(|pod| **pod.uid() == *uid) {
+            self.sandbox.pop(&pod.key());
         }
     }
 

@@ -106,6 +106,7 @@ impl Redactor {
         Ok(match command {
             Command::ScheduleOne => Command::ScheduleOne,
             Command::NextPhase => Command::NextPhase,
+            Command::Pop(pod) => Command::Pop(uid(pod)),
             Command::ResumeTask(task) => Command::ResumeTask(match task {
                 BackgroundTask::Preemption(pod) => BackgroundTask::Preemption(uid(pod)),
                 BackgroundTask::Binding(pod) => BackgroundTask::Binding(uid(pod)),

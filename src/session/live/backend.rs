@@ -11,7 +11,7 @@ use kube::Client;
 use tokio::runtime::Handle;
 use tokio::sync::mpsc::{self, UnboundedReceiver};
 
-use schedscope_api::{Kind, Time};
+use schedscope_api::{Kind, NamespacedName, Str, Time};
 use schedscope_cluster::clock::now;
 use schedscope_cluster::connect::Target;
 use schedscope_cluster::engine::{Engine, Mode};
@@ -26,6 +26,7 @@ use schedscope_debugger::breakpoints::{Breakpoints, DebugCommand};
 use schedscope_debugger::inspect::Inspector;
 use schedscope_debugger::live::HISTORY_BYTES_MAX;
 use schedscope_debugger::restart::RestartPoint;
+use schedscope_debugger::search::{SearchQuery, SeekTo};
 use schedscope_recording::MarkKind;
 use schedscope_sandbox::edit::{self, Edit};
 use schedscope_sandbox::job::JobHandle;
@@ -220,6 +221,14 @@ impl LiveBackend {
                 Displayed::Past
             }
             _ => Displayed::Cluster,
+        }
+    }
+
+    /// Returns the node that is predicted for a pod which the cluster has not bound yet.
+    fn predicted_node(&self, key: &NamespacedName) -> Option<Str> {
+        match self.engine.observer().open(now()).find(|(pod, ..)| *pod == key) {
+            Some((_, Decision::Node(node), _)) => Some(node.clone()),
+            _ => None,
         }
     }
 
@@ -427,14 +436,18 @@ impl Backend for LiveBackend {
 
             // An analysis runs on a fork, in which a predicted binding has been made.
             (Command::Analyze(AnalysisCommand::Fix(query)), Displayed::Cluster) => {
-                let prediction = self.engine.observer().open(now()).find(|(pod, ..)| **pod == query.pod);
-                if let Some((_, Decision::Node(node), _)) = prediction {
-                    return Err(CommandError::PredictedToFit { pod: query.pod, node: node.clone() });
+                if let Some(node) = self.predicted_node(&query.pod) {
+                    return Err(CommandError::PredictedToFit { pod: query.pod, node });
                 }
                 self.forward(HistoryCommand::Session(Command::Analyze(AnalysisCommand::Fix(query))))
             }
+            // Such a pod has no next cycle, so the one that made the prediction is shown.
+            (Command::StepPod(pod, _), Displayed::Cluster) if self.predicted_node(&pod).is_some() => {
+                let seek = NavigateCommand::Seek(SeekTo::Previous(SearchQuery::CycleOf(pod)));
+                self.forward(HistoryCommand::Session(seek.into()))
+            }
 
-            (command @ (Command::Navigate(_) | Command::Analyze(_)), _)
+            (command @ (Command::Navigate(_) | Command::Analyze(_) | Command::StepPod(..)), _)
             | (command, Displayed::Past | Displayed::Fork) => self.forward(HistoryCommand::Session(command)),
         }
     }
@@ -497,10 +510,13 @@ impl Backend for LiveBackend {
                 {
                     self.handle_report(kind, report);
                 }
-                if self.review.invalidate(&self.engine)
-                    && let Some(history) = &self.history
-                {
-                    history.set_inventory(Arc::clone(&self.review.inventory));
+                self.diagnosers.invalidate();
+                if self.review.invalidate(&self.engine) {
+                    // A copy from before the initial lists would present an empty cluster as complete.
+                    self.diagnosers = Diagnosers::default();
+                    if let Some(history) = &self.history {
+                        history.set_inventory(Arc::clone(&self.review.inventory));
+                    }
                 }
                 CHANGED
             }
@@ -529,6 +545,9 @@ impl Backend for LiveBackend {
         if self.has_viewers() && self.review.update(&self.engine, &self.target.context) {
             refresh = CHANGED;
         }
+        if self.diagnosers.expire() {
+            refresh = CHANGED;
+        }
         self.engine.flush_capture();
         self.effects.dispatch(&mut self.engine);
         log_internal_errors(self.engine.scheduler_mut());
@@ -541,7 +560,12 @@ impl Backend for LiveBackend {
         }
         let timers = self.engine.scheduler().poll_timeout().into_iter().chain(self.engine.next_analysis_at());
         let review = self.review.due_in().filter(|_| self.has_viewers());
-        timers.map(|at| at.saturating_since(now())).chain(review).chain([EVENT_REFRESH]).min()
+        timers
+            .map(|at| at.saturating_since(now()))
+            .chain(review)
+            .chain(self.diagnosers.due_in())
+            .chain([EVENT_REFRESH])
+            .min()
     }
 
     fn update_viewers(&mut self, n_receivers: usize) -> bool {
@@ -558,8 +582,8 @@ impl Backend for LiveBackend {
         let scheduler = self.engine.scheduler();
         self.stepping.breakpoints.update_watches(scheduler);
         let inspected = self.inspector.view(scheduler, None, &self.job);
-        let diagnoser = self.diagnosers.get(scheduler, None, &self.review.input.inventory, None);
         let now = now();
+        let diagnoser = Some(self.diagnosers.of_live(self.engine.verifier(), &self.review.inventory, now));
         // A forwarded command is complete when the history thread has replied.
         let history = self.history.as_ref().filter(|history| history.view().is_some());
         let n_waiting = history.map_or(0, |history| history.n_sent().saturating_sub(self.n_history_replies));
@@ -568,6 +592,7 @@ impl Backend for LiveBackend {
             loaded: self.review.loaded.clone(),
             n_processed: n_processed.saturating_sub(n_waiting),
             run_state: self.stepping.run_state,
+            now,
             elapsed: now - self.started,
             next_timeout: scheduler.next_timeout_reason().map(|(at, timer)| (at - now, timer)),
             debug: self.stepping.breakpoints.view(self.stepping.stop.as_ref()),

@@ -319,6 +319,7 @@ impl SandboxBackend {
     fn dispatch(&mut self, command: Command) -> Result<Reply, CommandError> {
         match command {
             Command::Run(command) => Ok(self.playback.execute(&mut self.debugger, &self.job, command)),
+            Command::StepPod(pod, step) => self.playback.step_pod(&mut self.debugger, &pod, step),
             Command::Navigate(command) => {
                 let result = navigation::execute(&mut self.debugger, command);
                 if !matches!(result, Err(CommandError::NoSearch)) {
@@ -441,6 +442,7 @@ impl SandboxBackend {
     fn load_preset(&mut self, preset: &Preset) -> Reply {
         self.playback.pause();
         self.debugger.reset(preset.initial());
+        self.diagnosers = Diagnosers::default();
         if let Some(latencies) = &self.latencies {
             attach_meter(self.debugger.target_mut().scheduler_mut(), latencies);
         }
@@ -526,10 +528,9 @@ impl Backend for SandboxBackend {
         }
         let position = (!self.playback.is_running()).then(|| self.position());
         let target = self.debugger.target();
-        let diagnoser =
-            self.diagnosers.get(target.scheduler(), target.sandbox(), target.inventory(), position);
         SessionView {
-            diagnoser,
+            diagnoser: Some(self.diagnosers.of_target(target, position)),
+            now: target.now(),
             input: Arc::clone(&self.input),
             loaded: self.loaded.clone(),
             running_controllers: target

@@ -2,13 +2,14 @@
 //!
 //! This module reads no clock. The caller passes in the elapsed wall-clock time.
 
-use schedscope_api::{Duration, Time};
+use schedscope_api::{Duration, NamespacedName, Time};
 use schedscope_debugger::{Debugger, Operation, Step, StepOutcome};
 use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::job::JobHandle;
 
 use super::navigation;
 use crate::command::{Advance, RunCommand, Speed};
+use crate::error::CommandError;
 use crate::reply::Reply;
 use crate::view::RunState;
 
@@ -76,9 +77,33 @@ impl Playback {
         debugger.stop().cloned().map_or(Reply::Done, Reply::Stopped)
     }
 
+    /// Takes a step in the cycle of one pod. Reports the fork if that creates one.
+    pub fn step_pod(
+        &mut self,
+        debugger: &mut Debugger,
+        pod: &NamespacedName,
+        step: Step,
+    ) -> Result<Reply, CommandError> {
+        let (before, is_from_live) = (debugger.position(), debugger.is_on_live_branch());
+        let outcome = debugger.step_pod(pod, step)?;
+        self.pause();
+        let branch = debugger.position().branch;
+        Ok(match self.report(debugger, outcome) {
+            Reply::Done if is_from_live => Reply::ForkedLive { branch },
+            Reply::Done if before.is_recorded => Reply::ForkedReplay { branch },
+            Reply::Done if branch != before.branch => Reply::Branched { branch },
+            reply => reply,
+        })
+    }
+
     fn step(&mut self, debugger: &mut Debugger, step: Step) -> Reply {
         self.pause();
-        match debugger.step(step) {
+        let outcome = debugger.step(step);
+        self.report(debugger, outcome)
+    }
+
+    fn report(&mut self, debugger: &Debugger, outcome: StepOutcome) -> Reply {
+        match outcome {
             StepOutcome::Moved => Reply::Done,
             StepOutcome::Stopped => self.pause_at_breakpoint(debugger),
             StepOutcome::Idle if debugger.is_at_end_of_recording() => navigation::end_of_recording(debugger),

@@ -10,4 +10,5 @@ mod pod_groups;
 mod rewind;
 mod run_control;
 mod scenarios;
+mod step_pod;
 mod what_if;

@@ -1,0 +1,60 @@
+//! Checks whether the cycle of a chosen pod can be stepped.
+
+use schedscope_api::{NamespacedName, Str};
+use schedscope_scheduler::Scheduler;
+use schedscope_scheduler::trace::CycleOutcome;
+
+/// The reason why the scheduler cannot attempt a pod.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[expect(missing_docs, reason = "the messages describe the variants")]
+pub enum CannotStep {
+    #[error("pod {0} not found")]
+    NotFound(NamespacedName),
+    #[error("no cycle to run: {pod} is already scheduled to {node}")]
+    Scheduled { pod: NamespacedName, node: Str },
+    #[error("no cycle to run: {pod} is gated by {plugin} at PreEnqueue")]
+    Gated { pod: NamespacedName, plugin: Str },
+    #[error("no cycle to run: no profile has the schedulerName {scheduler_name} of {pod}")]
+    OtherScheduler { pod: NamespacedName, scheduler_name: Str },
+    #[error("no cycle to run: {0} is in no queue")]
+    NotQueued(NamespacedName),
+    #[error("the current cycle waits for an API call: advance time first")]
+    Blocked,
+}
+
+/// The state of a pod whose cycle can be stepped.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Readiness {
+    /// The pod is in a queue and not gated.
+    Queued,
+    /// The next phase belongs to the pod or to its group.
+    InCycle,
+}
+
+pub(crate) fn readiness(scheduler: &Scheduler, key: &NamespacedName) -> Result<Readiness, CannotStep> {
+    let pod = scheduler.objects().pods.get(key).ok_or_else(|| CannotStep::NotFound(key.clone()))?;
+    let is_current = scheduler
+        .newest_trace()
+        .is_some_and(|trace| trace.pod_info.uid() == pod.uid() && trace.outcome == CycleOutcome::InProgress);
+    if is_current && scheduler.is_in_cycle() {
+        return Ok(Readiness::InCycle);
+    }
+    let assumed = || scheduler.assumed_pods().find(|assumed| assumed.uid() == pod.uid());
+    if let Some(scheduled) = Some(pod).filter(|pod| pod.is_assigned()).or_else(assumed) {
+        return Err(CannotStep::Scheduled { pod: key.clone(), node: scheduled.spec.node_name.clone() });
+    }
+    if !scheduler.has_profile(&pod.spec.scheduler_name) {
+        let scheduler_name = pod.spec.scheduler_name.clone();
+        return Err(CannotStep::OtherScheduler { pod: key.clone(), scheduler_name });
+    }
+    if let Some(plugin) = scheduler.gating_plugin(pod.uid()) {
+        return Err(CannotStep::Gated { pod: key.clone(), plugin });
+    }
+    if scheduler.is_queued(pod.uid()) {
+        Ok(Readiness::Queued)
+    } else if scheduler.is_in_cycle() && scheduler.in_flight_pods().iter().any(|it| it.uid() == pod.uid()) {
+        Ok(Readiness::InCycle)
+    } else {
+        Err(CannotStep::NotQueued(key.clone()))
+    }
+}

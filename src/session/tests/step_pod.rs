@@ -1,0 +1,111 @@
+//! Tests for stepping through the cycle of a chosen pod.
+
+use schedscope_api::NamespacedName;
+use schedscope_debugger::Step;
+use schedscope_sandbox::testkit::sandboxes::{node, node_of, pod, sandbox};
+use schedscope_scheduler::trace::Phase;
+use schedscope_session::{BackTo, Backend, Command, NavigateCommand, RunCommand, SandboxBackend};
+
+use crate::helpers::{digest, notice};
+
+/// Returns a session with one node of 2 CPUs. `first` and `last` request all of it, and `huge` requests more.
+fn session() -> SandboxBackend {
+    let pods = [
+        pod("first", "2", "", ""),
+        pod("gated", "1", "", ", schedulingGates: [{name: example.com/quota}]"),
+        pod("huge", "8", "", ""),
+        pod("last", "2", "", ""),
+        pod("other", "1", "", ", schedulerName: volcano"),
+        pod("running", "0", "", ", nodeName: a"),
+    ];
+    SandboxBackend::new(sandbox(&(node("a", "2") + &pods.concat())))
+}
+
+fn step(session: &mut SandboxBackend, name: &str, step: Step) {
+    session.command(Command::StepPod(NamespacedName::new("default", name), step));
+}
+
+/// Returns the pod, attempt and phase of the newest cycle.
+fn cycle(session: &SandboxBackend) -> (String, u32, Phase) {
+    let trace = session.target().scheduler().newest_trace().unwrap();
+    (trace.pod_key().name.to_string(), trace.attempt, trace.phase)
+}
+
+fn node_name(session: &SandboxBackend, pod: &str) -> String {
+    node_of(session.target().sandbox().unwrap(), pod)
+}
+
+#[test]
+fn the_last_pod_of_the_queue_is_scheduled_before_the_others() {
+    let mut session = session();
+    step(&mut session, "last", Step::Cycle);
+    assert_eq!((node_name(&session, "last"), node_name(&session, "first")), ("a".into(), String::new()));
+    assert_eq!(session.target().scheduler().counts().cycles, 1);
+}
+
+#[test]
+fn the_first_phase_pops_the_pod_and_the_next_ones_continue_its_cycle() {
+    let mut session = session();
+    for phase in [Phase::Pop, Phase::PreFilter, Phase::Filter] {
+        step(&mut session, "last", Step::Phase);
+        assert_eq!(cycle(&session), ("last".into(), 1, phase));
+    }
+}
+
+#[test]
+fn an_unschedulable_pod_is_attempted_again_without_waiting() {
+    let mut session = session();
+    step(&mut session, "huge", Step::Cycle);
+    step(&mut session, "huge", Step::Phase);
+    assert_eq!(cycle(&session), ("huge".into(), 2, Phase::Pop));
+}
+
+#[test]
+fn the_unfinished_cycle_of_another_pod_is_finished_first() {
+    let mut session = session();
+    session.command(RunCommand::StepPhase);
+    step(&mut session, "last", Step::Phase);
+    assert_eq!(node_name(&session, "first"), "a");
+    assert_eq!(cycle(&session), ("last".into(), 1, Phase::Pop));
+}
+
+#[test]
+fn one_cycle_back_undoes_the_step_and_one_forward_repeats_it() {
+    let mut session = session();
+    let before = digest(&session);
+    step(&mut session, "last", Step::Cycle);
+    let after = digest(&session);
+    session.command(NavigateCommand::Back(BackTo::Cycle));
+    assert_eq!(digest(&session), before);
+    session.command(RunCommand::StepCycle);
+    assert_eq!((digest(&session), session.position().n_branches), (after, 1));
+}
+
+#[test]
+fn a_pod_without_a_cycle_is_reported_and_changes_nothing() {
+    let mut session = session();
+    session.command(RunCommand::StepPhase);
+    let before = (digest(&session), session.position());
+    let cases = [
+        ("gated", "is gated by SchedulingGates"),
+        ("other", "schedulerName volcano"),
+        ("running", "is already scheduled to a"),
+        ("missing", "not found"),
+    ];
+    for (name, reason) in cases {
+        step(&mut session, name, Step::Cycle);
+        assert!(notice(&session).contains(reason), "{name}: {}", notice(&session));
+        assert_eq!((digest(&session), session.position()), before);
+    }
+}
+
+#[test]
+fn a_pod_in_its_cycle_is_listed_as_fitting_in_every_phase() {
+    let mut session = SandboxBackend::new(sandbox(&(node("a", "2") + &pod("web", "2", "", ""))));
+    while node_name(&session, "web").is_empty() {
+        let report = session.view(0).diagnoser.unwrap().pending().unwrap();
+        let codes: Vec<&str> = report.groups.iter().map(|group| group.reason.code()).collect();
+        assert_eq!(codes, ["fits"], "at {:?}", session.position());
+        session.command(RunCommand::StepPhase);
+    }
+}
