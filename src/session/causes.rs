@@ -3,7 +3,7 @@
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
-use schedscope_analysis::causes::{Cause, ClusterState, diagnose};
+use schedscope_analysis::causes::{ClusterState, Diagnosis, diagnose};
 use schedscope_analysis::pending::{PendingQuery, PendingReport};
 use schedscope_analysis::{Analysis as _, AnalysisError};
 use schedscope_api::inventory::{Inventory, PendingPod};
@@ -60,7 +60,7 @@ fn as_listed(pod: &Pod) -> PendingPod {
 pub struct Diagnoser {
     cluster: Mutex<Cluster>,
     /// The latest result, because a page is built again for every view.
-    last: Mutex<Option<(NamespacedName, Option<Cause>)>>,
+    last: Mutex<Option<(NamespacedName, Arc<Diagnosis>)>>,
 }
 
 impl Diagnoser {
@@ -72,10 +72,10 @@ impl Diagnoser {
         self.cluster.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Returns why a pod stays Pending, or `None` if it does not or has changed nodes since the copy was made.
+    /// Returns the diagnosis of a pod, or `None` if it has changed nodes since the copy was made.
     ///
     /// Costs one full evaluation, unless the pod is that of the previous call.
-    pub fn cause(&self, pod: &Pod) -> Option<Cause> {
+    pub fn diagnose(&self, pod: &Pod) -> Option<Arc<Diagnosis>> {
         let cluster = self.cluster();
         let state = match &*cluster {
             Cluster::Sandbox(sandbox) => ClusterState::of(sandbox),
@@ -88,10 +88,10 @@ impl Diagnoser {
         let copy = copy.filter(|it| it.uid() == pod.uid() && it.spec.node_name == pod.spec.node_name)?;
         let mut last = self.last.lock().unwrap_or_else(PoisonError::into_inner);
         last.take_if(|(known, _)| *known != key);
-        last.get_or_insert_with(|| (key, diagnose(state, copy).cause().cloned())).1.clone()
+        Some(Arc::clone(&last.get_or_insert_with(|| (key, Arc::new(diagnose(state, copy)))).1))
     }
 
-    /// Returns the report of `schedscope pending`. It can take seconds, during which [`Self::cause`] is not blocked.
+    /// Returns the report of `schedscope pending`. It can take seconds, during which [`Self::diagnose`] is not blocked.
     ///
     /// # Errors
     /// Returns the error of the analysis.

@@ -32,6 +32,8 @@ pub enum Context {
     Log,
     /// The timeline pane.
     Timeline,
+    /// The pending pane.
+    Pending,
     /// The agreement pane, which shows predictions, decisions and writes.
     Agreement,
     /// The prompt for binds that await confirmation.
@@ -46,7 +48,7 @@ pub enum Context {
 
 impl Context {
     /// Every context.
-    pub const ALL: [Self; 16] = [
+    pub const ALL: [Self; 17] = [
         Self::Global,
         Self::Stepper,
         Self::List,
@@ -58,6 +60,7 @@ impl Context {
         Self::Details,
         Self::Log,
         Self::Timeline,
+        Self::Pending,
         Self::Agreement,
         Self::BindPrompt,
         Self::Overlay,
@@ -79,6 +82,7 @@ impl Context {
             Self::Details => "details",
             Self::Log => "log",
             Self::Timeline => "timeline",
+            Self::Pending => "pending",
             Self::Agreement => "agreement",
             Self::BindPrompt => "bind-prompt",
             Self::Overlay => "overlay",
@@ -204,6 +208,7 @@ actions! {
 
     FocusNext "next-pane" [Global] hint 12 "pane" "Go to the next pane";
     FocusPrevious "previous-pane" [Global] "Go to the previous pane";
+    FocusPending "pending" [Global] "List the Pending pods by workload, each with its cause";
     FocusQueues "show queues" [Global] "Go to the queues";
     FocusCycle "show cycle" [Global] "Go to the scheduling cycle";
     FocusMatrix "show matrix" [Global] "Go to the matrix of nodes and plugins";

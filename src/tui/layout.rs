@@ -73,6 +73,8 @@ pub struct Arrangement {
     /// Whether the user has stepped since last going to the queues. On a small screen, the queues then give up
     /// their space to the cycle and the matrix.
     pub is_stepping: bool,
+    /// Whether the focus is on the pending table or on the details of one of its rows, which fill the screen.
+    is_in_table: bool,
     /// The pane without a place of its own that the user went to. It stays while its details are open.
     guest: Option<PaneId>,
 }
@@ -84,6 +86,7 @@ impl Arrangement {
         focus: PaneId::Queues,
         is_zoomed: false,
         is_stepping: false,
+        is_in_table: false,
         guest: None,
     };
 
@@ -91,9 +94,10 @@ impl Arrangement {
     pub fn focus_on(&mut self, id: PaneId) {
         self.focus = id;
         self.is_stepping = false;
+        self.is_in_table = id == PaneId::Pending || id == PaneId::Details && self.is_in_table;
         match id {
             PaneId::Queues | PaneId::Cycle | PaneId::Matrix => self.guest = None,
-            PaneId::Details => {}
+            PaneId::Details | PaneId::Pending => {}
             _ => self.guest = Some(id),
         }
     }
@@ -170,7 +174,9 @@ pub fn layout(area: Rect, arrangement: &Arrangement, contents: &Contents) -> Lay
     let body = Rect { y: area.y + 2, height: area.height - 3, ..area };
     let planner = Planner { arrangement, contents };
     let panes = match (arrangement.preset, area.width, area.height) {
-        _ if arrangement.is_zoomed => column(body, &[planner.slot(arrangement.focus, 1)]),
+        _ if arrangement.is_zoomed || arrangement.is_in_table => {
+            column(body, &[planner.slot(arrangement.focus, 1)])
+        }
         (Preset::Operate, 170.., 40..) => planner.three_columns(body),
         (Preset::Operate, 120.., 30..) => planner.two_columns_with_details(body),
         (Preset::Operate, 100.., 18..) => planner.two_columns(body),

@@ -58,6 +58,10 @@ pub(crate) async fn run(
     is_interactive: bool,
 ) -> Result<ExitReason, TuiError> {
     shell.clear_keymap();
+    // Without a screen, nothing shows the row to which the pending table would apply a step.
+    if shell.focused() == PaneId::Pending {
+        shell.focus_pane(PaneId::Queues);
+    }
     let signals = Signals::new()?;
     let printed = Printed::new(shell.view());
     let input = BufReader::new(tokio::io::stdin()).take(MAX_LINE_BYTES).lines();

@@ -18,11 +18,13 @@ use schedscope_api::Duration;
 use schedscope_cluster::view::LiveView;
 use schedscope_debugger::inspect::Inspected;
 use schedscope_scheduler::view::View;
-use schedscope_session::SessionView;
+use schedscope_session::{Diagnoser, SessionView};
 
 /// Maximum node count (and, below, pod count) at which everything can be computed within a frame.
 const MAX_INLINE_NODES: usize = 300;
 const MAX_INLINE_PODS: usize = 3_000;
+/// Maximum number of pairs of a Pending pod and a node that can be diagnosed within a frame.
+const MAX_INLINE_PAIRS: usize = 2_000;
 
 /// A unit of work that can run on any thread.
 pub struct Job {
@@ -55,7 +57,9 @@ impl Jobs {
     /// Returns whether the cluster is large enough for jobs to be worth the extra frame that they cost.
     pub fn are_needed_for(view: &View) -> bool {
         let n_pending = view.active_q.len() + view.backoff_q.len() + view.unschedulable_pods.len();
-        view.nodes.len() > MAX_INLINE_NODES || n_pending + view.counts.assigned > MAX_INLINE_PODS
+        view.nodes.len() > MAX_INLINE_NODES
+            || n_pending * view.nodes.len() > MAX_INLINE_PAIRS
+            || n_pending + view.counts.assigned > MAX_INLINE_PODS
     }
 
     /// Queues a computation. It is skipped if the receiver is dropped before it starts.
@@ -94,6 +98,7 @@ pub struct ViewStamp {
     scheduler: Weak<View>,
     inspected: Weak<Inspected>,
     live: Weak<LiveView>,
+    diagnoser: Weak<Diagnoser>,
     n_processed: u64,
     elapsed: Duration,
 }
@@ -105,9 +110,15 @@ impl ViewStamp {
             scheduler: Arc::downgrade(&view.scheduler),
             inspected: view.inspected.as_ref().map(Arc::downgrade).unwrap_or_default(),
             live: view.live.as_ref().map(Arc::downgrade).unwrap_or_default(),
+            diagnoser: view.diagnoser.as_ref().map(Arc::downgrade).unwrap_or_default(),
             n_processed: view.n_processed,
             elapsed: view.elapsed,
         }
+    }
+
+    /// Returns the stamp of a value that depends only on a diagnoser, which outlasts many views.
+    pub fn of_diagnoser(diagnoser: &Arc<Diagnoser>) -> Self {
+        Self { diagnoser: Arc::downgrade(diagnoser), ..Self::default() }
     }
 }
 
@@ -116,6 +127,7 @@ impl PartialEq for ViewStamp {
         self.scheduler.ptr_eq(&other.scheduler)
             && self.inspected.ptr_eq(&other.inspected)
             && self.live.ptr_eq(&other.live)
+            && self.diagnoser.ptr_eq(&other.diagnoser)
             && (self.n_processed, self.elapsed) == (other.n_processed, other.elapsed)
     }
 }

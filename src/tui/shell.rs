@@ -15,6 +15,9 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::{Position, Rect};
 
 use schedscope_analysis::explain::glossary::session_entries;
+use schedscope_analysis::explain::{PodLocation, locate_pod};
+use schedscope_api::NamespacedName;
+use schedscope_debugger::Step;
 use schedscope_debugger::inspect::Inspect;
 use schedscope_sandbox::edit::Edit;
 use schedscope_sandbox::job::JobProgress;
@@ -470,6 +473,7 @@ impl Shell {
         let Outcome::Request(request) = outcome else { return };
         match request {
             Request::Session(command) => self.send(command),
+            Request::StepPod(pod, step) => self.step_pod(pod, step),
             Request::Focus(id) => self.go_to_pane(id),
             Request::Select(subject) => self.select(subject),
             Request::OpenDetails(subject) => self.open_details(subject),
@@ -478,6 +482,18 @@ impl Shell {
             Request::Command(line) => self.execute(&line),
             Request::Action(action) => self.perform(action),
         }
+    }
+
+    /// Takes a step in the cycle of a pod and shows it. If the pod has none, the session's notice gives the reason.
+    fn step_pod(&mut self, pod: NamespacedName, step: Step) {
+        let has_cycle = match locate_pod(&self.model.view.scheduler, &pod) {
+            None | Some(PodLocation::Assigned(..)) => false,
+            Some(location) => location.queue_row().is_none_or(|row| row.gated_by.is_none()),
+        };
+        if has_cycle {
+            self.go_to_pane(PaneId::Cycle);
+        }
+        self.send(Command::StepPod(pod, step));
     }
 
     /// Calls `f` on the top overlay. Returns `None` if no overlay is open.
@@ -580,6 +596,7 @@ impl Shell {
             Action::CopyName => self.copy_name(),
             Action::CopyText => self.copy_details(),
 
+            Action::FocusPending => self.go_to_pane(PaneId::Pending),
             Action::FocusNext => self.workspace.cycle_focus(Direction::Forward, &self.model),
             Action::FocusPrevious => self.workspace.cycle_focus(Direction::Back, &self.model),
             // If the pane does not handle `Open`, show the selection in the details pane.

@@ -11,6 +11,7 @@ use ratatui::layout::{Position, Rect};
 use ratatui::text::Line;
 
 use schedscope_api::{Kind, NamespacedName, Str};
+use schedscope_debugger::Step;
 use schedscope_debugger::inspect::Inspect;
 use schedscope_scheduler::trace::Phase;
 use schedscope_scheduler::view::ObjectEvent;
@@ -34,7 +35,7 @@ pub mod log;
 pub mod matrix;
 pub mod names;
 pub mod nodes;
-
+pub mod pending;
 pub mod predicted;
 pub mod queues;
 pub mod set;
@@ -60,6 +61,8 @@ pub enum PaneId {
     Log,
     /// Activity over time, and markers.
     Timeline,
+    /// The Pending pods by workload and cause.
+    Pending,
     /// Live clusters only: predictions compared with actual decisions, and writes.
     Agreement,
     /// Live clusters only: the watch state of each object kind.
@@ -77,12 +80,13 @@ impl PaneId {
         Self::Details,
         Self::Log,
         Self::Timeline,
+        Self::Pending,
         Self::Agreement,
         Self::Informers,
     ];
 
     /// The number of panes.
-    pub const COUNT: usize = 10;
+    pub const COUNT: usize = 11;
 
     /// Returns the panes available in a session. The last two require a live cluster.
     pub fn of(is_live: bool) -> &'static [Self] {
@@ -101,6 +105,7 @@ impl PaneId {
             Self::Details => "details",
             Self::Log => "log",
             Self::Timeline => "timeline",
+            Self::Pending => "pending",
             Self::Agreement => "agreement",
             Self::Informers => "informers",
         }
@@ -117,6 +122,7 @@ impl PaneId {
             Self::Details => "Details of the selected item",
             Self::Log => "Events, queue moves, attempts and log messages",
             Self::Timeline => "Session history, markers and the current position",
+            Self::Pending => "Pending pods by workload, each with its cause",
             Self::Agreement => "Decisions compared with the cluster's scheduler, and writes made",
             Self::Informers => "Informer status, cache age and missing permissions",
         }
@@ -138,6 +144,7 @@ impl PaneId {
             Self::Details => "6",
             Self::Log => "7",
             Self::Timeline => "8",
+            Self::Pending => "0",
             Self::Agreement => "9",
             Self::Informers => "",
         }
@@ -251,6 +258,8 @@ impl Subject {
 pub enum Request {
     /// Send a command to the session.
     Session(Command),
+    /// Take a step in the cycle of a pod, and show that cycle.
+    StepPod(NamespacedName, Step),
     /// Focus another pane.
     Focus(PaneId),
     /// Make the subject the console's selection. Other panes may follow it.

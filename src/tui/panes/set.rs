@@ -7,6 +7,7 @@ use super::informers::InformersPane;
 use super::log::LogPane;
 use super::matrix::MatrixPane;
 use super::nodes::NodesPane;
+use super::pending::PendingPane;
 use super::queues::QueuesPane;
 use super::timeline::TimelinePane;
 use super::waiting::WaitingPane;
@@ -23,6 +24,7 @@ pub fn all() -> [Box<dyn Pane>; PaneId::COUNT] {
         Box::new(DetailsPane::new()),
         Box::new(LogPane::new()),
         Box::new(TimelinePane::new()),
+        Box::new(PendingPane::default()),
         Box::new(AgreementPane::default()),
         Box::new(InformersPane::default()),
     ]

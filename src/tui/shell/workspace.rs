@@ -6,6 +6,7 @@ use ratatui::layout::Rect;
 use schedscope_api::Str;
 use schedscope_debugger::breakpoints::expr::Field;
 use schedscope_scheduler::trace::Phase;
+use schedscope_session::{RunState, SessionView};
 
 use super::buffer_text;
 use super::following::Following;
@@ -41,6 +42,9 @@ impl Workspace {
             filters: Default::default(),
             jumps: JumpHistory::default(),
         };
+        if opens_on_pending_pods(&model.view) {
+            workspace.arrangement.focus_on(PaneId::Pending);
+        }
         workspace.follow_selection(model);
         workspace
     }
@@ -107,6 +111,9 @@ impl Workspace {
         if let Some(subject) = self.selection_of_focused_pane(model) {
             self.following.on_selection(&subject);
             self.selected = Some(subject);
+        } else if self.focused() == PaneId::Pending {
+            // The table fills the screen, so a command must not apply to an earlier selection.
+            self.selected = None;
         } else if self.followed_cycle(self.focused(), model).is_some() {
             // Commands apply to what the focused pane shows.
             self.selected = model.view.scheduler.cycle.as_ref().map(|trace| Subject::Pod(trace.pod_key()));
@@ -299,4 +306,9 @@ impl Workspace {
         lines.extend(body.iter().take(usize::from(area.height)).map(|line| clean(line).into_owned()));
         (lines, body.len() >= usize::from(area.height))
     }
+}
+
+/// Returns whether the session shows a dump or a live cluster. A live session that starts paused is for stepping.
+fn opens_on_pending_pods(view: &SessionView) -> bool {
+    if view.live.is_some() { view.run_state != RunState::Paused } else { view.input.inventory.is_snapshot }
 }

@@ -18,6 +18,7 @@ mod matrix;
 mod navigation;
 mod overlays;
 mod panes;
+mod pending;
 mod prepared;
 mod sandbox_pages;
 mod scheduling_features;

@@ -1,5 +1,10 @@
 //! The parts that a pod's pages share: its root cause, the cluster's verdict, and the warnings for the pod.
 
+use std::sync::Arc;
+
+use schedscope_analysis::causes::{Diagnosis, as_clause};
+use schedscope_analysis::explain::counted;
+use schedscope_analysis::explain::report::Summary;
 use schedscope_analysis::warnings::{Agreement, Severity, Subject, Warning};
 use schedscope_api::Kind;
 use schedscope_api::objects::Pod;
@@ -12,11 +17,42 @@ use crate::theme::Role;
 
 /// Adds the root cause of a Pending pod. Returns whether there is one.
 pub(super) fn cause(page: &mut Page, pod: &Pod, cx: &Cx<'_>) -> bool {
-    let cause = cx.view.diagnoser.as_ref().and_then(|diagnoser| diagnoser.cause(pod));
-    // "No nodes" would be wrong if they are only unknown.
-    let Some(cause) = cause.filter(|_| !cx.view.input.is_unknown(Kind::Node)) else { return false };
+    let diagnosis = diagnosis(pod, cx);
+    let Some(cause) = diagnosis.as_ref().and_then(|it| it.cause()) else { return false };
     page.text(cx.view.input.pod_warnings.reword(&format!("{cause}.")), Role::StatusUnschedulable);
     true
+}
+
+/// Adds the evidence for the root cause, as `schedscope explain` prints it. A pod of a real cluster is Pending
+/// before the simulation has attempted it, so no cycle shows this.
+pub(super) fn evidence(page: &mut Page, pod: &Pod, cx: &Cx<'_>) {
+    let diagnosis =
+        diagnosis(pod, cx).filter(|it| it.cause().is_some() && cx.view.input.inventory.is_snapshot);
+    let Some(summary) = diagnosis.map(|it| Summary::new(pod, &it)) else { return };
+    let reword = |text: &str| cx.view.input.pod_warnings.reword(text);
+    for (label, causes) in [("Then", &summary.further), ("Also", &summary.elsewhere)] {
+        for cause in causes {
+            page.text(reword(&format!("{label}: {}.", as_clause(&cause.message))), Role::Text);
+        }
+    }
+    for remark in &summary.remarks {
+        page.text(remark.clone(), Role::Text);
+    }
+    if summary.feasible > 0 || summary.funnel.is_empty() {
+        return;
+    }
+    let total = summary.funnel.iter().map(|row| row.nodes).sum();
+    page.heading(counted(total, "node"));
+    for row in &summary.funnel {
+        let role = if row.set_aside { Role::Muted } else { Role::Text };
+        page.count(row.nodes, total, reword(&format!("{} ({})", row.reason, row.plugin)), role);
+    }
+    page.heading("in the simulation");
+}
+
+fn diagnosis(pod: &Pod, cx: &Cx<'_>) -> Option<Arc<Diagnosis>> {
+    // "No nodes" would be wrong if they are only unknown.
+    cx.view.diagnoser.as_ref().filter(|_| !cx.view.input.is_unknown(Kind::Node))?.diagnose(pod)
 }
 
 /// Adds what precedes this scheduler's result: a disagreement with the cluster's scheduler, then the reasons

@@ -44,6 +44,7 @@ pub(super) fn pod(page: &mut Page, key: &NamespacedName, cx: &Cx<'_>) {
     };
     let pod = location.pod();
     input::warnings(page, pod, cx);
+    input::evidence(page, pod, cx);
     let reword = |text: &str| cx.view.input.pod_warnings.reword(text);
     let is_blocked = cx.view.live.is_some() && view.nodes.is_empty() && !pod.is_assigned();
     if let Some(why) = crate::input::why_unknown(cx.view, Kind::Node).filter(|_| is_blocked) {

@@ -1,0 +1,189 @@
+//! Tests for the pending pane, which is the first screen for a dump.
+
+use std::sync::Arc;
+
+use schedscope_api::inventory::{Coverage, Inventory, PendingPod};
+use schedscope_api::{Duration, NamespacedName, Time};
+use schedscope_debugger::Step;
+use schedscope_sandbox::edit::Edit;
+use schedscope_sandbox::testkit::sandboxes::{node, pod, sandbox};
+use schedscope_session::{Advance, Backend as _, Command, RunCommand, SandboxBackend};
+use schedscope_tui::panes::{PaneId, Subject};
+use schedscope_tui::shell::{Effect, MouseInput, Shell};
+
+use super::console::{dark_shell, press, screen, snapshot, type_text};
+
+const SMALL: (u16, u16) = (80, 24);
+/// The time of the dump, which is long after the start of simulated time.
+const CAPTURED: Time = Time::from_secs(1_800_000_000);
+
+fn key(name: &str) -> NamespacedName {
+    NamespacedName::new("default", name)
+}
+
+/// Returns a session on a dump with one node. The first pod is 15 hours old, and each further one an hour younger.
+fn dump(pods: &[(&str, &str, &str)]) -> SandboxBackend {
+    let manifest: String = pods.iter().map(|(name, cpu, spec)| pod(name, cpu, "", spec)).collect();
+    let pending = pods.iter().zip(0..).map(|((name, ..), n)| {
+        let created = Some(Time::from_secs(1_800_000_000 - (15 - n % 12) * 3_600));
+        (key(name), PendingPod { uid: "".into(), node: "".into(), created, container: None })
+    });
+    let inventory = Inventory {
+        is_snapshot: true,
+        captured_at: Some(CAPTURED),
+        pending_pods: pending.collect(),
+        kinds: ["Node", "Pod"].map(|kind| (kind.into(), Coverage::Listed)).into(),
+        ..Inventory::default()
+    };
+    SandboxBackend::new(sandbox(&(node("a", "4") + &manifest)).with_inventory(inventory))
+}
+
+fn three_pods() -> SandboxBackend {
+    dump(&[
+        ("huge", "40", ""),
+        ("picky", "1", ", nodeSelector: {disk: ssd}"),
+        ("gated", "1", ", schedulingGates: [{name: example.com/quota}]"),
+    ])
+}
+
+fn open(backend: &mut SandboxBackend) -> Shell {
+    let mut shell = dark_shell(backend.view(0));
+    screen(&mut shell, SMALL);
+    shell
+}
+
+/// Returns the words on the screen, without frames and line breaks.
+fn words(shell: &mut Shell, size: (u16, u16)) -> String {
+    let text = screen(shell, size).replace(['│', '┃'], " ");
+    text.split_whitespace().collect::<Vec<_>>().join(" ")
+}
+
+#[test]
+fn a_dump_opens_on_the_table_and_handwritten_manifests_on_the_queues() {
+    let mut shell = open(&mut three_pods());
+    assert_eq!((shell.focused(), shell.selected()), (PaneId::Pending, Some(&Subject::Pod(key("huge")))));
+    for (name, size) in [("80x24", SMALL), ("120x36", (120, 36))] {
+        snapshot(format!("pending_{name}"), &screen(&mut shell, size));
+    }
+    let mut manifests = SandboxBackend::new(sandbox(&(node("a", "4") + &pod("huge", "40", "", ""))));
+    let mut shell = open(&mut manifests);
+    assert_eq!(shell.focused(), PaneId::Queues);
+    press(&mut shell, "0");
+    assert!(words(&mut shell, SMALL).contains("default pod/huge 1/1 0s"));
+}
+
+#[test]
+fn a_cause_is_complete_at_every_width() {
+    let mut shell = open(&mut three_pods());
+    for width in (40..=200).step_by(8) {
+        let words = words(&mut shell, (width, 30));
+        let row = "default pod/huge 1/1 15h Insufficient cpu: requests 40, the largest node has 4";
+        assert!(words.contains(row), "{width}: {words}");
+    }
+}
+
+#[test]
+fn ages_are_those_of_the_dump_plus_the_simulated_time() {
+    let mut backend = three_pods();
+    backend.command(RunCommand::Advance(Advance::By(Duration::from_secs(2 * 3_600))));
+    let words = words(&mut open(&mut backend), SMALL);
+    assert!(words.contains("pod/huge 1/1 17h") && words.contains("pod/picky 1/1 16h"), "{words}");
+}
+
+#[test]
+fn enter_shows_the_evidence_on_the_whole_screen_and_escape_returns() {
+    let mut shell = open(&mut three_pods());
+    press(&mut shell, "j enter");
+    let page = words(&mut shell, (200, 60));
+    assert!(page.contains("pod default/picky") && page.contains("NodeAffinity"), "{page}");
+    assert!(!page.contains("default/huge"), "{page}");
+    press(&mut shell, "esc");
+    assert_eq!((shell.focused(), shell.selected()), (PaneId::Pending, Some(&Subject::Pod(key("picky")))));
+}
+
+#[test]
+fn the_step_keys_apply_to_the_selected_pod_and_show_its_cycle() {
+    for (keys, step) in [("j n", Step::Cycle), ("j s", Step::Phase)] {
+        let mut shell = open(&mut three_pods());
+        assert_eq!(press(&mut shell, keys), [Effect::Session(Command::StepPod(key("picky"), step))]);
+        assert_eq!(shell.focused(), PaneId::Cycle);
+    }
+}
+
+#[test]
+fn the_table_stays_open_for_a_pod_that_has_no_cycle() {
+    let mut backend = three_pods();
+    let mut shell = open(&mut backend);
+    for effect in press(&mut shell, "G n") {
+        let Effect::Session(command) = effect else { panic!("{effect:?}") };
+        backend.command(command);
+    }
+    shell.on_view(Arc::new(backend.view(1)));
+    assert_eq!(shell.focused(), PaneId::Pending);
+    assert!(words(&mut shell, (120, 36)).contains("default/gated is gated by SchedulingGates"));
+}
+
+#[test]
+fn the_table_follows_the_cluster_and_keeps_the_selected_workload() {
+    let mut backend = three_pods();
+    let mut shell = open(&mut backend);
+    press(&mut shell, "j");
+    backend.command(Edit::DeletePod(key("huge")));
+    backend.command(Edit::Label { node: "a".into(), label: "disk=ssd".to_owned() });
+    shell.on_view(Arc::new(backend.view(2)));
+    let words = words(&mut shell, SMALL);
+    assert!(words.contains("2 pods are Pending") && !words.contains("matches no node"), "{words}");
+    assert_eq!(shell.selected(), Some(&Subject::Pod(key("picky"))));
+}
+
+#[test]
+fn no_key_acts_on_a_pod_that_the_filter_hides() {
+    let mut shell = open(&mut three_pods());
+    press(&mut shell, "/");
+    type_text(&mut shell, "nodeselector");
+    press(&mut shell, "enter");
+    assert!(words(&mut shell, SMALL).contains("1 of 3 match"));
+    assert_eq!(shell.selected(), Some(&Subject::Pod(key("picky"))));
+    press(&mut shell, "/");
+    type_text(&mut shell, "nothing");
+    press(&mut shell, "enter");
+    assert_eq!(press(&mut shell, "n f x"), []);
+    assert_eq!((shell.focused(), shell.selected()), (PaneId::Pending, None));
+}
+
+#[test]
+fn a_long_table_scrolls_to_the_selection_and_a_click_selects_a_row() {
+    let names: Vec<String> = (10..40).map(|n| format!("pod-{n}")).collect();
+    let pods: Vec<_> = names.iter().map(|name| (name.as_str(), "40", "")).collect();
+    let mut shell = open(&mut dump(&pods));
+    press(&mut shell, "G");
+    let text = screen(&mut shell, SMALL);
+    // The youngest pod comes last.
+    assert!(text.contains("-30 of 30") && text.contains("pod/pod-33"), "{text}");
+    let y = text.lines().position(|line| line.contains("pod/pod-21")).unwrap();
+    shell.on_mouse(MouseInput::Click, 20, u16::try_from(y).unwrap());
+    assert_eq!(shell.selected(), Some(&Subject::Pod(key("pod-21"))));
+}
+
+#[test]
+fn an_empty_table_differs_from_an_unknown_one() {
+    let empty = words(&mut open(&mut dump(&[])), SMALL);
+    assert!(empty.contains("No pod is Pending.") && empty.contains(":whatif drain NODE"), "{empty}");
+    let kinds = [("Pod".into(), Coverage::Forbidden)].into();
+    let inventory = Inventory { is_snapshot: true, kinds, ..Inventory::default() };
+    let mut forbidden = SandboxBackend::new(sandbox(&node("a", "4")).with_inventory(inventory));
+    let unknown = words(&mut open(&mut forbidden), SMALL);
+    assert!(unknown.contains("The pods are unknown") && !unknown.contains("No pod is Pending"), "{unknown}");
+}
+
+#[test]
+fn many_pending_pods_are_diagnosed_outside_the_frame() {
+    let nodes: String = (0..60).map(|n| node(&format!("node-{n}"), "1")).collect();
+    let pods: String = (0..50).map(|n| pod(&format!("pod-{n}"), "2", "", "")).collect();
+    let mut shell = dark_shell(SandboxBackend::new(sandbox(&(nodes + &pods))).view(0));
+    shell.enable_background_jobs();
+    assert_eq!(press(&mut shell, "0 j n"), []);
+    assert!(words(&mut shell, SMALL).contains("Diagnosing the Pending pods"));
+    shell.take_jobs().into_iter().for_each(|job| _ = job.run());
+    assert!(words(&mut shell, SMALL).contains("50 pods are Pending."));
+}
