@@ -194,6 +194,7 @@ impl Header {
                 TaskMode::AtOnce
             },
             is_tracing: true,
+            configuration: Some(config.document.into()),
         })
     }
 

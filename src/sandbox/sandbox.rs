@@ -25,7 +25,7 @@ use schedscope_scheduler::{Scheduler, SchedulerError, SchedulerOptions};
 use crate::change_feed::{ChangeFeed, FeedEntry};
 use crate::controllers::manager::{ControllersView, workloads};
 use crate::controllers::{ControllerEventLog, Controllers, RunningControllers, workload_status};
-use crate::edit::{self, ApplySummary, Edit, EditError, EditOutcome};
+use crate::edit::{self, ApplySummary, Edit, EditError, EditOutcome, EditTarget, EditableManifest};
 use crate::extender::{RequestKey, StoredResponse};
 use crate::faults::{FaultsView, Injector};
 use crate::scenario::plan::Plan;
@@ -722,6 +722,14 @@ impl Sandbox {
     /// Returns an error if the edit is invalid. The cluster is unchanged in that case.
     pub fn edit(&mut self, edit: &Edit) -> Result<EditOutcome, EditError> {
         edit::apply::apply(self, edit)
+    }
+
+    /// Returns an object or the scheduler's configuration as YAML for [`Edit::Replace`].
+    ///
+    /// # Errors
+    /// Returns an error if the target does not exist or cannot be edited.
+    pub fn editable_manifest(&self, target: &EditTarget) -> Result<EditableManifest, EditError> {
+        EditableManifest::new(target, &self.scheduler, &self.api, self.workloads())
     }
 
     /// Changes the cluster, then executes all resulting work.

@@ -1,6 +1,9 @@
 //! Scheduler options and how they are derived from a configuration.
 
+use std::sync::Arc;
+
 use super::tasks::TaskMode;
+use crate::config::v1::KubeSchedulerConfiguration;
 use crate::config::{FeatureGates, Gate, SchedulerConfig};
 use crate::framework::TieBreak;
 use crate::framework::extender::Extender;
@@ -36,6 +39,9 @@ pub struct SchedulerOptions {
     pub task_mode: TaskMode,
     /// Whether cycles are traced. Does not affect any decision.
     pub is_tracing: bool,
+    /// The configuration that the options and profiles come from, unless it is the default. Does not affect any
+    /// decision.
+    pub configuration: Option<Arc<KubeSchedulerConfiguration>>,
 }
 
 impl Default for SchedulerOptions {
@@ -52,6 +58,7 @@ impl Default for SchedulerOptions {
             parallelism: PARALLELISM,
             task_mode: TaskMode::AtOnce,
             is_tracing: true,
+            configuration: None,
         }
     }
 }
@@ -72,6 +79,7 @@ impl SchedulerOptions {
             parallelism: usize::try_from(config.parallelism).unwrap_or(1),
             is_batching: config.gates.is_enabled(Gate::OpportunisticBatching),
             gates: config.gates,
+            configuration: Some(Arc::new(config.document.clone())),
             ..self
         }
     }

@@ -9,7 +9,8 @@ use std::sync::Arc;
 
 use super::input::Input;
 use super::{Scheduler, SchedulerError, SchedulerOptions};
-use crate::config::{Diagnostics, LoadOptions, SchedulerConfig};
+use crate::config::v1::KubeSchedulerConfiguration;
+use crate::config::{Diagnostics, ExtensionPoint, LoadOptions, SchedulerConfig};
 use crate::framework::runtime::{ProfileError, build_profiles};
 use schedscope_api::{Duration, Object, Str};
 
@@ -37,6 +38,26 @@ impl Scheduler {
             let plugins = framework.plugins.score.iter();
             plugins.map(|scored| (&framework.profile_name, scored.plugin.name(), scored.weight))
         })
+    }
+
+    /// Returns the configuration with all defaults and the current weights of the Score plugins.
+    pub fn configuration(&self) -> KubeSchedulerConfiguration {
+        let stored = self.options.configuration.as_deref().cloned();
+        let mut config = stored.unwrap_or_else(|| SchedulerConfig::default_for_gates(self.gates()).document);
+        for (name, plugin, weight) in self.weights() {
+            let profile = config.profiles.iter_mut().find(|it| it.scheduler_name.as_deref() == Some(&**name));
+            let Some(plugins) = profile.and_then(|profile| profile.plugins.as_mut()) else { continue };
+            // An entry at `score` takes precedence over one at `multiPoint`.
+            let is_at_score = plugins.at(ExtensionPoint::Score).enabled.iter().any(|it| it.name == plugin);
+            let set =
+                if is_at_score { plugins.at_mut(ExtensionPoint::Score) } else { &mut plugins.multi_point };
+            // An omitted weight is 1.
+            let is_outdated = |configured: i32| i64::from(configured.max(1)) != weight;
+            for entry in set.enabled.iter_mut().filter(|it| it.name == plugin && is_outdated(it.weight)) {
+                entry.weight = i32::try_from(weight).unwrap_or(i32::MAX);
+            }
+        }
+        config
     }
 
     /// Returns the feature gates.

@@ -13,6 +13,8 @@ use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::edit::Edit;
 use schedscope_scheduler::effect::EffectId;
 
+use crate::editor::EditorCommand;
+
 /// A command for a session. Each group converts into it with [`From`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Command {
@@ -25,6 +27,8 @@ pub enum Command {
     Navigate(NavigateCommand),
     /// Edits the sandbox.
     Edit(Edit),
+    /// Edits an object or the configuration as text.
+    Editor(EditorCommand),
     /// Sets breakpoints and watches, or moves to a position at which a condition holds.
     Debug(DebugCommand),
     /// Controls the recording.
@@ -52,7 +56,7 @@ macro_rules! command_from {
 }
 
 command_from!(Run(RunCommand), Navigate(NavigateCommand), Edit(Edit), Debug(DebugCommand));
-command_from!(Record(RecordCommand), Analyze(AnalysisCommand), Live(LiveCommand));
+command_from!(Record(RecordCommand), Analyze(AnalysisCommand), Live(LiveCommand), Editor(EditorCommand));
 
 /// Runs, pauses or steps the scheduler.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

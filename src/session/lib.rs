@@ -11,6 +11,7 @@
 mod backend;
 mod causes;
 mod command;
+mod editor;
 mod error;
 mod handle;
 mod input;
@@ -28,11 +29,12 @@ pub use command::{
     Advance, AnalysisCommand, BackTo, Command, LiveCommand, NavigateCommand, Preset, RecordCommand, RecordTo,
     RunCommand, Speed,
 };
+pub use editor::{EditorCommand, Responder, Response};
 pub use error::CommandError;
 pub use handle::SessionHandle;
 pub use input::{InputView, LoadMessages};
 pub use recording::RecordingControl;
-pub use reply::Reply;
+pub use reply::{Reply, RetryResult};
 pub use sandbox::SandboxBackend;
 pub use spawn::{SpawnError, spawn_replay, spawn_sandbox, spawn_served};
 pub use view::{

@@ -7,12 +7,12 @@ use schedscope_analysis::causes::WorkloadName;
 use schedscope_analysis::fix::report_header;
 use schedscope_api::time::human_duration;
 use schedscope_api::{Duration, Kind, NamespacedName, Str};
-use schedscope_debugger::Operation;
 use schedscope_debugger::breakpoints::{BreakpointChange, Condition, Stop};
 use schedscope_debugger::marks::Mark;
 use schedscope_debugger::recorded::Ending;
 use schedscope_debugger::restart::SavedRun;
 use schedscope_debugger::search::{SearchQuery, SeekTo};
+use schedscope_debugger::{CannotStep, Operation};
 use schedscope_recording::segment::SegmentKind;
 use schedscope_recording::{Divergence, MarkKind};
 use schedscope_sandbox::edit::EditOutcome;
@@ -31,6 +31,7 @@ pub enum Reply {
     Idle,
     TimeAdvanced { by: Duration, is_interrupted: bool },
     Edited { outcome: EditOutcome, new_branch: Option<usize> },
+    EditedOnBranch { outcome: EditOutcome, branch: usize, retried: Option<(NamespacedName, RetryResult)> },
     BreakpointsChanged(BreakpointChange),
     Stopped(Stop),
     RewoundToCondition(Stop),
@@ -79,6 +80,18 @@ pub enum Reply {
     LeaseLost { reason: String },
 }
 
+/// The state of a pod after the scheduling cycle that follows an edit.
+#[derive(Debug)]
+#[expect(missing_docs, reason = "the messages in `Reply` describe the variants")]
+pub enum RetryResult {
+    Bound(Str),
+    Assumed(Str),
+    Nominated(Str),
+    Pending,
+    AtBreakpoint,
+    NotAttempted(CannotStep),
+}
+
 impl Reply {
     /// Returns the severity of the notice, or `None` if there is no notice.
     pub const fn level(&self) -> Option<NoticeLevel> {
@@ -117,6 +130,12 @@ impl fmt::Display for Reply {
             Self::Edited { outcome, new_branch: None } => write!(f, "{outcome}"),
             Self::Edited { outcome, new_branch: Some(branch) } => {
                 write!(f, "{outcome}; now on branch {branch}, {UNCHANGED}")
+            }
+            Self::EditedOnBranch { outcome, branch, retried } => {
+                retried
+                    .iter()
+                    .try_for_each(|(pod, result)| write!(f, "{}; ", retry_text(&pod.name, result)))?;
+                write!(f, "branch {branch} (:compare): {outcome}")
             }
             Self::BreakpointsChanged(change) => write!(f, "{change}"),
             Self::Stopped(stop) => write!(f, "stopped: {stop}"),
@@ -226,6 +245,17 @@ impl fmt::Display for Reply {
             Self::LeaseFailing { error } => write!(f, "the lease: {error}"),
             Self::LeaseLost { reason } => write!(f, "the lease is lost ({reason}): writes are disabled"),
         }
+    }
+}
+
+fn retry_text(pod: &str, result: &RetryResult) -> String {
+    match result {
+        RetryResult::Bound(node) => format!("{pod} is bound to {node}"),
+        RetryResult::Assumed(node) => format!("{pod} is assumed on {node} but not bound yet"),
+        RetryResult::Nominated(node) => format!("{pod} is nominated for {node}"),
+        RetryResult::Pending => format!("{pod} is still Pending"),
+        RetryResult::AtBreakpoint => format!("the cycle of {pod} stopped at a breakpoint"),
+        RetryResult::NotAttempted(error) => error.to_string(),
     }
 }
 

@@ -199,6 +199,7 @@ actions! {
 
     Explain "explain" [Global] hint 6 "explain" "Explain why the selected pod fits or does not fit each node";
     Fix "fix" [Global] hint 8 "fix" "Find fixes for the selected pod, each verified by simulation";
+    Edit "edit" [Global Overlay] hint 9 "edit" "Edit the selected object in $EDITOR, and retry on a new branch";
     Describe "describe" [Global] "Describe the selected item";
     Yaml "yaml" [Global] hint 15 "yaml" "Show the selected object as YAML";
     CopyName "copy" [Global] "Copy the name of the selected item";

@@ -16,6 +16,7 @@ mod complete;
 mod console;
 mod controllers;
 mod edit;
+mod editor;
 mod error;
 mod fault;
 mod former;
@@ -44,6 +45,7 @@ enum Arg {
     Pod,
     Node,
     Kind,
+    Editable,
     Theme,
     Speed,
     Taint,
@@ -144,6 +146,8 @@ pub const COMMANDS: &[CommandInfo] = commands! {
     "advance" "[DURATION]" [Duration] "Advance simulated time, by default to the next timer" => history::advance;
     "add-pod" "[FILE | NAME cpu=.. memory=.. priority=.. count=..]" [] "Add a pod" => edit::add_pod;
     "add-node" "NAME cpu=.. memory=.. zone=.." [] "Add a node" => edit::add_node;
+    "edit" "[config | workload [POD] | KIND [NS/]NAME]" [Editable]
+        "Edit a pod, workload, node or the configuration in $EDITOR, and retry on a new branch" => editor::edit;
     "apply" "FILE" [File] "Add the objects of a manifest"
         => |call| Ok(ParsedCommand::LoadFile(FileKind::Manifest, call.text()?));
     "delete" "[pod NS/NAME | node NAME | KIND NS/NAME]" [Kind]

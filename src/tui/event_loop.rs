@@ -6,21 +6,25 @@
 
 #![expect(clippy::disallowed_methods, reason = "the loop owns its clock")]
 
+use std::io::Write as _;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use crossterm::event::Event;
 
+use schedscope_sandbox::edit::EditTarget;
 use schedscope_session::{Command, NoticeLevel, SessionHandle};
 
 use crate::exit::{ExitReason, TuiError};
 use crate::log_lines::LogRing;
+use crate::panes::Subject;
 use crate::prepared::JobPriority;
 use crate::settings::SettingsSource;
 use crate::shell::{Effect, Shell};
 use crate::signals::{Signal, Signals};
 use crate::terminal::Terminal;
 
+pub(crate) mod editor;
 pub(crate) mod files;
 pub(crate) mod frame_limiter;
 pub(crate) mod input;
@@ -29,6 +33,7 @@ mod settings_watch;
 pub(crate) mod wait;
 pub(crate) mod workers;
 
+use editor::{Editor, Unapplied};
 use frame_limiter::FrameLimiter;
 use input::TerminalInput;
 use settings_watch::SettingsWatch;
@@ -73,6 +78,7 @@ pub async fn run(
         limiter: FrameLimiter::new(FRAME_INTERVAL, Instant::now()),
         is_session_alive: true,
         is_dirty: true,
+        edit: None,
         exit_reason: None,
     };
     console.run().await
@@ -92,6 +98,8 @@ struct Console {
     limiter: FrameLimiter,
     is_session_alive: bool,
     is_dirty: bool,
+    /// What the user has requested to edit.
+    edit: Option<EditTarget>,
     exit_reason: Option<ExitReason>,
 }
 
@@ -128,6 +136,9 @@ impl Console {
             self.is_dirty |= self.shell.set_now(self.started.elapsed());
             self.handle(reason)?;
             self.drain().await?;
+            if let Some(target) = self.edit.take() {
+                self.run_editor(target).await?;
+            }
             if self.watch.take_due(Instant::now()) {
                 self.read_settings();
             }
@@ -162,7 +173,7 @@ impl Console {
 
     /// Handles all ready events without blocking.
     async fn drain(&mut self) -> Result<(), TuiError> {
-        while self.exit_reason.is_none() {
+        while self.exit_reason.is_none() && self.edit.is_none() {
             if let Some(signal) = ready(self.signals.next()).await {
                 self.handle(WakeReason::Signal(signal))?;
             } else if let Some(event) = ready(self.input.next()).await {
@@ -265,6 +276,7 @@ impl Console {
                 Ok(edit) => self.send(edit.into()),
                 Err(error) => self.shell.notify(NoticeLevel::Error, error.to_string()),
             },
+            Effect::Edit(target) => self.edit = Some(target),
             Effect::Copy(text) => self.terminal.copy(&text)?,
             Effect::Mouse(is_on) => self.terminal.set_mouse(is_on)?,
             Effect::Redraw => self.terminal.invalidate(),
@@ -278,6 +290,41 @@ impl Console {
         if !self.session.send(command) {
             self.shell.notify(NoticeLevel::Error, SESSION_ENDED);
         }
+    }
+
+    /// Hands the terminal to the user's editor.
+    async fn run_editor(&mut self, target: EditTarget) -> Result<(), TuiError> {
+        self.is_dirty = true;
+        let selected = self.shell.selected().and_then(Subject::pod).cloned();
+        let result = match Editor::open(&self.session, target, selected).await {
+            Ok(editor) => {
+                let edit = async {
+                    let result = editor.run(&self.session, &mut self.signals).await;
+                    // The main screen keeps the name of the file after the console has exited.
+                    if let Some(unapplied) = result.as_ref().err().filter(|it| it.kept.is_some()) {
+                        let _ = writeln!(std::io::stderr(), "{unapplied}");
+                    }
+                    result
+                };
+                let (result, reacquired) = self.input.release_during(&mut self.terminal, edit).await;
+                self.exit_reason = result.as_ref().err().and_then(Unapplied::signal).map(ExitReason::Signal);
+                if self.exit_reason.is_none() {
+                    reacquired?;
+                }
+                result
+            }
+            Err(error) => Err(error.into()),
+        };
+        self.shell.set_now(self.started.elapsed());
+        match result {
+            Ok(Some(pod)) => self.shell.show_cycle_of(pod),
+            Ok(None) => {}
+            Err(unapplied) if unapplied.is_canceled() => {
+                self.shell.notify(NoticeLevel::Info, unapplied.to_string())
+            }
+            Err(unapplied) => self.shell.report_error("edit", unapplied.to_string()),
+        }
+        Ok(())
     }
 
     fn suspend(&mut self) -> Result<(), TuiError> {

@@ -160,6 +160,15 @@ fn applies(action: Action, footer: &Footer<'_>, cx: &ChromeCx<'_>) -> bool {
             // Finding a pod in the queues is proportional to their size, unlike this lookup.
             view.scheduler.pods.get(pod).is_some_and(|pod| !pod.is_assigned())
         }),
+        Action::Edit => {
+            footer.overlay_hints.is_none()
+                && cx.session_role.is_none()
+                && can_control
+                && matches!(
+                    footer.selected,
+                    Some(Subject::Pod(_) | Subject::Node(_) | Subject::Evaluation(..))
+                )
+        }
         Action::Yaml => {
             matches!(footer.selected, Some(Subject::Pod(_) | Subject::Node(_) | Subject::Object(..)))
         }

@@ -13,17 +13,19 @@ use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, BufReader, Lines, Stdin
 use schedscope_analysis::explain::cycle_status_line;
 use schedscope_api::Kind;
 use schedscope_debugger::breakpoints::DebugCommand;
+use schedscope_sandbox::edit::EditTarget;
 use schedscope_sandbox::job::JobProgress;
 use schedscope_session::{Command, RunState, SessionHandle, SessionView, WhatIfStatus};
 
 use crate::action::{Action, Context};
 use crate::commands::command_names;
+use crate::event_loop::editor::Editor;
 use crate::event_loop::files;
 use crate::exit::{ExitReason, TuiError};
 use crate::log_lines::LogRing;
-use crate::panes::PaneId;
 use crate::panes::log::outcome_text;
 use crate::panes::predicted::decision_in;
+use crate::panes::{PaneId, Subject};
 use crate::shell::{Effect, ExpectedInput, Shell, pane_named};
 use crate::signals::{Signal, Signals};
 use crate::suggest::nearest;
@@ -221,11 +223,31 @@ impl Plain {
                 Ok(edit) => return self.send(edit.into()).await,
                 Err(error) => print(&error.to_string())?,
             },
+            Effect::Edit(target) => return self.edit(target).await,
             Effect::Copy(text) => print(&text)?,
             Effect::Quit => return Ok(Some(ExitReason::Quit)),
             Effect::Mouse(_) | Effect::Redraw | Effect::Suspend => {}
         }
         Ok(None)
+    }
+
+    /// Runs the user's editor, and waits until the session shows the result.
+    async fn edit(&mut self, target: EditTarget) -> Result<Option<ExitReason>, TuiError> {
+        let selected = self.shell.selected().and_then(Subject::pod).cloned();
+        let result = match Editor::open(&self.session, target, selected).await {
+            Ok(editor) => editor.run(&self.session, &mut self.signals).await,
+            Err(error) => Err(error.into()),
+        };
+        match result {
+            Ok(Some(pod)) => self.shell.select(Subject::Pod(pod)),
+            Ok(None) => {}
+            Err(unapplied) => {
+                print(&unapplied.to_string())?;
+                return Ok(unapplied.signal().map(ExitReason::Signal));
+            }
+        }
+        let n_sent = self.session.n_sent();
+        self.wait_until(|view| view.n_processed >= n_sent).await
     }
 
     /// Sends a command to the session and waits until it is complete.

@@ -19,7 +19,7 @@ use schedscope_analysis::explain::{PodLocation, locate_pod};
 use schedscope_api::NamespacedName;
 use schedscope_debugger::Step;
 use schedscope_debugger::inspect::Inspect;
-use schedscope_sandbox::edit::Edit;
+use schedscope_sandbox::edit::{Edit, EditTarget};
 use schedscope_sandbox::job::JobProgress;
 use schedscope_session::{
     AnalysisCommand, Command, LiveCommand, NoticeLevel, RunCommand, RunState, SessionView,
@@ -89,6 +89,8 @@ pub enum Effect {
     Session(Command),
     /// Read the file at this path and apply it to the session.
     LoadFile(FileKind, String),
+    /// Open this in the user's editor, and apply the result on a new branch.
+    Edit(EditTarget),
     /// Copy text to the clipboard.
     Copy(String),
     /// Enable or disable mouse capture.
@@ -238,6 +240,22 @@ impl Shell {
     /// Shows a temporary notice in the footer.
     pub fn notify(&mut self, level: NoticeLevel, text: impl Into<String>) {
         self.model.notify(level, text.into());
+    }
+
+    /// Shows an error in the footer, or in a dialog with this title if it has several lines.
+    pub(crate) fn report_error(&mut self, title: &str, text: String) {
+        if text.contains('\n') {
+            self.overlays.open_message(title, text);
+        } else {
+            self.notify(NoticeLevel::Error, text);
+        }
+    }
+
+    /// Shows the cycle that the session has just run for a pod.
+    pub(crate) fn show_cycle_of(&mut self, pod: NamespacedName) {
+        self.workspace.arrangement.is_zoomed = false;
+        self.go_to_pane(PaneId::Cycle);
+        self.select(Subject::Pod(pod));
     }
 
     /// Loads the command history of earlier runs, oldest first.
@@ -547,8 +565,7 @@ impl Shell {
         let cx = CommandCx { view: &self.model.view, selected, themes: &self.model.appearance.themes };
         let command = match commands::parse(line, &cx).map_err(|error| error.to_string()) {
             Ok(command) => command,
-            Err(text) if text.contains('\n') => return self.overlays.open_message("command failed", text),
-            Err(text) => return self.notify(NoticeLevel::Error, text),
+            Err(text) => return self.report_error("command failed", text),
         };
         match command {
             ParsedCommand::Action(action) => self.dispatch(action),
@@ -564,6 +581,7 @@ impl Shell {
                 self.send(LiveCommand::PreflightCheck);
             }
             ParsedCommand::LoadFile(kind, path) => self.effects.push(Effect::LoadFile(kind, path)),
+            ParsedCommand::Edit(target) => self.effects.push(Effect::Edit(target)),
             ParsedCommand::Open(subject) => self.open_details(subject),
             ParsedCommand::Show(id) => self.go_to_pane(id),
             ParsedCommand::Theme(name) => self.use_theme(&name),

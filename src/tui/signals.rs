@@ -26,3 +26,13 @@ pub enum Signal {
     /// The terminal was resized, possibly only temporarily.
     Resized,
 }
+
+/// How a child process that had the terminal ended.
+#[cfg_attr(windows, expect(dead_code, reason = "Windows ends the child together with its console"))]
+#[derive(Clone, Copy, Debug)]
+pub enum ForegroundChild {
+    /// The child exited.
+    Exited(std::process::ExitStatus),
+    /// This process must exit because of this signal number. The child has been sent SIGTERM.
+    Terminated(i32),
+}

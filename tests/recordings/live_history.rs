@@ -13,7 +13,7 @@ use schedscope::debugger::search::SeekTo;
 use schedscope::framework::runtime::build_profiles;
 use schedscope::plugins::registry::in_tree_registry;
 use schedscope::recording::{Header, MarkKind, Masking};
-use schedscope::sandbox::edit::Edit;
+use schedscope::sandbox::edit::{Edit, EditTarget};
 use schedscope::sandbox::job::JobHandle;
 use schedscope::sandbox::store::SandboxApi;
 use schedscope::scheduler::SchedulerOptions;
@@ -21,7 +21,8 @@ use schedscope::scheduler::input;
 use schedscope::scheduler::view::View;
 use schedscope::session::live::history::{HistoryCommand, HistoryHandle, HistoryView};
 use schedscope::session::{
-    AnalysisCommand, BackTo, Command, NavigateCommand, RecordCommand, RecordTo, RecordingControl, RunCommand,
+    AnalysisCommand, BackTo, Command, EditorCommand, NavigateCommand, RecordCommand, RecordTo,
+    RecordingControl, Responder, RunCommand,
 };
 use schedscope::testkit::sandboxes::{START, api_of, node, pod};
 
@@ -237,6 +238,28 @@ fn a_fork_is_a_paused_sandbox_with_its_own_cluster() {
     assert_eq!(back.shown.as_ref().unwrap().scheduler.counts.nodes, 3);
     assert_eq!(back.branches.len(), 2);
     assert_eq!(back.branches[0].change, "the live cluster");
+}
+
+#[test]
+fn editing_a_live_pod_as_text_forks_only_when_the_text_is_applied() {
+    let mut cluster = Cluster::new(&(node("a", "2") + &pod("one", "64", "", "")), 1 << 20);
+    cluster.step();
+    let live = cluster.engine.scheduler().digest();
+    let target = EditTarget::Pod(NamespacedName::new("default", "one"));
+    let (responder, mut opened) = Responder::channel();
+    let view = cluster.send(EditorCommand::Open(target.clone(), responder));
+    assert!(view.shown.is_none() && view.branches.is_empty());
+    let text = opened.try_recv().unwrap().unwrap().yaml.replace("64", "1");
+    let view = cluster.send(EditorCommand::Apply {
+        target,
+        text,
+        selected: None,
+        responder: Responder::channel().0,
+    });
+    assert!(view.is_fork);
+    assert!(notice(&view).starts_with("one is bound to a; branch 1"), "{}", notice(&view));
+    assert_eq!(cluster.engine.scheduler().digest(), live);
+    assert_eq!(cluster.engine.take_cluster_effects().count(), 0);
 }
 
 #[test]

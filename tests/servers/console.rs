@@ -74,3 +74,15 @@ fn input_that_arrives_together_with_the_handshake_is_processed() {
     let mut frames = std::iter::repeat_with(|| read_frame(&mut console)).take(100);
     assert_eq!(frames.find(|(kind, _)| *kind == FrameKind::End), Some((FrameKind::End, String::new())));
 }
+
+#[test]
+fn attached_console_cannot_open_an_editor_on_the_server() {
+    let scheduler = Scheduler::start(1024);
+    let keys = ":edit config".chars().map(KeyCode::Char).chain([KeyCode::Enter]);
+    let input: String =
+        keys.map(|key| serde_json::to_string(&Event::Key(key.into())).unwrap() + "\n").collect();
+    let mut console = attach(&scheduler.console_socket(), &input);
+    // A frame has only the cells that have changed, so it may omit spaces.
+    let mut frames = std::iter::repeat_with(|| read_frame(&mut console)).take(100);
+    assert!(frames.any(|(_, text)| text.contains("attached") && text.contains("editor:")));
+}

@@ -4,6 +4,7 @@
 
 mod colors;
 mod common_tasks;
+mod editor;
 mod exit;
 pub mod hostile;
 mod idle;

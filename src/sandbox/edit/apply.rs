@@ -5,7 +5,8 @@ use schedscope_api::manifest::Source;
 use schedscope_api::workloads::WorkloadKind;
 
 use super::{
-    DrainMode, Edit, EditError, EditOutcome, WorkloadSelector, cluster, kubectl, new_node, restart, scheduler,
+    DrainMode, Edit, EditError, EditOutcome, EditTarget, WorkloadSelector, cluster, kubectl, new_node,
+    replace, restart, scheduler,
 };
 use crate::controllers::Controllers;
 use crate::controllers::manager::workloads;
@@ -35,6 +36,14 @@ fn dispatch(sandbox: &mut Sandbox, edit: &Edit) -> Result<EditOutcome, EditError
                 return Err(EditError::NoObjects(source.clone()));
             }
             sandbox.apply_manifest(loaded).map(EditOutcome::Applied)
+        }
+        Edit::Replace { target: EditTarget::Configuration, text } => {
+            restart::with_edited_configuration(sandbox, replace::SOURCE, text)
+        }
+        Edit::Replace { target, text } => {
+            let loaded =
+                sandbox.load_manifest(&Source { name: replace::SOURCE.to_owned(), text: text.clone() })?;
+            replace::apply(&mut sandbox.controllers, &mut sandbox.api, target, &loaded, now)
         }
         Edit::DeletePod(key) => {
             controllers.on_deleted(key, api, now);

@@ -37,7 +37,7 @@ pub(super) fn apply_objects(
     for (_, object) in in_creation_order(objects) {
         let (kind, key) = (object.kind(), object.key());
         let label = format!("{}/{}", object.kind().as_str().to_lowercase(), object.key().name);
-        match api.apply(object, now) {
+        match super::recreate::apply(api, object, now) {
             Ok(result) if !reported_elsewhere.contains(&label) => summary.add(&label, result),
             Ok(_) => {}
             Err(error @ ApiError::Forbidden { .. }) if api.objects().get(kind, &key).is_none() => {

@@ -6,6 +6,7 @@
 pub(crate) mod apply;
 mod apply_patch;
 pub mod cluster;
+mod editable;
 pub mod kubectl;
 pub(crate) mod manifest;
 pub(crate) mod new_node;
@@ -13,8 +14,11 @@ mod node_selection;
 mod outcome;
 pub mod parse;
 pub mod patch;
+mod recreate;
+mod replace;
 mod restart;
 pub mod scheduler;
+mod target;
 
 use std::fmt;
 
@@ -24,8 +28,10 @@ use schedscope_scheduler::config::Preset;
 
 use crate::controllers::manager::ControllerKind;
 use crate::faults::FaultChange;
+pub use editable::{EditNote, EditableManifest};
 pub use node_selection::NodeSelection;
 pub use outcome::{ApplySummary, EditError, EditOutcome};
+pub use target::EditTarget;
 
 /// A change to a sandbox. `Display` formats it in the imperative, such as `drain node-1`.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -35,6 +41,13 @@ pub enum Edit {
         /// Origin of the text, such as a file name.
         source: String,
         /// YAML or JSON.
+        text: String,
+    },
+    /// Replaces an object or the configuration with an edited [`EditableManifest`], like `kubectl edit`.
+    Replace {
+        /// What was edited.
+        target: EditTarget,
+        /// The edited YAML.
         text: String,
     },
     /// Deletes a pod.
@@ -216,6 +229,7 @@ impl Edit {
         let object = |kind: &str, key: &NamespacedName| format!("{} {key}", kind.to_lowercase());
         match self {
             Self::Apply { source, .. } => ("apply", source.clone()),
+            Self::Replace { target, .. } => ("edit", target.to_string()),
             Self::DeletePod(pod) => ("delete", format!("pod {pod}")),
             Self::Delete { kind, key } => ("delete", object(kind.as_str(), key)),
             Self::DeleteNode(node) => ("delete", format!("node {node}")),

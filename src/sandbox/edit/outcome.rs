@@ -10,6 +10,7 @@ use schedscope_api::{Duration, NamespacedName, Str};
 use schedscope_scheduler::ReconfigureError;
 use schedscope_scheduler::config::{AddProfileError, ImportError};
 
+use super::target::EditTarget;
 use super::{WorkloadSelector, on_or_off};
 use crate::controllers::manager::{ControllerKind, ControllerSettings, UnknownController};
 use crate::faults::Fault;
@@ -29,6 +30,8 @@ pub enum EditOutcome {
     Updated(&'static str, Str, &'static str),
     /// A workload such as `deployment/web` was updated, with the operation that kubectl prints.
     WorkloadUpdated(String, &'static str),
+    /// An edited text describes the object as it is.
+    Unchanged,
     /// The pod was deleted or is terminating.
     PodDeleted(NamespacedName),
     /// The object with this kind and name was deleted.
@@ -110,6 +113,7 @@ impl fmt::Display for EditOutcome {
             Self::Applied(summary) => summary.fmt(f),
             Self::Updated(kind, name, operation) => write!(f, "{}/{name} {operation}", kind.to_lowercase()),
             Self::WorkloadUpdated(workload, operation) => write!(f, "{workload} {operation}"),
+            Self::Unchanged => f.write_str("no changes made"),
             Self::PodDeleted(key) => write!(f, "pod {:?} deleted from {} namespace", key.name, key.namespace),
             Self::Deleted(kind, name) => write!(f, "{} {name:?} deleted", kind.to_lowercase()),
             Self::Terminating(kind, name) => write!(f, "{} {name:?} is being deleted", kind.to_lowercase()),
@@ -250,6 +254,27 @@ pub enum EditError {
     /// A patch does not apply to its object, for this reason.
     #[error("invalid patch: {0}")]
     InvalidPatch(String),
+    /// An edited text has a field that the Kubernetes API does not have.
+    #[error("line {line}: unknown field {path}{}", suggestion.as_ref().map(|it| format!(" (did you mean {it}?)")).unwrap_or_default())]
+    UnknownField {
+        /// The 1-based line number.
+        line: usize,
+        /// The field path.
+        path: String,
+        /// The name or path of the field that was probably meant.
+        suggestion: Option<String>,
+    },
+    /// An edited text does not contain exactly the object that was opened.
+    #[error(
+        "the file must contain only {0}: its kind, name and namespace cannot change (:apply FILE adds objects)"
+    )]
+    IdentityChanged(EditTarget),
+    /// The scheduler cannot restart with its own configuration.
+    #[error("a configuration with extenders cannot be edited while a session runs: start one with --config")]
+    ConfigurationHasExtenders,
+    /// An object cannot be written as YAML, for this reason.
+    #[error("cannot write the object as YAML: {0}")]
+    NotSerializable(String),
     /// An eviction was rejected.
     #[error(transparent)]
     Eviction(#[from] crate::store::eviction::EvictionError),

@@ -27,6 +27,20 @@ pub(super) fn with_configuration(
     Ok(EditOutcome::Configured { source: source.to_owned(), warnings })
 }
 
+/// Like [`with_configuration`] for an edited copy of the current configuration, whose approximate profiles remain
+/// approximate.
+pub(super) fn with_edited_configuration(
+    sandbox: &mut Sandbox,
+    source: &str,
+    text: &str,
+) -> Result<EditOutcome, EditError> {
+    let mut approximations = sandbox.inventory().approximations.clone();
+    let outcome = with_configuration(sandbox, source, text)?;
+    approximations.retain(|name, _| sandbox.scheduler().profiles().any(|it| *it.profile_name == **name));
+    sandbox.inventory_mut().approximations = approximations;
+    Ok(outcome)
+}
+
 /// Restarts the scheduler with a preset as the profile of `default-scheduler`.
 pub(super) fn with_preset(sandbox: &mut Sandbox, preset: Preset) -> Result<EditOutcome, EditError> {
     let gates = sandbox.scheduler().gates();

@@ -38,6 +38,8 @@ pub enum Applied {
     Created,
     /// The object was updated.
     Configured,
+    /// The object was deleted and created again.
+    Replaced,
     /// The object already matched.
     Unchanged,
     /// The object is a pod in a terminal phase and is not stored.
@@ -50,6 +52,7 @@ impl Applied {
         match self {
             Self::Created => "created",
             Self::Configured => "configured",
+            Self::Replaced => "replaced",
             Self::Unchanged => "unchanged",
             Self::Ended => "ended",
         }

@@ -447,7 +447,13 @@ impl Backend for LiveBackend {
                 self.forward(HistoryCommand::Session(seek.into()))
             }
 
-            (command @ (Command::Navigate(_) | Command::Analyze(_) | Command::StepPod(..)), _)
+            (
+                command @ (Command::Navigate(_)
+                | Command::Editor(_)
+                | Command::Analyze(_)
+                | Command::StepPod(..)),
+                _,
+            )
             | (command, Displayed::Past | Displayed::Fork) => self.forward(HistoryCommand::Session(command)),
         }
     }

@@ -3,6 +3,7 @@
 mod analyses;
 mod navigation;
 mod playback;
+mod retry;
 mod what_if;
 
 use std::sync::Arc;
@@ -328,6 +329,10 @@ impl SandboxBackend {
                 result
             }
             Command::Edit(edit) => self.edit(edit),
+            Command::Editor(command) => {
+                self.playback.pause();
+                Ok(retry::execute(&mut self.debugger, command))
+            }
             Command::Debug(command) => self.debug(command),
             Command::Record(command) => self.record(command),
             Command::Analyze(command) => self.analyze(command),

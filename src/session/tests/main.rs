@@ -3,6 +3,7 @@
 
 mod branches;
 mod breakpoints;
+mod editor;
 mod faults;
 mod helpers;
 mod jobs;

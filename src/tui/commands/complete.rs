@@ -15,7 +15,7 @@ use schedscope_scheduler::trace::Phase;
 use schedscope_scheduler::view::View;
 
 use super::{
-    Arg, COMMANDS, CommandCx, CommandInfo, Setting, analysis, controllers, former, implementation,
+    Arg, COMMANDS, CommandCx, CommandInfo, Setting, analysis, controllers, editor, former, implementation,
     resolve_alias,
 };
 use crate::action::Action;
@@ -98,8 +98,9 @@ fn complete_argument(info: &CommandInfo, rest: &str, cx: &CommandCx<'_>) -> Vec<
     let given: Vec<&str> = previous.split_whitespace().collect();
     let n_previous = given.len();
     let kind = match (info.name, n_previous, previous) {
-        ("delete" | "changed" | "describe", 1, "pod") => Some(Arg::Pod),
-        ("delete" | "changed" | "describe", 1, "node") => Some(Arg::Node),
+        ("delete" | "changed" | "describe" | "edit", 1, "pod") | ("edit", 1, "workload") => Some(Arg::Pod),
+        ("delete" | "changed" | "describe" | "edit", 1, "node") => Some(Arg::Node),
+        ("edit", 1, _) => Some(Arg::Editable),
         ("delete" | "changed", 1.., _) => None,
         ("break" | "watch" | "run-to" | "run-back-to", ..) => Some(Arg::Condition),
         ("whatif", 1, "drain" | "remove" | "cordon" | "uncordon" | "taint" | "label" | "down" | "up") => {
@@ -138,7 +139,10 @@ fn complete_argument(info: &CommandInfo, rest: &str, cx: &CommandCx<'_>) -> Vec<
             arguments: "",
             description: "",
             action: Action::parse(&format!("{prefix} {word}")),
-            is_complete: is_last && !is_template(kind) && !word.ends_with('/'),
+            is_complete: match (kind, n_previous) {
+                (Arg::Editable, 0) => matches!(word.as_str(), "config" | "workload"),
+                _ => is_last && !is_template(kind) && !word.ends_with('/'),
+            },
         })
         .collect()
 }
@@ -172,6 +176,9 @@ fn words(command: &str, kind: Arg, previous: &[&str], typed: &str, cx: &CommandC
                 .filter(|_| matches!(command, "delete" | "describe"))
                 .map(|kind| kind.as_str().to_lowercase());
             ["pod", "node"].map(str::to_owned).into_iter().chain(others).collect()
+        }
+        Arg::Editable => {
+            previous.first().map_or_else(editor::kinds, |kind| editor::workload_names(kind, cx.view))
         }
         Arg::Duration => owned(&["1s", "10s", "1m", "5m", "1h"]),
         Arg::Branch => (0..cx.view.position.n_branches).map(|branch| branch.to_string()).collect(),

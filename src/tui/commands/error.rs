@@ -64,6 +64,8 @@ pub enum CommandLineError {
     EmptySelection,
     #[error("no pod or node is selected")]
     SelectionNotDeletable,
+    #[error("select a pod or a node, or use :edit config or :edit KIND NAME")]
+    SelectionNotEditable,
     #[error("pod {0} not found")]
     PodNotFound(NamespacedName),
     #[error("there is no node {0}")]

@@ -2,6 +2,7 @@
 
 use std::fmt;
 
+use schedscope_sandbox::edit::EditTarget;
 use schedscope_session::Command;
 
 use crate::action::Action;
@@ -35,6 +36,8 @@ pub enum ParsedCommand {
     },
     /// Reads the file at this path and applies it to the session.
     LoadFile(FileKind, String),
+    /// Opens the user's editor.
+    Edit(EditTarget),
     /// Changes the theme.
     Theme(String),
     /// Changes a setting until the console exits.

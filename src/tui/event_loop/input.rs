@@ -44,6 +44,18 @@ impl TerminalInput {
         if terminal.record_sigcont() { self.restart_around(|| terminal.reacquire()) } else { Ok(()) }
     }
 
+    /// Releases the terminal while `work` runs.
+    pub(crate) async fn release_during<T>(
+        &mut self,
+        terminal: &mut Terminal,
+        work: impl Future<Output = T>,
+    ) -> (T, Result<(), TuiError>) {
+        self.0 = None;
+        crate::terminal::restore();
+        let output = work.await;
+        (output, self.restart_around(|| terminal.reacquire()))
+    }
+
     fn restart_around(&mut self, f: impl FnOnce() -> Result<(), TuiError>) -> Result<(), TuiError> {
         self.0 = None;
         f()?;

@@ -9,6 +9,7 @@ use schedscope_api::NamespacedName;
 use schedscope_api::workloads::WorkloadKind;
 use schedscope_sandbox::controllers::ControllerEvent;
 use schedscope_sandbox::controllers::manager::{ControllersView, WorkloadRow};
+use schedscope_sandbox::edit::EditTarget;
 use schedscope_session::SessionView;
 
 use super::{Overlay, OverlayCx, OverlayOutcome, dialog, put_hints, put_wrapped, visible_rows};
@@ -95,6 +96,9 @@ impl Overlay for WorkloadsOverlay {
                 self.pods = Cursor::default();
                 OverlayOutcome::Changed
             }
+            (Action::Edit, Some((kind, key))) => {
+                OverlayOutcome::Command(format!("edit {}", EditTarget::workload(kind, key)))
+            }
             _ if self.cursor.handle(action, key_at) => OverlayOutcome::Changed,
             _ => OverlayOutcome::Ignored,
         }
@@ -109,7 +113,7 @@ impl Overlay for WorkloadsOverlay {
             let controller_events = controller_events_of(cx.view, row);
             let n_lines =
                 row.pods.len().max(2) + controller_events.len() + usize::from(!controller_events.is_empty());
-            let body = frame(screen, buf, &title, n_lines, width, "go to the pod", cx);
+            let body = frame(screen, buf, &title, n_lines, width, &[(Action::Accept, "go to the pod")], cx);
             let body = put_events(body, buf, &controller_events, cx);
             if row.pods.is_empty() {
                 put_wrapped(body, buf, "It has no pods.", 0, Role::Muted, cx);
@@ -125,7 +129,8 @@ impl Overlay for WorkloadsOverlay {
         let footer = footer(cx.view, cx.glyphs.dot);
         let title = format!("workloads {} {}", cx.glyphs.dot, rows.len());
         let n_lines = rows.len().max(2) + 2 + footer.len();
-        let body = frame(screen, buf, &title, n_lines, width, "show its pods", cx);
+        let hints = [(Action::Accept, "show its pods"), (Action::Edit, "edit")];
+        let body = frame(screen, buf, &title, n_lines, width, &hints, cx);
         if body.height < 2 {
             return;
         }
@@ -207,14 +212,14 @@ fn frame(
     title: &str,
     n_lines: usize,
     width: u16,
-    accept: &'static str,
+    actions: &[(Action, &'static str)],
     cx: &OverlayCx<'_>,
 ) -> Rect {
     let n_lines = u16::try_from(n_lines).unwrap_or(u16::MAX);
     let title = Line::from(text::clean(title).into_owned());
     let inner = dialog(screen, (width + 2, n_lines.saturating_add(2)), 30, &title, buf, cx);
     let hints = Rect { y: inner.bottom().saturating_sub(1), height: inner.height.min(1), ..inner };
-    put_hints(hints, buf, &[(Action::Accept, accept), (Action::Close, "close")], CONTEXTS, cx);
+    put_hints(hints, buf, &[actions, &[(Action::Close, "close")]].concat(), CONTEXTS, cx);
     Rect { height: inner.height.saturating_sub(2), ..inner }
 }
 

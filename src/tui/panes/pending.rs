@@ -324,10 +324,17 @@ impl Pane for PendingPane {
             (Action::Open, Some(pod)) => Outcome::open(Some(Subject::Pod(pod))),
             (Action::StepCycle, Some(pod)) => Outcome::Request(Request::StepPod(pod, Step::Cycle)),
             (Action::StepPhase, Some(pod)) => Outcome::Request(Request::StepPod(pod, Step::Phase)),
+            (Action::Edit, Some(_)) => Outcome::Request(Request::Command("edit workload".to_owned())),
             // The shell would apply these to another pod.
-            (Action::Open | Action::StepCycle | Action::StepPhase | Action::Explain | Action::Fix, None) => {
-                self.no_pod()
-            }
+            (
+                Action::Open
+                | Action::StepCycle
+                | Action::StepPhase
+                | Action::Edit
+                | Action::Explain
+                | Action::Fix,
+                None,
+            ) => self.no_pod(),
             _ => {
                 let rows = self.matching.as_deref().unwrap_or_default();
                 Outcome::changed_if(self.cursor.handle(action, |at| rows[at].key.clone()))

@@ -473,6 +473,11 @@ impl<'a> Console<'a> {
             Effect::LoadFile(..) => {
                 self.shell.notify(NoticeLevel::Error, "files cannot be read over the socket");
             }
+            // An editor would give the client a shell on the server.
+            Effect::Edit(_) => {
+                let text = "an attached console cannot open an editor: use schedscope live";
+                self.shell.notify(NoticeLevel::Error, text);
+            }
             Effect::Copy(text) => execute!(self.output, CopyToClipboard::to_clipboard_from(text))?,
             Effect::Redraw => {
                 let area = self.terminal.get_frame().area();

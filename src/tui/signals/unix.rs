@@ -3,18 +3,21 @@
 use std::io;
 use std::io::Read as _;
 use std::os::unix::net::UnixStream;
+use std::process::Command;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::mpsc;
 use std::sync::{Arc, LazyLock};
 use std::thread;
 use std::time::Duration;
 
-use signal_hook::consts::{SIGHUP, SIGINT, SIGQUIT, SIGTERM};
-use signal_hook::flag;
+use rustix::process::{Pid, kill_process};
+use rustix::termios::{OptionalActions, tcgetattr, tcsetattr};
+use signal_hook::consts::{SIGCONT, SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGTSTP};
 use signal_hook::low_level::pipe;
+use signal_hook::{SigId, flag};
 use tokio::signal::unix::{Signal as Stream, SignalKind, signal};
 
-use super::Signal;
+use super::{ForegroundChild, Signal};
 use crate::terminal;
 
 /// Timeout for the event loop to handle a termination signal, and then again for restoring the terminal.
@@ -52,14 +55,14 @@ pub struct Signals {
     stop: Stream,
     cont: Stream,
     resized: Stream,
+    watchdog: Watchdog,
 }
 
 impl Signals {
     /// Installs the signal handlers. Requires a tokio runtime.
     pub fn new() -> io::Result<Self> {
-        use signal_hook::consts::{SIGCONT, SIGTSTP};
-        spawn_exit_watchdog()?;
         Ok(Self {
+            watchdog: Watchdog::start()?,
             terminate: signal(SignalKind::terminate())?,
             hangup: signal(SignalKind::hangup())?,
             interrupt: signal(SignalKind::interrupt())?,
@@ -82,16 +85,86 @@ impl Signals {
             _ = self.resized.recv() => Signal::Resized,
         }
     }
+
+    /// Runs a program that uses the terminal, and waits for it. The keyboard's signals reach both processes: ctrl-c
+    /// is left to the child, and ctrl-z stops both.
+    pub async fn run_in_foreground(&mut self, command: &mut Command) -> io::Result<ForegroundChild> {
+        let settings = tcgetattr(io::stdout()).ok();
+        self.watchdog.ignore_keyboard();
+        let result = self.wait_for_child(command).await;
+        self.watchdog.watch_keyboard()?;
+        // A child that was killed may have left the terminal in raw mode.
+        if let (Ok(ForegroundChild::Exited(_)), Some(settings)) = (&result, settings)
+            && wait_for_foreground()?
+        {
+            tcsetattr(io::stdout(), OptionalActions::Now, &settings)?;
+        }
+        result
+    }
+
+    async fn wait_for_child(&mut self, command: &mut Command) -> io::Result<ForegroundChild> {
+        let mut child = command.spawn()?;
+        let pid = Pid::from_child(&child);
+        let mut exit = tokio::task::spawn_blocking(move || child.wait());
+        let status = loop {
+            tokio::select! {
+                biased;
+                signal = self.next() => match signal {
+                    Signal::Terminate(SIGINT | SIGQUIT) | Signal::Continue | Signal::Resized => {}
+                    Signal::Stop => signal_hook::low_level::emulate_default_handler(SIGTSTP)?,
+                    Signal::Terminate(number) => {
+                        // This fails only if the child has already exited.
+                        let _ = kill_process(pid, rustix::process::Signal::TERM);
+                        return Ok(ForegroundChild::Terminated(number));
+                    }
+                },
+                status = &mut exit => break status??,
+            }
+        };
+        // Let the runtime deliver the signal that may have ended the child. New streams do not receive it.
+        tokio::task::yield_now().await;
+        (self.interrupt, self.quit) = (signal(SignalKind::interrupt())?, signal(SignalKind::quit())?);
+        Ok(ForegroundChild::Exited(status))
+    }
 }
 
-/// Starts a watchdog thread that exits the process if it is still running shortly after a termination
-/// signal.
-fn spawn_exit_watchdog() -> io::Result<()> {
-    let (mut receiver, sender) = UnixStream::pair()?;
-    for (number, value) in [(SIGHUP, 1), (SIGINT, 2), (SIGQUIT, 3), (SIGTERM, 15)] {
-        flag::register_usize(number, Arc::clone(&TERMINATION_SIGNAL), value)?;
-        pipe::register(number, sender.try_clone()?)?;
+/// A thread that exits the process if it is still running shortly after a termination signal.
+struct Watchdog {
+    sender: UnixStream,
+    /// The handlers of the signals that keys send.
+    keyboard: Vec<SigId>,
+}
+
+impl Watchdog {
+    fn start() -> io::Result<Self> {
+        let (receiver, sender) = UnixStream::pair()?;
+        let mut watchdog = Self { sender, keyboard: Vec::new() };
+        watchdog.watch(SIGHUP)?;
+        watchdog.watch(SIGTERM)?;
+        watchdog.watch_keyboard()?;
+        spawn_watchdog_thread(receiver)?;
+        Ok(watchdog)
     }
+
+    fn watch(&self, number: i32) -> io::Result<[SigId; 2]> {
+        let value = usize::try_from(number).unwrap_or_default();
+        let flag = flag::register_usize(number, Arc::clone(&TERMINATION_SIGNAL), value)?;
+        Ok([flag, pipe::register(number, self.sender.try_clone()?)?])
+    }
+
+    fn watch_keyboard(&mut self) -> io::Result<()> {
+        self.keyboard = [self.watch(SIGINT)?, self.watch(SIGQUIT)?].concat();
+        Ok(())
+    }
+
+    fn ignore_keyboard(&mut self) {
+        for id in self.keyboard.drain(..) {
+            signal_hook::low_level::unregister(id);
+        }
+    }
+}
+
+fn spawn_watchdog_thread(mut receiver: UnixStream) -> io::Result<()> {
     thread::Builder::new().name("signals".to_owned()).spawn(move || {
         if receiver.read_exact(&mut [0]).is_err() {
             return;

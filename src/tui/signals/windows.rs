@@ -1,11 +1,12 @@
 //! Windows console control events.
 
 use std::io;
+use std::process::Command;
 
 use signal_hook::consts::{SIGINT, SIGTERM};
 use tokio::signal::windows::{CtrlBreak, CtrlC, CtrlClose, ctrl_break, ctrl_c, ctrl_close};
 
-use super::Signal;
+use super::{ForegroundChild, Signal};
 
 /// The signals that the console handles.
 pub struct Signals {
@@ -18,6 +19,15 @@ impl Signals {
     /// Installs the signal handlers. Requires a tokio runtime.
     pub fn new() -> io::Result<Self> {
         Ok(Self { interrupt: ctrl_c()?, terminate: ctrl_break()?, close: ctrl_close()? })
+    }
+
+    /// Runs a program that uses the terminal, and waits for it. Ctrl-c is left to the child.
+    pub async fn run_in_foreground(&mut self, command: &mut Command) -> io::Result<ForegroundChild> {
+        let mut child = command.spawn()?;
+        let status = tokio::task::spawn_blocking(move || child.wait()).await??;
+        // A new stream does not receive earlier events.
+        self.interrupt = ctrl_c()?;
+        Ok(ForegroundChild::Exited(status))
     }
 
     /// Waits for the next signal.

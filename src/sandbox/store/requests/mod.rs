@@ -22,6 +22,7 @@ use super::resources::ResourceId;
 use super::unstructured::fields::{set_field, strip_server_metadata};
 use super::unstructured::{self, UpdateScope, array_at, is_owned_by, require, set_metadata, string_at};
 use patch::{PatchKind, patched};
+pub(crate) use pod_validation::is_valid_pod_update;
 pub use status::StatusError;
 
 /// A write request from a client.

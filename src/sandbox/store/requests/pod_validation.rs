@@ -2,9 +2,10 @@
 //!
 //! Follows `ValidatePodUpdate` in `pkg/apis/core/validation`.
 
-use serde_json::{Map, Value};
+use serde_json::{Map, Value, json};
 
 use schedscope_api::Str;
+use schedscope_api::objects::Pod;
 
 use crate::store::error::ApiError;
 use crate::store::unstructured::{array_at, string_at};
@@ -69,6 +70,14 @@ pub(super) fn check_update(name: &Str, old: &Value, new: &mut Value) -> Result<(
     let tolerations = array_at(new, "/spec/tolerations");
     let keeps_tolerations = array_at(old, "/spec/tolerations").iter().all(|old| tolerations.contains(old));
     if is_unchanged && keeps_tolerations { Ok(()) } else { Err(forbidden()) }
+}
+
+/// Whether an update may change the spec of `old` to that of `new`. Both must have their defaults.
+pub(crate) fn is_valid_pod_update(old: &Pod, new: &Pod) -> bool {
+    let written = json!({"spec": new.spec});
+    let mut completed = written.clone();
+    check_update(&old.metadata.name, &json!({"spec": old.spec}), &mut completed).is_ok()
+        && completed == written
 }
 
 /// Returns a pod spec without the fields that an update may change.

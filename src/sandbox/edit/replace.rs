@@ -1,0 +1,191 @@
+//! Replaces a pod, a workload or a node with its edited [`EditableManifest`](super::EditableManifest).
+//!
+//! Validation is strict, as in `kubectl edit`. Unlike there, a change to an immutable field of a pod or to the
+//! template of a Job recreates the object.
+
+use schedscope_api::label::{key_errors, value_errors};
+use schedscope_api::manifest::{FieldSuggestion, Loaded, WarningKind};
+use schedscope_api::objects::{Node, ObjectMeta, Pod};
+use schedscope_api::workloads::{ControllerObject, Workload, WorkloadKind};
+use schedscope_api::{NamespacedName, Object, Time};
+
+use super::editable::{
+    LAST_APPLIED, Original, editable_node, editable_pod, editable_workload, has_immutable_template,
+};
+use super::outcome::{EditError, EditOutcome};
+use super::recreate;
+use super::target::EditTarget;
+use crate::controllers::Controllers;
+use crate::controllers::manager::workloads;
+use crate::store::admission::default_pod;
+use crate::store::requests::is_valid_pod_update;
+use crate::store::{ApiError, Applied, SandboxApi};
+use crate::workloads::{WorkloadRef, Workloads};
+
+/// The name of the edited text in messages.
+pub(super) const SOURCE: &str = "the edited file";
+
+/// Replaces the target with the only object in `loaded`.
+pub(super) fn apply(
+    controllers: &mut Controllers,
+    api: &mut SandboxApi,
+    target: &EditTarget,
+    loaded: &Loaded,
+    now: Time,
+) -> Result<EditOutcome, EditError> {
+    check_fields(loaded)?;
+    // A failed edit must leave the old object in place.
+    let (mut new_controllers, mut new_api) = (controllers.clone(), api.clone());
+    let workloads = Workloads::new(controllers.workloads(), api);
+    let original = Original::find(target, api, workloads)?.filter(|_| loaded.report.documents == 1);
+    let outcome = match (original, loaded.objects.as_slice(), loaded.controller_objects.as_slice()) {
+        (Some(Original::Pod(old)), [Object::Pod(new)], []) if new.key() == old.key() => {
+            replace_pod(&mut new_api, old, Pod::clone(new), now)?
+        }
+        (Some(Original::Node(old)), [Object::Node(new)], []) if new.name() == old.name() => {
+            replace_node(&mut new_api, old, Node::clone(new), now)?
+        }
+        // A ReplicaSet or StatefulSet is also decoded as an object that the scheduler reads.
+        (
+            Some(Original::Workload(old)),
+            [] | [Object::ReplicaSet(_) | Object::StatefulSet(_)],
+            [ControllerObject::Workload(new)],
+        ) if (new.kind(), new.key()) == (old.workload.kind(), old.workload.key()) => {
+            let pods = workloads.pods(old.workload);
+            let pending = pods.iter().filter(|pod| !pod.is_assigned()).map(|pod| pod.key()).collect();
+            replace_workload(&mut new_controllers, &mut new_api, old, Workload::clone(new), pending, now)?
+        }
+        _ => return Err(EditError::IdentityChanged(target.clone())),
+    };
+    (*controllers, *api) = (new_controllers, new_api);
+    Ok(outcome)
+}
+
+/// Rejects invalid workloads and the fields that the Kubernetes API does not have.
+fn check_fields(loaded: &Loaded) -> Result<(), EditError> {
+    if loaded.controller_object_errors.total > 0 {
+        return Err(loaded.controller_object_errors.clone().into());
+    }
+    for warning in &loaded.report.warnings {
+        if let WarningKind::UnknownField { line, path, suggestion, .. } = &warning.kind {
+            let suggestion = suggestion.as_ref().map(|suggestion| match suggestion {
+                FieldSuggestion::Name(name) => (*name).to_owned(),
+                FieldSuggestion::Path(path) => path.clone(),
+            });
+            return Err(EditError::UnknownField { line: *line, path: path.clone(), suggestion });
+        }
+    }
+    Ok(())
+}
+
+/// Validates the new labels, and adds the metadata that the edited text omits.
+fn complete_metadata(new: &mut ObjectMeta, old: &ObjectMeta) -> Result<(), EditError> {
+    for (key, value) in new.labels.iter().filter(|(key, value)| old.labels.get(*key) != Some(*value)) {
+        if !key_errors(key).is_empty() {
+            return Err(EditError::InvalidKey(key.to_string()));
+        }
+        if !value_errors(value).is_empty() {
+            return Err(EditError::InvalidValue(value.to_string()));
+        }
+    }
+    let ObjectMeta { labels, mut annotations, owner_references, finalizers, .. } = std::mem::take(new);
+    annotations.extend(old.annotations.get(LAST_APPLIED).map(|value| (LAST_APPLIED.into(), value.clone())));
+    *new = ObjectMeta { labels, annotations, ..old.clone() };
+    if !owner_references.is_empty() {
+        new.owner_references = owner_references;
+    }
+    if !finalizers.is_empty() {
+        new.finalizers = finalizers;
+    }
+    Ok(())
+}
+
+fn replace_pod(api: &mut SandboxApi, old: &Pod, mut new: Pod, now: Time) -> Result<EditOutcome, EditError> {
+    let (name, shown) = (old.metadata.name.clone(), editable_pod(old));
+    if new == shown {
+        return Ok(EditOutcome::Unchanged);
+    }
+    if new.spec.containers.is_empty() && !old.spec.containers.is_empty() {
+        let (kind, field) = ("Pod".to_owned(), "spec.containers".to_owned());
+        return Err(ApiError::Invalid { kind, name, field, reason: "Required value".to_owned() }.into());
+    }
+    complete_metadata(&mut new.metadata, &old.metadata)?;
+    // Admission derived these values from the previous class.
+    if new.spec.priority_class_name != old.spec.priority_class_name {
+        new.spec.priority.take_if(|priority| Some(*priority) == old.spec.priority);
+        new.spec.preemption_policy.take_if(|policy| Some(&*policy) == old.spec.preemption_policy.as_ref());
+    }
+    let is_spec_unchanged = new.spec == shown.spec;
+    default_pod(&mut new);
+    let applied = if is_spec_unchanged || is_valid_pod_update(&shown, &new) {
+        api.apply(new.into(), now)?
+    } else {
+        recreate::pod(api, &new, now)?
+    };
+    Ok(match applied {
+        Applied::Unchanged => EditOutcome::Unchanged,
+        Applied::Replaced => EditOutcome::Updated("Pod", name, "recreated"),
+        Applied::Created | Applied::Configured | Applied::Ended => {
+            EditOutcome::Updated("Pod", name, "edited")
+        }
+    })
+}
+
+fn replace_node(
+    api: &mut SandboxApi,
+    old: &Node,
+    mut new: Node,
+    now: Time,
+) -> Result<EditOutcome, EditError> {
+    if new == editable_node(old) {
+        return Ok(EditOutcome::Unchanged);
+    }
+    complete_metadata(&mut new.metadata, &old.metadata)?;
+    api.apply(new.into(), now)?;
+    Ok(EditOutcome::Updated("Node", old.name().clone(), "edited"))
+}
+
+/// Updates a workload. `pending` are its pods that are not bound.
+fn replace_workload(
+    controllers: &mut Controllers,
+    api: &mut SandboxApi,
+    old: WorkloadRef<'_>,
+    mut new: Workload,
+    pending: Vec<NamespacedName>,
+    now: Time,
+) -> Result<EditOutcome, EditError> {
+    let shown = editable_workload(old);
+    if (&new.metadata, &new.spec) == (&shown.metadata, &shown.spec) {
+        return Ok(EditOutcome::Unchanged);
+    }
+    let (old, label) = (old.workload, new.label());
+    complete_metadata(&mut new.metadata, &old.metadata)?;
+    // The text lacks the fields that the digest covers, so they are unchanged.
+    new.template_digest = old.template_digest;
+    let has_new_template = new.template() != shown.template();
+    if !has_new_template {
+        new.template_mut().clone_from(old.template());
+    }
+    api.quota.limit.check_workload(&new).map_err(ApiError::from)?;
+    let cx = &mut controllers.workload_context(api, now)?;
+    if has_new_template && has_immutable_template(old) {
+        let spec = &mut new.template_mut().spec;
+        if spec.priority_class_name != old.template().spec.priority_class_name {
+            (spec.priority, spec.preemption_policy) = (None, None);
+        }
+        new.metadata = ObjectMeta { uid: "".into(), creation_timestamp: None, ..new.metadata };
+        workloads::remove(cx, &(old.kind(), old.key()));
+        workloads::updates::patch(cx, new);
+        return Ok(EditOutcome::WorkloadUpdated(label, "recreated"));
+    }
+    workloads::updates::validate(cx.workloads, &new)?;
+    workloads::updates::patch(cx, new);
+    // These controllers may never replace a Pending pod that has the old template.
+    let keeps_pods =
+        matches!(old.kind(), WorkloadKind::StatefulSet | WorkloadKind::ReplicaSet | WorkloadKind::DaemonSet);
+    if !has_new_template || !keeps_pods || pending.is_empty() {
+        return Ok(EditOutcome::WorkloadUpdated(label, "edited"));
+    }
+    pending.into_iter().try_for_each(|pod| api.delete_pod(&pod, now))?;
+    Ok(EditOutcome::WorkloadUpdated(label, "edited and its Pending pods deleted"))
+}

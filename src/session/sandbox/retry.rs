@@ -1,0 +1,124 @@
+//! Applies an edited text on a new branch and retries the pod that it affects.
+
+use std::collections::BTreeSet;
+
+use schedscope_api::{NamespacedName, Uid};
+use schedscope_debugger::{CannotStep, Debugger, Operation, OperationResult, Step, StepOutcome};
+use schedscope_sandbox::edit::{Edit, EditOutcome, EditTarget};
+use schedscope_scheduler::Scheduler;
+
+use crate::editor::EditorCommand;
+use crate::error::CommandError;
+use crate::reply::{Reply, RetryResult};
+
+/// Executes a command and responds to it. Returns the notice of a successful edit.
+pub(super) fn execute(debugger: &mut Debugger, command: EditorCommand) -> Reply {
+    match command {
+        EditorCommand::Open(target, responder) => {
+            responder.respond(debugger.target().to_sandbox().editable_manifest(&target).map_err(Into::into));
+            Reply::Done
+        }
+        EditorCommand::Apply { target, text, selected, responder } => {
+            let (reply, response) = match apply(debugger, target, text, selected) {
+                Ok((reply, pod)) => (reply, Ok(pod)),
+                Err(error) => (Reply::Done, Err(error)),
+            };
+            responder.respond(response);
+            reply
+        }
+    }
+}
+
+fn apply(
+    debugger: &mut Debugger,
+    target: EditTarget,
+    text: String,
+    selected: Option<NamespacedName>,
+) -> Result<(Reply, Option<NamespacedName>), CommandError> {
+    let mut dry_run = debugger.target().to_sandbox();
+    let candidates = Candidates::new(dry_run.scheduler(), &target, selected);
+    let edit = Edit::Replace { target, text };
+    let mut outcome = dry_run.edit(&edit)?;
+    if outcome == EditOutcome::Unchanged {
+        return Ok((Reply::Edited { outcome, new_branch: None }, None));
+    }
+    debugger.clear_stop();
+    debugger.begin_branch();
+    if let OperationResult::Edited(result) = debugger.apply(Operation::Edit(edit)) {
+        outcome = result?;
+    }
+    let pod = candidates.affected_pod(debugger.target().scheduler());
+    let retried = pod.clone().map(|pod| {
+        let result = retry(debugger, &pod);
+        (pod, result)
+    });
+    Ok((Reply::EditedOnBranch { outcome, branch: debugger.position().branch, retried }, pod))
+}
+
+fn retry(debugger: &mut Debugger, key: &NamespacedName) -> RetryResult {
+    // A cycle in progress uses the pod and the nodes as they were before the edit.
+    if debugger.target().scheduler().is_in_cycle() {
+        debugger.apply(Operation::StepCycle);
+    }
+    match debugger.step_pod(key, Step::Cycle) {
+        Ok(StepOutcome::Stopped) => return RetryResult::AtBreakpoint,
+        Ok(StepOutcome::Idle | StepOutcome::Moved) | Err(CannotStep::Scheduled { .. }) => {}
+        Err(error) => return RetryResult::NotAttempted(error),
+    }
+    let scheduler = debugger.target().scheduler();
+    let Some(pod) = scheduler.objects().pods.get(key) else {
+        return RetryResult::NotAttempted(CannotStep::NotFound(key.clone()));
+    };
+    if pod.is_assigned() {
+        RetryResult::Bound(pod.spec.node_name.clone())
+    } else if let Some(assumed) = scheduler.assumed_pods().find(|assumed| assumed.uid() == pod.uid()) {
+        RetryResult::Assumed(assumed.spec.node_name.clone())
+    } else if pod.status.nominated_node_name.is_empty() {
+        RetryResult::Pending
+    } else {
+        RetryResult::Nominated(pod.status.nominated_node_name.clone())
+    }
+}
+
+/// The state before an edit from which the affected pod is determined.
+struct Candidates {
+    edited: Option<NamespacedName>,
+    /// The selected pod and the pod of the latest cycle.
+    preferred: Vec<NamespacedName>,
+    pending: BTreeSet<Uid>,
+    unschedulable: BTreeSet<NamespacedName>,
+}
+
+impl Candidates {
+    fn new(scheduler: &Scheduler, target: &EditTarget, selected: Option<NamespacedName>) -> Self {
+        let pending = scheduler.objects().pods.values().filter(|pod| !pod.is_assigned());
+        Self {
+            edited: if let EditTarget::Pod(key) = target { Some(key.clone()) } else { None },
+            preferred: selected.into_iter().chain(scheduler.newest_trace().map(|it| it.pod_key())).collect(),
+            pending: pending.map(|pod| pod.uid().clone()).collect(),
+            unschedulable: unschedulable_pods(scheduler),
+        }
+    }
+
+    /// Returns the first of these that is Pending after the edit: the edited pod, a new pod, a requeued pod, and a
+    /// preferred pod.
+    fn affected_pod(&self, scheduler: &Scheduler) -> Option<NamespacedName> {
+        let pods = &scheduler.objects().pods;
+        let created = pods.iter().filter(|(_, pod)| !self.pending.contains(pod.uid())).map(|(key, _)| key);
+        let unschedulable = unschedulable_pods(scheduler);
+        let requeued: BTreeSet<&NamespacedName> = self.unschedulable.difference(&unschedulable).collect();
+        let preferred_requeued = self.preferred.iter().filter(|key| requeued.contains(key));
+        let mut candidates = self
+            .edited
+            .iter()
+            .chain(created)
+            .chain(preferred_requeued)
+            .chain(requeued.iter().copied())
+            .chain(&self.preferred);
+        candidates.find(|key| pods.get(*key).is_some_and(|pod| !pod.is_assigned())).cloned()
+    }
+}
+
+fn unschedulable_pods(scheduler: &Scheduler) -> BTreeSet<NamespacedName> {
+    scheduler.view().unschedulable_pods.iter().map(|row| row.pod.key()).collect()
+}

@@ -1,0 +1,73 @@
+//! The command that opens the user's editor.
+
+use schedscope_api::workloads::WorkloadKind;
+use schedscope_api::{Kind, Str};
+use schedscope_sandbox::edit::EditTarget;
+use schedscope_session::SessionView;
+
+use super::error::CommandLineError;
+use super::invocation::{Invocation, ParseResult, invalid, parse_kind};
+use super::parsed::ParsedCommand;
+use crate::panes::Subject;
+
+pub(super) fn edit(call: &Invocation<'_>) -> ParseResult {
+    Ok(ParsedCommand::Edit(match call.args {
+        [] => selection(call).ok_or(CommandLineError::SelectionNotEditable)?,
+        ["config"] => EditTarget::Configuration,
+        ["workload"] => EditTarget::WorkloadOf(call.selected_pod()?),
+        ["workload", pod] => EditTarget::WorkloadOf(call.pod(pod)),
+        [kind, name] => named(call, kind, name)?,
+        [object] => {
+            let (kind, name) = object.split_once('/').ok_or_else(|| call.usage())?;
+            named(call, kind, name)?
+        }
+        _ => return Err(call.usage()),
+    }))
+}
+
+fn selection(call: &Invocation<'_>) -> Option<EditTarget> {
+    match call.selected {
+        Some(Subject::Profile(_) | Subject::Plugin { .. } | Subject::Internals) => {
+            Some(EditTarget::Configuration)
+        }
+        Some(Subject::Object(kind, key)) => {
+            WorkloadKind::from_name(kind.as_str()).map(|kind| EditTarget::workload(kind, key.clone()))
+        }
+        None | Some(Subject::Phase(_)) => {
+            call.view.scheduler.cycle.as_ref().map(|it| EditTarget::Pod(it.pod_key()))
+        }
+        Some(subject) => subject
+            .pod()
+            .cloned()
+            .map(EditTarget::Pod)
+            .or_else(|| subject.node().cloned().map(EditTarget::Node)),
+    }
+}
+
+fn named(call: &Invocation<'_>, kind: &str, name: &str) -> ParseResult<EditTarget> {
+    match (parse_kind(kind), WorkloadKind::from_name(kind)) {
+        (Some(Kind::Pod), _) => Ok(EditTarget::Pod(call.pod(name))),
+        (Some(Kind::Node), _) => Ok(EditTarget::Node(name.into())),
+        (_, Some(kind)) if kind != WorkloadKind::Custom => {
+            let (namespace, name) =
+                name.split_once('/').map_or((None, name), |(a, b)| (Some(Str::from(a)), b));
+            Ok(EditTarget::Workload { kind, namespace, name: name.into() })
+        }
+        _ => {
+            Err(invalid(kind, "a pod, a node or a built-in workload: change other objects with :apply FILE"))
+        }
+    }
+}
+
+/// Returns the completions of the first argument.
+pub(super) fn kinds() -> Vec<String> {
+    let workloads = WorkloadKind::ALL.iter().map(|kind| kind.as_str().to_lowercase());
+    ["config", "workload", "pod", "node"].map(str::to_owned).into_iter().chain(workloads).collect()
+}
+
+/// Returns the listed workloads of a kind as `NAMESPACE/NAME`.
+pub(super) fn workload_names(kind: &str, view: &SessionView) -> Vec<String> {
+    let kind = WorkloadKind::from_name(kind);
+    let rows = view.controllers.iter().flat_map(|controllers| &controllers.workloads);
+    rows.filter(|row| Some(row.kind) == kind).map(|row| row.key.to_string()).collect()
+}
