@@ -496,8 +496,8 @@ struct Shape {
     has_taints: bool,
 }
 
-const CPU_AMOUNTS: u16 = 11;
-const MEMORY_AMOUNTS: u16 = 13;
+const CPU_AMOUNTS: u16 = 9;
+const MEMORY_AMOUNTS: u16 = 11;
 
 impl Shape {
     /// Selects the columns for the width that the longest name leaves.
@@ -532,6 +532,26 @@ impl Shape {
 /// Formats a count as `999` or `55k`, so that a zone's pod total fits its column.
 fn thousands(n: i64) -> String {
     if n < 1_000 { n.to_string() } else { format!("{}k", n / 1_000) }
+}
+
+/// Formats the requested and allocatable amounts in the unit of their column: cores, Gi or a count.
+fn in_column_unit(used: &ResourceUse) -> String {
+    let (unit, suffix) = match &*used.resource {
+        resources::CPU => (1_000, ""),
+        resources::MEMORY => (1 << 30, "Gi"),
+        _ => (1, ""),
+    };
+    // About three significant figures, rounded down, except that a request never looks like none.
+    let number = |amount: i64| {
+        let hundredths = (i128::from(amount) * 100 / unit).max(i128::from(amount > 0));
+        let text = match hundredths {
+            ..1_000 => format!("{}.{:02}", hundredths / 100, hundredths % 100),
+            1_000..10_000 => format!("{}.{}", hundredths / 100, hundredths % 100 / 10),
+            _ => return (hundredths / 100).to_string(),
+        };
+        text.trim_end_matches('0').trim_end_matches('.').to_owned()
+    };
+    format!("{}/{}{suffix}", number(used.requested), number(used.allocatable))
 }
 
 struct NodeDrawer<'a> {
@@ -610,11 +630,11 @@ impl NodeDrawer<'_> {
                 spans(parts)
             }
             Gauge::Amounts(width) => {
-                let short = |value| amount::short(&used.resource, value);
-                let label = format!("{}/{}", short(used.requested), short(used.allocatable));
                 let mut parts = bar_of(width);
-                let label = text::right(&label, usize::from(amounts), self.cx.glyphs);
-                parts.push(Span::styled(format!(" {label}"), number));
+                parts.push(Span::styled(
+                    format!(" {:>1$}", in_column_unit(used), usize::from(amounts)),
+                    number,
+                ));
                 spans(parts)
             }
         }
@@ -676,6 +696,17 @@ mod tests {
         let labels = [(Str::from(names::ZONE_LABEL), Str::from(zone))].into_iter().collect();
         let metadata = ObjectMeta { name: Str::from(name), labels, ..ObjectMeta::default() };
         Arc::new(NodeInfo::with_node(Arc::new(Node { metadata, ..Node::default() })))
+    }
+
+    #[test]
+    fn amounts_have_one_unit_per_column() {
+        let text = |resource, requested, allocatable| {
+            in_column_unit(&ResourceUse { requested, allocatable, ..zero_use(resource) })
+        };
+        assert_eq!(text(resources::CPU, 750, 31_890), "0.75/31.8");
+        assert_eq!(text(resources::CPU, 0, 10_000), "0/10");
+        assert_eq!(text(resources::MEMORY, 1 << 20, 2 << 40), "0.01/2048Gi");
+        assert_eq!(text(resources::PODS, 20, 110), "20/110");
     }
 
     #[test]

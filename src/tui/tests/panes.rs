@@ -140,7 +140,7 @@ fn every_row_can_be_selected_and_seen_when_reasons_take_a_second_line() {
 #[test]
 fn every_list_has_column_headings() {
     for (id, headings) in [
-        ("queues", "POD PRIORITY AGE"),
+        ("queues", "POD PRIO AGE"),
         ("waiting", "POD NODE STATUS"),
         ("nodes", "NODE CPU MEMORY"),
         ("log", "TIME MESSAGE"),

@@ -21,9 +21,9 @@ pub(super) const REASON: usize = 5;
 /// Returns the columns. Without sections, the first one names the queue instead of the position in activeQ.
 pub(super) const fn columns(has_sections: bool) -> [Column; REASON + 1] {
     [
-        if has_sections { Column::right("#").optional(2) } else { Column::left("QUEUE") },
+        if has_sections { Column::right("#").optional(3) } else { Column::left("QUEUE") },
         Column::name("POD"),
-        Column::right("PRIORITY").optional(3),
+        Column::right("PRIO").optional(2),
         Column::right("AGE").optional(1),
         Column::right("ATTEMPTS").optional(4),
         Column::text("REASON"),

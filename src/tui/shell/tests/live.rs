@@ -104,8 +104,8 @@ fn arming_requires_the_context_name_and_disarming_does_not() {
 }
 
 #[test]
-fn armed_is_shown_in_the_status_bar_and_every_frame_at_every_size() {
-    for (width, height, n) in [(80, 24, 2), (120, 36, 5), (200, 60, 11)] {
+fn armed_is_shown_in_the_status_bar_and_below_every_column_at_every_size() {
+    for (width, height, n) in [(80, 24, 2), (120, 36, 3), (200, 60, 4)] {
         let mut console = Console::with_view(view(Some(LiveView { mode: Mode::Operate, ..live() })));
         let screen = console.screen(width, height);
         assert_eq!(screen.matches(" ARMED ").count(), n, "{screen}");
