@@ -248,6 +248,11 @@ fn compare_recording(
         warnings: Warnings::default(),
     }];
     let schedulers = ClusterSchedulers::recorded(&mut || recorded.open()).with_context(context)?;
+    let compression = args
+        .record
+        .as_ref()
+        .map(|path| Compression::from_file_name(&path.to_string_lossy()))
+        .unwrap_or_default();
     for (name, selection) in selections(args, &gates, program)? {
         let (configuration, omissions) = resolve(selection, &schedulers, program)?;
         for scheduler in schedulers.names().filter(|scheduler| configuration.profile(scheduler).is_none()) {
@@ -255,13 +260,14 @@ fn compare_recording(
                 "{name} has no profile for the schedulerName {scheduler:?}: its pods are not evaluated"
             ));
         }
-        let other =
-            replay_with_config(&mut || recorded.open(), &configuration, registry).with_context(context)?;
+        let other = replay_with_config(&mut || recorded.open(), &configuration, registry, compression)
+            .with_context(context)?;
         for note in &other.notes {
             print_notice(&format!("{name}: {note}"));
         }
         if let Some(path) = &args.record {
-            save(path, &other.recording).with_context(|| format!("--record: {}", path.display()))?;
+            let context = || format!("--record: {}", path.display());
+            new_file(path).with_context(context)?.write_all(&other.recording).with_context(context)?;
         }
         let bytes: Arc<[u8]> = other.recording.into();
         let mut open =
@@ -272,17 +278,6 @@ fn compare_recording(
         results.push(ConfigResult { name, totals, placements, warnings });
     }
     Ok(results)
-}
-
-/// Writes a recording to a new file, compressed if its name calls for that.
-fn save(path: &Path, recording: &[u8]) -> anyhow::Result<()> {
-    let mut file = new_file(path)?;
-    if Compression::from_file_name(&path.to_string_lossy()) == Compression::Zstd {
-        zstd::stream::copy_encode(recording, &mut file, 0)?;
-    } else {
-        file.write_all(recording)?;
-    }
-    Ok(())
 }
 
 /// The pods that all runs have to schedule.

@@ -6,7 +6,7 @@ use std::process::Command;
 use serde_json::{Value, json};
 
 use super::{TestDir, shop};
-use crate::support::svg::frames;
+use crate::support::svg::{frames, still};
 
 fn recorded() -> TestDir {
     let dir = TestDir::with(&[("shop.yaml", &shop())]);
@@ -60,20 +60,14 @@ fn animation_shows_one_cycle_at_a_time_and_the_first_without_css() {
     let done = dir.run(&export.split(' ').collect::<Vec<_>>());
     assert_eq!((done.code, &*done.stderr), (0, ""));
     let (svg, frames) = (&done.stdout, frames(&done.stdout));
-    assert_eq!(frames.len(), 3);
-    assert!(frames[0] != frames[1] && frames[1] != frames[2]);
-    assert!(frames[0].contains("web-1") && frames[2].contains("web-3"));
     // The frames last 1s, 1s and 2s.
-    for part in [
-        "@keyframes f0{0%{opacity:0}0.000%{opacity:1}25.000%{opacity:0}}",
-        "@keyframes f1{0%{opacity:0}25.000%{opacity:1}50.000%{opacity:0}}",
-        "@keyframes f2{0%{opacity:0}50.000%{opacity:1}100.000%{opacity:0}}",
-        "#f2{animation:f2 4000ms step-end infinite}",
-        "<g id=\"f0\" opacity=\"1\">",
-        "<g id=\"f1\" opacity=\"0\">",
-        "<g id=\"f2\" opacity=\"0\">",
-    ] {
-        assert!(svg.contains(part), "{part}");
+    assert_eq!(frames.keys().copied().collect::<Vec<_>>(), [0, 25_000, 50_000]);
+    assert!(svg.contains("animation:4000ms step-end infinite"));
+    assert_eq!(still(svg), frames[&0]);
+    for (cycle, frame) in (1..).zip(frames.values()) {
+        let shown: Vec<bool> =
+            (1..=3).map(|n| frame.to_lowercase().contains(&format!("cycle {n}"))).collect();
+        assert!(shown[cycle - 1] && !shown[cycle..].contains(&true), "cycle {cycle}: {frame}");
     }
     assert!(!svg.contains("<script"));
 }

@@ -8,6 +8,7 @@ mod syntax;
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use crate::support::svg;
 use page::{Example, Page};
 use shell::{Fixtures, Shell};
 
@@ -161,8 +162,8 @@ fn readme_opens_with_an_animation_whose_first_frame_shows_a_scored_cycle() {
     let readme = fs::read_to_string(root().join("README.md")).unwrap();
     let (_, image) = readme.split("\n## ").next().unwrap().split_once("](").unwrap();
     let svg = fs::read_to_string(root().join(image.split_once(')').unwrap().0)).unwrap();
-    assert!(svg.matches("@keyframes").count() >= 5 && !svg.contains("<script"));
-    let first = &crate::support::svg::frames(&svg)[0];
+    assert!(svg::frames(&svg).len() >= 5 && !svg.contains("<script"));
+    let first = svg::still(&svg);
     assert!(first.contains("Filter") && first.contains("Score"), "{first}");
 }
 

@@ -36,7 +36,13 @@ fn configuration(text: &str) -> SchedulerConfig {
 
 fn compare_with_config(recording: &[u8], config: &SchedulerConfig) -> (Comparison, Vec<u8>) {
     let registry = in_tree_registry();
-    let other = replay_with_config(&mut || Ok(recording), config, &registry).unwrap();
+    let other = replay_with_config(
+        &mut || Ok(recording),
+        config,
+        &registry,
+        schedscope::recording::Compression::default(),
+    )
+    .unwrap();
     let comparison = compare(&mut || Ok(recording), &mut || Ok(&*other.recording), &registry).unwrap();
     (comparison, other.recording)
 }

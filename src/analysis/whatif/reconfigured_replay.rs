@@ -20,7 +20,9 @@ use std::sync::{Arc, Mutex, PoisonError};
 use schedscope_api::objects::{Pod, PodCondition};
 use schedscope_api::{Kind, NamespacedName, Object, Time, Uid};
 use schedscope_recording::recorder::{Recorder, RecorderError, RecorderOptions};
-use schedscope_recording::{BranchReader, Header, HeaderError, Open, ReadError, RecordingReader, Replayer};
+use schedscope_recording::{
+    BranchReader, Compression, Header, HeaderError, Open, ReadError, RecordingReader, Replayer,
+};
 use schedscope_sandbox::controllers::Controllers;
 use schedscope_sandbox::store::SandboxApi;
 use schedscope_sandbox::{Sandbox, TICK};
@@ -88,9 +90,10 @@ pub fn replay_with_config<R: BufRead>(
     open: Open<'_, R>,
     config: &SchedulerConfig,
     registry: &Registry,
+    compression: Compression,
 ) -> Result<ReconfiguredReplay, ReconfigureError> {
     let mut branch = BranchReader::open(open)?;
-    let mut lockstep = Lockstep::new(branch.header(), config, registry)?;
+    let mut lockstep = Lockstep::new(branch.header(), config, registry, compression)?;
     while let Some((at, input)) = branch.next_input()? {
         lockstep.input(at, input);
     }
@@ -160,7 +163,12 @@ struct Lockstep {
 }
 
 impl Lockstep {
-    fn new(header: &Header, config: &SchedulerConfig, registry: &Registry) -> Result<Self, ReconfigureError> {
+    fn new(
+        header: &Header,
+        config: &SchedulerConfig,
+        registry: &Registry,
+        compression: Compression,
+    ) -> Result<Self, ReconfigureError> {
         let recorded = Replayer::new(header, registry, false)?;
         let options =
             SchedulerOptions { task_mode: TaskMode::AtOnce, is_tracing: false, ..header.options()? };
@@ -169,7 +177,8 @@ impl Lockstep {
         let new_header = Header::new(config, &options, header.start, &source)?;
         let buffer = SharedBuffer::default();
         let sink = Box::new(buffer.clone());
-        let (recorder, input_log) = Recorder::start(sink, &new_header, RecorderOptions::default())?;
+        let recorder_options = RecorderOptions { compression, ..RecorderOptions::default() };
+        let (recorder, input_log) = Recorder::start(sink, &new_header, recorder_options)?;
         let profiles = build_profiles(&config.profiles, registry, &config.gates);
         let profiles = profiles.map_err(ReconfigureError::Profiles)?.into_values().collect();
         let api = SandboxApi::default();

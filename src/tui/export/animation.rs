@@ -1,7 +1,7 @@
 //! Exports a recording as an animated SVG, with one frame per scheduling cycle or marker.
 //!
-//! The animation uses only CSS, so it also plays where scripts are blocked, such as in a README. Each distinct row
-//! is stored once. A viewer without animations, or a user who prefers reduced motion, gets the first frame.
+//! The animation uses only CSS, so it also plays where scripts are blocked, such as in a README. Each distinct
+//! element is stored once. A viewer without animations, or a user who prefers reduced motion, gets the first frame.
 
 use std::collections::BTreeMap;
 use std::io::BufRead;
@@ -36,7 +36,8 @@ pub fn animation(
     registry: &Registry,
     options: &AnimationOptions,
 ) -> Result<String, ExportError> {
-    let mut frames = Frames { options, console: None, rows: BTreeMap::new(), frames: Vec::new(), millis: 0 };
+    let mut frames =
+        Frames { options, console: None, elements: BTreeMap::new(), starts: Vec::new(), millis: 0 };
     let mut n_notices = 0;
     let mut latest: Option<Candidate> = None;
     play_range(outline, reader, registry, &options.range, &mut |point| {
@@ -67,18 +68,13 @@ struct Candidate {
     is_marked: bool,
 }
 
-struct Frame {
-    /// The playback time at which the frame appears, in milliseconds.
-    start: u64,
-    rows: Vec<usize>,
-}
-
 struct Frames<'a> {
     options: &'a AnimationOptions,
     console: Option<OffscreenConsole>,
-    /// The number of each distinct row, by its elements.
-    rows: BTreeMap<String, usize>,
-    frames: Vec<Frame>,
+    /// The frames that show each element, by its layer and text.
+    elements: BTreeMap<(usize, String), Vec<usize>>,
+    /// The playback time at which each frame appears, in milliseconds.
+    starts: Vec<u64>,
     /// The total duration.
     millis: u64,
 }
@@ -86,7 +82,7 @@ struct Frames<'a> {
 impl Frames<'_> {
     /// Draws a frame that lasted for `recorded` in the recording.
     fn push(&mut self, view: SessionView, recorded: Duration) -> Result<(), ExportError> {
-        if self.frames.len() == MAX_FRAMES {
+        if self.starts.len() == MAX_FRAMES {
             return Err(ExportError::TooManyFrames);
         }
         let render = &self.options.render;
@@ -97,44 +93,50 @@ impl Frames<'_> {
             }
             None => OffscreenConsole::new(view, render, true),
         };
-        let buffer = console.draw();
-        let rows = (0..render.rows).map(|y| {
-            let next = self.rows.len();
-            *self.rows.entry(svg::row(buffer, y, render)).or_insert(next)
-        });
-        self.frames.push(Frame { start: self.millis, rows: rows.collect() });
+        for (layer, elements) in svg::layers(console.draw(), render).into_iter().enumerate() {
+            for element in elements {
+                self.elements.entry((layer, element)).or_default().push(self.starts.len());
+            }
+        }
+        self.starts.push(self.millis);
         self.millis = self.millis.saturating_add(self.options.pacing.frame_millis(recorded).max(1));
         self.console = Some(console);
         Ok(())
     }
 
-    fn document(&self, title: &str) -> String {
-        let render = &self.options.render;
-        let percent = |millis: u64| {
-            let thousandths = u128::from(millis) * 100_000 / u128::from(self.millis.max(1));
-            format!("{}.{:03}%", thousandths / 1000, thousandths % 1000)
-        };
-        let (mut style, mut groups) = (String::new(), String::new());
-        for (number, frame) in self.frames.iter().enumerate() {
-            let end = self.frames.get(number + 1).map_or(self.millis, |next| next.start);
-            style.push_str(&format!(
-                "@keyframes f{number}{{0%{{opacity:0}}{}{{opacity:1}}{}{{opacity:0}}}}\n\
-                 #f{number}{{animation:f{number} {}ms step-end infinite}}\n",
-                percent(frame.start),
-                percent(end),
-                self.millis
-            ));
-            groups.push_str(&format!("<g id=\"f{number}\" opacity=\"{}\">", u8::from(number == 0)));
-            groups.extend(frame.rows.iter().map(|row| format!("<use href=\"#r{row}\"/>")));
-            groups.push_str("</g>\n");
+    /// Returns the CSS keyframes of elements that are shown in these frames, which are in ascending order.
+    fn keyframes(&self, frames: &[usize]) -> String {
+        let (mut text, mut previous) = (String::new(), None);
+        for (frame, start) in self.starts.iter().enumerate() {
+            let opacity = u8::from(frames.binary_search(&frame).is_ok());
+            if previous.replace(opacity) != Some(opacity) {
+                let share = u128::from(*start) * 100_000 / u128::from(self.millis.max(1));
+                text.push_str(&format!("{}.{:03}%{{opacity:{opacity}}}", share / 1000, share % 1000));
+            }
         }
-        let mut out = svg::header((render.columns, render.rows), render, title);
-        out.push_str(&format!(
-            "<style>\n{style}@media (prefers-reduced-motion:reduce){{g{{animation:none!important}}}}\n</style>\n<defs>\n"
-        ));
-        out.extend(
-            self.rows.iter().map(|(elements, number)| format!("<g id=\"r{number}\">\n{elements}</g>\n")),
-        );
-        out + "</defs>\n" + &groups + "</svg>\n"
+        text
+    }
+
+    fn document(&self, title: &str) -> String {
+        let mut groups: BTreeMap<(usize, &[usize]), String> = BTreeMap::new();
+        for ((layer, element), frames) in &self.elements {
+            groups.entry((*layer, frames.as_slice())).or_default().push_str(element);
+        }
+        let (mut style, mut body) = (String::new(), String::new());
+        for (number, ((_, frames), elements)) in groups.into_iter().enumerate() {
+            let keyframes = self.keyframes(frames);
+            style.push_str(&format!(
+                "@keyframes g{number}{{{keyframes}}}#g{number}{{animation-name:g{number}}}\n"
+            ));
+            let opacity = u8::from(frames.first() == Some(&0));
+            body.push_str(&format!("<g id=\"g{number}\" opacity=\"{opacity}\">\n{elements}</g>\n"));
+        }
+        let render = &self.options.render;
+        format!(
+            "{}<style>\ng{{animation:{}ms step-end infinite}}\n{style}\
+             @media (prefers-reduced-motion:reduce){{g{{animation:none!important}}}}\n</style>\n{body}</svg>\n",
+            svg::header((render.columns, render.rows), render, title),
+            self.millis
+        )
     }
 }

@@ -3,7 +3,6 @@
 //! Each run of equally styled characters is one `text` element with a fixed length, so that columns stay
 //! aligned in any monospaced font.
 
-use std::fmt::Write as _;
 use std::io::BufRead;
 
 use ratatui::buffer::{Buffer, Cell};
@@ -60,9 +59,7 @@ pub fn svg(
 /// Renders a buffer as SVG.
 pub fn draw(buffer: &Buffer, options: &RenderOptions, title: &str) -> String {
     let mut out = header((buffer.area.width, buffer.area.height), options, title);
-    for y in 0..buffer.area.height {
-        out.push_str(&row(buffer, y, options));
-    }
+    out.extend(layers(buffer, options).into_iter().flatten());
     out + "</svg>\n"
 }
 
@@ -79,37 +76,37 @@ pub(super) fn header((columns, rows): (u16, u16), options: &RenderOptions, title
     )
 }
 
-/// Returns the elements that draw row `y`: the backgrounds, then the text.
-pub(super) fn row(buffer: &Buffer, y: u16, options: &RenderOptions) -> String {
-    let top = MARGIN + u32::from(y) * CELL.1;
+/// Returns the elements that draw a screen, one per line: the backgrounds, and the text on top of them.
+pub(super) fn layers(buffer: &Buffer, options: &RenderOptions) -> [Vec<String>; 2] {
     let (fg, bg) = options.colors();
-    let (mut backgrounds, mut texts) = (String::new(), String::new());
-    for run in runs(buffer, y) {
-        let (run_fg, run_bg) = run.colors(fg, bg);
-        let (x, length) = (MARGIN + run.x * CELL.0, run.columns * CELL.0);
-        if run_bg != bg {
-            // Writing to a String cannot fail.
-            let _ = writeln!(
-                backgrounds,
-                "<rect x=\"{x}\" y=\"{top}\" width=\"{length}\" height=\"{}\" fill=\"{}\"/>",
-                CELL.1,
-                hex(run_bg)
-            );
+    let (mut backgrounds, mut texts) = (Vec::new(), Vec::new());
+    for y in 0..buffer.area.height {
+        let top = MARGIN + u32::from(y) * CELL.1;
+        for run in runs(buffer, y) {
+            let (run_fg, run_bg) = run.colors(fg, bg);
+            let (x, length) = (MARGIN + run.x * CELL.0, run.columns * CELL.0);
+            if run_bg != bg {
+                backgrounds.push(format!(
+                    "<rect x=\"{x}\" y=\"{top}\" width=\"{length}\" height=\"{}\" fill=\"{}\"/>\n",
+                    CELL.1,
+                    hex(run_bg)
+                ));
+            }
+            if run.text.trim().is_empty() && !run.modifier.contains(Modifier::UNDERLINED) {
+                continue;
+            }
+            let spaces = if run.text.contains(' ') { " xml:space=\"preserve\"" } else { "" };
+            texts.push(format!(
+                "<text x=\"{x}\" y=\"{}\" textLength=\"{length}\" lengthAdjust=\"spacingAndGlyphs\"{spaces} \
+                 fill=\"{}\"{}>{}</text>\n",
+                top + BASELINE,
+                hex(run_fg),
+                run.attributes(),
+                escape(&run.text)
+            ));
         }
-        if run.text.trim().is_empty() && !run.modifier.contains(Modifier::UNDERLINED) {
-            continue;
-        }
-        let _ = writeln!(
-            texts,
-            "<text x=\"{x}\" y=\"{}\" textLength=\"{length}\" lengthAdjust=\"spacingAndGlyphs\" \
-             xml:space=\"preserve\" fill=\"{}\"{}>{}</text>",
-            top + BASELINE,
-            hex(run_fg),
-            run.attributes(),
-            escape(&run.text)
-        );
     }
-    backgrounds + &texts
+    [backgrounds, texts]
 }
 
 /// Adjacent cells with the same style.
