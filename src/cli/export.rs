@@ -19,7 +19,7 @@ use crate::tui::export::offscreen::RenderOptions;
 use crate::tui::export::playback::{Outline, Position};
 use crate::tui::export::svg::svg;
 use crate::tui::export::{ExportError, Pacing, Range};
-use crate::tui::keymap::key::parse_chord;
+use crate::tui::keymap::key::parse_keys;
 use crate::tui::layout::{MIN_HEIGHT, MIN_WIDTH};
 use crate::tui::theme::load::BUILT_IN;
 use crate::tui::theme::{ColorDepth, Theme};
@@ -141,7 +141,7 @@ fn render_options(args: &ExportArgs) -> anyhow::Result<RenderOptions> {
     let keys = if args.keys.trim().is_empty() {
         Vec::new()
     } else {
-        parse_chord(&args.keys).map_err(|error| anyhow::anyhow!("--keys: {error}"))?
+        parse_keys(&args.keys).map_err(|error| anyhow::anyhow!("--keys: {error}"))?
     };
     Ok(RenderOptions { columns, rows, theme, is_ascii: args.ascii, keys })
 }

@@ -390,7 +390,7 @@ impl Shell {
     fn scroll_overlay(&mut self, actions: [Action; 2]) {
         for action in actions {
             match self.with_overlay(|overlay, cx| overlay.handle(action, cx)) {
-                Some(OverlayOutcome::Ignored | OverlayOutcome::PassThrough(_)) | None => {}
+                Some(OverlayOutcome::Ignored) | None => {}
                 Some(outcome) => return self.apply_overlay_outcome(outcome),
             }
         }
@@ -498,7 +498,6 @@ impl Shell {
             Request::Notice(level, text) => self.notify(level, text),
             Request::Copy(text) => self.copy(text.clone(), format!("copied {text}")),
             Request::Command(line) => self.execute(&line),
-            Request::Action(action) => self.perform(action),
         }
     }
 
@@ -541,10 +540,6 @@ impl Shell {
             OverlayOutcome::GoTo(subject) => {
                 self.overlays.close();
                 self.go_to(subject);
-            }
-            OverlayOutcome::PassThrough(action) => {
-                self.overlays.close();
-                self.dispatch(action);
             }
             OverlayOutcome::SendCommand(command) => self.send(command),
             OverlayOutcome::Copy(text, notice) => self.copy(text, notice),

@@ -232,7 +232,7 @@ impl fmt::Display for Key {
 }
 
 /// Parses a space-separated sequence of keys.
-pub fn parse_chord(text: &str) -> Result<Vec<Key>, KeyError> {
+pub fn parse_keys(text: &str) -> Result<Vec<Key>, KeyError> {
     let keys = text.split_whitespace().map(Key::parse).collect::<Result<Vec<_>, _>>()?;
     if keys.is_empty() { Err(KeyError::Empty) } else { Ok(keys) }
 }
@@ -262,7 +262,7 @@ mod tests {
         let error = |text: &str| Key::parse(text).unwrap_err().to_string();
         assert_eq!(error("entr"), "unknown key \"entr\"; did you mean \"enter\"?");
         assert_eq!(error("crtl-c"), "unknown modifier \"crtl\"; did you mean \"ctrl\"?");
-        assert!(parse_chord("  ").is_err());
+        assert!(parse_keys("  ").is_err());
     }
 
     #[test]

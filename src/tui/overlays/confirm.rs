@@ -46,7 +46,7 @@ impl Overlay for Confirm {
         let n_question = text::wrap(&self.question, usize::from(width)).len();
         let n_detail = text::wrap(&self.detail, usize::from(width)).len();
         let height = u16::try_from(n_question + n_detail + 3).unwrap_or(u16::MAX);
-        let mut area = dialog(screen, (width + 2, height), 38, &Line::from("sure?"), buf, cx);
+        let mut area = dialog(screen, (width + 2, height), 38, &Line::from("confirm"), buf, cx);
         let n = put_wrapped(area, buf, &self.question, 0, Role::Danger, cx);
         area = below(area, n + 1);
         let n = put_wrapped(area, buf, &self.detail, 0, Role::Text, cx);

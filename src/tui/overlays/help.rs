@@ -39,9 +39,9 @@ const LEFT: [Group; 2] = [
             (&[Action::StepPhase, Action::BackPhase], "next, previous phase"),
             (&[Action::ToggleRun], "run or pause"),
             (&[Action::Faster, Action::Slower], "faster, slower"),
-            (&[Action::AdvanceToTimeout], "skip to the next timer"),
+            (&[Action::AdvanceToTimeout], "skip to next timer"),
             (&[Action::NextMarker], "go to the next marker"),
-            (&[Action::BreakHere], "break on the selection"),
+            (&[Action::BreakHere], "break on selection"),
             (&[Action::ToggleRecording], "start, stop recording"),
         ],
     ),
@@ -52,6 +52,7 @@ const LEFT: [Group; 2] = [
             (&[Action::Explain], "explain"),
             (&[Action::Fix], "find a fix"),
             (&[Action::Describe, Action::Yaml], "describe, YAML"),
+            (&[Action::Edit], "edit and retry"),
             (&[Action::CopyName], "copy the name"),
             (&[Action::Delete], "delete"),
         ],
@@ -86,6 +87,7 @@ const RIGHT: [Group; 2] = [
 ];
 
 const PANES: &[Action] = &[
+    Action::FocusPending,
     Action::FocusQueues,
     Action::FocusCycle,
     Action::FocusMatrix,
@@ -343,15 +345,18 @@ impl Overlay for Help {
     }
 
     fn render(&mut self, screen: Rect, buf: &mut Buffer, cx: &OverlayCx<'_>) {
-        let inner = dialog(screen, SIZE, 50, &Line::from("help"), buf, cx);
+        let overview = overview(SIZE.0.min(screen.width.saturating_sub(4)).saturating_sub(2), cx);
+        // The user's own bindings may need more rows.
+        let n_rows = overview.iter().map(|lines| lines.len() + 2).max().unwrap_or(0);
+        let height = u16::try_from(n_rows).unwrap_or(u16::MAX).max(SIZE.1);
+        let inner = dialog(screen, (SIZE.0, height), 50, &Line::from("help"), buf, cx);
         if inner.height < 3 || inner.width == 0 {
             return;
         }
         let query = self.filter.text().trim().to_lowercase();
         let body = below(inner, 2);
-        let (overview, results);
+        let results;
         let columns: &[Vec<HelpLine>] = if query.is_empty() {
-            overview = self::overview(body.width, cx);
             &overview
         } else {
             results = self.search(&query, usize::from(body.width), cx);

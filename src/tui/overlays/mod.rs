@@ -98,8 +98,6 @@ pub enum OverlayOutcome {
     Pane(Action),
     /// Copy the first string, show the second as a notice, and keep the overlay open.
     Copy(String, String),
-    /// Close the overlay and handle the action as if no overlay were open.
-    PassThrough(Action),
 }
 
 /// A component drawn above the panes.

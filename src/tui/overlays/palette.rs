@@ -20,7 +20,8 @@ const N_VISIBLE: u16 = 12;
 pub struct Palette {
     editor: LineEditor,
     candidates: Prepared<String, Vec<Candidate>>,
-    selected_row: usize,
+    /// The candidate that the user selected. Without one, submitting runs the typed line.
+    selected_row: Option<usize>,
     offset: usize,
     /// The offset into the history, newest first; 0 is the typed line.
     history_offset: usize,
@@ -40,8 +41,9 @@ impl Palette {
         self.candidates.get().map_or(&[], |candidates| candidates)
     }
 
+    /// Returns the selected candidate, or else the best one.
     fn candidate(&self) -> Option<&Candidate> {
-        self.candidates().get(self.selected_row)
+        self.candidates().get(self.selected_row.unwrap_or(0))
     }
 
     /// Copies the selected candidate into the input line.
@@ -53,19 +55,19 @@ impl Palette {
         let separator =
             if continues || candidate.is_complete && candidate.arguments.is_empty() { "" } else { " " };
         self.editor.set(format!("{}{separator}", candidate.line));
-        self.selected_row = 0;
+        self.selected_row = None;
     }
 
     fn accept(&mut self) -> OverlayOutcome {
         let typed = self.editor.text().trim();
-        if typed.is_empty() && self.selected_row == 0 {
+        if typed.is_empty() && self.selected_row.is_none() {
             return OverlayOutcome::Close;
         }
         // Only what the user typed in full or selected is run: a partial name is completed, because its best
         // match may be a different command that changes the cluster.
         let is_name = !self.editor.text().trim_start().contains(char::is_whitespace);
         let Some(candidate) = self.candidate() else { return OverlayOutcome::Command(typed.to_owned()) };
-        let is_chosen = self.selected_row > 0 || (is_name && candidate.line == typed);
+        let is_chosen = self.selected_row.is_some() || (is_name && candidate.line == typed);
         if is_chosen && candidate.is_complete {
             OverlayOutcome::Command(candidate.line.clone())
         } else if is_chosen || (is_name && is_partial_name(typed, candidate)) {
@@ -84,7 +86,7 @@ impl Palette {
             (_, None) => return,
         }
         self.history_offset = history_offset;
-        self.selected_row = 0;
+        self.selected_row = None;
     }
 
     /// Returns the text shown when there are no candidates, usually the command's usage.
@@ -168,17 +170,23 @@ impl Overlay for Palette {
             Action::Cancel => return OverlayOutcome::Close,
             Action::DeleteBackward if self.editor.is_empty() => return OverlayOutcome::Close,
             Action::Complete => self.insert_candidate(),
-            Action::HistoryPrevious if self.selected_row > 0 && self.history_offset == 0 => {
-                self.selected_row -= 1
+            Action::HistoryPrevious if self.selected_row.is_some() && self.history_offset == 0 => {
+                self.selected_row = self.selected_row.and_then(|row| row.checked_sub(1));
             }
             Action::HistoryPrevious => self.recall(self.history_offset + 1, cx),
             Action::HistoryNext if self.history_offset > 0 => self.recall(self.history_offset - 1, cx),
-            Action::HistoryNext => self.selected_row = (self.selected_row + 1).min(last),
-            Action::PageDown => self.selected_row = (self.selected_row + usize::from(N_VISIBLE)).min(last),
-            Action::PageUp => self.selected_row = self.selected_row.saturating_sub(usize::from(N_VISIBLE)),
+            Action::HistoryNext => {
+                self.selected_row = Some(self.selected_row.map_or(0, |row| row + 1).min(last))
+            }
+            Action::PageDown => {
+                self.selected_row = Some((self.selected_row.unwrap_or(0) + usize::from(N_VISIBLE)).min(last))
+            }
+            Action::PageUp => {
+                self.selected_row = self.selected_row.map(|row| row.saturating_sub(usize::from(N_VISIBLE)))
+            }
             action if self.editor.handle(action) => {
                 self.history_offset = 0;
-                self.selected_row = 0;
+                self.selected_row = None;
             }
             _ => return OverlayOutcome::Ignored,
         }
@@ -188,7 +196,7 @@ impl Overlay for Palette {
     fn insert(&mut self, text: &str, _cx: &OverlayCx<'_>) -> OverlayOutcome {
         self.editor.insert(text);
         self.history_offset = 0;
-        self.selected_row = 0;
+        self.selected_row = None;
         OverlayOutcome::Changed
     }
 
@@ -214,10 +222,17 @@ impl Overlay for Palette {
         self.render_synopsis(field, buf, cx);
         let list = Rect { y: inner.y + 2.min(inner.height), height: inner.height.saturating_sub(2), ..inner };
         let height = usize::from(list.height.min(n_rows)).max(1);
-        self.offset = self.offset.clamp((self.selected_row + 1).saturating_sub(height), self.selected_row);
+        let row = self.selected_row.unwrap_or(0);
+        self.offset = self.offset.clamp((row + 1).saturating_sub(height), row);
         let rows = self.candidates().iter().enumerate().skip(self.offset);
         for ((index, candidate), y) in rows.zip(list.y..list.bottom()) {
-            self.render_row(Rect { y, height: 1, ..list }, buf, candidate, index == self.selected_row, cx);
+            self.render_row(
+                Rect { y, height: 1, ..list },
+                buf,
+                candidate,
+                Some(index) == self.selected_row,
+                cx,
+            );
         }
         if self.candidates.get().is_some_and(|candidates| candidates.is_empty()) {
             let message = self.empty_message();

@@ -45,6 +45,8 @@ pub mod waiting;
 /// Identifies a pane. The order is that of the pane numbers and of tab navigation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum PaneId {
+    /// The Pending pods by workload and cause.
+    Pending,
     /// The three queues.
     Queues,
     /// The scheduling cycle as a tree.
@@ -61,8 +63,6 @@ pub enum PaneId {
     Log,
     /// Activity over time, and markers.
     Timeline,
-    /// The Pending pods by workload and cause.
-    Pending,
     /// Live clusters only: predictions compared with actual decisions, and writes.
     Agreement,
     /// Live clusters only: the watch state of each object kind.
@@ -72,6 +72,7 @@ pub enum PaneId {
 impl PaneId {
     /// All panes in order.
     pub const ALL: [Self; Self::COUNT] = [
+        Self::Pending,
         Self::Queues,
         Self::Cycle,
         Self::Matrix,
@@ -80,7 +81,6 @@ impl PaneId {
         Self::Details,
         Self::Log,
         Self::Timeline,
-        Self::Pending,
         Self::Agreement,
         Self::Informers,
     ];
@@ -272,8 +272,6 @@ pub enum Request {
     Copy(String),
     /// Run a command line.
     Command(String),
-    /// Perform a shell action, such as [`Action::StartFilter`].
-    Action(Action),
 }
 
 /// The result of handling an action or a click.

@@ -106,7 +106,7 @@ impl Console {
 
     /// Presses keys given in keymap syntax.
     fn press(&mut self, keys: &str) -> &mut Self {
-        for key in key::parse_chord(keys).unwrap() {
+        for key in key::parse_keys(keys).unwrap() {
             self.effects.extend(self.shell.on_key(key));
         }
         self
@@ -163,7 +163,7 @@ fn user_key_runs_a_command_line_in_its_pane_only() {
         console.press("n 2 n").take_effects(),
         expected.map(|command| Effect::Session(command.into()))
     );
-    assert!(console.press("?").screen(80, 24).contains(":speed 60"));
+    assert!(console.press("?").screen(120, 36).contains(":speed 60"));
 }
 
 #[test]
@@ -276,6 +276,14 @@ fn no_part_of_a_command_name_has_an_effect() {
 }
 
 #[test]
+fn a_candidate_runs_only_if_the_user_selected_it() {
+    let mut console = Console::new();
+    assert_eq!(console.command("speed ").take_effects(), []);
+    let first = Effect::Session(RunCommand::SetSpeed(Speed::Times(1)).into());
+    assert_eq!(console.press(":").type_("speed ").press("down enter").take_effects(), [first]);
+}
+
+#[test]
 fn node_command_shows_the_nodes_as_in_k9s() {
     let mut console = Console::new();
     assert_eq!(console.command("node").take_effects(), []);
@@ -329,7 +337,7 @@ fn help_fits_one_screen_in_every_pane_and_is_searchable() {
         for part in ["next, previous cycle", "ctrl-d", "go to a pane", "all other commands", "suspend"] {
             assert!(help.contains(part), "{part}: {help}");
         }
-        assert!(!help.contains(" below"), "{help}");
+        assert!(!help.contains(" below") && !help.contains("OTHER"), "{help}");
         console.press("esc");
     }
     let help = console.press("?").type_("cordon").screen(80, 24);

@@ -24,6 +24,7 @@ fn console() -> Shell {
 #[test]
 fn describe_yaml_and_explain_open_their_pages_of_the_selection() {
     let mut shell = dark_shell(fixture::session(fixture::scheduler(fixture::Stage::Filtered)));
+    screen(&mut shell, (80, 24));
     let pod = shell.selected().and_then(Subject::pod).cloned().unwrap();
     let mut shows_yaml = |keys| {
         press(&mut shell, keys);
