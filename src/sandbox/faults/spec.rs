@@ -14,7 +14,7 @@ pub const SYNOPSIS: &str =
 /// An example of each form of `fault`, with its description.
 pub const FORMS: [(&str, &str); 11] = [
     ("bind fail", "Make the next bind fail"),
-    ("bind hang", "Make the next bind hang until the faults are cleared"),
+    ("bind hang", "Make the next bind hang"),
     ("bind slow 5s", "Make the next bind slow"),
     ("evict fail", "Make the next eviction of a preemption victim fail"),
     ("evict hang", "Make the next eviction of a preemption victim hang"),

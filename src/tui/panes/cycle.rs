@@ -656,6 +656,9 @@ impl TreeDrawer<'_> {
                         log::outcome_text(&trace.outcome, predicted::cycle_decision(trace.number, self.cx));
                     Some((text, Role::StatusSuccess))
                 }
+                CycleOutcome::Binding { .. } => {
+                    Some((String::from("waiting for the response"), Role::StatusWait))
+                }
                 _ => summarize_verdicts(trace.bind.as_deref()?),
             },
             Phase::PostBind => match trace.post_bind.as_deref()? {
@@ -678,6 +681,8 @@ impl TreeDrawer<'_> {
             Phase::Reserve => verdicts(&trace.reserve),
             Phase::Permit => verdicts(&trace.permit),
             Phase::PreBind => verdicts(&trace.pre_bind),
+            // The Bind plugin has no verdict until its call returns.
+            Phase::Bind if matches!(trace.outcome, CycleOutcome::Binding { .. }) => Vec::new(),
             Phase::Bind => verdicts(&trace.bind),
             Phase::Pop | Phase::Select | Phase::Assume | Phase::WaitOnPermit | Phase::PostBind => Vec::new(),
         }

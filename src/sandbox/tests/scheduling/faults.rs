@@ -6,7 +6,7 @@ use schedscope_sandbox::edit::Edit;
 use schedscope_sandbox::faults::{FORMS, FaultChange};
 use schedscope_sandbox::run::run_with_observer;
 use schedscope_sandbox::testkit::sandboxes::{
-    apply, drain, events, node, node_of, pod, pod_of, sandbox, sandbox_with_test_plugins,
+    annotations, apply, drain, events, node, node_of, pod, pod_of, sandbox, sandbox_with_test_plugins,
 };
 
 fn parse(text: &str) -> Result<FaultChange, String> {
@@ -40,7 +40,8 @@ fn preemption() -> Sandbox {
 
 #[test]
 fn failed_bind_unreserves_and_forgets_the_pod_and_the_retry_succeeds() {
-    let (mut sandbox, calls) = sandbox_with_test_plugins(&(node("a", "4") + &pod("web", "1", "", "")));
+    let web = pod("web", "1", &annotations(&[("reserve-a", "success")]), "");
+    let (mut sandbox, calls) = sandbox_with_test_plugins(&(node("a", "4") + &web));
     assert_eq!(fault(&mut sandbox, "bind fail"), "fault injected: the next bind fails");
     sandbox.step_cycle();
     assert_eq!(
@@ -194,7 +195,7 @@ fn runs_end_under_any_faults_and_the_scheduler_recovers_once_they_are_cleared() 
         advance(&mut sandbox, 400);
         run_until_idle(&mut sandbox);
         assert_eq!(node_of(&sandbox, "web"), "a", "seed {seed}");
-        assert_eq!(sandbox.scheduler().counts().assigned, 1, "seed {seed}");
+        assert_eq!(sandbox.scheduler().view().counts.assigned, 1, "seed {seed}");
         assert!(sandbox.is_quiescent(), "seed {seed}");
     }
 }
