@@ -223,6 +223,10 @@ impl Cursor {
                 break;
             }
         }
+        // A history of single phases can end within the cycle.
+        if !self.history.is_past() && self.target().scheduler().is_in_cycle() {
+            self.step_at_end(Operation::StepCycle);
+        }
         true
     }
 

@@ -186,7 +186,7 @@ impl Shell {
         let old = self.model.replace_view(view);
         self.overlays.on_view(&old, &self.model.view);
         if model::is_step(&old, &self.model.view) {
-            self.workspace.following.on_step(self.workspace.selected.as_ref());
+            self.workspace.follow_step(&old, &self.model);
             self.workspace.arrangement.is_stepping = true;
         }
         self.workspace.follow_selection(&self.model);
@@ -375,7 +375,7 @@ impl Shell {
         }
         if let Some(id) = self.screen.contents_at(position) {
             let outcome = self.workspace.with_pane(id, &self.model, |pane, cx| pane.hit(position, cx));
-            self.apply_pane_outcome(outcome);
+            self.apply_pane_outcome(id, outcome);
         }
     }
 
@@ -480,13 +480,13 @@ impl Shell {
     fn send_to_pane(&mut self, id: PaneId, action: Action) -> bool {
         let outcome = self.workspace.with_pane(id, &self.model, |pane, cx| pane.handle(action, cx));
         let is_handled = outcome != Outcome::Ignored;
-        self.apply_pane_outcome(outcome);
+        self.apply_pane_outcome(id, outcome);
         is_handled
     }
 
-    fn apply_pane_outcome(&mut self, outcome: Outcome) {
+    fn apply_pane_outcome(&mut self, id: PaneId, outcome: Outcome) {
         if outcome != Outcome::Ignored {
-            self.workspace.follow_user(&self.model);
+            self.workspace.follow_user(id, &self.model);
         }
         let Outcome::Request(request) = outcome else { return };
         match request {

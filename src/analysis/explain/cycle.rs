@@ -35,8 +35,8 @@ pub fn cycle_status_line(trace: &CycleTrace, decision: Decision) -> String {
             let waiting = trace.permit.iter().flatten().filter(|verdict| verdict.status.is_wait());
             let holders: Vec<&str> = waiting.map(|verdict| verdict.plugin).collect();
             match holders.as_slice() {
-                [] => format!("placed on {node}; held at Permit"),
-                holders => format!("placed on {node}; held at Permit by {}", listed(holders, 3)),
+                [] => format!("reserved on {node}; waiting at Permit"),
+                holders => format!("reserved on {node}; waiting at Permit for {}", listed(holders, 3)),
             }
         }
         CycleOutcome::Binding { node } if is_predicted => {
@@ -170,7 +170,7 @@ pub fn leader(trace: &CycleTrace) -> String {
     if n_others > 0 {
         return format!("{} tie at {best}; the tie is broken at random", counted(n_others + 1, "node"));
     }
-    match totals().filter(|(_, total)| *total < best).max_by_key(|(_, total)| *total) {
+    match totals().filter(|(_, total)| *total < best).min_by_key(|(_, total)| std::cmp::Reverse(*total)) {
         Some((name, total)) => {
             format!("{first} leads with {best}, {} ahead of {name}", best.saturating_sub(total))
         }

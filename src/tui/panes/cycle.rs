@@ -357,7 +357,7 @@ impl Pane for CyclePane {
             // The widget only scrolls to rows that it has rendered, so render them off-screen first.
             let offscreen = Rect { width: 1, ..self.area };
             StatefulWidget::render(tree.clone(), offscreen, &mut Buffer::empty(offscreen), &mut self.tree);
-            show_phase(&mut self.tree, &items, main, usize::from(rest.height));
+            show_phase(&mut self.tree, &items, main, !trace.outcome.is_final(), usize::from(rest.height));
         }
         StatefulWidget::render(tree, self.area, buf, &mut self.tree);
         let n_rows = self.tree.flatten(&items).len();
@@ -477,14 +477,14 @@ fn render_verdict(area: Rect, buf: &mut Buffer, tally: &Tally, cx: &Cx<'_>) {
     cx.put(buf, area.x + 1, area.y, available, &tally.verdict, role);
 }
 
-/// Scrolls as little as possible to show the rows of a phase and the row after them.
-fn show_phase(tree: &mut TreeState<RowId>, items: &[Item], phase: Phase, height: usize) {
+/// Scrolls as little as possible to show the rows of a phase and, if `has_next`, the row after them.
+fn show_phase(tree: &mut TreeState<RowId>, items: &[Item], phase: Phase, has_next: bool, height: usize) {
     let rows: Vec<RowId> =
         tree.flatten(items).into_iter().filter_map(|row| row.identifier.first().cloned()).collect();
     let is_of_phase = |row: &RowId| *row == RowId::Phase(phase);
     let Some(first) = rows.iter().position(is_of_phase) else { return };
     let last = rows.iter().rposition(is_of_phase).unwrap_or(first);
-    let end = (last + 2).min(rows.len());
+    let end = (last + 1 + usize::from(has_next)).min(rows.len());
     let offset = tree.get_offset().min(rows.len().saturating_sub(height));
     let target = offset.max(end.saturating_sub(height)).min(first);
     tree.scroll_up(tree.get_offset().saturating_sub(target));

@@ -5,7 +5,7 @@ use ratatui::layout::Rect;
 
 use schedscope_api::Str;
 use schedscope_debugger::breakpoints::expr::Field;
-use schedscope_scheduler::trace::Phase;
+use schedscope_scheduler::trace::{CycleOutcome, Phase};
 use schedscope_session::{RunState, SessionView};
 
 use super::buffer_text;
@@ -120,12 +120,33 @@ impl Workspace {
         }
     }
 
-    /// Adopts the focused pane's selection after the user has acted in it. If it has moved, the details show it.
-    pub(super) fn follow_user(&mut self, model: &Model) {
-        let before = self.selected.clone();
-        self.follow_selection(model);
-        if self.selected != before {
+    /// Adopts the focused pane's selection after the user has acted in a pane. If it is the same pane, the details
+    /// show its selection.
+    pub(super) fn follow_user(&mut self, id: PaneId, model: &Model) {
+        if id == self.focused() && self.selection_of_focused_pane(model).is_some() {
             self.following = Following::Choice;
+        }
+        self.follow_selection(model);
+    }
+
+    /// Handles a step from the view `old`. Unless the user has selected something, the cursor of the queues moves to
+    /// the pod that has just failed, so that commands apply to it, or else to the next pod.
+    pub(super) fn follow_step(&mut self, old: &SessionView, model: &Model) {
+        self.following.on_step(self.selected.as_ref());
+        let view = &model.view.scheduler;
+        let Some(trace) = &view.cycle else { return };
+        // After a step back, the rows would have to be rebuilt before the cursor could move.
+        let is_forward = old.scheduler.cycle.as_ref().is_none_or(|before| before.number <= trace.number);
+        let is_shown = self.visible.contains(&PaneId::Queues) && self.filter(PaneId::Queues).is_none();
+        if !(self.following.is_cycle() && is_forward && is_shown) {
+            return;
+        }
+        let pod = match trace.outcome {
+            CycleOutcome::Unschedulable { .. } | CycleOutcome::Error { .. } => Some(trace.pod_key()),
+            _ => view.active_q.first().map(|row| row.pod.key()),
+        };
+        if let Some(pod) = pod {
+            self.reveal(PaneId::Queues, &Subject::Pod(pod), model);
         }
     }
 
@@ -159,9 +180,9 @@ impl Workspace {
         self.panes[index].set_filter(filter.as_deref());
         self.filters[index] = filter;
         if self.focused() != PaneId::Details {
-            self.following = Following::Focus;
+            self.following = if self.filters[index].is_some() { Following::Choice } else { Following::Focus };
         }
-        self.follow_user(model);
+        self.follow_selection(model);
     }
 
     fn focus(&mut self, id: PaneId, model: &Model) {

@@ -163,8 +163,8 @@ fn pages_of_a_pending_pod_start_with_its_root_cause() {
         let mut screen = details(&simulator, subject, 100, 20);
         screen.view.diagnoser.clone_from(&diagnoser);
         let text = screen.text();
-        // The border and the title come first.
-        let first_line = text.lines().nth(2).map(|line| line.trim_matches(['│', '┃', ' ']));
+        // The border comes first.
+        let first_line = text.lines().nth(1).map(|line| line.trim_matches(['│', '┃', ' ']));
         assert_eq!(first_line, Some(cause), "{text}");
     }
 }

@@ -13,11 +13,15 @@ fn screen(stage: Stage) -> Screen {
     Screen::new(MatrixPane::new(), fixture::scheduler(stage), 90, 20)
 }
 
-/// Returns the names of the visible nodes, from top to bottom.
+/// Returns the names of the visible nodes of the first matrix, from top to bottom.
 fn nodes(screen: &mut Screen) -> Vec<String> {
     let is_name = |word: &str| word.len() == 3 && word.as_bytes()[1] == b'-';
     let text = screen.text();
-    let rows = text.lines().skip(3).filter(|line| !line.contains("more like"));
+    let rows = text
+        .lines()
+        .skip(3)
+        .take_while(|line| !line.contains("Filter: "))
+        .filter(|line| !line.contains("more like"));
     rows.filter_map(|line| line.split_whitespace().find(|word| is_name(word)).map(str::to_owned)).collect()
 }
 

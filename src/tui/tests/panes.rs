@@ -215,7 +215,7 @@ fn the_phase_just_done_and_the_one_after_it_are_in_view() {
     for (stage, just_done, next) in [
         (Stage::Filtered, "NodeResourcesFit   6 nodes", "PreScore"),
         (Stage::Scored, "ImageLocality", "Select"),
-        (Stage::Bound, "PostBind", "no plugins"),
+        (Stage::Bound, "[PostBind]", "Select       b-1 wins"),
     ] {
         let mut screen = Screen::new(CyclePane::new(), scheduler(Stage::Popped), 76, 12);
         screen.text();
@@ -230,9 +230,9 @@ fn folds_and_selection_survive_the_next_cycle() {
     let mut screen = Screen::new(CyclePane::new(), scheduler(Stage::Filtered), 76, 30);
     screen.act(&[SelectFirst, SelectNext, ScrollLeft]);
     assert_eq!(screen.subject(), Some(Subject::Phase(Phase::PreFilter)));
-    assert!(line_with(&screen.text(), "PreFilter").contains('▸'));
+    assert!(screen.text().contains("▸ PreFilter"));
     screen.show(scheduler(Stage::Preempted));
-    assert!(line_with(&screen.text(), "PreFilter").contains('▸'));
+    assert!(screen.text().contains("▸ PreFilter"));
     assert_eq!(screen.subject(), Some(Subject::Phase(Phase::PreFilter)));
 }
 
@@ -250,7 +250,7 @@ fn a_plugin_a_candidate_and_a_victim_can_be_followed() {
     assert_eq!(screen.subject(), Some(plugin));
     screen.click(30, y_of("★ b-1"));
     assert_eq!(screen.subject(), Some(Subject::Node(Str::from("b-1"))));
-    screen.click(30, y_of("batch/train-3"));
+    screen.click(30, y_of("batch/train-3  prio"));
     assert_eq!(screen.subject(), Some(Subject::Pod(key("batch", "train-3"))));
 }
 
@@ -269,7 +269,7 @@ fn matrix_pane_matches_snapshots() {
     check!("matrix_scores_80x24", Screen::new(MatrixPane::new(), scheduler(Stage::Selected), 80, 21));
     check!("matrix_scores_120x36", Screen::new(MatrixPane::new(), scheduler(Stage::Tied), 76, 12));
     let mut raw = Screen::new(MatrixPane::new(), scheduler(Stage::Scored), 140, 22);
-    raw.act(&[NextMode, NextMode]);
+    raw.act(&[NextMode, NextMode, NextMode]);
     check!("matrix_scores_200x60", raw);
     let mut narrow = Screen::new(MatrixPane::new(), scheduler(Stage::Filtered), 34, 12).ascii();
     narrow.act(&[SelectNext, SelectNext, SelectNext]);
@@ -280,15 +280,15 @@ fn matrix_pane_matches_snapshots() {
 #[test]
 fn matrix_follows_the_phase_until_the_user_picks_a_mode() {
     let mut screen = Screen::new(MatrixPane::new(), scheduler(Stage::Filtered), 76, 20);
-    assert!(screen.text().contains("verdict"));
+    assert!(screen.text().contains("VERDICT"));
     screen.show(scheduler(Stage::Selected));
-    assert!(screen.text().contains("total"));
-    screen.act(&[NextMode, NextMode, NextMode]);
-    assert!(screen.text().contains("verdict"));
+    assert!(screen.text().contains("TOTAL"));
+    screen.act(&[NextMode]);
+    assert!(!screen.text().contains("TOTAL"));
     let mut next_attempt = fixture::trace(Stage::Selected);
     next_attempt.number += 1;
     screen.show(View { cycle: Some(Arc::new(next_attempt)), ..scheduler(Stage::Selected) });
-    assert!(screen.text().contains("total"));
+    assert!(screen.text().contains("TOTAL"));
 }
 
 #[test]

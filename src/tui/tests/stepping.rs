@@ -93,8 +93,9 @@ fn pipeline_marks_each_phase_without_color_at_every_width() {
     for phase in ["Pop", "PreFilter", "Filter", "PreScore", "Score", "Select", "Assume", "Reserve", "Permit"]
     {
         sandbox.step_phase();
+        let view = sandbox.scheduler().view();
         for width in 24..=130 {
-            let mut screen = Screen::new(CyclePane::new(), sandbox.scheduler().view(), width, 4).ascii();
+            let mut screen = Screen::new(CyclePane::new(), view.clone(), width, 4).ascii();
             let pipeline = line(&mut screen, 0);
             assert!(pipeline.contains(&format!("[{phase}]")), "{width} columns: {pipeline}");
             assert!(
@@ -154,9 +155,18 @@ fn clicking_a_rejected_node_selects_its_verdict() {
 fn details_follow_the_cycle() {
     let mut console = Console::new();
     assert_has(&console.next_cycle(), &["details · cycle 1", "shop/search-3: bound to c-2"]);
-    // The cursor of the queues stays on the unschedulable pod of cycle 3.
     for number in 2..=5 {
         assert_has(&console.next_cycle(), &[&format!("details · cycle {number}")]);
+    }
+}
+
+#[test]
+fn step_selects_the_pod_that_failed_or_else_the_next_one() {
+    let mut console = Console::new();
+    let expected = ["log-agent-b-4", "node-exporter-2", "node-exporter-2", "postgres-2", "checkout-3"];
+    for name in expected {
+        console.next_cycle();
+        assert_eq!(console.shell.selected().and_then(Subject::pod).map(|pod| &*pod.name), Some(name));
     }
 }
 

@@ -32,8 +32,8 @@ fn nine_keys_show_scoring_rejection_preemption_backoff_and_permit() {
     story.press("n").sees(&["cycle 4"]);
     story.press("n").sees(&["bound to c-4"]);
     story.press("n").sees(&["nominated to a-3, preempting batch/nightly-1", "backoffQ 1"]);
-    story.press("n").sees(&["ml/train-1", "at Permit by GangScheduling"]);
-    story.press("n").sees(&["ml/train-2", "at Permit by GangScheduling"]);
+    story.press("n").sees(&["ml/train-1", "waiting at Permit for GangScheduling"]);
+    story.press("n").sees(&["ml/train-2", "waiting at Permit for GangScheduling"]);
     story.press("n").sees(&["ml/train-3", "bound to a-4"]);
     assert_eq!(story.finish(), 9);
 }

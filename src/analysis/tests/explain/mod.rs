@@ -313,7 +313,7 @@ fn verdict_is_updated_after_each_phase() {
     assert_eq!(verdict(Stage::Filtered), "3 of 12 nodes fit");
     assert_eq!(verdict(Stage::Scored), "b-1 leads with 419, 11 ahead of c-2");
     assert_eq!(verdict(Stage::Selected), "b-1 wins by 11 points over c-2");
-    assert_eq!(verdict(Stage::Waiting), "placed on b-1; held at Permit by Coscheduling");
+    assert_eq!(verdict(Stage::Waiting), "reserved on b-1; waiting at Permit for Coscheduling");
     assert_eq!(verdict(Stage::Bound), "bound to b-1: it wins by 11 points over c-2");
     assert_eq!(
         verdict(Stage::NothingFits),
@@ -321,7 +321,8 @@ fn verdict_is_updated_after_each_phase() {
     );
     assert_eq!(
         verdict(Stage::Preempted),
-        "nominated to b-1; none of 12 nodes fits: 9 Insufficient cpu, 2 untolerated taint(s), 1 unschedulable"
+        "nominated to b-1, preempting batch/train-3 and batch/train-4; none of 12 nodes fits: 9 Insufficient cpu, \
+         2 untolerated taint(s), 1 unschedulable"
     );
 }
 

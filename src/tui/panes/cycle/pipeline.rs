@@ -60,13 +60,17 @@ pub(super) fn line(trace: Option<&CycleTrace>, width: usize, cx: &Cx<'_>) -> Lin
     let at = shown.iter().position(|phase| Some(*phase) == current).unwrap_or_default();
     let Range { start, end } = window(&shown, at, separator, width);
 
+    let is_unscored = trace.is_some_and(|trace| trace.selection.is_some() && trace.score.is_none());
+    let is_skipped = |phase| is_unscored && matches!(phase, Phase::PreScore | Phase::Score);
     let muted = cx.theme.style(Role::Muted);
     let ellipsis = |is_cut: bool| is_cut.then(|| Span::styled(cx.glyphs.ellipsis, muted));
     let names = shown[start..end].iter().map(|phase| match current {
         Some(current) if *phase == current => {
             Span::styled(format!("[{phase}]"), cx.theme.style(Role::Accent))
         }
-        Some(current) if *phase < current => Span::styled(phase.as_str(), cx.theme.style(Role::Text)),
+        Some(current) if *phase < current && !is_skipped(*phase) => {
+            Span::styled(phase.as_str(), cx.theme.style(Role::Text))
+        }
         _ => Span::styled(phase.as_str(), muted),
     });
     let parts = ellipsis(start > 0).into_iter().chain(names).chain(ellipsis(end < shown.len()));

@@ -72,13 +72,17 @@ pub(super) fn cell(page: &mut Page, node: &Str, plugin: &Str, kind: CellKind, cx
         CellKind::Filter => &trace.filter_state,
         CellKind::Score => &trace.cycle_state,
     };
-    cycle_state(page, state, Some(plugin));
+    cycle_state(page, state, Some(plugin), cx);
 }
 
-/// Adds the CycleState entries of one plugin in full, or the start of each plugin's entries.
-pub(super) fn cycle_state(page: &mut Page, state: &CycleState, plugin: Option<&str>) {
-    let mut entries = state.entries().filter(|(owner, _)| plugin.is_none_or(|it| it == *owner)).peekable();
-    if entries.peek().is_some() {
+/// Adds the CycleState entries of one plugin in full, or the start of each plugin's entries. Those of out-of-tree
+/// plugins come first.
+pub(super) fn cycle_state(page: &mut Page, state: &CycleState, plugin: Option<&str>, cx: &Cx<'_>) {
+    let mut entries: Vec<_> =
+        state.entries().filter(|(owner, _)| plugin.is_none_or(|it| it == *owner)).collect();
+    let out_of_tree = &cx.view.scheduler.out_of_tree_plugins;
+    entries.sort_by_key(|(owner, _)| out_of_tree.iter().all(|it| it.name != *owner));
+    if !entries.is_empty() {
         page.heading("CycleState in this cycle");
     }
     for (owner, contents) in entries {
@@ -126,7 +130,7 @@ pub(super) fn plugin(page: &mut Page, plugin: &Str, phase: Phase, cx: &Cx<'_>) {
         Phase::PostFilter => post_filter(page, trace, cx),
         _ => {}
     }
-    cycle_state(page, &trace.cycle_state, Some(plugin));
+    cycle_state(page, &trace.cycle_state, Some(plugin), cx);
     blocked_pods::plugin(page, plugin, cx);
 }
 

@@ -58,7 +58,7 @@ fn current(page: &mut Page, trace: &CycleTrace, cx: &Cx<'_>) {
         page.item(rule.kind, rule.text);
     }
     attempt_of(page, &key, trace.number, view);
-    attempt::cycle_state(page, &trace.cycle_state, None);
+    attempt::cycle_state(page, &trace.cycle_state, None, cx);
 }
 
 /// Adds what triggered a finished cycle, and how it differs from the pod's previous one.

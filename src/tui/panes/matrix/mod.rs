@@ -215,7 +215,12 @@ impl MatrixPane {
     fn options(&self, trace: &CycleTrace) -> ViewOptions {
         let kind = self.kind(trace);
         let order = match kind {
-            CellKind::Filter => self.settings.verdict_order.clone().unwrap_or(Order::Visit),
+            CellKind::Filter => {
+                // A node that was selected without scores comes first.
+                let is_only_feasible = trace.selection.is_some() && trace.score.is_none();
+                let default = if is_only_feasible { Order::Best } else { Order::Visit };
+                self.settings.verdict_order.clone().unwrap_or(default)
+            }
             CellKind::Score => self.settings.score_order.clone().unwrap_or(Order::Best),
         };
         let n_nodes = match (kind, &trace.score) {
@@ -402,7 +407,7 @@ impl MatrixPane {
         let section = Rect { y: area.y + for_scores, height, ..area };
         let hint =
             format!("{} shows all nodes", cx.key_in(Action::NextMode, &[Context::Matrix, Context::List]));
-        let (points, hint) = (self.points, Some(hint.as_str()));
+        let (points, hint) = (self.points, cx.focused.then_some(hint.as_str()));
         let drawer = Drawer { trace, options, stats, model, points, hint, cx };
         drawer.render(section, buf, &drawer.geometry(section, N_HEAD, None, 0), &Cursor::default(), None);
         self.rejected_area = Rect { y: section.y + N_HEAD, height: height.saturating_sub(N_HEAD), ..section };

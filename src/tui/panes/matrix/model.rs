@@ -182,7 +182,12 @@ impl Model {
             Order::Zone => {
                 sort_by_zone(&mut indexes, options.is_reversed, |at| (zone(node(*at)), &*score.nodes[*at]))
             }
-            Order::Best => sort(&mut indexes, options, |at| Reverse(total(at))),
+            Order::Best => {
+                // The selected node precedes its ties, so that it is visible in a short pane.
+                let host = trace.selection.as_ref().map(|selection| &selection.host);
+                let selected = score.nodes.iter().position(|name| Some(name) == host);
+                sort(&mut indexes, options, |at| Reverse((total(at), Some(*at) == selected)));
+            }
             Order::Column(plugin) => {
                 let column = score.scores.plugins.iter().position(|scores| *scores.plugin == **plugin);
                 let key = |index: &usize| column.and_then(|column| points(score, column, *index));
