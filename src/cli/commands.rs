@@ -26,20 +26,26 @@ const PLUGIN: &str = "kubectl-schedscope";
 
 /// A terminal console with a complete Kubernetes scheduler inside it.
 ///
-/// Without a subcommand, opens the console on a paused, built-in sample cluster. No real cluster is
-/// contacted.
+/// Without a subcommand, opens the console on the files given with -f, or else on a built-in sample cluster.
+/// No real cluster is contacted.
 #[derive(Debug, Parser)]
 #[command(name = "schedscope", version, max_term_width = 100, args_conflicts_with_subcommands = true)]
 #[command(
     after_help = "Exit codes: 0 success; 1 a negative answer, such as a pod that stays Pending; 2 invalid input or usage; 3 inconclusive: the input is incomplete, or something relevant is not simulated."
 )]
 struct Cli {
-    /// The subcommand, or `None` to open the console on the sample cluster.
+    /// The subcommand, or `None` to open the console.
     #[command(subcommand)]
     command: Option<Command>,
     /// Maximum size of the input that is loaded into memory, in MiB
     #[arg(long, global = true, value_name = "MIB", default_value_t = DEFAULT_MAX_INPUT_MIB, help_heading = "Limits")]
     max_input_size: u64,
+    /// The cluster to load. Defaults to the built-in sample.
+    #[command(flatten)]
+    input: InputArgs,
+    /// Recording flags.
+    #[command(flatten)]
+    record: RecordArgs,
     /// Console flags.
     #[command(flatten)]
     console: ConsoleArgs,
@@ -111,10 +117,7 @@ pub(super) fn run<W: Into<OsString> + Clone>(
         Cli::from_arg_matches_mut(&mut matches).unwrap_or_else(|error| error.format(&mut command).exit());
     files::set_max_input_mib(cli.max_input_size);
     let code = match cli.command {
-        None => {
-            let input = InputArgs { seed: InputArgs::SEED, ..InputArgs::default() };
-            sandbox::open_manifests(&input, &RecordArgs::default(), &cli.console, program)?
-        }
+        None => sandbox::open_manifests(&cli.input, &cli.record, &cli.console, program)?,
         Some(Command::Sandbox(sandbox)) if sandbox.api.serve_api.is_some() => {
             serve_api::run(&sandbox, program)?
         }

@@ -124,7 +124,10 @@ impl KeyHint {
 fn hints(footer: &Footer<'_>, cx: &ChromeCx<'_>) -> Vec<KeyHint> {
     let own =
         footer.overlay_hints.into_iter().flatten().map(|(action, label)| (*action, Hint { rank: 1, label }));
-    let table = Action::TABLE.iter().filter_map(|info| Some((info.action, info.hint?)));
+    let is_in_table = footer.contexts.contains(&Context::Pending);
+    let table = Action::TABLE.iter().filter_map(|info| {
+        Some((info.action, pending_table_hint(info.action).filter(|_| is_in_table).or(info.hint)?))
+    });
     let table = table.filter(|(action, _)| applies(*action, footer, cx));
     let keys = own.chain(table).filter_map(|(action, hint)| {
         let is_running = cx.view.run_state != RunState::Paused;
@@ -139,6 +142,19 @@ fn hints(footer: &Footer<'_>, cx: &ChromeCx<'_>) -> Vec<KeyHint> {
     disarm.into_iter().chain(keys).collect()
 }
 
+/// Returns the hint for an action that matters more in the pending table than elsewhere.
+const fn pending_table_hint(action: Action) -> Option<Hint> {
+    let (rank, label) = match action {
+        Action::Open => (1, "cause"),
+        Action::Fix => (1, "fix"),
+        Action::StepPhase => (2, "step this pod"),
+        Action::StepCycle => (7, "schedule it"),
+        Action::ToggleRun => (14, "run"),
+        _ => return None,
+    };
+    Some(Hint { rank, label })
+}
+
 /// Returns whether an action would have an effect now.
 fn applies(action: Action, footer: &Footer<'_>, cx: &ChromeCx<'_>) -> bool {
     let view = cx.view;
@@ -148,6 +164,9 @@ fn applies(action: Action, footer: &Footer<'_>, cx: &ChromeCx<'_>) -> bool {
     match action {
         Action::Open => footer.overlay_hints.is_none() && footer.selected.is_some(),
         Action::Back => footer.can_escape,
+        Action::StepCycle | Action::StepPhase if footer.contexts.contains(&Context::Pending) => {
+            can_control && pod.is_some()
+        }
         Action::BackCycle => can_control && view.scheduler.cycle.is_some(),
         Action::AdvanceToTimeout => can_control && view.next_timeout.is_some() && !is_live,
         Action::NextMarker => can_control && has_marker_ahead(view),

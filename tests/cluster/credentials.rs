@@ -65,7 +65,7 @@ fn exec_plugin_prompts_before_console_opens_and_never_writes_to_screen() {
         invocations(directory.path())
     );
     cluster.create_pod("p", "default-scheduler", "100m");
-    terminal.wait_text("default/p");
+    terminal.wait_text("pod/p");
     assert!(!terminal.text().contains("noise") && !terminal.text().contains("which word"));
     terminal.send("q");
     assert_eq!(terminal.wait_exit(), 0);

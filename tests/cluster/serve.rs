@@ -93,9 +93,9 @@ fn consoles_attach_and_only_one_has_control() {
     assert_eq!((mode_of(&socket), mode_of(socket.parent().unwrap())), (0o600, 0o700));
     let path = socket.to_str().unwrap();
     let mut operator = PtyCommand::new(&["attach", "--operate", "--socket", path]).size(120, 36).start();
-    operator.wait_text("default/big").wait_text("in control");
+    operator.wait_text("pod/big").wait_text("in control");
     let mut viewer = PtyCommand::new(&["attach", "--socket", path]).size(120, 36).start();
-    viewer.wait_text("default/big");
+    viewer.wait_text("pod/big");
     viewer.wait_text("view only");
     viewer.send(":take\r").wait_text("has control");
     operator.send(":release\r").wait_text("view only");

@@ -16,6 +16,7 @@ use super::{Pane, PaneId};
 /// Returns one instance of each pane, in the order of [`PaneId::ALL`].
 pub fn all() -> [Box<dyn Pane>; PaneId::COUNT] {
     [
+        Box::new(PendingPane::default()),
         Box::new(QueuesPane::new()),
         Box::new(CyclePane::new()),
         Box::new(MatrixPane::new()),
@@ -24,7 +25,6 @@ pub fn all() -> [Box<dyn Pane>; PaneId::COUNT] {
         Box::new(DetailsPane::new()),
         Box::new(LogPane::new()),
         Box::new(TimelinePane::new()),
-        Box::new(PendingPane::default()),
         Box::new(AgreementPane::default()),
         Box::new(InformersPane::default()),
     ]

@@ -1,5 +1,6 @@
 //! What each kind of user does with the console, and how many keys it takes.
 
+mod operator;
 mod plugin_author;
 mod teacher;
 

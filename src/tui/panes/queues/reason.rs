@@ -41,7 +41,7 @@ impl Causes {
             let before = before.filter(|before| before.diagnoser.as_ptr() == Arc::as_ptr(&diagnoser));
             let cause = |pod: &Pod| match before.as_ref().and_then(|before| before.by_pod.get(pod.uid())) {
                 Some(known) => known.clone(),
-                None => diagnoser.cause(pod).map(|cause| cause.to_string()),
+                None => diagnoser.diagnose(pod).and_then(|it| it.cause().map(ToString::to_string)),
             };
             let by_pod = pods.iter().map(|pod| (pod.uid().clone(), cause(pod))).collect();
             Self { diagnoser: Arc::downgrade(&diagnoser), by_pod }

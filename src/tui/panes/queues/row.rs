@@ -41,11 +41,7 @@ impl RowBuilder<'_> {
     fn row(&self, pod: &Pod, attempts: Option<u32>, reason: Vec<Span<'static>>) -> Row {
         let style = |role| self.cx.theme.style(role);
         let (key, priority) = (pod.key(), pod.priority());
-        let age = pod
-            .metadata
-            .creation_timestamp
-            .map(|it| self.cx.view.scheduler.now.saturating_since(it))
-            .map_or_else(|| "-".to_owned(), format_age);
+        let age = self.cx.view.age_of(pod).map_or_else(|| "-".to_owned(), format_age);
         Row::new(vec![
             Cell::default(),
             names::pod(&key, self.find, self.cx),
