@@ -82,9 +82,9 @@ fn teacher_steps_through_a_cycle_and_runs_a_lesson() {
         // Each key steps one phase. Stepping back restores the previous screen.
         terminal.send("s").wait_text("next: PreFilter");
         terminal.send("s").wait_text("next: Filter");
-        terminal.send("s").wait_text("1 of 12 fits");
-        terminal.send("\x7f").wait_text("next: Filter").wait_gone("1 of 12 fits");
-        terminal.send("s").wait_text("1 of 12 fits");
+        terminal.send("s").wait_text("7 of 12 nodes fit");
+        terminal.send("\x7f").wait_text("next: Filter").wait_gone("7 of 12 nodes fit");
+        terminal.send("s").wait_text("7 of 12 nodes fit");
         terminal.send("q");
         assert_eq!(terminal.wait_exit(), 0);
 

@@ -71,7 +71,7 @@ impl Overlay for LessonList {
         let titles = self.lessons.iter().map(|lesson| text::width(&lesson.title));
         let title_width = titles.max().unwrap_or(0).min(usize::from(area.width).saturating_sub(13));
         let row = |number: &str, correct: &str, title: &str, topic: &str| {
-            format!("{number:>2}  {correct:7}  {}  {topic}", text::left(title, title_width, cx.glyphs))
+            format!("{number:2}  {correct:7}  {}  {topic}", text::left(title, title_width, cx.glyphs))
         };
         cx.put(buf, area.x, inner.y, area.width, &row("#", "CORRECT", "TITLE", "TOPIC"), Role::Muted);
         let offset = (self.at + 1).saturating_sub(self.height);

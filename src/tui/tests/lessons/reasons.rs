@@ -73,7 +73,7 @@ fn reasons_state_the_facts_of_the_lessons_manifests() {
         ("node-affinity", 2, "none", &["nothing evicts it"]),
         ("ports", 1, "node-2", &["NodePorts rejects node-2", "8080"]),
         ("spread", 1, "node-a1", &["PodTopologySpread rejects node-a1", "maxSkew"]),
-        ("pod-affinity", 1, "node-a1", &["anti-affinity", "web-1"]),
+        ("pod-affinity", 1, "node-a1", &["anti-affinity: 1 pod", "hostname=node-a1"]),
         ("spread", 2, "PodTopologySpread", &["Not run"]),
         ("preemption", 1, "catalog", &["only on node-1", "10 on node-2", "node-1 with 100"]),
         ("preemption", 1, "batch-1", &["If batch-2 stays on node-2", "Insufficient cpu"]),
