@@ -114,7 +114,7 @@ fn editor_gets_the_terminal_and_a_private_file_and_the_pod_is_retried() {
     assert_eq!(fs::metadata(file).unwrap().permissions().mode() & 0o777, 0o600);
     terminal.send("memory\n").wait_text(SCHEDULED);
     assert!(fixture.temporary_files().is_empty());
-    terminal.send(":compare\r").wait_text("1 pod");
+    terminal.send(":compare\r").wait_text("1 pod placed differently");
     terminal.escape();
     quit(terminal);
 }
@@ -195,7 +195,9 @@ fn control_c_ends_the_editor_and_not_the_console() {
     terminal.wait_text("editing");
     terminal.send("\x03");
     wait_in_console(&terminal, "SIGINT");
-    terminal.sync().send("q").wait("the shell", |screen| !screen.alternate_screen());
+    terminal.sync().send("q").wait("the prompt", |screen| {
+        !screen.alternate_screen() && screen.contents().trim_end().ends_with('$')
+    });
     terminal.send("echo code $? end\n").wait_text("code 0 end");
 }
 

@@ -3,57 +3,17 @@
 //! Taints and labels use the syntax of `kubectl taint` and `kubectl label` with `--overwrite`. An edit that
 //! fails changes nothing.
 
-use schedscope_api::label::{key_errors, name_errors, namespace_errors, value_errors};
+use schedscope_api::label::{key_errors, value_errors};
 use schedscope_api::objects::{Node, Taint, TaintEffect};
-use schedscope_api::{Duration, Kind, NamespacedName, Object, Str, Time};
+use schedscope_api::{Duration, Kind, NamespacedName, Str};
 
-use super::outcome::{ApplySummary, EditError, EditOutcome};
-use crate::store::admission::chain::in_creation_order;
-use crate::store::admission::validate_names;
-use crate::store::{ApiError, Rejection, SandboxApi, not_found};
+use super::outcome::{EditError, EditOutcome};
+use crate::store::{ApiError, SandboxApi, not_found};
 
 /// The taint that the node lifecycle controller adds to a cordoned node.
 pub(crate) const UNSCHEDULABLE_TAINT: &str = "node.kubernetes.io/unschedulable";
 /// How long a node must be missing before pod garbage collection deletes its pods.
 pub(crate) const QUARANTINE: Duration = Duration::from_secs(40);
-
-/// Atomically creates or replaces objects. Those in `reported_elsewhere` are omitted from the summary. A new
-/// object that a policy forbids is recorded as a rejection, and the others are still applied.
-pub(super) fn apply_objects(
-    api: &mut SandboxApi,
-    objects: Vec<Object>,
-    reported_elsewhere: &[String],
-    now: Time,
-) -> Result<ApplySummary, ApiError> {
-    for object in &objects {
-        let (kind, key) = (object.kind(), object.key());
-        let errors =
-            if kind == Kind::Namespace { namespace_errors(&key.name) } else { name_errors(&key.name) };
-        validate_names(kind.as_str(), &key, errors, kind.is_namespaced())?;
-    }
-    // A single apply is atomic; several need a snapshot to roll back to.
-    let snapshot = (objects.len() > 1).then(|| api.clone());
-    let mut summary = ApplySummary::default();
-    for (_, object) in in_creation_order(objects) {
-        let (kind, key) = (object.kind(), object.key());
-        let label = format!("{}/{}", object.kind().as_str().to_lowercase(), object.key().name);
-        match super::recreate::apply(api, object, now) {
-            Ok(result) if !reported_elsewhere.contains(&label) => summary.add(&label, result),
-            Ok(_) => {}
-            Err(error @ ApiError::Forbidden { .. }) if api.objects().get(kind, &key).is_none() => {
-                summary.add_forbidden(&error);
-                api.rejections.insert(Rejection::of_manifest(kind, key, error));
-            }
-            Err(error) => {
-                if let Some(snapshot) = snapshot {
-                    *api = snapshot;
-                }
-                return Err(error);
-            }
-        }
-    }
-    Ok(summary)
-}
 
 /// Deletes a node. Its pods are removed by pod garbage collection, or immediately if that is disabled.
 ///
@@ -188,6 +148,9 @@ mod tests {
     use std::sync::Arc;
 
     use super::*;
+    use crate::edit::ApplySummary;
+    use crate::edit::manifest::apply_objects;
+    use schedscope_api::Time;
     use schedscope_api::manifest::{Source, load};
     use schedscope_api::watch::WatchEvent;
 

@@ -1,15 +1,18 @@
 //! Applies the objects and workloads of a manifest, and accounts for everything else in it.
 
-use schedscope_api::Time;
+use schedscope_api::label::{name_errors, namespace_errors};
 use schedscope_api::manifest::Loaded;
 use schedscope_api::objects::ObjectMeta;
 use schedscope_api::workloads::ControllerObject;
+use schedscope_api::{Kind, Object, Time};
 
-use super::kubectl::apply_objects;
 use super::outcome::{ApplySummary, EditError};
+use super::recreate;
 use crate::controllers::Controllers;
 use crate::controllers::manager::workloads::updates::{self, HELM_HOOK};
-use crate::store::{ApiError, SandboxApi};
+use crate::store::admission::chain::in_creation_order;
+use crate::store::admission::validate_names;
+use crate::store::{ApiError, Rejection, SandboxApi};
 
 /// Atomically creates or replaces the objects of a manifest, like `kubectl apply -f`.
 pub(crate) fn apply(
@@ -51,6 +54,44 @@ pub(crate) fn apply(
     loaded.report.mark_controller_kinds_used();
     notes.extend(loaded.report.notes());
     Ok(summary.with_omissions(not_simulated, notes))
+}
+
+/// Atomically creates or replaces objects. Those in `reported_elsewhere` are omitted from the summary. A new
+/// object that a policy forbids is recorded as a rejection, and the others are still applied.
+pub(super) fn apply_objects(
+    api: &mut SandboxApi,
+    objects: Vec<Object>,
+    reported_elsewhere: &[String],
+    now: Time,
+) -> Result<ApplySummary, ApiError> {
+    for object in &objects {
+        let (kind, key) = (object.kind(), object.key());
+        let errors =
+            if kind == Kind::Namespace { namespace_errors(&key.name) } else { name_errors(&key.name) };
+        validate_names(kind.as_str(), &key, errors, kind.is_namespaced())?;
+    }
+    // A single apply is atomic; several need a snapshot to roll back to.
+    let snapshot = (objects.len() > 1).then(|| api.clone());
+    let mut summary = ApplySummary::default();
+    for (_, object) in in_creation_order(objects) {
+        let (kind, key) = (object.kind(), object.key());
+        let label = format!("{}/{}", object.kind().as_str().to_lowercase(), object.key().name);
+        match recreate::apply(api, object, now) {
+            Ok(result) if !reported_elsewhere.contains(&label) => summary.add(&label, result),
+            Ok(_) => {}
+            Err(error @ ApiError::Forbidden { .. }) if api.objects().get(kind, &key).is_none() => {
+                summary.add_forbidden(&error);
+                api.rejections.insert(Rejection::of_manifest(kind, key, error));
+            }
+            Err(error) => {
+                if let Some(snapshot) = snapshot {
+                    *api = snapshot;
+                }
+                return Err(error);
+            }
+        }
+    }
+    Ok(summary)
 }
 
 /// Removes the Helm hooks that neither an installation nor an upgrade creates, and returns a note that names them.

@@ -152,7 +152,8 @@ fn another_priority_class_changes_the_priority() {
 #[test]
 fn edit_in_the_middle_of_a_cycle_is_seen_by_the_retry() {
     let mut session = SandboxBackend::new(cluster(&(node("node-1", "4") + &pod("web", "6", "", ""))));
-    (0..4).for_each(|_| session.command(RunCommand::StepPhase));
+    // Pop, PreFilter and Filter.
+    (0..3).for_each(|_| session.command(RunCommand::StepPhase));
     assert!(session.target().scheduler().is_in_cycle());
     edit(&mut session, EditTarget::Node("node-1".into()), "cpu: \"4\"", "cpu: 8").unwrap();
     assert_notice_starts_with(&session, "web is bound to node-1");
@@ -209,10 +210,8 @@ fn configuration_shows_the_current_weights_and_earlier_edits() {
     let mut session = attempted(&pod("web", "1", "", MISSPELLED));
     session.command(Edit::Weight { plugin: "ImageLocality".into(), weight: 77 });
     let yaml = open(&mut session, EditTarget::Configuration).unwrap().yaml;
-    let indent = yaml.lines().find_map(|line| line.strip_suffix("multiPoint:")).unwrap().to_owned();
-    let disabled = "{disabled: [{name: NodeAffinity}]}";
-    let both = format!("filter: {disabled}\n{indent}preFilter: {disabled}\n{indent}multiPoint:");
-    assert_eq!(edit(&mut session, EditTarget::Configuration, "multiPoint:", &both).unwrap(), "web");
+    let disabled = " filter: {disabled: [{name: NodeAffinity}]}";
+    assert_eq!(edit(&mut session, EditTarget::Configuration, " filter: {}", disabled).unwrap(), "web");
     assert_notice_starts_with(&session, "web is bound to node-1; branch 1");
     assert!(
         session
@@ -221,7 +220,7 @@ fn configuration_shows_the_current_weights_and_earlier_edits() {
             .weights()
             .any(|(_, name, weight)| (name, weight) == ("ImageLocality", 77))
     );
-    assert!(open(&mut session, EditTarget::Configuration).unwrap().yaml.contains("preFilter:"));
+    assert!(!open(&mut session, EditTarget::Configuration).unwrap().yaml.contains(" filter: {}"));
     session.command(NavigateCommand::ToBranch(0));
     assert_eq!(open(&mut session, EditTarget::Configuration).unwrap().yaml, yaml);
 }
