@@ -357,7 +357,8 @@ impl Pane for CyclePane {
             // The widget only scrolls to rows that it has rendered, so render them off-screen first.
             let offscreen = Rect { width: 1, ..self.area };
             StatefulWidget::render(tree.clone(), offscreen, &mut Buffer::empty(offscreen), &mut self.tree);
-            show_phase(&mut self.tree, &items, main, !trace.outcome.is_final(), usize::from(rest.height));
+            let has_next = !trace.outcome.is_final() || trace.unreserve.is_some();
+            show_phase(&mut self.tree, &items, main, has_next, usize::from(rest.height));
         }
         StatefulWidget::render(tree, self.area, buf, &mut self.tree);
         let n_rows = self.tree.flatten(&items).len();
