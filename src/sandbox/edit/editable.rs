@@ -146,7 +146,7 @@ fn workload_of<'a>(pod: &'a Pod, workloads: Workloads<'a>) -> Option<WorkloadRef
         Owner::Workload(it) if it.workload.kind() != WorkloadKind::CronJob => Some(it),
         Owner::Workload(_) | Owner::Unknown(_) => None,
     });
-    top.filter(|it| it.workload.custom.is_none() && it.workload.check().is_ok())
+    top.filter(|it| it.workload.custom.is_none() && editable_workload(*it).check().is_ok())
 }
 
 fn target_of(workload: &Workload) -> EditTarget {
@@ -179,6 +179,10 @@ pub(super) fn editable_workload(original: WorkloadRef<'_>) -> Workload {
     let Workload { metadata, spec, .. } = original.workload;
     let mut workload = Workload::new(editable_metadata(metadata), spec.clone());
     workload.template_mut().spec = declared_spec(original);
+    // A Job that is inferred from pods without a restart policy would be invalid.
+    if workload.kind() == WorkloadKind::Job {
+        workload.template_mut().spec.restart_policy.get_or_insert_with(|| "Never".to_owned());
+    }
     workload
 }
 

@@ -188,6 +188,18 @@ fn corrected_template_of_every_kind_gets_a_pod_scheduled() {
 }
 
 #[test]
+fn job_that_is_inferred_from_its_pod_can_be_edited() {
+    let owner =
+        ", ownerReferences: [{apiVersion: batch/v1, kind: Job, name: train, uid: u, controller: true}]";
+    let mut session = attempted(&pod("train-0", "1", owner, MISSPELLED));
+    let retried = edit(&mut session, EditTarget::WorkloadOf(key("train-0")), "nod-1", "node-1").unwrap();
+    assert_eq!(
+        notice(&session),
+        format!("{retried} is bound to node-1; branch 1 (:compare): job/train recreated")
+    );
+}
+
+#[test]
 fn scaling_a_workload_in_the_editor_starts_no_rollout() {
     let mut session = attempted(&workload("Deployment", ", replicas: 1", ""));
     let target = EditTarget::Workload { kind: WorkloadKind::Deployment, namespace: None, name: "web".into() };
