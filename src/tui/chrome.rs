@@ -315,12 +315,12 @@ pub fn tabs(
             0 => id.label().len(),
             width => id.label().len() + 1 + width,
         };
-        all.iter().map(|id| tab(id) + usize::from(gap)).sum::<usize>()
+        all.iter().map(|id| tab(id) + usize::from(gap)).sum::<usize>().saturating_sub(usize::from(gap))
     };
     let mut forms = [(2, usize::MAX), (1, usize::MAX), (1, 7), (1, 6), (1, 5)].into_iter();
     let (gap, max) = forms.find(|form| width(*form) <= usize::from(area.width)).unwrap_or((2, 0));
     let mut areas = Vec::new();
-    let mut x = area.x + 1;
+    let mut x = area.x + u16::from(width((gap, max)) < usize::from(area.width));
     for id in all.iter().copied() {
         let role = if id == focus {
             Role::TabFocused

@@ -1,7 +1,7 @@
 //! The log pane: Kubernetes Events, queue moves and the program's own log lines in chronological order.
 //!
 //! Timestamps are in session time. A program log line gets the session time at which the console received it.
-//! The selected entry is wrapped; the others are truncated to one line.
+//! Warning Events and the selected entry are wrapped; the others are truncated to one line.
 
 use std::collections::VecDeque;
 
@@ -24,6 +24,8 @@ use crate::widgets::cursor::Cursor;
 use crate::widgets::table::{self, selection};
 use crate::widgets::{frame, text};
 
+/// Maximum number of lines of a warning that is not selected.
+const WARNING_LINES: usize = 4;
 /// Width of a timestamp such as `00:02:14`.
 const TIME_WIDTH: u16 = 8;
 /// Width of the kind column.
@@ -266,23 +268,38 @@ impl Pane for LogPane {
         if body != area {
             drawer.draw_headings(buf);
         }
-        let selected = self.cursor.index();
-        let max_lines = usize::from(body.height.div_ceil(2));
-        let wrapped =
-            selected.and_then(|index| entries.get(index)).map(|entry| drawer.wrapped(entry, max_lines));
-        let n_extra = wrapped.as_ref().map_or(0, |lines| lines.len().saturating_sub(1));
-        self.cursor.set_height(usize::from(body.height) - n_extra);
-        let mut y = body.y;
-        for index in self.cursor.visible() {
-            let lines = wrapped.as_deref().filter(|_| selected == Some(index));
-            let row = Rect { y, height: drawer.draw(&entries[index], lines, y, buf), ..body };
-            if lines.is_some() {
+        let height = usize::from(body.height);
+        // No entry is lower than one line, so this window contains all entries that can be visible.
+        self.cursor.set_height(height);
+        let selected = self.cursor.index().unwrap_or_default();
+        let window = self.cursor.visible().map(|index| {
+            let max_lines = match index == selected {
+                true => height.div_ceil(2),
+                false if drawer.is_warning(&entries[index]) => WARNING_LINES,
+                false => 1,
+            };
+            (index, drawer.lines(&entries[index], max_lines))
+        });
+        let mut window: VecDeque<_> = window.collect();
+        let up_to_selected = window.iter().take_while(|(index, _)| *index <= selected);
+        let mut n_lines: usize = up_to_selected.map(|(_, entry)| entry.message.len()).sum();
+        while n_lines > height
+            && let Some((_, entry)) = window.pop_front()
+        {
+            n_lines -= entry.message.len();
+        }
+        let mut rest = body;
+        for (index, entry) in &window {
+            let row = Rect { height: drawer.draw(entry, rest, buf), ..rest };
+            if *index == selected {
                 buf.set_style(row, selection(cx));
             }
-            self.drawn.push((row, index));
-            y = row.bottom();
+            self.drawn.extend((!row.is_empty()).then_some((row, *index)));
+            rest = Rect { y: row.bottom(), height: rest.height - row.height, ..rest };
         }
-        frame::scrollbar(body, buf, self.cursor.offset(), entries.len() + n_extra, cx);
+        self.cursor.set_height(self.drawn.len());
+        let n_hidden = entries.len() - self.drawn.len();
+        frame::scrollbar(body, buf, self.cursor.offset(), height + n_hidden, cx);
     }
 
     fn hit(&mut self, position: Position, cx: &Cx<'_>) -> Outcome {
@@ -337,6 +354,14 @@ pub(crate) fn outcome_text(outcome: &CycleOutcome, decision: Decision) -> String
     }
 }
 
+/// An entry as it is drawn.
+struct EntryLines {
+    at: Time,
+    kind: (&'static str, Style),
+    /// At least one line.
+    message: Vec<Line<'static>>,
+}
+
 struct LineDrawer<'a> {
     find: &'a Find,
     area: Rect,
@@ -361,20 +386,31 @@ impl LineDrawer<'_> {
         self.draw_line(self.area.y, ("TIME", style), ("TYPE", style), &Line::styled("MESSAGE", style), buf);
     }
 
-    fn wrapped(&self, entry: &Entry, max_lines: usize) -> Vec<Line<'static>> {
-        text::wrap_line(&Line::from(self.parts(entry).2), usize::from(self.text_width()), max_lines)
+    fn is_warning(&self, entry: &Entry) -> bool {
+        let events = &self.cx.view.scheduler.events;
+        entry.kind == Kind::Event && events.get(entry.index).is_some_and(|event| event.type_ == "Warning")
     }
 
-    /// Draws an entry, on one line unless its `wrapped` lines are given. Returns its height.
-    fn draw(&self, entry: &Entry, wrapped: Option<&[Line<'static>]>, y: u16, buf: &mut Buffer) -> u16 {
-        let muted = self.cx.theme.style(Role::Muted);
+    fn lines(&self, entry: &Entry, max_lines: usize) -> EntryLines {
         let (kind, style, spans) = self.parts(entry);
         let whole = Line::from(spans);
-        let (first, rest) = wrapped.and_then(<[_]>::split_first).unwrap_or((&whole, &[]));
-        self.draw_line(y, (&self.time(entry.at), muted), (kind, style), first, buf);
-        let mut height = 1;
-        for line in rest {
-            self.draw_line(y + height, ("", muted), ("", muted), line, buf);
+        let width = usize::from(self.text_width());
+        let mut message = if max_lines > 1 { text::wrap_line(&whole, width, max_lines) } else { Vec::new() };
+        if message.is_empty() {
+            message.push(whole);
+        }
+        EntryLines { at: entry.at, kind: (kind, style), message }
+    }
+
+    /// Draws an entry at the top of `area`, and returns its height.
+    fn draw(&self, entry: &EntryLines, area: Rect, buf: &mut Buffer) -> u16 {
+        let muted = self.cx.theme.style(Role::Muted);
+        let mut height = 0;
+        for (line, y) in entry.message.iter().zip(area.y..area.bottom()) {
+            match height {
+                0 => self.draw_line(y, (&self.time(entry.at), muted), entry.kind, line, buf),
+                _ => self.draw_line(y, ("", muted), ("", muted), line, buf),
+            }
             height += 1;
         }
         height

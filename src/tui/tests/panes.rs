@@ -560,6 +560,16 @@ fn log_follows_new_lines_until_the_user_scrolls_back() {
 }
 
 #[test]
+fn reason_of_a_warning_is_wrapped_without_selecting_it() {
+    let mut screen = log_screen(64, 30);
+    screen.act(&[SelectFirst]);
+    let words = screen.text().replace('│', " ").split_whitespace().collect::<Vec<_>>().join(" ");
+    let view = scheduler(Stage::Filtered);
+    let warning = view.events.iter().find(|event| event.type_ == "Warning").unwrap();
+    assert!(warning.note.len() > 30 && words.contains(&warning.note), "{words}");
+}
+
+#[test]
 fn selected_log_entry_is_shown_in_full() {
     let mut screen = log_screen(50, 12);
     screen.pane.set_filter(Some("Widget"));

@@ -181,6 +181,9 @@ pub fn truncate_name(name: &Line<'_>, columns: usize, glyphs: &Glyphs) -> Line<'
 /// Wraps a line of sanitized spans into at most `max_lines` lines. The last one holds all remaining text, so
 /// that it ends in an ellipsis when it is drawn.
 pub fn wrap_line(line: &Line<'_>, columns: usize, max_lines: usize) -> Vec<Line<'static>> {
+    if max_lines > 0 && (1..=columns).contains(&line_width(line)) {
+        return vec![Line::from(slice(line, 0..usize::MAX))];
+    }
     let text = line.to_string();
     let mut lines = Vec::new();
     let mut end = 0;
