@@ -68,6 +68,11 @@ impl Diagnoser {
         Arc::new(Self { cluster: Mutex::new(cluster), last: Mutex::default() })
     }
 
+    /// Creates a diagnoser for a replayed scheduler at the time `now`.
+    pub fn of_scheduler(scheduler: &Scheduler, now: Time) -> Arc<Self> {
+        Self::new(Cluster::Scheduler(Box::new(scheduler.clone()), Arc::default(), now))
+    }
+
     fn cluster(&self) -> MutexGuard<'_, Cluster> {
         self.cluster.lock().unwrap_or_else(PoisonError::into_inner)
     }

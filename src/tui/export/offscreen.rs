@@ -58,7 +58,11 @@ impl OffscreenConsole {
             is_motion_reduced,
             ..Appearance::with_theme(options.theme.clone(), options.is_ascii)
         };
-        let shell = Shell::new(Arc::new(view), appearance);
+        // Arrive at the view by a step, so that the layout and the details show the outcome of its cycle.
+        let mut before = view.clone();
+        Arc::make_mut(&mut before.scheduler).cycle = None;
+        let mut shell = Shell::new(Arc::new(before), appearance);
+        shell.on_view(Arc::new(view));
         let buffer = Buffer::empty(Rect::new(0, 0, options.columns, options.rows));
         Self { shell, buffer, keys: options.keys.clone() }
     }

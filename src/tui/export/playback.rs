@@ -20,7 +20,7 @@ use schedscope_scheduler::input::Input;
 
 pub use schedscope_recording::{Header, ReadError, ReplayError};
 
-use schedscope_session::{Notice, NoticeLevel, RunState, SessionView, Speed};
+use schedscope_session::{Diagnoser, Notice, NoticeLevel, RunState, SessionView, Speed};
 
 /// An annotation at a position in a recording.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -267,6 +267,7 @@ impl PlaybackPoint<'_> {
             elapsed: self.elapsed(),
             next_timeout: scheduler.next_timeout_reason().map(|(at, reason)| (at - now, reason)),
             notice: notice.map(|(number, text)| Notice { number, level: NoticeLevel::Info, text }),
+            diagnoser: Some(Diagnoser::of_scheduler(scheduler, now)),
             ..SessionView::new(Str::from(self.outline.header.source.as_str()), Arc::new(scheduler.view()))
         }
     }
