@@ -171,7 +171,7 @@ actions! {
     Faster "faster" [Stepper] "Run faster";
     Slower "slower" [Stepper] "Run slower";
     AdvanceToTimeout "advance" [Stepper] hint 13 "timer" "Advance simulated time to the next timer";
-    NextMarker "next marker" [Stepper] hint 3 "next marker" "Go to the next marker or note";
+    NextMarker "next marker" [Stepper] hint 1 "next marker" "Go to the next marker or note";
     GoToEnd "end" [Stepper] palette true "Go to the end of the history";
     BreakHere "break" [Stepper] "Set a breakpoint on the selected pod, node, plugin or cell";
     Breakpoints "breakpoints" [Stepper] palette true "List the breakpoints and watches with their hit counts";
@@ -223,7 +223,7 @@ actions! {
     OpenFinder "find" [Global] palette true "Find a pod, node or plugin by part of its name";
     Zoom "zoom" [Global] hint 16 "zoom" "Zoom the focused pane to full screen, or restore it";
     StartFilter "filter" [Global] hint 14 "filter" "Filter the focused pane";
-    Back "escape" [Global] hint 1 "close" "Clear the filter, leave zoom or the details, or cancel an operation";
+    Back "escape" [Global] hint 3 "close" "Clear the filter, leave zoom or the details, or cancel an operation";
     OpenPalette "palette" [Global] hint 9 "command" "Type a command";
     OpenHelp "help" [Global] hint 0 "help" "Show the keys, and search commands and terms";
     Redraw "redraw" [Global] "Redraw the screen";

@@ -54,8 +54,9 @@ pub fn draw(area: Rect, buf: &mut Buffer, footer: &Footer<'_>, cx: &ChromeCx<'_>
     let notice = footer.job.map(|job| (job_line(job, footer, cx), Role::Warning)).or(notice);
     let available = usize::from(area.width).saturating_sub(2);
     let hints = hints(footer, cx);
-    // A notice takes precedence over all hints except those of rank 0.
-    let reserved: usize = hints.iter().filter(|hint| hint.rank == 0).map(KeyHint::width).sum();
+    // A notice takes precedence over the hints, except those of rank 0. A mere confirmation also yields to rank 1.
+    let kept_rank = u8::from(matches!(notice, Some((_, Role::Info))));
+    let reserved: usize = hints.iter().filter(|hint| hint.rank <= kept_rank).map(KeyHint::width).sum();
     let notice_room = available - reserved.min(available / 2);
     let notice_width = notice.as_ref().map_or(0, |(line, _)| text::width(line).min(notice_room));
     // Each hint includes the gap after it, which the last one needs only before a notice.

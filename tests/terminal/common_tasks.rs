@@ -55,11 +55,11 @@ fn pending_pod_is_explained_in_two_keys() {
 fn a_pending_pod_of_the_sample_is_explained_in_four_keys() {
     let mut terminal = PtyCommand::new(&["replay", "preemption-pdb"]).start();
     terminal.wait_console();
-    // Seek to the next failure, focus the queues and open the pod.
-    terminal.send(":next failure\r").wait_text("cycle 1");
+    // Go to the marker of the first failure, focus the queues and open the pod.
+    terminal.send("'").wait_text("cycle 1");
     let n = 1 + press(&mut terminal, &["1", "\r"]);
     assert!(n <= 4);
-    terminal.wait_text("none of 3 nodes fits: 3 Insufficient cpu");
+    terminal.wait_text("3 Insufficient cpu (NodeResourcesFit)");
 }
 
 #[test]
@@ -68,16 +68,16 @@ fn seek_to_a_preemption_and_step_through_it() {
     terminal.wait_console();
     terminal.send(":next preemption\r").wait_text("cycle 1");
     press(&mut terminal, &["2"]);
-    terminal.wait_text("DefaultPreemption");
+    terminal.wait_text("1 victim");
     // Rewind to before the preemption and step through it phase by phase.
-    press(&mut terminal, &["b"]);
+    terminal.send("b").wait_gone("1 victim");
     for _ in 0..6 {
         terminal.send("s").sync();
-        if terminal.text().contains("DefaultPreemption") {
+        if terminal.text().contains("1 victim") {
             break;
         }
     }
-    terminal.wait_text("DefaultPreemption");
+    terminal.wait_text("1 victim");
     terminal.send("q");
     assert_eq!(terminal.wait_exit(), 0);
 }
