@@ -135,7 +135,7 @@ fn asciicast_playback_shows_the_console() {
         let screen = terminal.screen();
         assert!(screen.alternate_screen() && screen.hide_cursor());
         if n_played > 1 {
-            assert!(screen.contents().contains("schedscope"), "{}", screen.contents());
+            assert!(screen.contents().contains("sandbox test"), "{}", screen.contents());
         }
     }
     let last = terminal.screen().contents();

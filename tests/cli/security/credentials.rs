@@ -36,7 +36,7 @@ fn assert_no_output_has_the_secret(extender: &str) -> String {
         config_with_extender(&format!("{extender}, \"tlsConfig\": {{\"keyData\": \"{SECRET_BASE64}\"}}"));
     let dir = TestDir::with(&[("cluster.yaml", &cluster()), ("config.json", &config)]);
     let input = "-f cluster.yaml --config config.json";
-    let console = "cycle\nshow log\nshow cycle\nshow queues\nselect pod default/web\nshow details\nnext-mode\nnext-mode\nquit\n";
+    let console = "cycle\nshow log\nshow cycle\nshow queues\nselect pod default/web\nshow details\nmode\nmode\nquit\n";
     let mut outputs = Vec::new();
     for command in [
         format!("run {input} --record run.rec"),
@@ -55,6 +55,7 @@ fn assert_no_output_has_the_secret(extender: &str) -> String {
         "recording redact run.rec redacted.rec".to_owned(),
         "recording export run.rec --markdown -o report.md".to_owned(),
         "recording export run.rec --cast -o run.cast".to_owned(),
+        "recording export run.rec --animated-svg -o run.svg".to_owned(),
         "recording diff run.rec console.rec".to_owned(),
     ] {
         let done = dir.run_with(&command.split(' ').collect::<Vec<_>>(), console);
