@@ -254,7 +254,13 @@ impl Cursor {
         if cycles == 0 {
             return self.back_to_start();
         }
-        let before = self.history.find_back(self.history.position(), |entry| entry.summary.cycles < cycles);
+        self.back_to_cycle(cycles)
+    }
+
+    /// Rewinds to before the cycle with this number.
+    pub fn back_to_cycle(&mut self, number: u64) -> bool {
+        self.mid_cycle = None;
+        let before = self.history.find_back(self.history.position(), |entry| entry.summary.cycles < number);
         // Start after the last operation before that cycle; only the clock may have advanced since.
         let from = before.map_or(self.history.start(), |position| position + 1);
         let to =

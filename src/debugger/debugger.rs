@@ -381,6 +381,12 @@ impl Debugger {
         self.cursor.back_cycle()
     }
 
+    /// Rewinds to before an earlier cycle. Returns false if it is not in the history.
+    pub fn back_to_cycle(&mut self, number: u64) -> bool {
+        self.stop = None;
+        self.cursor.back_to_cycle(number) && self.target().scheduler().counts().cycles + 1 == number
+    }
+
     /// Rewinds to the oldest retained position. Returns false if already there.
     pub fn back_to_start(&mut self) -> bool {
         self.stop = None;

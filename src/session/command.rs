@@ -155,6 +155,8 @@ pub enum BackTo {
     Phase,
     /// Before the current or most recent scheduling cycle.
     Cycle,
+    /// Just after the Pop phase of the scheduling cycle with this number.
+    Pop(u64),
     /// The start of the history.
     Start,
     /// Just after the last change of an object.

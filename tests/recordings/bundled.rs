@@ -182,7 +182,7 @@ fn spread_volumes() -> Vec<u8> {
                   whenUnsatisfiable: DoNotSchedule, labelSelector: {matchLabels: {app: web}}}], ";
     let with_volume =
         format!("{spread}volumes: [{{name: data, persistentVolumeClaim: {{claimName: data-2}}}}], ");
-    let volume = "apiVersion: v1\nkind: StorageClass\nmetadata: {name: zonal}\nprovisioner: kubernetes.io/no-provisioner\n---\n\
+    let volume = "apiVersion: storage.k8s.io/v1\nkind: StorageClass\nmetadata: {name: zonal}\nprovisioner: kubernetes.io/no-provisioner\n---\n\
          apiVersion: v1\nkind: PersistentVolume\nmetadata: {name: disk-in-a}\nspec:\n  {capacity: {storage: 10Gi}, \
          accessModes: [ReadWriteOnce], storageClassName: zonal,\n  nodeAffinity: \
          {required: {nodeSelectorTerms: [{matchExpressions: [{key: topology.kubernetes.io/zone, operator: In, values: [a]}]}]}}}\n\

@@ -26,7 +26,6 @@ use schedscope_debugger::breakpoints::{Breakpoints, DebugCommand};
 use schedscope_debugger::inspect::Inspector;
 use schedscope_debugger::live::HISTORY_BYTES_MAX;
 use schedscope_debugger::restart::RestartPoint;
-use schedscope_debugger::search::{SearchQuery, SeekTo};
 use schedscope_recording::MarkKind;
 use schedscope_sandbox::edit::{self, Edit};
 use schedscope_sandbox::job::JobHandle;
@@ -42,7 +41,7 @@ use super::setup::{Inspection, LiveSetup};
 use super::stepping::{Stepping, TIME_SLICE};
 use crate::backend::{Backend, Notices, Refresh};
 use crate::causes::Diagnosers;
-use crate::command::{AnalysisCommand, Command, LiveCommand, NavigateCommand, RecordCommand};
+use crate::command::{AnalysisCommand, BackTo, Command, LiveCommand, NavigateCommand, RecordCommand};
 use crate::error::CommandError;
 use crate::recording::{RecordingControl, SESSION_CLOSED};
 use crate::reply::Reply;
@@ -441,10 +440,14 @@ impl Backend for LiveBackend {
                 }
                 self.forward(HistoryCommand::Session(Command::Analyze(AnalysisCommand::Fix(query))))
             }
-            // Such a pod has no next cycle, so the one that made the prediction is shown.
-            (Command::StepPod(pod, _), Displayed::Cluster) if self.predicted_node(&pod).is_some() => {
-                let seek = NavigateCommand::Seek(SeekTo::Previous(SearchQuery::CycleOf(pod)));
-                self.forward(HistoryCommand::Session(seek.into()))
+            (Command::StepPod(pod, step), Displayed::Cluster) => {
+                // A pod with a predicted node has no next cycle, so the one that made the prediction is stepped.
+                let trace = self.predicted_node(&pod).and_then(|_| self.engine.scheduler().trace_of(&pod));
+                let command = match trace {
+                    Some(trace) => NavigateCommand::Back(BackTo::Pop(trace.number)).into(),
+                    None => Command::StepPod(pod, step),
+                };
+                self.forward(HistoryCommand::Session(command))
             }
 
             (

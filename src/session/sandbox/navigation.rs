@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use schedscope_api::time::human_duration;
-use schedscope_debugger::Debugger;
 use schedscope_debugger::search::{SeekResult, SeekTo};
+use schedscope_debugger::{Debugger, Step};
 
 use crate::command::{BackTo, NavigateCommand};
 use crate::error::CommandError;
@@ -37,6 +37,7 @@ fn back(debugger: &mut Debugger, to: BackTo) -> Reply {
     let has_moved = match to {
         BackTo::Phase => debugger.back_phase(),
         BackTo::Cycle => debugger.back_cycle(),
+        BackTo::Pop(cycle) => debugger.back_to_cycle(cycle) && debugger.step_unchecked(Step::Phase),
         BackTo::Start => debugger.back_to_start(),
         BackTo::Change(kind, key) => {
             let Some(cause) = debugger.back_to_change(kind, &key) else {
@@ -100,6 +101,7 @@ pub(super) fn job_label(command: &NavigateCommand) -> Option<String> {
     Some(match command {
         NavigateCommand::Back(BackTo::Phase) => "rewinding one phase".to_owned(),
         NavigateCommand::Back(BackTo::Cycle) => "rewinding one cycle".to_owned(),
+        NavigateCommand::Back(BackTo::Pop(cycle)) => format!("rewinding to cycle {cycle}"),
         NavigateCommand::Back(BackTo::Start) => "rewinding to the start".to_owned(),
         NavigateCommand::Back(BackTo::Change(kind, key)) => {
             format!("rewinding to the last change of {} {key}", kind.as_str().to_lowercase())

@@ -16,7 +16,7 @@ use schedscope_analysis::pending::{PendingGroup, PendingReport};
 use schedscope_api::time::format_age;
 use schedscope_api::{Duration, Kind, NamespacedName};
 use schedscope_debugger::Step;
-use schedscope_session::{ForkView, NoticeLevel, SessionView};
+use schedscope_session::{ForkView, NoticeLevel, RunState, SessionView};
 
 use super::find::Find;
 use super::{Cx, Outcome, Pane, PaneId, Request, Subject};
@@ -69,7 +69,7 @@ struct Row {
     key: (WorkloadName, &'static str),
     /// The sanitized namespace, workload and pod counts.
     cells: [String; 3],
-    /// The names of all pods, for the filter.
+    /// The pods, oldest first. Empty if they are not created.
     pods: Vec<NamespacedName>,
     age: Option<Duration>,
     cause: String,
@@ -244,7 +244,7 @@ impl PendingPane {
     fn no_pod(&self) -> Outcome {
         let notice = match self.selected_row() {
             Some(row) => {
-                format!("{} has no such pod yet: `schedscope explain` accepts the workload.", row.key.0)
+                format!("The pods of {} are not created, so none is selected.", row.key.0)
             }
             None => "No pod is selected.".to_owned(),
         };
@@ -325,16 +325,16 @@ impl Pane for PendingPane {
             (Action::StepCycle, Some(pod)) => Outcome::Request(Request::StepPod(pod, Step::Cycle)),
             (Action::StepPhase, Some(pod)) => Outcome::Request(Request::StepPod(pod, Step::Phase)),
             (Action::Edit, Some(_)) => Outcome::Request(Request::Command("edit workload".to_owned())),
+            (Action::Edit, None) => self.selected_row().map_or_else(
+                || self.no_pod(),
+                |row| {
+                    Outcome::Request(Request::Command(format!("edit {} {}", row.key.0.kind, row.key.0.key)))
+                },
+            ),
             // The shell would apply these to another pod.
-            (
-                Action::Open
-                | Action::StepCycle
-                | Action::StepPhase
-                | Action::Edit
-                | Action::Explain
-                | Action::Fix,
-                None,
-            ) => self.no_pod(),
+            (Action::Open | Action::StepCycle | Action::StepPhase | Action::Explain | Action::Fix, None) => {
+                self.no_pod()
+            }
             _ => {
                 let rows = self.matching.as_deref().unwrap_or_default();
                 Outcome::changed_if(self.cursor.handle(action, |at| rows[at].key.clone()))
@@ -355,9 +355,9 @@ impl Pane for PendingPane {
             Err(error) => return frame::empty(area, buf, &format!("Cannot diagnose the pods: {error}"), cx),
         };
         let (x, width) = (area.x + 1, area.width.saturating_sub(2));
-        if cx.view.live.is_some() && area.height > 4 {
+        if let Some(footnote) = footnote(cx.view).filter(|_| area.height > 4) {
             area.height -= 1;
-            cx.put(buf, x, area.bottom(), width, NOT_WATCHED, Role::Muted);
+            cx.put(buf, x, area.bottom(), width, &footnote, Role::Muted);
         }
         for (sentence, role) in listing.preamble(cx.view) {
             // The table keeps at least half of the lines.
@@ -399,6 +399,17 @@ impl Pane for PendingPane {
     fn selected(&self, _cx: &Cx<'_>) -> Option<Subject> {
         self.selected_row()?.pods.first().cloned().map(Subject::Pod)
     }
+}
+
+/// Returns whether the session shows a dump or a live cluster. A live session that starts paused is for stepping.
+pub(crate) fn is_first_screen(view: &SessionView) -> bool {
+    if view.live.is_some() { view.run_state != RunState::Paused } else { view.input.inventory.is_snapshot }
+}
+
+/// Returns the line below the table: what it lacks, or else what was loaded.
+fn footnote(view: &SessionView) -> Option<String> {
+    let summary = || Some(view.loaded.as_ref()?.summary.to_string());
+    view.live.is_some().then(|| NOT_WATCHED.to_owned()).or_else(summary)
 }
 
 /// Returns why there is no report, if no pod has been listed.

@@ -14,7 +14,7 @@ use crate::action::Action;
 use crate::changes::Changes;
 use crate::chrome::{ChromeCx, SessionRole};
 use crate::log_lines::LogLines;
-use crate::panes::{Cx, PaneId, Subject};
+use crate::panes::{Cx, PaneId, Subject, pending};
 use crate::prepared::{JobPriority, Jobs};
 use crate::settings::Appearance;
 
@@ -54,7 +54,9 @@ struct FooterNotice {
 
 impl Model {
     pub(super) fn new(view: Arc<SessionView>, appearance: Appearance) -> Self {
-        let notice = view.loaded.as_ref().map(|loaded| FooterNotice {
+        // The pending table has its own line for this, which leaves the footer to the keys.
+        let loaded = view.loaded.as_ref().filter(|_| !pending::is_first_screen(&view));
+        let notice = loaded.map(|loaded| FooterNotice {
             level: NoticeLevel::Info,
             text: loaded.summary.to_string(),
             since: Duration::ZERO,
@@ -112,7 +114,9 @@ impl Model {
                 None => (diff(), None),
             };
         }
-        if let (None, Some(loaded)) = (&old.loaded, &self.view.loaded) {
+        if let (None, Some(loaded)) = (&old.loaded, &self.view.loaded)
+            && !pending::is_first_screen(&self.view)
+        {
             self.notify(NoticeLevel::Info, loaded.summary.to_string());
         }
         if let Some(notice) = new_notice(&old, &self.view) {

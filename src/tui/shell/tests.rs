@@ -172,6 +172,8 @@ fn focus_cycles_with_tab_and_jumps_by_number() {
     console.press("tab");
     assert_eq!(console.shell.focused(), PaneId::Cycle);
     console.press("backtab backtab");
+    assert_eq!(console.shell.focused(), PaneId::Pending);
+    console.press("backtab");
     assert_eq!(console.shell.focused(), PaneId::Timeline);
     console.press("5");
     assert_eq!(console.shell.focused(), PaneId::Nodes);

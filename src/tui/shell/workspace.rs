@@ -6,7 +6,7 @@ use ratatui::layout::Rect;
 use schedscope_api::Str;
 use schedscope_debugger::breakpoints::expr::Field;
 use schedscope_scheduler::trace::{CycleOutcome, Phase};
-use schedscope_session::{RunState, SessionView};
+use schedscope_session::SessionView;
 
 use super::buffer_text;
 use super::following::Following;
@@ -15,7 +15,7 @@ use super::model::Model;
 use crate::action::Context;
 use crate::layout::{Arrangement, Contents};
 use crate::overlays::OverlayCx;
-use crate::panes::{CellKind, Cx, Pane, PaneId, Subject};
+use crate::panes::{CellKind, Cx, Pane, PaneId, Subject, pending};
 use crate::widgets::text::clean;
 
 pub(super) struct Workspace {
@@ -42,7 +42,7 @@ impl Workspace {
             filters: Default::default(),
             jumps: JumpHistory::default(),
         };
-        if opens_on_pending_pods(&model.view) {
+        if pending::is_first_screen(&model.view) {
             workspace.arrangement.focus_on(PaneId::Pending);
         }
         workspace.follow_selection(model);
@@ -327,9 +327,4 @@ impl Workspace {
         lines.extend(body.iter().take(usize::from(area.height)).map(|line| clean(line).into_owned()));
         (lines, body.len() >= usize::from(area.height))
     }
-}
-
-/// Returns whether the session shows a dump or a live cluster. A live session that starts paused is for stepping.
-fn opens_on_pending_pods(view: &SessionView) -> bool {
-    if view.live.is_some() { view.run_state != RunState::Paused } else { view.input.inventory.is_snapshot }
 }

@@ -3,11 +3,12 @@
 use std::sync::Arc;
 
 use schedscope_api::inventory::{Coverage, Inventory, PendingPod};
+use schedscope_api::summary::LoadSummary;
 use schedscope_api::{Duration, NamespacedName, Time};
 use schedscope_debugger::Step;
 use schedscope_sandbox::edit::Edit;
 use schedscope_sandbox::testkit::sandboxes::{node, pod, sandbox};
-use schedscope_session::{Advance, Backend as _, Command, RunCommand, SandboxBackend};
+use schedscope_session::{Advance, Backend as _, Command, LoadMessages, RunCommand, SandboxBackend};
 use schedscope_tui::panes::{PaneId, Subject};
 use schedscope_tui::shell::{Effect, MouseInput, Shell};
 
@@ -77,7 +78,7 @@ fn a_cause_is_complete_at_every_width() {
     let mut shell = open(&mut three_pods());
     for width in (40..=200).step_by(8) {
         let words = words(&mut shell, (width, 30));
-        let row = "default pod/huge 1/1 15h Insufficient cpu: requests 40, the largest node has 4";
+        let row = "default pod/huge 1/1 15h Insufficient cpu: requests 40, node a has 4";
         assert!(words.contains(row), "{width}: {words}");
     }
 }
@@ -147,7 +148,7 @@ fn no_key_acts_on_a_pod_that_the_filter_hides() {
     press(&mut shell, "/");
     type_text(&mut shell, "nothing");
     press(&mut shell, "enter");
-    assert_eq!(press(&mut shell, "n f x"), []);
+    assert_eq!(press(&mut shell, "n f x e"), []);
     assert_eq!((shell.focused(), shell.selected()), (PaneId::Pending, None));
 }
 
@@ -186,4 +187,16 @@ fn many_pending_pods_are_diagnosed_outside_the_frame() {
     assert!(words(&mut shell, SMALL).contains("Diagnosing the Pending pods"));
     shell.take_jobs().into_iter().for_each(|job| _ = job.run());
     assert!(words(&mut shell, SMALL).contains("50 pods are Pending."));
+}
+
+#[test]
+fn the_load_summary_does_not_displace_the_keys() {
+    let mut backend = three_pods();
+    let summary =
+        LoadSummary { source: "a.yaml".into(), nodes: 1, pods: 3, pending: 3, ..LoadSummary::default() };
+    backend.set_load_messages(Some(LoadMessages { summary, notes: Vec::new() }));
+    let text = screen(&mut open(&mut backend), SMALL);
+    assert!(text.contains("Loaded 1 node, 3 pods (3 pending) from a.yaml"), "{text}");
+    let footer = text.lines().last().unwrap();
+    assert!(["s step this pod", "enter cause", "f fix"].iter().all(|hint| footer.contains(hint)), "{text}");
 }

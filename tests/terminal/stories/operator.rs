@@ -78,6 +78,18 @@ fn open_dump(directory: &Path) -> Story {
     story
 }
 
+/// Returns the console of a served sandbox with one node, and a live console that is connected to it.
+fn open_live(directory: &Path, flags: &[&str]) -> (Story, Story) {
+    let path = |name: &str| directory.join(name).display().to_string();
+    std::fs::write(path("node.json"), node(100).to_string()).unwrap();
+    let (cluster, kubeconfig) = (path("node.json"), path("kubeconfig"));
+    let serve = ["sandbox", "-f", &cluster, "--serve-api", "--kubeconfig-out", &kubeconfig];
+    let server = Story::start(PtyCommand::new(&[&serve[..], flags].concat()));
+    let story = Story::start(PtyCommand::new(&["live", "--kubeconfig", &kubeconfig]).size(80, 24));
+    story.sees(&["No pod is Pending."]);
+    (server, story)
+}
+
 #[test]
 fn every_cause_is_on_the_first_screen_and_its_evidence_is_three_keys_away() {
     let directory = tempfile::tempdir().unwrap();
@@ -116,14 +128,7 @@ fn one_key_runs_the_cycle_of_the_selected_pod_and_one_undoes_it() {
 #[test]
 fn the_table_of_a_live_cluster_follows_it_and_a_step_does_not_change_it() {
     let directory = tempfile::tempdir().unwrap();
-    let path = |name: &str| directory.path().join(name).display().to_string();
-    std::fs::write(path("node.json"), node(100).to_string()).unwrap();
-    let (cluster, kubeconfig) = (path("node.json"), path("kubeconfig"));
-    let serve = ["sandbox", "-f", &cluster, "--serve-api", "--kubeconfig-out", &kubeconfig];
-    let mut server = Story::start(PtyCommand::new(&serve));
-    let mut story = Story::start(PtyCommand::new(&["live", "--kubeconfig", &kubeconfig]).size(80, 24));
-    story.sees(&["No pod is Pending."]);
-
+    let (mut server, mut story) = open_live(directory.path(), &[]);
     server.enter(":add-pod shop/huge cpu=40");
     story.sees(&["1 pod is Pending.", "pod/huge", "Insufficient cpu: requests 40"]);
     story.press("n").sees(&["forked", "shop/huge"]);
@@ -135,6 +140,18 @@ fn the_table_of_a_live_cluster_follows_it_and_a_step_does_not_change_it() {
     server.press("\x04").sees(&["shop/huge?"]);
     server.press("y");
     story.sees(&["No pod is Pending."]);
+    story.finish();
+    server.finish();
+}
+
+#[test]
+fn a_live_pod_that_fits_is_stepped_through_the_cycle_of_its_prediction() {
+    let directory = tempfile::tempdir().unwrap();
+    let (mut server, mut story) = open_live(directory.path(), &["--no-scheduler"]);
+    server.enter(":add-pod shop/first cpu=1").enter(":add-pod shop/second cpu=1");
+    story.sees(&["2 pods are Pending; 2 fit", "cycle 2"]);
+    story.enter("/first").press("s").sees(&["cycle 1", "shop/first", "[Pop]"]);
+    story.press("s").sees(&["shop/first", "[PreFilter]"]);
     story.finish();
     server.finish();
 }

@@ -47,7 +47,7 @@ pub(super) fn evidence(page: &mut Page, pod: &Pod, cx: &Cx<'_>) {
         let role = if row.set_aside { Role::Muted } else { Role::Text };
         page.count(row.nodes, total, reword(&format!("{} ({})", row.reason, row.plugin)), role);
     }
-    page.heading("in the simulation");
+    page.heading("status");
 }
 
 fn diagnosis(pod: &Pod, cx: &Cx<'_>) -> Option<Arc<Diagnosis>> {

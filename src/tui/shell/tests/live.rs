@@ -104,11 +104,13 @@ fn arming_requires_the_context_name_and_disarming_does_not() {
 }
 
 #[test]
-fn armed_is_shown_in_the_status_bar_and_below_every_column_at_every_size() {
-    for (width, height, n) in [(80, 24, 2), (120, 36, 3), (200, 60, 4)] {
+fn armed_is_shown_in_the_status_bar_and_in_a_frame_at_every_size() {
+    for (width, height) in [(80, 24), (120, 36), (200, 60)] {
         let mut console = Console::with_view(view(Some(LiveView { mode: Mode::Operate, ..live() })));
-        let screen = console.screen(width, height);
-        assert_eq!(screen.matches(" ARMED ").count(), n, "{screen}");
+        assert!(console.screen(width, height).contains("+- ARMED -"), "on the pending table");
+        let screen = console.press("1").screen(width, height);
+        let (status, panes) = screen.split_once('\n').unwrap();
+        assert!(status.contains(" ARMED ") && panes.contains("+- ARMED -"), "{screen}");
         assert!(screen.contains("TLS IS NOT VERIFIED"));
     }
 }
