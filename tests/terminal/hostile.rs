@@ -149,8 +149,8 @@ fn wide_characters_keep_columns_aligned() {
     // The borders are aligned regardless of the content between them.
     let screen = terminal.screen();
     let corner =
-        (0..120).find(|column| screen.cell(1, *column).is_some_and(|cell| cell.contents() == "╮")).unwrap();
-    for row in 2..10 {
+        (0..120).find(|column| screen.cell(2, *column).is_some_and(|cell| cell.contents() == "╮")).unwrap();
+    for row in 3..10 {
         let border = screen.cell(row, corner).map(|cell| cell.contents().to_owned()).unwrap_or_default();
         assert!(
             "│┤├╯╮┼".contains(&border) && !border.is_empty(),

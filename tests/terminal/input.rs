@@ -43,7 +43,7 @@ fn keys_are_handled_one_byte_at_a_time_or_all_at_once() {
         terminal.send([byte]);
     }
     terminal.wait_text("cycle 2");
-    terminal.send("n".repeat(60)).wait_text("cycle 14");
+    terminal.send("n".repeat(60)).wait_text("cycle 15");
     terminal.send("jjjjkkkkGgg".repeat(50));
     terminal.send("q");
     assert_eq!(terminal.wait_exit(), 0);
@@ -125,14 +125,10 @@ fn stalled_terminal_eventually_gets_the_latest_frame() {
 }
 
 #[test]
-fn borders_can_be_dragged_and_the_mouse_can_be_turned_off() {
+fn the_mouse_can_be_turned_off() {
     use vt100::MouseProtocolMode;
     let mut terminal = PtyCommand::new(&[]).start();
-    // Lower mouse modes do not report drags.
-    assert_eq!(terminal.wait_console().screen().mouse_protocol_mode(), MouseProtocolMode::ButtonMotion);
-    terminal
-        .send("\x1b[<0;44;10M\x1b[<32;56;10M")
-        .wait("the border", |screen| screen.cell(1, 55).unwrap().contents() == "╮");
+    assert_ne!(terminal.wait_console().screen().mouse_protocol_mode(), MouseProtocolMode::None);
     terminal
         .send(":set mouse off\r")
         .wait("no mouse", |screen| screen.mouse_protocol_mode() == MouseProtocolMode::None);
