@@ -31,11 +31,11 @@ mod windows;
 /// Whether the terminal is currently taken over. A global, because the panic hook has no other state.
 static IS_ACQUIRED: AtomicBool = AtomicBool::new(false);
 
-/// Enables or disables mouse reporting for clicks, the wheel and drags (mode 1002). Plain motion is not
+/// Enables or disables mouse reporting for clicks and the wheel. Motion is not
 /// reported, so it causes no wakeups.
 #[cfg(unix)]
 fn report_mouse(is_on: bool) -> io::Result<()> {
-    let modes = if is_on { "\x1b[?1000h\x1b[?1002h\x1b[?1006h" } else { "\x1b[?1006l\x1b[?1002l\x1b[?1000l" };
+    let modes = if is_on { "\x1b[?1000h\x1b[?1006h" } else { "\x1b[?1006l\x1b[?1000l" };
     execute!(io::stdout(), crossterm::style::Print(modes))
 }
 

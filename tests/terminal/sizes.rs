@@ -57,7 +57,7 @@ fn zero_and_extreme_terminal_sizes_are_tolerated() {
 }
 
 #[test]
-fn eighty_by_twenty_four_shows_one_pane_and_tabs() {
+fn eighty_by_twenty_four_starts_with_the_queues_and_tabs() {
     let terminal = PtyCommand::new(&[]).size(80, 24).start();
     terminal.wait_console().wait_text("activeQ");
     for name in ["cycle", "matrix", "waiting", "nodes", "log"] {

@@ -284,9 +284,14 @@ impl Pane for LogPane {
         let up_to_selected = window.iter().take_while(|(index, _)| *index <= selected);
         let mut n_lines: usize = up_to_selected.map(|(_, entry)| entry.message.len()).sum();
         while n_lines > height
-            && let Some((_, entry)) = window.pop_front()
+            && let Some((index, entry)) = window.pop_front()
         {
             n_lines -= entry.message.len();
+            // The first entry is truncated to the lines that remain.
+            if n_lines < height {
+                window.push_front((index, drawer.lines(&entries[index], height - n_lines)));
+                break;
+            }
         }
         let mut rest = body;
         for (index, entry) in &window {

@@ -416,12 +416,7 @@ impl QueuesPane {
         if area.is_empty() {
             return 0;
         }
-        lines.grid.draw_row(row, area.y, buf, cx);
-        let mut height = 1;
-        for (line, y) in lines.reason_lines(row).iter().zip(area.y + 1..area.bottom()) {
-            text::put_line(buf, lines.below.x, y, lines.below.width, line, cx.glyphs);
-            height += 1;
-        }
+        let height = lines.draw(row, area, buf, cx);
         let area = Rect { height, ..area };
         row.mark(area, buf, self.cursor.index() == Some(index), cx);
         self.drawn.push((area, index));
@@ -437,9 +432,9 @@ impl QueuesPane {
         let visible = self.cursor.visible();
         let built = self.build(vec![visible.clone()], rows, cx);
         let built: Vec<&Row> = built.iter().flatten().collect();
-        let lines = Lines::beside(&columns(false), &built, area);
+        let lines = Lines::single(&columns(false), &built, area);
         if body != area {
-            lines.grid.draw_headings(area.y, buf, cx);
+            lines.draw_headings(area.y, buf, cx);
         }
         for (row, line) in visible.zip(built).zip(body.rows()) {
             self.draw_row(row, &lines, line, buf, cx);
@@ -456,7 +451,7 @@ impl QueuesPane {
         let built = self.build(windows.to_vec(), rows, cx);
         let all: Vec<&Row> = built.iter().flatten().collect();
         let lines =
-            Lines::new(&columns(true), &all, area, usize::from(available).saturating_sub(rows.total()));
+            Lines::wrapped(&columns(true), &all, area, usize::from(available).saturating_sub(rows.total()));
         let row_heights: Vec<Vec<usize>> =
             built.iter().map(|section| section.iter().map(|row| lines.height(row)).collect()).collect();
         let needs = Section::ALL.map(|section| match &row_heights[section as usize] {
@@ -466,7 +461,7 @@ impl QueuesPane {
         if all.is_empty() {
             frame::empty(Rect { height: 1, ..area }, buf, &empty_message(self.find.is_on(), cx), cx);
         } else {
-            lines.grid.draw_headings(area.y, buf, cx);
+            lines.draw_headings(area.y, buf, cx);
         }
         let mut y = area.y;
         for (section, height) in Section::ALL.into_iter().zip(lines::heights(available, needs.into_iter())) {

@@ -564,9 +564,7 @@ fn reason_of_a_warning_is_wrapped_without_selecting_it() {
     let mut screen = log_screen(64, 30);
     screen.act(&[SelectFirst]);
     let words = screen.text().replace('│', " ").split_whitespace().collect::<Vec<_>>().join(" ");
-    let view = scheduler(Stage::Filtered);
-    let warning = view.events.iter().find(|event| event.type_ == "Warning").unwrap();
-    assert!(warning.note.len() > 30 && words.contains(&warning.note), "{words}");
+    assert!(words.contains("2 node(s) had untolerated taint(s), 9 Insufficient cpu."), "{words}");
 }
 
 #[test]

@@ -1,10 +1,13 @@
 //! Divides the height of the queues pane among its sections, and moves reasons that do not fit beside their pods
 //! to the lines below them.
 
+use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::text::Line;
 
 use super::row::{POD, REASON};
+use crate::panes::Cx;
+use crate::theme::Role;
 use crate::widgets::share::{Demand, share};
 use crate::widgets::table::{Column, Grid, Row};
 use crate::widgets::text;
@@ -22,52 +25,98 @@ pub(super) fn heights(available: u16, needs: impl Iterator<Item = usize>) -> Vec
 
 /// The columns of all sections, and the place of the reasons.
 pub(super) struct Lines {
-    pub(super) grid: Grid,
-    /// The columns in which reasons are drawn below their pods.
-    pub(super) below: Rect,
-    /// The maximum number of lines of a reason below its pod, or 0 if the reasons are a column.
-    max_reason_lines: usize,
+    grid: Grid,
+    /// Set if the reasons are not a column of the grid.
+    overflow: Option<Overflow>,
+}
+
+/// Where reasons go if they do not all fit in a column.
+struct Overflow {
+    /// The screen columns for the reasons that fit beside their pods.
+    beside: Rect,
+    /// The screen columns for the others, below their pods.
+    below: Rect,
+    max_lines: usize,
+}
+
+impl Overflow {
+    fn fits_beside(&self, reason: &Line<'_>) -> bool {
+        text::line_width(reason) <= usize::from(self.beside.width)
+    }
 }
 
 impl Lines {
     /// Puts the reasons in a column, if there are any.
-    pub(super) fn beside(columns: &[Column], rows: &[&Row], area: Rect) -> Self {
+    pub(super) fn single(columns: &[Column], rows: &[&Row], area: Rect) -> Self {
         let has_reasons = rows.iter().any(|row| reason(row).is_some());
         let columns = if has_reasons { columns } else { &columns[..REASON] };
-        Self { grid: Grid::fit(columns, rows.iter().copied(), area), below: Rect::ZERO, max_reason_lines: 0 }
+        Self { grid: Grid::fit(columns, rows.iter().copied(), area), overflow: None }
     }
 
-    /// Puts the reasons in a column if nothing is cut that way. Otherwise wraps them below their pods, into as many
-    /// lines as `n_spare` allows, but at least one each.
-    pub(super) fn new(columns: &[Column], rows: &[&Row], area: Rect, n_spare: usize) -> Self {
-        let beside = Self::beside(columns, rows, area);
-        if beside.grid.is_complete() {
-            return beside;
+    /// Wraps the reasons that do not fit beside their pods into as many lines as `n_spare` allows, but at least one
+    /// each.
+    pub(super) fn wrapped(columns: &[Column], rows: &[&Row], area: Rect, n_spare: usize) -> Self {
+        let single = Self::single(columns, rows, area);
+        if single.grid.is_complete() {
+            return single;
         }
         let grid = Grid::fit(&columns[..REASON], rows.iter().copied(), area);
-        let x = grid.x_of(POD).saturating_add(INDENT);
-        let below = Rect { x, width: area.right().saturating_sub(x.saturating_add(1)), ..area };
-        let mut lines = Self { grid, below, max_reason_lines: MAX_REASON_LINES };
-        let needs: Vec<usize> =
-            rows.iter().filter(|_| n_spare > 0).map(|row| lines.height(row) - 1).collect();
-        let fits =
-            |max: &usize| n_spare > 0 && needs.iter().map(|need| need.min(max)).sum::<usize>() <= n_spare;
-        lines.max_reason_lines = (2..=MAX_REASON_LINES).rev().find(fits).unwrap_or(1);
-        lines
+        let from = |x: u16| Rect { x, width: area.right().saturating_sub(x.saturating_add(1)), ..area };
+        let (beside, below) = (from(grid.x_of(REASON)), from(grid.x_of(POD).saturating_add(INDENT)));
+        let mut overflow = Overflow { beside, below, max_lines: 1 };
+        if n_spare > 0 {
+            let long =
+                rows.iter().filter_map(|row| reason(row)).filter(|reason| !overflow.fits_beside(reason));
+            let needs: Vec<usize> = long
+                .map(|reason| text::wrap_line(reason, usize::from(below.width), MAX_REASON_LINES).len())
+                .collect();
+            let fits = |max: &usize| needs.iter().map(|need| need.min(max)).sum::<usize>() <= n_spare;
+            overflow.max_lines = (2..=MAX_REASON_LINES).rev().find(fits).unwrap_or(1);
+        }
+        Self { grid, overflow: Some(overflow) }
     }
 
     /// Returns the lines below a row.
-    pub(super) fn reason_lines(&self, row: &Row) -> Vec<Line<'static>> {
-        match (reason(row), self.max_reason_lines) {
-            (None, _) | (_, 0) => Vec::new(),
-            (Some(reason), 1) => vec![reason.clone()],
-            (Some(reason), max) => text::wrap_line(reason, usize::from(self.below.width), max),
+    fn below(&self, row: &Row) -> Vec<Line<'static>> {
+        match self.overflow.as_ref().zip(reason(row)) {
+            Some((overflow, reason)) if !overflow.fits_beside(reason) => match overflow.max_lines {
+                1 => vec![reason.clone()],
+                max => text::wrap_line(reason, usize::from(overflow.below.width), max),
+            },
+            _ => Vec::new(),
         }
     }
 
     /// Returns the number of lines of a row.
     pub(super) fn height(&self, row: &Row) -> usize {
-        1 + self.reason_lines(row).len()
+        1 + self.below(row).len()
+    }
+
+    /// Draws the headings on line `y`.
+    pub(super) fn draw_headings(&self, y: u16, buf: &mut Buffer, cx: &Cx<'_>) {
+        const HEADING: &str = "REASON";
+        self.grid.draw_headings(y, buf, cx);
+        if let Some(Overflow { beside, .. }) = &self.overflow
+            && usize::from(beside.width) >= HEADING.len()
+        {
+            cx.put(buf, beside.x, y, beside.width, HEADING, Role::Heading);
+        }
+    }
+
+    /// Draws a row at the top of `area`, which is not empty, and returns its height.
+    pub(super) fn draw(&self, row: &Row, area: Rect, buf: &mut Buffer, cx: &Cx<'_>) -> u16 {
+        self.grid.draw_row(row, area.y, buf, cx);
+        let Some((overflow, reason)) = self.overflow.as_ref().zip(reason(row)) else { return 1 };
+        let Overflow { beside, below, .. } = overflow;
+        if overflow.fits_beside(reason) || area.height == 1 {
+            text::put_line(buf, beside.x, area.y, beside.width, reason, cx.glyphs);
+        }
+        let mut height = 1;
+        for (line, y) in self.below(row).iter().zip(area.y + 1..area.bottom()) {
+            text::put_line(buf, below.x, y, below.width, line, cx.glyphs);
+            height += 1;
+        }
+        height
     }
 }
 
