@@ -1,8 +1,8 @@
 //! The sandbox driver, which connects the scheduler core, the in-memory API and simulated time.
 //!
-//! Effects are executed immediately unless a fault delays them, and their changes return to the core as watch events, so the scheduler
-//! observes its own writes no earlier than in a real cluster. This module reads no clock; the caller advances
-//! time.
+//! Effects are executed immediately unless a fault delays them, and their changes return to the core as watch
+//! events, so the scheduler observes its own writes no earlier than in a real cluster. This module reads no clock;
+//! the caller advances time.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};

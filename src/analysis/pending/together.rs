@@ -24,7 +24,8 @@ pub(super) fn schedule(base: &Sandbox, pods: &[&Arc<Pod>], job: &JobHandle) -> R
             || selected.contains(&pod.key())
     };
     let others: Vec<&Arc<Pod>> = base.api().objects().pods.values().filter(|pod| !is_needed(pod)).collect();
-    let mut copy = scratch_copy(base);
+    // With an injected fault, a pod that fits might not be bound.
+    let mut copy = scratch_copy(base).without_faults();
     others.iter().for_each(|pod| copy.suspend_owners(pod));
     copy.apply_external_change(|api, _| {
         for pod in &others {

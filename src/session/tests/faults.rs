@@ -51,3 +51,13 @@ fn the_copy_for_an_analysis_has_no_faults() {
     assert_eq!(node_of(&copy, "web"), "a");
     assert_eq!(node_of(session.target().sandbox().unwrap(), "web"), "");
 }
+
+#[test]
+fn faults_do_not_change_the_causes_of_pending_pods() {
+    let cluster = node("a", "4") + &pod("api", "3", "", "") + &pod("web", "3", "", "");
+    let mut session = SandboxBackend::new(sandbox(&cluster));
+    session.command(Edit::Fault(FaultChange::parse(&["bind", "fail", "count=all"]).unwrap()));
+    let report = session.view(0).diagnoser.unwrap().pending().unwrap();
+    let n_fitting = report.groups.iter().filter(|group| group.reason.is_schedulable()).count();
+    assert_eq!((report.groups.len(), n_fitting), (2, 1));
+}
