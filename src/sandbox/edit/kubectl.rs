@@ -258,7 +258,7 @@ mod tests {
         assert!(api.objects().pods.contains_key(&NamespacedName::new("shop", "new-1")));
         assert_eq!(apply(&mut api, pod), "pod/new-1 unchanged");
         let larger = format!("{}---\n{NODE}", pod.replace("100m", "200m"));
-        assert_eq!(apply(&mut api, &larger), "pod/new-1 configured, node/a-1 unchanged");
+        assert_eq!(apply(&mut api, &larger), "pod/new-1 replaced, node/a-1 unchanged");
         let before = api.clone();
         let bad = format!("{pod}  priorityClassName: lost\n");
         let both = format!("{NODE}---\n{}", bad.replace("new-1", "other"));
