@@ -163,12 +163,19 @@ fn resolve(
 
 fn compare_cluster(args: &CompareArgs, program: &Program) -> anyhow::Result<Vec<ConfigResult>> {
     let input = &args.target.input;
-    let selections = selections(args, &input.gates.list, program)?;
     // The flags refer to the profiles of the configurations that are compared.
     let mut source = args.target.clone();
     source.input.profiles = ProfileArgs::default();
     let mut target = AnalysisTarget::load(&source, program)?;
     let base = target.cluster.fork();
+    // A recording and the sample cluster have feature gates of their own.
+    let gates = if args.target.rec.is_some() && !input.gates.list.is_empty() {
+        input.gates.list.clone()
+    } else {
+        let changed = base.scheduler().gates().changed();
+        changed.map(|(gate, on)| format!("{gate}={on}")).collect::<Vec<_>>().join(",")
+    };
+    let selections = selections(args, &gates, program)?;
     let now = base.now();
     let objects: Vec<Object> = base.api().objects().iter().collect();
     let schedulers = ClusterSchedulers::of_objects(&objects);

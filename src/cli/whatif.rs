@@ -43,7 +43,7 @@ pub struct WhatIfArgs {
 fn after_help() -> String {
     let mut text = "Changes:\n".to_owned();
     for (synopsis, about) in FORMS {
-        text.push_str(&format!("  {synopsis:38} {about}\n"));
+        text.push_str(&format!("  {synopsis:30} {about}\n"));
     }
     text.push_str(
         "\nWithout -f, --live or --rec the built-in sample cluster is used. The scheduler runs on two copies of the cluster until it is idle: one without and one with the changes. Nothing is written to any cluster. -v lists every affected pod and the totals of both runs.\n\n\

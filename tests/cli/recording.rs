@@ -200,6 +200,31 @@ fn rerun_with_the_recorded_configuration_places_no_pod_differently() {
 }
 
 #[test]
+fn compare_at_a_position_uses_the_recorded_feature_gates() {
+    let gang = "apiVersion: v1
+kind: Node
+metadata: {name: a}
+status: {allocatable: {cpu: '4', memory: 8Gi, pods: '10'}}
+---
+apiVersion: scheduling.k8s.io/v1alpha2
+kind: PodGroup
+metadata: {name: train}
+spec: {schedulingPolicy: {gang: {minCount: 2}}}
+---
+apiVersion: v1
+kind: Pod
+metadata: {name: train-1}
+spec: {schedulingGroup: {podGroupName: train}, containers: [{name: c, image: i}]}
+";
+    let dir = TestDir::with(&[("gang.yaml", gang)]);
+    let gates = "GenericWorkload=true,GangScheduling=true";
+    dir.run(&["run", "-f", "gang.yaml", "--feature-gates", gates, "--record", "a.rec"]);
+    let done = dir.run(&["compare", "--configs", "default", "--rec", "a.rec@100%", "-o", "json"]);
+    let report: serde_json::Value = serde_json::from_str(&done.stdout).unwrap();
+    assert_eq!(report["configurations"][0]["pending"], 1, "the gang lacks a pod: {done:?}");
+}
+
+#[test]
 fn built_in_recordings_are_accepted_wherever_a_recording_is() {
     for command in [
         "replay --check NAME",
