@@ -201,12 +201,15 @@ fn control_c_ends_the_editor_and_not_the_console() {
     terminal.send("echo code $? end\n").wait_text("code 0 end");
 }
 
+#[cfg(target_os = "linux")]
 #[test]
 fn control_z_suspends_the_editor_together_with_the_console() {
-    let fixture = Fixture::new(r#"echo "pool?"; read pool; change memroy "$pool""#);
+    let fixture = Fixture::new(r#"echo "<editor $$>"; read pool; change memroy "$pool""#);
     let mut terminal = fixture.edit_in_shell();
-    terminal.wait_text("pool?");
+    let editor = terminal.wait_for_number("<editor ");
     terminal.send("\x1a").wait_text("Stopped");
+    // Until it has stopped, the editor can still read input that is meant for the shell.
+    terminal.wait_until("the editor to stop", || crate::support::pty::state(editor) == Some('T'));
     terminal.send("fg\nmemory\n").wait_text(SCHEDULED);
 }
 
