@@ -47,12 +47,15 @@ pub(super) fn run(args: &SandboxArgs, program: &Program) -> anyhow::Result<u8> {
     let now = now();
     let has_scheduler = !args.api.no_scheduler;
     let mode = RunMode::Console;
+    // Clients create their own pod groups, even in the sample cluster.
+    let is_grouping = true;
     let setup = setup::build_prepared(
         &args.input,
         &args.record,
         mode,
         program,
         now,
+        is_grouping,
         |configuration, api, sources| {
             prepare(configuration, api, has_scheduler, now);
             for error in unstructured::serve_manifests(api, manifest::unstructured(sources), now) {

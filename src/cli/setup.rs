@@ -111,7 +111,12 @@ pub(super) fn build(
     mode: RunMode,
     program: &Program,
 ) -> anyhow::Result<Setup> {
-    build_prepared(args, record, mode, program, START, |_, _, _| {})
+    // DIVERGES: In the console, each pod of a group in the sample cluster has its own scheduling cycle. Within a
+    // pod group cycle, no step would end with the gang waiting at Permit.
+    let has_own_cycles = mode == RunMode::Console
+        && args.is_static_sample()
+        && sample::feature_gates(&args.gates.list) != args.gates.list;
+    build_prepared(args, record, mode, program, START, !has_own_cycles, |_, _, _| {})
 }
 
 /// Like `build`, but starts at `start` and first calls `prepare` on the configuration and the cluster.
@@ -121,6 +126,7 @@ pub(super) fn build_prepared(
     mode: RunMode,
     program: &Program,
     start: Time,
+    is_grouping: bool,
     prepare: impl FnOnce(&mut SchedulerConfig, &mut SandboxApi, &[Source]),
 ) -> anyhow::Result<Setup> {
     let mut with_gates = args.clone();
@@ -142,8 +148,7 @@ pub(super) fn build_prepared(
         name,
         start,
         controllers: args.controllers.settings()?,
-        // Within a pod group cycle, no step would end with the pods of the sample's gang waiting at Permit.
-        is_grouping: mode == RunMode::Headless || with_gates.gates.list == args.gates.list,
+        is_grouping,
         prepare: Box::new(prepare),
     };
     assemble(configuration, inputs, args, record, mode, program)
