@@ -236,7 +236,7 @@ impl Rows {
         let mut row = match (section, at.checked_sub(self.view.waiting.len())) {
             (Section::InFlight, None) => builder.waiting(self.view.waiting.get(at)?),
             (Section::InFlight, Some(at)) => {
-                name = "binding";
+                name = binding_label(builder.cx);
                 builder.binding(self.view.binding.get(at)?)
             }
             _ => builder.queued(self.queue(section).get(at)?),
@@ -395,10 +395,14 @@ impl QueuesPane {
         let query = (self.find.clone(), ranges);
         // Diagnose the unschedulable pods first, in case there are more pods than the limit allows.
         let queued = query.1.iter().rev().cloned().flatten().filter_map(|index| rows.queue_row(index));
-        let request = cx.job_request(Freshness::Any);
-        let causes = self
-            .causes
-            .update(&query, request, |before| Causes::job(&queued.collect::<Vec<_>>(), before, cx));
+        let rejected: Vec<&QueueRow> = queued.filter(|row| reason::needs_diagnosis(row, cx)).collect();
+        // A job costs another frame, even if it has nothing to do.
+        let causes = if rejected.is_empty() {
+            None
+        } else {
+            let request = cx.job_request(Freshness::Any);
+            self.causes.update(&query, request, |before| Causes::job(&rejected, before, cx))
+        };
         let builder = RowBuilder { find: &self.find, causes: &causes.unwrap_or_default(), cx };
         let build = |index| rows.build(index, !self.is_single_list, &builder).unwrap_or_default();
         query.1.iter().map(|range| range.clone().map(build).collect()).collect()
@@ -508,6 +512,11 @@ impl QueuesPane {
     }
 }
 
+/// Returns the label of the pods in a binding cycle. A session that only observes binds none.
+fn binding_label(cx: &Cx<'_>) -> &'static str {
+    if predicted::observes(cx) { "predicted" } else { "binding" }
+}
+
 fn section_title(section: Section, rows: &Rows, cx: &Cx<'_>) -> Line<'static> {
     let view = &rows.view;
     let (name, role) = section.name();
@@ -517,7 +526,7 @@ fn section_title(section: Section, rows: &Rows, cx: &Cx<'_>) -> Line<'static> {
     if section == Section::InFlight {
         spans.push(Span::styled(format!(" {}", view.waiting.len()), number));
         if !view.binding.is_empty() {
-            let binding = if predicted::observes(cx) { "predicted" } else { "binding" };
+            let binding = binding_label(cx);
             spans.push(Span::styled(format!(" {} {binding}", cx.glyphs.dot), cx.theme.style(role)));
             spans.push(Span::styled(format!(" {}", view.binding.len()), number));
         }

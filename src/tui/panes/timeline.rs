@@ -172,8 +172,7 @@ impl TimelinePane {
             cx.put(buf, area.x + 1, y, area.width.saturating_sub(2), line, role);
         }
         if marks.is_empty() {
-            let why = String::from("No markers here; :mark NAME adds one.");
-            frame::empty(area, buf, &why, cx);
+            frame::empty(area, buf, "No markers here; :mark NAME adds one.", cx);
         }
     }
 
@@ -392,6 +391,7 @@ impl Pane for TimelinePane {
             1..=NEAREST => {
                 self.draw_nearest(Rect { y: self.list.y, height: self.list.height, ..inside }, buf, cx);
             }
+            _ if cx.view.timeline.marks.is_empty() => self.draw_list(self.list, buf, cx),
             _ => {
                 cx.put(buf, inside.x, self.list.y, inside.width, "     TIME   MARKER", Role::Heading);
                 self.list = table::body(self.list);

@@ -76,20 +76,22 @@ impl Lines {
         Self { grid, overflow: Some(overflow) }
     }
 
-    /// Returns the lines below a row.
-    fn below(&self, row: &Row) -> Vec<Line<'static>> {
+    /// Returns at most `limit` lines below a row. The last one ends in an ellipsis if the reason is longer.
+    fn below(&self, row: &Row, limit: usize) -> Vec<Line<'static>> {
         match self.overflow.as_ref().zip(reason(row)) {
-            Some((overflow, reason)) if !overflow.fits_beside(reason) => match overflow.max_lines {
-                1 => vec![reason.clone()],
-                max => text::wrap_line(reason, usize::from(overflow.below.width), max),
-            },
+            Some((overflow, reason)) if !overflow.fits_beside(reason) => {
+                match overflow.max_lines.min(limit) {
+                    1 => vec![reason.clone()],
+                    max => text::wrap_line(reason, usize::from(overflow.below.width), max),
+                }
+            }
             _ => Vec::new(),
         }
     }
 
     /// Returns the number of lines of a row.
     pub(super) fn height(&self, row: &Row) -> usize {
-        1 + self.below(row).len()
+        1 + self.below(row, MAX_REASON_LINES).len()
     }
 
     /// Draws the headings on line `y`.
@@ -112,7 +114,8 @@ impl Lines {
             text::put_line(buf, beside.x, area.y, beside.width, reason, cx.glyphs);
         }
         let mut height = 1;
-        for (line, y) in self.below(row).iter().zip(area.y + 1..area.bottom()) {
+        let lines = self.below(row, usize::from(area.height - 1));
+        for (line, y) in lines.iter().zip(area.y + 1..area.bottom()) {
             text::put_line(buf, below.x, y, below.width, line, cx.glyphs);
             height += 1;
         }

@@ -23,7 +23,7 @@ pub(super) struct Causes {
 }
 
 impl Causes {
-    /// Returns the job that diagnoses the rejected pods among `rows`. It reuses `before` if the cluster's state is
+    /// Returns the job that diagnoses the pods of `rows`. It reuses `before` if the cluster's state is
     /// the same.
     pub(super) fn job(
         rows: &[&QueueRow],
@@ -34,8 +34,7 @@ impl Causes {
         let diagnoser = cx.view.diagnoser.clone().filter(|_| !cx.view.input.is_unknown(Kind::Node));
         let limit = if cx.jobs.is_some() { MAX_BACKGROUND_EVALUATIONS } else { MAX_INLINE_EVALUATIONS };
         let n_pods = limit.div_ceil(cx.view.scheduler.nodes.len().max(1));
-        let rejected = rows.iter().filter(|row| needs_diagnosis(row, cx));
-        let pods: Vec<Arc<Pod>> = rejected.take(n_pods).map(|row| Arc::clone(&row.pod)).collect();
+        let pods: Vec<Arc<Pod>> = rows.iter().take(n_pods).map(|row| Arc::clone(&row.pod)).collect();
         move || {
             let Some(diagnoser) = diagnoser else { return Self::default() };
             let before = before.filter(|before| before.diagnoser.as_ptr() == Arc::as_ptr(&diagnoser));
@@ -64,7 +63,7 @@ impl Causes {
 }
 
 /// Returns whether plugins rejected the pod, here or in the cluster that it was loaded from.
-fn needs_diagnosis(row: &QueueRow, cx: &Cx<'_>) -> bool {
+pub(super) fn needs_diagnosis(row: &QueueRow, cx: &Cx<'_>) -> bool {
     let is_rejected = row.message.is_some() || cx.view.input.verdict(&row.pod).is_some();
     is_rejected && !row.is_error_backoff && row.gated_by.is_none() && row.nominated_node.is_none()
 }
