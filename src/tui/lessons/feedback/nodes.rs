@@ -160,7 +160,7 @@ pub(super) fn not_selected(trace: &CycleTrace, answer: &str) -> Option<Vec<Strin
     }
     let Some(node) = trace.nodes().iter().map(|node| node.name()).find(|name| normalize(name) == normalized)
     else {
-        return Some(vec![format!("Node {answer} does not exist.")]);
+        return Some(vec![format!("Cycle {} has no node named {answer}.", trace.number)]);
     };
     Some(match explain::node_outcome(trace, node)? {
         NodeOutcome::Rejected { .. } => filter_calculation(trace, node)?,
@@ -195,6 +195,11 @@ pub(super) fn not_placed(state: &LessonState, pod: &NamespacedName, answer: &str
     is_bound.then(|| vec![format!("Cycle {cycle} binds {name} to a node, and nothing evicts it afterward.")])
 }
 
+/// Describes a name that matches no Filter plugin. It may be an abbreviation from the matrix.
+fn not_a_filter_plugin(name: &str) -> String {
+    format!("{name} is not the full name of a Filter plugin in this profile.")
+}
+
 pub(super) fn not_rejected_by(trace: &CycleTrace, node: &str, answer: &str) -> Option<Vec<String>> {
     let normalized = normalize(answer);
     if normalized == "none" {
@@ -205,7 +210,7 @@ pub(super) fn not_rejected_by(trace: &CycleTrace, node: &str, answer: &str) -> O
     }
     let Some(plugin) = trace.filter.as_ref()?.plugins.iter().find(|plugin| normalize(plugin) == normalized)
     else {
-        return Some(vec![format!("{answer} is not a Filter plugin of this profile.")]);
+        return Some(vec![not_a_filter_plugin(answer)]);
     };
     let result = explain::plugin_result(trace, ResultPhase::Filter, node, plugin);
     let verdict = format!("{plugin} on {node}: {}", result.sentence);
@@ -217,7 +222,13 @@ pub(super) fn not_the_rejecting_plugins(trace: &CycleTrace, answer: &str) -> Opt
     // The plugins of other extension points matter only if Filter did not end the cycle.
     let filter = trace.filter.as_ref().filter(|filter| filter.n_feasible() == 0)?;
     let rejecting: Vec<String> = filter.rejections().iter().map(|(plugin, ..)| normalize(plugin)).collect();
-    let surplus = names_in(answer).filter(|name| !rejecting.contains(&normalize(name)));
+    let surplus = names_in(answer).filter(|name| !rejecting.contains(&normalize(name))).map(|name| {
+        if filter.plugins.iter().any(|plugin| normalize(plugin) == normalize(name)) {
+            format!("{name} rejects no node.")
+        } else {
+            not_a_filter_plugin(name)
+        }
+    });
     let omitted = verdicts(trace).filter_map(|(node, verdict)| match verdict {
         NodeVerdict::Rejected(status)
             if names_in(answer).all(|name| normalize(name) != normalize(status.plugin())) =>
@@ -226,7 +237,7 @@ pub(super) fn not_the_rejecting_plugins(trace: &CycleTrace, answer: &str) -> Opt
         }
         _ => None,
     });
-    Some(surplus.map(|name| format!("{name} rejects no node.")).chain(omitted).collect())
+    Some(surplus.chain(omitted).collect())
 }
 
 /// Lists just enough rejected or feasible nodes to rule out a count of feasible nodes.

@@ -89,6 +89,7 @@ fn reasons_state_the_facts_of_the_lessons_manifests() {
         // The pod is deleted after 10s, and its grace period is 30s.
         ("hints", 3, "UnschedulableTimeout", &["at 40s", "no UnschedulableTimeout event"]),
         ("reading", 2, "NodePorts, NodeAffinity", &["NodePorts rejects no node", "rejects node-4"]),
+        ("reading", 2, "Taint", &["Taint is not the full name"]),
         ("reading", 3, "yes", &["NodeResourcesFit rejects node-1"]),
     ];
     let mut missing = Vec::new();
