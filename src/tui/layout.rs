@@ -74,7 +74,7 @@ pub struct Arrangement {
     /// their space to the cycle and the matrix.
     pub is_stepping: bool,
     /// Whether the focus is on the pending table or on the details of one of its rows, which fill the screen.
-    is_in_table: bool,
+    pub is_in_table: bool,
     /// The pane without a place of its own that the user went to. It stays while its details are open.
     guest: Option<PaneId>,
 }

@@ -491,7 +491,6 @@ impl Shell {
         let Outcome::Request(request) = outcome else { return };
         match request {
             Request::Session(command) => self.send(command),
-            Request::StepPod(pod, step) => self.step_pod(pod, step),
             Request::Focus(id) => self.go_to_pane(id),
             Request::Select(subject) => self.select(subject),
             Request::OpenDetails(subject) => self.open_details(subject),
@@ -501,8 +500,11 @@ impl Shell {
         }
     }
 
-    /// Takes a step in the cycle of a pod and shows it. If the pod has none, the session's notice gives the reason.
-    fn step_pod(&mut self, pod: NamespacedName, step: Step) {
+    /// Takes a step in the selected pod's cycle and shows it. If it has none, the session's notice gives the reason.
+    fn step_selected_pod(&mut self, step: Step) {
+        let Some(pod) = self.selected().and_then(Subject::pod).cloned() else {
+            return self.notify(NoticeLevel::Warning, "No pod is selected.");
+        };
         let has_cycle = match locate_pod(&self.model.view.scheduler, &pod) {
             None | Some(PodLocation::Assigned(..)) => false,
             Some(location) => location.queue_row().is_none_or(|row| row.gated_by.is_none()),
@@ -595,6 +597,11 @@ impl Shell {
 
     /// Performs an action that no pane handled.
     fn perform(&mut self, action: Action) {
+        match (action, self.workspace.arrangement.is_in_table) {
+            (Action::StepCycle, true) => return self.step_selected_pod(Step::Cycle),
+            (Action::StepPhase, true) => return self.step_selected_pod(Step::Phase),
+            _ => {}
+        }
         if let Some(command) = actions::session_command(action) {
             return self.send(command);
         }

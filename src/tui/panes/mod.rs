@@ -11,7 +11,6 @@ use ratatui::layout::{Position, Rect};
 use ratatui::text::Line;
 
 use schedscope_api::{Kind, NamespacedName, Str};
-use schedscope_debugger::Step;
 use schedscope_debugger::inspect::Inspect;
 use schedscope_scheduler::trace::Phase;
 use schedscope_scheduler::view::ObjectEvent;
@@ -258,8 +257,6 @@ impl Subject {
 pub enum Request {
     /// Send a command to the session.
     Session(Command),
-    /// Take a step in the cycle of a pod, and show that cycle.
-    StepPod(NamespacedName, Step),
     /// Focus another pane.
     Focus(PaneId),
     /// Make the subject the console's selection. Other panes may follow it.

@@ -15,7 +15,6 @@ use schedscope_analysis::explain::counted;
 use schedscope_analysis::pending::{PendingGroup, PendingReport};
 use schedscope_api::time::format_age;
 use schedscope_api::{Duration, Kind, NamespacedName};
-use schedscope_debugger::Step;
 use schedscope_session::{ForkView, NoticeLevel, RunState, SessionView};
 
 use super::find::Find;
@@ -322,8 +321,6 @@ impl Pane for PendingPane {
         let pod = self.selected_row().and_then(|row| row.pods.first()).cloned();
         match (action, pod) {
             (Action::Open, Some(pod)) => Outcome::open(Some(Subject::Pod(pod))),
-            (Action::StepCycle, Some(pod)) => Outcome::Request(Request::StepPod(pod, Step::Cycle)),
-            (Action::StepPhase, Some(pod)) => Outcome::Request(Request::StepPod(pod, Step::Phase)),
             (Action::Edit, Some(_)) => Outcome::Request(Request::Command("edit workload".to_owned())),
             (Action::Edit, None) => self.selected_row().map_or_else(
                 || self.no_pod(),

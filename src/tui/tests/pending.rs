@@ -104,7 +104,7 @@ fn enter_shows_the_evidence_on_the_whole_screen_and_escape_returns() {
 
 #[test]
 fn the_step_keys_apply_to_the_selected_pod_and_show_its_cycle() {
-    for (keys, step) in [("j n", Step::Cycle), ("j s", Step::Phase)] {
+    for (keys, step) in [("j n", Step::Cycle), ("j s", Step::Phase), ("j enter s", Step::Phase)] {
         let mut shell = open(&mut three_pods());
         assert_eq!(press(&mut shell, keys), [Effect::Session(Command::StepPod(key("picky"), step))]);
         assert_eq!(shell.focused(), PaneId::Cycle);
