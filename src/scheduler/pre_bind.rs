@@ -26,6 +26,7 @@ impl Scheduler {
                 if outcome.is_ok() && binding.cancelled.is_none() { Code::Success } else { Code::Error };
             let since = binding.stage_stamp.take();
             framework.metering.point(&framework.profile_name, "PreBind", code, since);
+            binding.cycle.update_trace(|trace| trace.phase = Phase::PreBind);
         }
         match (outcome, &binding.cancelled) {
             (None, _) => Progress::Blocked,
@@ -33,7 +34,6 @@ impl Scheduler {
             // The pod was preempted after all plugins succeeded.
             (Some(Ok(())), Some(reason)) => Progress::Failed(Failure::Status(Status::error(reason))),
             (Some(Ok(())), None) => {
-                binding.cycle.update_trace(|trace| trace.phase = Phase::PreBind);
                 binding.stage = BindingStage::Bind;
                 Progress::Advanced
             }

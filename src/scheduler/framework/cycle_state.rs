@@ -108,9 +108,9 @@ impl CycleState {
         self.write_results.push((plugin, write, result));
     }
 
-    /// Returns each entry's plugin and pretty-printed contents, in the order written.
-    pub fn entries(&self) -> impl Iterator<Item = (&'static str, String)> + '_ {
-        self.entries.iter().map(|entry| (entry.plugin, format!("{:#?}", EntryDebug(entry))))
+    /// Returns each entry's plugin and contents, in the order written.
+    pub fn entries(&self) -> impl Iterator<Item = (&'static str, impl fmt::Debug)> {
+        self.entries.iter().map(|entry| (entry.plugin, EntryDebug(entry)))
     }
 }
 
@@ -124,7 +124,7 @@ impl fmt::Debug for EntryDebug<'_> {
 
 impl fmt::Debug for CycleState {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_list().entries(self.entries.iter().map(|entry| (entry.plugin, EntryDebug(entry)))).finish()
+        f.debug_list().entries(self.entries()).finish()
     }
 }
 

@@ -86,6 +86,7 @@ pub(super) fn cycle_state(page: &mut Page, state: &CycleState, plugin: Option<&s
         page.heading("CycleState in this cycle");
     }
     for (owner, contents) in entries {
+        let contents = format!("{contents:#?}");
         if plugin.is_some() {
             page.code(&contents);
             continue;

@@ -123,6 +123,7 @@ fn cycle_state(page: &mut Page, cx: &Cx<'_>) {
     let mut is_empty = true;
     for (plugin, contents) in trace.cycle_state.entries() {
         is_empty = false;
+        let contents = format!("{contents:#?}");
         page.text(plugin, Role::Strong);
         let n_lines = contents.lines().count();
         for line in contents.lines().take(N_STATE_LINES) {
