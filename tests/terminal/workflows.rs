@@ -243,7 +243,7 @@ fn an_earlier_filter_does_not_hide_the_cell_at_which_a_breakpoint_stops() {
     let mut terminal = PtyCommand::new(&[]).size(200, 60).start();
     terminal.wait_console();
     terminal.send("n").wait_text("matrix · ");
-    terminal.send("3/no-such-node\r").wait_text("No node matches");
+    terminal.send("3/no-such-node\r").wait_text("No scored node matches");
     terminal.send("1:break plugin == TaintToleration && code == UnschedulableAndUnresolvable\r ");
     terminal.wait_text("× TaintToleration").wait_gone("no-such-node");
 }
