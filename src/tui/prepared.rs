@@ -58,7 +58,8 @@ impl Jobs {
     pub fn are_needed_for(view: &View) -> bool {
         let n_pending = view.active_q.len() + view.backoff_q.len() + view.unschedulable_pods.len();
         view.nodes.len() > MAX_INLINE_NODES
-            || n_pending * view.nodes.len() > MAX_INLINE_PAIRS
+            // A pod with a predicted node is in its binding cycle, and still Pending in the cluster.
+            || (n_pending + view.counts.binding) * view.nodes.len() > MAX_INLINE_PAIRS
             || n_pending + view.counts.assigned > MAX_INLINE_PODS
     }
 

@@ -507,6 +507,10 @@ impl Shell {
         };
         let has_cycle = match locate_pod(&self.model.view.scheduler, &pod) {
             None | Some(PodLocation::Assigned(..)) => false,
+            // No fork is made for these, so the next key in the cycle pane would step the armed scheduler.
+            Some(PodLocation::Waiting(_) | PodLocation::Binding(_)) if live::is_armed(&self.model.view) => {
+                false
+            }
             Some(location) => location.queue_row().is_none_or(|row| row.gated_by.is_none()),
         };
         if has_cycle {

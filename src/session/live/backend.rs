@@ -442,7 +442,13 @@ impl Backend for LiveBackend {
             }
             (Command::StepPod(pod, step), Displayed::Cluster) => {
                 // A pod with a predicted node has no next cycle, so the one that made the prediction is stepped.
-                let trace = self.predicted_node(&pod).and_then(|_| self.engine.scheduler().trace_of(&pod));
+                // Arming requeues such pods. They need a fork, because steps from the past end at the live scheduler.
+                let scheduler = self.engine.scheduler();
+                let is_queued =
+                    scheduler.objects().pods.get(&pod).is_some_and(|it| scheduler.is_queued(it.uid()));
+                let is_predicted = self.engine.mode() == Mode::Observe && !is_queued;
+                let trace =
+                    self.predicted_node(&pod).filter(|_| is_predicted).and_then(|_| scheduler.trace_of(&pod));
                 let command = match trace {
                     Some(trace) => NavigateCommand::Back(BackTo::Pop(trace.number)).into(),
                     None => Command::StepPod(pod, step),

@@ -39,7 +39,8 @@ const NOT_WATCHED: &str = "For bound and uncreated pods too, run: schedscope pen
 /// The pending pane.
 #[derive(Debug, Default)]
 pub struct PendingPane {
-    listing: Prepared<(), Result<Listing, AnalysisError>>,
+    /// The report, by branch.
+    listing: Prepared<usize, Result<Listing, AnalysisError>>,
     find: Find,
     /// The rows that match the filter, or `None` if they must be selected again.
     matching: Option<Vec<Arc<Row>>>,
@@ -198,11 +199,15 @@ impl Columns {
 impl PendingPane {
     /// Requests the report for the latest view without waiting for it, and applies the filter.
     fn sync(&mut self, cx: &Cx<'_>) {
-        let before = self.listing.get().cloned();
+        let (before, branch) = (self.listing.get().cloned(), cx.view.position.branch);
+        // The pods of a fork must not be shown as those of the cluster while its report is computed.
+        if self.listing.query().is_some_and(|shown| *shown != branch) {
+            self.listing = Prepared::default();
+        }
         match cx.view.diagnoser.as_ref().filter(|_| why_unknown(cx.view).is_none()) {
             Some(diagnoser) => {
                 let stamp = ViewStamp::of_diagnoser(diagnoser);
-                self.listing.update(&(), JobRequest { stamp, ..cx.job_request(Freshness::Any) }, |_| {
+                self.listing.update(&branch, JobRequest { stamp, ..cx.job_request(Freshness::Any) }, |_| {
                     let diagnoser = Arc::clone(diagnoser);
                     move || diagnoser.pending().map(|report| Listing::new(&report))
                 });
