@@ -437,10 +437,11 @@ fn status_summary(view: &SessionView) -> String {
         0 => String::new(),
         n => format!("{n} not evaluated, "),
     };
+    let nodes = if counts.nodes == 1 { "node" } else { "nodes" };
     let controllers = input::controllers(view).map(|text| format!("\nSimulated controllers: {text}."));
     let warning = input::headline(view).map(|headline| format!("\n{}", clean(&warning_line(&headline))));
     format!(
-        "{}, {state}, time {}: cycle {}, {n_bound} {bound}, {} in activeQ, {} in backoffQ, {} unschedulable, {} waiting, {not_evaluated}{} nodes.{}{}",
+        "{}, {state}, time {}: cycle {}, {n_bound} {bound}, {} in activeQ, {} in backoffQ, {} unschedulable, {} waiting, {not_evaluated}{} {nodes}.{}{}",
         clean(&view.source),
         schedscope_api::time::human_duration(view.elapsed),
         counts.cycles,

@@ -32,10 +32,12 @@ const KEYMAP: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/bench/keys.toml
 const OPEN_RUNNING: &str = ":describe pod running-004999-checkout-api-24366b47-x2k4q\r";
 const OPEN_PENDING: &str = ":describe pod pending-019999-checkout-api-ad7b0aad-x2k4q\r";
 
+const SORTING: &str = "sorting the matrix";
+
 /// Each case: name, setup keys, keys that make a text appear, that text, and keys that remove it.
 const CASES: &[(&str, &str, &str, &str, &str)] = &[
     ("help", "1", "?", "STEP AND RUN", "?"),
-    ("sorting the matrix", "3lO", "O", "reversed", "O"),
+    (SORTING, "3", "O", "reversed", "O"),
     ("the packing view", "5m", "m", "packing", "mm"),
     ("filtering the queues", "1/gated-01", "7", "unschedulable 1000 of", "\x7f"),
     ("a filter's first letter", "1/", "z", "unschedulable 0 of", "\x7f"),
@@ -70,13 +72,19 @@ const CASES: &[(&str, &str, &str, &str, &str)] = &[
     ),
     ("at once: finder, words", "5z\x10", "api checkout run", "default/running", "\x15"),
     ("at once: finder, nothing", "5z\x10", "api checkout 0 k4$", "No matches", "\x15"),
-    ("at once: go to a pod", "1", "\x10gated-017000\r", "│ pod default/gated-017000", "\x10gated-003000\r"),
-    ("at once: go to a node", "1", "\x10node-04999\r", "│ node node-04999", "\x10node-00001\r"),
+    (
+        "at once: go to a pod",
+        "1",
+        "\x10gated-017000\r",
+        "details · pod default/gated-017000",
+        "\x10gated-003000\r",
+    ),
+    ("at once: go to a node", "1", "\x10node-04999\r", "details · node node-04999", "\x10node-00001\r"),
     (
         "at once: filter and open",
         "1",
         "1/\x15gated-017000\r\r",
-        "│ pod default/gated-017000",
+        "details · pod default/gated-017000",
         "1/\x15gated-003000\r\r",
     ),
     ("pause and resume", "1", " ", "‖ paus", " "),
@@ -102,10 +110,12 @@ fn main() {
                 .start();
         terminal.wait_console();
         // Verdicts and scores have separate sort orders, so set both while paused. The first cycle fails,
-        // which shows verdicts.
+        // which shows verdicts. Only the order of a column can be reversed, so that case uses the last Filter
+        // column, NodeResourcesFit, which also has scores.
+        let (column, sort) = if name == SORTING { ("llll", "O") } else { ("", "SS") };
         terminal.send(":speed max\rn").wait_text("matrix · filter");
-        terminal.send("3SSn").wait_text("matrix · score");
-        terminal.send("SS ").wait_text("▶ running");
+        terminal.send(format!("3{column}{sort}n")).wait_text("matrix · score");
+        terminal.send(format!("{sort} ")).wait_text("▶ running");
         terminal.send(setup);
         std::thread::sleep(Duration::from_millis(500));
         let began = Instant::now();
