@@ -38,7 +38,10 @@ fn k9s_plugin_explains_the_selected_pod_in_the_selected_context() {
     };
     let output = Command::new(plugin["command"].as_str().unwrap())
         .args(plugin["args"].as_array().unwrap().iter().map(substitute))
-        .env("PATH", format!("{}:{}", pager.parent().unwrap().display(), std::env::var("PATH").unwrap()))
+        .env(
+            "PATH",
+            format!("{}:{}", pager.parent().unwrap().display(), std::env::var_os("PATH").unwrap().display()),
+        )
         .output()
         .unwrap();
     let text = String::from_utf8_lossy(&output.stdout);

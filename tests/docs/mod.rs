@@ -78,7 +78,8 @@ fn run_page<'a>(page: &'a Page, shell: &Shell<'_>) -> (Vec<String>, Vec<(&'a Exa
 
 /// Runs the pages whose names contain `DOCS_PAGE`.
 fn check(pages: Vec<Page>) {
-    let (fixtures, only) = (Fixtures::start(), std::env::var("DOCS_PAGE").unwrap_or_default());
+    let fixtures = Fixtures::start();
+    let only = std::env::var_os("DOCS_PAGE").unwrap_or_default().display().to_string();
     let mut failures = Vec::new();
     for page in pages.into_iter().filter(|page| !page.examples.is_empty() && page.name.contains(&only)) {
         let (errors, outdated) = run_page(&page, &Shell::new(&fixtures, &page));

@@ -128,13 +128,20 @@ fn every_key_sequence_in_every_pane_draws_safely_at_common_sizes() {
 fn every_pane_and_overlay_is_drawn_at_every_small_size() {
     let views = views();
     let view = views.last().unwrap();
-    for (pane, keys) in "12345678".chars().zip(["", "?", ":", "ctrl-p", "x", "L", "/", "L L"]) {
+    for (pane, keys) in "12345678".chars().zip([
+        "ctrl-d",
+        "?",
+        ":",
+        ": f i n d enter",
+        "x",
+        ": l a y o u t space t e a c h enter",
+        "/",
+        "0",
+    ]) {
         let mut shell = shell(fixture::session(view.clone()), Theme::dark(ColorDepth::Ansi256), false);
         draw(&mut shell, (80, 24), keys);
         press(&mut shell, &pane.to_string());
-        if !keys.is_empty() {
-            press(&mut shell, keys);
-        }
+        press(&mut shell, keys);
         for width in 0..=46 {
             for height in 0..=14 {
                 draw(&mut shell, (width, height), keys);

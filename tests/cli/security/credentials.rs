@@ -36,7 +36,8 @@ fn assert_no_output_has_the_secret(extender: &str) -> String {
         config_with_extender(&format!("{extender}, \"tlsConfig\": {{\"keyData\": \"{SECRET_BASE64}\"}}"));
     let dir = TestDir::with(&[("cluster.yaml", &cluster()), ("config.json", &config)]);
     let input = "-f cluster.yaml --config config.json";
-    let console = "cycle\nshow log\nshow cycle\nshow queues\nselect pod default/web\nshow details\nmode\nmode\nquit\n";
+    let console =
+        "cycle\nshow log\nshow cycle\nshow queues\nselect pod default/web\nshow details\nmode\nmode\nquit\n";
     let mut outputs = Vec::new();
     for command in [
         format!("run {input} --record run.rec"),
