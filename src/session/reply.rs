@@ -4,6 +4,7 @@ use std::fmt;
 use std::sync::Arc;
 
 use schedscope_analysis::causes::WorkloadName;
+use schedscope_analysis::explain::counted;
 use schedscope_analysis::fix::report_header;
 use schedscope_api::time::human_duration;
 use schedscope_api::{Duration, Kind, NamespacedName, Str};
@@ -84,8 +85,8 @@ pub enum Reply {
 #[derive(Debug)]
 #[expect(missing_docs, reason = "the messages in `Reply` describe the variants")]
 pub enum RetryResult {
-    Bound(Str),
-    Assumed(Str),
+    Bound { node: Str, n_overtaken: usize },
+    Assumed { node: Str, n_overtaken: usize },
     Nominated(Str),
     Pending,
     AtBreakpoint,
@@ -94,7 +95,7 @@ pub enum RetryResult {
 
 impl Reply {
     /// Returns the severity of the notice, or `None` if there is no notice.
-    pub const fn level(&self) -> Option<NoticeLevel> {
+    pub fn level(&self) -> Option<NoticeLevel> {
         Some(match self {
             Self::Done => return None,
             Self::Diverged(_) | Self::NotArmed { .. } | Self::LeaseLost { .. } => NoticeLevel::Error,
@@ -104,7 +105,16 @@ impl Reply {
             | Self::SavedLastMinutes { run: SavedRun { comparison: None, .. }, .. }
             | Self::PositionDiscarded
             | Self::Armed { .. }
+            | Self::NoEarlierChange(..)
+            | Self::NotFound(_)
+            | Self::ConditionNeverTrue(_)
+            | Self::FixApplied { is_bound: false, .. }
             | Self::LeaseFailing { .. } => NoticeLevel::Warning,
+            Self::EditedOnBranch { retried: Some((_, result)), .. } => match result {
+                RetryResult::Bound { n_overtaken: 0, .. } | RetryResult::AtBreakpoint => NoticeLevel::Info,
+                _ => NoticeLevel::Warning,
+            },
+            Self::Analyzed(result) if is_failed_fix_search(result) => NoticeLevel::Warning,
             _ => NoticeLevel::Info,
         })
     }
@@ -188,10 +198,13 @@ impl fmt::Display for Reply {
             }
             Self::Analyzed(result) => f.write_str(&analysis_text(result)),
             Self::FixApplied { branch, title, workload, is_bound: true } => {
-                write!(f, "applied on branch {branch}: {title}; {workload} is scheduled")
+                write!(f, "applied on branch {branch} (:compare): {title}; {workload} is scheduled")
             }
             Self::FixApplied { branch, title, workload, is_bound: false } => {
-                write!(f, "applied on branch {branch}: {title}; continue until {workload} is scheduled")
+                write!(
+                    f,
+                    "applied on branch {branch} (:compare): {title}; continue until {workload} is scheduled"
+                )
             }
             Self::WhatIfApplied { query, branch } => {
                 write!(f, "{query}: now on branch {branch}, {UNCHANGED}; continue to see the result")
@@ -249,9 +262,17 @@ impl fmt::Display for Reply {
 }
 
 fn retry_text(pod: &str, result: &RetryResult) -> String {
+    let ahead = |n: usize| match n {
+        0 => String::new(),
+        _ => format!(", ahead of {}", counted(n, "queued pod")),
+    };
     match result {
-        RetryResult::Bound(node) => format!("{pod} is bound to {node}"),
-        RetryResult::Assumed(node) => format!("{pod} is assumed on {node} but not bound yet"),
+        RetryResult::Bound { node, n_overtaken } => {
+            format!("{pod} is bound to {node}{}", ahead(*n_overtaken))
+        }
+        RetryResult::Assumed { node, n_overtaken } => {
+            format!("{pod} is assumed on {node} but not bound yet{}", ahead(*n_overtaken))
+        }
         RetryResult::Nominated(node) => format!("{pod} is nominated for {node}"),
         RetryResult::Pending => format!("{pod} is still Pending"),
         RetryResult::AtBreakpoint => format!("the cycle of {pod} stopped at a breakpoint"),
@@ -305,6 +326,12 @@ fn not_found_text(to: &SeekTo) -> String {
         SearchQuery::Failure => format!("there is no failure {direction}"),
         SearchQuery::Text(text) => format!("there is no {text:?} {direction}"),
     }
+}
+
+/// Returns whether a search found no fix for a pod that needs one, or may need one.
+fn is_failed_fix_search(result: &AnalysisResult) -> bool {
+    let AnalysisResult::Fix(report) = result else { return false };
+    report.fixes.is_empty() && (report.cause().is_some() || report.warnings.is_inconclusive())
 }
 
 fn analysis_text(result: &AnalysisResult) -> String {

@@ -168,7 +168,7 @@ pub const COMMANDS: &[CommandInfo] = commands! {
         "Inject a fault into the scheduler's API calls or watch, or list the faults" => fault::fault;
     "fix" "[POD]" [Pod]
         "Find fixes for a pod, each verified by simulation" => analysis::fix;
-    "try-fix" "N" [] "Apply a fix from the last search, on a new branch if needed" => analysis::try_fix;
+    "try-fix" "N" [] "Apply a fix from the last search on a new branch" => analysis::try_fix;
     "capacity" "[POD] [preempt]" [Pod]
         "Count how many more replicas of a pod fit, and show the limiting factor" => analysis::capacity;
     "plugin" "NAME" [Plugin] "Show the pods a plugin rejects, and the events that requeue them"

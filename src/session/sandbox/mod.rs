@@ -432,12 +432,16 @@ impl SandboxBackend {
         Ok(Reply::Done)
     }
 
-    /// Applies a fix and runs until the pods of its workload are bound. Forks first in a recording or at a past position.
+    /// Applies a fix on a new branch and runs until the pods of its workload are bound.
     fn try_fix(&mut self, index: usize) -> Result<Reply, CommandError> {
         let (fix, workload) = self.analyses.fix(index)?;
         if self.position().is_recorded || self.debugger.is_past() {
             self.playback.pause();
             self.debugger.fork();
+        } else {
+            // A failed edit must not create a branch.
+            self.debugger.target().to_sandbox().edit(&fix.edit())?;
+            self.debugger.begin_branch();
         }
         self.edit(fix.edit())?;
         let is_bound = analyses::run_until_bound(&mut self.debugger, &workload);

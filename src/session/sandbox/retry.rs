@@ -60,6 +60,7 @@ fn retry(debugger: &mut Debugger, key: &NamespacedName) -> RetryResult {
     if debugger.target().scheduler().is_in_cycle() {
         debugger.apply(Operation::StepCycle);
     }
+    let n_overtaken = n_queued_before(debugger.target().scheduler(), key);
     match debugger.step_pod(key, Step::Cycle) {
         Ok(StepOutcome::Stopped) => return RetryResult::AtBreakpoint,
         Ok(StepOutcome::Idle | StepOutcome::Moved) | Err(CannotStep::Scheduled { .. }) => {}
@@ -70,14 +71,22 @@ fn retry(debugger: &mut Debugger, key: &NamespacedName) -> RetryResult {
         return RetryResult::NotAttempted(CannotStep::NotFound(key.clone()));
     };
     if pod.is_assigned() {
-        RetryResult::Bound(pod.spec.node_name.clone())
+        RetryResult::Bound { node: pod.spec.node_name.clone(), n_overtaken }
     } else if let Some(assumed) = scheduler.assumed_pods().find(|assumed| assumed.uid() == pod.uid()) {
-        RetryResult::Assumed(assumed.spec.node_name.clone())
+        RetryResult::Assumed { node: assumed.spec.node_name.clone(), n_overtaken }
     } else if pod.status.nominated_node_name.is_empty() {
         RetryResult::Pending
     } else {
         RetryResult::Nominated(pod.status.nominated_node_name.clone())
     }
+}
+
+/// Returns the number of pods in activeQ that precede a queued pod: all of them if it is in another queue.
+fn n_queued_before(scheduler: &Scheduler, key: &NamespacedName) -> usize {
+    if !scheduler.objects().pods.get(key).is_some_and(|pod| scheduler.is_queued(pod.uid())) {
+        return 0;
+    }
+    scheduler.view().active_q.iter().take_while(|row| row.pod.key() != *key).count()
 }
 
 /// The state before an edit from which the affected pod is determined.

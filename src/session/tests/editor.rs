@@ -10,8 +10,8 @@ use schedscope_sandbox::edit::{Edit, EditNote, EditOutcome, EditTarget, Editable
 use schedscope_sandbox::testkit::sandboxes::{drain, node, pod, sandbox};
 use schedscope_sandbox::{Sandbox, sample};
 use schedscope_session::{
-    AnalysisCommand, BackTo, Backend, CommandError, EditorCommand, NavigateCommand, Responder, RunCommand,
-    SandboxBackend,
+    AnalysisCommand, BackTo, Backend, CommandError, EditorCommand, NavigateCommand, NoticeLevel, Responder,
+    RunCommand, SandboxBackend,
 };
 
 use crate::helpers::{assert_notice_starts_with, digest, notice, step_cycles};
@@ -84,7 +84,10 @@ fn corrected_pod_is_scheduled_at_once_on_a_branch_that_can_be_compared() {
     step_cycles(&mut session, 1);
     let before = digest(&session);
     assert_eq!(edit(&mut session, web(), "nod-1", "node-1").unwrap(), "web");
-    assert_eq!(notice(&session), "web is bound to node-1; branch 1 (:compare): pod/web recreated");
+    assert_eq!(
+        notice(&session),
+        "web is bound to node-1, ahead of 1 queued pod; branch 1 (:compare): pod/web recreated"
+    );
     assert!(!pod_in(&session, "zz-next").is_assigned(), "the edited pod goes ahead of the queue");
 
     session.command(AnalysisCommand::Compare(0, 1));
@@ -117,6 +120,16 @@ fn an_edit_that_does_not_help_says_so() {
     let mut session = attempted(&pod("web", "1", "", MISSPELLED));
     edit(&mut session, web(), "nod-1", "nod-2").unwrap();
     assert_notice_starts_with(&session, "web is still Pending; branch 1");
+    assert_eq!(session.notice().unwrap().level, NoticeLevel::Warning);
+}
+
+#[test]
+fn retry_ahead_of_the_queue_is_a_warning() {
+    let pods = pod("web", "1", "", MISSPELLED) + &pod("urgent", "4", "", ", priority: 5");
+    let mut session = SandboxBackend::new(cluster(&(node("node-1", "4") + &pods)));
+    edit(&mut session, web(), "nod-1", "node-1").unwrap();
+    assert_notice_starts_with(&session, "web is bound to node-1, ahead of 1 queued pod; branch 1");
+    assert_eq!(session.notice().unwrap().level, NoticeLevel::Warning);
 }
 
 #[test]

@@ -11,9 +11,14 @@ use super::{Overlay, OverlayCx, OverlayOutcome, dialog, put_hints, put_wrapped, 
 use crate::action::{Action, Context};
 use crate::theme::Role;
 use crate::widgets::cursor::Cursor;
+use crate::widgets::text;
 
 const CONTEXTS: &[Context] = &[Context::Overlay, Context::List];
-const WIDTH: u16 = 120;
+/// The leading columns that contain names: the pod and its two nodes.
+const N_NAME_COLUMNS: usize = 3;
+const GAP: usize = 2;
+/// The width below which the cause is dropped instead of truncated.
+const CAUSE_MIN: usize = 12;
 /// Rows reserved for the explanation of the selected pod.
 const REASONS: u16 = 6;
 
@@ -30,46 +35,66 @@ impl CompareOverlay {
     }
 
     fn put_table(&mut self, area: Rect, buf: &mut Buffer, comparison: &BranchComparison, cx: &OverlayCx<'_>) {
-        let names = names(comparison);
-        // Column widths: pod 30%, each node 15%, attempt 10%, reason the rest.
-        let at = [0, area.width * 3 / 10, area.width * 9 / 20, area.width * 3 / 5, area.width * 7 / 10];
-        let put = |buf: &mut Buffer, y: u16, column: usize, cell: &str, role: Role| {
-            let x = area.x + at.get(column).copied().unwrap_or(0);
-            let end = at.get(column + 1).map_or(area.right(), |next| area.x + next - 1);
-            cx.put(buf, x, y, end.saturating_sub(x), cell, role);
-        };
         if area.height == 0 {
             return;
         }
-        for (column, header) in ["pod", &names[0], &names[1], "att.", "cause"].into_iter().enumerate() {
-            put(buf, area.y, column, header, Role::Heading);
-        }
+        let [a, b] = names(comparison);
+        let headings = ["pod", a.as_str(), b.as_str(), "att.", "cause"];
+        let mut rows = vec![(area.y, headings.map(|heading| (heading.to_owned(), Role::Heading)))];
         let body = Rect { y: area.y + 1, height: area.height - 1, ..area };
         if comparison.differences.is_empty() && body.height > 0 {
             cx.put(buf, body.x, body.y, body.width, "All pods are placed identically.", Role::Muted);
         }
-        for (Rect { y, .. }, difference) in
-            visible_rows(body, buf, &mut self.cursor, &comparison.differences, cx)
-        {
-            put(buf, y, 0, &difference.pod.to_string(), Role::Name);
-            for (column, end) in (1..).zip(&difference.ends) {
-                let role = if matches!(end, PodFinalState::Bound(_)) {
-                    Role::Text
-                } else {
-                    Role::StatusUnschedulable
-                };
-                put(buf, y, column, &end_text(end), role);
+        let visible = visible_rows(body, buf, &mut self.cursor, &comparison.differences, cx);
+        rows.extend(visible.into_iter().map(|(line, difference)| (line.y, cells(difference))));
+        let mut needed = [0; 5];
+        for (_, row) in &rows {
+            for (width, (cell, _)) in needed.iter_mut().zip(row) {
+                *width = text::width(cell).max(*width);
             }
-            put(buf, y, 3, &difference.attempt.to_string(), Role::Number);
-            let by = difference.deciding_plugins();
-            if by.is_empty() {
-                let cause = if difference.is_random() { "tie-break" } else { "earlier cycles" };
-                put(buf, y, 4, cause, Role::Muted);
-            } else {
-                put(buf, y, 4, &by.join(", "), Role::Text);
+        }
+        let widths = fit_columns(needed, usize::from(area.width));
+        for (y, row) in rows {
+            let mut x = area.x;
+            for (column, ((mut cell, role), width)) in row.into_iter().zip(widths).enumerate() {
+                if column < N_NAME_COLUMNS {
+                    let name = Line::from(text::clean(&cell).into_owned());
+                    cell = text::truncate_name(&name, width, cx.glyphs).to_string();
+                }
+                cx.put(buf, x, y, u16::try_from(width).unwrap_or(0), &cell, role);
+                x = x.saturating_add(u16::try_from(width + GAP).unwrap_or(u16::MAX));
             }
         }
     }
+}
+
+/// Returns the pod, its state on each branch, the attempt and the cause.
+fn cells(difference: &Difference) -> [(String, Role); 5] {
+    let [a, b] = difference.ends.each_ref().map(|end| {
+        let is_bound = matches!(end, PodFinalState::Bound(_));
+        (end_text(end), if is_bound { Role::Text } else { Role::StatusUnschedulable })
+    });
+    let by = difference.deciding_plugins();
+    let cause = if by.is_empty() {
+        let cause = if difference.is_random() { "tie-break" } else { "earlier cycles" };
+        (cause.to_owned(), Role::Muted)
+    } else {
+        (by.join(", "), Role::Text)
+    };
+    [(difference.pod.to_string(), Role::Name), a, b, (difference.attempt.to_string(), Role::Number), cause]
+}
+
+/// Returns the column widths. The attempt and the cause, which the explanation below the table repeats, are dropped
+/// before a name is truncated.
+fn fit_columns([pod, a, b, attempt, cause]: [usize; 5], width: usize) -> [usize; 5] {
+    let rest = width.saturating_sub(pod + a + b + attempt + 4 * GAP);
+    if rest >= cause.min(CAUSE_MIN) {
+        return [pod, a, b, attempt, rest];
+    }
+    let available = width.saturating_sub(2 * GAP);
+    let node_max = (available / 3).max(available.saturating_sub(pod) / 2);
+    let (a, b) = (a.min(node_max), b.min(node_max));
+    [pod.min(available - a - b), a, b, 0, 0]
 }
 
 fn key_at(differences: &[Difference], index: usize) -> NamespacedName {
@@ -109,7 +134,7 @@ impl Overlay for CompareOverlay {
         let Some((_, comparison)) = &cx.view.comparison else { return };
         self.sync(comparison);
         let names = names(comparison);
-        let width = WIDTH.min(screen.width.saturating_sub(6));
+        let width = screen.width.saturating_sub(6);
         let n_rows = u16::try_from(comparison.differences.len()).unwrap_or(u16::MAX).max(1);
         let title = Line::from(format!("{} and {}", names[0], names[1]));
         let size = (width + 2, n_rows.saturating_add(REASONS + 6));
@@ -157,4 +182,17 @@ fn summary(comparison: &BranchComparison) -> String {
         [a, b] => text.push_str(&format!("; {a} and {b} attempts were simulated past the branch ends.")),
     }
     text
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn names_are_truncated_last() {
+        assert_eq!(fit_columns([10, 8, 8, 4, 60], 74), [10, 8, 8, 4, 36]);
+        assert_eq!(fit_columns([28, 21, 21, 4, 16], 74), [28, 21, 21, 0, 0]);
+        assert_eq!(fit_columns([53, 21, 21, 4, 16], 74), [28, 21, 21, 0, 0]);
+        assert_eq!(fit_columns([53, 21, 21, 4, 16], 0), [0; 5]);
+    }
 }

@@ -53,12 +53,13 @@ fn fixes_are_listed_by_risk_and_can_be_applied() {
     }
     backend.command(AnalysisCommand::TryFix(0));
     assert_eq!(node_of(backend.target().sandbox().unwrap(), "web"), "a-1-new-1");
+    assert_eq!((backend.position().branch, backend.position().n_branches), (1, 2));
     // A fix can be rewound like any other step.
     backend.command(NavigateCommand::Back(BackTo::Start));
     assert_eq!(node_of(backend.target().sandbox().unwrap(), "web"), "");
     // Applying a fix in the past starts a branch and keeps the original.
     backend.command(AnalysisCommand::TryFix(1));
-    assert_eq!(backend.position().n_branches, 2);
+    assert_eq!(backend.position().n_branches, 3);
     assert_ne!(node_of(backend.target().sandbox().unwrap(), "web"), "");
 }
 
