@@ -1,10 +1,11 @@
 //! Lets the console diagnose the Pending pods on one of its own threads, without a command to the session.
 
+use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use schedscope_analysis::causes::{ClusterState, Diagnosis, diagnose};
-use schedscope_analysis::pending::{PendingQuery, PendingReport};
+use schedscope_analysis::pending::{PendingQuery, PendingReport, Reason};
 use schedscope_analysis::{Analysis as _, AnalysisError};
 use schedscope_api::inventory::{Inventory, PendingPod};
 use schedscope_api::objects::Pod;
@@ -61,11 +62,13 @@ pub struct Diagnoser {
     cluster: Mutex<Cluster>,
     /// The latest result, because a page is built again for every view.
     last: Mutex<Option<(NamespacedName, Arc<Diagnosis>)>>,
+    /// The pods that [`Self::pending`] has found to fit only alone.
+    displaced: Mutex<BTreeMap<NamespacedName, Arc<Reason>>>,
 }
 
 impl Diagnoser {
     fn new(cluster: Cluster) -> Arc<Self> {
-        Arc::new(Self { cluster: Mutex::new(cluster), last: Mutex::default() })
+        Arc::new(Self { cluster: Mutex::new(cluster), last: Mutex::default(), displaced: Mutex::default() })
     }
 
     /// Creates a diagnoser for a replayed scheduler at the time `now`.
@@ -106,7 +109,19 @@ impl Diagnoser {
         // The cycles of the analysis must not count toward the session's plugin latencies.
         let discarded: Arc<dyn Meter> = Latencies::new();
         sandbox.scheduler_mut().measure(&discarded);
-        PendingQuery { now, ..PendingQuery::default() }.run(&sandbox, &JobHandle::default())
+        let report = PendingQuery { now, ..PendingQuery::default() }.run(&sandbox, &JobHandle::default())?;
+        let pods = report.groups.iter().flat_map(|group| &group.pods);
+        let displaced = pods.filter(|pod| matches!(*pod.reason, Reason::Displaced(_)));
+        *self.displaced.lock().unwrap_or_else(PoisonError::into_inner) =
+            displaced.map(|pod| (pod.key.clone(), Arc::clone(&pod.reason))).collect();
+        Ok(report)
+    }
+
+    /// Returns the reason for a pod that fits alone, but not after the Pending pods ahead of it.
+    ///
+    /// Finding it takes a simulation of all of them, so the result is `None` until [`Self::pending`] has run.
+    pub fn displacement(&self, pod: &NamespacedName) -> Option<Arc<Reason>> {
+        self.displaced.lock().unwrap_or_else(PoisonError::into_inner).get(pod).cloned()
     }
 }
 

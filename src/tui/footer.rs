@@ -30,6 +30,8 @@ pub struct Footer<'a> {
     pub selected: Option<&'a Subject>,
     /// Whether there is a filter, a zoom or a details page to leave.
     pub can_escape: bool,
+    /// Whether the step keys apply to the selected pod, as in the pending table and the pages opened from it.
+    pub steps_selected_pod: bool,
     /// Whether the session writes to its cluster, or will once it holds the lease.
     pub may_write: bool,
     /// The last notice.
@@ -127,7 +129,9 @@ fn hints(footer: &Footer<'_>, cx: &ChromeCx<'_>) -> Vec<KeyHint> {
         footer.overlay_hints.into_iter().flatten().map(|(action, label)| (*action, Hint { rank: 1, label }));
     let is_in_table = footer.contexts.contains(&Context::Pending);
     let table = Action::TABLE.iter().filter_map(|info| {
-        Some((info.action, pending_table_hint(info.action).filter(|_| is_in_table).or(info.hint)?))
+        let in_table = pending_table_hint(info.action).filter(|_| is_in_table);
+        let for_pod = selected_pod_hint(info.action).filter(|_| footer.steps_selected_pod);
+        Some((info.action, in_table.or(for_pod).or(info.hint)?))
     });
     let table = table.filter(|(action, _)| applies(*action, footer, cx));
     let keys = own.chain(table).filter_map(|(action, hint)| {
@@ -147,6 +151,17 @@ fn hints(footer: &Footer<'_>, cx: &ChromeCx<'_>) -> Vec<KeyHint> {
 const fn pending_table_hint(action: Action) -> Option<Hint> {
     let (rank, label) = match action {
         Action::Open => (1, "cause"),
+        Action::Edit => (3, "edit"),
+        // The page with the cause shows this key.
+        Action::Explain => (10, "explain"),
+        _ => return None,
+    };
+    Some(Hint { rank, label })
+}
+
+/// Returns the hint for an action while the step keys apply to the selected pod.
+const fn selected_pod_hint(action: Action) -> Option<Hint> {
+    let (rank, label) = match action {
         Action::Fix => (1, "fix"),
         Action::StepPhase => (2, "step this pod"),
         Action::StepCycle => (7, "schedule it"),
@@ -165,9 +180,7 @@ fn applies(action: Action, footer: &Footer<'_>, cx: &ChromeCx<'_>) -> bool {
     match action {
         Action::Open => footer.overlay_hints.is_none() && footer.selected.is_some(),
         Action::Back => footer.can_escape,
-        Action::StepCycle | Action::StepPhase if footer.contexts.contains(&Context::Pending) => {
-            can_control && pod.is_some()
-        }
+        Action::StepCycle | Action::StepPhase if footer.steps_selected_pod => can_control && pod.is_some(),
         Action::BackCycle => can_control && view.scheduler.cycle.is_some(),
         Action::AdvanceToTimeout => can_control && view.next_timeout.is_some() && !is_live,
         Action::NextMarker => can_control && has_marker_ahead(view),

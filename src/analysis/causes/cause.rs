@@ -448,6 +448,8 @@ pub struct Shortage {
     /// The workloads that request the resource, largest first. For cpu and memory, only those on the 200 nodes
     /// with the most free are counted.
     pub holders: Vec<Holder>,
+    /// The number of other eligible nodes that cannot hold the request even if they are drained.
+    pub n_too_small: usize,
 }
 
 /// Where the pods are that an affinity term selects.

@@ -298,6 +298,7 @@ fn blocked<'s>(
         preemption: no_preemption(assessment, root, nodes),
         ..Diagnosis::of(Outcome::Blocked(cause))
     };
+    count_too_small(&mut diagnosis, &intent.nodes);
     match revision::find(describer) {
         Some(block) if block.is_root => {
             let previous = diagnosis.replace_root(block.cause);
@@ -313,6 +314,20 @@ fn blocked<'s>(
         None => {}
     }
     diagnosis
+}
+
+/// Adds to each shortage the eligible nodes that it omits, although the scheduler reports the same reason for them.
+fn count_too_small(diagnosis: &mut Diagnosis, eligible: &Nodes<'_>) {
+    let root = match &mut diagnosis.outcome {
+        Outcome::Blocked(cause) => Some(cause),
+        _ => None,
+    };
+    for cause in root.into_iter().chain(&mut diagnosis.further).chain(&mut diagnosis.elsewhere) {
+        if let Cause::Full(shortage) | Cause::Fragmented(shortage) = cause {
+            let too_small = Obstacle::TooSmall(shortage.resource.clone());
+            shortage.n_too_small = eligible.iter().filter(|node| node.has(&too_small)).count();
+        }
+    }
 }
 
 fn no_preemption(assessment: &Assessment<'_>, root: &Obstacle, nodes: &Nodes<'_>) -> Option<NoPreemption> {

@@ -128,6 +128,7 @@ pub(super) fn shortage(
         total_free: nodes.iter().fold(0_i64, |sum, node| sum.saturating_add(free(node))),
         requester: requester(assessment, resource),
         holders: assessment.cluster.holders(assessment.pod, held),
+        n_too_small: 0,
     };
     Some(if shortage.total_free >= shortage.requested {
         Cause::Fragmented(shortage)

@@ -371,7 +371,12 @@ impl Wording {
             String::new()
         };
         let by = requested_by(resource, &it.requester);
-        format!("{}: requests {requested}{by}, {free}{held}", self.insufficient(resource, nodes))
+        let too_small = match it.n_too_small {
+            0 => String::new(),
+            1 => "; 1 other node is too small even if drained".to_owned(),
+            n => format!("; {n} other nodes are too small even if drained"),
+        };
+        format!("{}: requests {requested}{by}, {free}{held}{too_small}", self.insufficient(resource, nodes))
     }
 }
 

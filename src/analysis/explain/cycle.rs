@@ -1,6 +1,8 @@
 //! One-line summaries of a scheduling cycle: its status, the selected node and its margin, and preemption
 //! victims.
 
+use std::collections::BTreeMap;
+
 use schedscope_api::time::human_duration;
 use schedscope_scheduler::framework::preemption::{Candidate, Criterion, PreemptionEvidence};
 use schedscope_scheduler::trace::{
@@ -122,13 +124,23 @@ fn filtered(filter: &FilterTrace) -> String {
     format!("{n_feasible} of {n_nodes} {fit}{suffix}")
 }
 
-/// Lists each plugin's most frequent rejection reason, by descending count: `: 7 Insufficient cpu, 2
-/// untolerated taint(s)`.
+/// Lists the rejection reasons by descending count: `: 7 Insufficient cpu, 2 untolerated taint(s)`. As in
+/// kube-scheduler's message, a node counts once for each of its reasons.
 fn reasons(filter: &FilterTrace) -> String {
-    let mut rejections = filter.rejections();
-    rejections.sort_by_key(|(_, count, _)| std::cmp::Reverse(*count));
+    // The position keeps equal counts in the profile's order.
+    let mut counts: BTreeMap<(Option<usize>, &str, &str), usize> = BTreeMap::new();
+    for verdict in &filter.verdicts {
+        let NodeVerdict::Rejected(status) = verdict else { continue };
+        let position = filter.plugins.iter().position(|plugin| *plugin == status.plugin());
+        let unnamed = status.reasons().is_empty().then_some("");
+        for reason in status.reasons().iter().map(String::as_str).chain(unnamed) {
+            *counts.entry((position, status.plugin(), reason)).or_default() += 1;
+        }
+    }
+    let mut counts: Vec<_> = counts.into_iter().collect();
+    counts.sort_by_key(|(_, count)| std::cmp::Reverse(*count));
     let n_excluded = filter.verdicts.iter().filter(|verdict| **verdict == NodeVerdict::Excluded).count();
-    let parts = rejections.iter().map(|(plugin, count, reason)| {
+    let parts = counts.into_iter().map(|((_, plugin, reason), count)| {
         if reason.is_empty() {
             format!("{count} by {plugin}")
         } else {

@@ -109,6 +109,18 @@ fn control_plane_is_set_aside_unless_it_is_the_only_node() {
 }
 
 #[test]
+fn shortage_accounts_for_the_nodes_that_are_too_small() {
+    let daemon = pod("agent", "2", &owned_by("DaemonSet", "agent"), &on("b"));
+    assert_causes(
+        &[node("a"), node("b"), daemon, pod("x", "3", "", &on("a")), pod("p", "3", "", "")],
+        &[
+            "full: Insufficient cpu on node a: requests 3, node a has 1 free; in use by pod/x in default (3); \
+           1 other node is too small even if drained",
+        ],
+    );
+}
+
+#[test]
 fn lifecycle_taints_and_cordons_do_not_set_a_node_aside() {
     let with = |spec: &str| {
         [node_with("cp", "", CONTROL_PLANE, ""), node_with("a", "", spec, ""), pod("p", "1", "", "")]

@@ -87,6 +87,7 @@ pub(super) fn draw(
             overlay_hints: overlays.hints(),
             selected: workspace.selected.as_ref(),
             can_escape: workspace.can_escape(),
+            steps_selected_pod: workspace.arrangement.is_in_table,
             may_write: live::may_write(view),
             notice: model.notice(),
             job: model.job_progress.as_ref(),

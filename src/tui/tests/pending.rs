@@ -103,6 +103,19 @@ fn enter_shows_the_evidence_on_the_whole_screen_and_escape_returns() {
 }
 
 #[test]
+fn the_page_of_a_pod_that_fits_only_alone_starts_with_the_cause_of_its_row() {
+    let mut shell = open(&mut dump(&[("first", "3", ""), ("second", "3", "")]));
+    press(&mut shell, "enter");
+    let page = screen(&mut shell, SMALL);
+    let first_line = page.lines().skip_while(|line| !line.contains("pod default/")).nth(1).unwrap();
+    assert!(
+        first_line.contains("Once the Pending pods ahead of it are scheduled: Insufficient cpu"),
+        "{page}"
+    );
+    assert!(page.lines().last().unwrap().contains("n schedule it"), "{page}");
+}
+
+#[test]
 fn the_step_keys_apply_to_the_selected_pod_and_show_its_cycle() {
     for (keys, step) in [("j n", Step::Cycle), ("j s", Step::Phase), ("j enter s", Step::Phase)] {
         let mut shell = open(&mut three_pods());
@@ -198,5 +211,8 @@ fn the_load_summary_does_not_displace_the_keys() {
     let text = screen(&mut open(&mut backend), SMALL);
     assert!(text.contains("Loaded 1 node, 3 pods (3 pending) from a.yaml"), "{text}");
     let footer = text.lines().last().unwrap();
-    assert!(["s step this pod", "enter cause", "f fix"].iter().all(|hint| footer.contains(hint)), "{text}");
+    assert!(
+        ["s step this pod", "enter cause", "f fix", "e edit"].iter().all(|hint| footer.contains(hint)),
+        "{text}"
+    );
 }

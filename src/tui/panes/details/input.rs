@@ -17,8 +17,9 @@ use crate::theme::Role;
 
 /// Adds the root cause of a Pending pod. Returns whether there is one.
 pub(super) fn cause(page: &mut Page, pod: &Pod, cx: &Cx<'_>) -> bool {
-    let diagnosis = diagnosis(pod, cx);
-    let Some(cause) = diagnosis.as_ref().and_then(|it| it.cause()) else { return false };
+    let Some(diagnosis) = diagnosis(pod, cx) else { return false };
+    let displacement = || Some(cx.view.diagnoser.as_ref()?.displacement(&pod.key())?.to_string());
+    let Some(cause) = diagnosis.cause().map(ToString::to_string).or_else(displacement) else { return false };
     page.text(cx.view.input.pod_warnings.reword(&format!("{cause}.")), Role::StatusUnschedulable);
     true
 }
