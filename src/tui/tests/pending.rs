@@ -104,7 +104,10 @@ fn enter_shows_the_evidence_on_the_whole_screen_and_escape_returns() {
 
 #[test]
 fn the_page_of_a_pod_that_fits_only_alone_starts_with_the_cause_of_its_row() {
-    let mut shell = open(&mut dump(&[("first", "3", ""), ("second", "3", "")]));
+    let manifest = node("a", "4") + &pod("first", "3", "", "") + &pod("second", "3", "", "");
+    let mut shell = open(&mut SandboxBackend::new(sandbox(&manifest)));
+    press(&mut shell, "0");
+    screen(&mut shell, SMALL);
     press(&mut shell, "enter");
     let page = screen(&mut shell, SMALL);
     let first_line = page.lines().skip_while(|line| !line.contains("pod default/")).nth(1).unwrap();
