@@ -92,7 +92,7 @@ fn forbidden_pods_and_nodes_are_reported_instead_of_counted_as_zero() {
 fn pods_of_one_namespace_are_evaluated_on_the_nodes_and_arming_is_refused() {
     let cluster = cluster();
     grant(&cluster, "dev", "nodes", None);
-    let output = plain(&cluster, &["-n", "default"], "cycle\nwhy default/big\narm anyway\n");
+    let output = plain(&cluster, &["-n", "default"], "cycle\nexplain default/big\narm anyway\n");
     assert_contains(
         &output,
         &[
