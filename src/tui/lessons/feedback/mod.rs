@@ -1,6 +1,6 @@
 //! Explains why an answer is correct or incorrect, from the scheduler's traces and state.
 //!
-//! Every function of the expression language declares its kind of [`Evidence`], so every question has an
+//! Every function of the expression language declares its kind of `Evidence`, so every question has an
 //! explanation. An incorrect answer gets the facts that contradict that particular answer. If there are none
 //! besides the result itself, it gets the explanation of the correct answer.
 
