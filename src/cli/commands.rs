@@ -16,8 +16,8 @@ use crate::cli::conformance::command;
 use crate::cli::program::Program;
 use crate::cli::serve_args::{AttachArgs, ServeArgs};
 use crate::cli::{
-    capacity, compare, completions, config, diff, dump, explain, export, fix, generate, help, import, learn,
-    live, man, pending, redact, replaced, replay, run, sandbox, serve, serve_api, whatif,
+    capacity, compare, completions, config, diff, dump, explain, export, file_argument, fix, generate, help,
+    import, learn, live, man, pending, redact, replaced, replay, run, sandbox, serve, serve_api, whatif,
 };
 use crate::recording::files::{self, DEFAULT_MAX_INPUT_MIB};
 
@@ -108,7 +108,8 @@ pub(super) fn run<W: Into<OsString> + Clone>(
     let arguments: Vec<OsString> = arguments.into_iter().map(Into::into).collect();
     let mut matches = match command.try_get_matches_from_mut(&arguments) {
         Ok(matches) => matches,
-        Err(error) if error.use_stderr() => {
+        Err(mut error) if error.use_stderr() => {
+            file_argument::add_tip(&mut error, self::command(), &arguments);
             return Err(replaced::find(&arguments).unwrap_or_else(|| error.exit()).into());
         }
         Err(help) => help.exit(),

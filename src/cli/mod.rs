@@ -25,6 +25,7 @@ mod embedded_config;
 mod exit_code;
 mod explain;
 mod export;
+mod file_argument;
 mod fix;
 mod generate;
 mod help;
