@@ -1,6 +1,6 @@
 //! Lets the console diagnose the Pending pods on one of its own threads, without a command to the session.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
@@ -17,10 +17,46 @@ use schedscope_sandbox::job::JobHandle;
 use schedscope_scheduler::Scheduler;
 use schedscope_scheduler::framework::meter::Meter;
 
-/// Maximum age of the copy while the cluster changes.
+/// The interval between copies while the cluster changes, unless their diagnoses exceed the [`Budget`].
 const REFRESH_INTERVAL: Duration = Duration::from_secs(1);
 /// Maximum age of the copy of an idle live cluster with Pending pods, whose ages keep growing.
 const AGE_INTERVAL: Duration = Duration::from_secs(10);
+/// Minimum ratio of the pause after a diagnosis to the time that it took.
+const PAUSE_RATIO: u32 = 4;
+/// Number of diagnoses that are cached for one copy.
+const CACHE_SIZE: usize = 16;
+
+/// Limits the share of a CPU that a session's diagnoses take from its scheduler and its console.
+#[derive(Debug, Default)]
+struct Budget {
+    paused_until: Mutex<Option<Instant>>,
+}
+
+impl Budget {
+    /// Records work that has run from `start` until `end`.
+    fn charge(&self, start: Instant, end: Instant) {
+        let mut until = lock(&self.paused_until);
+        let from = until.map_or(end, |until| until.max(end));
+        *until = Some((from + (end - start) * PAUSE_RATIO).min(end + AGE_INTERVAL));
+    }
+
+    /// Runs `work` and records its duration.
+    fn spend<T>(&self, work: impl FnOnce() -> T) -> T {
+        let start = Instant::now();
+        let result = work();
+        self.charge(start, Instant::now());
+        result
+    }
+
+    /// Returns the time from `at` until the pause ends.
+    fn pause_after(&self, at: Instant) -> Duration {
+        lock(&self.paused_until).map_or(Duration::ZERO, |until| until.saturating_duration_since(at))
+    }
+}
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
 
 /// A copy of a session's cluster, which shares its objects.
 #[derive(Clone, Debug)]
@@ -60,31 +96,35 @@ fn as_listed(pod: &Pod) -> PendingPod {
 #[derive(Debug)]
 pub struct Diagnoser {
     cluster: Mutex<Cluster>,
-    /// The latest result, because a page is built again for every view.
-    last: Mutex<Option<(NamespacedName, Arc<Diagnosis>)>>,
+    /// The latest results, newest first, because a page is built again for every view.
+    recent: Mutex<VecDeque<(NamespacedName, Arc<Diagnosis>)>>,
     /// The pods that [`Self::pending`] has found to fit only alone.
     displaced: Mutex<BTreeMap<NamespacedName, Arc<Reason>>>,
+    budget: Arc<Budget>,
 }
 
 impl Diagnoser {
-    fn new(cluster: Cluster) -> Arc<Self> {
-        Arc::new(Self { cluster: Mutex::new(cluster), last: Mutex::default(), displaced: Mutex::default() })
+    fn new(cluster: Cluster, budget: Arc<Budget>) -> Arc<Self> {
+        let cluster = Mutex::new(cluster);
+        Arc::new(Self { cluster, recent: Mutex::default(), displaced: Mutex::default(), budget })
     }
 
     /// Creates a diagnoser for a replayed scheduler at the time `now`.
     pub fn of_scheduler(scheduler: &Scheduler, now: Time) -> Arc<Self> {
-        Self::new(Cluster::Scheduler(Box::new(scheduler.clone()), Arc::default(), now))
+        Self::new(Cluster::Scheduler(Box::new(scheduler.clone()), Arc::default(), now), Arc::default())
     }
 
-    fn cluster(&self) -> MutexGuard<'_, Cluster> {
-        self.cluster.lock().unwrap_or_else(PoisonError::into_inner)
+    /// Returns whether a diagnosis is in progress, or recent ones have used the session's share of a CPU for them.
+    /// Diagnoses that the user has not requested should then wait.
+    pub fn is_busy(&self) -> bool {
+        self.cluster.try_lock().is_err() || !self.budget.pause_after(Instant::now()).is_zero()
     }
 
     /// Returns the diagnosis of a pod, or `None` if it has changed nodes since the copy was made.
     ///
-    /// Costs one full evaluation, unless the pod is that of the previous call.
+    /// Costs one full evaluation, unless the pod was diagnosed recently.
     pub fn diagnose(&self, pod: &Pod) -> Option<Arc<Diagnosis>> {
-        let cluster = self.cluster();
+        let cluster = lock(&self.cluster);
         let state = match &*cluster {
             Cluster::Sandbox(sandbox) => ClusterState::of(sandbox),
             Cluster::Scheduler(scheduler, inventory, _) => {
@@ -94,9 +134,14 @@ impl Diagnoser {
         let key = pod.key();
         let copy = state.objects().pods.get(&key);
         let copy = copy.filter(|it| it.uid() == pod.uid() && it.spec.node_name == pod.spec.node_name)?;
-        let mut last = self.last.lock().unwrap_or_else(PoisonError::into_inner);
-        last.take_if(|(known, _)| *known != key);
-        Some(Arc::clone(&last.get_or_insert_with(|| (key, Arc::new(diagnose(state, copy)))).1))
+        let mut recent = lock(&self.recent);
+        if let Some((_, diagnosis)) = recent.iter().find(|(cached, _)| *cached == key) {
+            return Some(Arc::clone(diagnosis));
+        }
+        let diagnosis = Arc::new(self.budget.spend(|| diagnose(state, copy)));
+        recent.push_front((key, Arc::clone(&diagnosis)));
+        recent.truncate(CACHE_SIZE);
+        Some(diagnosis)
     }
 
     /// Returns the report of `schedscope pending`. It can take seconds, during which [`Self::diagnose`] is not blocked.
@@ -104,16 +149,16 @@ impl Diagnoser {
     /// # Errors
     /// Returns the error of the analysis.
     pub fn pending(&self) -> Result<PendingReport, AnalysisError> {
-        let cluster = self.cluster().clone();
+        let cluster = lock(&self.cluster).clone();
         let (mut sandbox, now) = cluster.into_sandbox();
         // The cycles of the analysis must not count toward the session's plugin latencies.
         let discarded: Arc<dyn Meter> = Latencies::new();
         sandbox.scheduler_mut().measure(&discarded);
-        let report = PendingQuery { now, ..PendingQuery::default() }.run(&sandbox, &JobHandle::default())?;
+        let query = PendingQuery { now, ..PendingQuery::default() };
+        let report = self.budget.spend(|| query.run(&sandbox, &JobHandle::default()))?;
         let pods = report.groups.iter().flat_map(|group| &group.pods);
         let displaced = pods.filter(|pod| matches!(*pod.reason, Reason::Displaced(_)));
-        *self.displaced.lock().unwrap_or_else(PoisonError::into_inner) =
-            displaced.map(|pod| (pod.key.clone(), Arc::clone(&pod.reason))).collect();
+        *lock(&self.displaced) = displaced.map(|pod| (pod.key.clone(), Arc::clone(&pod.reason))).collect();
         Ok(report)
     }
 
@@ -121,7 +166,7 @@ impl Diagnoser {
     ///
     /// Finding it takes a simulation of all of them, so the result is `None` until [`Self::pending`] has run.
     pub fn displacement(&self, pod: &NamespacedName) -> Option<Arc<Reason>> {
-        self.displaced.lock().unwrap_or_else(PoisonError::into_inner).get(pod).cloned()
+        lock(&self.displaced).get(pod).cloned()
     }
 }
 
@@ -129,6 +174,7 @@ impl Diagnoser {
 #[derive(Debug, Default)]
 pub(crate) struct Diagnosers {
     current: Option<Current>,
+    budget: Arc<Budget>,
 }
 
 #[derive(Debug)]
@@ -154,7 +200,8 @@ impl Diagnosers {
             let cluster =
                 target.sandbox().map_or_else(of_replay, |it| Cluster::Sandbox(Box::new(it.clone())));
             let lifetime = position.is_none().then_some(REFRESH_INTERVAL);
-            Current { diagnoser: Diagnoser::new(cluster), position, made: Instant::now(), lifetime }
+            let diagnoser = Diagnoser::new(cluster, Arc::clone(&self.budget));
+            Current { diagnoser, position, made: Instant::now(), lifetime }
         });
         Arc::clone(&current.diagnoser)
     }
@@ -169,7 +216,8 @@ impl Diagnosers {
         let current = self.current.get_or_insert_with(|| {
             let cluster = Cluster::Scheduler(Box::new(scheduler.clone()), Arc::clone(inventory), now);
             let lifetime = (scheduler.n_pending() > 0).then_some(AGE_INTERVAL);
-            Current { diagnoser: Diagnoser::new(cluster), position: None, made: Instant::now(), lifetime }
+            let diagnoser = Diagnoser::new(cluster, Arc::clone(&self.budget));
+            Current { diagnoser, position: None, made: Instant::now(), lifetime }
         });
         Arc::clone(&current.diagnoser)
     }
@@ -181,14 +229,36 @@ impl Diagnosers {
         }
     }
 
-    /// Returns the time until the diagnoser expires.
+    /// Returns the time until the diagnoser expires. Each new one makes the console repeat its diagnoses, so expensive
+    /// ones extend the lifetime.
     pub(crate) fn due_in(&self) -> Option<Duration> {
         let current = self.current.as_ref()?;
-        Some(current.lifetime?.saturating_sub(current.made.elapsed()))
+        let lifetime = current.lifetime?.max(self.budget.pause_after(current.made).min(AGE_INTERVAL));
+        Some(lifetime.saturating_sub(current.made.elapsed()))
     }
 
     /// Drops the diagnoser if it has expired, and returns whether it has.
     pub(crate) fn expire(&mut self) -> bool {
         self.due_in() == Some(Duration::ZERO) && self.current.take().is_some()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn pause_grows_with_the_work_up_to_a_limit() {
+        // Real time: only an origin, because an `Instant` cannot be constructed otherwise.
+        let (budget, origin) = (Budget::default(), Instant::now());
+        let at = |millis| origin + Duration::from_millis(millis);
+        assert_eq!(budget.pause_after(origin), Duration::ZERO);
+        budget.charge(at(0), at(100));
+        assert_eq!(budget.pause_after(at(100)), Duration::from_millis(400));
+        budget.charge(at(100), at(200));
+        assert_eq!(budget.pause_after(at(200)), Duration::from_millis(700));
+        assert_eq!(budget.pause_after(at(900)), Duration::ZERO);
+        budget.charge(at(1_000), at(60_000));
+        assert_eq!(budget.pause_after(at(60_000)), AGE_INTERVAL);
     }
 }

@@ -234,7 +234,7 @@ actions! {
     DeclineBind "decline-bind" [BindPrompt] hint 2 "decline" "Reject the bind: the pod is retried after its backoff";
     ConfirmAllBinds "confirm-all-binds" [BindPrompt] hint 3 "bind all" "Bind all waiting pods";
     DeclineAllBinds "decline-all-binds" [BindPrompt] "Reject all waiting binds";
-    DeferBinds "defer-binds" [BindPrompt] hint 4 "later" "Leave the binds waiting";
+    DeferBinds "defer-binds" [BindPrompt] hint 0 "later" "Leave the binds waiting";
     Close "close" [Overlay] hint 0 "close" "Close the overlay";
     CompareBranch "compare-branch" [Overlay] "Compare the selected branch with the current one";
     ToggleBreak "toggle-break" [Overlay] "Enable or disable a breakpoint";

@@ -1,7 +1,7 @@
 //! Benchmarks frame rendering on a large cluster: 5,000 nodes and 100,000 pods, with every node filtered and
 //! scored by 25 plugins.
 //!
-//!     cargo bench --bench frame [-- TEXT]
+//!     cargo bench --bench frame [-- [--frames=N] TEXT]
 //!
 //! Each output line is a case whose name contains TEXT: a key or a new view, followed by a frame. The
 //! columns are the time to render the frame into its buffer; the total time of the background jobs; the time
@@ -34,7 +34,7 @@ use schedscope::sandbox::Sandbox;
 use schedscope::sandbox::store::SandboxApi;
 use schedscope::scheduler::SchedulerOptions;
 use schedscope::scheduler::view::View;
-use schedscope::session::SessionView;
+use schedscope::session::{Diagnoser, SessionView};
 use schedscope::tui::keymap::{Key, load as keymaps};
 use schedscope::tui::settings::Appearance;
 use schedscope::tui::shell::Shell;
@@ -114,7 +114,8 @@ impl ScorePlugin for Arbitrary {
 
 fn session(sandbox: &Sandbox) -> Arc<SessionView> {
     let view = SessionView::new("large".into(), Arc::new(sandbox.scheduler().view()));
-    Arc::new(SessionView { elapsed: sandbox.elapsed(), ..view })
+    let diagnoser = Some(Diagnoser::of_scheduler(sandbox.scheduler(), sandbox.now()));
+    Arc::new(SessionView { elapsed: sandbox.elapsed(), diagnoser, ..view })
 }
 
 /// Returns the views of consecutive cycles. The first is of a pod that fits and is scored, the last of a

@@ -1,7 +1,7 @@
 //! Benchmarks key-to-screen latency on a real pseudo-terminal while the scheduler runs at full speed on 5,000
 //! nodes and 100,000 pods.
 //!
-//!     cargo bench --bench keys [-- TEXT]
+//!     cargo bench --bench keys [-- [--frames=N] TEXT]
 //!
 //! A key is timed from its write until a terminal emulator shows a complete frame with its effect. Keys are
 //! sent at varying delays after the previous frame, including none. Bursts of keys, as from a macro or a slow

@@ -15,10 +15,13 @@ const LARGE: Scale =
 const SMALL: Scale = Scale { n_nodes: 50, n_running: 200, n_gated: 50, n_pending: 50, n_frames: 4 };
 
 /// Returns the scale and the case name filter from the command line. The cluster is large under `--bench`
-/// and small otherwise, as under `cargo test`.
+/// and small otherwise, as under `cargo test`. `--frames=N` sets the length of each case.
 pub fn arguments() -> (Scale, String) {
     let arguments: Vec<String> = std::env::args().skip(1).collect();
-    let scale = if arguments.iter().any(|argument| argument == "--bench") { LARGE } else { SMALL };
+    let mut scale = if arguments.iter().any(|argument| argument == "--bench") { LARGE } else { SMALL };
+    if let Some(n_frames) = arguments.iter().find_map(|argument| argument.strip_prefix("--frames=")) {
+        scale.n_frames = n_frames.parse().unwrap();
+    }
     (scale, arguments.into_iter().find(|argument| !argument.starts_with('-')).unwrap_or_default())
 }
 

@@ -14,7 +14,7 @@ use std::sync::Arc;
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Position, Rect};
 use ratatui::style::Style;
-use ratatui::text::{Line, Span};
+use ratatui::text::{Line, Span, Text};
 use ratatui::widgets::StatefulWidget;
 use tui_tree_widget::{Tree, TreeItem, TreeState};
 
@@ -161,7 +161,8 @@ impl CyclePane {
         for phase in FOLD_ORDER {
             self.tree.open(vec![RowId::Phase(phase)]);
         }
-        let items = self.items(tally, cx);
+        // Only the number of rows matters here.
+        let items = self.items(tally, &[], cx);
         for phase in FOLD_ORDER.into_iter().filter(|phase| *phase != main) {
             // The rows of PreScore repeat those of Score.
             if phase == Phase::PreScore || self.tree.flatten(&items).len() > usize::from(self.area.height) {
@@ -170,9 +171,11 @@ impl CyclePane {
         }
     }
 
-    fn items(&self, tally: &Tally, cx: &Cx<'_>) -> Vec<Item> {
+    /// Builds the tree. Only the plugin rows of the `labeled` phases get their text.
+    fn items(&self, tally: &Tally, labeled: &[Phase], cx: &Cx<'_>) -> Vec<Item> {
         let width = usize::from(self.area.width);
-        TreeDrawer { trace: &tally.trace, tally, tree: &self.tree, find: &self.find, width, cx }.items()
+        TreeDrawer { trace: &tally.trace, tally, tree: &self.tree, find: &self.find, labeled, width, cx }
+            .items()
     }
 
     fn subject(&self, trace: &CycleTrace) -> Option<Subject> {
@@ -335,7 +338,9 @@ impl Pane for CyclePane {
         if has_moved {
             self.fold_to_fit(main, tally, cx);
         }
-        let items = self.items(tally, cx);
+        let is_open = |phase: &Phase| self.tree.opened().contains([RowId::Phase(*phase)].as_slice());
+        let open_phases: Vec<Phase> = Phase::ALL.into_iter().filter(is_open).collect();
+        let items = self.items(tally, &open_phases, cx);
         if items.is_empty() && self.find.is_on() {
             frame::empty(
                 self.area,
@@ -512,6 +517,8 @@ struct TreeDrawer<'a> {
     tally: &'a Tally,
     tree: &'a TreeState<RowId>,
     find: &'a Find,
+    /// The phases whose plugin rows can be visible.
+    labeled: &'a [Phase],
     width: usize,
     cx: &'a Cx<'a>,
 }
@@ -618,7 +625,7 @@ impl TreeDrawer<'_> {
             }
             Phase::Filter => {
                 let filter = trace.filter.as_ref()?;
-                let n_feasible = filter.n_feasible();
+                let n_feasible = self.tally.n_feasible;
                 let verb = if n_feasible == 1 { "fits" } else { "fit" };
                 let role = if n_feasible > 0 { Role::StatusSuccess } else { Role::StatusUnschedulable };
                 Some((format!("{n_feasible} of {} {verb}", filter.verdicts.len()), role))
@@ -722,6 +729,10 @@ impl TreeDrawer<'_> {
         if !self.find.matches([plugin, phase.as_str(), note]) {
             return None;
         }
+        let id = RowId::Plugin(phase, Str::from(plugin));
+        if !self.labeled.contains(&phase) {
+            return Some(TreeItem::new_leaf(id, Text::default()));
+        }
         let is_skipped = matches!(code, Code::Skip);
         let name_style = self.style(if is_skipped { Role::Muted } else { Role::Text });
         let name = names::plugin(plugin, name_width);
@@ -748,7 +759,7 @@ impl TreeDrawer<'_> {
             spans.push(text::span(note, role));
         }
         let line = self.line(spans, 1, self.cx.is_phase_highlighted(phase));
-        Some(TreeItem::new_leaf(RowId::Plugin(phase, Str::from(plugin)), line))
+        Some(TreeItem::new_leaf(id, line))
     }
 
     fn verdicts(&self, phase: Phase, verdicts: &[PluginVerdict]) -> Vec<Item> {

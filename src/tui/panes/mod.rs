@@ -14,7 +14,7 @@ use schedscope_api::{Kind, NamespacedName, Str};
 use schedscope_debugger::inspect::Inspect;
 use schedscope_scheduler::trace::Phase;
 use schedscope_scheduler::view::ObjectEvent;
-use schedscope_session::{Command, NoticeLevel, SessionView};
+use schedscope_session::{Command, NoticeLevel, RunState, SessionView};
 
 use crate::action::{Action, Context};
 use crate::changes::Changes;
@@ -330,6 +330,13 @@ impl Cx<'_> {
     /// Requests a result based on the latest view.
     pub fn job_request(&self, freshness: Freshness) -> JobRequest<'_> {
         JobRequest { freshness, stamp: ViewStamp::of(self.view), jobs: self.jobs }
+    }
+
+    /// Returns whether to postpone diagnoses that the user has not requested. A running simulation of a large cluster
+    /// can change the visible pods faster than they are diagnosed, and its next view repeats the request.
+    pub(crate) fn defers_diagnoses(&self) -> bool {
+        let is_simulating = self.view.run_state != RunState::Paused && self.view.live.is_none();
+        is_simulating && self.jobs.is_some() && self.view.diagnoser.as_ref().is_some_and(|it| it.is_busy())
     }
 
     /// Wraps `job` to run on another thread with a snapshot of the view, theme and keymap. Its context has

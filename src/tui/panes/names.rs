@@ -72,6 +72,9 @@ pub fn plugins<S: AsRef<str>>(names: &[S], columns: usize) -> String {
 
 /// Truncates a sanitized name to at most `columns` columns. See [`text::truncate_name`].
 pub fn middle(name: &str, columns: usize, glyphs: &Glyphs) -> String {
+    if text::width(name) <= columns {
+        return name.to_owned();
+    }
     text::truncate_name(&Line::from(name), columns, glyphs).to_string()
 }
 

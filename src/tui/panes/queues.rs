@@ -32,7 +32,7 @@ use crate::widgets::cursor::Cursor;
 use crate::widgets::table::{self, Row, cell};
 use crate::widgets::{frame, text};
 use lines::Lines;
-use reason::Causes;
+use reason::CauseCache;
 use row::{RowBuilder, columns};
 
 const N_SECTIONS: usize = 4;
@@ -76,8 +76,7 @@ pub struct QueuesPane {
     anchors: [Option<Arc<Pod>>; N_SECTIONS],
     /// The rows, cached by the filter.
     rows: Prepared<Find, Rows>,
-    /// The root causes, cached by the filter and the visible rows.
-    causes: Prepared<(Find, Vec<Range<usize>>), Causes>,
+    causes: CauseCache,
 }
 
 /// The rows of each section that pass the filter.
@@ -391,21 +390,13 @@ impl Pane for QueuesPane {
 
 impl QueuesPane {
     /// Builds the rows in ranges of indexes across all sections.
-    fn build(&mut self, ranges: Vec<Range<usize>>, rows: &Rows, cx: &Cx<'_>) -> Vec<Vec<Row>> {
-        let query = (self.find.clone(), ranges);
+    fn build(&mut self, ranges: &[Range<usize>], rows: &Rows, cx: &Cx<'_>) -> Vec<Vec<Row>> {
         // Diagnose the unschedulable pods first, in case there are more pods than the limit allows.
-        let queued = query.1.iter().rev().cloned().flatten().filter_map(|index| rows.queue_row(index));
-        let rejected: Vec<&QueueRow> = queued.filter(|row| reason::needs_diagnosis(row, cx)).collect();
-        // A job costs another frame, even if it has nothing to do.
-        let causes = if rejected.is_empty() {
-            None
-        } else {
-            let request = cx.job_request(Freshness::Any);
-            self.causes.update(&query, request, |before| Causes::job(&rejected, before, cx))
-        };
+        let queued = ranges.iter().rev().cloned().flatten().filter_map(|index| rows.queue_row(index));
+        let causes = self.causes.update(queued, cx);
         let builder = RowBuilder { find: &self.find, causes: &causes.unwrap_or_default(), cx };
         let build = |index| rows.build(index, !self.is_single_list, &builder).unwrap_or_default();
-        query.1.iter().map(|range| range.clone().map(build).collect()).collect()
+        ranges.iter().map(|range| range.clone().map(build).collect()).collect()
     }
 
     /// Draws a row at the top of `area`, and returns its height.
@@ -434,7 +425,7 @@ impl QueuesPane {
         let body = table::body(area);
         self.cursor.set_height(usize::from(body.height));
         let visible = self.cursor.visible();
-        let built = self.build(vec![visible.clone()], rows, cx);
+        let built = self.build(std::slice::from_ref(&visible), rows, cx);
         let built: Vec<&Row> = built.iter().flatten().collect();
         let lines = Lines::single(&columns(false), &built, area);
         if body != area {
@@ -452,7 +443,7 @@ impl QueuesPane {
         // No row is lower than one line, so these windows contain all rows that can be visible.
         let heights = lines::heights(available, rows.visible.iter().map(VisibleRows::len));
         let windows = Section::ALL.map(|section| self.scroll(section, heights[section as usize], rows));
-        let built = self.build(windows.to_vec(), rows, cx);
+        let built = self.build(&windows, rows, cx);
         let all: Vec<&Row> = built.iter().flatten().collect();
         let lines =
             Lines::wrapped(&columns(true), &all, area, usize::from(available).saturating_sub(rows.total()));

@@ -47,18 +47,35 @@ fn is_plain(text: &str) -> bool {
     text.bytes().all(|byte| matches!(byte, 0x20..=0x7e))
 }
 
-/// Returns whether each character is a one-column grapheme: printable ASCII or one of the console's common
-/// glyphs.
+/// The console's glyphs other than ASCII, lines and blocks.
+const NARROW_GLYPHS: [char; 18] =
+    ['·', '…', '×', '✓', '✗', '⊘', '⊖', '◔', '▸', '▾', '▶', '→', '★', '≈', '‖', '‹', '›', '❯'];
+
+/// Returns the width of the text if each character is a one-column grapheme: printable ASCII or one of the
+/// console's glyphs. Such text requires no sanitizing and no Unicode tables.
+fn narrow_width(text: &str) -> Option<usize> {
+    if is_plain(text) {
+        return Some(text.len());
+    }
+    let is_narrow = |c| matches!(c, ' '..='~' | '─'..='▟') || NARROW_GLYPHS.contains(&c);
+    text.chars().try_fold(0, |n, c| is_narrow(c).then_some(n + 1))
+}
+
 fn is_narrow(text: &str) -> bool {
-    text.chars()
-        .all(|c| matches!(c, ' '..='~' | '·' | '×' | '…' | '→' | '≈' | '─'..='▟' | '▸' | '▾' | '✓' | '✗'))
+    narrow_width(text).is_some()
 }
 
 /// Writes sanitized text that is known to fit, and returns the column after it.
 fn write_cells(buf: &mut Buffer, x: u16, y: u16, text: &str, style: Style) -> u16 {
-    if !is_narrow(text) {
-        return buf.set_stringn(x, y, text, usize::MAX, style).0;
+    if is_narrow(text) {
+        write_narrow(buf, x, y, text, style)
+    } else {
+        buf.set_stringn(x, y, text, usize::MAX, style).0
     }
+}
+
+/// Like `write_cells`, for text that is known to be narrow.
+fn write_narrow(buf: &mut Buffer, x: u16, y: u16, text: &str, style: Style) -> u16 {
     let mut at = x;
     for c in text.chars() {
         let Some(cell) = buf.cell_mut((at, y)) else { break };
@@ -81,13 +98,7 @@ fn escape(c: char, out: &mut String) {
 
 /// Returns the display width of sanitized text.
 pub fn width(text: &str) -> usize {
-    if is_plain(text) {
-        text.len()
-    } else if is_narrow(text) {
-        text.chars().count()
-    } else {
-        text.width()
-    }
+    narrow_width(text).unwrap_or_else(|| text.width())
 }
 
 /// Returns the display width of a line of sanitized spans.
@@ -130,6 +141,9 @@ pub fn prefix(text: &str, columns: usize) -> &str {
 
 /// Returns the longest suffix that fits in `columns` columns.
 fn suffix(text: &str, columns: usize) -> &str {
+    if is_plain(text) {
+        return &text[text.len().saturating_sub(columns)..];
+    }
     let mut used = 0;
     for (at, grapheme) in text.grapheme_indices(true).rev() {
         used += grapheme.width();
@@ -206,7 +220,7 @@ pub fn right(text: &str, columns: usize, glyphs: &Glyphs) -> String {
 /// Left-aligns text in exactly `columns` columns, truncating it if necessary.
 pub fn left(text: &str, columns: usize, glyphs: &Glyphs) -> String {
     let mut out = truncate(text, columns, glyphs).into_owned();
-    out.push_str(&" ".repeat(columns.saturating_sub(out.width())));
+    out.push_str(&" ".repeat(columns.saturating_sub(width(&out))));
     out
 }
 
@@ -220,7 +234,7 @@ pub fn wrap(text: &str, columns: usize) -> Vec<String> {
         let mut line = String::new();
         let mut used = 0;
         for word in words(&paragraph) {
-            let word_width = word.width();
+            let word_width = width(word);
             if used + word_width <= columns {
                 line.push_str(word);
                 used += word_width;
@@ -231,7 +245,7 @@ pub fn wrap(text: &str, columns: usize) -> Vec<String> {
                 used = 0;
             }
             let mut rest = if word.trim().is_empty() { "" } else { word };
-            while rest.width() > columns {
+            while width(rest) > columns {
                 let head = prefix(rest, columns);
                 // A character wider than the whole line goes on a line of its own.
                 let head = if head.is_empty() { rest.graphemes(true).next().unwrap_or(rest) } else { head };
@@ -239,7 +253,7 @@ pub fn wrap(text: &str, columns: usize) -> Vec<String> {
                 rest = &rest[head.len()..];
             }
             line.push_str(rest);
-            used += rest.width();
+            used += width(rest);
         }
         lines.push(line.trim_end().to_owned());
     }
@@ -278,6 +292,9 @@ pub fn put(
     if available == 0 {
         return x;
     }
+    if narrow_width(text).is_some_and(|columns| columns <= usize::from(available)) {
+        return write_narrow(buf, x, y, text, style);
+    }
     let text = clean(text);
     let cut = truncate(&text, usize::from(available), glyphs);
     write_cells(buf, x, y, &cut, style)
@@ -295,6 +312,10 @@ pub fn put_line(buf: &mut Buffer, x: u16, y: u16, max_width: u16, line: &Line<'_
     let mut at = x;
     for span in &line.spans {
         let style = line.style.patch(span.style);
+        if let Some(remaining) = narrow_width(&span.content).and_then(|columns| rest.checked_sub(columns)) {
+            (at, rest) = (write_narrow(buf, at, y, &span.content, style), remaining);
+            continue;
+        }
         let head = prefix(&span.content, rest);
         at = write_cells(buf, at, y, head, style);
         rest -= width(head).min(rest);

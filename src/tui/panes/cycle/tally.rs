@@ -13,6 +13,8 @@ pub(super) struct Tally {
     pub(super) trace: Arc<CycleTrace>,
     /// A one-line verdict so far.
     pub(super) verdict: String,
+    /// The number of nodes that passed Filter.
+    pub(super) n_feasible: usize,
     /// For each plugin that rejected nodes: the node count, the most frequent reason and the least severe
     /// code.
     pub(super) rejections: Vec<(&'static str, usize, String, Code)>,
@@ -34,6 +36,7 @@ impl Tally {
             .flat_map(|score| score.scores.plugins.iter().map(|scores| spread(score, scores)));
         Self {
             verdict: explain::cycle_status_line(&trace, decision),
+            n_feasible: trace.filter.as_ref().map_or(0, FilterTrace::n_feasible),
             rejections: rejections.collect(),
             spreads: spreads.collect(),
             trace,

@@ -121,7 +121,11 @@ impl DetailsPane {
     /// Updates the page. A new subject resets the scroll position, and a new kind of subject also resets the
     /// mode.
     fn sync(&mut self, freshness: Freshness, cx: &Cx<'_>) {
-        let subject = self.subject(cx).cloned();
+        let mut subject = self.subject(cx).cloned();
+        let needs_diagnosis = matches!(subject, Some(Subject::Pod(_) | Subject::Attempt(_)));
+        if needs_diagnosis && !cx.focused && self.rendered.get().is_some() && cx.defers_diagnoses() {
+            subject.clone_from(&self.last_subject);
+        }
         if self.last_subject != subject {
             if self.last_subject.is_some()
                 && self.last_subject.as_ref().map(discriminant) != subject.as_ref().map(discriminant)

@@ -9,11 +9,50 @@ use schedscope_scheduler::view::QueueRow;
 use schedscope_session::Diagnoser;
 
 use crate::panes::Cx;
+use crate::prepared::{Freshness, JobRequest, Prepared, ViewStamp};
 
 /// The number of pairs of pod and node that are evaluated for one state of the cluster, within a frame and on
 /// another thread. Pods beyond the limit show the scheduler's message.
 const MAX_INLINE_EVALUATIONS: usize = 2_000;
 const MAX_BACKGROUND_EVALUATIONS: usize = 15_000;
+
+/// Keeps the root causes of the visible pods up to date.
+#[derive(Debug, Default)]
+pub(super) struct CauseCache {
+    /// The pods whose causes were last requested.
+    pods: Vec<Arc<Pod>>,
+    causes: Prepared<Vec<Uid>, Causes>,
+}
+
+impl CauseCache {
+    /// Requests the causes for the first of `rows`, and returns the latest ones. Only other pods or another diagnoser
+    /// start a job; a newer view does not.
+    pub(super) fn update<'r>(
+        &mut self,
+        rows: impl Iterator<Item = &'r QueueRow>,
+        cx: &Cx<'_>,
+    ) -> Option<Arc<Causes>> {
+        // "No nodes" would be wrong if they are only unknown.
+        let diagnoser = cx.view.diagnoser.as_ref().filter(|_| !cx.view.input.is_unknown(Kind::Node))?;
+        if !cx.defers_diagnoses() {
+            let limit = if cx.jobs.is_some() { MAX_BACKGROUND_EVALUATIONS } else { MAX_INLINE_EVALUATIONS };
+            let n_pods = limit.div_ceil(cx.view.scheduler.nodes.len().max(1));
+            let rejected = rows.filter(|row| needs_diagnosis(row, cx));
+            self.pods = rejected.take(n_pods).map(|row| Arc::clone(&row.pod)).collect();
+        }
+        // A job costs another frame, even if it has nothing to do.
+        if self.pods.is_empty() {
+            return None;
+        }
+        let uids: Vec<Uid> = self.pods.iter().map(|pod| pod.uid().clone()).collect();
+        let request =
+            JobRequest { stamp: ViewStamp::of_diagnoser(diagnoser), ..cx.job_request(Freshness::Any) };
+        self.causes.update(&uids, request, |before| {
+            let (pods, diagnoser) = (self.pods.clone(), Arc::clone(diagnoser));
+            move || Causes::new(&pods, &diagnoser, before.as_deref())
+        })
+    }
+}
 
 /// The root causes of the visible pods in one state of the cluster.
 #[derive(Debug, Default)]
@@ -23,28 +62,15 @@ pub(super) struct Causes {
 }
 
 impl Causes {
-    /// Returns the job that diagnoses the pods of `rows`. It reuses `before` if the cluster's state is
-    /// the same.
-    pub(super) fn job(
-        rows: &[&QueueRow],
-        before: Option<Arc<Self>>,
-        cx: &Cx<'_>,
-    ) -> impl FnOnce() -> Self + Send + use<> {
-        // "No nodes" would be wrong if they are only unknown.
-        let diagnoser = cx.view.diagnoser.clone().filter(|_| !cx.view.input.is_unknown(Kind::Node));
-        let limit = if cx.jobs.is_some() { MAX_BACKGROUND_EVALUATIONS } else { MAX_INLINE_EVALUATIONS };
-        let n_pods = limit.div_ceil(cx.view.scheduler.nodes.len().max(1));
-        let pods: Vec<Arc<Pod>> = rows.iter().take(n_pods).map(|row| Arc::clone(&row.pod)).collect();
-        move || {
-            let Some(diagnoser) = diagnoser else { return Self::default() };
-            let before = before.filter(|before| before.diagnoser.as_ptr() == Arc::as_ptr(&diagnoser));
-            let cause = |pod: &Pod| match before.as_ref().and_then(|before| before.by_pod.get(pod.uid())) {
-                Some(known) => known.clone(),
-                None => diagnoser.diagnose(pod).and_then(|it| it.cause().map(ToString::to_string)),
-            };
-            let by_pod = pods.iter().map(|pod| (pod.uid().clone(), cause(pod))).collect();
-            Self { diagnoser: Arc::downgrade(&diagnoser), by_pod }
-        }
+    /// Diagnoses the pods. Reuses `before` if the cluster's state is the same.
+    fn new(pods: &[Arc<Pod>], diagnoser: &Arc<Diagnoser>, before: Option<&Self>) -> Self {
+        let before = before.filter(|before| before.diagnoser.as_ptr() == Arc::as_ptr(diagnoser));
+        let cause = |pod: &Pod| match before.and_then(|before| before.by_pod.get(pod.uid())) {
+            Some(known) => known.clone(),
+            None => diagnoser.diagnose(pod).and_then(|it| it.cause().map(ToString::to_string)),
+        };
+        let by_pod = pods.iter().map(|pod| (pod.uid().clone(), cause(pod))).collect();
+        Self { diagnoser: Arc::downgrade(diagnoser), by_pod }
     }
 
     /// Returns why the pod of a row was rejected, by this scheduler or else by the cluster's.
@@ -63,7 +89,7 @@ impl Causes {
 }
 
 /// Returns whether plugins rejected the pod, here or in the cluster that it was loaded from.
-pub(super) fn needs_diagnosis(row: &QueueRow, cx: &Cx<'_>) -> bool {
+fn needs_diagnosis(row: &QueueRow, cx: &Cx<'_>) -> bool {
     let is_rejected = row.message.is_some() || cx.view.input.verdict(&row.pod).is_some();
     is_rejected && !row.is_error_backoff && row.gated_by.is_none() && row.nominated_node.is_none()
 }
