@@ -576,6 +576,9 @@ pub struct BenchArgs {
     /// Compare with a scheduler that collects metrics as `serve` does
     #[arg(long, conflicts_with = "record")]
     pub metered: bool,
+    /// Call Filter and Score once for each node instead of once for many; the placements are the same
+    #[arg(long, conflicts_with_all = ["record", "metered"])]
+    pub per_node: bool,
     /// Directories with cluster.yaml, pending.yaml and config.yaml
     #[arg(required = true, value_name = "DIR")]
     pub directories: Vec<PathBuf>,

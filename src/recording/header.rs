@@ -193,8 +193,8 @@ impl Header {
             } else {
                 TaskMode::AtOnce
             },
-            is_tracing: true,
             configuration: Some(config.document.into()),
+            ..SchedulerOptions::default()
         })
     }
 

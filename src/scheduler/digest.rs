@@ -3,6 +3,7 @@
 use schedscope_api::{Digest, Digestible};
 
 use super::Scheduler;
+use super::diagnostic_log::DiagnosticLog;
 
 impl Scheduler {
     /// Returns a digest of the whole state. Equal states have equal digests on every machine.
@@ -12,6 +13,14 @@ impl Scheduler {
             digest.str(component).u64(part);
         }
         digest.finish()
+    }
+
+    /// Returns a function that computes the current [`digest_parts`](Self::digest_parts) later, on any thread. It holds
+    /// a clone of the state, which costs much less than a digest.
+    pub fn deferred_digest_parts(&self) -> impl FnOnce() -> Vec<(&'static str, u64)> + Send + use<> {
+        // The log is not digested, and sharing it would make the next entry copy it.
+        let state = Self { log: DiagnosticLog::default(), ..self.clone() };
+        move || state.digest_parts()
     }
 
     /// Returns the name and digest of each component of the state.

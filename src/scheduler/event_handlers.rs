@@ -133,14 +133,11 @@ impl Scheduler {
     ) {
         let since = self.shared.metering().stamp();
         self.move_all(event, old, new, pre_check);
-        if let Some(since) = since {
-            let event = event.label();
-            self.shared.metering().take(Measurement::EventHandled { event: &event, since });
-        }
+        self.record_event_latency(&event, since);
     }
 
-    /// Records the latency of handling an event for an unscheduled pod.
-    fn record_event_latency(&self, event: &'static str, since: Option<Stamp>) {
+    /// Records the latency of handling an event.
+    fn record_event_latency(&self, event: &ClusterEvent, since: Option<Stamp>) {
         if let Some(since) = since {
             self.shared.metering().take(Measurement::EventHandled { event, since });
         }
@@ -230,7 +227,7 @@ impl Scheduler {
         let since = self.shared.metering().stamp();
         let changes = self.queue.add(&self.shared.queue_env(), pod_info);
         self.shared.nominator.apply(&self.shared.objects, changes);
-        self.record_event_latency("UnschedulablePodAdd", since);
+        self.record_event_latency(&ClusterEvent::UNSCHEDULED_POD_ADD, since);
         if self.options.gates.is_enabled(Gate::GangScheduling) {
             let object = Object::Pod(pod);
             self.dispatch_event_to_queue(ClusterEvent::UNSCHEDULED_POD_ADD, None, Some(&object), None);
@@ -253,7 +250,7 @@ impl Scheduler {
         let since = self.shared.metering().stamp();
         let changes = self.queue.update(&self.shared.queue_env(), Some(old), pod_info);
         self.shared.nominator.apply(&self.shared.objects, changes);
-        self.record_event_latency("UnschedulablePodUpdate", since);
+        self.record_event_latency(&ClusterEvent::UNSCHEDULED_POD_UPDATE, since);
         let nominated = &old.status.nominated_node_name;
         if !nominated.is_empty() && *nominated != new.status.nominated_node_name {
             self.requeue_after_nomination_removed(old);
@@ -278,7 +275,7 @@ impl Scheduler {
         let since = self.shared.metering().stamp();
         let changes = self.queue.delete(pod);
         self.shared.nominator.apply(&self.shared.objects, changes);
-        self.record_event_latency("UnschedulablePodDelete", since);
+        self.record_event_latency(&ClusterEvent::UNSCHEDULED_POD_DELETE, since);
         self.last_messages.remove(pod.uid());
     }
 

@@ -5,8 +5,8 @@ use std::sync::Arc;
 use super::tasks::TaskMode;
 use crate::config::v1::KubeSchedulerConfiguration;
 use crate::config::{FeatureGates, Gate, SchedulerConfig};
-use crate::framework::TieBreak;
 use crate::framework::extender::Extender;
+use crate::framework::{Evaluation, TieBreak};
 use crate::queue::QueueOptions;
 
 /// The default `parallelism`.
@@ -37,6 +37,8 @@ pub struct SchedulerOptions {
     pub parallelism: usize,
     /// When background tasks, such as binding cycles, advance.
     pub task_mode: TaskMode,
+    /// How Filter and Score are called. Does not affect any decision.
+    pub evaluation: Evaluation,
     /// Whether cycles are traced. Does not affect any decision.
     pub is_tracing: bool,
     /// The configuration that the options and profiles come from, unless it is the default. Does not affect any
@@ -57,6 +59,7 @@ impl Default for SchedulerOptions {
             tie_break: TieBreak::Random,
             parallelism: PARALLELISM,
             task_mode: TaskMode::AtOnce,
+            evaluation: Evaluation::Batch,
             is_tracing: true,
             configuration: None,
         }

@@ -464,13 +464,16 @@ impl Scheduler {
     pub(crate) fn collect_moves(&mut self) {
         let at = self.shared.now;
         for entry in self.queue.take_moves() {
+            if let QueueMove::Entered { queue, event, .. } = &entry {
+                self.shared.metering().take(Measurement::Entered { queue: queue.as_str(), event });
+            }
+            // The queue also reports moves if only the metrics require them.
+            if !self.options.is_tracing && !self.log.is_lean {
+                continue;
+            }
             let (pod, text) = match &entry {
                 QueueMove::Entered { pod, queue, event } => {
-                    let event = event.label();
-                    self.shared
-                        .metering()
-                        .take(Measurement::Entered { queue: queue.as_str(), event: &event });
-                    (pod.clone(), format!("to {} by {event}", queue_name(*queue)))
+                    (pod.clone(), format!("to {} by {}", queue_name(*queue), event.label()))
                 }
                 QueueMove::HintsEvaluated { pod, event, object, answers, strategy, .. } => {
                     let object = object.as_ref().map(|object| format!(" {object}")).unwrap_or_default();

@@ -14,6 +14,7 @@ use criterion::{BenchmarkId, Criterion, Throughput, criterion_group, criterion_m
 
 use schedscope::cli::conformance::bench::measure_cycles;
 use schedscope::cli::conformance::{Case, CaseSources};
+use schedscope::framework::Evaluation;
 
 use workloads::Workload;
 
@@ -26,7 +27,13 @@ fn scheduling_cycle(criterion: &mut Criterion) {
         group.throughput(Throughput::Elements(case.pending().len() as u64));
         group.bench_function(BenchmarkId::from_parameter(workload.name()), |bencher| {
             bencher.iter_custom(|n| {
-                (0..n).map(|_| Duration::from_secs_f64(measure_cycles(case.clone()).unwrap().seconds)).sum()
+                (0..n)
+                    .map(|_| {
+                        Duration::from_secs_f64(
+                            measure_cycles(case.clone(), Evaluation::Batch).unwrap().seconds,
+                        )
+                    })
+                    .sum()
             });
         });
     }

@@ -41,6 +41,8 @@ const ONLY_IN: &[(&str, &[&str])] = &[
     (
         "std::thread",
         &[
+            "cli/conformance/bench",
+            "cli/input/threads",
             "cli/progress",
             "cluster",
             "debugger/recorded/scan",
@@ -62,6 +64,7 @@ const ONLY_IN: &[(&str, &[&str])] = &[
             "debugger/history",
             "debugger/live",
             "debugger/recorded/scan",
+            "metrics/plugin_latency",
             "recording/batch_channel",
             "recording/recorder",
             "sandbox/job",
@@ -71,6 +74,7 @@ const ONLY_IN: &[(&str, &[&str])] = &[
             "tui/remote",
         ],
     ),
+    ("quanta", &["metrics/meter"]),
     ("SystemTime", &["cluster/clock", "cli", "tui/log_lines"]),
     ("ratatui", &["tui"]),
     ("crossterm", &["tui/terminal", "tui/event_loop", "tui/remote", "tui/keymap", "cli"]),
@@ -168,7 +172,7 @@ fn dependencies(name: &str) -> toml::Table {
 
 #[test]
 fn crates_without_io_do_not_depend_on_a_runtime_a_client_or_a_terminal() {
-    for name in ["api", "cel", "scheduler", "recording", "sandbox", "debugger", "analysis"] {
+    for name in ["api", "cel", "scheduler", "metrics", "recording", "sandbox", "debugger", "analysis"] {
         for forbidden in ["tokio", "kube", "ratatui"] {
             assert!(!dependencies(name).contains_key(forbidden), "{name} depends on {forbidden}");
         }

@@ -2,13 +2,14 @@
 //!
 //! Only the cycles are timed. Binding and the resulting watch events are simulated but not counted: claims
 //! are immediately bound to the volumes that the scheduler chose, or to new ones. The cycle of an
-//! unschedulable pod includes PostFilter and requeuing.
+//! unschedulable pod includes PostFilter and requeuing, and the first cycle includes building the snapshot.
 //!
 //! The overhead of recording or metrics is measured by running the same workload on two schedulers, one with
 //! the feature and one without. They alternate in blocks of pods, so that other load on the machine affects
 //! both equally.
 
 use std::collections::VecDeque;
+use std::fs;
 use std::sync::Arc;
 use std::time::{Duration as Elapsed, Instant};
 
@@ -19,10 +20,10 @@ use crate::api::objects::{
     CSIPersistentVolumeSource, ObjectMeta, ObjectReference, PersistentVolume, PersistentVolumeClaim,
     PersistentVolumeSpec, PersistentVolumeStatus,
 };
-use crate::api::{Duration, NamespacedName, Object, Str, Time};
+use crate::api::{Digest, Duration, NamespacedName, Object, Str, Time};
 use crate::cluster::metrics::meter::SchedulerMeter;
 use crate::framework::meter::Meter;
-use crate::framework::{ApiWrite, WriteVerb};
+use crate::framework::{ApiWrite, Evaluation, WriteVerb};
 use crate::plugins::volume_binding::{BIND_COMPLETED, SELECTED_NODE};
 use crate::recording::handle_input;
 use crate::recording::recorder::{InputLog, Recorder, RecorderError};
@@ -32,9 +33,11 @@ use crate::scheduler::{Scheduler, SchedulerError, SchedulerOptions};
 
 /// Number of pods per block when two schedulers are compared.
 const BLOCK: usize = 100;
+/// Polling interval while the recorder writes the objects of the cluster.
+const RECORDER_POLL_INTERVAL: Elapsed = Elapsed::from_millis(1);
 
 /// Throughput and latency of the scheduling cycles.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Serialize)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct BenchReport {
     /// Number of pods tried.
@@ -56,6 +59,16 @@ pub struct BenchReport {
     pub max_micros: u64,
     /// Mean number of nodes that Filter evaluated per bound pod.
     pub mean_evaluated_nodes: f64,
+    /// Median cycle duration, in microseconds with their fraction.
+    pub median_microseconds: f64,
+    /// Duration of the first cycle, which builds the snapshot, in microseconds. Part of `seconds`.
+    pub first_cycle_microseconds: f64,
+    /// A digest of the bindings, failure messages, nominations and preemption victims, in order.
+    pub placement_digest: String,
+    /// Seconds spent before the first cycle.
+    pub load_seconds: f64,
+    /// Peak resident memory of the process in bytes, on systems that report it in `/proc`.
+    pub peak_resident_bytes: Option<u64>,
 }
 
 /// The overhead of recording.
@@ -72,6 +85,8 @@ pub struct RecordingReport {
     pub recorded_seconds: f64,
     /// Median overhead per block of pods, in percent of the time without recording.
     pub median_percent: f64,
+    /// Median overhead per block of pods, in microseconds per pod.
+    pub overhead_microseconds: f64,
     /// Number of times that the session blocked on the file writer.
     pub waits: u64,
     /// Size of the recording before compression, in bytes.
@@ -92,6 +107,8 @@ pub struct MeteringReport {
     pub metered_seconds: f64,
     /// Median overhead per block of pods, in percent of the time without metrics.
     pub median_percent: f64,
+    /// Median overhead per block of pods, in microseconds per pod.
+    pub overhead_microseconds: f64,
 }
 
 /// Timings of two schedulers that run the same workload in alternating blocks.
@@ -101,24 +118,36 @@ struct Pair {
     plain_seconds: f64,
     other_seconds: f64,
     median_percent: f64,
+    overhead_microseconds: f64,
+}
+
+/// Runs `work` and returns its result and its duration.
+#[expect(clippy::disallowed_methods, reason = "the benchmark measures real time")]
+pub(super) fn timed<T>(work: impl FnOnce() -> T) -> (T, Elapsed) {
+    let start = Instant::now();
+    (work(), start.elapsed())
+}
+
+/// Returns the median, or 0 if there are no values.
+fn median(mut values: Vec<f64>) -> f64 {
+    values.sort_by(f64::total_cmp);
+    values.get(values.len() / 2).copied().unwrap_or_default()
+}
+
+/// Returns the peak resident memory of the process, or `None` if the system does not report it in `/proc`.
+fn peak_resident_bytes() -> Option<u64> {
+    let status = fs::read_to_string("/proc/self/status").ok()?;
+    let value = status.lines().find_map(|line| line.strip_prefix("VmHWM:"))?;
+    value.split_whitespace().next()?.parse::<u64>().ok()?.checked_mul(1024)
 }
 
 impl Pair {
-    #[expect(clippy::disallowed_methods, reason = "the benchmark measures real time")]
-    fn run(plain: &mut Bench, other: &mut Bench, case: Case) -> Self {
-        let n_pending = case.pending.len();
-        for object in case.objects {
-            plain.handle(Input::Added(object.clone()));
-            other.handle(Input::Added(object));
-        }
-        plain.settle();
-        other.settle();
+    fn run(plain: &mut Bench, other: &mut Bench, n_pending: usize) -> Self {
         let mut pair = Self::default();
-        let mut percents = Vec::new();
+        let (mut percents, mut microseconds) = (Vec::new(), Vec::new());
         let block = |bench: &mut Bench, n: usize| {
-            let start = Instant::now();
-            let n_tried = (0..n).take_while(|_| bench.schedule_one()).count();
-            (n_tried, start.elapsed().as_secs_f64())
+            let (n_tried, elapsed) = timed(|| (0..n).take_while(|_| bench.schedule_one()).count());
+            (n_tried, elapsed.as_secs_f64())
         };
         let mut is_first = true;
         while pair.pods < n_pending {
@@ -139,9 +168,9 @@ impl Pair {
                 break;
             }
             percents.push((with / without - 1.0) * 100.0);
+            microseconds.push((with - without) * 1e6 / n as f64);
         }
-        percents.sort_by(f64::total_cmp);
-        pair.median_percent = percents.get(percents.len() / 2).copied().unwrap_or_default();
+        (pair.median_percent, pair.overhead_microseconds) = (median(percents), median(microseconds));
         pair
     }
 }
@@ -162,28 +191,38 @@ pub enum RecordingBenchError {
 ///
 /// # Errors
 /// Returns an error if the scheduler cannot be created or the recording cannot be written.
-#[expect(clippy::disallowed_methods, reason = "the benchmark measures real time")]
 pub fn measure_recording(
     case: Case,
     (recorder, input_log): (Recorder, InputLog),
 ) -> Result<RecordingReport, RecordingBenchError> {
-    let scheduler = scheduler(&case)?;
+    let scheduler = scheduler(&case, options(&case), None)?;
     let mut plain = Bench::new(scheduler.clone(), None);
     let mut recorded = Bench::new(scheduler, Some(input_log));
-    let pair = Pair::run(&mut plain, &mut recorded, case);
+    plain.load(case.objects.iter().cloned());
+    recorded.load(case.objects);
+    // Writing the objects of the cluster is not part of the cycles' cost.
+    let n_inputs = recorded.input_log.as_ref().map_or(0, InputLog::inputs);
+    while recorder.stats().inputs < n_inputs && recorder.failure().is_none() {
+        #[expect(clippy::disallowed_methods, reason = "the recorder does not signal its progress")]
+        std::thread::sleep(RECORDER_POLL_INTERVAL);
+    }
+    let pair = Pair::run(&mut plain, &mut recorded, case.pending.len());
     let mut report = RecordingReport {
         pods: pair.pods,
         plain_seconds: pair.plain_seconds,
         recorded_seconds: pair.other_seconds,
         median_percent: pair.median_percent,
+        overhead_microseconds: pair.overhead_microseconds,
         ..RecordingReport::default()
     };
-    let start = Instant::now();
-    if let Some(mut input_log) = recorded.input_log {
-        input_log.finish(&recorded.scheduler, "scheduled");
-    }
-    let stats = recorder.finish()?;
-    report.tail_seconds = start.elapsed().as_secs_f64();
+    let (stats, tail) = timed(|| {
+        if let Some(input_log) = &mut recorded.input_log {
+            input_log.finish(&recorded.scheduler, "scheduled");
+        }
+        recorder.finish()
+    });
+    let stats = stats?;
+    report.tail_seconds = tail.as_secs_f64();
     (report.inputs, report.waits, report.bytes) = (stats.inputs, stats.waits, stats.bytes);
     Ok(report)
 }
@@ -194,17 +233,18 @@ pub fn measure_recording(
 /// # Errors
 /// Returns an error if the scheduler cannot be created.
 pub fn measure_metering(case: Case) -> Result<MeteringReport, SchedulerError> {
-    let scheduler = scheduler(&case)?;
-    let mut metered = scheduler.clone();
     let meter: Arc<dyn Meter> = Arc::new(SchedulerMeter::new(Arc::default()));
-    metered.measure(&meter);
-    let (mut plain, mut metered) = (Bench::new(scheduler, None), Bench::new(metered, None));
-    let pair = Pair::run(&mut plain, &mut metered, case);
+    let mut plain = Bench::new(scheduler(&case, options(&case), None)?, None);
+    let mut metered = Bench::new(scheduler(&case, options(&case), Some(&meter))?, None);
+    plain.load(case.objects.iter().cloned());
+    metered.load(case.objects);
+    let pair = Pair::run(&mut plain, &mut metered, case.pending.len());
     Ok(MeteringReport {
         pods: pair.pods,
         plain_seconds: pair.plain_seconds,
         metered_seconds: pair.other_seconds,
         median_percent: pair.median_percent,
+        overhead_microseconds: pair.overhead_microseconds,
     })
 }
 
@@ -213,19 +253,29 @@ pub fn measure_metering(case: Case) -> Result<MeteringReport, SchedulerError> {
 ///
 /// # Errors
 /// Returns an error if the scheduler cannot be created.
-pub fn measure_cycles(case: Case) -> Result<BenchReport, CaseError> {
-    let n_pending = case.pending.len();
-    let mut bench = Bench::new(scheduler(&case)?, None);
-    for object in case.objects {
-        bench.handle(Input::Added(object));
-    }
-    bench.settle();
-    Ok(bench.run(n_pending))
+pub fn measure_cycles(case: Case, evaluation: Evaluation) -> Result<BenchReport, CaseError> {
+    let options = SchedulerOptions { evaluation, ..options(&case) };
+    let mut bench = Bench::new(scheduler(&case, options, None)?, None);
+    let ((), loading) = timed(|| bench.load(case.objects));
+    let report = bench.run(case.pending.len());
+    Ok(BenchReport {
+        load_seconds: loading.as_secs_f64(),
+        peak_resident_bytes: peak_resident_bytes(),
+        ..report
+    })
 }
 
 /// Creates a scheduler with the profiles of the case and no objects.
-fn scheduler(case: &Case) -> Result<Scheduler, SchedulerError> {
-    Scheduler::new(case.profiles.iter().map(|profile| profile.framework.clone()).collect(), options(case))
+fn scheduler(
+    case: &Case,
+    options: SchedulerOptions,
+    meter: Option<&Arc<dyn Meter>>,
+) -> Result<Scheduler, SchedulerError> {
+    let profiles = case.profiles.iter().map(|profile| match meter {
+        Some(meter) => profile.framework.clone().with_meter(Arc::clone(meter)),
+        None => profile.framework.clone(),
+    });
+    Scheduler::new(profiles.collect(), options)
 }
 
 /// Returns the options of the benchmarked schedulers.
@@ -238,27 +288,59 @@ pub fn options(case: &Case) -> SchedulerOptions {
     }
 }
 
+/// Adds an effect to the digest if it is a binding, a failure, a nomination or an eviction.
+fn digest_decision(digest: &mut Digest, effect: &EffectKind) {
+    let (verb, pod, node, message) = match effect {
+        EffectKind::Bind { pod, node, .. } => ("bind", pod, &**node, ""),
+        EffectKind::PatchPodStatus { pod, condition, nominated_node_name, .. } => {
+            let message = condition.as_ref().map_or("", |condition| &*condition.message);
+            ("patch", pod, nominated_node_name.as_deref().unwrap_or_default(), message)
+        }
+        EffectKind::DeletePod { pod, .. } => ("delete", pod, "", ""),
+        _ => return,
+    };
+    digest.str(verb).str(&pod.namespace).str(&pod.name).str(node).str(message);
+}
+
 struct Bench {
     scheduler: Scheduler,
     now: Time,
     /// Whether claims were bound since PreBind last polled, which it does once per second.
     has_bound_claims: bool,
     effects: VecDeque<Effect>,
+    /// The digest of the decisions so far.
+    placements: Digest,
     input_log: Option<InputLog>,
 }
 
+/// The time between two inputs, so that no two pods have the same queue timestamp.
+const TICK: Duration = Duration::from_micros(1);
 /// PreBind's polling interval.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 impl Bench {
     fn new(scheduler: Scheduler, input_log: Option<InputLog>) -> Self {
-        Self { scheduler, now: EPOCH, has_bound_claims: false, effects: VecDeque::new(), input_log }
+        Self {
+            scheduler,
+            now: EPOCH,
+            has_bound_claims: false,
+            effects: VecDeque::new(),
+            placements: Digest::new(),
+            input_log,
+        }
     }
 
-    /// Handles an input, advancing the clock by a microsecond so that no two pods have the same queue
-    /// timestamp.
+    /// Adds the objects of the cluster, including the pending pods.
+    fn load(&mut self, objects: impl IntoIterator<Item = Object>) {
+        for object in objects {
+            self.handle(Input::Added(object));
+        }
+        self.settle();
+    }
+
+    /// Handles an input and collects its effects.
     fn handle(&mut self, input: Input) {
-        self.now += Duration::from_micros(1);
+        self.now += TICK;
         self.effects.extend(handle_input(
             &mut self.scheduler,
             self.now,
@@ -279,22 +361,27 @@ impl Bench {
     }
 
     /// Runs at most `n_pending` cycles, so that requeued pods do not extend the run.
-    #[expect(clippy::disallowed_methods, reason = "the benchmark measures real time")]
     fn run(mut self, n_pending: usize) -> BenchReport {
         let mut durations: Vec<Elapsed> = Vec::with_capacity(n_pending);
         let mut report = BenchReport::default();
         let mut n_evaluated = 0;
         while durations.len() < n_pending && self.scheduler.can_schedule() {
             let evaluated_before = self.scheduler.counts().evaluated;
-            let start = Instant::now();
-            self.handle(Input::Command(Command::ScheduleOne));
-            durations.push(start.elapsed());
+            self.now += TICK;
+            let ((), elapsed) =
+                timed(|| self.scheduler.handle(self.now, Input::Command(Command::ScheduleOne)));
+            durations.push(elapsed);
+            self.effects.extend(std::iter::from_fn(|| self.scheduler.poll_effect()));
             let n_bound = self.settle();
             if n_bound > 0 {
                 report.scheduled += n_bound;
                 n_evaluated += self.scheduler.counts().evaluated - evaluated_before;
             }
         }
+        report.first_cycle_microseconds = durations.first().map_or(0.0, |first| first.as_secs_f64() * 1e6);
+        report.median_microseconds =
+            median(durations.iter().map(|cycle| cycle.as_secs_f64() * 1e6).collect());
+        report.placement_digest = format!("{:016x}", self.placements.finish());
         durations.sort_unstable();
         let total: Elapsed = durations.iter().sum();
         let at = |percent: usize| {
@@ -329,6 +416,7 @@ impl Bench {
                 self.handle(Input::Timeout);
                 continue;
             };
+            digest_decision(&mut self.placements, &kind);
             match kind {
                 EffectKind::Event(_) => continue,
                 EffectKind::Bind { pod, node, .. } => {
@@ -452,6 +540,24 @@ mod tests {
     }
 
     #[test]
+    fn placement_digest_covers_nodes_and_failure_messages_but_not_the_evaluation() {
+        let digest = |node: &str, requests: &str, evaluation| {
+            let text = format!(
+                "{{apiVersion: v1, kind: Node, metadata: {{name: {node}}}, status: {{allocatable: {{cpu: 4, memory: 4, \
+                 pods: 9}}}}}}\n---\n{{apiVersion: v1, kind: Pod, metadata: {{name: p, namespace: default}}, spec: \
+                 {{containers: [{{name: c, image: i, resources: {{requests: {{{requests}}}}}}}]}}}}"
+            );
+            let manifests = vec![Source { name: "test".to_owned(), text }];
+            let case = Case::new(&CaseSources { manifests, ..CaseSources::default() }).unwrap();
+            measure_cycles(case, evaluation).unwrap().placement_digest
+        };
+        let cases = [("a", "cpu: 1"), ("b", "cpu: 1"), ("a", "cpu: 5"), ("a", "memory: 5")];
+        let digests = cases.map(|(node, requests)| digest(node, requests, Evaluation::Batch));
+        assert_eq!(digests, cases.map(|(node, requests)| digest(node, requests, Evaluation::PerNode)));
+        assert_eq!(std::collections::BTreeSet::from(digests).len(), cases.len());
+    }
+
+    #[test]
     fn claims_are_bound_so_that_every_pod_is_scheduled() {
         let objects = [
             "{apiVersion: v1, kind: Node, metadata: {name: a, labels: {kubernetes.io/hostname: a}}, status: {allocatable: \
@@ -479,7 +585,7 @@ mod tests {
         }
         let manifests = vec![Source { name: "test".to_owned(), text }];
         let case = Case::new(&CaseSources { manifests, ..CaseSources::default() }).unwrap();
-        let report = measure_cycles(case).unwrap();
+        let report = measure_cycles(case, Evaluation::Batch).unwrap();
         assert_eq!((report.pods, report.scheduled), (2, 2));
     }
 }

@@ -14,12 +14,14 @@ use std::path::{Path, PathBuf};
 use anyhow::Context as _;
 
 use crate::api::NamespacedName;
+use crate::api::manifest::Source;
 use crate::cli::args::{BenchArgs, DecideArgs, ScriptArgs};
 use crate::cli::conformance::{Case, CaseSources, EPOCH, bench, run};
 use crate::cli::output::print;
 use crate::cli::program::Program;
 use crate::cli::{exit_code, input};
 use crate::config::{FeatureGates, LoadOptions, SchedulerConfig};
+use crate::framework::Evaluation;
 use crate::recording::files::BaseDirectory;
 use crate::recording::recorder::{Recorder, RecorderOptions};
 use crate::recording::{Compression, Header};
@@ -50,39 +52,46 @@ pub(in crate::cli) fn decide(args: &DecideArgs) -> anyhow::Result<u8> {
 /// Benchmarks each directory, prints the reports and returns the exit code.
 pub(in crate::cli) fn bench(args: &BenchArgs, program: &Program) -> anyhow::Result<u8> {
     for directory in &args.directories {
-        let manifests = files_in(directory, &MANIFESTS);
-        anyhow::ensure!(!manifests.is_empty(), "{}: no cluster manifests found", directory.display());
-        let sources = CaseSources {
-            manifests: input::read_sources(&manifests)?,
-            config: input::read_sources(&files_in(directory, &[CONFIG]))?.pop(),
-            extenders: None,
-            feature_gates: String::new(),
-        };
-        let case = Case::new(&sources)?;
+        let (loaded, reading) = bench::timed(|| read_bench_case(directory));
+        let (case, config) = loaded?;
         let report = match &args.record {
             None if args.metered => serde_json::to_value(bench::measure_metering(case)?)?,
             None => {
-                drop(sources);
-                serde_json::to_value(
-                    bench::measure_cycles(case).with_context(|| directory.display().to_string())?,
-                )?
+                let evaluation = if args.per_node { Evaluation::PerNode } else { Evaluation::Batch };
+                let mut report = bench::measure_cycles(case, evaluation)
+                    .with_context(|| directory.display().to_string())?;
+                report.load_seconds += reading.as_secs_f64();
+                serde_json::to_value(report)?
             }
-            Some(file) => bench_recording(case, &sources, file, program)?,
+            Some(file) => bench_recording(case, config.as_ref(), file, program)?,
         };
         writeln!(stdout(), "{report}")?;
     }
     Ok(exit_code::OK)
 }
 
+/// Reads the case in a directory, and returns it with the text of its configuration.
+fn read_bench_case(directory: &Path) -> anyhow::Result<(Case, Option<Source>)> {
+    let manifests = files_in(directory, &MANIFESTS);
+    anyhow::ensure!(!manifests.is_empty(), "{}: no cluster manifests found", directory.display());
+    let sources = CaseSources {
+        manifests: input::read_sources(&manifests)?,
+        config: input::read_sources(&files_in(directory, &[CONFIG]))?.pop(),
+        extenders: None,
+        feature_gates: String::new(),
+    };
+    Ok((Case::new(&sources)?, sources.config))
+}
+
 /// Measures the overhead of recording and the time spent waiting for the recording to finish.
 fn bench_recording(
     case: Case,
-    sources: &CaseSources,
+    config: Option<&Source>,
     file: &Path,
     program: &Program,
 ) -> anyhow::Result<serde_json::Value> {
     let gates = FeatureGates::default();
-    let configuration = match &sources.config {
+    let configuration = match config {
         None => SchedulerConfig::default_for_gates(&gates),
         Some(source) => {
             let has_plugin = |name: &str| program.registry.contains(name);

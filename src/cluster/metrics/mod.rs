@@ -3,9 +3,7 @@
 //! [`meter`] receives the scheduler's measurements; [`scrape`] adds the values that are collected at scrape
 //! time. `docs/metrics.md` lists the kube-scheduler metrics that are omitted, with the reasons.
 
-pub mod families;
-pub mod meter;
-pub mod plugin_latency;
-pub mod registry;
 pub mod scrape;
 pub mod work_queue;
+
+pub use schedscope_metrics::{families, meter, plugin_latency, registry};

@@ -161,7 +161,7 @@ fn pod_limits(pod: &Pod, options: RequestOptions) -> ResourceList {
     };
     as_requests.spec.containers.iter_mut().for_each(use_limits);
     as_requests.spec.init_containers.iter_mut().for_each(use_limits);
-    if let Some(resources) = &mut as_requests.spec.resources {
+    if let Some(resources) = as_requests.spec.resources.as_mut() {
         resources.requests = std::mem::take(&mut resources.limits);
     }
     let overhead = std::mem::take(&mut as_requests.spec.overhead);

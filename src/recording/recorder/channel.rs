@@ -3,7 +3,7 @@
 #![expect(clippy::disallowed_methods, reason = "measures how long the session blocks on the writer")]
 
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Arc, OnceLock};
+use std::sync::{Arc, LazyLock, OnceLock};
 use std::time::{Duration, Instant};
 
 use schedscope_api::Time;
@@ -64,13 +64,19 @@ impl Shared {
     }
 }
 
+/// The digest of each scheduler component, by name.
+type DigestParts = Vec<(&'static str, u64)>;
+
+/// A digest that the writer thread computes from a clone of the scheduler, which is then released.
+pub(super) type LazyDigest = LazyLock<DigestParts, Box<dyn FnOnce() -> DigestParts + Send>>;
+
 /// A message from the session to the writer thread. See [`Record`](crate::Record) for the fields.
 #[derive(Clone, Debug)]
 pub(super) enum Message {
     /// An input. `effects` is empty unless the recording is redacted.
     Input { at: Time, input: Input, decided: Option<u32>, effects: Vec<Effect> },
-    /// The digest of each scheduler component, by name.
-    Digest(Vec<(&'static str, u64)>),
+    /// The digest of the scheduler's state. The backlog shares it with the writer thread.
+    Digest(Arc<LazyDigest>),
     /// A marker or a note.
     Mark { at: Time, kind: MarkKind, text: String },
     /// A return to the state after an earlier input.

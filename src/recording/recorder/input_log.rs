@@ -12,7 +12,7 @@ use schedscope_scheduler::Scheduler;
 use schedscope_scheduler::effect::Effect;
 use schedscope_scheduler::input::Input;
 
-use super::channel::{Channel, Message, RecorderStatus};
+use super::channel::{Channel, LazyDigest, Message, RecorderStatus};
 use crate::decisions::decisions_checksum;
 use crate::header::Header;
 use crate::segment::Segment;
@@ -220,7 +220,8 @@ impl InputLog {
     fn log_digest(&mut self, scheduler: &Scheduler) {
         self.inputs_since_digest = 0;
         if self.is_writing() {
-            self.append(Message::Digest(scheduler.digest_parts()));
+            let digest = LazyDigest::new(Box::new(scheduler.deferred_digest_parts()));
+            self.append(Message::Digest(Arc::new(digest)));
         }
     }
 
@@ -249,7 +250,7 @@ impl InputSink for InputLog {
         let is_redacting = self.channel.as_ref().is_some_and(|channel| channel.is_redacting);
         let effects = if is_redacting { effects.to_vec() } else { Vec::new() };
         self.append(Message::Input { at, input: input.clone(), decided, effects });
-        // A digest visits every object, so this spacing amortizes its cost to one object per input.
+        // A digest visits every object, so this spacing amortizes the writer's work to one object per input.
         let interval = |channel: &Channel| channel.digest_interval_min.max(scheduler.objects().len() as u64);
         if self.channel.as_ref().is_some_and(|channel| self.inputs_since_digest >= interval(channel)) {
             self.log_digest(scheduler);

@@ -1,9 +1,9 @@
 //! Records a running session to a file.
 //!
 //! The session thread sends each input unchanged, with its objects shared, through a bounded queue to a
-//! writer thread, which drains the queue in batches. If the writer cannot keep up, the session blocks:
-//! nothing is dropped, and the number and duration of the waits are counted. Output is flushed at least once
-//! per second.
+//! writer thread, which drains the queue in batches and also computes the digests.
+//! If the writer cannot keep up, the session blocks: nothing is dropped, and the number and duration of the
+//! waits are counted. Output is flushed at least once per second.
 
 #![expect(clippy::disallowed_methods, reason = "the flush interval is wall-clock time")]
 
@@ -28,7 +28,7 @@ use crate::mask::Masking;
 use crate::redact::live::LiveRedaction;
 use crate::sink::MarkKind;
 use crate::writer::{Compression, RecordingWriter};
-use channel::{Channel, Message, Shared};
+use channel::{Channel, LazyDigest, Message, Shared};
 pub use channel::{RecorderStats, RecorderStatus};
 pub use input_log::{InputLog, LogTruncated, SharedInputLog};
 
@@ -311,10 +311,14 @@ impl WriterThread {
                 };
                 self.writer.input(at, &input, decided)?;
             }
-            Message::Digest(parts) => match &self.redaction {
-                None => self.writer.digest(&parts)?,
-                Some(redaction) => self.writer.digest(&redaction.verifier.digest_parts())?,
-            },
+            Message::Digest(digest) => {
+                // Computed even if redaction replaces it, so that the backlog does not retain a scheduler.
+                let parts = LazyDigest::force(&digest);
+                match &self.redaction {
+                    None => self.writer.digest(parts)?,
+                    Some(redaction) => self.writer.digest(&redaction.verifier.digest_parts())?,
+                }
+            }
             Message::Mark { at, kind: MarkKind::Marker, text } => match &mut self.redaction {
                 None => self.writer.marker(at, &text)?,
                 Some(redaction) => self.writer.marker(at, &redaction.verifier.next_marker_name())?,

@@ -178,6 +178,8 @@ impl ClusterEvent {
     pub const UNSCHEDULED_POD_ADD: Self = Self::new(EventResource::UnschedulablePod, ActionType::ADD);
     /// An unscheduled pod was updated (`EventUnscheduledPodUpdate`).
     pub const UNSCHEDULED_POD_UPDATE: Self = Self::new(EventResource::UnschedulablePod, ActionType::UPDATE);
+    /// An unscheduled pod was deleted or assigned to a node (`EventUnscheduledPodDelete`).
+    pub const UNSCHEDULED_POD_DELETE: Self = Self::new(EventResource::UnschedulablePod, ActionType::DELETE);
 
     /// A node was added.
     pub const NODE_ADD: Self = Self::new(EventResource::Node, ActionType::ADD);

@@ -5,11 +5,20 @@
 //! or without one. The measurements follow `pkg/scheduler/metrics`.
 
 use std::fmt;
+use std::num::NonZeroU64;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
+use super::events::{ActionType, ClusterEvent, EventResource};
 use super::status::Code;
 use schedscope_api::{Duration, NamespacedName, Str};
+
+/// The event with which a pod that is popped from backoffQ enters activeQ (`framework.PopFromBackoffQ`).
+const POP_FROM_BACKOFF_Q: ClusterEvent = ClusterEvent {
+    resource: EventResource::WildCard,
+    action_type: ActionType::ALL,
+    custom_label: Some("PopFromBackoffQ"),
+};
 
 /// An opaque timestamp from the meter's clock.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Default)]
@@ -24,10 +33,10 @@ pub struct Stamp(pub u64);
 pub enum Measurement<'a> {
     /// All plugins of an extension point have run.
     Point { profile: &'a str, point: &'static str, code: Code, since: Stamp },
-    /// A plugin has run in a sampled cycle.
-    Plugin { plugin: &'a str, point: &'static str, code: Code, since: Stamp },
+    /// A plugin has run `n_calls` times in a sampled cycle. Each call counts with the mean duration.
+    Plugin { plugin: &'static str, point: &'static str, code: Code, since: Stamp, n_calls: NonZeroU64 },
     /// A plugin was evaluated `n` times.
-    Evaluated { profile: &'a str, plugin: &'a str, point: &'static str, n: u64 },
+    Evaluated { profile: &'a str, plugin: &'static str, point: &'static str, n: u64 },
     /// The scheduling algorithm has selected a node.
     Algorithm { since: Stamp },
     /// A scheduling cycle has failed with a rejection or an error.
@@ -60,11 +69,11 @@ pub enum Measurement<'a> {
     /// An asynchronous preemption has ended.
     PreemptionEnded { is_success: bool, since: Option<Stamp> },
     /// A pod entered a queue because of an event.
-    Entered { queue: &'static str, event: &'a str },
+    Entered { queue: &'static str, event: &'a ClusterEvent },
     /// A plugin returned a queueing hint: `Queue`, `QueueSkip` or `Error`.
-    Hint { plugin: &'a str, event: &'a str, hint: &'static str, since: Stamp },
+    Hint { plugin: &'static str, event: &'a ClusterEvent, hint: &'static str, since: Stamp },
     /// An event was handled.
-    EventHandled { event: &'a str, since: Stamp },
+    EventHandled { event: &'a ClusterEvent, since: Stamp },
     /// The previous cycle's ranking was queried for a node hint.
     NodeHint { profile: &'a str, is_hinted: bool, since: Stamp },
     /// A cycle's ranking was stored. `hint` is `hint_used` or `hint_not_used` if there was a node hint.
@@ -86,7 +95,7 @@ pub trait Meter: fmt::Debug + Send + Sync {
 }
 
 /// Filter evaluations since the last report. Entry `i` counts the nodes for which plugin `i` was the last to
-/// run, so counting costs one addition per node.
+/// run, so counting costs one addition per call.
 #[derive(Debug)]
 struct FilterTally(Vec<AtomicU64>);
 
@@ -148,9 +157,21 @@ impl Metering {
     }
 
     /// Records the duration of a plugin call that started at `since`.
-    pub fn plugin(&self, plugin: &str, point: &'static str, code: Code, since: Option<Stamp>) {
-        if let Some(since) = since {
-            self.take(Measurement::Plugin { plugin, point, code, since });
+    pub fn plugin(&self, plugin: &'static str, point: &'static str, code: Code, since: Option<Stamp>) {
+        self.plugin_calls(plugin, point, code, since, 1);
+    }
+
+    /// Records `n_calls` calls of a plugin that together started at `since`, each with their mean duration.
+    pub fn plugin_calls(
+        &self,
+        plugin: &'static str,
+        point: &'static str,
+        code: Code,
+        since: Option<Stamp>,
+        n_calls: usize,
+    ) {
+        if let (Some(since), Some(n_calls)) = (since, NonZeroU64::new(n_calls as u64)) {
+            self.take(Measurement::Plugin { plugin, point, code, since, n_calls });
         }
     }
 
@@ -191,7 +212,7 @@ impl Metering {
     /// Records a pop. A pod popped from backoffQ is counted as having entered activeQ.
     pub fn record_pop(&self, is_from_backoff: bool) {
         if is_from_backoff {
-            self.take(Measurement::Entered { queue: "Active", event: "PopFromBackoffQ" });
+            self.take(Measurement::Entered { queue: "Active", event: &POP_FROM_BACKOFF_Q });
         }
     }
 
@@ -202,27 +223,28 @@ impl Metering {
         }
     }
 
-    /// Counts a node for which the Filter plugin at `position` was the last to run.
-    pub(super) fn filtered(&self, position: usize) {
+    /// Counts `n_nodes` nodes for which the Filter plugin at `position` was the last to run.
+    pub(super) fn filtered(&self, position: usize, n_nodes: usize) {
         if let Some((_, tally)) = &self.0
             && let Some(count) = tally.0.get(position)
         {
             // There is only one writer, so a separate load and store lose no updates.
-            count.store(count.load(Ordering::Relaxed).wrapping_add(1), Ordering::Relaxed);
+            count.store(count.load(Ordering::Relaxed).wrapping_add(n_nodes as u64), Ordering::Relaxed);
         }
     }
 
     /// Reports how often each Filter plugin ran since the last report, omitting skipped plugins.
-    pub(super) fn record_filter_evaluations<'a>(
+    pub(super) fn record_filter_evaluations(
         &self,
         profile: &str,
-        plugins: impl DoubleEndedIterator<Item = &'a str> + ExactSizeIterator,
+        plugins: impl DoubleEndedIterator<Item = &'static str> + ExactSizeIterator,
         is_skipped: impl Fn(&str) -> bool,
     ) {
         let Some((meter, tally)) = &self.0 else { return };
         let mut n = 0;
         for (plugin, count) in plugins.zip(&tally.0).rev() {
-            n += count.swap(0, Ordering::Relaxed);
+            n += count.load(Ordering::Relaxed);
+            count.store(0, Ordering::Relaxed);
             if n > 0 && !is_skipped(plugin) {
                 meter.take(Measurement::Evaluated { profile, plugin, point: "Filter", n });
             }

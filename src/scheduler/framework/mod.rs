@@ -62,3 +62,13 @@ pub use runtime::Framework;
 pub use scheduling_properties::{node_scheduling_properties_change, pod_scheduling_properties_change};
 pub use snapshot::Snapshot;
 pub use status::{Code, Status};
+
+/// How Filter and Score are called. Does not affect any decision.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Evaluation {
+    /// Each plugin is called once for many nodes.
+    #[default]
+    Batch,
+    /// Each plugin is called once for each node. This is the reference for the batch calls.
+    PerNode,
+}

@@ -9,6 +9,7 @@ use crate::framework::{ClusterEvent, EventResource, Handle, QueuedPodInfo, Queue
 use schedscope_api::{NamespacedName, Object, Str};
 
 use super::move_log::HintResults;
+use super::unschedulable_pods::Rejectors;
 use super::{HintResult, PluginHint, QueueEnv, QueueingStrategy};
 
 /// A cluster event with its matching hint functions, reusable for any number of pods.
@@ -65,6 +66,17 @@ impl<'a> HintEvaluator<'a> {
     fn profile(&self, info: &QueuedPodInfo) -> Option<&ProfileHints<'a>> {
         let name = &info.pod().spec.scheduler_name;
         self.profiles.iter().find(|profile| profile.scheduler_name == name)
+    }
+
+    /// Returns whether the event concerns pods with these rejectors. If not, their strategy is `Skip` and they have
+    /// no hint results.
+    pub(super) fn concerns(&self, rejectors: &Rejectors) -> bool {
+        let profile =
+            self.profiles.iter().find(|profile| *profile.scheduler_name == rejectors.scheduler_name);
+        rejectors.plugins.is_empty()
+            || self.event.is_wildcard()
+            || profile
+                .is_none_or(|it| it.functions.iter().any(|hint| rejectors.plugins.contains(hint.plugin)))
     }
 
     /// Returns the queueing strategy for the pod.
@@ -136,8 +148,7 @@ impl<'a> HintEvaluator<'a> {
                 HintResult::Queue => "Queue",
                 HintResult::Error(_) => "Error",
             };
-            let (plugin, event) = (function.plugin, self.event.label());
-            metering.take(Measurement::Hint { plugin, event: &event, hint, since });
+            metering.take(Measurement::Hint { plugin: function.plugin, event: &self.event, hint, since });
         }
         result
     }

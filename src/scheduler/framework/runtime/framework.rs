@@ -267,7 +267,7 @@ impl Framework {
             last = Some(i);
             let since = self.metering.stamp_if(state.is_sample);
             let status = filter.filter(handle, state, pod, node);
-            self.metering.plugin(plugin.name(), "Filter", status.code(), since);
+            self.metering.plugin_calls(plugin.name(), "Filter", status.code(), since, 1);
             if status.is_success() {
                 continue;
             }
@@ -281,7 +281,7 @@ impl Framework {
             break;
         }
         if let Some(last) = last {
-            self.metering.filtered(last);
+            self.metering.filtered(last, 1);
         }
         outcome
     }
@@ -549,7 +549,7 @@ impl Framework {
                 let since = self.metering.stamp_if(state.is_sample);
                 let scored = score.score(handle, state, pod, node);
                 let code = scored.as_ref().map_or_else(Status::code, |_| Code::Success);
-                self.metering.plugin(name, "Score", code, since);
+                self.metering.plugin_calls(name, "Score", code, since, 1);
                 slot.score = scored.map_err(|status| {
                     let text = status.message();
                     Status::error(format!("running Score plugins: plugin {name:?} failed with: {text}"))

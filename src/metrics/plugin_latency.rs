@@ -4,6 +4,7 @@
 #![expect(clippy::disallowed_methods, reason = "latency is measured by the wall clock")]
 
 use std::collections::{BTreeMap, VecDeque};
+use std::num::NonZeroU64;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Instant;
@@ -48,13 +49,15 @@ impl Histogram {
         Duration::from_nanos(u64::try_from(self.sum.as_nanos() / n).unwrap_or(u64::MAX))
     }
 
-    fn add(&mut self, duration: Duration) {
-        self.n += 1;
-        self.sum = self.sum.saturating_add(duration);
+    /// Adds `n` equal samples that took `total` together.
+    fn add(&mut self, total: Duration, n: NonZeroU64) {
+        let duration = Duration::from_nanos(u64::try_from(total.as_nanos()).unwrap_or(u64::MAX) / n);
+        self.n += n.get();
+        self.sum = self.sum.saturating_add(total);
         self.longest = self.longest.max(duration);
         let bucket = (0..BUCKETS).find(|bucket| Self::upper(*bucket).is_none_or(|upper| duration < upper));
         if let Some(count) = bucket.and_then(|bucket| self.buckets.get_mut(bucket)) {
-            *count += 1;
+            *count += n.get();
         }
     }
 }
@@ -120,16 +123,18 @@ impl Meter for Latencies {
     }
 
     fn take(&self, measurement: Measurement<'_>) {
-        let (plugin, point, since) = match measurement {
-            Measurement::Point { point, since, .. } => (None, point, since),
-            Measurement::Plugin { plugin, point, since, .. } => (Some(plugin), point, since),
+        let (plugin, point, since, n) = match measurement {
+            Measurement::Point { point, since, .. } => (None, point, since, NonZeroU64::MIN),
+            Measurement::Plugin { plugin, point, since, n_calls, .. } => {
+                (Some(plugin), point, since, n_calls)
+            }
             _ => return,
         };
         let duration = Duration::from_nanos(self.stamp().0.saturating_sub(since.0));
         let view = &mut self.samples.lock().unwrap_or_else(PoisonError::into_inner).view;
         match plugin {
-            None => view.points.entry(point).or_default().add(duration),
-            Some(plugin) => view.plugins.entry((plugin.to_owned(), point)).or_default().add(duration),
+            None => view.points.entry(point).or_default().add(duration, n),
+            Some(plugin) => view.plugins.entry((plugin.to_owned(), point)).or_default().add(duration, n),
         }
     }
 }
@@ -142,7 +147,7 @@ mod tests {
     fn duration_above_every_bound_is_in_the_last_bucket() {
         let mut histogram = Histogram::default();
         for duration in [0, 999, 1_000, 3_999, 4_000, 65_536_000, u64::MAX / 4] {
-            histogram.add(Duration::from_nanos(duration));
+            histogram.add(Duration::from_nanos(duration), NonZeroU64::MIN);
         }
         assert_eq!(histogram.n, 7);
         assert_eq!(histogram.buckets, [2, 2, 1, 0, 0, 0, 0, 0, 0, 2]);
