@@ -1,62 +1,273 @@
 #!/usr/bin/env python3
-"""Benchmarks schedscope against kube-scheduler on the same workloads.
+"""Runs the scheduler benchmarks that docs/performance.md describes, and prints their tables.
 
-    compare.py [--rounds N] OURS THEIRS DIR...
-
-OURS is the schedscope binary. THEIRS is a program whose `bench DIR` prints the same JSON as `schedscope conformance
-bench DIR`. Each DIR contains one workload (cluster.json, pending.json). The programs run alternately, so that
-background load affects both equally. Prints the best throughput of each in pods per second, their ratio, and the peak
-resident memory in MiB. Exits with code 1 if schedscope is less than 10 times as fast or uses more memory.
+The runs that a table compares alternate, so that background load affects them equally, and each figure is the median of
+the rounds. Exits with code 1 if a target is missed or the placements of batch and per-node evaluation differ.
 """
 
 import argparse
 import json
 import os
+import statistics
 import subprocess
 import sys
+import tempfile
+import time
+from pathlib import Path
 
-RATIO_MIN = 10.0
+import workloads
+
+HERE = Path(__file__).resolve().parent
+ROOT = HERE.parent.parent
+# The minimum ratio of schedscope's throughput to kube-scheduler's.
+SPEEDUPS = {
+    **dict.fromkeys(["mixed", "distinct", "full"], 300),
+    **dict.fromkeys(["daemonset", "mixed-500", "basic", "basic-15k", "node-affinity", "unschedulable"], 100),
+    **dict.fromkeys(["topology-spreading", "preferred-topology-spreading", "default-topology-spreading"], 200),
+    **dict.fromkeys(["pod-affinity", "pod-anti-affinity", "preferred-pod-affinity", "preferred-pod-anti-affinity"], 200),
+}
+FEW_RUNNING_PODS = 10_000
+DENSITY_RATIO_MAX = 1.5
+SIZES = [500, 1000, 2000, 5000, 10_000, 20_000]
+# The memory limit in MB, by number of nodes.
+MEMORY_MAX = {5000: 250, 20_000: 1000}
+OVERHEAD_PERCENT_MAX = 10
+OVERHEAD_MICROSECONDS_MAX = 2
 
 
-def measure(command):
-    """Returns the command's output and its peak resident memory in MiB."""
-    child = subprocess.Popen(command, stdout=subprocess.PIPE, text=True)
-    output = child.stdout.read()
-    _, status, usage = os.wait4(child.pid, 0)
-    child.returncode = os.waitstatus_to_exitcode(status)
+class Table:
+    """Prints rows as they are measured, and counts the failed checks."""
+
+    def __init__(self, *headings):
+        self.widths = [30] + [max(len(heading), 8) + 2 for heading in headings[1:]]
+        self.n_failures = 0
+        self.row(*headings)
+
+    def row(self, name, *cells):
+        line = f"{name:{self.widths[0]}}" + "".join(f"{cell:>{width}}" for cell, width in zip(cells, self.widths[1:]))
+        print(line, flush=True)
+
+    def check(self, is_passed, passed="met", failed="MISSED"):
+        """Returns the cell for the result of a check."""
+        self.n_failures += not is_passed
+        return passed if is_passed else failed
+
+
+def run(command):
+    """Returns the JSON that a command prints, with the process's wall time and peak resident memory."""
+    start = time.monotonic()
+    with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as child:
+        output = child.stdout.read()
+        _, status, usage = os.wait4(child.pid, 0)
+        child.returncode = os.waitstatus_to_exitcode(status)
     if child.returncode != 0:
-        sys.exit(f"{' '.join(command)}: exit code {child.returncode}")
-    return json.loads(output), usage.ru_maxrss / 1024
+        sys.exit(f"{' '.join(map(str, command))}: exit code {child.returncode}")
+    peak_bytes = usage.ru_maxrss * (1 if sys.platform == "darwin" else 1024)
+    return {**json.loads(output), "wallSeconds": time.monotonic() - start, "peakMB": peak_bytes / 1e6}
+
+
+def medians(reports):
+    """Returns the median of each numeric field, and the first report's value of every other field."""
+    return {
+        key: statistics.median(report[key] for report in reports) if isinstance(value, (int, float)) else value
+        for key, value in reports[0].items()
+    }
+
+
+def in_turns(args, *commands):
+    """Runs all commands once per round, and returns the medians of each."""
+    rounds = [[run(command) for command in commands] for _ in range(args.rounds)]
+    return [medians(reports) for reports in zip(*rounds)]
+
+
+def bench(program, directory, *flags):
+    return [program, "conformance", "bench", *flags, directory]
+
+
+def generate(args, name, **options):
+    """Returns the directory of a generated workload. An existing one with the same parameters is reused."""
+    options = {"nodes": args.nodes, "seed": args.seed, **options}
+    flags = [f"--{key}={value}" for key, value in options.items() if value is not None]
+    directory = args.work_dir / "".join([name, *flags])
+    if not directory.exists():
+        partial = args.work_dir / "partial"
+        # A child inherits the peak memory of this process, so this process must stay small.
+        subprocess.run([sys.executable, HERE / "workloads.py", name, partial, *flags], check=True)
+        partial.rename(directory)
+    return directory
+
+
+def first_pending(args, directory, n):
+    """Returns a directory with the same cluster and only the first n pending pods, or all of them if n is None."""
+    if n is None:
+        return directory
+    copy = Path(tempfile.mkdtemp(dir=args.temporary))
+    for path in directory.iterdir():
+        if path.name != "pending.json":
+            (copy / path.name).symlink_to(path.resolve())
+    workloads.write_list(copy / "pending.json", json.loads((directory / "pending.json").read_bytes())["items"][:n])
+    return copy
+
+
+def resolve(args, workload, **options):
+    """Returns the name and the directory of a workload that is given as either."""
+    directory = generate(args, workload, **options) if workload in workloads.NAMES else Path(workload)
+    if not (directory / "pending.json").is_file():
+        sys.exit(f"{workload} is neither a workload nor a directory with pending.json. Workloads: {', '.join(workloads.NAMES)}")
+    return Path(workload).name, first_pending(args, directory, args.pending)
+
+
+def later_cycle_microseconds(report):
+    """Returns the mean duration of the cycles after the first, which builds the snapshot."""
+    return (report["seconds"] * 1e6 - report["firstCycleMicroseconds"]) / max(report["pods"] - 1, 1)
+
+
+def build_reference(args):
+    program = args.work_dir / "reference"
+    print("Building tests/cluster/peer/reference", file=sys.stderr)
+    subprocess.run(["go", "build", "-o", program, "./reference"], cwd=ROOT / "tests/cluster/peer", check=True)
+    return program
+
+
+def throughput(args):
+    """Compare the throughput with kube-scheduler's"""
+    reference = args.reference or build_reference(args)
+    table = Table("WORKLOAD", "SCHEDSCOPE/S", "KUBE-SCHEDULER/S", "RATIO", "TARGET", "RESULT", "FIRST-CYCLE-MS", "PER-NODE")
+    for workload in args.workloads or SPEEDUPS:
+        name, directory = resolve(args, workload)
+        shortened = first_pending(args, directory, args.reference_pending)
+        ours, theirs = in_turns(args, bench(args.program, directory), [reference, "bench", shortened])
+        per_node = run(bench(args.program, directory, "--per-node"))
+        ratio, target = ours["podsPerSecond"] / theirs["podsPerSecond"], SPEEDUPS.get(name)
+        table.row(
+            name,
+            f"{ours['podsPerSecond']:,.0f}",
+            f"{theirs['podsPerSecond']:,.1f}",
+            f"{ratio:.1f}",
+            *((target, table.check(ratio >= target)) if target else ("-", "-")),
+            f"{ours['firstCycleMicroseconds'] / 1000:.1f}",
+            table.check(ours["placementDigest"] == per_node["placementDigest"], "equal", "DIFFERS"),
+        )
+    return table
+
+
+def density(args):
+    """Compare the cost of a cycle with few and with many running pods on the same nodes"""
+    if len(args.workloads) not in (0, 2):
+        sys.exit("density requires two directories, with few and with many running pods, or none")
+    few, many = args.workloads or (generate(args, "mixed", running=FEW_RUNNING_PODS), "mixed")
+    reports = in_turns(args, *(bench(args.program, resolve(args, workload)[1]) for workload in (few, many)))
+    table = Table("RUNNING-PODS", "FIRST-CYCLE-MS", "MEDIAN-US", "MEAN-US", "RATIO", "TARGET", "RESULT")
+    means = [later_cycle_microseconds(report) for report in reports]
+    ratio = means[1] / means[0]
+    verdict = (f"{ratio:.2f}", DENSITY_RATIO_MAX, table.check(ratio <= DENSITY_RATIO_MAX))
+    for name, report, mean, cells in zip(["few", "many"], reports, means, [(), verdict]):
+        table.row(name, f"{report['firstCycleMicroseconds'] / 1000:.1f}", f"{report['medianMicroseconds']:.1f}", f"{mean:.1f}", *cells)
+    return table
+
+
+def scale(args):
+    """Print the cost of a cycle, the load time and the memory for each cluster size"""
+    table = Table("WORKLOAD/NODES", "FIRST-CYCLE-MS", "MEDIAN-US", "MEAN-US", "LOAD-S", "PEAK-MB", "TARGET-MB", "RESULT")
+    for workload in args.workloads or ["mixed"]:
+        for nodes in args.sizes if workload in workloads.NAMES else [None]:
+            name, directory = resolve(args, workload, nodes=nodes)
+            [report] = in_turns(args, bench(args.program, directory))
+            target = MEMORY_MAX.get(nodes)
+            table.row(
+                f"{name}/{nodes}" if nodes else name,
+                f"{report['firstCycleMicroseconds'] / 1000:.1f}",
+                f"{report['medianMicroseconds']:.1f}",
+                f"{later_cycle_microseconds(report):.1f}",
+                f"{report['loadSeconds']:.2f}",
+                f"{report['peakMB']:.0f}",
+                *((target, table.check(report["peakMB"] <= target)) if target else ("-", "-")),
+            )
+    return table
+
+
+def against_baseline(args, default_workload, field):
+    """Prints a duration and the peak memory, next to those of the baseline if there is one."""
+    table = Table("WORKLOAD", "SECONDS", "PEAK-MB", *(("BASELINE-S", "BASELINE-MB", "SPEEDUP") if args.baseline else ()))
+    for workload in args.workloads or [default_workload]:
+        name, directory = resolve(args, workload)
+        reports = in_turns(args, *(bench(program, directory) for program in (args.program, args.baseline) if program))
+        cells = [cell for report in reports for cell in (f"{report[field]:.3f}", f"{report['peakMB']:.0f}")]
+        table.row(name, *cells, *(f"{baseline[field] / reports[0][field]:.1f}" for baseline in reports[1:]))
+    return table
+
+
+def preemption(args):
+    """Time the cycles of 1,000 preemptors on a full cluster"""
+    return against_baseline(args, "preempt", "seconds")
+
+
+def load(args):
+    """Time a process that loads a cluster and schedules one pod"""
+    args.pending = args.pending or 1
+    return against_baseline(args, "mixed", "wallSeconds")
+
+
+def overhead(args):
+    """Measure the time that metrics and recording add to each pod on the scheduler's thread"""
+    table = Table("WORKLOAD", "FEATURE", "PLAIN-US", "ADDED-US", "PERCENT", "WAITS", "RESULT")
+    recording = args.temporary / "overhead.rec"
+    for workload in args.workloads or ["basic", "mixed-500", "mixed"]:
+        name, directory = resolve(args, workload)
+        for feature, flags in [("metrics", ["--metered"]), ("recording", ["--record", recording])]:
+            reports = []
+            for _ in range(args.rounds):
+                reports.append(run(bench(args.program, directory, *flags)))
+                recording.unlink(missing_ok=True)
+            report = medians(reports)
+            added, percent = report["overheadMicroseconds"], report["medianPercent"]
+            table.row(
+                name,
+                feature,
+                f"{report['plainSeconds'] * 1e6 / report['pods']:.1f}",
+                f"{added:.2f}",
+                f"{percent:.1f}",
+                report.get("waits", "-"),
+                table.check(percent <= OVERHEAD_PERCENT_MAX or added < OVERHEAD_MICROSECONDS_MAX),
+            )
+    return table
+
+
+def parse_arguments():
+    common = argparse.ArgumentParser(add_help=False)
+    common.add_argument("workloads", nargs="*", metavar="WORKLOAD", help="a name from workloads.py, or a directory")
+    common.add_argument("--program", default=ROOT / "target/dist/schedscope", metavar="FILE", help="the schedscope binary")
+    common.add_argument("--rounds", type=int, default=3, metavar="N", help="number of rounds (default: 3)")
+    common.add_argument("--nodes", type=int, metavar="N", help="number of nodes of generated workloads")
+    common.add_argument("--seed", type=int, metavar="N", help="seed of generated workloads")
+    common.add_argument("--pending", type=int, metavar="N", help="schedule only the first N pending pods")
+    common.add_argument("--work-dir", type=Path, metavar="DIR", help="keep generated workloads in DIR, and reuse them")
+    parser = argparse.ArgumentParser(description=__doc__)
+    subparsers = parser.add_subparsers(required=True, metavar="BENCHMARK")
+    parsers = {}
+    for benchmark in (throughput, density, scale, preemption, load, overhead):
+        parsers[benchmark] = subparsers.add_parser(benchmark.__name__, parents=[common], help=benchmark.__doc__)
+        parsers[benchmark].set_defaults(benchmark=benchmark)
+    parsers[throughput].add_argument("--reference", metavar="FILE", help="a build of tests/cluster/peer/reference (default: build it)")
+    parsers[throughput].add_argument("--reference-pending", type=int, metavar="N", help="like --pending, for kube-scheduler only")
+    parsers[scale].add_argument(
+        "--sizes", type=lambda text: [int(n) for n in text.split(",")], default=SIZES, metavar="N,N", help="numbers of nodes"
+    )
+    for benchmark in (preemption, load):
+        parsers[benchmark].add_argument("--baseline", metavar="FILE", help="another schedscope binary to compare with")
+    return parser.parse_args()
 
 
 def main():
-    parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
-    parser.add_argument("--rounds", type=int, default=3)
-    parser.add_argument("ours")
-    parser.add_argument("theirs")
-    parser.add_argument("workloads", nargs="+", metavar="DIR")
-    args = parser.parse_args()
-    print(f"{'workload':30} {'ours/s':>9} {'theirs/s':>9} {'ratio':>6} {'nodes':>13} {'ours MiB':>9} {'theirs MiB':>10}")
-    is_good = True
-    for folder in args.workloads:
-        rates, memory, nodes = ([], []), ([], []), [0, 0]
-        for _ in range(args.rounds):
-            commands = [args.theirs, "bench", folder], [args.ours, "conformance", "bench", folder]
-            for side, command in ((1, commands[0]), (0, commands[1])):
-                report, peak = measure(command)
-                rates[side].append(report["podsPerSecond"])
-                memory[side].append(peak)
-                nodes[side] = report["meanEvaluatedNodes"]
-        ours, theirs = max(rates[0]), max(rates[1])
-        ours_mib, theirs_mib = max(memory[0]), max(memory[1])
-        is_good &= ours >= RATIO_MIN * theirs and ours_mib < theirs_mib
-        name = os.path.basename(os.path.normpath(folder))
-        looked_at = f"{nodes[0]:.0f}/{nodes[1]:.0f}"
-        print(
-            f"{name:30} {ours:9.0f} {theirs:9.0f} {ours / theirs:6.1f} {looked_at:>13} {ours_mib:9.0f} {theirs_mib:10.0f}",
-            flush=True,
-        )
-    sys.exit(0 if is_good else 1)
+    args = parse_arguments()
+    if not os.access(args.program, os.X_OK):
+        sys.exit(f"{args.program} is not an executable. Build it with: cargo build --profile dist")
+    with tempfile.TemporaryDirectory() as temporary:
+        args.temporary = Path(temporary)
+        args.work_dir = (args.work_dir or args.temporary).resolve()
+        args.work_dir.mkdir(parents=True, exist_ok=True)
+        table = args.benchmark(args)
+    sys.exit(1 if table.n_failures else 0)
 
 
 if __name__ == "__main__":

@@ -1,24 +1,23 @@
 #!/usr/bin/env python3
-"""Generates workloads with volumes and devices for compare.py.
+"""Generates a workload for `schedscope conformance bench`: DIR/cluster.json and DIR/pending.json.
 
-    workloads.py [--nodes N] [--pods N] DIR
-
-Creates DIR/volumes (each pod has a claim bound to a zonal volume, and a WaitForFirstConsumer claim that needs
-provisioning), DIR/local-volumes (a WaitForFirstConsumer claim, and local volumes on the nodes) and DIR/dra (each pod
-has a claim that selects one of a node's eight devices).
+docs/performance.md describes the workloads.
 """
 
 import argparse
 import json
 import os
+import random
+
+import production
 
 HOSTNAME = "kubernetes.io/hostname"
 ZONE = "topology.kubernetes.io/zone"
 DRIVER = "disk.example.com"
 
 
-def node(i):
-    labels = {HOSTNAME: f"node-{i:05}", ZONE: f"zone-{i % 3}"}
+def node(i, n_zones=3):
+    labels = {HOSTNAME: f"node-{i:05}", ZONE: f"zone-{i % n_zones}"}
     amounts = {"cpu": "4", "memory": "32Gi", "pods": "110"}
     status = {"capacity": amounts, "allocatable": amounts}
     return {"apiVersion": "v1", "kind": "Node", "metadata": {"name": labels[HOSTNAME], "labels": labels}, "status": status}
@@ -73,11 +72,11 @@ def volume(name, storage_class_name, key, value, source, claim_name=None):
     return {"apiVersion": "v1", "kind": "PersistentVolume", "metadata": {"name": name}, "spec": spec, "status": {"phase": phase}}
 
 
-def pod(name, extra):
-    container = {"name": "c", "image": "registry.example.com/c", "resources": {"requests": {"cpu": "100m", "memory": "500Mi"}}}
+def pod(name, extra, labels=None, cpu="100m"):
+    container = {"name": "c", "image": "registry.k8s.io/pause:3.10", "resources": {"requests": {"cpu": cpu, "memory": "500Mi"}}}
     if "resourceClaims" in extra:
         container["resources"]["claims"] = [{"name": claim["name"]} for claim in extra["resourceClaims"]]
-    metadata = {"name": name, "namespace": "default"}
+    metadata = {"name": name, "namespace": "default", **({"labels": labels} if labels else {})}
     return {"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": {"containers": [container], **extra}}
 
 
@@ -139,18 +138,100 @@ def dra(n_nodes, n_pods):
     return cluster, pending
 
 
+BLUE, RED = {"color": "blue"}, {"color": "red"}
+PLAIN = {"extra": {}}
+ZONE_TERM = {"matchExpressions": [{"key": ZONE, "operator": "In", "values": ["zone-0", "zone-9"]}]}
+NODE_AFFINITY = {"nodeAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": {"nodeSelectorTerms": [ZONE_TERM]}}}
+SERVICE = {
+    "apiVersion": "v1",
+    "kind": "Service",
+    "metadata": {"name": "blue", "namespace": "default"},
+    "spec": {"selector": BLUE, "ports": [{"port": 80, "targetPort": 80}]},
+}
+
+
+def affinity(kind, mode, key):
+    """Returns the templates of running and pending pods that have an affinity term for each other."""
+    term = {"labelSelector": {"matchLabels": BLUE}, "topologyKey": key}
+    terms = [term if mode == "required" else {"weight": 1, "podAffinityTerm": term}]
+    template = {"extra": {"affinity": {kind: {f"{mode}DuringSchedulingIgnoredDuringExecution": terms}}}, "labels": BLUE}
+    return {"running": template, "pending": template}
+
+
+def spread(when):
+    """Returns the templates of unrelated running pods, and of pending pods with a topology spread constraint."""
+    constraint = {"maxSkew": 5, "topologyKey": ZONE, "whenUnsatisfiable": when, "labelSelector": {"matchLabels": BLUE}}
+    return {"running": {**PLAIN, "labels": RED}, "pending": {"extra": {"topologySpreadConstraints": [constraint]}, "labels": BLUE}}
+
+
+# Equal nodes and equal pods, as in upstream's scheduler_perf: nodes, running pods, pending pods, arguments of `uniform`.
+UNIFORM = {
+    "basic": (5000, 1000, 5000, {}),
+    "basic-15k": (15000, 5000, 5000, {}),
+    "node-affinity": (5000, 5000, 3000, {"n_zones": 2, "pending": {"extra": {"affinity": NODE_AFFINITY}}}),
+    "unschedulable": (5000, 1000, 2000, {"pending": {**PLAIN, "cpu": "64"}}),
+    "topology-spreading": (5000, 5000, 2000, spread("DoNotSchedule")),
+    "preferred-topology-spreading": (5000, 5000, 2000, spread("ScheduleAnyway")),
+    "default-topology-spreading": (5000, 5000, 2000, {"pending": {**PLAIN, "labels": BLUE}, "objects": [SERVICE]}),
+    "pod-affinity": (5000, 5000, 1000, {"n_zones": 1, **affinity("podAffinity", "required", ZONE)}),
+    "pod-anti-affinity": (5000, 1000, 2000, affinity("podAntiAffinity", "required", HOSTNAME)),
+    "preferred-pod-affinity": (5000, 5000, 1000, affinity("podAffinity", "preferred", HOSTNAME)),
+    "preferred-pod-anti-affinity": (5000, 5000, 1000, affinity("podAntiAffinity", "preferred", HOSTNAME)),
+}
+STORAGE_AND_DEVICES = {"volumes": volumes, "local-volumes": local_volumes, "dra": dra}
+NAMES = [*production.SHAPES, "mixed-500", *UNIFORM, *STORAGE_AND_DEVICES]
+
+
+def uniform(n_nodes, n_running, n_pending, n_zones=3, running=PLAIN, pending=PLAIN, objects=()):
+    cluster = [node(i, n_zones) for i in range(n_nodes)]
+    for i in range(n_running):
+        cluster.append(pod(f"running-{i:05}", **running))
+        cluster[-1]["spec"]["nodeName"] = f"node-{i % n_nodes:05}"
+    return [*cluster, *objects], [pod(f"pending-{i:05}", **pending) for i in range(n_pending)]
+
+
+def generate(name, n_nodes, n_pending, seed):
+    """Returns the objects of the cluster and the pending pods. A size of None selects the workload's default."""
+    if name in UNIFORM:
+        default_nodes, default_running, default_pending, arguments = UNIFORM[name]
+        n_nodes = n_nodes or default_nodes
+        n_running, scaled_pending = (max(1, n * n_nodes // default_nodes) for n in (default_running, default_pending))
+        return uniform(n_nodes, n_running, n_pending or scaled_pending, **arguments)
+    if name in STORAGE_AND_DEVICES:
+        return STORAGE_AND_DEVICES[name](n_nodes or 1000, n_pending or 500)
+    if name == "mixed-500":
+        return production.generate("mixed", 500, n_pending, seed)
+    return production.generate(name, n_nodes or 5000, n_pending, seed)
+
+
+def with_running(cluster, n, seed):
+    """Returns the cluster with a random sample of n of its running pods."""
+    pods = [i for i, item in enumerate(cluster) if item["kind"] == "Pod"]
+    removed = set(random.Random(seed).sample(pods, max(0, len(pods) - n)))
+    return [item for i, item in enumerate(cluster) if i not in removed]
+
+
+def write_list(path, items):
+    with open(path, "w", encoding="utf-8") as file:
+        file.write(json.dumps({"apiVersion": "v1", "kind": "List", "items": items}))
+
+
 def main():
-    parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
-    parser.add_argument("--nodes", type=int, default=1000)
-    parser.add_argument("--pods", type=int, default=500)
-    parser.add_argument("folder", metavar="DIR")
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("name", choices=NAMES, metavar="NAME", help=f"one of {', '.join(NAMES)}")
+    parser.add_argument("directory", metavar="DIR")
+    parser.add_argument("--nodes", type=int, metavar="N", help="number of nodes")
+    parser.add_argument("--pending", type=int, metavar="N", help="number of pending pods")
+    parser.add_argument("--running", type=int, metavar="N", help="keep only a random sample of N running pods")
+    parser.add_argument("--seed", type=int, default=1, metavar="N", help="seed of the production workloads (default: 1)")
     args = parser.parse_args()
-    for name, make in [("volumes", volumes), ("local-volumes", local_volumes), ("dra", dra)]:
-        folder = os.path.join(args.folder, name)
-        os.makedirs(folder, exist_ok=True)
-        for file, items in zip(["cluster.json", "pending.json"], make(args.nodes, args.pods)):
-            with open(os.path.join(folder, file), "w", encoding="utf-8") as out:
-                json.dump({"apiVersion": "v1", "kind": "List", "items": items}, out)
+    cluster, pending = generate(args.name, args.nodes, args.pending, args.seed)
+    if args.running is not None:
+        cluster = with_running(cluster, args.running, args.seed)
+    os.makedirs(args.directory, exist_ok=True)
+    write_list(os.path.join(args.directory, "cluster.json"), cluster)
+    write_list(os.path.join(args.directory, "pending.json"), pending)
 
 
-main()
+if __name__ == "__main__":
+    main()
