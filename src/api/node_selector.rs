@@ -25,7 +25,7 @@ const OPERATORS: [(&str, Operator); 6] = [
 
 /// A valid, non-empty term.
 #[derive(Clone, Debug, PartialEq, Eq)]
-struct Term {
+pub struct Term {
     labels: Selector,
     fields: Vec<FieldRequirement>,
 }
@@ -39,13 +39,28 @@ struct FieldRequirement {
 }
 
 impl Term {
-    /// Returns whether the term matches a node. If `node_name` is empty, only the labels are matched.
-    fn matches(&self, labels: &Labels, node_name: &str) -> bool {
+    /// Returns the requirements of `matchExpressions`.
+    pub fn expressions(&self) -> &[Requirement] {
+        self.labels.requirements()
+    }
+
+    /// Returns whether the term has `matchFields`.
+    pub fn has_fields(&self) -> bool {
+        !self.fields.is_empty()
+    }
+
+    /// Returns whether a node with this name satisfies `matchFields`. An empty name always does.
+    pub fn matches_name(&self, node_name: &str) -> bool {
         let holds = |required: &FieldRequirement| {
             let actual = if &*required.field == METADATA_NAME { node_name } else { "" };
             (actual == &*required.value) == (required.operator == Operator::In)
         };
-        self.labels.matches(labels) && (node_name.is_empty() || self.fields.iter().all(holds))
+        node_name.is_empty() || self.fields.iter().all(holds)
+    }
+
+    /// Returns whether the term matches a node. If `node_name` is empty, only the labels are matched.
+    fn matches(&self, labels: &Labels, node_name: &str) -> bool {
+        self.labels.matches(labels) && self.matches_name(node_name)
     }
 }
 
@@ -137,6 +152,11 @@ impl ParsedNodeSelector {
         Self { terms, errors: FieldErrors(parser.errors) }
     }
 
+    /// Returns the valid terms.
+    pub fn terms(&self) -> &[Term] {
+        &self.terms
+    }
+
     /// Returns whether a valid term matches the node.
     pub fn matches(&self, node: &Node) -> bool {
         self.terms.iter().any(|term| term.matches(&node.metadata.labels, node.name()))
@@ -191,6 +211,11 @@ impl PreferredSchedulingTerms {
         FieldErrors(parser.errors).into_result().map(|()| terms)
     }
 
+    /// Returns the terms with their weights.
+    pub fn terms(&self) -> &[(Term, i64)] {
+        &self.0
+    }
+
     /// Returns the sum of the weights of the terms that match the node.
     pub fn score(&self, node: &Node) -> i64 {
         let matching = self.0.iter().filter(|(term, _)| term.matches(&node.metadata.labels, node.name()));
@@ -214,6 +239,16 @@ impl RequiredNodeAffinity {
             labels: pod.spec.node_selector.clone(),
             affinity: required.map(|selector| ParsedNodeSelector::lenient(selector, "")),
         }
+    }
+
+    /// Returns `nodeSelector`.
+    pub const fn node_selector(&self) -> &Labels {
+        &self.labels
+    }
+
+    /// Returns the required node affinity, if any.
+    pub const fn affinity(&self) -> Option<&ParsedNodeSelector> {
+        self.affinity.as_ref()
     }
 
     /// Returns whether the node satisfies the requirements.

@@ -125,7 +125,10 @@ impl Meter for Latencies {
     fn take(&self, measurement: Measurement<'_>) {
         let (plugin, point, since, n) = match measurement {
             Measurement::Point { point, since, .. } => (None, point, since, NonZeroU64::MIN),
-            Measurement::Plugin { plugin, point, since, n_calls, .. } => {
+            Measurement::Plugin { plugin, point, since, calls } => {
+                let Some(n_calls) = NonZeroU64::new(calls.iter().map(|(_, n)| *n as u64).sum()) else {
+                    return;
+                };
                 (Some(plugin), point, since, n_calls)
             }
             _ => return,

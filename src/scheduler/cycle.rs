@@ -5,8 +5,8 @@ use std::sync::Arc;
 use crate::framework::meter::Stamp;
 use crate::framework::runtime::ScoreOutcome;
 use crate::framework::{
-    CycleState, Diagnosis, FitError, NodeInfo, NominatingInfo, PodInfo, PreFilterResult, QueuedPodInfo,
-    Status,
+    CycleState, Diagnosis, FitError, NodeInfo, NodeList, NominatingInfo, PodInfo, PreFilterResult,
+    QueuedPodInfo, Snapshot, Status,
 };
 use crate::queue::QueueProfile;
 use schedscope_api::{Kind, Str, Time};
@@ -28,7 +28,7 @@ pub(super) struct Cycle {
     pub diagnosis: Diagnosis,
     pub pre_filter_result: Option<PreFilterResult>,
     /// The nodes that passed Filter.
-    pub feasible: Vec<Arc<NodeInfo>>,
+    pub feasible: FeasibleNodes,
     pub scores: Option<ScoreOutcome>,
     /// Whether `feasible` contains only the pod's nominated node, because that node passed Filter.
     pub is_nominated_node: bool,
@@ -68,6 +68,32 @@ impl Cycle {
     /// Returns the assumed pod, which has the selected node in its spec.
     pub fn assumed_pod(&self) -> Arc<PodInfo> {
         Arc::clone(self.assumed.as_ref().unwrap_or_else(|| self.pod_info()))
+    }
+}
+
+/// The nodes that passed Filter, in the order of the search.
+#[derive(Clone, Debug)]
+pub(super) enum FeasibleNodes {
+    /// Positions in the cycle's snapshot.
+    InSnapshot(Vec<usize>),
+    /// The nodes that an extender returned, which need not be those of the snapshot.
+    FromExtender(Vec<Arc<NodeInfo>>),
+}
+
+impl FeasibleNodes {
+    pub fn len(&self) -> usize {
+        match self {
+            Self::InSnapshot(positions) => positions.len(),
+            Self::FromExtender(nodes) => nodes.len(),
+        }
+    }
+
+    /// Returns the nodes, given the cycle's snapshot.
+    pub fn list<'a>(&'a self, snapshot: &'a Snapshot) -> NodeList<'a> {
+        match self {
+            Self::InSnapshot(positions) => NodeList::at(snapshot.list(), positions),
+            Self::FromExtender(nodes) => NodeList::of(nodes),
+        }
     }
 }
 

@@ -11,7 +11,7 @@ use crate::framework::{Framework, NodeInfo, PodInfo, Status};
 use schedscope_api::Str;
 
 use super::Scheduler;
-use super::cycle::{BindingCycle, BindingStage, Cycle};
+use super::cycle::{BindingCycle, BindingStage, Cycle, FeasibleNodes};
 use super::effect::EffectKind;
 use super::pending_effect::PendingEffect;
 use super::trace::{FilterTrace, NodeVerdict};
@@ -27,9 +27,14 @@ impl Scheduler {
         &self,
         cycle: &mut Cycle,
         framework: &Framework,
-        mut feasible: Vec<Arc<NodeInfo>>,
+        positions: Vec<usize>,
         trace: &mut FilterTrace,
-    ) -> Result<Vec<Arc<NodeInfo>>, Status> {
+    ) -> Result<FeasibleNodes, Status> {
+        let passed = FeasibleNodes::InSnapshot(positions);
+        if !self.shared.extenders.iter().any(|it| it.is_filter() && it.is_interested(cycle.queued.pod())) {
+            return Ok(passed);
+        }
+        let mut feasible: Vec<Arc<NodeInfo>> = passed.list(&self.shared.snapshot).iter().cloned().collect();
         let before = if trace.verdicts.is_empty() { Vec::new() } else { feasible.clone() };
         let pod = Arc::clone(cycle.queued.pod());
         let handle = self.shared.handle(framework);
@@ -43,7 +48,7 @@ impl Scheduler {
             }
             // Without a response the phase is abandoned, so the return value is ignored.
             let Some(response) = handle.call_extender(extender.filter_call(index, &pod, &feasible)) else {
-                return Ok(Vec::new());
+                return Ok(FeasibleNodes::FromExtender(Vec::new()));
             };
             match extender.filter_response(&response, &feasible) {
                 Ok(result) => {
@@ -79,7 +84,7 @@ impl Scheduler {
             }
         }
         record_statuses(cycle, trace, statuses);
-        Ok(feasible)
+        Ok(FeasibleNodes::FromExtender(feasible))
     }
 
     /// Adds the extenders' weighted scores to the totals and returns them by extender. Ignores extenders that
@@ -92,6 +97,7 @@ impl Scheduler {
     ) -> Vec<(Str, Vec<i64>)> {
         let handle = self.shared.handle(framework);
         let pod = cycle.queued.pod();
+        let feasible = cycle.feasible.list(&self.shared.snapshot);
         let responses: Vec<(usize, Option<ExtenderResponse>)> = self
             .shared
             .extenders
@@ -99,7 +105,8 @@ impl Scheduler {
             .enumerate()
             .filter(|(_, extender)| extender.is_interested(pod) && extender.is_prioritizer())
             .map(|(index, extender)| {
-                (index, handle.call_extender(extender.prioritize_call(index, pod, &cycle.feasible)))
+                let nodes: Vec<Arc<NodeInfo>> = feasible.iter().cloned().collect();
+                (index, handle.call_extender(extender.prioritize_call(index, pod, &nodes)))
             })
             .collect();
         let mut trace = Vec::new();
@@ -114,11 +121,8 @@ impl Scheduler {
                 let sum = by_node.entry(host).or_default();
                 *sum = sum.wrapping_add(weighted);
             }
-            let weighted: Vec<i64> = cycle
-                .feasible
-                .iter()
-                .map(|node| by_node.get(node.name().as_ref()).copied().unwrap_or(0))
-                .collect();
+            let weighted: Vec<i64> =
+                feasible.iter().map(|node| by_node.get(node.name().as_ref()).copied().unwrap_or(0)).collect();
             for (total, weighted) in totals.iter_mut().zip(&weighted) {
                 *total = total.wrapping_add(*weighted);
             }

@@ -5,10 +5,14 @@
 //! and makes no decisions.
 
 use std::collections::BTreeSet;
+use std::ops::Range;
 use std::sync::Arc;
 
 use crate::framework::runtime::{PluginVerdict, ScoreOutcome};
-use crate::framework::{CycleState, Framework, Handle, NodeInfo, PodInfo, Status};
+use crate::framework::{
+    CycleState, FilterBatch, FilterPlugin, Framework, Handle, NodeInfo, NodeList, NodeSet, PodInfo,
+    Rejections, Status,
+};
 use schedscope_api::Str;
 use schedscope_api::objects::Pod;
 
@@ -87,8 +91,8 @@ impl Scheduler {
         self.run_full_evaluation(pod, None, true, &mut |_, _| true)
     }
 
-    /// Like [`Self::evaluate_fully`], but cancelable. `on_progress` receives the number of nodes evaluated and the total;
-    /// if it returns `false`, the result is `None`.
+    /// Like [`Self::evaluate_fully`], but cancelable. `on_progress` receives the number of Filter plugins that have run
+    /// and their total; if it returns `false`, the result is `None`.
     pub fn evaluate_fully_cancelable(
         &self,
         pod: &Arc<Pod>,
@@ -114,14 +118,7 @@ impl Scheduler {
         let handle = scheduler.shared.handle(framework);
         let mut evaluator = Evaluator::new(framework, handle, Arc::clone(&trace.pod_info));
         evaluator.pre_filter();
-        let node_infos = handle.snapshot.list();
-        let mut evaluations: Vec<NodeEvaluation> = Vec::with_capacity(node_infos.len());
-        for (at, node) in node_infos.iter().enumerate() {
-            if !on_progress(at, node_infos.len()) {
-                return None;
-            }
-            evaluations.push(evaluator.node(node));
-        }
+        let evaluations = evaluator.nodes(0..handle.snapshot.num_nodes(), on_progress)?;
         let n_feasible = evaluations.iter().filter(|evaluation| evaluation.rejections.is_empty()).count();
         let (nodes, scores) = match node {
             None => (evaluations, None),
@@ -190,11 +187,11 @@ impl Probe {
         let shared = &self.scheduler.shared;
         let framework = framework_of(&shared.profiles, &pod.spec.scheduler_name)?;
         let handle = shared.handle(framework);
-        let info = handle.snapshot.get(node)?;
+        let position = handle.snapshot.position(node)?;
         let pod = shared.pod_info(Arc::clone(pod));
         let mut evaluator = Evaluator::new(framework, handle, pod);
         evaluator.pre_filter();
-        Some(evaluator.node(info).rejections)
+        Some(evaluator.nodes(position..position + 1, &mut |_, _| true)?.pop()?.rejections)
     }
 
     /// Dry-runs a cycle for this version of the pod, including PostFilter.
@@ -237,69 +234,105 @@ impl<'a> Evaluator<'a> {
         (!verdict.status.is_success() && !verdict.status.is_skip()).then_some(&verdict.status)
     }
 
-    fn node(&self, node: &NodeInfo) -> NodeEvaluation {
-        let mut rejections = Vec::new();
-        let with_nominated = self.framework.add_nominated_pods(&self.handle, &self.state, &self.pod, node);
-        for plugin in &self.framework.plugins.filter {
-            let name = plugin.name();
+    /// Runs every Filter plugin on the nodes at `positions` in the snapshot. Returns `None` if `on_progress` cancels the evaluation.
+    fn nodes(
+        &self,
+        positions: Range<usize>,
+        on_progress: &mut dyn FnMut(usize, usize) -> bool,
+    ) -> Option<Vec<NodeEvaluation>> {
+        let nodes = self.handle.snapshot.list().get(positions.clone())?;
+        let empty =
+            |node: &Arc<NodeInfo>| NodeEvaluation { node: node.name().clone(), rejections: Vec::new() };
+        let mut evaluations: Vec<NodeEvaluation> = nodes.iter().map(empty).collect();
+        let with_nominated = nodes.iter().enumerate().filter_map(|(at, node)| {
+            Some((at, self.framework.add_nominated_pods(&self.handle, &self.state, &self.pod, node)?.ok()?))
+        });
+        let with_nominated: Vec<_> = with_nominated.collect();
+        let plugins = &self.framework.plugins.filter;
+        for (n_done, plugin) in plugins.iter().enumerate() {
+            if !on_progress(n_done, plugins.len()) {
+                return None;
+            }
             let Some(filter) = plugin.as_filter() else { continue };
-            if self.state.skip_filter_plugins.contains(name) || self.pre_filter_rejection(name).is_some() {
+            let plugin = plugin.name();
+            if self.state.skip_filter_plugins.contains(plugin) || self.pre_filter_rejection(plugin).is_some()
+            {
                 continue;
             }
-            let mut status = filter.filter(&self.handle, &self.state, &self.pod, node);
-            let mut is_for_nominated = false;
-            if status.is_success()
-                && let Some(Ok((state, node))) = &with_nominated
-            {
-                status = filter.filter(&self.handle, state, &self.pod, node);
-                is_for_nominated = true;
-            }
-            if !status.is_success() {
-                rejections.push(Rejection {
-                    plugin: name,
-                    status: status.with_plugin(name),
-                    is_for_nominated,
+            for (position, status) in self.rejected_nodes(filter, positions.clone()) {
+                evaluations[position - positions.start].rejections.push(Rejection {
+                    plugin,
+                    status,
+                    is_for_nominated: false,
                 });
             }
-        }
-        for verdict in &self.pre_filter {
-            let is_excluded = verdict.node_names.as_ref().is_some_and(|names| !names.contains(node.name()));
-            let status = match self.pre_filter_rejection(verdict.plugin) {
-                Some(status) => status.clone(),
-                None if is_excluded
-                    && rejections.iter().all(|rejection| rejection.plugin != verdict.plugin) =>
-                {
-                    Status::unresolvable(format!("node(s) didn't satisfy plugin(s) [{}]", verdict.plugin))
+            for (at, (state, node)) in &with_nominated {
+                let rejections = &mut evaluations[*at].rejections;
+                if rejections.last().is_some_and(|rejection| rejection.plugin == plugin) {
+                    continue;
                 }
-                None => continue,
-            };
-            rejections.push(Rejection {
-                plugin: verdict.plugin,
-                status: status.with_plugin(verdict.plugin),
-                is_for_nominated: false,
-            });
+                let status = filter.filter(&self.handle, state, &self.pod, node).with_plugin(plugin);
+                if !status.is_success() {
+                    rejections.push(Rejection { plugin, status, is_for_nominated: true });
+                }
+            }
         }
-        NodeEvaluation { node: node.name().clone(), rejections }
+        self.add_pre_filter_rejections(&mut evaluations);
+        Some(evaluations)
+    }
+
+    /// Returns the position and the status of each node that a plugin rejects.
+    fn rejected_nodes(&self, filter: &dyn FilterPlugin, positions: Range<usize>) -> Vec<(usize, Status)> {
+        let (Self { handle, state, pod, .. }, nodes) = (self, self.handle.snapshot.list());
+        let (mut remaining, mut rejections) = (NodeSet::range(nodes.len(), positions), Rejections::default());
+        filter.filter_nodes(
+            handle,
+            state,
+            pod,
+            &mut FilterBatch::new(filter.name(), nodes, &mut remaining, &mut rejections),
+        );
+        // The framework rewords an error for the cycle's message. This is the plugin's own.
+        let own_error =
+            |position: usize| filter.filter(handle, state, pod, &nodes[position]).with_plugin(filter.name());
+        let status =
+            |position, status: &Status| if status.is_error() { own_error(position) } else { status.clone() };
+        rejections.iter().map(|(position, rejection)| (position, status(position, rejection))).collect()
+    }
+
+    /// Adds the PreFilter plugins that reject the pod or exclude nodes.
+    fn add_pre_filter_rejections(&self, evaluations: &mut [NodeEvaluation]) {
+        for PluginVerdict { plugin, node_names, .. } in &self.pre_filter {
+            let rejection = |status: Status| Rejection {
+                plugin,
+                status: status.with_plugin(*plugin),
+                is_for_nominated: false,
+            };
+            if let Some(rejection) = self.pre_filter_rejection(plugin).cloned().map(rejection) {
+                evaluations.iter_mut().for_each(|node| node.rejections.push(rejection.clone()));
+            } else if let Some(names) = node_names {
+                let rejection =
+                    rejection(Status::unresolvable(format!("node(s) didn't satisfy plugin(s) [{plugin}]")));
+                for node in evaluations.iter_mut().filter(|node| !names.contains(&node.node)) {
+                    if node.rejections.iter().all(|other| other.plugin != *plugin) {
+                        node.rejections.push(rejection.clone());
+                    }
+                }
+            }
+        }
     }
 
     /// Scores the node at index `at` together with all feasible nodes.
     fn scores(&mut self, evaluations: &[NodeEvaluation], at: usize) -> Result<PairScores, Status> {
-        let list = self.handle.snapshot.list();
-        let scored: Vec<(usize, &Arc<NodeInfo>)> = list
-            .iter()
-            .enumerate()
-            .filter(|(i, _)| {
-                *i == at || evaluations.get(*i).is_some_and(|evaluation| evaluation.rejections.is_empty())
-            })
-            .collect();
-        let index = scored.iter().position(|(i, _)| *i == at).unwrap_or_default();
-        let nodes: Vec<Arc<NodeInfo>> = scored.into_iter().map(|(_, node)| Arc::clone(node)).collect();
+        let is_scored = |position: &usize| *position == at || evaluations[*position].rejections.is_empty();
+        let positions: Vec<usize> = (0..evaluations.len()).filter(is_scored).collect();
+        let index = positions.partition_point(|position| *position < at);
+        let nodes = NodeList::at(self.handle.snapshot.list(), &positions);
         let (status, _) =
-            self.framework.run_pre_score_plugins(&self.handle, &mut self.state, &self.pod, &nodes);
+            self.framework.run_pre_score_plugins(&self.handle, &mut self.state, &self.pod, nodes);
         if !status.is_success() {
             return Err(status);
         }
-        let outcome = self.framework.run_score_plugins(&self.handle, &self.state, &self.pod, &nodes)?;
+        let outcome = self.framework.run_score_plugins(&self.handle, &self.state, &self.pod, nodes)?;
         Ok(PairScores {
             nodes: nodes.iter().map(|node| node.name().clone()).collect(),
             at: index,

@@ -3,14 +3,16 @@
 //! Mirrors `pkg/scheduler/schedule_one.go` up to Permit. Each phase runs separately, so that the user can
 //! pause between phases. Phases before Assume change only the cycle's own state.
 
+use std::borrow::Cow;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use crate::config::Gate;
 use crate::framework::extender::{EXTENDER_NAME, Extender};
+use crate::framework::runtime::{NodeSearch, SearchOutcome};
 use crate::framework::{
-    CycleState, Diagnosis, FitError, Framework, NodeInfo, NodeToStatus, NominatingInfo, PodInfo,
-    QueuedPodInfo, Status, TieBreak,
+    CycleState, Diagnosis, Evaluation, FitError, Framework, NodeList, NodeToStatus, NominatingInfo, PodInfo,
+    QueuedPodInfo, Rejections, Snapshot, Status, TieBreak,
 };
 use crate::queue::Popped;
 use schedscope_api::objects::Pod;
@@ -20,7 +22,7 @@ use crate::plugins::dynamic_resources::node_allocatable_claim_statuses;
 
 use super::Scheduler;
 use super::batch::RankedNode;
-use super::cycle::{Cycle, Failure, Next, Suspended, framework_of};
+use super::cycle::{Cycle, Failure, FeasibleNodes, Next, Suspended, framework_of};
 use super::effect::ApiFailure;
 use super::trace::{
     CycleOutcome, CycleTrace, FilterTrace, NodeVerdict, Phase, PoppedFrom, PostFilterTrace, ScoreTrace,
@@ -141,14 +143,16 @@ impl Scheduler {
     /// Creates a cycle that has not run any phase.
     pub(super) fn new_cycle(&self, queued: QueuedPodInfo, number: u64) -> Cycle {
         let metering = self.shared.metering();
+        let mut state = CycleState::sampled(metering.is_sample());
+        state.skip_evidence = !self.options.is_tracing;
         Cycle {
             profile_name: queued.pod().spec.scheduler_name.clone(),
-            state: CycleState::sampled(metering.is_sample()),
+            state,
             stamp: metering.stamp(),
             next: Phase::PreFilter,
             diagnosis: Diagnosis { node_to_status: NodeToStatus::new(), ..Diagnosis::default() },
             pre_filter_result: None,
-            feasible: Vec::new(),
+            feasible: FeasibleNodes::InSnapshot(Vec::new()),
             scores: None,
             is_nominated_node: false,
             number,
@@ -294,11 +298,8 @@ impl Scheduler {
         if !nominated.is_empty()
             && let Some(position) = self.shared.snapshot.position(&nominated).filter(is_in_placement)
         {
-            let mut statuses = Vec::new();
             // An error for the nominated node is ignored, because the full search follows.
-            let passed =
-                self.filter_nodes(cycle, framework, Some(&[position]), 1, 0, &mut statuses, &mut evidence);
-            self.record_statuses(cycle, statuses);
+            let passed = self.search(cycle, framework, Some(&[position]), 1, &mut evidence);
             let passed =
                 passed.and_then(|nodes| self.run_extender_filters(cycle, framework, nodes, &mut evidence));
             if self.shared.call_results.borrow().has_missing() {
@@ -306,7 +307,7 @@ impl Scheduler {
                 return Next::Phase(Phase::Filter);
             }
             if let Ok(feasible) = passed
-                && !feasible.is_empty()
+                && feasible.len() > 0
             {
                 cycle.feasible = feasible;
                 cycle.is_nominated_node = true;
@@ -335,16 +336,12 @@ impl Scheduler {
         let positions = positions.as_deref();
         let n_to_find = self.num_feasible_nodes_to_find(framework, positions.map_or(n_nodes, <[usize]>::len));
         evidence.n_to_find = n_to_find;
-        let start = self.next_start_node_index;
-        let mut statuses = Vec::new();
         let since = framework.metering.stamp();
-        let passed =
-            self.filter_nodes(cycle, framework, positions, n_to_find, start, &mut statuses, &mut evidence);
+        let passed = self.search(cycle, framework, positions, n_to_find, &mut evidence);
         framework.report_filter(&cycle.state, passed.as_ref().err(), since);
         // Upstream counts the processed nodes even if a plugin failed, so that the start index keeps
         // rotating.
         let n_feasible = passed.as_ref().map_or(0, Vec::len);
-        self.record_statuses(cycle, statuses);
         let n_processed = n_feasible + cycle.diagnosis.node_to_status.len();
         self.counts.evaluated += u64::try_from(n_processed).unwrap_or(u64::MAX);
         self.next_start_node_index = (self.next_start_node_index + n_processed) % n_nodes.max(1);
@@ -393,7 +390,8 @@ impl Scheduler {
         if cycle.signature.is_some() && cycle.node_hint.as_ref() != Some(host) {
             others.reserve_exact(cycle.feasible.len());
             let mut rng = self.shared.rng.borrow_mut();
-            for (node, total) in cycle.feasible.iter().zip(totals).filter(|(node, _)| node.name() != host) {
+            let nodes = cycle.feasible.list(&self.shared.snapshot).iter();
+            for (node, total) in nodes.zip(totals).filter(|(node, _)| node.name() != host) {
                 let randomizer = match self.options.tie_break {
                     TieBreak::Random => rng.next_u64(),
                     TieBreak::ByName => 0,
@@ -427,75 +425,25 @@ impl Scheduler {
         }
     }
 
-    fn record_statuses(&self, cycle: &mut Cycle, statuses: Vec<(usize, Status)>) {
-        let diagnosis = &mut cycle.diagnosis;
-        for run in statuses.chunk_by(|(_, a), (_, b)| a.is_same_as(b)) {
-            if let Some((_, status)) = run.first() {
-                diagnosis.add_plugin_status(status);
-            }
-        }
-        let nodes = self.shared.snapshot.list();
-        let by_name = statuses
-            .into_iter()
-            .filter_map(|(position, status)| Some((nodes.get(position)?.name().clone(), status)));
-        diagnosis.node_to_status.set_each(by_name);
-    }
-
-    /// Filters the nodes at `positions`, or all nodes, starting at index `start` and wrapping around
-    /// (`findNodesThatPassFilters`).
-    #[expect(clippy::too_many_arguments, reason = "the search has this many independent inputs")]
-    fn filter_nodes(
+    /// Searches the nodes at `positions`, or all nodes, from where the last cycle stopped. Records the rejections
+    /// and returns the feasible nodes.
+    fn search(
         &self,
-        cycle: &Cycle,
+        cycle: &mut Cycle,
         framework: &Framework,
         positions: Option<&[usize]>,
         n_to_find: usize,
-        start: usize,
-        statuses: &mut Vec<(usize, Status)>,
         evidence: &mut FilterTrace,
-    ) -> Result<Vec<Arc<NodeInfo>>, Status> {
-        let nodes = self.shared.snapshot.list();
-        let n = positions.map_or(nodes.len(), <[usize]>::len);
-        let mut feasible = Vec::with_capacity(n_to_find.min(n));
+    ) -> Result<Vec<usize>, Status> {
         let handle = self.shared.handle(framework);
-        let start = start.checked_rem(n).unwrap_or(0);
-        for i in (start..n).chain(0..start) {
-            let position = match positions {
-                None => i,
-                Some(positions) => positions.get(i).copied().unwrap_or(usize::MAX),
-            };
-            let Some(node) = nodes.get(position) else { continue };
-            let status = if framework.has_filter_plugins() {
-                framework.run_filter_plugins_with_nominated_pods(
-                    &handle,
-                    &cycle.state,
-                    cycle.pod_info(),
-                    node,
-                )
-            } else {
-                Status::SUCCESS
-            };
-            // As upstream, the search ends at the first feasible node beyond the limit. Nodes rejected before
-            // that count as evaluated.
-            if status.is_success() && feasible.len() == n_to_find {
-                break;
-            }
-            if let Some(verdict) = evidence.verdicts.get_mut(position) {
-                *verdict = if status.is_success() {
-                    NodeVerdict::Feasible
-                } else {
-                    NodeVerdict::Rejected(status.clone())
-                };
-            }
-            if status.is_success() {
-                feasible.push(Arc::clone(node));
-            } else if status.is_error() {
-                return Err(status);
-            } else {
-                statuses.push((position, status));
-            }
+        let search = NodeSearch { handle: &handle, state: &cycle.state, pod: cycle.pod_info(), n_to_find };
+        let SearchOutcome { feasible, rejections, error } = search.run(positions, self.next_start_node_index);
+        if cycle.trace.is_some() {
+            record_verdicts(&mut evidence.verdicts, &feasible, &rejections, error.as_ref());
         }
-        Ok(feasible)
+        rejections.counts().for_each(|(status, _)| cycle.diagnosis.add_plugin_status(status));
+        cycle.diagnosis.node_to_status.set_all(&self.shared.snapshot, rejections);
+        error.map_or(Ok(feasible), |(_, status)| Err(status))
     }
 
     /// Returns the number of feasible nodes after which the search ends (`numFeasibleNodesToFind`).
@@ -565,20 +513,21 @@ impl Scheduler {
     pub(super) fn pre_score(&mut self, cycle: &mut Cycle, framework: &Framework) -> Next {
         let pod_info = Arc::clone(cycle.pod_info());
         let handle = self.shared.handle(framework);
-        let (status, verdicts) =
-            framework.run_pre_score_plugins(&handle, &mut cycle.state, &pod_info, &cycle.feasible);
+        let nodes = cycle.feasible.list(handle.snapshot);
+        let (status, verdicts) = framework.run_pre_score_plugins(&handle, &mut cycle.state, &pod_info, nodes);
         cycle.update_trace(|trace| trace.pre_score = Some(verdicts));
         if status.is_success() { Next::Phase(Phase::Score) } else { Next::failed(status) }
     }
 
     pub(super) fn score(&mut self, cycle: &mut Cycle, framework: &Framework) -> Next {
         let handle = self.shared.handle(framework);
-        match framework.run_score_plugins(&handle, &cycle.state, cycle.pod_info(), &cycle.feasible) {
+        let nodes = cycle.feasible.list(handle.snapshot);
+        match framework.run_score_plugins(&handle, &cycle.state, cycle.pod_info(), nodes) {
             Ok(mut scores) => {
                 let extenders = self.prioritize_with_extenders(cycle, framework, &mut scores.totals);
                 if cycle.trace.is_some() {
                     let evidence = ScoreTrace {
-                        nodes: cycle.feasible.iter().map(|node| node.name().clone()).collect(),
+                        nodes: nodes.iter().map(|node| node.name().clone()).collect(),
                         skipped: cycle.state.skip_score_plugins.clone(),
                         scores: scores.clone(),
                         extenders,
@@ -594,30 +543,33 @@ impl Scheduler {
 
     /// Selects the highest-scoring node. Random tie-breaking uses the core's seeded generator.
     pub(super) fn select_host(&mut self, cycle: &mut Cycle) -> Next {
-        let totals: Vec<i64> = match &cycle.scores {
-            Some(scores) => scores.totals.clone(),
-            None => vec![1; cycle.feasible.len()],
+        let totals = match &cycle.scores {
+            Some(scores) => Cow::Borrowed(&scores.totals),
+            None => Cow::Owned(vec![1; cycle.feasible.len()]),
         };
-        let Some(best) = totals.iter().max().copied() else {
-            return Next::failed(Status::error("no node to choose from"));
-        };
-        let names = || cycle.feasible.iter().map(|node| node.name()).zip(&totals);
-        let mut ties: Vec<&Str> =
-            names().filter(|(_, total)| **total == best).map(|(name, _)| name).collect();
+        let snapshot = &self.shared.snapshot;
+        let nodes = cycle.feasible.list(snapshot);
+        let no_node = || Next::failed(Status::error("no node to choose from"));
+        let Some(best) = totals.iter().max().copied() else { return no_node() };
+        let mut ties: Vec<usize> = Vec::with_capacity(totals.len());
+        ties.extend((0..totals.len()).filter(|index| totals[*index] == best));
         let n_ties = ties.len();
         let choice = match (n_ties, self.options.tie_break) {
             (0 | 1, _) | (_, TieBreak::ByName) => 0,
             (n, TieBreak::Random) => self.shared.rng.borrow_mut().below(n),
         };
         // Index the ties in name order, so that the result does not depend on where the search started.
-        let host = Str::clone(ties.select_nth_unstable(choice).1);
+        let Some(host) = nth_by_name(snapshot, nodes, &mut ties, choice).cloned() else { return no_node() };
         let evidence = cycle.trace.is_some().then(|| {
+            let names = || nodes.iter().map(|node| node.name()).zip(totals.iter());
+            let mut ties: Vec<Str> =
+                ties.iter().filter_map(|index| Some(nodes.get(*index)?.name().clone())).collect();
             ties.sort_unstable();
             let runner_up = names()
                 .filter(|(_, total)| **total < best)
                 .max_by(|(a_name, a), (b_name, b)| a.cmp(b).then(b_name.cmp(a_name)))
                 .map(|(name, total)| (name.clone(), *total));
-            (ties.into_iter().cloned().collect(), runner_up)
+            (ties, runner_up)
         });
         self.store_batch(cycle, &host, &totals);
         let reason = if cycle.is_nominated_node && cycle.node_hint.as_ref() == Some(&host) {
@@ -723,6 +675,42 @@ impl Scheduler {
         self.record_cache_error(forgotten);
         self.forget_pod_group_member(&assumed.pod);
         is_forgotten
+    }
+}
+
+fn record_verdicts(
+    verdicts: &mut [NodeVerdict],
+    feasible: &[usize],
+    rejections: &Rejections,
+    error: Option<&(usize, Status)>,
+) {
+    let failed = rejections.iter().chain(error.map(|(position, status)| (*position, status)));
+    let failed = failed.map(|(position, status)| (position, NodeVerdict::Rejected(status.clone())));
+    for (position, verdict) in
+        feasible.iter().map(|position| (*position, NodeVerdict::Feasible)).chain(failed)
+    {
+        if let Some(slot) = verdicts.get_mut(position) {
+            *slot = verdict;
+        }
+    }
+}
+
+/// Returns the `n`th name, in sorted order, of the nodes at `indexes` in the list.
+fn nth_by_name<'a>(
+    snapshot: &Snapshot,
+    nodes: NodeList<'a>,
+    indexes: &mut [usize],
+    n: usize,
+) -> Option<&'a Str> {
+    let name = |index: usize| nodes.get(index).map(|node| node.name());
+    match nodes.positions().filter(|_| indexes.len() > 1 && snapshot.evaluation() == Evaluation::Batch) {
+        Some(positions) => {
+            let ranks = snapshot.name_ranks();
+            let mut ranked: Vec<usize> = indexes.iter().map(|index| ranks[positions[*index]]).collect();
+            let rank = *ranked.select_nth_unstable(n).1;
+            name(indexes.iter().copied().find(|index| ranks[positions[*index]] == rank)?)
+        }
+        None => name(*indexes.select_nth_unstable_by_key(n, |index| name(*index)).1),
     }
 }
 

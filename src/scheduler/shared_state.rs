@@ -14,7 +14,8 @@ use crate::framework::pod_group::PodGroupStates;
 use crate::framework::preemption::PreemptionState;
 use crate::framework::runtime::waiting_pods::WaitingPods;
 use crate::framework::{
-    CallResults, Framework, Handle, HandleRequest, PluginStates, PodInfo, RequestOptions, Snapshot, TieBreak,
+    CallResults, Framework, Handle, HandleRequest, PluginStates, PodClassInterner, PodInfo, RequestOptions,
+    Snapshot, TieBreak,
 };
 use crate::queue::{Nominator, QueueEnv, QueueProfile};
 use schedscope_api::objects::Pod;
@@ -48,6 +49,7 @@ pub(super) struct SharedState {
     pub out_of_tree_plugins: Arc<[OutOfTreePlugin]>,
     /// The options for computing resource requests, derived from the feature gates.
     pub request_options: RequestOptions,
+    pod_classes: PodClassInterner,
     /// An empty framework for operations that belong to no profile.
     no_framework: Arc<Framework>,
 }
@@ -61,7 +63,7 @@ impl SharedState {
         Self {
             now: Time::ZERO,
             objects: ObjectStore::default(),
-            snapshot: Snapshot::default(),
+            snapshot: Snapshot::empty(options.evaluation),
             nominator: Nominator::default(),
             pod_groups: PodGroupStates::default(),
             snapshot_pod_groups: PodGroupStates::default(),
@@ -77,6 +79,7 @@ impl SharedState {
             profiles: Arc::new(profiles),
             extenders: Arc::new(options.extenders.clone()),
             request_options: RequestOptions::from_gates(&options.gates),
+            pod_classes: PodClassInterner::default(),
             no_framework: Arc::new(Framework::default()),
         }
     }
@@ -134,7 +137,8 @@ impl SharedState {
 
     /// Parses a pod with the request options of this scheduler.
     pub fn pod_info(&self, pod: Arc<Pod>) -> Arc<PodInfo> {
-        Arc::new(PodInfo::with_options(pod, self.request_options))
+        let class = self.pod_classes.key_of(&pod);
+        Arc::new(PodInfo::with_class(pod, self.request_options, class))
     }
 }
 

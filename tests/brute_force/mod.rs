@@ -32,7 +32,12 @@ fn filtered(plugin: &dyn Plugin, fixture: &HandleFixture, pod: &PodInfo) -> Vec<
 fn scored(plugin: &dyn Plugin, fixture: &HandleFixture, pod: &PodInfo) -> Option<Vec<i64>> {
     let mut state = CycleState::new();
     let (handle, nodes) = (fixture.handle(), fixture.snapshot.list());
-    let status = plugin.as_pre_score().unwrap().pre_score(&handle, &mut state, pod, nodes);
+    let status = plugin.as_pre_score().unwrap().pre_score(
+        &handle,
+        &mut state,
+        pod,
+        schedscope::framework::NodeList::of(nodes),
+    );
     if status.is_skip() {
         return None;
     }

@@ -40,8 +40,8 @@ fn selected<'s>(assessment: &'s Assessment<'_>, term: &AffinityTerm) -> Vec<(&'s
     static NO_LABELS: Labels = Labels::new();
     let snapshot = &assessment.evaluation.trace.snapshot;
     let term = term.clone().with_selected_namespaces(assessment.cluster.objects());
-    let classes =
-        snapshot.pods().classes().filter(|it| term.matches(it.namespace(), it.labels(), &NO_LABELS));
+    let candidates = snapshot.pods().candidates_of(&term).into_iter();
+    let classes = candidates.filter(|it| term.matches(it.key().namespace(), it.key().labels(), &NO_LABELS));
     let positions: BTreeSet<usize> =
         classes.flat_map(|class| class.nodes()).map(|(position, _)| position).collect();
     let mut found = Vec::new();

@@ -70,7 +70,7 @@ api_types! {
 }
 
 /// A node taint, which affects pods that do not tolerate it.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Taint {
     /// The taint's key.
     #[serde(deserialize_with = "nullable")]
@@ -93,7 +93,7 @@ impl fmt::Display for Taint {
 }
 
 /// The effect of a taint on pods that do not tolerate it. `Other` preserves an unrecognized effect.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(from = "String", into = "String")]
 pub enum TaintEffect {
     /// Pods are not scheduled onto the node.

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use crate::api::Uid;
 use crate::api::objects::Pod;
 use crate::framework::preemption::Candidate;
-use crate::framework::{Code, Handle, Plugin, PodInfo, QueueSortPlugin, QueuedPodInfo};
+use crate::framework::{Code, Handle, Plugin, PodInfo, QueueSortPlugin, QueuedPodInfo, runtime};
 use crate::plugins::default_preemption::{
     DefaultPreemption, DisruptionBudget, best_candidates, select_victims_on_node,
 };
@@ -121,10 +121,10 @@ impl Attempt<'_> {
         }
         let budgets = DisruptionBudget::all(handle.objects);
         let mut candidates = Vec::new();
-        for node in statuses.nodes_for_status_code(handle.snapshot.list(), Code::Unschedulable) {
-            let mut copy = node.as_ref().clone();
-            let mut state = probed.state.clone();
-            let found = select_victims_on_node(handle, &mut state, pod, &mut copy, &budgets);
+        let simulator = runtime::DryRun::new(handle, &probed.state, pod);
+        let nodes = statuses.nodes_for_status_code(handle.snapshot, Code::Unschedulable);
+        for node in nodes.iter().filter_map(|position| handle.snapshot.list().get(position)) {
+            let found = select_victims_on_node(&simulator, node, &budgets);
             let dry_run = match &found {
                 Ok(victims) => DryRun::new(victims),
                 Err(status) => {

@@ -4,7 +4,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use crate::framework::{CycleState, Diagnosis, Framework, Handle, NodeInfo, NodeToStatus, PodInfo, Status};
+use crate::framework::runtime::NodeSearch;
+use crate::framework::{
+    CycleState, Diagnosis, Framework, Handle, NodeInfo, NodeList, NodeToStatus, PodInfo, Status,
+};
 
 use super::decision::{Decision, PluginStatus, PreFilterStatus, Score};
 use super::extenders::CaseExtenders;
@@ -95,10 +98,24 @@ impl PluginProbe<'_> {
             }
         }
         let mut feasible = Vec::new();
-        for node in self.handle.snapshot.list().iter().filter(|node| !is_excluded(node)) {
+        let search = NodeSearch {
+            handle: self.handle,
+            state: &state,
+            pod: self.pod,
+            n_to_find: self.handle.snapshot.num_nodes(),
+        };
+        let rejections = Some(search.run(None, 0)).filter(|it| it.error.is_none()).map(|it| it.rejections);
+        for (position, node) in
+            self.handle.snapshot.list().iter().enumerate().filter(|(_, node)| !is_excluded(node))
+        {
             self.filters_alone(decision, &state, node);
-            let verdict =
-                self.framework.run_filter_plugins_with_nominated_pods(self.handle, &state, self.pod, node);
+            // A search ends at an error, and the decision lists the nodes after it too.
+            let verdict = match &rejections {
+                Some(rejections) => rejections.get(position).cloned().unwrap_or_default(),
+                None => {
+                    self.framework.run_filter_plugins_with_nominated_pods(self.handle, &state, self.pod, node)
+                }
+            };
             if verdict.is_success() {
                 feasible.push(Arc::clone(node));
             } else {
@@ -154,8 +171,9 @@ impl PluginProbe<'_> {
             return;
         }
         let mut state = state.clone();
-        self.framework.run_pre_score_plugins(self.handle, &mut state, self.pod, &remaining);
-        let scores = self.framework.run_score_plugins(self.handle, &state, self.pod, &remaining);
+        self.framework.run_pre_score_plugins(self.handle, &mut state, self.pod, NodeList::of(&remaining));
+        let scores =
+            self.framework.run_score_plugins(self.handle, &state, self.pod, NodeList::of(&remaining));
         let by_extender = extenders.prioritize(self.pod, &remaining);
         // For a duplicated node the last entry wins, but every entry counts toward the highest total.
         let mut highest = i64::MIN;
@@ -180,12 +198,18 @@ impl PluginProbe<'_> {
     /// reports the same error if it reaches scoring.
     fn scores(&self, decision: &mut Decision, state: &CycleState, nodes: &[Arc<NodeInfo>]) -> bool {
         let mut state = state.clone();
-        let (status, _) = self.framework.run_pre_score_plugins(self.handle, &mut state, self.pod, nodes);
+        // As in a cycle, nodes of the snapshot are scored in batches, unless an extender replaced any of them.
+        let snapshot = self.handle.snapshot;
+        let position =
+            |node| snapshot.position_of(node).filter(|at| std::ptr::eq(&*snapshot.list()[*at], node));
+        let positions: Option<Vec<usize>> = nodes.iter().map(|node| position(node.as_ref())).collect();
+        let list = positions.as_ref().map_or(NodeList::of(nodes), |at| NodeList::at(snapshot.list(), at));
+        let (status, _) = self.framework.run_pre_score_plugins(self.handle, &mut state, self.pod, list);
         if !status.is_success() {
             return false;
         }
         decision.skipped_scores = names(&state.skip_score_plugins);
-        let Ok(outcome) = self.framework.run_score_plugins(self.handle, &state, self.pod, nodes) else {
+        let Ok(outcome) = self.framework.run_score_plugins(self.handle, &state, self.pod, list) else {
             return false;
         };
         for (i, node) in nodes.iter().enumerate() {

@@ -48,7 +48,7 @@ use schedscope_api::objects::Pod;
 use schedscope_api::{Duration, Object, Str, Time};
 use schedscope_scheduler::framework::testing::HandleFixture;
 use schedscope_scheduler::framework::{
-    ClusterEvent, CycleState, NodeInfo, NodeScore, Plugin, PodInfo, PreFilterResult, QueueingHint, Snapshot,
+    ClusterEvent, CycleState, NodeInfo, NodeList, Plugin, PodInfo, PreFilterResult, QueueingHint, Snapshot,
     Status,
 };
 
@@ -208,7 +208,7 @@ impl TestCluster {
     #[track_caller]
     pub fn raw_scores(&self, plugin: &dyn Plugin, pod: &PodBuilder) -> Table<i64> {
         let (scores, ..) = self.scored(plugin, pod);
-        Table(scores.into_iter().map(|score| (score.name.to_string(), score.score)).collect())
+        self.by_node(scores)
     }
 
     /// Returns the normalized score of each node.
@@ -217,19 +217,30 @@ impl TestCluster {
         let (mut scores, state, info) = self.scored(plugin, pod);
         let extension = point(plugin.as_score(), plugin, "Score");
         if let Some(extensions) = extension.score_extensions() {
-            let status = extensions.normalize_score(&self.fixture.handle(), &state, &info, &mut scores);
+            let status = extensions.normalize_score(
+                &self.fixture.handle(),
+                &state,
+                &info,
+                NodeList::of(&self.nodes),
+                &mut scores,
+            );
             if !status.is_success() {
                 panic!("{}: NormalizeScore: {}", plugin.name(), description(&status));
             }
         }
-        if let Some(NodeScore { name, score }) = scores.iter().find(|it| !(0..=100).contains(&it.score)) {
+        let scores = self.by_node(scores);
+        if let Some((name, score)) = scores.0.iter().find(|(_, score)| !(0..=100).contains(score)) {
             panic!("{}: node {name} has the score {score}, which is not from 0 to 100", plugin.name());
         }
-        Table(scores.into_iter().map(|score| (score.name.to_string(), score.score)).collect())
+        scores
+    }
+
+    fn by_node(&self, scores: Vec<i64>) -> Table<i64> {
+        Table(self.nodes.iter().map(|node| node.name().to_string()).zip(scores).collect())
     }
 
     #[track_caller]
-    fn scored(&self, plugin: &dyn Plugin, pod: &PodBuilder) -> (Vec<NodeScore>, CycleState, PodInfo) {
+    fn scored(&self, plugin: &dyn Plugin, pod: &PodBuilder) -> (Vec<i64>, CycleState, PodInfo) {
         let extension = point(plugin.as_score(), plugin, "Score");
         let (handle, info) = (self.fixture.handle(), PodInfo::new(pod.build()));
         let mut state = match plugin.as_pre_filter() {
@@ -237,13 +248,13 @@ impl TestCluster {
             Some(_) => self.pre_filter(plugin, pod).2,
         };
         if let Some(pre_score) = plugin.as_pre_score() {
-            let status = pre_score.pre_score(&handle, &mut state, &info, &self.nodes);
+            let status = pre_score.pre_score(&handle, &mut state, &info, NodeList::of(&self.nodes));
             if !status.is_success() && !status.is_skip() {
                 panic!("{}: PreScore: {}", plugin.name(), description(&status));
             }
         }
         let score = |node: &Arc<NodeInfo>| match extension.score(&handle, &state, &info, node) {
-            Ok(score) => NodeScore { name: node.name().clone(), score },
+            Ok(score) => score,
             Err(status) => panic!("{}: Score of {}: {}", plugin.name(), node.name(), description(&status)),
         };
         (self.nodes.iter().map(score).collect(), state, info)

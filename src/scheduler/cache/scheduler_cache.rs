@@ -5,7 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, OnceLock};
 
-use crate::framework::{NodeInfo, PodInfo, Snapshot};
+use crate::framework::{Evaluation, NodeInfo, PodInfo, Snapshot};
 use schedscope_api::objects::{Node, Pod};
 use schedscope_api::{Digest, Digestible, NamespacedName, SharedHashMap, Str, Uid};
 
@@ -271,7 +271,9 @@ impl Cache {
         }
         if has_new_node || snapshot.num_nodes() != self.tree.len() {
             let list = self.tree.list().into_iter().filter_map(|name| nodes.get(name));
-            *snapshot = Snapshot::new(list.map(|entry| Arc::clone(&entry.info)).collect());
+            snapshot.set_nodes(list.map(|entry| Arc::clone(&entry.info)).collect());
+        } else if snapshot.evaluation() == Evaluation::PerNode {
+            snapshot.set_nodes(snapshot.list().to_vec());
         }
         snapshot.set_generation(self.generation);
     }

@@ -40,6 +40,16 @@ impl AffinityTerm {
         &self.topology_key
     }
 
+    /// Returns the label selector.
+    pub const fn selector(&self) -> &Selector {
+        &self.selector
+    }
+
+    /// Returns the namespaces to which the term is restricted, or `None` if it has a namespace selector.
+    pub fn only_namespaces(&self) -> Option<&BTreeSet<Str>> {
+        self.namespace_selector.is_nothing().then_some(&self.namespaces)
+    }
+
     /// Returns whether the term matches a pod with `labels` in `namespace`, whose own labels are
     /// `namespace_labels`.
     pub fn matches(&self, namespace: &str, labels: &Labels, namespace_labels: &Labels) -> bool {
@@ -116,6 +126,13 @@ impl PodAffinityTerms {
             several => Some(format!("[{}]", several.join(", "))),
         };
         Some(terms)
+    }
+
+    /// Iterates over the terms of all four lists.
+    pub fn iter(&self) -> impl Iterator<Item = &AffinityTerm> {
+        let preferred = self.preferred_affinity.iter().chain(&self.preferred_anti_affinity);
+        let required = self.required_affinity.iter().chain(&self.required_anti_affinity);
+        required.chain(preferred.map(|weighted| &weighted.term))
     }
 
     /// Parses only the required affinity and anti-affinity terms of a pod (`GetAffinityTerms`).

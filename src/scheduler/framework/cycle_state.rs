@@ -45,6 +45,8 @@ pub struct CycleState {
     pub pod_group_cycle: Option<u64>,
     /// Whether PostFilter is skipped, for a dry run that only checks whether the pod fits.
     pub skip_all_post_filter_plugins: bool,
+    /// Whether the details that only a trace shows are omitted. Does not affect scheduling.
+    pub skip_evidence: bool,
     /// Whether plugin durations are measured (`recordPluginMetrics`). Does not affect scheduling.
     pub is_sample: bool,
     write_results: Vec<(&'static str, ApiWrite, WriteResult)>,

@@ -3,76 +3,80 @@
 //! Mirrors `framework.Diagnosis`, `NodeToStatus` and `FitError` of `pkg/scheduler/framework/types.go`.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Arc, OnceLock};
+use std::sync::{Arc, LazyLock};
 
-use rustc_hash::FxHashMap;
+use indexmap::IndexMap;
 
 use schedscope_api::Str;
 
-use super::node_info::NodeInfo;
+use super::index::NodeNames;
+use super::node_set::NodeSet;
+use super::rejections::Rejections;
+use super::snapshot::Snapshot;
 use super::status::{Code, Status};
 
 /// The status of each evaluated node. Nodes without an entry have the `absent` status.
 #[derive(Clone, Debug, Default)]
 pub struct NodeToStatus {
-    /// The entries in insertion order, which is the order in which the nodes were evaluated.
-    statuses: Vec<(Str, Status)>,
-    /// An index into `statuses`, built on first use because most cycles never look up a node.
-    positions: OnceLock<FxHashMap<Str, usize>>,
+    /// The statuses of the nodes of a snapshot, with their names.
+    by_position: Option<(Arc<NodeNames>, Rejections)>,
+    /// The statuses of the nodes that are not in that snapshot.
+    by_name: IndexMap<Str, Status>,
     absent: Status,
 }
 
 impl PartialEq for NodeToStatus {
     fn eq(&self, other: &Self) -> bool {
-        self.statuses == other.statuses && self.absent == other.absent
+        let entries = |statuses| Self::iter(statuses).collect::<BTreeMap<_, _>>();
+        entries(self) == entries(other) && self.absent == other.absent
     }
 }
 
 impl NodeToStatus {
     /// Creates an empty map. Nodes without an entry are UnschedulableAndUnresolvable, as upstream's default.
     pub fn new() -> Self {
-        Self { absent: Status::bare(Code::UnschedulableAndUnresolvable), ..Self::default() }
+        static UNRESOLVABLE: LazyLock<Status> =
+            LazyLock::new(|| Status::bare(Code::UnschedulableAndUnresolvable));
+        Self { absent: UNRESOLVABLE.clone(), ..Self::default() }
     }
 
     fn position(&self, node_name: &str) -> Option<usize> {
-        // Callers look up the pod's nominated node, which is empty for most pods.
-        if node_name.is_empty() || self.statuses.is_empty() {
-            return None;
-        }
-        let positions = self.positions.get_or_init(|| {
-            self.statuses.iter().enumerate().map(|(i, (name, _))| (name.clone(), i)).collect()
-        });
-        positions.get(node_name).copied()
+        self.by_position.as_ref()?.0.position(node_name)
     }
 
     /// Sets the status of a node.
     pub fn set(&mut self, node_name: Str, status: Status) {
-        let position = self.position(&node_name);
-        match position.and_then(|position| self.statuses.get_mut(position)) {
-            Some((_, old)) => *old = status,
-            None => {
-                if let Some(positions) = self.positions.get_mut() {
-                    positions.insert(node_name.clone(), self.statuses.len());
-                }
-                self.statuses.push((node_name, status));
-            }
-        }
+        let Some((position, (names, rejections))) = self.position(&node_name).zip(self.by_position.as_mut())
+        else {
+            self.by_name.insert(node_name, status);
+            return;
+        };
+        let mut one = Rejections::default();
+        one.add(position, status);
+        rejections.merge(one, names.len());
     }
 
-    /// Sets the statuses of distinct nodes. Faster than repeated `set` calls if the map is empty.
-    pub fn set_each(&mut self, statuses: impl Iterator<Item = (Str, Status)>) {
-        if self.statuses.is_empty() {
-            self.positions = OnceLock::new();
-            self.statuses.extend(statuses);
-        } else {
-            statuses.for_each(|(node_name, status)| self.set(node_name, status));
+    /// Sets the statuses of nodes of the snapshot, which must have the same list of nodes in every call.
+    pub fn set_all(&mut self, snapshot: &Snapshot, rejections: Rejections) {
+        if rejections.is_empty() {
+            return;
         }
+        let (_, known) =
+            self.by_position.get_or_insert_with(|| (Arc::clone(snapshot.names()), Rejections::default()));
+        self.by_name.retain(|name, status| {
+            let position = snapshot.position(name);
+            position.inspect(|position| known.add(*position, status.clone())).is_none()
+        });
+        known.merge(rejections, snapshot.num_nodes());
     }
 
     /// Returns the status of a node.
     pub fn get(&self, node_name: &str) -> &Status {
-        let entry = self.position(node_name).and_then(|position| self.statuses.get(position));
-        entry.map_or(&self.absent, |(_, status)| status)
+        let status = match self.position(node_name).zip(self.by_position.as_ref()) {
+            Some((position, (_, rejections))) => rejections.get(position),
+            None => self.by_name.get(node_name),
+        };
+        status.unwrap_or(&self.absent)
     }
 
     /// Returns the status of all nodes without an entry.
@@ -87,31 +91,47 @@ impl NodeToStatus {
 
     /// Returns the number of nodes with an entry.
     pub fn len(&self) -> usize {
-        self.statuses.len()
+        self.by_position.as_ref().map_or(0, |(_, rejections)| rejections.len()) + self.by_name.len()
     }
 
     /// Returns whether no node has an entry.
     pub fn is_empty(&self) -> bool {
-        self.statuses.is_empty()
+        self.len() == 0
     }
 
-    /// Iterates over the entries in insertion order.
+    /// Iterates over the entries in unspecified order.
     pub fn iter(&self) -> impl Iterator<Item = (&Str, &Status)> {
-        self.statuses.iter().map(|(node_name, status)| (node_name, status))
+        let by_position = self.by_position.iter().flat_map(|(names, rejections)| {
+            rejections.iter().filter_map(|(position, status)| Some((names.name(position)?, status)))
+        });
+        by_position.chain(&self.by_name)
     }
 
-    /// Iterates over runs of consecutive nodes with the same status, yielding the status and the run length.
-    pub fn runs(&self) -> impl Iterator<Item = (&Status, usize)> {
-        let runs = self.statuses.chunk_by(|(_, a), (_, b)| a.is_same_as(b));
-        runs.filter_map(|run| run.first().map(|(_, status)| (status, run.len())))
+    /// Iterates over the statuses with their number of nodes. Equal statuses can appear more than once.
+    pub fn counts(&self) -> impl Iterator<Item = (&Status, usize)> {
+        let by_position = self.by_position.iter().flat_map(|(_, rejections)| rejections.counts());
+        by_position.chain(self.by_name.values().map(|status| (status, 1)))
     }
 
-    /// Returns those of `nodes` whose status has this code, in their original order (`NodesForStatusCode`).
-    pub fn nodes_for_status_code(&self, nodes: &[Arc<NodeInfo>], code: Code) -> Vec<Arc<NodeInfo>> {
-        if self.absent.code() != code && self.runs().all(|(status, _)| status.code() != code) {
-            return Vec::new();
+    /// Returns the nodes of the snapshot whose status has this code (`NodesForStatusCode`).
+    pub fn nodes_for_status_code(&self, snapshot: &Snapshot, code: Code) -> NodeSet {
+        let mut all = NodeSet::all(snapshot.num_nodes());
+        let same_nodes = self.by_position.as_ref().filter(|(names, _)| Arc::ptr_eq(names, snapshot.names()));
+        match same_nodes {
+            Some((names, rejections)) if self.absent.code() == code => {
+                all.subtract(&rejections.nodes_where(names.len(), |status| status.code() != code));
+                all
+            }
+            Some((names, rejections)) => rejections.nodes_where(names.len(), |status| status.code() == code),
+            None if self.is_empty() => {
+                if self.absent.code() == code {
+                    all
+                } else {
+                    NodeSet::empty(snapshot.num_nodes())
+                }
+            }
+            None => all.select(|position| self.get(snapshot.list()[position].name()).code() == code),
         }
-        nodes.iter().filter(|node| self.get(node.name()).code() == code).cloned().collect()
     }
 }
 
@@ -136,7 +156,6 @@ impl Diagnosis {
         if status.plugin().is_empty() || !status.is_rejected() {
             return;
         }
-        // This runs for every rejected node, and the plugin is nearly always in the set already.
         if !self.unschedulable_plugins.contains(status.plugin()) {
             self.unschedulable_plugins.insert(Str::from(status.plugin()));
         }
@@ -177,7 +196,7 @@ impl FitError {
     /// Returns `count reason` for each distinct reason, sorted as strings.
     fn sorted_reasons(&self) -> Vec<String> {
         let mut counts: BTreeMap<&str, usize> = BTreeMap::new();
-        for (status, n_nodes) in self.diagnosis.node_to_status.runs() {
+        for (status, n_nodes) in self.diagnosis.node_to_status.counts() {
             for reason in status.reasons() {
                 *counts.entry(reason).or_default() += n_nodes;
             }

@@ -25,6 +25,9 @@ use super::snapshot::Snapshot;
 pub trait PodNominator {
     /// Returns the pods that are nominated to a node, in order of nomination.
     fn nominated_pods_for_node(&self, node_name: &str) -> &[Arc<PodInfo>];
+
+    /// Iterates over all nominated pods, each with the name of its node.
+    fn nominated_pods(&self) -> Box<dyn Iterator<Item = (&Str, &Arc<PodInfo>)> + '_>;
 }
 
 /// A nominator without any nominated pods.
@@ -34,6 +37,10 @@ pub struct NoNominations;
 impl PodNominator for NoNominations {
     fn nominated_pods_for_node(&self, _node_name: &str) -> &[Arc<PodInfo>] {
         &[]
+    }
+
+    fn nominated_pods(&self) -> Box<dyn Iterator<Item = (&Str, &Arc<PodInfo>)> + '_> {
+        Box::new(std::iter::empty())
     }
 }
 

@@ -4,7 +4,9 @@ use std::hash::BuildHasher;
 
 use rustc_hash::FxBuildHasher;
 
+use schedscope_api::Selector;
 use schedscope_api::objects::LabelSelector;
+use schedscope_api::selector::Operator;
 
 /// A Bloom filter of labels. It rules out most pods that a selector does not match without reading their
 /// labels.
@@ -27,6 +29,14 @@ impl LabelBits {
             _ => None,
         });
         Self(Self::of(&selector.match_labels).0 | Self::of(exact).0)
+    }
+
+    /// Like [`Self::needed_by`], for a parsed selector.
+    pub fn needed_by_parsed(selector: &Selector) -> Self {
+        Self::of(selector.requirements().iter().filter_map(|requirement| match requirement.values() {
+            [value] if requirement.operator() == Operator::In => Some((requirement.key(), value)),
+            _ => None,
+        }))
     }
 
     /// Returns `false` if one of the `needed` labels is definitely missing.

@@ -5,7 +5,6 @@
 //! or without one. The measurements follow `pkg/scheduler/metrics`.
 
 use std::fmt;
-use std::num::NonZeroU64;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
@@ -33,8 +32,9 @@ pub struct Stamp(pub u64);
 pub enum Measurement<'a> {
     /// All plugins of an extension point have run.
     Point { profile: &'a str, point: &'static str, code: Code, since: Stamp },
-    /// A plugin has run `n_calls` times in a sampled cycle. Each call counts with the mean duration.
-    Plugin { plugin: &'static str, point: &'static str, code: Code, since: Stamp, n_calls: NonZeroU64 },
+    /// A plugin has run in a sampled cycle. `calls` has the number of calls with each result, and each call counts
+    /// with the mean duration.
+    Plugin { plugin: &'static str, point: &'static str, since: Stamp, calls: &'a [(Code, usize)] },
     /// A plugin was evaluated `n` times.
     Evaluated { profile: &'a str, plugin: &'static str, point: &'static str, n: u64 },
     /// The scheduling algorithm has selected a node.
@@ -158,20 +158,19 @@ impl Metering {
 
     /// Records the duration of a plugin call that started at `since`.
     pub fn plugin(&self, plugin: &'static str, point: &'static str, code: Code, since: Option<Stamp>) {
-        self.plugin_calls(plugin, point, code, since, 1);
+        self.plugin_calls(plugin, point, since, &[(code, 1)]);
     }
 
-    /// Records `n_calls` calls of a plugin that together started at `since`, each with their mean duration.
+    /// Records calls of a plugin that together started at `since`, given their number for each result.
     pub fn plugin_calls(
         &self,
         plugin: &'static str,
         point: &'static str,
-        code: Code,
         since: Option<Stamp>,
-        n_calls: usize,
+        calls: &[(Code, usize)],
     ) {
-        if let (Some(since), Some(n_calls)) = (since, NonZeroU64::new(n_calls as u64)) {
-            self.take(Measurement::Plugin { plugin, point, code, since, n_calls });
+        if let Some(since) = since {
+            self.take(Measurement::Plugin { plugin, point, since, calls });
         }
     }
 

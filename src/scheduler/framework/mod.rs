@@ -13,18 +13,24 @@ pub mod extender;
 mod external_call;
 #[cfg(test)]
 pub(crate) mod fake_plugin;
+mod filter_batch;
 mod handle;
+pub mod index;
 mod label_bits;
 pub mod meter;
 mod node_info;
+mod node_list;
+mod node_set;
 mod plugin;
 mod plugin_error;
 pub mod plugin_state;
+mod pod_class_key;
 pub mod pod_group;
-mod pod_index;
+
 mod pod_info;
 pub mod pod_resources;
 pub mod preemption;
+mod rejections;
 pub mod resource;
 pub mod runtime;
 mod scheduling_properties;
@@ -42,21 +48,26 @@ pub use events::{
 };
 pub use explain::{About, ExplainContext, ExplainPlugin, PluginExplanation};
 pub use external_call::{CallResult, CallResults, ExternalCall};
+pub use filter_batch::FilterBatch;
 pub use handle::{Handle, HandleRequest, NoNominations, PodNominator, TieBreak};
 pub use label_bits::LabelBits;
 pub use node_info::{HostPort, HostPortInfo, ImageStateSummary, NodeInfo, host_ports};
+pub use node_list::NodeList;
+pub use node_set::NodeSet;
 pub use plugin::{
-    BindAction, BindPlugin, EnqueueExtensions, FilterPlugin, MAX_NODE_SCORE, MIN_NODE_SCORE, NodeScore,
-    NominatingInfo, PermitPlugin, PlacementGeneratePlugin, PlacementScoreExtensions, PlacementScorePlugin,
-    Plugin, PostBindPlugin, PostFilterPlugin, PostFilterResult, PreBindPlugin, PreBindPreFlightResult,
+    BindAction, BindPlugin, EnqueueExtensions, FilterPlugin, MAX_NODE_SCORE, MIN_NODE_SCORE, NominatingInfo,
+    PermitPlugin, PlacementGeneratePlugin, PlacementScoreExtensions, PlacementScorePlugin, Plugin,
+    PodDependence, PostBindPlugin, PostFilterPlugin, PostFilterResult, PreBindPlugin, PreBindPreFlightResult,
     PreBindProgress, PreEnqueuePlugin, PreFilterExtensions, PreFilterPlugin, PreFilterResult, PreScorePlugin,
-    QueueSortPlugin, ReservePlugin, ScoreExtensions, ScorePlugin, SignFragment, SignPlugin,
+    QueueSortPlugin, ReservePlugin, ScoreExtensions, ScorePlugin, SignFragment, SignPlugin, score_each,
 };
 pub use plugin_error::PluginError;
 pub use plugin_state::{ObjectChange, PluginState, PluginStates, QueueUpdate};
-pub use pod_index::{PodClass, PodIndex};
+pub(crate) use pod_class_key::PodClassInterner;
+pub use pod_class_key::PodClassKey;
 pub use pod_info::{PodInfo, QueuedPodInfo};
 pub use pod_resources::{PodResources, RequestOptions};
+pub use rejections::Rejections;
 pub use resource::Resource;
 pub use runtime::Framework;
 pub use scheduling_properties::{node_scheduling_properties_change, pod_scheduling_properties_change};
@@ -64,11 +75,12 @@ pub use snapshot::Snapshot;
 pub use status::{Code, Status};
 
 /// How Filter and Score are called. Does not affect any decision.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Default)]
 pub enum Evaluation {
-    /// Each plugin is called once for many nodes.
+    /// Once for many nodes, with incrementally maintained indexes.
     #[default]
     Batch,
-    /// Each plugin is called once for each node. This is the reference for the batch calls.
+    /// Once for each node, on a snapshot that is rebuilt after every change and searched in full. This is the slow
+    /// reference against which `Batch` is tested.
     PerNode,
 }

@@ -18,19 +18,48 @@ use super::resource::Resource;
 pub struct NodeInfo {
     name: Str,
     node: Option<Arc<Node>>,
-    pods: Vec<Arc<PodInfo>>,
-    /// The label bits of `pods`, stored contiguously because the pods are scattered across the heap.
-    label_bits: Vec<LabelBits>,
-    n_pods_with_affinity: usize,
-    used_ports: HostPortInfo,
+    /// Reference-counted, so that a dry run that changes only the totals does not copy the list.
+    pods: Arc<Pods>,
+    num_pods: i64,
     requested: Resource,
     non_zero_requested: Resource,
     allocatable: Resource,
     /// Reference-counted, because dry runs clone nodes frequently.
     image_states: Arc<BTreeMap<Str, ImageStateSummary>>,
-    /// Number of pod volumes that refer to each claim (`PVCRefCounts`). `None` if there are none, as on most
-    /// nodes.
-    claims: Option<Arc<BTreeMap<NamespacedName, u32>>>,
+}
+
+/// The pods of a node, and what is derived from them except for the totals.
+#[derive(Clone, Debug, PartialEq, Default)]
+struct Pods {
+    list: Vec<Arc<PodInfo>>,
+    /// The label bits of `list`, stored contiguously because the pods are scattered across the heap.
+    label_bits: Vec<LabelBits>,
+    n_with_affinity: i32,
+    n_with_required_anti_affinity: i32,
+    used_ports: HostPortInfo,
+    /// Number of pod volumes that refer to each claim (`PVCRefCounts`).
+    claims: BTreeMap<NamespacedName, i32>,
+}
+
+impl Pods {
+    /// Updates the derived data for a pod that is added (`change` is 1) or removed (-1).
+    fn account(&mut self, pod_info: &PodInfo, change: i32) {
+        if let Some(terms) = &pod_info.affinity {
+            self.n_with_affinity += change;
+            self.n_with_required_anti_affinity +=
+                change * i32::from(!terms.required_anti_affinity.is_empty());
+        }
+        for claim in &pod_info.claims {
+            let count = self.claims.entry(claim.clone()).or_default();
+            *count += change;
+            if *count <= 0 {
+                self.claims.remove(claim);
+            }
+        }
+        for port in host_ports(&pod_info.pod) {
+            if change > 0 { self.used_ports.add(&port) } else { self.used_ports.remove(&port) }
+        }
+    }
 }
 
 /// A summary of an image on a node.
@@ -68,27 +97,37 @@ impl NodeInfo {
     /// Returns the pods on the node, including assumed ones, in insertion order. A removal moves the last pod
     /// into the gap.
     pub fn pods(&self) -> &[Arc<PodInfo>] {
-        &self.pods
+        &self.pods.list
+    }
+
+    /// Returns the number of pods, as one of the totals that [`PodDependence::Totals`](super::PodDependence) names.
+    pub const fn num_pods(&self) -> i64 {
+        self.num_pods
     }
 
     /// Returns whether any pod has pod affinity or anti-affinity terms (`PodsWithAffinity` is not empty).
     pub fn has_pods_with_affinity(&self) -> bool {
-        self.n_pods_with_affinity > 0
+        self.pods.n_with_affinity > 0
+    }
+
+    /// Returns whether any pod has required anti-affinity terms (`PodsWithRequiredAntiAffinity` is not empty).
+    pub fn has_pods_with_required_anti_affinity(&self) -> bool {
+        self.pods.n_with_required_anti_affinity > 0
     }
 
     /// Iterates, in order, over the pods that have these labels and a few false positives, without reading
     /// the other pods.
     pub fn pods_that_may_have(&self, labels: LabelBits) -> impl Iterator<Item = &Arc<PodInfo>> {
-        self.pods
+        self.pods()
             .iter()
-            .zip(&self.label_bits)
+            .zip(&self.pods.label_bits)
             .filter(move |(_, bits)| bits.may_have(labels))
             .map(|(pod, _)| pod)
     }
 
     /// Returns the host ports in use.
     pub fn used_ports(&self) -> &HostPortInfo {
-        &self.used_ports
+        &self.pods.used_ports
     }
 
     /// Returns the sum of all requests.
@@ -113,7 +152,7 @@ impl NodeInfo {
 
     /// Iterates, in sorted order, over the claims that the pods' volumes refer to by name.
     pub fn claims(&self) -> impl Iterator<Item = &NamespacedName> {
-        self.claims.iter().flat_map(|claims| claims.keys())
+        self.pods.claims.keys()
     }
 
     /// Replaces the images.
@@ -137,64 +176,43 @@ impl NodeInfo {
 
     /// Adds a pod.
     pub fn add_pod(&mut self, pod_info: Arc<PodInfo>) {
-        self.account(&pod_info, true);
-        self.label_bits.push(pod_info.label_bits);
-        self.pods.push(pod_info);
+        self.add_to_totals(&pod_info);
+        let pods = Arc::make_mut(&mut self.pods);
+        pods.account(&pod_info, 1);
+        pods.label_bits.push(pod_info.label_bits);
+        pods.list.push(pod_info);
     }
 
     /// Removes a pod by UID and returns it, or `None` if it is not on the node.
     pub fn remove_pod(&mut self, pod: &Pod) -> Option<Arc<PodInfo>> {
-        let index = self.pods.iter().position(|info| info.uid() == pod.uid())?;
+        // The same object is found without reading the other pods.
+        let same = self.pods().iter().position(|info| std::ptr::eq(Arc::as_ptr(&info.pod), pod));
+        let index = same.or_else(|| self.pods().iter().position(|info| info.uid() == pod.uid()))?;
+        let pods = Arc::make_mut(&mut self.pods);
         // Upstream fills the gap with the last pod; the order of pods is visible in the order of victims.
-        let pod_info = self.pods.swap_remove(index);
-        self.label_bits.swap_remove(index);
-        self.account(&pod_info, false);
+        let pod_info = pods.list.swap_remove(index);
+        pods.label_bits.swap_remove(index);
+        pods.account(&pod_info, -1);
+        self.subtract_from_totals(&pod_info);
         Some(pod_info)
     }
 
-    fn account(&mut self, pod_info: &PodInfo, add: bool) {
-        let resources = &pod_info.resources;
-        let non_zero = Resource {
-            milli_cpu: resources.non_zero_milli_cpu,
-            memory: resources.non_zero_memory,
-            ..Resource::default()
-        };
-        if add {
-            self.requested.add(&resources.requests);
-            self.non_zero_requested.add(&non_zero);
-            self.n_pods_with_affinity += usize::from(pod_info.affinity.is_some());
-        } else {
-            self.requested.sub(&resources.requests);
-            self.non_zero_requested.sub(&non_zero);
-            self.n_pods_with_affinity -= usize::from(pod_info.affinity.is_some());
-        }
-        if !pod_info.claims.is_empty() {
-            self.count_claims(&pod_info.claims, add);
-        }
-        for port in host_ports(&pod_info.pod) {
-            if add {
-                self.used_ports.add(&port);
-            } else {
-                self.used_ports.remove(&port);
-            }
-        }
+    /// Counts a pod and its requests in the totals, without adding it to the list.
+    pub(super) fn add_to_totals(&mut self, pod_info: &PodInfo) {
+        let (resources, non_zero) = (&pod_info.resources, &mut self.non_zero_requested);
+        self.num_pods += 1;
+        self.requested.add(&resources.requests);
+        non_zero.milli_cpu = non_zero.milli_cpu.saturating_add(resources.non_zero_milli_cpu);
+        non_zero.memory = non_zero.memory.saturating_add(resources.non_zero_memory);
     }
 
-    fn count_claims(&mut self, claims: &[NamespacedName], add: bool) {
-        let counts = Arc::make_mut(self.claims.get_or_insert_default());
-        for claim in claims {
-            if add {
-                *counts.entry(claim.clone()).or_default() += 1;
-            } else if let Some(count) = counts.get_mut(claim) {
-                *count -= 1;
-                if *count == 0 {
-                    counts.remove(claim);
-                }
-            }
-        }
-        if counts.is_empty() {
-            self.claims = None;
-        }
+    /// Reverses [`Self::add_to_totals`].
+    pub(super) fn subtract_from_totals(&mut self, pod_info: &PodInfo) {
+        let (resources, non_zero) = (&pod_info.resources, &mut self.non_zero_requested);
+        self.num_pods -= 1;
+        self.requested.sub(&resources.requests);
+        non_zero.milli_cpu = non_zero.milli_cpu.saturating_sub(resources.non_zero_milli_cpu);
+        non_zero.memory = non_zero.memory.saturating_sub(resources.non_zero_memory);
     }
 }
 

@@ -39,8 +39,10 @@ use super::cycle_state::CycleState;
 use super::diagnosis::NodeToStatus;
 use super::events::ClusterEventWithHint;
 use super::explain::ExplainPlugin;
+use super::filter_batch::FilterBatch;
 use super::handle::Handle;
 use super::node_info::NodeInfo;
+use super::node_list::NodeList;
 use super::plugin_state::PluginStates;
 use super::pod_group::{Placement, PlacementScore, PodGroupAssignments, PodGroupInfo};
 use super::pod_info::{PodInfo, QueuedPodInfo};
@@ -167,10 +169,40 @@ pub trait PreFilterExtensions {
     ) -> Status;
 }
 
-/// Decides whether a pod can run on a node.
+/// What a Filter plugin reads of the pods on a node, directly or through its [`PreFilterExtensions`]. A dry run for
+/// preemption or nominated pods uses it to skip work. Declaring less than the plugin reads gives wrong results.
+pub enum PodDependence<'a> {
+    /// Nothing: the status is the same whichever pods are on the node.
+    None,
+    /// Only [`NodeInfo::requested`], [`NodeInfo::non_zero_requested`] and [`NodeInfo::num_pods`].
+    Totals,
+    /// Only the pods for which the function returns `true`.
+    Matching(Box<dyn Fn(&PodInfo) -> bool + 'a>),
+    /// Anything.
+    All,
+}
+
+/// Decides whether a pod can run on a node. Only [`FilterPlugin::filter`] is required. The scheduler may call it for
+/// nodes whose result it then discards.
 pub trait FilterPlugin: Plugin {
     /// Returns Success, Unschedulable, UnschedulableAndUnresolvable or Error.
     fn filter(&self, handle: &Handle<'_>, state: &CycleState, pod: &PodInfo, node: &NodeInfo) -> Status;
+
+    /// Filters many nodes of the snapshot, with the same results as [`Self::filter`]. Override it only for speed.
+    fn filter_nodes(
+        &self,
+        handle: &Handle<'_>,
+        state: &CycleState,
+        pod: &PodInfo,
+        batch: &mut FilterBatch<'_>,
+    ) {
+        batch.filter_each(|node| self.filter(handle, state, pod, node));
+    }
+
+    /// Returns what [`Self::filter`] reads of the pods on a node in this cycle. Override it only for speed.
+    fn pod_dependence<'a>(&self, _state: &'a CycleState, _pod: &'a PodInfo) -> PodDependence<'a> {
+        PodDependence::All
+    }
 
     /// Stores in `state` the data needed to explain the Filter results for these nodes, unless it is already
     /// there or can be derived from the pod and the nodes. Called after Filter, before anything changes.
@@ -244,17 +276,8 @@ pub trait PreScorePlugin: Plugin {
         handle: &Handle<'_>,
         state: &mut CycleState,
         pod: &PodInfo,
-        nodes: &[Arc<NodeInfo>],
+        nodes: NodeList<'_>,
     ) -> Status;
-}
-
-/// A node's score.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct NodeScore {
-    /// The node.
-    pub name: Str,
-    /// The score: any value before normalization, 0 to 100 after it.
-    pub score: i64,
 }
 
 /// Ranks the feasible nodes.
@@ -268,21 +291,48 @@ pub trait ScorePlugin: Plugin {
         node: &NodeInfo,
     ) -> Result<i64, Status>;
 
+    /// Returns the raw scores of the nodes at `positions` in the snapshot, with the same results as [`Self::score`].
+    /// Override it only for speed.
+    fn score_nodes(
+        &self,
+        handle: &Handle<'_>,
+        state: &CycleState,
+        pod: &PodInfo,
+        positions: &[usize],
+    ) -> Result<Vec<i64>, Status> {
+        score_each(self, handle, state, pod, NodeList::at(handle.snapshot.list(), positions))
+    }
+
     /// Returns the score normalization, or `None` if raw scores are already in the range 0 to 100.
     fn score_extensions(&self) -> Option<&dyn ScoreExtensions> {
         None
     }
 }
 
+/// Calls [`ScorePlugin::score`] for each node.
+///
+/// # Errors
+/// Returns the first error of the plugin.
+pub fn score_each(
+    plugin: &(impl ScorePlugin + ?Sized),
+    handle: &Handle<'_>,
+    state: &CycleState,
+    pod: &PodInfo,
+    nodes: NodeList<'_>,
+) -> Result<Vec<i64>, Status> {
+    nodes.iter().map(|node| plugin.score(handle, state, pod, node)).collect()
+}
+
 /// Normalizes the raw scores of all nodes to the range 0 to 100.
 pub trait ScoreExtensions {
-    /// Normalizes the scores in place.
+    /// Normalizes the scores in place. They are in the order of `nodes`.
     fn normalize_score(
         &self,
         handle: &Handle<'_>,
         state: &CycleState,
         pod: &PodInfo,
-        scores: &mut [NodeScore],
+        nodes: NodeList<'_>,
+        scores: &mut [i64],
     ) -> Status;
 }
 

@@ -11,7 +11,8 @@ use schedscope_api::{NamespacedName, Str, Time, Uid};
 use super::affinity_terms::PodAffinityTerms;
 use super::events::ClusterEvent;
 use super::label_bits::LabelBits;
-use super::pod_resources::{PodResources, RequestOptions};
+use super::pod_class_key::PodClassKey;
+use super::pod_resources::{PodResources, RequestOptions, has_plain_requests};
 
 /// A pod and its precomputed values.
 #[derive(Clone, Debug, PartialEq)]
@@ -26,6 +27,12 @@ pub struct PodInfo {
     pub claims: Vec<NamespacedName>,
     /// A Bloom filter of the pod's labels.
     pub label_bits: LabelBits,
+    /// What the pod has in common with its replicas.
+    pub class: Arc<PodClassKey>,
+    /// [`Pod::priority`]. This and the following fields save reading the pod when many are compared.
+    pub priority: i32,
+    /// `status.startTime`.
+    pub start_time: Option<Time>,
 }
 
 impl PodInfo {
@@ -36,11 +43,33 @@ impl PodInfo {
 
     /// Precomputes a pod's values with the given request options.
     pub fn with_options(pod: Arc<Pod>, options: RequestOptions) -> Self {
-        let resources = PodResources::with_options(&pod, options);
-        let affinity = PodAffinityTerms::of(&pod).map(Arc::new);
+        let class = Arc::new(PodClassKey::new(&pod));
+        Self::with_class(pod, options, class)
+    }
+
+    /// Like [`Self::with_options`], given the pod's class.
+    pub(crate) fn with_class(pod: Arc<Pod>, options: RequestOptions, class: Arc<PodClassKey>) -> Self {
         let namespace = &pod.metadata.namespace;
-        let claims = pod.claim_names().map(|name| NamespacedName::new(namespace.clone(), name)).collect();
-        Self { resources, affinity, claims, label_bits: LabelBits::of(&pod.metadata.labels), pod }
+        Self {
+            resources: PodResources::with_options(&pod, options),
+            affinity: class.affinity().cloned(),
+            claims: pod.claim_names().map(|name| NamespacedName::new(namespace.clone(), name)).collect(),
+            label_bits: class.label_bits(),
+            class,
+            priority: pod.priority(),
+            start_time: pod.status.start_time,
+            pod,
+        }
+    }
+
+    /// Returns [`Self::resources`] if they are the same under all [`RequestOptions`], as for nearly every pending pod.
+    pub fn plain_resources(&self) -> Option<&PodResources> {
+        has_plain_requests(&self.pod).then_some(&self.resources)
+    }
+
+    /// Returns whether this pod, if it is nominated to a node, counts there when `other` is filtered.
+    pub fn takes_precedence_over(&self, other: &Self) -> bool {
+        self.priority >= other.priority && self.uid() != other.uid()
     }
 
     /// Returns `metadata.uid`.

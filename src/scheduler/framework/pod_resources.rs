@@ -100,6 +100,16 @@ pub fn pod_requests(pod: &Pod, options: RequestOptions, defaults: Option<&Resour
     RequestSources::new(pod, options).totals(defaults)
 }
 
+/// Returns whether the pod's requests are the same under all [`RequestOptions`], because only the containers' specs
+/// and the overhead contribute to them.
+pub fn has_plain_requests(pod: &Pod) -> bool {
+    let status = &pod.status;
+    let mut containers = status.init_container_statuses.iter().chain(&status.container_statuses);
+    pod.spec.resources.is_none()
+        && status.node_allocatable_resource_claim_statuses.is_empty()
+        && containers.all(|container| container.resources.is_none())
+}
+
 /// Returns whether an init container keeps running alongside the regular containers (KEP-753).
 pub fn is_sidecar(init_container: &Container) -> bool {
     init_container.restart_policy.as_deref() == Some("Always")
@@ -274,8 +284,8 @@ mod tests {
 
     fn pod(containers: Vec<Container>, init_containers: Vec<Container>) -> Pod {
         let mut pod = Pod::default();
-        pod.spec.containers = containers;
-        pod.spec.init_containers = init_containers;
+        *pod.spec.containers = containers;
+        *pod.spec.init_containers = init_containers;
         pod
     }
 
@@ -329,7 +339,7 @@ mod tests {
     #[test]
     fn overhead_is_added_at_the_end() {
         let mut pod = pod(vec![container("c", &[("cpu", "1")])], vec![container("i", &[("cpu", "2")])]);
-        pod.spec.overhead = list(&[("cpu", "250m"), ("memory", "64Mi")]);
+        *pod.spec.overhead = list(&[("cpu", "250m"), ("memory", "64Mi")]);
         let requests = PodResources::of(&pod).requests;
         assert_eq!((requests.milli_cpu, requests.memory), (2250, 64 << 20));
     }
@@ -354,7 +364,7 @@ mod tests {
     #[test]
     fn pod_level_requests_replace_the_container_sum() {
         let mut pod = pod(vec![container("c", &[("cpu", "1"), ("example.com/gpu", "1")])], vec![]);
-        pod.spec.resources = Some(requirements(&[("cpu", "3"), ("example.com/gpu", "9")]));
+        *pod.spec.resources = Some(requirements(&[("cpu", "3"), ("example.com/gpu", "9")]));
         let resources = PodResources::of(&pod);
         assert_eq!(resources.requests.milli_cpu, 3000);
         // Only cpu, memory and huge pages can be requested for the pod as a whole.
@@ -369,13 +379,13 @@ mod tests {
     #[test]
     fn resize_counts_the_maximum_of_spec_allocated_and_actual() {
         let mut pod = pod(vec![container("c", &[("cpu", "1"), ("memory", "1Gi")])], vec![]);
-        pod.status.container_statuses =
+        *pod.status.container_statuses =
             vec![status("c", &[("cpu", "2"), ("memory", "1Gi")], &[("cpu", "3"), ("memory", "512Mi")])];
         let cpu = |pod: &Pod, options| PodResources::with_options(pod, options).requests.milli_cpu;
         assert_eq!(cpu(&pod, RequestOptions::default()), 3000);
         assert_eq!(cpu(&pod, RequestOptions::default().spec_only()), 1000);
 
-        pod.spec.containers = vec![container("c", &[("cpu", "8")])];
+        *pod.spec.containers = vec![container("c", &[("cpu", "8")])];
         assert_eq!(cpu(&pod, RequestOptions::default()), 8000);
         pod.status.conditions = vec![PodCondition {
             type_: "PodResizePending".into(),
@@ -389,16 +399,16 @@ mod tests {
     #[test]
     fn an_init_container_is_never_resized_but_a_sidecar_is() {
         let mut pod = pod(vec![container("c", &[])], vec![container("i", &[("cpu", "1")])]);
-        pod.status.init_container_statuses = vec![status("i", &[], &[("cpu", "4")])];
+        *pod.status.init_container_statuses = vec![status("i", &[], &[("cpu", "4")])];
         assert_eq!(PodResources::of(&pod).requests.milli_cpu, 1000);
-        pod.spec.init_containers = vec![sidecar("i", &[("cpu", "1")])];
+        *pod.spec.init_containers = vec![sidecar("i", &[("cpu", "1")])];
         assert_eq!(PodResources::of(&pod).requests.milli_cpu, 4000);
     }
 
     #[test]
     fn pod_level_resize_requires_its_feature_gate() {
         let mut pod = pod(vec![container("c", &[])], vec![]);
-        pod.spec.resources = Some(requirements(&[("cpu", "1"), ("memory", "1Gi")]));
+        *pod.spec.resources = Some(requirements(&[("cpu", "1"), ("memory", "1Gi")]));
         pod.status.resources = Some(requirements(&[("cpu", "2")]));
         pod.status.allocated_resources = list(&[("cpu", "1")]);
         let cpu = |options| PodResources::with_options(&pod, options).requests.milli_cpu;
@@ -417,7 +427,7 @@ mod tests {
             (memory, ("cpu", "30"), "Deferred", 2_000),
         ] {
             let mut pod = pod(vec![container("c", &[("cpu", "2")])], vec![]);
-            pod.spec.resources = Some(requirements(&[desired]));
+            *pod.spec.resources = Some(requirements(&[desired]));
             pod.status.resources = Some(requirements(&[actual]));
             pod.status.conditions = vec![PodCondition {
                 type_: "PodResizePending".into(),

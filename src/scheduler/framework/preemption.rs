@@ -18,7 +18,7 @@ pub struct Victims {
     /// Number of victims that violate a PodDisruptionBudget.
     pub num_pdb_violations: i64,
     /// Every lower-priority pod on the node, in the order in which it was considered for reprieve. Used only
-    /// for explanations. Empty if an extender chose the victims.
+    /// for explanations. Empty if an extender chose the victims or the cycle is not traced.
     pub tried: Vec<Reprieve>,
 }
 
@@ -86,8 +86,8 @@ pub struct PreemptionEvidence {
     pub selected: Option<Str>,
     /// The deciding criterion.
     pub criterion: Option<Criterion>,
-    /// Nodes that were evaluated and are not candidates, with the reason.
-    pub rejected: Vec<(Str, String)>,
+    /// Nodes that were evaluated and are not candidates, with the reason. Empty if the cycle is not traced.
+    pub rejected: Vec<(Str, Str)>,
 }
 
 /// The preemptions in progress (`Executor.preempting` and `lastVictimsPendingPreemption`).

@@ -3,96 +3,48 @@
 //! Plain shared data: the cache updates it between cycles, and plugins read it. Mirrors
 //! `pkg/scheduler/backend/cache/snapshot.go`.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
-use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+use std::sync::{Arc, OnceLock};
 
-use rustc_hash::FxHashMap;
+use schedscope_api::objects::Taint;
+use schedscope_api::{NamespacedName, SharedHashMap};
 
-use schedscope_api::objects::Node;
-use schedscope_api::{NamespacedName, Str};
-
-use super::affinity_terms::PodAffinityTerms;
+use super::Evaluation;
+use super::index::{Columns, ImageIndex, LabelIndex, NodeGroups, NodeLabels, NodeNames, PodIndex};
 use super::node_info::NodeInfo;
-use super::pod_index::PodIndex;
+use super::node_set::NodeSet;
 use super::topology::Domains;
 
-/// A point-in-time view of the nodes. Cloning copies one `Arc` per node.
-#[derive(Clone, Debug, Default)]
+/// A point-in-time view of the nodes, with the [indexes](super::index) over them. A clone shares all of it.
+#[derive(Clone, Default)]
 pub struct Snapshot {
-    nodes: Vec<Arc<NodeInfo>>,
-    index: Arc<BTreeMap<Str, usize>>,
+    nodes: Arc<Vec<Arc<NodeInfo>>>,
     generation: u64,
-    lists: Option<Arc<NodeLists>>,
-    derived: Derived,
-}
-
-/// The node lists (indexed by node position) and used PVCs, as frozen by `freeze_lists`.
-#[derive(Clone, Debug)]
-struct NodeLists {
-    with_affinity: Vec<bool>,
-    with_required_anti_affinity: Vec<bool>,
-    used_claims: BTreeSet<NamespacedName>,
-}
-
-/// Indexes derived from the nodes, built on first use. A cloned snapshot starts without them.
-#[derive(Default)]
-struct Derived {
-    positions: OnceLock<FxHashMap<usize, usize>>,
-    pods: OnceLock<PodIndex>,
+    evaluation: Evaluation,
+    names: Arc<NodeNames>,
+    columns: Arc<Columns>,
+    pods: PodIndex,
     /// The number of nodes on which each PVC is used.
-    claims: OnceLock<FxHashMap<NamespacedName, usize>>,
-    domains: Mutex<BTreeMap<Str, Arc<Domains>>>,
+    claims: SharedHashMap<NamespacedName, usize>,
+    // These indexes are built on first use, for all clones that have the same labels, taints or images.
+    labels: Arc<LabelIndex>,
+    taints: Arc<OnceLock<NodeGroups>>,
+    images: Arc<OnceLock<ImageIndex>>,
+    lists: Option<Arc<NodeLists>>,
 }
 
-impl Clone for Derived {
-    fn clone(&self) -> Self {
-        Self::default()
-    }
+/// The node lists and used PVCs, as frozen by `freeze_lists`.
+struct NodeLists {
+    with_affinity: NodeSet,
+    with_required_anti_affinity: NodeSet,
+    claims: SharedHashMap<NamespacedName, usize>,
 }
 
-impl fmt::Debug for Derived {
+impl fmt::Debug for Snapshot {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Derived").finish_non_exhaustive()
+        let mut debug = f.debug_struct("Snapshot");
+        debug.field("nodes", &self.nodes).field("generation", &self.generation).finish_non_exhaustive()
     }
-}
-
-impl Derived {
-    /// Updates the indexes after the node at `position` was replaced.
-    fn update(&mut self, position: usize, old: &NodeInfo, new: &NodeInfo) {
-        if let (Some(old), Some(new)) = (old.node(), new.node())
-            && !Arc::ptr_eq(old, new)
-        {
-            if let Some(positions) = self.positions.get_mut() {
-                positions.remove(&address(old));
-                positions.insert(address(new), position);
-            }
-            if old.metadata.labels != new.metadata.labels {
-                self.domains.get_mut().unwrap_or_else(PoisonError::into_inner).clear();
-            }
-        }
-        if let Some(pods) = self.pods.get_mut() {
-            pods.replace_node(position, old, new);
-        }
-        if let Some(claims) = self.claims.get_mut() {
-            for claim in new.claims() {
-                *claims.entry(claim.clone()).or_default() += 1;
-            }
-            for claim in old.claims() {
-                if let Some(n_nodes) = claims.get_mut(claim) {
-                    *n_nodes -= 1;
-                    if *n_nodes == 0 {
-                        claims.remove(claim);
-                    }
-                }
-            }
-        }
-    }
-}
-
-/// Returns the address of a node object, which is unique among live objects.
-fn address(node: &Arc<Node>) -> usize {
-    Arc::as_ptr(node).addr()
 }
 
 /// Snapshots are equal if they have equal nodes in the same order, regardless of their history.
@@ -105,8 +57,19 @@ impl PartialEq for Snapshot {
 impl Snapshot {
     /// Creates a snapshot of the nodes, in the given order.
     pub fn new(nodes: Vec<Arc<NodeInfo>>) -> Self {
-        let index = nodes.iter().enumerate().map(|(i, node)| (node.name().clone(), i)).collect();
-        Self { nodes, index: Arc::new(index), generation: 0, lists: None, derived: Derived::default() }
+        let mut snapshot = Self::default();
+        snapshot.set_nodes(nodes);
+        snapshot
+    }
+
+    /// Creates a snapshot without nodes that is evaluated in the given way.
+    pub fn empty(evaluation: Evaluation) -> Self {
+        Self { evaluation, ..Self::default() }
+    }
+
+    /// Returns how Filter and Score evaluate the nodes.
+    pub const fn evaluation(&self) -> Evaluation {
+        self.evaluation
     }
 
     /// Returns the nodes in the order in which a cycle visits them.
@@ -126,57 +89,135 @@ impl Snapshot {
 
     /// Returns the index of the named node in [`Snapshot::list`].
     pub fn position(&self, name: &str) -> Option<usize> {
-        self.index.get(name).copied()
+        self.names.position(name)
+    }
+
+    /// Returns the index in [`Snapshot::list`] of the same node object (by pointer), regardless of the pods
+    /// on `node`. Returns `None` for a different object with the same name.
+    pub fn position_of(&self, node: &NodeInfo) -> Option<usize> {
+        let position = self.position(node.name())?;
+        Arc::ptr_eq(self.nodes.get(position)?.node()?, node.node()?).then_some(position)
+    }
+
+    /// Returns the index of each node in name order, by position.
+    pub fn name_ranks(&self) -> &[usize] {
+        self.names.ranks()
+    }
+
+    pub(super) const fn names(&self) -> &Arc<NodeNames> {
+        &self.names
+    }
+
+    /// Replaces the list of nodes. The pods of the nodes that remain are not indexed again.
+    pub fn set_nodes(&mut self, nodes: Vec<Arc<NodeInfo>>) {
+        let names = NodeNames::new(nodes.iter().map(|node| node.name().clone()).collect());
+        let mut added = NodeSet::all(nodes.len());
+        let mut pods = PodIndex::exhaustive();
+        if self.evaluation == Evaluation::Batch {
+            let new_position = |old: &Arc<NodeInfo>| {
+                names.position(old.name()).filter(|position| Arc::ptr_eq(old, &nodes[*position]))
+            };
+            let new_positions: Vec<Option<usize>> = self.nodes.iter().map(new_position).collect();
+            new_positions.iter().flatten().for_each(|position| added.remove(*position));
+            pods = std::mem::take(&mut self.pods);
+            pods.move_nodes(&new_positions);
+        }
+        pods.add_nodes(added.iter().map(|position| (position, &nodes[position])));
+        let mut claims = SharedHashMap::default();
+        for claim in nodes.iter().flat_map(|node| node.claims()) {
+            *claims.entry(claim.clone()).or_default() += 1;
+        }
+        *self = Self {
+            generation: self.generation,
+            names: Arc::new(names),
+            columns: Arc::new(Columns::new(&nodes)),
+            pods,
+            claims,
+            nodes: Arc::new(nodes),
+            ..Self::empty(self.evaluation)
+        };
     }
 
     /// Replaces a node with a newer version. Returns false if the snapshot has no such node.
     pub fn replace(&mut self, node: Arc<NodeInfo>) -> bool {
         let Some(position) = self.position(node.name()) else { return false };
-        let Some(slot) = self.nodes.get_mut(position) else { return false };
-        let old = std::mem::replace(slot, node);
-        self.derived.update(position, &old, slot);
+        let new = &*node;
+        let old = &std::mem::replace(&mut Arc::make_mut(&mut self.nodes)[position], Arc::clone(&node));
+        Arc::make_mut(&mut self.columns).replace_node(position, new);
+        self.pods.replace_node(position, old, new);
+        self.count_claims(old, new);
+        if old.node().map(Arc::as_ptr) != new.node().map(Arc::as_ptr) {
+            if old.node().map(|node| &node.metadata.labels) != new.node().map(|node| &node.metadata.labels) {
+                self.labels = Arc::default();
+            }
+            if taints_of(old) != taints_of(new) {
+                self.taints = Arc::default();
+            }
+        }
+        if !std::ptr::eq(old.image_states(), new.image_states())
+            && let Some(images) = Arc::make_mut(&mut self.images).get_mut()
+        {
+            images.replace_node(position, old, new);
+        }
         true
     }
 
-    /// Returns the index in [`Snapshot::list`] of the same node object (by pointer), regardless of the pods
-    /// on `node`. Faster than a lookup by name. Returns `None` for a different object with the same name.
-    pub fn position_of(&self, node: &NodeInfo) -> Option<usize> {
-        let positions = self.derived.positions.get_or_init(|| {
-            let nodes = self.nodes.iter().enumerate();
-            nodes.filter_map(|(position, info)| Some((address(info.node()?), position))).collect()
-        });
-        positions.get(&address(node.node()?)).copied()
+    fn count_claims(&mut self, old: &NodeInfo, new: &NodeInfo) {
+        if old.claims().eq(new.claims()) {
+            return;
+        }
+        for claim in new.claims() {
+            *self.claims.entry(claim.clone()).or_default() += 1;
+        }
+        for claim in old.claims() {
+            match self.claims.get_mut(claim) {
+                Some(n_nodes) if *n_nodes > 1 => *n_nodes -= 1,
+                Some(_) | None => drop(self.claims.remove(claim)),
+            }
+        }
+    }
+
+    /// Returns the resources and other numbers of all nodes.
+    pub fn columns(&self) -> &Columns {
+        &self.columns
+    }
+
+    /// Returns the pods on all nodes, indexed by class.
+    pub const fn pods(&self) -> &PodIndex {
+        &self.pods
     }
 
     /// Returns the topology domains of a key.
     pub fn domains(&self, key: &str) -> Arc<Domains> {
-        let mut cached = self.derived.domains.lock().unwrap_or_else(PoisonError::into_inner);
-        if let Some(domains) = cached.get(key) {
-            return Arc::clone(domains);
-        }
-        let key = Str::from(key);
-        let domains = Arc::new(Domains::new(key.clone(), &self.nodes));
-        cached.insert(key, Arc::clone(&domains));
-        domains
+        self.labels.domains(&self.nodes, key)
     }
 
-    /// Returns the pods on all nodes, indexed by class.
-    pub fn pods(&self) -> &PodIndex {
-        self.derived.pods.get_or_init(|| PodIndex::new(&self.nodes))
+    /// Returns the index that finds the nodes that a node selector matches.
+    pub fn labels(&self) -> NodeLabels<'_> {
+        self.labels.over(&self.nodes)
+    }
+
+    /// Returns the nodes grouped by their taints and `spec.unschedulable`. Every node is in a group.
+    pub fn taint_groups(&self) -> &NodeGroups {
+        self.taints.get_or_init(|| NodeGroups::new(self.nodes.iter().map(|node| Some(taints_of(node)))).0)
+    }
+
+    /// Returns the nodes by image.
+    pub fn images(&self) -> &ImageIndex {
+        self.images.get_or_init(|| ImageIndex::new(&self.nodes))
     }
 
     /// Freezes the lists of nodes that have pods with affinity, and the set of used PVCs, so that pods
     /// assumed later do not change them. kube-scheduler builds these lists when it updates the snapshot, and
     /// simulating a pod group changes only the nodes.
     pub fn freeze_lists(&mut self) {
-        let with_affinity = self.nodes.iter().map(|node| node.has_pods_with_affinity()).collect();
-        let is_anti = |terms: &PodAffinityTerms| !terms.required_anti_affinity.is_empty();
-        let has_anti = |node: &Arc<NodeInfo>| {
-            node.pods().iter().any(|info| info.affinity.as_deref().is_some_and(is_anti))
-        };
-        let with_required_anti_affinity = self.nodes.iter().map(has_anti).collect();
-        let used_claims = self.nodes.iter().flat_map(|node| node.claims()).cloned().collect();
-        self.lists = Some(Arc::new(NodeLists { with_affinity, with_required_anti_affinity, used_claims }));
+        let all = NodeSet::all(self.nodes.len());
+        self.lists = Some(Arc::new(NodeLists {
+            with_affinity: all.select(|position| self.nodes[position].has_pods_with_affinity()),
+            with_required_anti_affinity: all
+                .select(|position| self.nodes[position].has_pods_with_required_anti_affinity()),
+            claims: self.claims.clone(),
+        }));
     }
 
     /// Unfreezes the lists, so that they reflect the current nodes again.
@@ -184,31 +225,21 @@ impl Snapshot {
         self.lists = None;
     }
 
-    /// Returns the frozen list of nodes that have pods with affinity, as one flag per node position
-    /// (`HavePodsWithAffinityList`). `None` if the lists are not frozen.
-    pub fn list_with_affinity(&self) -> Option<&[bool]> {
-        self.lists.as_ref().map(|lists| lists.with_affinity.as_slice())
+    /// Returns the frozen list of nodes that have pods with affinity (`HavePodsWithAffinityList`). `None` if the
+    /// lists are not frozen.
+    pub fn list_with_affinity(&self) -> Option<&NodeSet> {
+        self.lists.as_ref().map(|lists| &lists.with_affinity)
     }
 
     /// Returns the frozen list of nodes that have pods with required anti-affinity
     /// (`HavePodsWithRequiredAntiAffinityList`). `None` if the lists are not frozen.
-    pub fn list_with_required_anti_affinity(&self) -> Option<&[bool]> {
-        self.lists.as_ref().map(|lists| lists.with_required_anti_affinity.as_slice())
+    pub fn list_with_required_anti_affinity(&self) -> Option<&NodeSet> {
+        self.lists.as_ref().map(|lists| &lists.with_required_anti_affinity)
     }
 
     /// Returns whether any pod on a node references the PVC by name (`IsPVCUsedByPods`).
     pub fn is_claim_used(&self, claim: &NamespacedName) -> bool {
-        if let Some(lists) = &self.lists {
-            return lists.used_claims.contains(claim);
-        }
-        let claims = self.derived.claims.get_or_init(|| {
-            let mut claims = FxHashMap::default();
-            for claim in self.nodes.iter().flat_map(|node| node.claims()) {
-                *claims.entry(claim.clone()).or_default() += 1;
-            }
-            claims
-        });
-        claims.contains_key(claim)
+        self.lists.as_ref().map_or(&self.claims, |lists| &lists.claims).contains_key(claim)
     }
 
     /// Returns the latest cache generation included in this snapshot, or 0 if it was not created by a cache.
@@ -222,11 +253,17 @@ impl Snapshot {
     }
 }
 
+/// Returns the node's taints and whether it is cordoned.
+fn taints_of(node: &NodeInfo) -> (&[Taint], bool) {
+    node.node().map_or((&[], false), |node| (&node.spec.taints, node.spec.unschedulable))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::framework::PodInfo;
-    use schedscope_api::objects::Pod;
+    use schedscope_api::Str;
+    use schedscope_api::objects::{Node, Pod};
 
     fn node(name: &str, zone: &str) -> Arc<Node> {
         let mut node = Node::default();

@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 use std::fmt;
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
 
 use crate::named_enum::named_enum;
 
@@ -77,7 +77,9 @@ impl Status {
 
     /// Creates a [`Code::Skip`] status.
     pub fn skip() -> Self {
-        Self::bare(Code::Skip)
+        // Most plugins skip most pods.
+        static SKIP: LazyLock<Status> = LazyLock::new(|| Status::bare(Code::Skip));
+        SKIP.clone()
     }
 
     /// Sets the name of the plugin that returned the status.
@@ -101,6 +103,14 @@ impl Status {
         Self::error(format!("running {point} plugin {plugin:?}: {}", self.message()))
     }
 
+    /// Like [`Self::into_failure`] for Filter, whose error has another wording and is attributed to the plugin.
+    pub(crate) fn into_filter_failure(self, plugin: &'static str) -> Self {
+        if self.is_rejected() {
+            return self.with_plugin(plugin);
+        }
+        Self::error(format!("running {plugin:?} filter plugin: {}", self.message())).with_plugin(plugin)
+    }
+
     /// Returns the code.
     pub fn code(&self) -> Code {
         self.0.as_ref().map_or(Code::Success, |inner| inner.code)
@@ -119,16 +129,6 @@ impl Status {
     /// Returns the reasons joined by commas (`Status.Message`).
     pub fn message(&self) -> String {
         self.reasons().join(", ")
-    }
-
-    /// Returns whether both statuses share one allocation or are both Success. Never true for unequal
-    /// statuses, but false for equal ones that were created separately.
-    pub fn is_same_as(&self, other: &Self) -> bool {
-        match (&self.0, &other.0) {
-            (None, None) => true,
-            (Some(a), Some(b)) => Arc::ptr_eq(a, b),
-            (Some(_), None) | (None, Some(_)) => false,
-        }
     }
 
     /// Whether the code is [`Code::Success`].

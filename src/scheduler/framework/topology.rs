@@ -10,10 +10,12 @@ use rustc_hash::FxHashMap;
 
 use schedscope_api::Str;
 
+use super::index::{GroupId, NodeGroups};
 use super::node_info::NodeInfo;
+use super::node_set::NodeSet;
 
 /// The index of a domain among the domains of its topology key.
-pub type DomainId = u32;
+pub type DomainId = GroupId;
 
 /// The topology domain of a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -32,26 +34,17 @@ pub struct Domains {
     key: Str,
     values: Vec<Str>,
     by_value: FxHashMap<Str, DomainId>,
-    by_position: Vec<Option<DomainId>>,
+    groups: NodeGroups,
+    labeled: NodeSet,
 }
 
 impl Domains {
     /// Assigns IDs to the domains of a key, in order of first appearance in `nodes`.
     pub fn new(key: Str, nodes: &[Arc<NodeInfo>]) -> Self {
-        let mut domains = Self { key, by_position: Vec::with_capacity(nodes.len()), ..Self::default() };
-        for node in nodes {
-            let id = label(node, &domains.key).map(|value| match domains.by_value.get(value) {
-                Some(id) => *id,
-                None => {
-                    let id = DomainId::try_from(domains.values.len()).unwrap_or(DomainId::MAX);
-                    domains.values.push(value.clone());
-                    domains.by_value.insert(value.clone(), id);
-                    id
-                }
-            });
-            domains.by_position.push(id);
-        }
-        domains
+        let (groups, values) = NodeGroups::new(nodes.iter().map(|node| label(node, &key)));
+        let values: Vec<Str> = values.into_iter().cloned().collect();
+        let labeled = NodeSet::all(nodes.len()).select(|position| groups.at(position).is_some());
+        Self { key, by_value: values.iter().cloned().zip(0..).collect(), values, groups, labeled }
     }
 
     /// Returns the topology key.
@@ -76,12 +69,17 @@ impl Domains {
 
     /// Returns the domain of the node at a snapshot position, or `None` if the node does not have the label.
     pub fn at(&self, position: usize) -> Option<DomainId> {
-        self.by_position.get(position).copied().flatten()
+        self.groups.at(position)
     }
 
-    /// Returns the domains of all nodes, indexed by position.
-    pub fn ids_by_position(&self) -> &[Option<DomainId>] {
-        &self.by_position
+    /// Returns the nodes of each domain.
+    pub const fn groups(&self) -> &NodeGroups {
+        &self.groups
+    }
+
+    /// Returns the nodes that have the label.
+    pub const fn labeled(&self) -> &NodeSet {
+        &self.labeled
     }
 
     /// Returns the domain with this label value.
@@ -91,6 +89,7 @@ impl Domains {
 
     /// Returns the domain of a node. `position` is the node's index in the snapshot, if the snapshot contains
     /// the same node object.
+    #[inline]
     pub fn of(&self, node: &NodeInfo, position: Option<usize>) -> Domain {
         match position {
             Some(position) => self.at(position).map_or(Domain::Absent, Domain::Known),
@@ -121,6 +120,7 @@ impl DomainCounts {
     }
 
     /// Returns the count of a domain.
+    #[inline]
     pub fn get(&self, domain: DomainId) -> i64 {
         let base = self.base.get(domain as usize).copied().unwrap_or(0);
         let change = self.changes.iter().find(|(changed, _)| *changed == domain);
@@ -189,7 +189,7 @@ mod tests {
     fn each_value_of_the_label_is_a_domain() {
         let nodes: Vec<_> = [Some("a"), None, Some("b"), Some("a")].map(|zone| Arc::new(node(zone))).into();
         let zones = Domains::new(Str::from("zone"), &nodes);
-        assert_eq!(zones.ids_by_position(), [Some(0), None, Some(1), Some(0)]);
+        assert_eq!([0, 1, 2, 3].map(|position| zones.at(position)), [Some(0), None, Some(1), Some(0)]);
         assert_eq!(zones.of(&node(Some("b")), None), Domain::Known(1));
         assert_eq!(zones.of(&node(Some("c")), None), Domain::Foreign);
         assert_eq!(zones.of(&node(None), None), Domain::Absent);

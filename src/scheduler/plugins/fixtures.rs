@@ -10,8 +10,8 @@ use crate::config::{FeatureGates, LoadOptions, SchedulerConfig};
 use crate::framework::pod_group::PodGroupInfo;
 use crate::framework::testing::HandleFixture;
 use crate::framework::{
-    CycleState, Framework, ImageStateSummary, NodeInfo, NodeScore, Plugin, PodInfo, QueueingHint, Snapshot,
-    Status,
+    CycleState, FilterBatch, Framework, ImageStateSummary, NodeInfo, NodeList, NodeSet, Plugin, PodInfo,
+    QueueingHint, Rejections, Snapshot, Status,
 };
 use schedscope_api::manifest::{Source, load};
 use schedscope_api::objects::{Node, Pod};
@@ -167,7 +167,7 @@ fn require_success(status: Status) -> Result<(), Status> {
     if status.is_success() { Ok(()) } else { Err(status) }
 }
 
-/// Runs Filter on each node.
+/// Runs Filter on each node, and asserts that the batch form agrees.
 pub fn filter_nodes(
     plugin: &dyn Plugin,
     fixture: &HandleFixture,
@@ -175,7 +175,23 @@ pub fn filter_nodes(
     pod: &PodInfo,
 ) -> Vec<Status> {
     let filter = plugin.as_filter().unwrap();
-    fixture.snapshot.list().iter().map(|node| filter.filter(&fixture.handle(), state, pod, node)).collect()
+    let (handle, nodes) = (fixture.handle(), fixture.snapshot.list());
+    let statuses: Vec<Status> = nodes.iter().map(|node| filter.filter(&handle, state, pod, node)).collect();
+    let (mut passed, mut rejections) = (NodeSet::all(nodes.len()), Rejections::default());
+    filter.filter_nodes(
+        &handle,
+        state,
+        pod,
+        &mut FilterBatch::new(plugin.name(), nodes, &mut passed, &mut rejections),
+    );
+    for (position, status) in statuses.iter().enumerate() {
+        let expected = (!status.is_success()).then(|| status.clone().into_filter_failure(plugin.name()));
+        assert_eq!(
+            (passed.contains(position), rejections.get(position)),
+            (expected.is_none(), expected.as_ref())
+        );
+    }
+    statuses
 }
 
 /// Returns the Filter result of each node as a letter, or `skip`, or the PreFilter message.
@@ -255,18 +271,28 @@ fn run_scores(plugin: &dyn Plugin, fixture: &HandleFixture, pod: &str) -> Result
     let handle = fixture.handle();
     let nodes = fixture.snapshot.list();
     if let Some(pre_score) = plugin.as_pre_score() {
-        require_success(pre_score.pre_score(&handle, &mut state, &pod, nodes))?;
+        require_success(pre_score.pre_score(&handle, &mut state, &pod, NodeList::of(nodes)))?;
     }
     let score = plugin.as_score().unwrap();
     let raw: Vec<i64> =
         nodes.iter().map(|node| score.score(&handle, &state, &pod, node)).collect::<Result<_, _>>()?;
-    let scored =
-        nodes.iter().zip(&raw).map(|(node, raw)| NodeScore { name: node.name().clone(), score: *raw });
-    let mut normalized: Vec<NodeScore> = scored.collect();
+    let positions: Vec<usize> = (0..nodes.len()).collect();
+    assert_eq!(
+        score.score_nodes(&handle, &state, &pod, &positions).as_ref(),
+        Ok(&raw),
+        "the batch form differs"
+    );
+    let mut normalized = raw.clone();
     if let Some(extensions) = score.score_extensions() {
-        require_success(extensions.normalize_score(&handle, &state, &pod, &mut normalized))?;
+        require_success(extensions.normalize_score(
+            &handle,
+            &state,
+            &pod,
+            NodeList::of(nodes),
+            &mut normalized,
+        ))?;
     }
-    Ok(raw.into_iter().zip(normalized.into_iter().map(|score| score.score)).collect())
+    Ok(raw.into_iter().zip(normalized).collect())
 }
 
 /// Calls the queueing hint function of the plugin's registered event at `index`. Returns an error as its message.

@@ -6,11 +6,12 @@
 
 use std::borrow::Cow;
 
+use super::helper::arithmetic::quotient;
 use super::helper::{signers, volumes::text};
 use super::names;
 use crate::framework::{
-    CycleState, Handle, MAX_NODE_SCORE, NodeInfo, Plugin, PodInfo, ScorePlugin, SignFragment, SignPlugin,
-    Status,
+    CycleState, Handle, ImageStateSummary, MAX_NODE_SCORE, NodeInfo, Plugin, PodInfo, ScorePlugin,
+    SignFragment, SignPlugin, Status,
 };
 use schedscope_api::objects::Pod;
 
@@ -40,15 +41,39 @@ impl ScorePlugin for ImageLocality {
         node: &NodeInfo,
     ) -> Result<i64, Status> {
         let n_nodes = handle.snapshot.num_nodes();
-        let sum: i64 = images(&pod.pod).map(|image| scaled_score(node, image, n_nodes)).sum();
-        // Image volumes add to the sum but do not count as containers.
-        let n_containers = pod.pod.spec.containers.len() + pod.pod.spec.init_containers.len();
-        let max_threshold =
-            MAX_CONTAINER_THRESHOLD.saturating_mul(i64::try_from(n_containers).unwrap_or(i64::MAX));
-        // `clamp` would panic: without containers, the upper threshold is below the lower one.
-        let sum = if sum < MIN_THRESHOLD { MIN_THRESHOLD } else { sum.min(max_threshold) };
-        Ok(MAX_NODE_SCORE * (sum - MIN_THRESHOLD) / (max_threshold - MIN_THRESHOLD))
+        let present =
+            images(&pod.pod).filter_map(|image| node.image_states().get(&*normalized_image_name(image)));
+        Ok(score_of(&pod.pod, present.map(|state| scaled_size(*state, n_nodes)).sum()))
     }
+
+    fn score_nodes(
+        &self,
+        handle: &Handle<'_>,
+        _: &CycleState,
+        pod: &PodInfo,
+        positions: &[usize],
+    ) -> Result<Vec<i64>, Status> {
+        let n_nodes = handle.snapshot.num_nodes();
+        let mut sums = vec![0; positions.len()];
+        for image in images(&pod.pod) {
+            let add = |index: usize, state| sums[index] += scaled_size(state, n_nodes);
+            handle.snapshot.images().for_each_at(&normalized_image_name(image), positions, add);
+        }
+        // A node without any of the images scores 0.
+        sums.iter_mut().filter(|sum| **sum != 0).for_each(|sum| *sum = score_of(&pod.pod, *sum));
+        Ok(sums)
+    }
+}
+
+/// Converts the sum of the scaled image sizes on a node to its score.
+fn score_of(pod: &Pod, sum: i64) -> i64 {
+    // Image volumes add to the sum but do not count as containers.
+    let n_containers = pod.spec.containers.len() + pod.spec.init_containers.len();
+    let max_threshold =
+        MAX_CONTAINER_THRESHOLD.saturating_mul(i64::try_from(n_containers).unwrap_or(i64::MAX));
+    // `clamp` would panic: without containers, the upper threshold is below the lower one.
+    let sum = if sum < MIN_THRESHOLD { MIN_THRESHOLD } else { sum.min(max_threshold) };
+    quotient(MAX_NODE_SCORE * (sum - MIN_THRESHOLD), max_threshold - MIN_THRESHOLD)
 }
 
 /// Returns the images of init containers, containers and image volumes.
@@ -59,11 +84,8 @@ fn images(pod: &Pod) -> impl Iterator<Item = &str> {
     containers.map(|container| container.image.as_ref()).chain(references)
 }
 
-fn scaled_score(node: &NodeInfo, image: &str, n_nodes: usize) -> i64 {
-    if node.image_states().is_empty() {
-        return 0;
-    }
-    let Some(state) = node.image_states().get(normalized_image_name(image).as_ref()) else { return 0 };
+/// Returns the size of an image, weighted by the fraction of nodes that have it.
+fn scaled_size(state: ImageStateSummary, n_nodes: usize) -> i64 {
     let spread = state.num_nodes as f64 / n_nodes as f64;
     (state.size as f64 * spread) as i64
 }

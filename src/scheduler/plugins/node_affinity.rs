@@ -11,9 +11,10 @@ use super::helper::signers;
 use super::names;
 use crate::config::plugin_args::NodeAffinityArgs;
 use crate::framework::{
-    ActionType, ClusterEventWithHint, CycleState, EnqueueExtensions, EventResource, FilterPlugin, Handle,
-    NodeInfo, Plugin, PodInfo, PreFilterPlugin, PreFilterResult, PreScorePlugin, QueueingHint,
-    ScoreExtensions, ScorePlugin, SignFragment, SignPlugin, Status,
+    ActionType, ClusterEventWithHint, CycleState, EnqueueExtensions, EventResource, FilterBatch,
+    FilterPlugin, Handle, NodeInfo, NodeList, Plugin, PodDependence, PodInfo, PreFilterPlugin,
+    PreFilterResult, PreScorePlugin, QueueingHint, ScoreExtensions, ScorePlugin, SignFragment, SignPlugin,
+    Status, score_each,
 };
 use crate::plugins::helper::hints::{Event, Hint, hinted, queue_if};
 use schedscope_api::Str;
@@ -146,16 +147,30 @@ impl FilterPlugin for NodeAffinity {
         };
         if matches { Status::SUCCESS } else { self.mismatch.clone() }
     }
+
+    fn filter_nodes(
+        &self,
+        handle: &Handle<'_>,
+        state: &CycleState,
+        pod: &PodInfo,
+        batch: &mut FilterBatch<'_>,
+    ) {
+        let Some(PreFilterState { required }) = state.read() else {
+            return batch.filter_each(|node| self.filter(handle, state, pod, node));
+        };
+        let labels = handle.snapshot.labels();
+        let added = self.added.added_required.iter().map(|added| labels.matching_selector(added));
+        let matching: Vec<_> = added.chain([labels.matching_required(required)]).collect();
+        batch.filter_by_membership(&matching, |node| self.filter(handle, state, pod, node));
+    }
+
+    fn pod_dependence<'a>(&self, _: &'a CycleState, _: &'a PodInfo) -> PodDependence<'a> {
+        PodDependence::None
+    }
 }
 
 impl PreScorePlugin for NodeAffinity {
-    fn pre_score(
-        &self,
-        _: &Handle<'_>,
-        state: &mut CycleState,
-        pod: &PodInfo,
-        _: &[Arc<NodeInfo>],
-    ) -> Status {
+    fn pre_score(&self, _: &Handle<'_>, state: &mut CycleState, pod: &PodInfo, _: NodeList<'_>) -> Status {
         match preferred_of(&pod.pod) {
             Err(status) => status,
             Ok(None) if self.added.added_preferred.is_none() => Status::skip(),
@@ -184,6 +199,26 @@ impl ScorePlugin for NodeAffinity {
             None => preferred_of(&pod.pod)?.as_ref().map_or(0, score),
         };
         Ok(added + pod_score)
+    }
+
+    fn score_nodes(
+        &self,
+        handle: &Handle<'_>,
+        state: &CycleState,
+        pod: &PodInfo,
+        positions: &[usize],
+    ) -> Result<Vec<i64>, Status> {
+        let Some(PreScoreState { preferred }) = state.read() else {
+            return score_each(self, handle, state, pod, NodeList::at(handle.snapshot.list(), positions));
+        };
+        let mut scores = vec![0; positions.len()];
+        for (term, weight) in self.added.added_preferred.iter().chain(preferred).flat_map(|it| it.terms()) {
+            let matching = handle.snapshot.labels().matching_term(term);
+            for (score, position) in scores.iter_mut().zip(positions) {
+                *score += if matching.contains(*position) { *weight } else { 0 };
+            }
+        }
+        Ok(scores)
     }
 
     fn score_extensions(&self) -> Option<&dyn ScoreExtensions> {

@@ -5,8 +5,8 @@
 use super::helper::signers;
 use super::names;
 use crate::framework::{
-    ActionType, ClusterEventWithHint, CycleState, EnqueueExtensions, EventResource, FilterPlugin, Handle,
-    NodeInfo, Plugin, PodInfo, SignFragment, SignPlugin, Status,
+    ActionType, ClusterEventWithHint, CycleState, EnqueueExtensions, EventResource, FilterBatch,
+    FilterPlugin, Handle, NodeInfo, Plugin, PodDependence, PodInfo, SignFragment, SignPlugin, Status,
 };
 use crate::plugins::helper::hints::always;
 use schedscope_api::objects::Pod;
@@ -32,6 +32,22 @@ impl FilterPlugin for NodeName {
         } else {
             Status::unresolvable(REASON)
         }
+    }
+
+    fn filter_nodes(
+        &self,
+        handle: &Handle<'_>,
+        state: &CycleState,
+        pod: &PodInfo,
+        batch: &mut FilterBatch<'_>,
+    ) {
+        if !pod.pod.spec.node_name.is_empty() {
+            batch.filter_each(|node| self.filter(handle, state, pod, node));
+        }
+    }
+
+    fn pod_dependence<'a>(&self, _: &'a CycleState, _: &'a PodInfo) -> PodDependence<'a> {
+        PodDependence::None
     }
 }
 

@@ -6,8 +6,8 @@
 use super::helper::{signers, taints};
 use super::names;
 use crate::framework::{
-    ActionType, ClusterEventWithHint, CycleState, EnqueueExtensions, EventResource, FilterPlugin, Handle,
-    NodeInfo, Plugin, PodInfo, SignFragment, SignPlugin, Status,
+    ActionType, ClusterEventWithHint, CycleState, EnqueueExtensions, EventResource, FilterBatch,
+    FilterPlugin, Handle, NodeInfo, Plugin, PodDependence, PodInfo, SignFragment, SignPlugin, Status,
 };
 use crate::plugins::helper::hints::{Event, Hint, hinted, queue_if};
 use schedscope_api::objects::{Node, Pod, TaintEffect};
@@ -51,6 +51,20 @@ impl FilterPlugin for NodeUnschedulable {
             return Status::unresolvable(REASON);
         }
         Status::SUCCESS
+    }
+
+    fn filter_nodes(
+        &self,
+        handle: &Handle<'_>,
+        state: &CycleState,
+        pod: &PodInfo,
+        batch: &mut FilterBatch<'_>,
+    ) {
+        batch.filter_groups(handle.snapshot.taint_groups(), |node| self.filter(handle, state, pod, node));
+    }
+
+    fn pod_dependence<'a>(&self, _: &'a CycleState, _: &'a PodInfo) -> PodDependence<'a> {
+        PodDependence::None
     }
 }
 

@@ -7,9 +7,9 @@ use super::helper::normalize_score::DefaultNormalizer;
 use super::helper::{signers, taints};
 use super::names;
 use crate::framework::{
-    ActionType, ClusterEventWithHint, CycleState, EnqueueExtensions, EventResource, FilterPlugin, Handle,
-    NodeInfo, Plugin, PodInfo, PreScorePlugin, ScoreExtensions, ScorePlugin, SignFragment, SignPlugin,
-    Status,
+    ActionType, ClusterEventWithHint, CycleState, EnqueueExtensions, EventResource, FilterBatch,
+    FilterPlugin, Handle, NodeInfo, NodeList, Plugin, PodDependence, PodInfo, PreScorePlugin,
+    ScoreExtensions, ScorePlugin, SignFragment, SignPlugin, Status,
 };
 use crate::plugins::helper::hints::{Event, after_own_update, hinted, queue_if};
 use schedscope_api::objects::{Node, Pod, TaintEffect, Toleration};
@@ -52,16 +52,24 @@ impl FilterPlugin for TaintToleration {
             None => Status::SUCCESS,
         }
     }
+
+    fn filter_nodes(
+        &self,
+        handle: &Handle<'_>,
+        state: &CycleState,
+        pod: &PodInfo,
+        batch: &mut FilterBatch<'_>,
+    ) {
+        batch.filter_groups(handle.snapshot.taint_groups(), |node| self.filter(handle, state, pod, node));
+    }
+
+    fn pod_dependence<'a>(&self, _: &'a CycleState, _: &'a PodInfo) -> PodDependence<'a> {
+        PodDependence::None
+    }
 }
 
 impl PreScorePlugin for TaintToleration {
-    fn pre_score(
-        &self,
-        _: &Handle<'_>,
-        state: &mut CycleState,
-        pod: &PodInfo,
-        _: &[Arc<NodeInfo>],
-    ) -> Status {
+    fn pre_score(&self, _: &Handle<'_>, state: &mut CycleState, pod: &PodInfo, _: NodeList<'_>) -> Status {
         let counts = |toleration: &&Toleration| {
             toleration.effect.is_empty() || toleration.effect == TaintEffect::PreferNoSchedule.as_str()
         };
@@ -82,6 +90,20 @@ impl ScorePlugin for TaintToleration {
                 && !taints::any_tolerates(&state.prefer_no_schedule, taint, self.comparison_operators)
         });
         Ok(i64::try_from(untolerated.count()).unwrap_or(i64::MAX))
+    }
+
+    fn score_nodes(
+        &self,
+        handle: &Handle<'_>,
+        state: &CycleState,
+        pod: &PodInfo,
+        positions: &[usize],
+    ) -> Result<Vec<i64>, Status> {
+        let nodes = handle.snapshot.list();
+        handle
+            .snapshot
+            .taint_groups()
+            .map(positions, |position| self.score(handle, state, pod, &nodes[position]))
     }
 
     fn score_extensions(&self) -> Option<&dyn ScoreExtensions> {

@@ -10,7 +10,8 @@ use super::helper::{listers, signers};
 use super::names;
 use crate::framework::{
     ActionType, ClusterEventWithHint, CycleState, EnqueueExtensions, EventResource, FilterPlugin, Handle,
-    NodeInfo, Plugin, PodInfo, PreFilterPlugin, PreFilterResult, SignFragment, SignPlugin, Status,
+    NodeInfo, Plugin, PodDependence, PodInfo, PreFilterPlugin, PreFilterResult, SignFragment, SignPlugin,
+    Status,
 };
 use crate::plugins::helper::hints::{Event, Hint, after_own_claim_change, always, hinted, queue_if};
 use schedscope_api::objects::{Node, PersistentVolume, PersistentVolumeClaim, Pod, StorageClass};
@@ -218,6 +219,10 @@ impl FilterPlugin for VolumeZone {
         } else {
             Status::unresolvable(REASON)
         }
+    }
+
+    fn pod_dependence<'a>(&self, _: &'a CycleState, _: &'a PodInfo) -> PodDependence<'a> {
+        PodDependence::None
     }
 }
 

@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use crate::framework::{LabelBits, NominatingInfo, PodInfo, PodNominator, PodResources};
+use crate::framework::{NominatingInfo, PodInfo, PodNominator, PodResources};
 use schedscope_api::objects::Pod;
 use schedscope_api::{Digest, Digestible, ObjectStore, Str, Uid};
 
@@ -151,18 +151,16 @@ fn identity_only(pod_info: &PodInfo) -> PodInfo {
     pod.metadata.namespace = pod_info.pod.metadata.namespace.clone();
     pod.metadata.name = pod_info.pod.metadata.name.clone();
     pod.metadata.uid = pod_info.uid().clone();
-    PodInfo {
-        label_bits: LabelBits::of(&pod.metadata.labels),
-        pod: Arc::new(pod),
-        resources: PodResources::default(),
-        affinity: None,
-        claims: Vec::new(),
-    }
+    PodInfo { resources: PodResources::default(), ..PodInfo::new(Arc::new(pod)) }
 }
 
 impl PodNominator for Nominator {
     fn nominated_pods_for_node(&self, node_name: &str) -> &[Arc<PodInfo>] {
         self.pods_by_node.get(node_name).map_or(&[], Vec::as_slice)
+    }
+
+    fn nominated_pods(&self) -> Box<dyn Iterator<Item = (&Str, &Arc<PodInfo>)> + '_> {
+        Box::new(self.iter())
     }
 }
 

@@ -56,11 +56,9 @@ fn incremental_equals_rebuilt() {
             assert_eq!(snapshot, rebuilt, "seed {seed}, step {step}");
             assert_eq!(snapshot.pods(), rebuilt.pods(), "seed {seed}, step {step}");
             let domains = [&snapshot, &rebuilt].map(|snapshot| snapshot.domains("zone"));
-            assert_eq!(
-                domains[0].ids_by_position(),
-                domains[1].ids_by_position(),
-                "seed {seed}, step {step}"
-            );
+            let [ours, theirs] =
+                domains.map(|it| (0..rebuilt.num_nodes()).map(|at| it.at(at)).collect::<Vec<_>>());
+            assert_eq!(ours, theirs, "seed {seed}, step {step}");
             for (position, node) in snapshot.list().iter().enumerate() {
                 assert_eq!(snapshot.position_of(node), Some(position), "seed {seed}, step {step}");
             }

@@ -14,8 +14,9 @@ use crate::framework::explain::Explainers;
 use crate::framework::meter::{Measurement, Meter, Metering, Stamp};
 use crate::framework::pod_group::{Placement, PlacementScore, PodGroupAssignments, PodGroupInfo};
 use crate::framework::{
-    Code, CycleState, Handle, MAX_NODE_SCORE, MIN_NODE_SCORE, NodeInfo, NodeScore, NodeToStatus,
-    NominatingInfo, Plugin, PodInfo, PostFilterResult, PreFilterExtensions, PreFilterResult, Status,
+    Code, CycleState, Evaluation, FilterPlugin, Handle, MAX_NODE_SCORE, MIN_NODE_SCORE, NodeInfo, NodeList,
+    NodeToStatus, NominatingInfo, Plugin, PodInfo, PostFilterResult, PreFilterExtensions, PreFilterResult,
+    Rejections, ScorePlugin, Status, score_each,
 };
 use schedscope_api::objects::Pod;
 use schedscope_api::{Duration, Str};
@@ -185,7 +186,8 @@ impl Framework {
         pod: &PodInfo,
     ) -> PreFilterOutcome {
         let nodes = handle.snapshot.list();
-        let mut outcome = PreFilterOutcome::default();
+        let verdicts = Vec::with_capacity(self.plugins.pre_filter.len());
+        let mut outcome = PreFilterOutcome { verdicts, ..PreFilterOutcome::default() };
         let mut rejection = Status::SUCCESS;
         state.skip_filter_plugins.clear();
         for plugin in &self.plugins.pre_filter {
@@ -245,6 +247,20 @@ impl Framework {
         outcome
     }
 
+    /// Iterates over the Filter plugins that PreFilter has not skipped, with their positions in the profile.
+    pub fn active_filters<'a>(
+        &'a self,
+        state: &'a CycleState,
+    ) -> impl Iterator<Item = (usize, &'a dyn FilterPlugin)> {
+        self.plugins.filter.iter().enumerate().filter_map(|(i, plugin)| {
+            let is_skipped = match u32::try_from(i).ok().and_then(|i| 1_u64.checked_shl(i)) {
+                Some(bit) => state.skip_filter_bits & bit != 0,
+                None => state.skip_filter_plugins.contains(plugin.name()),
+            };
+            if is_skipped { None } else { Some((i, plugin.as_filter()?)) }
+        })
+    }
+
     /// Runs Filter for one node (`RunFilterPlugins`): the first plugin that fails decides.
     pub fn run_filter_plugins(
         &self,
@@ -253,37 +269,62 @@ impl Framework {
         pod: &PodInfo,
         node: &NodeInfo,
     ) -> Status {
-        let mut last = None;
-        let mut outcome = Status::SUCCESS;
-        for (i, plugin) in self.plugins.filter.iter().enumerate() {
-            let is_skipped = match u32::try_from(i).ok().and_then(|i| 1_u64.checked_shl(i)) {
-                Some(bit) => state.skip_filter_bits & bit != 0,
-                None => state.skip_filter_plugins.contains(plugin.name()),
-            };
-            if is_skipped {
-                continue;
-            }
-            let Some(filter) = plugin.as_filter() else { continue };
-            last = Some(i);
+        self.first_failure(self.active_filters(state), handle, state, pod, node)
+    }
+
+    /// Like [`Self::run_filter_plugins`] if only the plugins at `positions` can fail. The metrics count the others as
+    /// evaluated.
+    pub(super) fn rerun_filter_plugins(
+        &self,
+        positions: &[usize],
+        handle: &Handle<'_>,
+        state: &CycleState,
+        pod: &PodInfo,
+        node: &NodeInfo,
+    ) -> Status {
+        let filters = positions.iter().filter_map(|i| Some((*i, self.plugins.filter.get(*i)?.as_filter()?)));
+        self.first_failure(filters, handle, state, pod, node)
+    }
+
+    fn first_failure<'a>(
+        &self,
+        filters: impl Iterator<Item = (usize, &'a dyn FilterPlugin)>,
+        handle: &Handle<'_>,
+        state: &CycleState,
+        pod: &PodInfo,
+        node: &NodeInfo,
+    ) -> Status {
+        for (position, filter) in filters {
             let since = self.metering.stamp_if(state.is_sample);
             let status = filter.filter(handle, state, pod, node);
-            self.metering.plugin_calls(plugin.name(), "Filter", status.code(), since, 1);
-            if status.is_success() {
-                continue;
+            if since.is_some() {
+                self.metering.plugin(filter.name(), "Filter", status.code(), since);
             }
-            let name = plugin.name();
-            outcome = if status.is_rejected() {
-                status.with_plugin(name)
-            } else {
-                let text = format!("running {name:?} filter plugin: {}", status.message());
-                Status::error(text).with_plugin(name)
-            };
-            break;
+            if !status.is_success() {
+                self.metering.filtered(position, 1);
+                return status.into_filter_failure(filter.name());
+            }
         }
-        if let Some(last) = last {
-            self.metering.filtered(last, 1);
+        self.count_passed(1);
+        Status::SUCCESS
+    }
+
+    /// Counts nodes on which every Filter plugin was evaluated.
+    fn count_passed(&self, n_nodes: usize) {
+        self.metering.filtered(self.plugins.filter.len().saturating_sub(1), n_nodes);
+    }
+
+    /// Counts the Filter evaluations that a search of one node at a time would have made for these results.
+    pub(super) fn count_filter_evaluations(&self, n_passed: usize, rejections: &Rejections) {
+        if !self.metering.is_enabled() {
+            return;
         }
-        outcome
+        self.count_passed(n_passed);
+        for (status, n_nodes) in rejections.counts() {
+            if let Some(position) = self.plugins.filter.iter().position(|it| it.name() == status.plugin()) {
+                self.metering.filtered(position, n_nodes);
+            }
+        }
     }
 
     /// Reports the duration of Filter and the number of evaluations of each plugin.
@@ -345,9 +386,7 @@ impl Framework {
         node: &NodeInfo,
     ) -> Option<Result<(CycleState, NodeInfo), Status>> {
         let nominated = handle.nominator.nominated_pods_for_node(node.name()).iter();
-        let mut nominated = nominated
-            .filter(|other| other.pod.priority() >= pod.pod.priority() && other.uid() != pod.uid())
-            .peekable();
+        let mut nominated = nominated.filter(|other| other.takes_precedence_over(pod)).peekable();
         nominated.peek()?;
         let (mut state, mut node) = (state.clone(), node.clone());
         for other in nominated {
@@ -479,7 +518,7 @@ impl Framework {
         handle: &Handle<'_>,
         state: &mut CycleState,
         pod: &PodInfo,
-        nodes: &[Arc<NodeInfo>],
+        nodes: NodeList<'_>,
     ) -> (Status, Vec<PluginVerdict>) {
         let (status, verdicts) = self.run_point("PreScore", |verdicts| {
             state.skip_score_plugins.clear();
@@ -512,7 +551,7 @@ impl Framework {
         handle: &Handle<'_>,
         state: &CycleState,
         pod: &PodInfo,
-        nodes: &[Arc<NodeInfo>],
+        nodes: NodeList<'_>,
     ) -> Result<ScoreOutcome, Status> {
         let since = self.metering.stamp();
         let outcome = self.call_score_plugins(handle, state, pod, nodes);
@@ -520,12 +559,22 @@ impl Framework {
         self.metering.point(&self.profile_name, "Score", code, since);
         self.metering.record_with(|meter| {
             let n = u64::try_from(nodes.len()).unwrap_or(u64::MAX);
-            for plugin in outcome.iter().flat_map(|outcome| &outcome.plugins) {
-                let (profile, plugin) = (&*self.profile_name, plugin.plugin);
+            for (weighted, _) in self.active_scores(state).filter(|_| outcome.is_ok()) {
+                let (profile, plugin) = (&*self.profile_name, weighted.plugin.name());
                 meter.take(Measurement::Evaluated { profile, plugin, point: "Score", n });
             }
         });
         outcome
+    }
+
+    /// Iterates over the Score plugins that PreScore has not skipped.
+    fn active_scores<'a>(
+        &'a self,
+        state: &'a CycleState,
+    ) -> impl Iterator<Item = (&'a WeightedPlugin, &'a dyn ScorePlugin)> {
+        let active =
+            self.plugins.score.iter().filter(|it| !state.skip_score_plugins.contains(it.plugin.name()));
+        active.filter_map(|weighted| Some((weighted, weighted.plugin.as_score()?)))
     }
 
     fn call_score_plugins(
@@ -533,32 +582,28 @@ impl Framework {
         handle: &Handle<'_>,
         state: &CycleState,
         pod: &PodInfo,
-        nodes: &[Arc<NodeInfo>],
+        nodes: NodeList<'_>,
     ) -> Result<ScoreOutcome, Status> {
         let mut outcome = ScoreOutcome { plugins: Vec::new(), totals: vec![0; nodes.len()] };
-        // The node names are the same for every plugin, so the list is reused.
-        let unscored = |node: &Arc<NodeInfo>| NodeScore { name: node.name().clone(), score: 0 };
-        let mut scores: Vec<NodeScore> = nodes.iter().map(unscored).collect();
-        for weighted in &self.plugins.score {
-            let name = weighted.plugin.name();
-            let Some(score) = weighted.plugin.as_score() else { continue };
-            if state.skip_score_plugins.contains(name) {
-                continue;
-            }
-            for (node, slot) in nodes.iter().zip(&mut scores) {
-                let since = self.metering.stamp_if(state.is_sample);
-                let scored = score.score(handle, state, pod, node);
-                let code = scored.as_ref().map_or_else(Status::code, |_| Code::Success);
-                self.metering.plugin_calls(name, "Score", code, since, 1);
-                slot.score = scored.map_err(|status| {
-                    let text = status.message();
-                    Status::error(format!("running Score plugins: plugin {name:?} failed with: {text}"))
-                })?;
-            }
-            let raw = scores.iter().map(|score| score.score).collect();
+        let positions = nodes.positions().filter(|_| handle.snapshot.evaluation() == Evaluation::Batch);
+        for (&WeightedPlugin { weight, .. }, score) in self.active_scores(state) {
+            let name = score.name();
+            let since = self.metering.stamp_if(state.is_sample);
+            let scored = match positions {
+                Some(positions) => score.score_nodes(handle, state, pod, positions),
+                None => score_each(score, handle, state, pod, nodes),
+            };
+            let calls =
+                scored.as_ref().map_or_else(|status| (status.code(), 1), |_| (Code::Success, nodes.len()));
+            self.metering.plugin_calls(name, "Score", since, &[calls]);
+            let mut scores = scored.map_err(|status| {
+                let text = status.message();
+                Status::error(format!("running Score plugins: plugin {name:?} failed with: {text}"))
+            })?;
+            let raw = (!state.skip_evidence).then(|| scores.clone());
             if let Some(extensions) = score.score_extensions() {
                 let since = self.metering.stamp_if(state.is_sample);
-                let status = extensions.normalize_score(handle, state, pod, &mut scores);
+                let status = extensions.normalize_score(handle, state, pod, nodes, &mut scores);
                 self.metering.plugin(name, "ScoreExtensionNormalize", status.code(), since);
                 if !status.is_success() {
                     let text = status.message();
@@ -568,21 +613,20 @@ impl Framework {
                 }
             }
             for (total, score) in outcome.totals.iter_mut().zip(&scores) {
-                if !(MIN_NODE_SCORE..=MAX_NODE_SCORE).contains(&score.score) {
+                if !(MIN_NODE_SCORE..=MAX_NODE_SCORE).contains(score) {
                     return Err(Status::error(format!(
                         "applying score defaultWeights on Score plugins: plugin {name:?} returns an invalid score \
-                         {}, it should in the range of [{MIN_NODE_SCORE}, {MAX_NODE_SCORE}] after normalizing",
-                        score.score
+                         {score}, it should in the range of [{MIN_NODE_SCORE}, {MAX_NODE_SCORE}] after normalizing"
                     )));
                 }
-                *total += score.score * weighted.weight;
+                *total += score * weight;
             }
-            outcome.plugins.push(PluginScores {
+            outcome.plugins.extend(raw.map(|raw| PluginScores {
                 plugin: name,
-                weight: weighted.weight,
+                weight,
                 raw,
-                normalized: scores.iter().map(|score| score.score).collect(),
-            });
+                normalized: scores,
+            }));
         }
         Ok(outcome)
     }
@@ -844,6 +888,12 @@ outcome
     }
 
     fn call_sign_plugins(&self, handle: &Handle<'_>, pod: &Pod) -> Option<Str> {
+        // Under the default configuration no pod is signable, so this check comes before any fragment is built.
+        let is_signable =
+            |plugin: &Arc<dyn Plugin>| plugin.as_sign().is_some_and(|it| it.is_signable(handle, pod));
+        if !self.filter_and_score_plugins().all(is_signable) {
+            return None;
+        }
         let mut fragments: BTreeMap<&'static str, String> = BTreeMap::new();
         let mut signers: Vec<&'static str> = Vec::new();
         for plugin in self.filter_and_score_plugins() {
@@ -851,8 +901,7 @@ outcome
                 continue;
             }
             signers.push(plugin.name());
-            let signer = plugin.as_sign().filter(|signer| signer.is_signable(handle, pod))?;
-            let signed = signer.sign_pod(pod).ok()?;
+            let signed = plugin.as_sign()?.sign_pod(pod).ok()?;
             fragments.extend(signed.into_iter().map(|fragment| (fragment.key, fragment.value)));
         }
         let mut text = pod.spec.scheduler_name.to_string();

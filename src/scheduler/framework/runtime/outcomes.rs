@@ -63,7 +63,7 @@ pub struct PluginScores {
 /// All scores of the feasible nodes or placements.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ScoreOutcome {
-    /// The scores of each plugin, in profile order.
+    /// The scores of each plugin, in profile order. Empty if the cycle is not traced.
     pub plugins: Vec<PluginScores>,
     /// The weighted total of each node or placement.
     pub totals: Vec<i64>,

@@ -10,18 +10,44 @@ use std::sync::Arc;
 
 use indexmap::IndexSet;
 
-use super::victims::{DisruptionBudget, select_victims_on_node, start_time};
+use super::victims::{DisruptionBudget, no_victims, select_victims_on_node, start_time};
 use crate::config::plugin_args::DefaultPreemptionArgs;
+use crate::framework::index::Column;
 use crate::framework::preemption::{Candidate, Criterion, Victims};
-use crate::framework::{Code, CycleState, Handle, NodeToStatus, PodInfo, Status, TieBreak};
+use crate::framework::runtime::DryRun;
+use crate::framework::{
+    Code, CycleState, Evaluation, Handle, NodeSet, NodeToStatus, PodInfo, Rejections, Snapshot, Status,
+    TieBreak,
+};
 use schedscope_api::{Rng, Str, Time};
 
 /// The result of the preemption dry runs.
+#[derive(Default)]
 pub(super) struct DryRuns {
     /// The nodes on which the pod fits after preemption; those without PDB violations come first.
     pub candidates: Vec<Candidate>,
     /// The status of each evaluated node that is not a candidate.
-    pub statuses: NodeToStatus,
+    pub rejections: Rejections,
+    /// The position of the node that was evaluated first.
+    start: usize,
+}
+
+impl DryRuns {
+    /// Returns the names and reasons of the rejected nodes, in the order in which they were evaluated.
+    pub fn rejected(&self, snapshot: &Snapshot) -> Vec<(Str, Str)> {
+        let mut latest: Option<(&Status, Str)> = None;
+        let mut rejected: Vec<(usize, Str)> = Vec::with_capacity(self.rejections.len());
+        for (position, status) in self.rejections.iter() {
+            let known = latest.take().filter(|(other, _)| *other == status);
+            let (_, reason) = latest.insert(known.unwrap_or_else(|| (status, Str::from(status.message()))));
+            rejected.push((position, reason.clone()));
+        }
+        rejected.sort_by_key(|(position, _)| (*position < self.start, *position));
+        rejected
+            .into_iter()
+            .map(|(position, reason)| (snapshot.list()[position].name().clone(), reason))
+            .collect()
+    }
 }
 
 /// Dry-runs preemption on the nodes where it may help, from a random offset, until there are enough
@@ -39,22 +65,51 @@ pub(super) fn find_candidates(
     if handle.snapshot.num_nodes() == 0 {
         return Err(Status::error("no nodes available"));
     }
-    let mut statuses = NodeToStatus::new();
-    let nodes = node_to_status.nodes_for_status_code(handle.snapshot.list(), Code::Unschedulable);
+    let (snapshot, n_nodes) = (handle.snapshot, handle.snapshot.num_nodes());
+    let mut nodes = node_to_status.nodes_for_status_code(snapshot, Code::Unschedulable);
     if nodes.is_empty() {
-        return Ok(DryRuns { candidates: Vec::new(), statuses });
+        return Ok(DryRuns::default());
     }
-    let budgets = DisruptionBudget::all(handle.objects);
     let offset = match handle.tie_break {
         TieBreak::Random => handle.rng.borrow_mut().below(nodes.len()),
         TieBreak::ByName => 0,
     };
-    let limit = num_candidates(args, nodes.len());
+    let (start, limit) = (nodes.nth(offset).unwrap_or(0), num_candidates(args, nodes.len()));
+    let with_victims = match snapshot.evaluation() {
+        Evaluation::Batch => {
+            snapshot.columns().below(Column::LowestPriority, i64::from(pod.priority), &nodes)
+        }
+        Evaluation::PerNode => nodes.clone(),
+    };
+    nodes.subtract(&with_victims);
+    let mut dry_runs = DryRuns { start, ..DryRuns::default() };
+    if !with_victims.is_empty()
+        && let Some(last) = evaluate(&DryRun::new(handle, state, pod), &with_victims, limit, &mut dry_runs)?
+    {
+        let unvisited = if last < start { [last..start, 0..0] } else { [last..n_nodes, 0..start] };
+        unvisited.into_iter().for_each(|range| nodes.subtract(&NodeSet::range(n_nodes, range)));
+    }
+    dry_runs.rejections.add_all(&nodes, no_victims());
+    Ok(dry_runs)
+}
+
+/// Selects the victims on each of the nodes until there are `limit` candidates. Returns the position of the last node
+/// if that ended the search.
+fn evaluate(
+    dry_run: &DryRun<'_>,
+    nodes: &NodeSet,
+    limit: usize,
+    dry_runs: &mut DryRuns,
+) -> Result<Option<usize>, Status> {
+    let (handle, start) = (dry_run.handle(), dry_runs.start);
+    let budgets = DisruptionBudget::all(handle.objects);
     let (mut non_violating, mut violating) = (Vec::new(), Vec::new());
     let mut errors: BTreeMap<Str, String> = BTreeMap::new();
-    for node in nodes.iter().cycle().skip(offset).take(nodes.len()) {
-        let mut copy = node.as_ref().clone();
-        let status = match select_victims_on_node(handle, &mut state.clone(), pod, &mut copy, &budgets) {
+    let mut last = None;
+    for position in nodes.iter().skip_while(|at| *at < start).chain(nodes.iter().take_while(|at| *at < start))
+    {
+        let node = &handle.snapshot.list()[position];
+        let status = match select_victims_on_node(dry_run, node, &budgets) {
             Ok(victims) if victims.pods.is_empty() => {
                 let name = node.name();
                 Status::error(format!("expected at least one victim pod on node {name:?}"))
@@ -64,9 +119,9 @@ pub(super) fn find_candidates(
                 if list.len() < limit {
                     list.push(Candidate { node_name: node.name().clone(), victims });
                 }
-                // Stop only once there are enough candidates and at least one of them violates no
-                // PDB.
+                // Stop only once there are enough candidates and at least one of them violates no PDB.
                 if !non_violating.is_empty() && non_violating.len() + violating.len() >= limit {
+                    last = Some(position);
                     break;
                 }
                 continue;
@@ -76,13 +131,14 @@ pub(super) fn find_candidates(
         if status.is_error() {
             errors.insert(node.name().clone(), status.message());
         }
-        statuses.set(node.name().clone(), status);
+        dry_runs.rejections.add(position, status);
     }
     non_violating.append(&mut violating);
-    if !non_violating.is_empty() || errors.is_empty() {
-        return Ok(DryRuns { candidates: non_violating, statuses });
+    if non_violating.is_empty() && !errors.is_empty() {
+        return Err(Status::error(aggregate(errors.into_values())));
     }
-    Err(Status::error(aggregate(errors.into_values())))
+    dry_runs.candidates = non_violating;
+    Ok(last)
 }
 
 /// Returns the number of candidates to collect from `n_nodes` potential nodes.
@@ -132,10 +188,10 @@ pub fn best_candidates(candidates: &[Candidate], now: Time) -> (Vec<usize>, Crit
     let rules: [(Criterion, Rule<'_>); 5] = [
         (Criterion::MinPdbViolations, &|victims| -i128::from(victims.num_pdb_violations)),
         (Criterion::MinHighestPriority, &|victims| {
-            -victims.pods.first().map_or(0, |first| i128::from(first.pod.priority()))
+            -victims.pods.first().map_or(0, |first| i128::from(first.priority))
         }),
         (Criterion::MinSumPriorities, &|victims| {
-            let shifted = |info: &Arc<PodInfo>| i128::from(info.pod.priority()) + (1 << 31);
+            let shifted = |info: &Arc<PodInfo>| i128::from(info.priority) + (1 << 31);
             -victims.pods.iter().map(shifted).sum::<i128>()
         }),
         (Criterion::MinNumVictims, &|victims| -(victims.pods.len() as i128)),
@@ -155,9 +211,9 @@ pub fn best_candidates(candidates: &[Candidate], now: Time) -> (Vec<usize>, Crit
 
 /// Returns the earliest start time among the highest-priority victims.
 fn earliest_start(victims: &Victims, now: Time) -> Time {
-    let highest = victims.pods.iter().map(|info| info.pod.priority()).max();
-    let most_important = victims.pods.iter().filter(|info| Some(info.pod.priority()) == highest);
-    most_important.map(|info| start_time(&info.pod, now)).min().unwrap_or(Time::ZERO)
+    let highest = victims.pods.iter().map(|info| info.priority).max();
+    let most_important = victims.pods.iter().filter(|info| Some(info.priority) == highest);
+    most_important.map(|info| start_time(info, now)).min().unwrap_or(Time::ZERO)
 }
 
 #[cfg(test)]

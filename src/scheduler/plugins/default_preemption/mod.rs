@@ -131,6 +131,7 @@ impl DefaultPreemption {
         let preemptor = PodInfo {
             pod: Arc::clone(latest),
             label_bits: LabelBits::of(&latest.metadata.labels),
+            priority: latest.priority(),
             ..pod.clone()
         };
         let dry_runs = match candidates::find_candidates(self.args, handle, state, &preemptor, node_to_status)
@@ -138,16 +139,15 @@ impl DefaultPreemption {
             Ok(dry_runs) => dry_runs,
             Err(status) => return (None, status),
         };
-        let rejected = dry_runs.statuses.iter();
         let mut evidence = PreemptionEvidence {
-            rejected: rejected.map(|(node, status)| (node.clone(), status.message())).collect(),
+            rejected: if state.skip_evidence { Vec::new() } else { dry_runs.rejected(handle.snapshot) },
             candidates: dry_runs.candidates,
             ..PreemptionEvidence::default()
         };
         if evidence.candidates.is_empty() {
             let mut fit_error =
                 FitError { num_all_nodes: handle.snapshot.num_nodes(), ..FitError::default() };
-            fit_error.diagnosis.node_to_status = dry_runs.statuses;
+            fit_error.diagnosis.node_to_status.set_all(handle.snapshot, dry_runs.rejections);
             let absent = Status::unresolvable("Preemption is not helpful for scheduling");
             fit_error.diagnosis.node_to_status.set_absent(absent);
             let result = PostFilterResult {

@@ -7,7 +7,8 @@ use std::cmp::Reverse;
 use std::sync::Arc;
 
 use crate::framework::preemption::{Reprieve, Victims};
-use crate::framework::{CycleState, Handle, NodeInfo, PodInfo, Status};
+use crate::framework::runtime::DryRun;
+use crate::framework::{LabelBits, NodeInfo, PodInfo, Status};
 use schedscope_api::objects::Pod;
 use schedscope_api::{ObjectStore, Selector, Str, Time};
 
@@ -16,6 +17,8 @@ use schedscope_api::{ObjectStore, Selector, Str, Time};
 pub struct DisruptionBudget {
     namespace: Str,
     selector: Selector,
+    /// The labels that every covered pod has.
+    needed: LabelBits,
     allowed: i32,
     /// `status.disruptedPods`: pods whose eviction is already subtracted from `allowed`.
     disrupted: Vec<String>,
@@ -31,6 +34,7 @@ impl DisruptionBudget {
             let protects = !selector.is_empty() && !selector.is_nothing();
             protects.then(|| Self {
                 namespace: budget.metadata.namespace.clone(),
+                needed: LabelBits::needed_by_parsed(&selector),
                 selector,
                 allowed: budget.status.disruptions_allowed,
                 disrupted: budget.status.disrupted_pods.keys().cloned().collect(),
@@ -54,117 +58,79 @@ impl DisruptionBudget {
 }
 
 /// Returns `status.startTime`, or `now` for a pod that has not started.
-pub(super) fn start_time(pod: &Pod, now: Time) -> Time {
-    pod.status.start_time.unwrap_or(now)
+pub(super) fn start_time(pod: &PodInfo, now: Time) -> Time {
+    pod.start_time.unwrap_or(now)
 }
 
 /// The sort key that puts the most important pod first: highest priority, then earliest start.
 // DIVERGES: Among more than 12 preemptible pods, kube-scheduler's unstable sort can reorder those of equal priority and
 // start time; here they keep their order, so a different one of them can be evicted.
 fn rank(info: &PodInfo, now: Time) -> (Reverse<i32>, Time) {
-    (Reverse(info.pod.priority()), start_time(&info.pod, now))
+    (Reverse(info.priority), start_time(info, now))
 }
 
-/// Returns the pods in reprieve order: first those whose eviction would violate a budget, then the others,
-/// each group sorted by rank.
-fn reprieve_order(pods: Vec<Arc<PodInfo>>, budgets: &[DisruptionBudget], now: Time) -> Vec<Reprieve> {
-    let mut order: Vec<Reprieve> =
-        pods.into_iter().map(|pod| Reprieve { pod, violates_budget: false, rejection: None }).collect();
-    order.sort_by_key(|entry| rank(&entry.pod, now));
+/// Returns the pods in reprieve order, each with whether its eviction would violate a budget: first those for which it
+/// would, then the others, each group sorted by rank.
+fn reprieve_order<'a>(
+    mut pods: Vec<(&'a Arc<PodInfo>, bool)>,
+    budgets: &[DisruptionBudget],
+    now: Time,
+) -> Vec<(&'a Arc<PodInfo>, bool)> {
+    pods.sort_by_key(|(pod, _)| rank(pod, now));
     for budget in budgets {
         // The allowed disruptions are spent on the most important pods that the budget covers.
-        let covered = order.iter_mut().filter(|entry| budget.counts(&entry.pod.pod));
-        for entry in covered.skip(usize::try_from(budget.allowed).unwrap_or(0)) {
-            entry.violates_budget = true;
+        let covered =
+            pods.iter_mut().filter(|(it, _)| it.label_bits.may_have(budget.needed) && budget.counts(&it.pod));
+        for (_, violates_budget) in covered.skip(usize::try_from(budget.allowed).unwrap_or(0)) {
+            *violates_budget = true;
         }
     }
-    order.sort_by_key(|entry| !entry.violates_budget);
-    order
+    pods.sort_by_key(|(_, violates_budget)| !violates_budget);
+    pods
 }
 
-/// Derives the victims from the recorded reprieve attempts.
-fn victims_of(tried: Vec<Reprieve>, now: Time) -> Victims {
-    let evicted = || tried.iter().filter(|entry| entry.rejection.is_some());
-    let num_pdb_violations = evicted().map(|entry| i64::from(entry.violates_budget)).sum();
-    let mut pods: Vec<Arc<PodInfo>> = evicted().map(|entry| Arc::clone(&entry.pod)).collect();
-    pods.sort_by_key(|pod| rank(pod, now));
-    Victims { pods, num_pdb_violations, tried }
+/// Returns the status of a node that has no pod of lower priority.
+pub(super) fn no_victims() -> Status {
+    Status::unresolvable("No preemption victims found for incoming pod")
 }
 
-/// Returns the victims on a node; there are none if the pod fits already. `state` and `node` are modified, so
-/// pass copies.
+/// Returns the victims on a node; there are none if the pod fits already.
 ///
 /// # Errors
 /// Returns the status if the node has no lower-priority pod, the pod does not fit even after evicting all
 /// of them, or a plugin fails.
 pub fn select_victims_on_node(
-    handle: &Handle<'_>,
-    state: &mut CycleState,
-    pod: &PodInfo,
-    node: &mut NodeInfo,
+    dry_run: &DryRun<'_>,
+    node: &NodeInfo,
     budgets: &[DisruptionBudget],
 ) -> Result<Victims, Status> {
-    let priority = pod.pod.priority();
-    let preemptible: Vec<Arc<PodInfo>> =
-        node.pods().iter().filter(|other| other.pod.priority() < priority).cloned().collect();
+    let (priority, now) = (dry_run.pod().priority, dry_run.handle().now);
+    let mut preemptible = Vec::with_capacity(node.pods().len());
+    preemptible
+        .extend(node.pods().iter().filter(|other| other.priority < priority).map(|other| (other, false)));
     if preemptible.is_empty() {
-        return Err(Status::unresolvable("No preemption victims found for incoming pod"));
+        return Err(no_victims());
     }
-    let mut simulation = Simulation { handle, state, preemptor: pod, node };
+    let mut simulation = dry_run.simulate(node);
+    preemptible.iter().try_for_each(|(pod, _)| simulation.remove_pod(pod))?;
     // This also rules out a node where the preemptor has affinity to a preemptible pod, a documented limitation.
-    if let Some(rejection) = simulation.rejection_after(Change::Evict, &preemptible)? {
-        return Err(rejection);
+    let status = simulation.filter();
+    if !status.is_success() {
+        return Err(status);
     }
-    let mut tried = reprieve_order(preemptible, budgets, handle.now);
-    for entry in &mut tried {
-        entry.rejection = simulation.rejection_after(Change::Restore, std::slice::from_ref(&entry.pod))?;
-        if entry.rejection.is_some() {
-            simulation.apply(Change::Evict, &entry.pod)?;
+    let mut victims = Victims::default();
+    for (pod, violates_budget) in reprieve_order(preemptible, budgets, now) {
+        simulation.add_pod(pod)?;
+        let rejection = Some(simulation.filter()).filter(|status| !status.is_success());
+        if rejection.is_some() {
+            simulation.remove_pod(pod)?;
+            victims.pods.push(Arc::clone(pod));
+            victims.num_pdb_violations += i64::from(violates_budget);
+        }
+        if dry_run.keeps_evidence() {
+            victims.tried.push(Reprieve { pod: Arc::clone(pod), violates_budget, rejection });
         }
     }
-    Ok(victims_of(tried, handle.now))
-}
-
-/// A simulated change to the pods of a node.
-#[derive(Clone, Copy)]
-enum Change {
-    Evict,
-    Restore,
-}
-
-/// A copy of a node and of the preemptor's cycle state, kept consistent with each other.
-struct Simulation<'a, 'h> {
-    handle: &'a Handle<'h>,
-    state: &'a mut CycleState,
-    preemptor: &'a PodInfo,
-    node: &'a mut NodeInfo,
-}
-
-impl Simulation<'_, '_> {
-    /// Applies the change to the pods and runs the Filter plugins. Returns `None` if the preemptor then fits.
-    fn rejection_after(&mut self, change: Change, pods: &[Arc<PodInfo>]) -> Result<Option<Status>, Status> {
-        pods.iter().try_for_each(|pod| self.apply(change, pod))?;
-        let Self { handle, state, preemptor, node } = self;
-        let status = handle.framework.run_filter_plugins_with_nominated_pods(handle, state, preemptor, node);
-        Ok((!status.is_success()).then_some(status))
-    }
-
-    /// Updates the node and the PreFilter state. Any failure of a PreFilter extension is returned as an error status.
-    fn apply(&mut self, change: Change, pod: &Arc<PodInfo>) -> Result<(), Status> {
-        let Self { handle, state, preemptor, node } = self;
-        let status = match change {
-            Change::Evict => {
-                node.remove_pod(&pod.pod).ok_or_else(|| {
-                    let (key, name) = (pod.pod.key(), node.name());
-                    Status::error(format!("no corresponding pod {key} in pods of node {name}"))
-                })?;
-                handle.framework.run_pre_filter_extension_remove_pod(handle, state, preemptor, pod, node)
-            }
-            Change::Restore => {
-                node.add_pod(Arc::clone(pod));
-                handle.framework.run_pre_filter_extension_add_pod(handle, state, preemptor, pod, node)
-            }
-        };
-        if status.is_success() { Ok(()) } else { Err(Status::error(status.message())) }
-    }
+    victims.pods.sort_by_key(|pod| rank(pod, now));
+    Ok(victims)
 }

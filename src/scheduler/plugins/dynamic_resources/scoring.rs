@@ -4,7 +4,9 @@ use super::DynamicResources;
 use schedscope_api::NamespacedName;
 
 use super::state::{NodeAllocation, PodClaim, StateData, read};
-use crate::framework::{CycleState, Handle, NodeInfo, PodInfo, ScoreExtensions, ScorePlugin, Status};
+use crate::framework::{
+    CycleState, Handle, NodeInfo, NodeList, PodInfo, ScoreExtensions, ScorePlugin, Status, score_each,
+};
 use crate::plugins::helper::normalize_score::DefaultNormalizer;
 
 /// Maximum number of subrequests per request (`FirstAvailableDeviceRequestMaxSize`).
@@ -18,6 +20,20 @@ impl ScorePlugin for DynamicResources {
         let data = read(state)?;
         let Some(on_node) = data.nodes.get(node.name()) else { return Ok(0) };
         Ok(chosen_alternatives(data, &on_node).iter().map(|chosen| chosen.points).sum())
+    }
+
+    fn score_nodes(
+        &self,
+        handle: &Handle<'_>,
+        state: &CycleState,
+        pod: &PodInfo,
+        positions: &[usize],
+    ) -> Result<Vec<i64>, Status> {
+        // The plugin has no PreScore to skip the pods without claims.
+        if read(state).is_ok_and(|data| data.nodes.is_empty()) {
+            return Ok(vec![0; positions.len()]);
+        }
+        score_each(self, handle, state, pod, NodeList::at(handle.snapshot.list(), positions))
     }
 
     fn score_extensions(&self) -> Option<&dyn ScoreExtensions> {

@@ -103,6 +103,10 @@ impl NodeAllocations {
         nodes.insert(node.clone(), Arc::new(allocation));
     }
 
+    pub(super) fn is_empty(&self) -> bool {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner).is_empty()
+    }
+
     pub(super) fn get(&self, node: &str) -> Option<Arc<NodeAllocation>> {
         let nodes = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         nodes.get(node).cloned()

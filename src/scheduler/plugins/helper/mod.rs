@@ -3,6 +3,7 @@
 //!
 //! Follows `pkg/scheduler/framework/plugins/helper` and parts of `pkg/scheduler/util`.
 
+pub mod arithmetic;
 pub mod csi_translation;
 pub mod devices;
 pub mod ephemeral;

@@ -2,7 +2,8 @@
 //!
 //! Follows `helper/normalize_score.go`.
 
-use crate::framework::{CycleState, Handle, MAX_NODE_SCORE, NodeScore, PodInfo, ScoreExtensions, Status};
+use super::arithmetic::quotient;
+use crate::framework::{CycleState, Handle, MAX_NODE_SCORE, NodeList, PodInfo, ScoreExtensions, Status};
 
 /// The score extensions that apply [`default_normalize_score`].
 #[derive(Clone, Copy, Debug)]
@@ -17,7 +18,8 @@ impl ScoreExtensions for DefaultNormalizer {
         _: &Handle<'_>,
         _: &CycleState,
         _: &PodInfo,
-        scores: &mut [NodeScore],
+        _: NodeList<'_>,
+        scores: &mut [i64],
     ) -> Status {
         default_normalize_score(self.reverse, scores);
         Status::SUCCESS
@@ -26,14 +28,16 @@ impl ScoreExtensions for DefaultNormalizer {
 
 /// Scales the scores so that the highest becomes 100, or 0 with `reverse`. If all scores are 0, they stay 0,
 /// or all become 100 with `reverse`.
-pub fn default_normalize_score(reverse: bool, scores: &mut [NodeScore]) {
-    let highest = scores.iter().map(|score| score.score).max().unwrap_or(0).max(0);
-    for score in scores {
-        if highest != 0 {
-            score.score = MAX_NODE_SCORE.wrapping_mul(score.score) / highest;
-        }
-        if reverse {
-            score.score = if highest == 0 { MAX_NODE_SCORE } else { MAX_NODE_SCORE - score.score };
+pub fn default_normalize_score(reverse: bool, scores: &mut [i64]) {
+    let highest = scores.iter().fold(0, |highest, score| highest.max(*score));
+    match (highest, reverse) {
+        (0, false) => {}
+        (0, true) => scores.fill(MAX_NODE_SCORE),
+        _ => {
+            for score in scores {
+                let scaled = quotient(MAX_NODE_SCORE.wrapping_mul(*score), highest);
+                *score = if reverse { MAX_NODE_SCORE - scaled } else { scaled };
+            }
         }
     }
 }
@@ -41,14 +45,11 @@ pub fn default_normalize_score(reverse: bool, scores: &mut [NodeScore]) {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use schedscope_api::Str;
 
     fn normalized(reverse: bool, scores: &[i64]) -> Vec<i64> {
-        let name = Str::from("n");
-        let mut scores: Vec<NodeScore> =
-            scores.iter().map(|score| NodeScore { name: name.clone(), score: *score }).collect();
+        let mut scores = scores.to_vec();
         default_normalize_score(reverse, &mut scores);
-        scores.into_iter().map(|score| score.score).collect()
+        scores
     }
 
     /// The expected values are kube-scheduler v1.36.3's for NodeAffinity and, reversed, for TaintToleration.

@@ -3,22 +3,23 @@
 use std::fmt;
 use std::sync::Arc;
 
+use crate::framework::index::PodClass;
 use crate::framework::topology::{DebugCounts, Domain, DomainCounts, Domains};
-use crate::framework::{NodeInfo, PodClass, Snapshot};
+use crate::framework::{NodeInfo, NodeSet, Snapshot};
 use schedscope_api::Str;
 
 /// A count for each domain of a set of topology keys.
 #[derive(Clone, Default)]
 pub(super) struct TopologyCounts {
     keys: Vec<(Arc<Domains>, DomainCounts)>,
-    /// The number of topology pairs with a nonzero count.
-    n_pairs: usize,
+    /// The number of times that a pod was counted.
+    n_counted: i64,
 }
 
 impl TopologyCounts {
-    /// Whether every count is 0.
-    pub(super) fn is_zero(&self) -> bool {
-        self.n_pairs == 0
+    /// Whether no pod is counted in any domain.
+    pub(super) const fn is_empty(&self) -> bool {
+        self.n_counted == 0
     }
 
     /// Returns the domains and counts of each topology key.
@@ -27,6 +28,7 @@ impl TopologyCounts {
     }
 
     /// Returns the sum of the counts of the node's domains.
+    #[inline]
     pub(super) fn sum(&self, node: &NodeInfo, position: Option<usize>) -> i64 {
         let numbers = self.keys().filter_map(|(domains, counts)| match domains.of(node, position) {
             Domain::Known(domain) => Some(counts.get(domain)),
@@ -36,12 +38,12 @@ impl TopologyCounts {
     }
 
     /// Whether any of the node's domains has a positive count.
+    #[inline]
     pub(super) fn is_any_positive(&self, node: &NodeInfo, position: Option<usize>) -> bool {
-        !self.is_zero()
-            && self.keys().any(|(domains, counts)| match domains.of(node, position) {
-                Domain::Known(domain) => counts.get(domain) > 0,
-                Domain::Absent | Domain::Foreign => false,
-            })
+        self.keys().any(|(domains, counts)| match domains.of(node, position) {
+            Domain::Known(domain) => counts.get(domain) > 0,
+            Domain::Absent | Domain::Foreign => false,
+        })
     }
 
     /// Adds `change` to the count of the node's domain for `key`. Does nothing if the node does not have the
@@ -55,14 +57,8 @@ impl TopologyCounts {
         });
         let Some((domains, counts)) = self.keys.get_mut(index) else { return };
         let Domain::Known(domain) = domains.of(node, snapshot.position_of(node)) else { return };
-        let before = counts.get(domain);
-        let after = counts.add(domain, change);
-        match (before, after) {
-            (0, 0) => {}
-            (0, _) => self.n_pairs += 1,
-            (_, 0) => self.n_pairs -= 1,
-            _ => {}
-        }
+        counts.add(domain, change);
+        self.n_counted += change;
     }
 }
 
@@ -76,24 +72,30 @@ impl fmt::Debug for TopologyCounts {
 pub(super) struct CountsBuilder<'a> {
     snapshot: &'a Snapshot,
     keys: Vec<(Arc<Domains>, Vec<i64>)>,
-    /// The nodes whose pods are counted, by position. `None` means all nodes.
-    listed: Option<&'a [bool]>,
-    /// Whether anything was added to any domain, even if the sum is 0.
-    pub(super) has_added: bool,
+    /// The number of keys that were registered before anything was added.
+    n_registered: usize,
+    /// The nodes whose pods are counted. `None` means all nodes.
+    listed: Option<&'a NodeSet>,
+    n_counted: i64,
 }
 
 impl<'a> CountsBuilder<'a> {
-    pub(super) fn new(snapshot: &'a Snapshot) -> Self {
+    pub(super) const fn new(snapshot: &'a Snapshot) -> Self {
         Self::on(snapshot, None)
     }
 
     /// Creates a builder that counts only the pods on the listed nodes.
-    pub(super) fn on(snapshot: &'a Snapshot, listed: Option<&'a [bool]>) -> Self {
-        Self { snapshot, keys: Vec::new(), listed, has_added: false }
+    pub(super) const fn on(snapshot: &'a Snapshot, listed: Option<&'a NodeSet>) -> Self {
+        Self { snapshot, keys: Vec::new(), n_registered: 0, listed, n_counted: 0 }
     }
 
-    /// Registers a key, so that it appears in the result even if nothing is added. Returns its index.
-    pub(super) fn register_key(&mut self, key: &Str) -> usize {
+    /// Registers a key, so that it appears in the result even if nothing is added.
+    pub(super) fn register_key(&mut self, key: &Str) {
+        self.index_of(key);
+        self.n_registered = self.keys.len();
+    }
+
+    fn index_of(&mut self, key: &Str) -> usize {
         self.keys.iter().position(|(domains, _)| domains.key() == key).unwrap_or_else(|| {
             let domains = self.snapshot.domains(key);
             let zeros = vec![0; domains.len()];
@@ -104,24 +106,15 @@ impl<'a> CountsBuilder<'a> {
 
     /// Adds `number` to the domain of each pod of the class.
     pub(super) fn add(&mut self, key: &Str, class: &PodClass, number: i64) {
-        let index = self.register_key(key);
-        let Some((domains, numbers)) = self.keys.get_mut(index) else { return };
-        for (position, n_pods) in class.nodes() {
-            let Some(domain) = domains.at(position) else { continue };
-            if self.listed.is_some_and(|listed| listed.get(position) == Some(&false)) {
-                continue;
-            }
-            if let Some(sum) = numbers.get_mut(domain as usize) {
-                *sum += number * n_pods;
-                self.has_added = true;
-            }
-        }
+        let index = self.index_of(key);
+        let (domains, numbers) = &mut self.keys[index];
+        self.n_counted += class.add_to_domains(domains, self.listed, number, numbers);
     }
 
-    pub(super) fn finish(self) -> TopologyCounts {
-        let n_nonzero = |numbers: &Vec<i64>| numbers.iter().filter(|number| **number != 0).count();
-        let n_pairs = self.keys.iter().map(|(_, numbers)| n_nonzero(numbers)).sum();
+    pub(super) fn finish(mut self) -> TopologyCounts {
+        // The order in which the index returns classes must not be visible.
+        self.keys[self.n_registered..].sort_by(|(a, _), (b, _)| a.key().cmp(b.key()));
         let keys = self.keys.into_iter().map(|(domains, numbers)| (domains, DomainCounts::new(numbers)));
-        TopologyCounts { keys: keys.collect(), n_pairs }
+        TopologyCounts { keys: keys.collect(), n_counted: self.n_counted }
     }
 }

@@ -10,8 +10,9 @@ use super::explain::{AffinityOnNode, in_domains};
 use super::{InterPodAffinity, matches_all_terms, namespace_labels};
 use crate::framework::topology::Domain;
 use crate::framework::{
-    AffinityTerm, CycleState, FilterPlugin, Handle, NodeInfo, Plugin, PodAffinityTerms, PodInfo,
-    PreFilterExtensions, PreFilterPlugin, PreFilterResult, Snapshot, Status,
+    AffinityTerm, CycleState, FilterBatch, FilterPlugin, Handle, LabelBits, NodeInfo, Plugin,
+    PodAffinityTerms, PodDependence, PodInfo, PreFilterExtensions, PreFilterPlugin, PreFilterResult,
+    Snapshot, Status,
 };
 use schedscope_api::objects::Labels;
 
@@ -47,19 +48,22 @@ impl PreFilterState {
         for term in &terms.affinity {
             affinity.register_key(term.topology_key());
         }
-        for class in snapshot.pods().classes() {
-            for term in class.affinity().map_or(&[][..], |terms| &terms.required_anti_affinity) {
+        let pods = snapshot.pods();
+        for class in pods.candidates_with_terms_for(&metadata.namespace, &metadata.labels) {
+            for term in class.key().affinity().map_or(&[][..], |terms| &terms.required_anti_affinity) {
                 if term.matches(&metadata.namespace, &metadata.labels, &terms.namespace_labels) {
                     existing.add(term.topology_key(), class, 1);
                 }
             }
-            if matches_all_terms(&terms.affinity, class.namespace(), class.labels()) {
-                for term in &terms.affinity {
-                    affinity.add(term.topology_key(), class, 1);
-                }
+        }
+        for class in terms.affinity.first().map(|term| pods.candidates_of(term)).unwrap_or_default() {
+            if matches_all_terms(&terms.affinity, class.key().namespace(), class.key().labels()) {
+                terms.affinity.iter().for_each(|term| affinity.add(term.topology_key(), class, 1));
             }
-            for term in &terms.anti_affinity {
-                if term.matches(class.namespace(), class.labels(), &Labels::new()) {
+        }
+        for term in &terms.anti_affinity {
+            for class in pods.candidates_of(term) {
+                if term.matches(class.key().namespace(), class.key().labels(), &Labels::new()) {
                     anti_affinity.add(term.topology_key(), class, 1);
                 }
             }
@@ -104,7 +108,7 @@ impl PreFilterState {
             }
         }
         // The first pod of a group with affinity to itself must be schedulable somewhere.
-        all_terms_match || self.affinity.is_zero() && self.terms.matches_own_terms
+        all_terms_match || self.affinity.is_empty() && self.terms.matches_own_terms
     }
 }
 
@@ -134,7 +138,7 @@ impl PreFilterPlugin for InterPodAffinity {
         };
         let has_terms = !terms.affinity.is_empty() || !terms.anti_affinity.is_empty();
         let counted = PreFilterState::new(handle, pod, terms);
-        if !has_terms && counted.existing_anti_affinity.is_zero() {
+        if !has_terms && counted.existing_anti_affinity.is_empty() {
             return (None, Status::skip());
         }
         state.write(self.name(), counted);
@@ -192,6 +196,43 @@ impl FilterPlugin for InterPodAffinity {
             Status::SUCCESS
         }
     }
+
+    fn filter_nodes(
+        &self,
+        handle: &Handle<'_>,
+        state: &CycleState,
+        pod: &PodInfo,
+        batch: &mut FilterBatch<'_>,
+    ) {
+        let filter = |node: &NodeInfo| self.filter(handle, state, pod, node);
+        let Some(counted) = state.read::<PreFilterState>() else { return batch.filter_each(filter) };
+        let (nodes, remaining) = (handle.snapshot.list(), batch.remaining());
+        let mut checks = Vec::new();
+        if !counted.terms.affinity.is_empty() {
+            checks.push(remaining.select(|at| counted.is_affinity_satisfied(&nodes[at], Some(at))));
+        }
+        for counts in [&counted.anti_affinity, &counted.existing_anti_affinity] {
+            if !counts.is_empty() {
+                checks.push(remaining.select(|at| counts.is_any_positive(&nodes[at], Some(at))));
+            }
+        }
+        batch.filter_by_membership(&checks, filter);
+    }
+
+    fn pod_dependence<'a>(&self, state: &'a CycleState, pod: &'a PodInfo) -> PodDependence<'a> {
+        let Some(PreFilterState { terms, .. }) = state.read() else { return PodDependence::All };
+        let own_terms = terms.affinity.iter().chain(&terms.anti_affinity);
+        let needed: Vec<LabelBits> =
+            own_terms.map(|term| LabelBits::needed_by_parsed(term.selector())).collect();
+        let incoming = &pod.pod.metadata;
+        PodDependence::Matching(Box::new(move |other| {
+            let its_terms = other.affinity.as_ref().map_or(&[][..], |terms| &terms.required_anti_affinity);
+            needed.iter().any(|labels| other.label_bits.may_have(*labels))
+                || its_terms
+                    .iter()
+                    .any(|term| term.matches(&incoming.namespace, &incoming.labels, &terms.namespace_labels))
+        }))
+    }
 }
 
 /// Returns the inputs of the Filter checks for a node, or `None` if the plugin was skipped.
@@ -204,7 +245,7 @@ pub fn explain_affinity(state: &CycleState, snapshot: &Snapshot, node: &NodeInfo
     let terms = &counted.terms;
     Some(AffinityOnNode {
         affinity: in_domains(&counted.affinity, position, |key| with_key(&terms.affinity, key)),
-        may_be_first: counted.affinity.is_zero() && terms.matches_own_terms,
+        may_be_first: counted.affinity.is_empty() && terms.matches_own_terms,
         anti_affinity: in_domains(&counted.anti_affinity, position, |key| {
             with_key(&terms.anti_affinity, key)
         }),

@@ -2,14 +2,12 @@
 //!
 //! Follows `interpodaffinity/scoring.go`.
 
-use std::sync::Arc;
-
 use super::counts::{CountsBuilder, TopologyCounts};
 use super::explain::{PodsInDomain, in_domains};
 use super::{InterPodAffinity, namespace_labels};
 use crate::framework::{
-    CycleState, Handle, MAX_NODE_SCORE, NodeInfo, NodeScore, Plugin, PodClass, PodInfo, PreScorePlugin,
-    ScoreExtensions, ScorePlugin, Snapshot, Status, WeightedAffinityTerm,
+    CycleState, Handle, MAX_NODE_SCORE, NodeInfo, NodeList, Plugin, PodAffinityTerms, PodInfo,
+    PreScorePlugin, ScoreExtensions, ScorePlugin, Snapshot, Status, WeightedAffinityTerm,
 };
 use schedscope_api::objects::{Labels, Pod};
 
@@ -19,36 +17,39 @@ struct PreScoreState {
     weights: TopologyCounts,
 }
 
-/// An accumulator for the weights of the terms of the incoming pod and the existing pods.
-struct TermWeights<'a> {
-    builder: CountsBuilder<'a>,
-    /// The incoming pod's preferred terms, with namespaces resolved. Anti-affinity weights are negated.
-    preferred: Vec<WeightedAffinityTerm>,
-    hard_weight: i64,
-    namespace: &'a str,
-    labels: &'a Labels,
-    namespace_labels: Labels,
-}
-
-impl TermWeights<'_> {
-    fn add_class(&mut self, class: &PodClass) {
-        for WeightedAffinityTerm { term, weight } in &self.preferred {
-            if term.matches(class.namespace(), class.labels(), &Labels::new()) {
-                self.builder.add(term.topology_key(), class, i64::from(*weight));
+/// Adds the weights of the incoming pod's preferred terms for the existing pods that they match.
+fn add_incoming_terms(handle: &Handle<'_>, terms: &PodAffinityTerms, weights: &mut CountsBuilder<'_>) {
+    for (list, sign) in [(&terms.preferred_affinity, 1_i32), (&terms.preferred_anti_affinity, -1)] {
+        for WeightedAffinityTerm { term, weight } in list {
+            let term = term.clone().with_selected_namespaces(handle.objects);
+            for class in handle.snapshot.pods().candidates_of(&term) {
+                if term.matches(class.key().namespace(), class.key().labels(), &Labels::new()) {
+                    weights.add(term.topology_key(), class, i64::from(sign.wrapping_mul(*weight)));
+                }
             }
         }
-        let Some(existing) = class.affinity() else { return };
-        let required = existing.required_affinity.iter().map(|term| (term, self.hard_weight));
+    }
+}
+
+/// Adds the weights of the existing pods' terms that match the incoming pod. A required affinity term has the weight
+/// `hard_weight`.
+fn add_existing_terms(handle: &Handle<'_>, pod: &Pod, hard_weight: i64, weights: &mut CountsBuilder<'_>) {
+    let (namespace, labels) = (&pod.metadata.namespace, &pod.metadata.labels);
+    let candidates = handle.snapshot.pods().candidates_with_terms_for(namespace, labels);
+    if candidates.is_empty() {
+        return;
+    }
+    let namespace_labels = namespace_labels(handle.objects, namespace);
+    for class in candidates {
+        let Some(existing) = class.key().affinity() else { continue };
+        let required = existing.required_affinity.iter().map(|term| (term, hard_weight));
         let required = required.filter(|(_, weight)| *weight > 0);
-        let affinity =
-            existing.preferred_affinity.iter().map(|weighted| (&weighted.term, i64::from(weighted.weight)));
-        let anti = existing
-            .preferred_anti_affinity
-            .iter()
-            .map(|weighted| (&weighted.term, -i64::from(weighted.weight)));
-        for (term, weight) in required.chain(affinity).chain(anti) {
-            if term.matches(self.namespace, self.labels, &self.namespace_labels) {
-                self.builder.add(term.topology_key(), class, weight);
+        let affinity = existing.preferred_affinity.iter().map(|it| (&it.term, i64::from(it.weight)));
+        let anti_affinity =
+            existing.preferred_anti_affinity.iter().map(|it| (&it.term, -i64::from(it.weight)));
+        for (term, weight) in required.chain(affinity).chain(anti_affinity) {
+            if term.matches(namespace, labels, &namespace_labels) {
+                weights.add(term.topology_key(), class, weight);
             }
         }
     }
@@ -66,7 +67,7 @@ impl PreScorePlugin for InterPodAffinity {
         handle: &Handle<'_>,
         state: &mut CycleState,
         pod: &PodInfo,
-        _: &[Arc<NodeInfo>],
+        _: NodeList<'_>,
     ) -> Status {
         let has_preferred = has_preferred_terms(&pod.pod);
         if self.args.ignore_preferred_terms_of_existing_pods && !has_preferred {
@@ -76,36 +77,17 @@ impl PreScorePlugin for InterPodAffinity {
         if let Some(error) = incoming.and_then(|terms| terms.error.as_ref()) {
             return Status::error(format!("failed to parse pod: {error}"));
         }
-        let resolved = |weighted: &WeightedAffinityTerm, sign: i32| WeightedAffinityTerm {
-            term: weighted.term.clone().with_selected_namespaces(handle.objects),
-            weight: sign.wrapping_mul(weighted.weight),
-        };
-        let preferred = incoming.map(|terms| {
-            let affinity = terms.preferred_affinity.iter().map(|weighted| resolved(weighted, 1));
-            affinity
-                .chain(terms.preferred_anti_affinity.iter().map(|weighted| resolved(weighted, -1)))
-                .collect()
-        });
-        let metadata = &pod.pod.metadata;
-        let mut weights = TermWeights {
-            builder: match has_preferred {
-                true => CountsBuilder::new(handle.snapshot),
-                false => CountsBuilder::on(handle.snapshot, handle.snapshot.list_with_affinity()),
-            },
-            preferred: preferred.unwrap_or_default(),
-            hard_weight: i64::from(self.args.hard_pod_affinity_weight),
-            namespace: &metadata.namespace,
-            labels: &metadata.labels,
-            namespace_labels: namespace_labels(handle.objects, &metadata.namespace),
-        };
-        let classes = handle.snapshot.pods().classes();
-        for class in classes.filter(|class| has_preferred || class.affinity().is_some()) {
-            weights.add_class(class);
+        let listed = handle.snapshot.list_with_affinity().filter(|_| !has_preferred);
+        let mut weights = CountsBuilder::on(handle.snapshot, listed);
+        if let Some(terms) = incoming {
+            add_incoming_terms(handle, terms, &mut weights);
         }
-        if !weights.builder.has_added {
+        add_existing_terms(handle, &pod.pod, i64::from(self.args.hard_pod_affinity_weight), &mut weights);
+        let weights = weights.finish();
+        if weights.is_empty() {
             return Status::skip();
         }
-        state.write(self.name(), PreScoreState { weights: weights.builder.finish() });
+        state.write(self.name(), PreScoreState { weights });
         Status::SUCCESS
     }
 }
@@ -126,6 +108,18 @@ impl ScorePlugin for InterPodAffinity {
         Ok(state.weights.sum(node, handle.snapshot.position_of(node)))
     }
 
+    fn score_nodes(
+        &self,
+        handle: &Handle<'_>,
+        state: &CycleState,
+        _: &PodInfo,
+        positions: &[usize],
+    ) -> Result<Vec<i64>, Status> {
+        let state = state.read::<PreScoreState>().ok_or_else(not_found)?;
+        let nodes = handle.snapshot.list();
+        Ok(positions.iter().map(|&position| state.weights.sum(&nodes[position], Some(position))).collect())
+    }
+
     fn score_extensions(&self) -> Option<&dyn ScoreExtensions> {
         Some(self)
     }
@@ -138,15 +132,16 @@ impl ScoreExtensions for InterPodAffinity {
         _: &Handle<'_>,
         state: &CycleState,
         _: &PodInfo,
-        scores: &mut [NodeScore],
+        _: NodeList<'_>,
+        scores: &mut [i64],
     ) -> Status {
         if state.read::<PreScoreState>().is_none() {
             return not_found();
         }
-        let lowest = scores.iter().map(|score| score.score).min().unwrap_or(0);
-        let highest = scores.iter().map(|score| score.score).max().unwrap_or(0);
+        let lowest = scores.iter().copied().min().unwrap_or(0);
+        let highest = scores.iter().copied().max().unwrap_or(0);
         for score in scores {
-            score.score = normalized(score.score - lowest, highest - lowest);
+            *score = normalized(*score - lowest, highest - lowest);
         }
         Status::SUCCESS
     }

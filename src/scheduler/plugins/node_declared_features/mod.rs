@@ -12,7 +12,8 @@ use super::helper::signers;
 use super::names;
 use crate::framework::{
     ActionType, ClusterEventWithHint, CycleState, EnqueueExtensions, EventResource, FilterPlugin, Handle,
-    NodeInfo, Plugin, PodInfo, PreFilterPlugin, PreFilterResult, SignFragment, SignPlugin, Status,
+    NodeInfo, Plugin, PodDependence, PodInfo, PreFilterPlugin, PreFilterResult, SignFragment, SignPlugin,
+    Status,
 };
 use crate::plugins::helper::hints::{Event, Hint, hinted, queue_if};
 use schedscope_api::objects::{Node, Pod};
@@ -77,6 +78,10 @@ impl FilterPlugin for NodeDeclaredFeatures {
         } else {
             Status::unresolvable(REASON)
         }
+    }
+
+    fn pod_dependence<'a>(&self, _: &'a CycleState, _: &'a PodInfo) -> PodDependence<'a> {
+        PodDependence::None
     }
 }
 

@@ -4,16 +4,15 @@
 //! Follows `plugins/noderesources/balanced_allocation.go`.
 
 use std::borrow::Cow;
-use std::sync::Arc;
 
-use super::fit::backed_by_devices;
+use super::fit::is_any_backed_by_devices;
 use super::resource_allocation::{Amounts, ResourceAllocationScorer, ScoredDevices};
 use crate::config::FeatureGates;
 use crate::config::plugin_args::NodeResourcesBalancedAllocationArgs;
 use crate::framework::pod_resources::pod_requests;
 use crate::framework::{
-    CycleState, Handle, MAX_NODE_SCORE, NodeInfo, Plugin, PluginStates, PodInfo, PreScorePlugin,
-    RequestOptions, Resource, ScorePlugin, SignFragment, SignPlugin, Status,
+    CycleState, Handle, MAX_NODE_SCORE, NodeInfo, NodeList, Plugin, PluginStates, PodInfo, PreScorePlugin,
+    RequestOptions, Resource, ScorePlugin, SignFragment, SignPlugin, Status, score_each,
 };
 use crate::plugins::helper::devices::DeviceState;
 use crate::plugins::helper::signers;
@@ -62,9 +61,9 @@ impl PreScorePlugin for BalancedAllocation {
         handle: &Handle<'_>,
         state: &mut CycleState,
         pod: &PodInfo,
-        _: &[Arc<NodeInfo>],
+        _: NodeList<'_>,
     ) -> Status {
-        let requests = self.scorer.requests_of(&pod.pod);
+        let requests = self.scorer.incoming_requests(pod);
         // Otherwise all pods without requests would go to the most balanced node.
         if requests.iter().all(|request| *request == 0) {
             return Status::skip();
@@ -85,17 +84,39 @@ impl ScorePlugin for BalancedAllocation {
         let (requests, devices) = match state.read::<PreScoreState>() {
             Some(state) => (Cow::Borrowed(&state.requests), Cow::Borrowed(&state.devices)),
             // PreScore is not enabled for this plugin.
-            None => (Cow::Owned(self.scorer.requests_of(&pod.pod)), Cow::Owned(self.scorer.devices(handle))),
+            None => (Cow::Owned(self.scorer.incoming_requests(pod)), Cow::Owned(self.scorer.devices(handle))),
         };
         if requests.iter().all(|request| *request == 0) {
             return Ok(0);
         }
-        let amounts = self.scorer.amounts(node, &requests, devices.as_ref().as_ref());
-        let with_pod = balance(amounts.clone().map(|amounts| fraction(amounts.requested, amounts)));
-        let without_pod = balance(amounts.map(|amounts| fraction(amounts.allocated, amounts)));
-        // Both values are between 50 and 100, so their difference moves the score from 75 toward 50 or 100.
-        Ok(MAX_NODE_SCORE / 2 + (MAX_NODE_SCORE / 2 + with_pod - without_pod) / 2)
+        Ok(score_of(self.scorer.amounts(node, &requests, devices.as_ref().as_ref())))
     }
+
+    fn score_nodes(
+        &self,
+        handle: &Handle<'_>,
+        state: &CycleState,
+        pod: &PodInfo,
+        positions: &[usize],
+    ) -> Result<Vec<i64>, Status> {
+        let from_columns = state.read::<PreScoreState>().and_then(|state| {
+            let score = |amounts: &[Amounts]| score_of(amounts.iter().copied());
+            self.scorer.score_pairs(handle.snapshot.columns(), positions, &state.requests, score)
+        });
+        from_columns.map_or_else(
+            || score_each(self, handle, state, pod, NodeList::at(handle.snapshot.list(), positions)),
+            Ok,
+        )
+    }
+}
+
+/// Returns the score of a node with these resource amounts.
+#[inline(always)]
+fn score_of(amounts: impl Iterator<Item = Amounts> + Clone) -> i64 {
+    let with_pod = balance(amounts.clone().map(|amounts| fraction(amounts.requested, amounts)));
+    let without_pod = balance(amounts.map(|amounts| fraction(amounts.allocated, amounts)));
+    // Both values are between 50 and 100, so their difference moves the score from 75 toward 50 or 100.
+    MAX_NODE_SCORE / 2 + (MAX_NODE_SCORE / 2 + with_pod - without_pod) / 2
 }
 
 fn fraction(used: i64, amounts: Amounts) -> f64 {
@@ -103,6 +124,7 @@ fn fraction(used: i64, amounts: Amounts) -> f64 {
 }
 
 /// Returns 100 × (1 − standard deviation of the fractions), which is 100 if all are equal.
+#[inline]
 fn balance(fractions: impl Iterator<Item = f64> + Clone) -> i64 {
     let count = fractions.clone().count();
     let deviation = match count {
@@ -124,8 +146,8 @@ fn balance(fractions: impl Iterator<Item = f64> + Clone) -> i64 {
 
 impl SignPlugin for BalancedAllocation {
     fn is_signable(&self, handle: &Handle<'_>, pod: &Pod) -> bool {
-        let requests = Resource::from_list(&pod_requests(pod, self.options.spec_only(), None));
-        backed_by_devices(handle, &requests).is_empty()
+        let requests = || Resource::from_list(&pod_requests(pod, self.options.spec_only(), None));
+        !is_any_backed_by_devices(handle, requests)
     }
 
     fn sign_pod(&self, pod: &Pod) -> Result<Vec<SignFragment>, Status> {

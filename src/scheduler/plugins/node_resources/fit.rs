@@ -8,16 +8,17 @@ use std::collections::BTreeSet;
 use std::fmt;
 use std::sync::{Arc, OnceLock};
 
-use super::resource_allocation::{ResourceAllocationScorer, ScoredDevices};
+use super::resource_allocation::{Amounts, ResourceAllocationScorer, ScoredDevices};
 use super::strategies::Strategy;
 use crate::config::plugin_args::NodeResourcesFitArgs;
 use crate::config::{FeatureGates, Gate};
+use crate::framework::index::Column;
 use crate::framework::pod_resources::pod_requests;
 use crate::framework::resource::{is_extended_resource_name, names as resource_names};
 use crate::framework::{
-    Code, CycleState, EnqueueExtensions, FilterPlugin, Handle, NodeInfo, PlacementScorePlugin, Plugin,
-    PluginStates, PodInfo, PreFilterPlugin, PreFilterResult, PreScorePlugin, RequestOptions, Resource,
-    ScorePlugin, SignFragment, SignPlugin, Status,
+    Code, CycleState, EnqueueExtensions, FilterBatch, FilterPlugin, Handle, NodeInfo, NodeList, NodeSet,
+    PlacementScorePlugin, Plugin, PluginStates, PodDependence, PodInfo, PreFilterPlugin, PreFilterResult,
+    PreScorePlugin, RequestOptions, Resource, ScorePlugin, SignFragment, SignPlugin, Status, score_each,
 };
 use crate::plugins::helper::devices::DeviceState;
 use crate::plugins::helper::signers;
@@ -114,12 +115,7 @@ impl Fit {
 
     /// Returns the requests of an unassigned pod (`computePodResourceRequest`).
     pub(super) fn requests_of(&self, pod: &Pod) -> Resource {
-        let mut requests = Resource::from_list(&pod_requests(pod, self.options, None));
-        let amounts = [&mut requests.milli_cpu, &mut requests.memory, &mut requests.ephemeral_storage];
-        for amount in amounts.into_iter().chain(requests.scalar_resources.values_mut()) {
-            *amount = (*amount).max(0);
-        }
-        requests
+        without_negatives(Resource::from_list(&pod_requests(pod, self.options, None)))
     }
 
     /// Whether DRA devices may back extended resources.
@@ -149,6 +145,20 @@ impl Fit {
         is_extended_resource_name(name)
             && (self.ignored_resources.contains(name) || self.ignored_resource_groups.contains(group))
     }
+}
+
+fn without_negatives(mut requests: Resource) -> Resource {
+    let amounts = [&mut requests.milli_cpu, &mut requests.memory, &mut requests.ephemeral_storage];
+    for amount in amounts.into_iter().chain(requests.scalar_resources.values_mut()) {
+        *amount = (*amount).max(0);
+    }
+    requests
+}
+
+/// Whether [`backed_by_devices`] finds any resource. Computes the requests only if a DeviceClass could back one.
+pub(super) fn is_any_backed_by_devices(handle: &Handle<'_>, requests: impl FnOnce() -> Resource) -> bool {
+    let has_classes = handle.state(|devices: &DeviceState| !devices.extended_resources.is_empty());
+    has_classes == Some(true) && !backed_by_devices(handle, &requests()).is_empty()
 }
 
 /// Returns the requested scalar resources that are backed by a DeviceClass (KEP-5004). Empty if
@@ -181,8 +191,7 @@ pub(super) fn insufficient_resources(
 ) -> Vec<InsufficientResource> {
     let mut insufficient = Vec::new();
     let (allocatable, used) = (node.allocatable(), node.requested());
-    let n_pods = i64::try_from(node.pods().len()).unwrap_or(i64::MAX);
-    if n_pods >= allocatable.allowed_pod_number {
+    if node.num_pods() >= allocatable.allowed_pod_number {
         insufficient.push(InsufficientResource {
             name: Str::from(resource_names::PODS),
             requested: 1,
@@ -215,13 +224,12 @@ pub(super) fn insufficient_resources(
 /// and a fifth if the pod would not fit even on the empty node. Returns 0 if all are sufficient.
 fn shortfall(requests: &Resource, node: &NodeInfo) -> usize {
     let (allocatable, used) = (node.allocatable(), node.requested());
-    let n_pods = i64::try_from(node.pods().len()).unwrap_or(i64::MAX);
     let amounts = [
         (requests.milli_cpu, used.milli_cpu, allocatable.milli_cpu),
         (requests.memory, used.memory, allocatable.memory),
         (requests.ephemeral_storage, used.ephemeral_storage, allocatable.ephemeral_storage),
     ];
-    let mut bits = usize::from(n_pods >= allocatable.allowed_pod_number);
+    let mut bits = usize::from(node.num_pods() >= allocatable.allowed_pod_number);
     for (i, (requested, used, capacity)) in amounts.into_iter().enumerate() {
         if requested > 0 && requested > capacity.saturating_sub(used) {
             bits |= 2 << i;
@@ -229,6 +237,38 @@ fn shortfall(requests: &Resource, node: &NodeInfo) -> usize {
         }
     }
     bits
+}
+
+/// Returns one set of nodes for each comparison on which the Filter status depends: whether too little of a resource
+/// is free, and whether too little of it is allocatable.
+fn shortages(handle: &Handle<'_>, requests: &Resource, nodes: &NodeSet) -> Vec<NodeSet> {
+    let columns = handle.snapshot.columns();
+    let mut sets = vec![columns.below(Column::FreePods, 1, nodes)];
+    for (requested, free, allocatable) in [
+        (requests.milli_cpu, Column::FreeCpu, Column::AllocatableCpu),
+        (requests.memory, Column::FreeMemory, Column::AllocatableMemory),
+        (requests.ephemeral_storage, Column::FreeStorage, Column::AllocatableStorage),
+    ] {
+        if requested > 0 {
+            let short = columns.below(free, requested, nodes);
+            sets.extend([columns.below(allocatable, requested, &short), short]);
+        }
+    }
+    for (name, &requested) in requests.scalar_resources.iter().filter(|(_, requested)| **requested > 0) {
+        let amount = |resource: &Resource| resource.scalar_resources.get(name).copied().unwrap_or(0);
+        let node = |position: usize| &handle.snapshot.list()[position];
+        let allocatable = |position| amount(node(position).allocatable());
+        let short =
+            nodes.select(|at| allocatable(at).saturating_sub(amount(node(at).requested())) < requested);
+        // A resource that the node does not have at all can be delegated to DynamicResources.
+        sets.extend([
+            short.select(|at| allocatable(at) < requested),
+            short.select(|at| allocatable(at) <= 0),
+            short,
+        ]);
+    }
+    sets.retain(|set| !set.is_empty());
+    sets
 }
 
 impl Plugin for Fit {
@@ -257,7 +297,9 @@ impl PreFilterPlugin for Fit {
         pod: &PodInfo,
         _: &[Arc<NodeInfo>],
     ) -> (Option<PreFilterResult>, Status) {
-        let requests = self.requests_of(&pod.pod);
+        let precomputed =
+            pod.plain_resources().map(|resources| without_negatives(resources.requests.clone()));
+        let requests = precomputed.unwrap_or_else(|| self.requests_of(&pod.pod));
         let devices = backed_by_devices(handle, &requests);
         state.write(self.name(), PreFilterState { requests, devices, rejections: Default::default() });
         (None, Status::SUCCESS)
@@ -280,6 +322,26 @@ impl FilterPlugin for Fit {
             },
         }
     }
+
+    fn filter_nodes(
+        &self,
+        handle: &Handle<'_>,
+        state: &CycleState,
+        pod: &PodInfo,
+        batch: &mut FilterBatch<'_>,
+    ) {
+        let filter = |node: &NodeInfo| self.filter(handle, state, pod, node);
+        match state.read::<PreFilterState>() {
+            Some(state) => {
+                batch.filter_by_membership(&shortages(handle, &state.requests, batch.remaining()), filter)
+            }
+            None => batch.filter_each(filter),
+        }
+    }
+
+    fn pod_dependence<'a>(&self, _: &'a CycleState, _: &'a PodInfo) -> PodDependence<'a> {
+        PodDependence::Totals
+    }
 }
 
 impl PreScorePlugin for Fit {
@@ -288,9 +350,9 @@ impl PreScorePlugin for Fit {
         handle: &Handle<'_>,
         state: &mut CycleState,
         pod: &PodInfo,
-        _: &[Arc<NodeInfo>],
+        _: NodeList<'_>,
     ) -> Status {
-        let (requests, devices) = (self.scorer.requests_of(&pod.pod), self.scorer.devices(handle));
+        let (requests, devices) = (self.scorer.incoming_requests(pod), self.scorer.devices(handle));
         state.write(self.name(), PreScoreState { requests, devices });
         Status::SUCCESS
     }
@@ -307,15 +369,32 @@ impl ScorePlugin for Fit {
         let (requests, devices) = match state.read::<PreScoreState>() {
             Some(state) => (Cow::Borrowed(&state.requests), Cow::Borrowed(&state.devices)),
             // PreScore is not enabled for this plugin.
-            None => (Cow::Owned(self.scorer.requests_of(&pod.pod)), Cow::Owned(self.scorer.devices(handle))),
+            None => (Cow::Owned(self.scorer.incoming_requests(pod)), Cow::Owned(self.scorer.devices(handle))),
         };
         Ok(self.strategy.score(self.scorer.amounts(node, &requests, devices.as_ref().as_ref())))
+    }
+
+    fn score_nodes(
+        &self,
+        handle: &Handle<'_>,
+        state: &CycleState,
+        pod: &PodInfo,
+        positions: &[usize],
+    ) -> Result<Vec<i64>, Status> {
+        let from_columns = state.read::<PreScoreState>().and_then(|state| {
+            let score = |amounts: &[Amounts]| self.strategy.score(amounts.iter().copied());
+            self.scorer.score_pairs(handle.snapshot.columns(), positions, &state.requests, score)
+        });
+        from_columns.map_or_else(
+            || score_each(self, handle, state, pod, NodeList::at(handle.snapshot.list(), positions)),
+            Ok,
+        )
     }
 }
 
 impl SignPlugin for Fit {
     fn is_signable(&self, handle: &Handle<'_>, pod: &Pod) -> bool {
-        backed_by_devices(handle, &self.requests_of(pod)).is_empty()
+        !is_any_backed_by_devices(handle, || self.requests_of(pod))
     }
 
     fn sign_pod(&self, pod: &Pod) -> Result<Vec<SignFragment>, Status> {

@@ -7,9 +7,10 @@ use std::sync::Arc;
 
 use crate::config::FeatureGates;
 use crate::config::plugin_args::ResourceSpec;
+use crate::framework::index::{Column, Columns};
 use crate::framework::pod_resources::{non_zero_defaults, pod_requests};
 use crate::framework::resource::{is_scalar_resource_name, names};
-use crate::framework::{Handle, NodeInfo, RequestOptions, Resource};
+use crate::framework::{Handle, NodeInfo, PodInfo, RequestOptions, Resource};
 use crate::plugins::helper::devices::{
     AllocatedState, DeviceSlices, DeviceState, ExtendedResources, IndexedSlice, PoolId, device_matches,
     is_dra_extended_resource_name, node_matches, selector_cache,
@@ -123,6 +124,84 @@ impl ResourceAllocationScorer {
             Some(quantity) => quantity.value(),
         };
         self.resources.iter().map(|resource| amount(&resource.name)).collect()
+    }
+
+    /// Like [`Self::requests_of`], but uses the precomputed requests where they are the same.
+    pub(super) fn incoming_requests(&self, pod: &PodInfo) -> Vec<i64> {
+        let precomputed = |resource: &ScoredResource| {
+            let resources = pod.plain_resources()?;
+            let requests = &resources.requests;
+            match (resource.amount, self.use_requested) {
+                (ScoredAmount::Cpu, true) => Some(requests.milli_cpu),
+                (ScoredAmount::Cpu, false) => Some(resources.non_zero_milli_cpu),
+                (ScoredAmount::Memory, true) => Some(requests.memory),
+                (ScoredAmount::Memory, false) => Some(resources.non_zero_memory),
+                (ScoredAmount::EphemeralStorage, _) => Some(requests.ephemeral_storage),
+                (ScoredAmount::Scalar, _) => resource
+                    .is_scalar
+                    .then(|| requests.scalar_resources.get(&resource.name).copied().unwrap_or(0)),
+            }
+        };
+        self.resources
+            .iter()
+            .map(precomputed)
+            .collect::<Option<_>>()
+            .unwrap_or_else(|| self.requests_of(&pod.pod))
+    }
+
+    /// Applies `score` to the [amounts](Self::amounts) of each of the nodes at `positions`, read from the columns.
+    /// Returns `None` unless exactly two resources are scored and both have columns, as by default.
+    pub(super) fn score_pairs(
+        &self,
+        columns: &Columns,
+        positions: &[usize],
+        requests: &[i64],
+        score: impl Fn(&[Amounts]) -> i64,
+    ) -> Option<Vec<i64>> {
+        let mut scored =
+            self.resources.iter().zip(requests).filter(|(it, request)| !it.is_scalar || **request != 0);
+        let (Some(first), Some(second), None) = (scored.next(), scored.next(), scored.next()) else {
+            return None;
+        };
+        let ([a, b], [c, d]) = (self.columns_of(first.0)?, self.columns_of(second.0)?);
+        let amounts = |(resource, request): (&ScoredResource, &i64), allocatable, allocated: i64| Amounts {
+            requested: allocated.wrapping_add(*request),
+            allocated,
+            allocatable,
+            weight: resource.weight,
+        };
+        // Nodes without allocatable resources have nothing to score. Neighbors are often equal, as in a new cluster.
+        let mut previous = ([0; 4], score(&[]));
+        let score_at = |position: &usize| {
+            let row = columns.get([a, b, c, d], *position);
+            if row.iter().zip(previous.0).any(|(new, old)| *new != old) {
+                let pair = [amounts(first, row[0], row[1]), amounts(second, row[2], row[3])];
+                previous = match (row[0], row[2]) {
+                    (0, 0) => (row, score(&[])),
+                    (_, 0) => (row, score(&pair[..1])),
+                    (0, _) => (row, score(&pair[1..])),
+                    _ => (row, score(&pair)),
+                };
+            }
+            previous.1
+        };
+        Some(positions.iter().map(score_at).collect())
+    }
+
+    /// Returns the columns of the [`Self::node_amounts`] of a resource, if it has any.
+    const fn columns_of(&self, resource: &ScoredResource) -> Option<[Column; 2]> {
+        match (resource.amount, self.use_requested) {
+            (ScoredAmount::Cpu, true) => Some([Column::AllocatableCpu, Column::RequestedCpu]),
+            (ScoredAmount::Cpu, false) => Some([Column::AllocatableCpu, Column::NonZeroRequestedCpu]),
+            (ScoredAmount::Memory, true) => Some([Column::AllocatableMemory, Column::RequestedMemory]),
+            (ScoredAmount::Memory, false) => {
+                Some([Column::AllocatableMemory, Column::NonZeroRequestedMemory])
+            }
+            (ScoredAmount::EphemeralStorage, _) => {
+                Some([Column::AllocatableStorage, Column::RequestedStorage])
+            }
+            (ScoredAmount::Scalar, _) => None,
+        }
     }
 
     /// Returns the amounts of the scored resources on a node. Skips resources that the node does not have and

@@ -7,6 +7,7 @@
 use super::resource_allocation::Amounts;
 use crate::config::plugin_args::ScoringStrategy;
 use crate::framework::MAX_NODE_SCORE;
+use crate::plugins::helper::arithmetic::quotient;
 use crate::plugins::helper::shape_score::{FunctionShapePoint, broken_linear, scale_shape};
 
 /// A scoring strategy, with its shape scaled to node scores.
@@ -29,6 +30,7 @@ impl Strategy {
     }
 
     /// Returns the score of a node with these resource amounts.
+    #[inline]
     pub(super) fn score(&self, resources: impl Iterator<Item = Amounts>) -> i64 {
         let (mut sum, mut weights) = (0_i64, 0_i64);
         for amounts in resources {
@@ -42,12 +44,13 @@ impl Strategy {
         match self {
             _ if weights == 0 => 0,
             Self::RequestedToCapacityRatio(_) => (sum as f64 / weights as f64).round() as i64,
-            Self::LeastAllocated | Self::MostAllocated => sum / weights,
+            Self::LeastAllocated | Self::MostAllocated => quotient(sum, weights),
         }
     }
 
+    #[inline]
     fn resource_score(&self, requested: i64, capacity: i64) -> i64 {
-        let percent = |amount: i64| amount.wrapping_mul(MAX_NODE_SCORE).wrapping_div(capacity);
+        let percent = |amount: i64| quotient(amount.wrapping_mul(MAX_NODE_SCORE), capacity);
         match self {
             Self::LeastAllocated if requested > capacity => 0,
             Self::LeastAllocated => percent(capacity.wrapping_sub(requested)),

@@ -2,14 +2,15 @@
 //!
 //! Follows `podtopologyspread/common.go`.
 
-use std::borrow::Cow;
+use std::fmt;
 use std::sync::Arc;
 
-use crate::framework::topology::{DomainId, Domains};
-use crate::framework::{NodeInfo, PodClass, Snapshot};
+use crate::framework::index::PodClass;
+use crate::framework::topology::Domains;
+use crate::framework::{Evaluation, NodeSet, Snapshot};
 use crate::plugins::helper::{spread, taints};
 use schedscope_api::node_selector::RequiredNodeAffinity;
-use schedscope_api::objects::{Labels, Node, Pod, Toleration, TopologySpreadConstraint};
+use schedscope_api::objects::{Labels, Node, Pod, TopologySpreadConstraint};
 use schedscope_api::selector::SelectorError;
 use schedscope_api::{ObjectStore, Selector, Str};
 
@@ -34,33 +35,33 @@ pub(super) struct Constraint {
 }
 
 impl Constraint {
-    /// Whether the pods of `class` count toward the constraint of a pod in `namespace`. An empty selector
-    /// counts no existing pods.
-    pub(super) fn counts(&self, class: &PodClass, namespace: &Str) -> bool {
-        class.namespace() == namespace
-            && !class.is_terminating()
-            && !self.selector.is_empty()
-            && self.selector.matches(class.labels())
+    /// Iterates over the classes whose pods count toward the constraint of `pod`. An empty selector counts no
+    /// existing pods.
+    pub(super) fn counted_classes<'a>(
+        &'a self,
+        snapshot: &'a Snapshot,
+        pod: &'a Pod,
+    ) -> impl Iterator<Item = &'a PodClass> {
+        let namespace = &pod.metadata.namespace;
+        let candidates =
+            (!self.selector.is_empty()).then(|| snapshot.pods().candidates_in(namespace, &self.selector));
+        candidates.into_iter().flatten().filter(move |class| {
+            let key = class.key();
+            key.namespace() == namespace && !key.is_terminating() && self.selector.matches(key.labels())
+        })
     }
 
-    /// Counts the pods that match the constraint of `pod` in each of `n_domains` domains. `counted` holds the domain
-    /// of each included node, by snapshot position.
+    /// Counts the pods that match the constraint of `pod` in each domain, on the `included` nodes or on all nodes.
     pub(super) fn pods_by_domain(
         &self,
         snapshot: &Snapshot,
         pod: &Pod,
-        counted: &[Option<DomainId>],
-        n_domains: usize,
+        domains: &Arc<Domains>,
+        included: Option<&NodeSet>,
     ) -> Vec<i64> {
-        let mut counts = vec![0; n_domains];
-        for class in snapshot.pods().classes().filter(|class| self.counts(class, &pod.metadata.namespace)) {
-            for (position, n_pods) in class.nodes() {
-                if let Some(domain) = counted.get(position).copied().flatten()
-                    && let Some(count) = counts.get_mut(domain as usize)
-                {
-                    *count += n_pods;
-                }
-            }
+        let mut counts = vec![0; domains.len()];
+        for class in self.counted_classes(snapshot, pod) {
+            class.add_to_domains(domains, included, 1, &mut counts);
         }
         counts
     }
@@ -152,66 +153,75 @@ impl ConstraintParser {
 }
 
 /// Evaluates the node inclusion policies of a pod's constraints.
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 pub(super) struct Inclusion {
     /// The pod's node selector and required node affinity, if any.
     required: Option<RequiredNodeAffinity>,
-    tolerations: Vec<Toleration>,
+    pod: Arc<Pod>,
     comparison_operators: bool,
 }
 
 impl Inclusion {
-    pub(super) fn new(pod: &Pod, comparison_operators: bool) -> Self {
+    pub(super) fn new(pod: &Arc<Pod>, comparison_operators: bool) -> Self {
         let affinity = pod.spec.affinity.as_ref().and_then(|affinity| affinity.node_affinity.as_ref());
         let is_restricted = !pod.spec.node_selector.is_empty()
             || affinity.is_some_and(|affinity| affinity.required.is_some());
         Self {
             required: is_restricted.then(|| RequiredNodeAffinity::of(pod)),
-            tolerations: pod.spec.tolerations.clone(),
+            pod: Arc::clone(pod),
             comparison_operators,
         }
-    }
-
-    /// Whether the constraint includes every node.
-    const fn includes_all(&self, constraint: &Constraint) -> bool {
-        !(constraint.honors_taints || constraint.honors_affinity && self.required.is_some())
     }
 
     /// Whether the constraint includes the node.
     pub(super) fn includes(&self, constraint: &Constraint, node: &Node) -> bool {
         let is_admitted = !constraint.honors_affinity
             || self.required.as_ref().is_none_or(|required| required.matches(node));
-        is_admitted
-            && (!constraint.honors_taints
-                || taints::first_untolerated(&node.spec.taints, &self.tolerations, self.comparison_operators)
-                    .is_none())
+        is_admitted && (!constraint.honors_taints || self.tolerates(node))
+    }
+
+    fn tolerates(&self, node: &Node) -> bool {
+        let tolerations = &self.pod.spec.tolerations;
+        taints::first_untolerated(&node.spec.taints, tolerations, self.comparison_operators).is_none()
+    }
+
+    /// Returns the nodes that the constraint includes and that have all of the `keys`, or `None` if those are all
+    /// nodes.
+    pub(super) fn nodes(
+        &self,
+        snapshot: &Snapshot,
+        constraint: &Constraint,
+        keys: &[Arc<Domains>],
+    ) -> Option<NodeSet> {
+        let node = |position: usize| snapshot.list()[position].node();
+        let all = NodeSet::all(snapshot.num_nodes());
+        let mut nodes = all.clone();
+        keys.iter().for_each(|domains| nodes.intersect(domains.labeled()));
+        if snapshot.evaluation() == Evaluation::PerNode {
+            return Some(
+                nodes.select(|position| node(position).is_some_and(|node| self.includes(constraint, node))),
+            );
+        }
+        if let Some(required) = self.required.as_ref().filter(|_| constraint.honors_affinity) {
+            nodes.intersect(&snapshot.labels().matching_required(required));
+        }
+        if constraint.honors_taints {
+            nodes.intersect(
+                &snapshot
+                    .taint_groups()
+                    .select(|position| node(position).is_some_and(|it| self.tolerates(it))),
+            );
+        }
+        (nodes != all).then_some(nodes)
     }
 }
 
-/// Returns, for each constraint, the domain of each included node by snapshot position. Unless
-/// `requires_all_keys` is set, nodes without the key belong to the domain of the empty value, if it exists.
-pub(super) fn counted_domains<'a>(
-    snapshot: &Snapshot,
-    constraints: &[Constraint],
-    domains: &'a [Arc<Domains>],
-    inclusion: &Inclusion,
-    requires_all_keys: bool,
-) -> Vec<Cow<'a, [Option<DomainId>]>> {
-    let counted = constraints.iter().zip(domains).map(|(constraint, key_domains)| {
-        let blank = if requires_all_keys { None } else { key_domains.find("") };
-        // With one constraint a node that lacks its key has no domain anyway.
-        let checks_all_keys = requires_all_keys && domains.len() > 1;
-        let includes_all = inclusion.includes_all(constraint);
-        if includes_all && !checks_all_keys && blank.is_none() {
-            return Cow::Borrowed(key_domains.ids_by_position());
-        }
-        let domain_of = |(position, node): (usize, &Arc<NodeInfo>)| {
-            let domain = key_domains.at(position).or(blank)?;
-            let has_all = !checks_all_keys || domains.iter().all(|domains| domains.at(position).is_some());
-            let is_included = includes_all || inclusion.includes(constraint, node.node()?);
-            (has_all && is_included).then_some(domain)
-        };
-        Cow::Owned(snapshot.list().iter().enumerate().map(domain_of).collect())
-    });
-    counted.collect()
+impl fmt::Debug for Inclusion {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Inclusion")
+            .field("required", &self.required)
+            .field("tolerations", &self.pod.spec.tolerations)
+            .field("comparison_operators", &self.comparison_operators)
+            .finish()
+    }
 }

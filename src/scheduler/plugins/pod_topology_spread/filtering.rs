@@ -6,12 +6,12 @@ use std::fmt;
 use std::sync::Arc;
 
 use super::PodTopologySpread;
-use super::constraints::{Constraint, DO_NOT_SCHEDULE, Inclusion, counted_domains, has_all_keys};
+use super::constraints::{Constraint, DO_NOT_SCHEDULE, Inclusion, has_all_keys};
 use super::explain::SpreadOnNode;
 use crate::framework::topology::{DebugCounts, Domain, DomainCounts, DomainId, Domains};
 use crate::framework::{
-    CycleState, FilterPlugin, Handle, NodeInfo, Plugin, PodInfo, PreFilterExtensions, PreFilterPlugin,
-    PreFilterResult, Snapshot, Status,
+    CycleState, FilterBatch, FilterPlugin, Handle, LabelBits, NodeInfo, Plugin, PodDependence, PodInfo,
+    PreFilterExtensions, PreFilterPlugin, PreFilterResult, Snapshot, Status,
 };
 use schedscope_api::objects::Pod;
 
@@ -86,35 +86,33 @@ impl Spread {
             i64::try_from(self.n_domains).unwrap_or(i64::MAX) < i64::from(constraint.min_domains);
         if is_too_few { 0 } else { self.fewest.0[0].1 }
     }
+
+    /// Returns whether adding the pod to a domain that has `n_pods` matching pods exceeds `maxSkew`.
+    fn exceeds_max_skew(&self, constraint: &Constraint, n_pods: i64) -> bool {
+        n_pods + self.own - self.minimum(constraint) > i64::from(constraint.max_skew)
+    }
 }
 
 impl PreFilterState {
     fn new(snapshot: &Snapshot, pod: &Pod, constraints: Vec<Constraint>, inclusion: Inclusion) -> Self {
         let domains: Vec<Arc<Domains>> =
             constraints.iter().map(|constraint| snapshot.domains(&constraint.topology_key)).collect();
-        let counted = counted_domains(snapshot, &constraints, &domains, &inclusion, true);
-        let metadata = &pod.metadata;
-        let spreads =
-            constraints.iter().zip(&domains).zip(&counted).map(|((constraint, domains), counted)| {
-                let mut is_counted = vec![false; domains.len()];
-                for domain in counted.iter().flatten() {
-                    is_counted[*domain as usize] = true;
-                }
-                let counts = constraint.pods_by_domain(snapshot, pod, counted, domains.len());
-                let mut fewest = CriticalPaths::new();
-                for (domain, (is_counted, count)) in (0..).zip(is_counted.iter().zip(&counts)) {
-                    if *is_counted {
-                        fewest.update(domain, *count);
-                    }
-                }
-                Spread {
-                    domains: Arc::clone(domains),
-                    counts: DomainCounts::new(counts),
-                    n_domains: is_counted.iter().filter(|is_counted| **is_counted).count(),
-                    fewest,
-                    own: i64::from(constraint.selector.matches(&metadata.labels)),
-                }
-            });
+        let spreads = constraints.iter().zip(&domains).map(|(constraint, key_domains)| {
+            let included = inclusion.nodes(snapshot, constraint, &domains);
+            let counts = constraint.pods_by_domain(snapshot, pod, key_domains, included.as_ref());
+            let (mut fewest, mut n_domains) = (CriticalPaths::new(), 0);
+            for domain in key_domains.groups().groups_of(included.as_ref().unwrap_or(key_domains.labeled())) {
+                fewest.update(domain, counts[domain as usize]);
+                n_domains += 1;
+            }
+            Spread {
+                domains: Arc::clone(key_domains),
+                counts: DomainCounts::new(counts),
+                n_domains,
+                fewest,
+                own: i64::from(constraint.selector.matches(&pod.metadata.labels)),
+            }
+        });
         let spreads = spreads.collect();
         Self { constraints: constraints.into(), inclusion: Arc::new(inclusion), spreads }
     }
@@ -209,12 +207,39 @@ impl FilterPlugin for PodTopologySpread {
                 Domain::Known(domain) => spread.counts.get(domain),
                 Domain::Foreign => 0,
             };
-            let skew = n_pods + spread.own - spread.minimum(constraint);
-            if skew > i64::from(constraint.max_skew) {
+            if spread.exceeds_max_skew(constraint, n_pods) {
                 return self.skew.clone();
             }
         }
         Status::SUCCESS
+    }
+
+    fn filter_nodes(
+        &self,
+        handle: &Handle<'_>,
+        state: &CycleState,
+        pod: &PodInfo,
+        batch: &mut FilterBatch<'_>,
+    ) {
+        let filter = |node: &NodeInfo| self.filter(handle, state, pod, node);
+        let Some(counted) = state.read::<PreFilterState>() else { return batch.filter_each(filter) };
+        let checks = counted.constraints.iter().zip(&counted.spreads).flat_map(|(constraint, spread)| {
+            let exceeds = |domain| spread.exceeds_max_skew(constraint, spread.counts.get(domain));
+            [
+                spread.domains.labeled().clone(),
+                spread.domains.groups().select_among(batch.remaining(), exceeds),
+            ]
+        });
+        batch.filter_by_membership(&checks.collect::<Vec<_>>(), filter);
+    }
+
+    fn pod_dependence<'a>(&self, state: &'a CycleState, _: &'a PodInfo) -> PodDependence<'a> {
+        let Some(PreFilterState { constraints, .. }) = state.read() else { return PodDependence::All };
+        let needed: Vec<LabelBits> =
+            constraints.iter().map(|it| LabelBits::needed_by_parsed(&it.selector)).collect();
+        PodDependence::Matching(Box::new(move |other| {
+            needed.iter().any(|labels| other.label_bits.may_have(*labels))
+        }))
     }
 }
 

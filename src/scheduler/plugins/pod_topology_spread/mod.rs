@@ -27,7 +27,7 @@ use super::names;
 use crate::config::plugin_args::PodTopologySpreadArgs;
 use crate::config::{FeatureGates, Gate};
 use crate::framework::{
-    Code, EnqueueExtensions, FilterPlugin, Plugin, PreFilterPlugin, PreScorePlugin, ScorePlugin,
+    Code, EnqueueExtensions, FilterPlugin, Handle, Plugin, PreFilterPlugin, PreScorePlugin, ScorePlugin,
     SignFragment, SignPlugin, Status,
 };
 use schedscope_api::objects::{Pod, TopologySpreadConstraint};
@@ -101,6 +101,10 @@ impl Plugin for PodTopologySpread {
 }
 
 impl SignPlugin for PodTopologySpread {
+    fn is_signable(&self, _: &Handle<'_>, pod: &Pod) -> bool {
+        pod.spec.topology_spread_constraints.is_empty() && self.parser.defaults.is_empty()
+    }
+
     fn sign_pod(&self, pod: &Pod) -> Result<Vec<SignFragment>, Status> {
         if !pod.spec.topology_spread_constraints.is_empty() {
             return Err(Status::unschedulable("pods with topology constraints are not signable"));

@@ -6,14 +6,15 @@ use std::collections::BTreeSet;
 use std::fmt;
 use std::sync::Arc;
 
-use super::constraints::{Constraint, Inclusion, SCHEDULE_ANYWAY, counted_domains};
+use super::constraints::{Constraint, Inclusion, SCHEDULE_ANYWAY};
 use super::explain::SpreadScore;
 use super::{HOSTNAME, PodTopologySpread};
-use crate::framework::topology::{DebugCounts, Domain, DomainCounts, DomainId, Domains};
+use crate::framework::topology::{DebugCounts, Domain, DomainCounts, Domains};
 use crate::framework::{
-    CycleState, Handle, MAX_NODE_SCORE, NodeInfo, NodeScore, Plugin, PodInfo, PreScorePlugin,
+    CycleState, Handle, MAX_NODE_SCORE, NodeInfo, NodeList, NodeSet, Plugin, PodInfo, PreScorePlugin,
     ScoreExtensions, ScorePlugin, Snapshot, Status,
 };
+use crate::plugins::helper::arithmetic::{quotient, rounded};
 use schedscope_api::Str;
 use schedscope_api::objects::Pod;
 
@@ -54,112 +55,113 @@ impl fmt::Debug for Spread {
     }
 }
 
-/// The domains of one constraint that have nodes to score.
-struct ScoredDomains {
-    is_present: Vec<bool>,
-    n_present: usize,
-    /// The label values that no node in the snapshot has.
-    foreign: BTreeSet<Str>,
+impl Spread {
+    /// Returns what the constraint adds to the raw score of a node whose domain has `n_pods` matching pods.
+    fn contribution(&self, n_pods: i64) -> f64 {
+        n_pods as f64 * self.weight + f64::from(self.constraint.max_skew.wrapping_sub(1))
+    }
+
+    /// Returns the number of matching pods for the node at a position, or `None` if it lacks the topology key.
+    fn pods_at(&self, position: usize) -> Option<i64> {
+        let domain = self.domains.at(position)?;
+        Some(match &self.pods {
+            Pods::Domain(counts) => counts.get(domain),
+            Pods::Node(counts) => counts.get(position).copied().unwrap_or(0),
+        })
+    }
 }
 
-impl ScoredDomains {
-    fn new(domains: &Domains) -> Self {
-        Self { is_present: vec![false; domains.len()], n_present: 0, foreign: BTreeSet::new() }
+/// Returns the nodes of the list that lack any of the topology keys.
+fn nodes_without_keys(snapshot: &Snapshot, nodes: NodeList<'_>, keys: &[Arc<Domains>]) -> BTreeSet<Str> {
+    let all = NodeSet::all(snapshot.num_nodes());
+    if nodes.positions().is_some() && keys.iter().all(|domains| *domains.labeled() == all) {
+        return BTreeSet::new();
     }
+    let lacks_key =
+        |(node, position): &(&NodeInfo, _)| keys.iter().any(|it| it.of(node, *position) == Domain::Absent);
+    nodes.with_positions(snapshot).filter(lacks_key).map(|(node, _)| node.name().clone()).collect()
+}
 
-    fn add(&mut self, domain: DomainId) {
-        if let Some(is_present) = self.is_present.get_mut(domain as usize)
-            && !*is_present
-        {
-            *is_present = true;
-            self.n_present += 1;
-        }
-    }
-
-    fn add_value(&mut self, domains: &Domains, value: &str) {
+/// Returns the number of domains that have nodes to score. Nodes without the key share a domain with those whose
+/// value is empty.
+fn count_domains<'a>(domains: &Domains, nodes: impl Iterator<Item = (&'a NodeInfo, Option<usize>)>) -> usize {
+    let mut is_present = vec![false; domains.len()];
+    let mut foreign: BTreeSet<&str> = BTreeSet::new();
+    nodes.for_each(|(node, position)| {
+        let value = match domains.of(node, position) {
+            Domain::Known(domain) => return is_present[domain as usize] = true,
+            Domain::Absent => "",
+            Domain::Foreign => node.node().and_then(|node| node.label(domains.key())).unwrap_or(""),
+        };
         match domains.find(value) {
-            Some(domain) => self.add(domain),
-            None => drop(self.foreign.insert(Str::from(value))),
+            Some(domain) => is_present[domain as usize] = true,
+            None => drop(foreign.insert(value)),
         }
-    }
+    });
+    is_present.iter().filter(|is_present| **is_present).count() + foreign.len()
+}
 
-    fn len(&self) -> usize {
-        self.n_present + self.foreign.len()
+/// Counts the matching pods in each domain. The pods on nodes without the key belong to the domain of the empty value.
+fn pods_by_domain(
+    snapshot: &Snapshot,
+    constraint: &Constraint,
+    pod: &Pod,
+    domains: &Arc<Domains>,
+    included: Option<&NodeSet>,
+) -> Vec<i64> {
+    let mut counts = constraint.pods_by_domain(snapshot, pod, domains, included);
+    if let Some(blank) = domains.find("") {
+        let nodes = constraint.counted_classes(snapshot, pod).flat_map(|class| class.nodes());
+        let unlabeled =
+            nodes.filter(|(at, _)| domains.at(*at).is_none() && included.is_none_or(|it| it.contains(*at)));
+        counts[blank as usize] += unlabeled.map(|(_, n_pods)| i64::from(n_pods)).sum::<i64>();
     }
+    counts
 }
 
 impl PreScoreState {
     fn new(
         snapshot: &Snapshot,
         pod: &Pod,
-        constraints: &[Constraint],
-        inclusion: &Inclusion,
-        nodes: &[Arc<NodeInfo>],
+        constraints: Vec<Constraint>,
+        inclusion: impl Fn() -> Inclusion,
+        nodes: NodeList<'_>,
         requires_all_keys: bool,
     ) -> Self {
         let domains: Vec<Arc<Domains>> =
             constraints.iter().map(|constraint| snapshot.domains(&constraint.topology_key)).collect();
-        let mut scored: Vec<ScoredDomains> =
-            domains.iter().map(|domains| ScoredDomains::new(domains)).collect();
-        let mut ignored = BTreeSet::new();
-        for node in nodes {
-            let position = snapshot.position_of(node);
-            let is_absent = |domains: &Arc<Domains>| domains.of(node, position) == Domain::Absent;
-            if requires_all_keys && domains.iter().any(is_absent) {
-                ignored.insert(node.name().clone());
-                continue;
-            }
-            let by_constraint = constraints.iter().zip(&domains).zip(&mut scored);
-            for ((constraint, domains), scored) in by_constraint {
-                if constraint.topology_key.as_ref() == HOSTNAME {
-                    continue;
-                }
-                match domains.of(node, position) {
-                    Domain::Known(domain) => scored.add(domain),
-                    // Nodes without the key share a domain with those whose value is empty.
-                    Domain::Absent | Domain::Foreign => {
-                        let label = node.node().and_then(|node| node.label(&constraint.topology_key));
-                        scored.add_value(domains, label.unwrap_or(""));
-                    }
-                }
-            }
-        }
-        let n_scored = nodes.len() - ignored.len().min(nodes.len());
-        let counted = counted_domains(snapshot, constraints, &domains, inclusion, requires_all_keys);
-        let spreads = constraints.iter().zip(&domains).zip(&scored).zip(&counted).map(
-            |(((constraint, domains), scored), counted)| {
-                let is_by_node = constraint.topology_key.as_ref() == HOSTNAME;
-                let pods = if is_by_node {
-                    Pods::Node(pods_by_node(snapshot, constraint, pod))
-                } else {
-                    let counts = constraint.pods_by_domain(snapshot, pod, counted, domains.len());
-                    Pods::Domain(DomainCounts::new(counts))
-                };
-                let size = if is_by_node { n_scored } else { scored.len() };
-                Spread {
-                    constraint: constraint.clone(),
-                    domains: Arc::clone(domains),
-                    pods,
-                    // Unlike `f64::ln`, libm returns the same bits on every platform.
-                    weight: libm::log((size + 2) as f64),
-                }
-            },
-        );
+        let required_keys = if requires_all_keys { domains.as_slice() } else { &[] };
+        let ignored = nodes_without_keys(snapshot, nodes, required_keys);
+        let spreads = constraints.into_iter().zip(&domains).map(|(constraint, domains)| {
+            let (pods, size) = if constraint.topology_key.as_ref() == HOSTNAME {
+                (
+                    Pods::Node(pods_by_node(snapshot, &constraint, pod)),
+                    nodes.len().saturating_sub(ignored.len()),
+                )
+            } else {
+                let included = inclusion().nodes(snapshot, &constraint, required_keys);
+                let counts = pods_by_domain(snapshot, &constraint, pod, domains, included.as_ref());
+                let scored = nodes.with_positions(snapshot).filter(|(node, _)| !is_ignored(&ignored, node));
+                (Pods::Domain(DomainCounts::new(counts)), count_domains(domains, scored))
+            };
+            // Unlike `f64::ln`, libm returns the same bits on every platform.
+            Spread { constraint, domains: Arc::clone(domains), pods, weight: libm::log((size + 2) as f64) }
+        });
         let spreads = spreads.collect();
         Self { ignored, spreads }
     }
 }
 
+/// Returns whether the node is one of `ignored`. Does not read the node if none is ignored, as in most clusters.
+fn is_ignored(ignored: &BTreeSet<Str>, node: &NodeInfo) -> bool {
+    !ignored.is_empty() && ignored.contains(node.name())
+}
+
 /// Counts the matching pods on each node. Inclusion policies do not apply.
 fn pods_by_node(snapshot: &Snapshot, constraint: &Constraint, pod: &Pod) -> Vec<i64> {
     let mut counts = vec![0; snapshot.num_nodes()];
-    let classes = snapshot.pods().classes();
-    for class in classes.filter(|class| constraint.counts(class, &pod.metadata.namespace)) {
-        for (position, n_pods) in class.nodes() {
-            if let Some(count) = counts.get_mut(position) {
-                *count += n_pods;
-            }
-        }
+    for (position, n_pods) in constraint.counted_classes(snapshot, pod).flat_map(|class| class.nodes()) {
+        counts[position] += i64::from(n_pods);
     }
     counts
 }
@@ -184,7 +186,7 @@ impl PreScorePlugin for PodTopologySpread {
         handle: &Handle<'_>,
         state: &mut CycleState,
         pod: &PodInfo,
-        nodes: &[Arc<NodeInfo>],
+        nodes: NodeList<'_>,
     ) -> Status {
         if handle.snapshot.num_nodes() == 0 {
             return Status::skip();
@@ -197,9 +199,9 @@ impl PreScorePlugin for PodTopologySpread {
         };
         // The system default constraints still spread by hostname across nodes without a zone.
         let requires_all_keys = has_constraints || !self.is_system_defaulted;
-        let inclusion = Inclusion::new(&pod.pod, self.comparison_operators);
+        let inclusion = || Inclusion::new(&pod.pod, self.comparison_operators);
         let counted =
-            PreScoreState::new(handle.snapshot, &pod.pod, &constraints, &inclusion, nodes, requires_all_keys);
+            PreScoreState::new(handle.snapshot, &pod.pod, constraints, inclusion, nodes, requires_all_keys);
         state.write(self.name(), counted);
         Status::SUCCESS
     }
@@ -219,26 +221,47 @@ impl ScorePlugin for PodTopologySpread {
         node: &NodeInfo,
     ) -> Result<i64, Status> {
         let state = state.read::<PreScoreState>().ok_or_else(not_found)?;
-        if !state.ignored.is_empty() && state.ignored.contains(node.name()) {
+        if is_ignored(&state.ignored, node) {
             return Ok(0);
         }
         let position = handle.snapshot.position_of(node);
         let in_snapshot = position.and_then(|position| handle.snapshot.list().get(position));
         let is_unmodified = in_snapshot.is_some_and(|listed| std::ptr::eq(listed.as_ref(), node));
         let mut score = 0.0;
-        for Spread { constraint, domains, pods, weight } in &state.spreads {
-            let n_pods = match (pods, domains.of(node, position)) {
+        for spread in &state.spreads {
+            let n_pods = match (&spread.pods, spread.domains.of(node, position)) {
                 (_, Domain::Absent) => continue,
                 (Pods::Domain(counts), Domain::Known(domain)) => counts.get(domain),
                 (Pods::Domain(_), Domain::Foreign) => 0,
                 (Pods::Node(counts), _) if is_unmodified => {
                     position.and_then(|position| counts.get(position)).copied().unwrap_or(0)
                 }
-                (Pods::Node(_), _) => pods_on(node, constraint, &pod.pod),
+                (Pods::Node(_), _) => pods_on(node, &spread.constraint, &pod.pod),
             };
-            score += n_pods as f64 * weight + f64::from(constraint.max_skew.wrapping_sub(1));
+            score += spread.contribution(n_pods);
         }
         Ok(score.round() as i64)
+    }
+
+    fn score_nodes(
+        &self,
+        handle: &Handle<'_>,
+        state: &CycleState,
+        _: &PodInfo,
+        positions: &[usize],
+    ) -> Result<Vec<i64>, Status> {
+        let state = state.read::<PreScoreState>().ok_or_else(not_found)?;
+        let mut sums = vec![0.0; positions.len()];
+        for spread in &state.spreads {
+            for (sum, position) in sums.iter_mut().zip(positions) {
+                *sum += spread.pods_at(*position).map_or(0.0, |n_pods| spread.contribution(n_pods));
+            }
+        }
+        let nodes = handle.snapshot.list();
+        let score = |(sum, &position): (f64, &usize)| {
+            if is_ignored(&state.ignored, &nodes[position]) { 0 } else { rounded(sum) }
+        };
+        Ok(sums.into_iter().zip(positions).map(score).collect())
     }
 
     fn score_extensions(&self) -> Option<&dyn ScoreExtensions> {
@@ -257,25 +280,29 @@ impl ScoreExtensions for PodTopologySpread {
         _: &Handle<'_>,
         state: &CycleState,
         _: &PodInfo,
-        scores: &mut [NodeScore],
+        nodes: NodeList<'_>,
+        scores: &mut [i64],
     ) -> Status {
         let Some(state) = state.read::<PreScoreState>() else { return not_found() };
         let (mut lowest, mut highest) = (i64::MAX, 0);
-        for score in scores.iter_mut() {
-            if !state.ignored.is_empty() && state.ignored.contains(&score.name) {
-                score.score = INVALID_SCORE;
+        for (index, score) in scores.iter_mut().enumerate() {
+            if !state.ignored.is_empty()
+                && nodes.get(index).is_some_and(|node| is_ignored(&state.ignored, node))
+            {
+                *score = INVALID_SCORE;
                 continue;
             }
-            lowest = lowest.min(score.score);
-            highest = highest.max(score.score);
+            lowest = lowest.min(*score);
+            highest = highest.max(*score);
         }
         for score in scores {
-            score.score = match (score.score, highest) {
+            *score = match (*score, highest) {
                 (INVALID_SCORE, _) => 0,
                 (_, 0) => MAX_NODE_SCORE,
-                (raw, _) => {
-                    MAX_NODE_SCORE.wrapping_mul(highest.wrapping_add(lowest).wrapping_sub(raw)) / highest
-                }
+                (raw, _) => quotient(
+                    MAX_NODE_SCORE.wrapping_mul(highest.wrapping_add(lowest).wrapping_sub(raw)),
+                    highest,
+                ),
             };
         }
         Status::SUCCESS
@@ -294,21 +321,15 @@ pub fn explain_spread_score(
         return None;
     }
     let position = snapshot.position(node.name())?;
-    let spreads = state.spreads.iter().map(|Spread { constraint, domains, pods, weight }| {
-        let domain = domains.at(position);
-        let n_pods = match (pods, domain) {
-            (_, None) => 0,
-            (Pods::Domain(counts), Some(domain)) => counts.get(domain),
-            (Pods::Node(counts), Some(_)) => counts.get(position).copied().unwrap_or(0),
-        };
-        let added = n_pods as f64 * weight + f64::from(constraint.max_skew.wrapping_sub(1));
+    let spreads = state.spreads.iter().map(|spread| {
+        let (domain, n_pods) = (spread.domains.at(position), spread.pods_at(position));
         SpreadScore {
-            key: constraint.topology_key.clone(),
-            domain: domain.and_then(|domain| domains.values().get(domain as usize).cloned()),
-            n_pods,
-            weight: *weight,
-            max_skew: constraint.max_skew,
-            points: if domain.is_some() { added } else { 0.0 },
+            key: spread.constraint.topology_key.clone(),
+            domain: domain.and_then(|domain| spread.domains.values().get(domain as usize).cloned()),
+            n_pods: n_pods.unwrap_or(0),
+            weight: spread.weight,
+            max_skew: spread.constraint.max_skew,
+            points: n_pods.map_or(0.0, |n_pods| spread.contribution(n_pods)),
         }
     });
     Some(spreads.collect())

@@ -49,8 +49,9 @@ use crate::config::plugin_args::VolumeBindingArgs;
 use crate::config::{FeatureGates, Gate};
 use crate::framework::{
     ClusterEventWithHint, Code, CycleState, EnqueueExtensions, FilterPlugin, Handle, HandleRequest, NodeInfo,
-    Plugin, PluginStates, PodInfo, PreBindPlugin, PreBindPreFlightResult, PreBindProgress, PreFilterPlugin,
-    PreFilterResult, PreScorePlugin, ReservePlugin, ScorePlugin, SignFragment, SignPlugin, Status,
+    NodeList, Plugin, PluginStates, PodDependence, PodInfo, PreBindPlugin, PreBindPreFlightResult,
+    PreBindProgress, PreFilterPlugin, PreFilterResult, PreScorePlugin, ReservePlugin, ScorePlugin,
+    SignFragment, SignPlugin, Status,
 };
 use schedscope_api::objects::{Node, Pod};
 use schedscope_api::{Duration, Str};
@@ -193,10 +194,14 @@ impl FilterPlugin for VolumeBinding {
             }
         }
     }
+
+    fn pod_dependence<'a>(&self, _: &'a CycleState, _: &'a PodInfo) -> PodDependence<'a> {
+        PodDependence::None
+    }
 }
 
 impl PreScorePlugin for VolumeBinding {
-    fn pre_score(&self, _: &Handle<'_>, state: &mut CycleState, _: &PodInfo, _: &[Arc<NodeInfo>]) -> Status {
+    fn pre_score(&self, _: &Handle<'_>, state: &mut CycleState, _: &PodInfo, _: NodeList<'_>) -> Status {
         match (&self.scorer, state.read::<StateData>()) {
             (None, _) => Status::skip(),
             (Some(_), None) => not_found(),

@@ -3,6 +3,7 @@
 use super::super::binder::{BIND_CONFLICT, NODE_CONFLICT, NOT_ENOUGH_SPACE, VOLUME_MISSING};
 use super::*;
 use crate::framework::Code;
+use crate::framework::NodeList;
 
 /// Returns the code and message with which PreFilter rejects the pod.
 fn rejected(cluster: &Cluster, pod: &PodInfo) -> (Code, String) {
@@ -19,7 +20,7 @@ fn pod_without_claims_is_a_no_op_at_every_extension_point() {
     let (handle, plugin, mut state) = (cluster.fixture.handle(), &cluster.plugin, CycleState::new());
     let (_, status) = plugin.pre_filter(&handle, &mut state, &pod, &[]);
     assert_eq!((status.code(), status.message()), (Code::Skip, String::new()));
-    assert_eq!(plugin.pre_score(&handle, &mut state, &pod, &[]).code(), Code::Skip);
+    assert_eq!(plugin.pre_score(&handle, &mut state, &pod, NodeList::of(&[])).code(), Code::Skip);
     let node = Str::from("a");
     assert!(plugin.reserve(&handle, &mut state, &pod, &node).is_success());
     let (result, status) = plugin.pre_bind_pre_flight(&handle, &mut state, &pod, &node);
@@ -33,7 +34,7 @@ fn later_extension_points_fail_if_pre_filter_did_not_run() {
     let (pod, node) = (pod(&[]), Arc::clone(&cluster.fixture.snapshot.list()[0]));
     let not_found = Status::error("not found");
     assert_eq!(plugin.filter(&handle, &state, &pod, &node), not_found);
-    assert_eq!(plugin.pre_score(&handle, &mut state, &pod, &[]), not_found);
+    assert_eq!(plugin.pre_score(&handle, &mut state, &pod, NodeList::of(&[])), not_found);
     assert_eq!(plugin.score(&handle, &state, &pod, &node).unwrap_err(), not_found);
     assert_eq!(plugin.reserve(&handle, &mut state, &pod, &"a".into()), not_found);
 }

@@ -1,11 +1,12 @@
 //! Tests of scoring in VolumeBinding, which requires the StorageCapacityScoring feature gate.
 
 use super::*;
+use crate::framework::NodeList;
 
 fn scores(cluster: &Cluster, pod: &PodInfo) -> Vec<i64> {
     let handle = cluster.fixture.handle();
     let mut state = cluster.pre_filter(pod).unwrap();
-    assert!(cluster.plugin.pre_score(&handle, &mut state, pod, &[]).is_success());
+    assert!(cluster.plugin.pre_score(&handle, &mut state, pod, NodeList::of(&[])).is_success());
     let score = |node: &Arc<NodeInfo>| cluster.plugin.score(&handle, &state, pod, node).unwrap();
     cluster.fixture.snapshot.list().iter().map(score).collect()
 }

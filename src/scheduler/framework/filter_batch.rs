@@ -1,0 +1,85 @@
+//! The nodes that one Filter plugin evaluates in one call.
+
+use std::sync::Arc;
+
+use super::index::NodeGroups;
+use super::node_info::NodeInfo;
+use super::node_set::{Block, NodeSet};
+use super::rejections::Rejections;
+use super::status::Status;
+
+/// The nodes that the earlier Filter plugins have passed, for [`FilterPlugin::filter_nodes`].
+///
+/// The methods take the plugin's per-node Filter and differ in how often they call it. A batch form therefore
+/// only states which nodes get the same status, and the per-node method remains the one definition of that status.
+///
+/// [`FilterPlugin::filter_nodes`]: super::FilterPlugin::filter_nodes
+#[derive(Debug)]
+pub struct FilterBatch<'a> {
+    plugin: &'static str,
+    nodes: &'a [Arc<NodeInfo>],
+    remaining: &'a mut NodeSet,
+    rejections: &'a mut Rejections,
+}
+
+impl<'a> FilterBatch<'a> {
+    /// Creates a batch of the `remaining` positions in the snapshot's list of `nodes`. Each node that `plugin`
+    /// does not pass moves from `remaining` to `rejections`.
+    pub const fn new(
+        plugin: &'static str,
+        nodes: &'a [Arc<NodeInfo>],
+        remaining: &'a mut NodeSet,
+        rejections: &'a mut Rejections,
+    ) -> Self {
+        Self { plugin, nodes, remaining, rejections }
+    }
+
+    /// Returns the nodes that have not been rejected.
+    pub const fn remaining(&self) -> &NodeSet {
+        self.remaining
+    }
+
+    /// Calls `filter` for each node.
+    pub fn filter_each(&mut self, filter: impl Fn(&NodeInfo) -> Status) {
+        for position in self.remaining.clone().iter() {
+            self.filter_blocks(&[Block::of(position)], &filter);
+        }
+    }
+
+    /// Calls `filter` for one node of each group, and applies the status to the whole group.
+    pub fn filter_groups(&mut self, groups: &NodeGroups, filter: impl Fn(&NodeInfo) -> Status) {
+        for blocks in groups.iter() {
+            self.filter_blocks(blocks, &filter);
+        }
+    }
+
+    /// Like [`Self::filter_groups`], for groups of nodes that are members of exactly the same `sets`.
+    pub fn filter_by_membership(&mut self, sets: &[NodeSet], filter: impl Fn(&NodeInfo) -> Status) {
+        let mut rest: Vec<Block> = self.remaining.blocks().collect();
+        while let Some(first) = rest.first().and_then(|block| block.positions().next()) {
+            let mut group = rest.clone();
+            for set in sets {
+                let inverse = if set.contains(first) { 0 } else { u64::MAX };
+                group.iter_mut().for_each(|block| block.mask &= set.restrict(*block).mask ^ inverse);
+            }
+            self.filter_blocks(&group, &filter);
+            rest.iter_mut().zip(&group).for_each(|(rest, done)| rest.mask &= !done.mask);
+            rest.retain(|block| block.mask != 0);
+        }
+    }
+
+    /// Filters the first remaining node of the blocks, and applies its status to the others.
+    fn filter_blocks(&mut self, blocks: &[Block], filter: &impl Fn(&NodeInfo) -> Status) {
+        let mut members = blocks
+            .iter()
+            .map(|block| self.remaining.restrict(*block))
+            .filter(|block| block.mask != 0)
+            .peekable();
+        let first = members.peek().and_then(|block| self.nodes.get(block.positions().next()?));
+        let Some(status) = first.map(|node| filter(node)).filter(|status| !status.is_success()) else {
+            return;
+        };
+        self.rejections.add_blocks(members, status.into_filter_failure(self.plugin));
+        blocks.iter().for_each(|block| self.remaining.remove_block(*block));
+    }
+}

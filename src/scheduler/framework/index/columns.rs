@@ -1,0 +1,119 @@
+//! The numbers of each node that Filter and Score compare, stored contiguously by quantity.
+
+use std::sync::Arc;
+
+use crate::framework::node_info::NodeInfo;
+use crate::framework::node_set::{BLOCK_LEN, NodeSet};
+
+/// A number that every node has. CPU is in millicores, and memory and ephemeral storage are in bytes. *Free* is
+/// allocatable minus requested.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[expect(missing_docs, reason = "the variants without a comment are named after the methods of `NodeInfo`")]
+pub enum Column {
+    AllocatableCpu,
+    AllocatableMemory,
+    AllocatableStorage,
+    RequestedCpu,
+    RequestedMemory,
+    RequestedStorage,
+    NonZeroRequestedCpu,
+    NonZeroRequestedMemory,
+    FreeCpu,
+    FreeMemory,
+    FreeStorage,
+    FreePods,
+    /// The lowest priority of a pod on the node, or `i64::MAX` if it has no pods.
+    LowestPriority,
+}
+
+const N_COLUMNS: usize = Column::LowestPriority as usize + 1;
+
+/// Returns the numbers of a node, in the order of [`Column`].
+fn row(node: &NodeInfo) -> [i64; N_COLUMNS] {
+    let (allocatable, requested, non_zero) =
+        (node.allocatable(), node.requested(), node.non_zero_requested());
+    [
+        allocatable.milli_cpu,
+        allocatable.memory,
+        allocatable.ephemeral_storage,
+        requested.milli_cpu,
+        requested.memory,
+        requested.ephemeral_storage,
+        non_zero.milli_cpu,
+        non_zero.memory,
+        allocatable.milli_cpu.saturating_sub(requested.milli_cpu),
+        allocatable.memory.saturating_sub(requested.memory),
+        allocatable.ephemeral_storage.saturating_sub(requested.ephemeral_storage),
+        allocatable.allowed_pod_number.saturating_sub(node.num_pods()),
+        node.pods().iter().map(|pod| i64::from(pod.priority)).min().unwrap_or(i64::MAX),
+    ]
+}
+
+/// The columns of [`BLOCK_LEN`] consecutive nodes: the unit that is copied when a clone changes.
+#[derive(Clone, Debug)]
+struct Page {
+    values: [[i64; BLOCK_LEN]; N_COLUMNS],
+    /// The lowest and highest value that each column ever had. Often they answer a comparison for the whole page.
+    bounds: [(i64, i64); N_COLUMNS],
+}
+
+impl Page {
+    fn new(nodes: &[Arc<NodeInfo>]) -> Self {
+        let mut page =
+            Self { values: [[0; BLOCK_LEN]; N_COLUMNS], bounds: [(i64::MAX, i64::MIN); N_COLUMNS] };
+        nodes.iter().enumerate().for_each(|(offset, node)| page.set(offset, node));
+        page
+    }
+
+    fn set(&mut self, offset: usize, node: &NodeInfo) {
+        for ((values, (lowest, highest)), value) in
+            self.values.iter_mut().zip(&mut self.bounds).zip(row(node))
+        {
+            values[offset] = value;
+            (*lowest, *highest) = (value.min(*lowest), value.max(*highest));
+        }
+    }
+
+    /// Returns one bit for each node, which is set if its value is less than `amount`.
+    fn below(&self, column: Column, amount: i64) -> u64 {
+        match self.bounds[column as usize] {
+            (lowest, _) if amount <= lowest => 0,
+            (_, highest) if highest < amount => u64::MAX,
+            _ => {
+                let values = self.values[column as usize].iter().rev();
+                values.fold(0, |mask, value| mask << 1 | u64::from(*value < amount))
+            }
+        }
+    }
+}
+
+/// The value of each [`Column`] for every node of a snapshot.
+#[derive(Clone, Debug, Default)]
+pub struct Columns {
+    pages: Vec<Arc<Page>>,
+}
+
+impl Columns {
+    pub(crate) fn new(nodes: &[Arc<NodeInfo>]) -> Self {
+        Self { pages: nodes.chunks(BLOCK_LEN).map(|nodes| Arc::new(Page::new(nodes))).collect() }
+    }
+
+    /// Updates the columns after the node at `position` has changed.
+    pub(crate) fn replace_node(&mut self, position: usize, node: &NodeInfo) {
+        if let Some(page) = self.pages.get_mut(position / BLOCK_LEN) {
+            Arc::make_mut(page).set(position % BLOCK_LEN, node);
+        }
+    }
+
+    /// Returns the values of the node at a position, or zeros if there is no such node.
+    #[inline]
+    pub fn get<const N: usize>(&self, columns: [Column; N], position: usize) -> [i64; N] {
+        let Some(page) = self.pages.get(position / BLOCK_LEN) else { return [0; N] };
+        std::array::from_fn(|i| page.values[columns[i] as usize][position % BLOCK_LEN])
+    }
+
+    /// Returns those of the nodes whose value is less than `amount`.
+    pub fn below(&self, column: Column, amount: i64, nodes: &NodeSet) -> NodeSet {
+        nodes.select_blocks(|block| self.pages.get(block.index).map_or(0, |page| page.below(column, amount)))
+    }
+}

@@ -1,0 +1,169 @@
+//! Runs Filter on a node with pods added or removed, for preemption and for nominated pods.
+//!
+//! Most pods concern a preemptor only through their requests. For such a pod, a dry run changes only the node's
+//! totals and reruns only the plugins that read them. [`PodDependence`] declares which pods those are.
+
+use std::borrow::Cow;
+use std::sync::Arc;
+
+use crate::framework::{CycleState, Evaluation, Handle, NodeInfo, PodDependence, PodInfo, Status};
+
+/// The dry runs for one pod in one cycle.
+pub struct DryRun<'a> {
+    handle: &'a Handle<'a>,
+    state: &'a CycleState,
+    pod: &'a PodInfo,
+    /// The dependences of the plugins that read individual pods.
+    on_pods: Vec<PodDependence<'a>>,
+    /// The positions, among the profile's Filter plugins, of those that read only the totals.
+    on_totals: Vec<usize>,
+}
+
+impl<'a> DryRun<'a> {
+    /// Prepares dry runs for a pod. `state` is the cycle state after PreFilter.
+    pub fn new(handle: &'a Handle<'a>, state: &'a CycleState, pod: &'a PodInfo) -> Self {
+        let mut dry_run = Self { handle, state, pod, on_pods: Vec::new(), on_totals: Vec::new() };
+        let framework = handle.framework;
+        for (position, filter) in framework.active_filters(state) {
+            match filter.pod_dependence(state, pod) {
+                PodDependence::None => {}
+                PodDependence::Totals => dry_run.on_totals.push(position),
+                dependence => dry_run.on_pods.push(dependence),
+            }
+        }
+        // A PreFilter plugin can maintain state for another plugin's Filter.
+        let is_filter = |name| framework.plugins.filter.iter().any(|filter| filter.name() == name);
+        let has_other_state = framework.plugins.pre_filter.iter().any(|plugin| {
+            plugin.as_pre_filter().is_some_and(|it| it.pre_filter_extensions().is_some())
+                && !state.skip_filter_plugins.contains(plugin.name())
+                && !is_filter(plugin.name())
+        });
+        if has_other_state || handle.snapshot.evaluation() == Evaluation::PerNode {
+            dry_run.on_pods = vec![PodDependence::All];
+        }
+        dry_run
+    }
+
+    /// Returns the pod to schedule.
+    pub const fn pod(&self) -> &'a PodInfo {
+        self.pod
+    }
+
+    /// Returns the handle of the cycle.
+    pub const fn handle(&self) -> &'a Handle<'a> {
+        self.handle
+    }
+
+    /// Returns whether the details of the dry runs are stored for a trace.
+    pub const fn keeps_evidence(&self) -> bool {
+        !self.state.skip_evidence
+    }
+
+    /// Starts a simulation of the node. Neither the node nor the cycle state is modified.
+    pub fn simulate(&self, node: &NodeInfo) -> Simulation<'_> {
+        Simulation {
+            dry_run: self,
+            state: Cow::Borrowed(self.state),
+            node: node.clone(),
+            nominated: self.handle.nominator.nominated_pods_for_node(node.name()),
+            only_totals_changed: false,
+        }
+    }
+
+    /// Returns whether any plugin reads more of `other` than its requests.
+    pub(super) fn reads(&self, other: &PodInfo) -> bool {
+        self.on_pods.iter().any(|dependence| match dependence {
+            PodDependence::Matching(matches) => matches(other),
+            PodDependence::All => true,
+            PodDependence::None | PodDependence::Totals => false,
+        })
+    }
+
+    /// Returns whether the Filter plugin at this position of the profile reads only the totals.
+    pub(super) fn reads_totals(&self, position: usize) -> bool {
+        self.on_totals.contains(&position)
+    }
+}
+
+/// A node and the cycle state, with pods added or removed.
+#[derive(Clone)]
+pub struct Simulation<'a> {
+    dry_run: &'a DryRun<'a>,
+    state: Cow<'a, CycleState>,
+    node: NodeInfo,
+    nominated: &'a [Arc<PodInfo>],
+    /// Whether nothing but the totals has changed since all plugins passed the node.
+    only_totals_changed: bool,
+}
+
+impl Simulation<'_> {
+    /// Adds a pod to the node.
+    ///
+    /// # Errors
+    /// Returns an error status if a PreFilter extension fails.
+    pub fn add_pod(&mut self, other: &Arc<PodInfo>) -> Result<(), Status> {
+        if !self.dry_run.reads(other) {
+            self.node.add_to_totals(other);
+            return Ok(());
+        }
+        self.only_totals_changed = false;
+        self.node.add_pod(Arc::clone(other));
+        let DryRun { handle, pod, .. } = self.dry_run;
+        let state = self.state.to_mut();
+        succeeded(&handle.framework.run_pre_filter_extension_add_pod(handle, state, pod, other, &self.node))
+    }
+
+    /// Removes one of the node's pods.
+    ///
+    /// # Errors
+    /// Returns an error status if the pod is not on the node or a PreFilter extension fails.
+    pub fn remove_pod(&mut self, other: &PodInfo) -> Result<(), Status> {
+        if !self.dry_run.reads(other) {
+            self.node.subtract_from_totals(other);
+            return Ok(());
+        }
+        self.only_totals_changed = false;
+        self.node.remove_pod(&other.pod).ok_or_else(|| {
+            let (key, name) = (other.pod.key(), self.node.name());
+            Status::error(format!("no corresponding pod {key} in pods of node {name}"))
+        })?;
+        let DryRun { handle, pod, .. } = self.dry_run;
+        let state = self.state.to_mut();
+        succeeded(
+            &handle.framework.run_pre_filter_extension_remove_pod(handle, state, pod, other, &self.node),
+        )
+    }
+
+    /// Runs Filter on the simulated node, first with its nominated pods and then without them.
+    pub fn filter(&mut self) -> Status {
+        let status = self.filter_with_nominated_pods();
+        let status = if status.is_success() { self.run_plugins() } else { status };
+        self.only_totals_changed |= status.is_success();
+        status
+    }
+
+    /// Runs Filter with the nominated pods of equal or higher priority added. Succeeds if there are none.
+    pub(super) fn filter_with_nominated_pods(&self) -> Status {
+        let pod = self.dry_run.pod;
+        let mut nominated = self.nominated.iter().filter(|other| other.takes_precedence_over(pod)).peekable();
+        if nominated.peek().is_none() {
+            return Status::SUCCESS;
+        }
+        let mut copy = self.clone();
+        nominated
+            .try_for_each(|other| copy.add_pod(other))
+            .map_or_else(|error| error, |()| copy.run_plugins())
+    }
+
+    fn run_plugins(&self) -> Status {
+        let DryRun { handle, pod, on_totals, .. } = self.dry_run;
+        match self.only_totals_changed {
+            true => handle.framework.rerun_filter_plugins(on_totals, handle, &self.state, pod, &self.node),
+            false => handle.framework.run_filter_plugins(handle, &self.state, pod, &self.node),
+        }
+    }
+}
+
+fn succeeded(status: &Status) -> Result<(), Status> {
+    if status.is_success() { Ok(()) } else { Err(Status::error(status.message())) }
+}

@@ -1,0 +1,228 @@
+//! The search for feasible nodes: Filter on one node after another, until enough have passed
+//! (`findNodesThatPassFilters`).
+//!
+//! The search exists in two forms with equal results. One runs all plugins on one node at a time. The other runs
+//! one plugin at a time on a window of consecutive nodes, and discards the results beyond the end of the search.
+
+use std::ops::Range;
+use std::sync::Arc;
+
+use super::dry_run::DryRun;
+use crate::framework::{
+    Code, CycleState, Evaluation, FilterBatch, Handle, NodeInfo, NodeSet, PodInfo, Rejections, Status,
+};
+
+/// The result of a search. Nodes are positions in the snapshot.
+#[derive(Debug, Default)]
+pub struct SearchOutcome {
+    /// The nodes that passed, in the order of the search.
+    pub feasible: Vec<usize>,
+    /// The nodes that were rejected before the search ended.
+    pub rejections: Rejections,
+    /// The node on which a plugin failed, which ended the search, and the error.
+    pub error: Option<(usize, Status)>,
+}
+
+/// A search for one pod.
+#[derive(Clone, Copy)]
+pub struct NodeSearch<'a> {
+    /// The handle of the cycle.
+    pub handle: &'a Handle<'a>,
+    /// The cycle state after PreFilter.
+    pub state: &'a CycleState,
+    /// The pod to schedule.
+    pub pod: &'a PodInfo,
+    /// The search ends at the first feasible node beyond this number. As upstream, the nodes that are rejected
+    /// before that one count as evaluated.
+    pub n_to_find: usize,
+}
+
+impl<'a> NodeSearch<'a> {
+    /// Searches the nodes at `positions`, or all nodes, from index `start` and wrapping around.
+    pub fn run(self, positions: Option<&[usize]>, start: usize) -> SearchOutcome {
+        let snapshot = self.handle.snapshot;
+        let n = positions.map_or(snapshot.num_nodes(), <[usize]>::len);
+        let start = start.checked_rem(n).unwrap_or(0);
+        match (positions, snapshot.evaluation()) {
+            (Some(positions), _) => {
+                self.per_node(positions[start..].iter().chain(&positions[..start]).copied())
+            }
+            (None, Evaluation::PerNode) => self.per_node((start..n).chain(0..start)),
+            (None, Evaluation::Batch) => self.in_windows([start..n, 0..start]),
+        }
+    }
+
+    fn per_node(self, positions: impl Iterator<Item = usize>) -> SearchOutcome {
+        let Self { handle, state, pod, n_to_find } = self;
+        let mut outcome = SearchOutcome::default();
+        for position in positions {
+            let Some(node) = handle.snapshot.list().get(position) else { continue };
+            match handle.framework.run_filter_plugins_with_nominated_pods(handle, state, pod, node) {
+                status if status.is_success() && outcome.feasible.len() == n_to_find => break,
+                status if status.is_success() => outcome.feasible.push(position),
+                status if status.is_error() => {
+                    return SearchOutcome { error: Some((position, status)), ..outcome };
+                }
+                status => outcome.rejections.add(position, status),
+            }
+        }
+        outcome
+    }
+
+    fn in_windows(self, ranges: [Range<usize>; 2]) -> SearchOutcome {
+        let n_nodes = self.handle.snapshot.num_nodes();
+        let nominations = Nominations::new(self);
+        let feasible = Vec::with_capacity(self.n_to_find.min(n_nodes));
+        let mut outcome = SearchOutcome { feasible, ..SearchOutcome::default() };
+        let (mut n_visited, mut is_complete) = (0, false);
+        for mut range in ranges {
+            while !range.is_empty() && !is_complete {
+                let length = self.window_length(n_visited, outcome.feasible.len()).min(range.len());
+                let window = range.start..range.start + length;
+                (range.start, n_visited) = (window.end, n_visited + length);
+                let mut passed = NodeSet::range(n_nodes, window.clone());
+                if let Some(nominations) = &nominations {
+                    nominations.filter(&mut passed, &mut outcome.rejections);
+                }
+                self.filter_batch(&mut passed, &mut outcome.rejections, |_, _| false);
+                is_complete = self.collect(&passed, window, &mut outcome);
+            }
+        }
+        let n_passed = outcome.feasible.len() + usize::from(is_complete && outcome.error.is_none());
+        self.handle.framework.count_filter_evaluations(n_passed, &outcome.rejections);
+        outcome
+    }
+
+    /// Estimates how many more nodes the search visits, from the share of feasible nodes so far.
+    fn window_length(self, n_visited: usize, n_feasible: usize) -> usize {
+        const MARGIN: usize = 16;
+        let n_missing = self.n_to_find - n_feasible + 1;
+        n_missing.saturating_mul(n_visited + 1) / (n_feasible + 1) + MARGIN
+    }
+
+    /// Runs each plugin on the nodes that the previous ones passed. `replace` can filter the batch in place of the
+    /// plugin at a position of the profile, and returns whether it did.
+    fn filter_batch(
+        self,
+        nodes: &mut NodeSet,
+        rejections: &mut Rejections,
+        replace: impl Fn(usize, &mut FilterBatch<'_>) -> bool,
+    ) {
+        let Self { handle, state, pod, .. } = self;
+        let metering = &handle.framework.metering;
+        for (position, filter) in handle.framework.active_filters(state) {
+            if nodes.is_empty() {
+                return;
+            }
+            let run = |nodes: &mut NodeSet, rejections: &mut Rejections| {
+                let mut batch = FilterBatch::new(filter.name(), handle.snapshot.list(), nodes, rejections);
+                if !replace(position, &mut batch) {
+                    filter.filter_nodes(handle, state, pod, &mut batch);
+                }
+            };
+            let Some(since) = metering.stamp_if(state.is_sample) else {
+                run(nodes, rejections);
+                continue;
+            };
+            let mut rejected = Rejections::default();
+            run(nodes, &mut rejected);
+            let failed = rejected.counts().map(|(status, n_nodes)| (status.code(), n_nodes));
+            let calls: Vec<(Code, usize)> = failed.chain([(Code::Success, nodes.len())]).collect();
+            metering.plugin_calls(filter.name(), "Filter", Some(since), &calls);
+            rejections.merge(rejected, handle.snapshot.num_nodes());
+        }
+    }
+
+    /// Adds the feasible nodes of a window to the outcome. If the search ends in the window, discards the results
+    /// from there on and returns `true`.
+    fn collect(self, passed: &NodeSet, window: Range<usize>, outcome: &mut SearchOutcome) -> bool {
+        let SearchOutcome { feasible, rejections, error } = outcome;
+        if rejections.has_errors() {
+            let errors = rejections.iter().filter(|(_, status)| status.is_error());
+            *error =
+                errors.min_by_key(|(position, _)| *position).map(|(position, it)| (position, it.clone()));
+        }
+        let mut end = error.as_ref().map(|(position, _)| *position);
+        let error_position = end.unwrap_or(usize::MAX);
+        for position in passed.iter().take_while(|position| *position < error_position) {
+            if feasible.len() == self.n_to_find {
+                (end, *error) = (Some(position), None);
+                break;
+            }
+            feasible.push(position);
+        }
+        if let Some(end) = end {
+            rejections.remove_all(&NodeSet::range(self.handle.snapshot.num_nodes(), end..window.end));
+        }
+        end.is_some()
+    }
+}
+
+/// The first of the two Filter passes over the nodes that have nominated pods of equal or higher priority: the one
+/// with those pods added.
+struct Nominations<'a> {
+    search: NodeSearch<'a>,
+    dry_run: DryRun<'a>,
+    /// The nodes whose nominated pods matter only through their requests.
+    by_totals: NodeSet,
+    /// The other nodes with nominated pods.
+    by_pods: NodeSet,
+}
+
+impl<'a> Nominations<'a> {
+    /// Returns `None` if no pod is nominated.
+    fn new(search: NodeSearch<'a>) -> Option<Self> {
+        let NodeSearch { handle, state, pod, .. } = search;
+        let mut nominated = handle.nominator.nominated_pods().peekable();
+        nominated.peek()?;
+        let dry_run = DryRun::new(handle, state, pod);
+        let mut by_totals = NodeSet::empty(handle.snapshot.num_nodes());
+        let mut by_pods = by_totals.clone();
+        for (name, other) in nominated.filter(|(_, other)| other.takes_precedence_over(pod)) {
+            let Some(position) = handle.snapshot.position(name) else { continue };
+            if dry_run.reads(other) { by_pods.insert(position) } else { by_totals.insert(position) }
+        }
+        by_totals.subtract(&by_pods);
+        Some(Self { search, dry_run, by_totals, by_pods })
+    }
+
+    /// Moves the nodes that fail this pass from `nodes` to `rejections`.
+    fn filter(&self, nodes: &mut NodeSet, rejections: &mut Rejections) {
+        let NodeSearch { handle, state, pod, .. } = self.search;
+        let failed = self.by_pods.select(|position| {
+            if !nodes.contains(position) {
+                return false;
+            }
+            let status =
+                self.dry_run.simulate(&handle.snapshot.list()[position]).filter_with_nominated_pods();
+            let is_failed = !status.is_success();
+            if is_failed {
+                rejections.add(position, status);
+            }
+            is_failed
+        });
+        nodes.subtract(&failed);
+
+        let mut passed = self.by_totals.clone();
+        passed.intersect(nodes);
+        nodes.subtract(&passed);
+        self.search.filter_batch(&mut passed, rejections, |position, batch| {
+            let filter = handle.framework.plugins.filter[position].as_filter();
+            let Some(filter) = filter.filter(|_| self.dry_run.reads_totals(position)) else { return false };
+            batch.filter_each(|node| filter.filter(handle, state, pod, &self.with_totals(node)));
+            true
+        });
+        nodes.unite(&passed);
+    }
+
+    /// Returns the node with the requests of its nominated pods added.
+    fn with_totals(&self, node: &NodeInfo) -> NodeInfo {
+        let NodeSearch { handle, pod, .. } = self.search;
+        let nominated = handle.nominator.nominated_pods_for_node(node.name()).iter().map(Arc::as_ref);
+        let mut node = node.clone();
+        nominated
+            .filter(|other| other.takes_precedence_over(pod))
+            .for_each(|other| node.add_to_totals(other));
+        node
+    }
+}

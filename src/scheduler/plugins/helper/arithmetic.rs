@@ -1,0 +1,47 @@
+//! Arithmetic that runs for every scored node.
+
+/// Returns `dividend.wrapping_div(divisor)`. The divisor must not be 0.
+///
+/// A 64-bit integer division is several times slower than a floating-point one on many processors. Below 2^52 both
+/// operands are exact as `f64`, and a quotient that is not an integer is too far from the next one to round up to it.
+#[inline]
+pub fn quotient(dividend: i64, divisor: i64) -> i64 {
+    if (dividend | divisor) >> 52 == 0 {
+        (dividend as f64 / divisor as f64) as i64
+    } else {
+        dividend.wrapping_div(divisor)
+    }
+}
+
+/// Returns `number.round() as i64`, without the library call that rounding needs on baseline x86-64.
+#[inline]
+pub fn rounded(number: f64) -> i64 {
+    let whole = number as i64;
+    let fraction = number - whole as f64;
+    whole.saturating_add(i64::from(fraction >= 0.5) - i64::from(fraction <= -0.5))
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+
+    use super::*;
+
+    proptest! {
+        #[test]
+        fn rounded_equals_round(quarters: i32, any: f64) {
+            for number in [f64::from(quarters) / 4.0, (f64::from(quarters % 4) / 2.0).next_down(), any] {
+                prop_assert_eq!(rounded(number), number.round() as i64);
+            }
+        }
+
+        /// The dividends next to a multiple of the divisor are those where rounding could change the result.
+        #[test]
+        fn quotient_equals_integer_division(a: i64, a_shift in 0..64, b: i64, b_shift in 0..64, offset in -1..=1_i64) {
+            let (a, divisor) = (a >> a_shift, b >> b_shift);
+            prop_assume!(divisor != 0);
+            let dividend = a.wrapping_sub(a.wrapping_rem(divisor)).wrapping_add(offset);
+            prop_assert_eq!(quotient(dividend, divisor), dividend.wrapping_div(divisor));
+        }
+    }
+}
