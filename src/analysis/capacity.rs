@@ -13,7 +13,7 @@ use schedscope_api::{Duration, NamespacedName, Str};
 use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::controllers::pod_replacement::{copy_own_claims, recreated_pod};
 use schedscope_sandbox::job::JobHandle;
-use schedscope_sandbox::run::{run_until_idle, run_with_observer};
+use schedscope_sandbox::run::run_with_observer;
 use schedscope_sandbox::store::ApiError;
 use schedscope_sandbox::store::denial::Denial;
 
@@ -169,12 +169,12 @@ impl Analysis for CapacityQuery {
     fn run(self, base: &Sandbox, job: &JobHandle) -> Result<CapacityReport, AnalysisError> {
         require_profile(base, &self.pod)?;
         let mut sandbox = scratch_copy(base);
-        run_until_idle(&mut sandbox);
+        run_with_observer(&mut sandbox, Duration::ZERO, &mut |_, _| true);
         sandbox.suspend_owners(&self.pod);
-        let before = assigned(&sandbox);
+        let before = sandbox.api().objects().pods.clone();
         let mut report = CapacityReport::new(self.pod.key(), self.may_preempt);
         report.n_pending_before = sandbox.scheduler().n_pending();
-        let mut copies: BTreeMap<NamespacedName, Str> = BTreeMap::new();
+        let mut copies: Vec<(NamespacedName, Str)> = Vec::new();
         let mut rejected = None;
         for name in unused_names(&sandbox, &self.pod) {
             if copies.len() >= self.max_replicas {
@@ -203,18 +203,19 @@ impl Analysis for CapacityQuery {
                 rejected = Some(Arc::clone(pod));
                 break;
             }
-            copies.insert(key, pod.spec.node_name.clone());
+            copies.push((key, pod.spec.node_name.clone()));
         }
         sandbox.api().quota.check()?;
         if self.may_preempt {
-            let after = assigned(&sandbox);
+            let after = &sandbox.api().objects().pods;
             // Do not count copies that were later preempted.
-            copies.retain(|key, _| after.contains(key));
-            report.evicted = before.difference(&after).cloned().collect();
+            copies.retain(|(key, _)| is_running(after.get(key)));
+            let stopped = after.changes_since(&before).filter(|it| is_running(it.old) && !is_running(it.new));
+            report.evicted = stopped.map(|change| change.key.clone()).collect();
         }
         report.n = copies.len();
         let mut by_node: BTreeMap<Str, usize> = BTreeMap::new();
-        for node in copies.into_values() {
+        for (_, node) in copies {
             *by_node.entry(node).or_default() += 1;
         }
         add_node_results(&sandbox, rejected.as_ref(), by_node, &mut report);
@@ -245,12 +246,12 @@ fn settle(sandbox: &mut Sandbox, key: &NamespacedName, may_preempt: bool) {
         run_with_observer(sandbox, Duration::ZERO, &mut |_, _| true);
         return;
     }
-    let uid = sandbox.api().objects().pods.get(key).map(|pod| pod.uid().clone());
+    let uid = sandbox.api().objects().pods.unassigned().get(key).map(|pod| pod.uid().clone());
     let Some(uid) = uid else { return };
     let mut n_steps = 2 * sandbox.scheduler().n_pending() + 8;
     let is_decided = |sandbox: &Sandbox| {
-        let pod = sandbox.api().objects().pods.get(key);
-        pod.is_none_or(|pod| pod.is_assigned()) || sandbox.scheduler().last_message(&uid).is_some()
+        !sandbox.api().objects().pods.unassigned().contains_key(key)
+            || sandbox.scheduler().last_message(&uid).is_some()
     };
     while n_steps > 0 && !is_decided(sandbox) {
         n_steps -= 1;
@@ -263,20 +264,13 @@ fn settle(sandbox: &mut Sandbox, key: &NamespacedName, may_preempt: bool) {
     }
 }
 
-fn assigned(sandbox: &Sandbox) -> BTreeSet<NamespacedName> {
-    let pods = sandbox.api().objects().pods.iter();
-    pods.filter(|(_, pod)| pod.is_assigned() && !pod.is_terminating()).map(|(key, _)| key.clone()).collect()
+fn is_running(pod: Option<&Arc<Pod>>) -> bool {
+    pod.is_some_and(|pod| pod.is_assigned() && !pod.is_terminating())
 }
 
 fn unused_names(sandbox: &Sandbox, pod: &Pod) -> impl Iterator<Item = Str> + use<> {
-    let taken: BTreeSet<Str> = sandbox
-        .api()
-        .objects()
-        .pods
-        .keys()
-        .filter(|key| key.namespace == pod.metadata.namespace)
-        .map(|key| key.name.clone())
-        .collect();
+    let others = sandbox.api().objects().pods_in(&pod.metadata.namespace);
+    let taken: BTreeSet<Str> = others.map(|other| other.metadata.name.clone()).collect();
     let base = pod.metadata.name.clone();
     (1..u64::MAX).map(move |n| Str::from(format!("{base}-{n}"))).filter(move |name| !taken.contains(name))
 }

@@ -1,5 +1,6 @@
 //! Object names and UIDs.
 
+use std::cmp::Ordering;
 use std::fmt;
 use std::sync::Arc;
 
@@ -10,7 +11,7 @@ pub type Str = Arc<str>;
 pub type Uid = Arc<str>;
 
 /// The namespace and name of an object. The namespace is empty for cluster-scoped objects.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct NamespacedName {
     /// `metadata.namespace`.
     pub namespace: Str,
@@ -26,7 +27,23 @@ impl NamespacedName {
 
     /// Creates the key of a cluster-scoped object.
     pub fn cluster(name: impl Into<Str>) -> Self {
-        Self { namespace: Str::from(""), name: name.into() }
+        Self { namespace: Str::default(), name: name.into() }
+    }
+}
+
+impl Ord for NamespacedName {
+    fn cmp(&self, other: &Self) -> Ordering {
+        // Most comparisons in a search tree are within one namespace, whose name is usually interned.
+        if Arc::ptr_eq(&self.namespace, &other.namespace) {
+            return self.name.cmp(&other.name);
+        }
+        self.namespace.cmp(&other.namespace).then_with(|| self.name.cmp(&other.name))
+    }
+}
+
+impl PartialOrd for NamespacedName {
+    fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
+        Some(self.cmp(other))
     }
 }
 

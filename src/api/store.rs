@@ -1,12 +1,14 @@
 //! The object store: one map per kind, ordered by key.
 //!
-//! The scheduler uses one store as its informer cache, and the sandbox uses another as its API state. Stores
-//! share only immutable objects, so a clone costs one reference per object, and O(1) for all pods.
+//! The scheduler uses one store as its informer cache, and the sandbox uses another as its API state. The maps
+//! are copy-on-write, so a clone is O(1).
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, btree_map};
 use std::fmt;
+use std::ops::{Deref, DerefMut};
 use std::sync::Arc;
 
+use rustc_hash::FxHashSet;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use super::objects::{
@@ -15,7 +17,7 @@ use super::objects::{
     ReplicationController, ResourceClaim, ResourceClaimTemplate, ResourceQuota, ResourceSlice, RuntimeClass,
     Service, StatefulSet, StorageClass, VolumeAttachment,
 };
-use super::{NamespacedName, SharedMap, Str};
+use super::{NamespacedName, PodTable, Str};
 
 /// A type of object that an [`Object`] can hold.
 pub trait TypedObject: Sized {
@@ -26,11 +28,38 @@ pub trait TypedObject: Sized {
     fn of(object: &Object) -> Option<&Arc<Self>>;
 }
 
+/// The objects of one kind. It dereferences to a map that clones share until one of them changes.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct Table<T>(Arc<BTreeMap<NamespacedName, Arc<T>>>);
+
+impl<T> Deref for Table<T> {
+    type Target = BTreeMap<NamespacedName, Arc<T>>;
+
+    fn deref(&self) -> &Self::Target {
+        &self.0
+    }
+}
+
+impl<T> DerefMut for Table<T> {
+    fn deref_mut(&mut self) -> &mut Self::Target {
+        Arc::make_mut(&mut self.0)
+    }
+}
+
+impl<'a, T> IntoIterator for &'a Table<T> {
+    type Item = (&'a NamespacedName, &'a Arc<T>);
+    type IntoIter = btree_map::Iter<'a, NamespacedName, Arc<T>>;
+
+    fn into_iter(self) -> Self::IntoIter {
+        self.0.iter()
+    }
+}
+
 /// The map type for a kind. Pods are numerous and change often, so they use a persistent map. Plugins iterate
 /// over the other kinds, which is faster with a `BTreeMap`.
 macro_rules! table {
-    (Pod) => { SharedMap<NamespacedName, Arc<Pod>> };
-    ($kind:ident) => { BTreeMap<NamespacedName, Arc<$kind>> };
+    (Pod) => { PodTable };
+    ($kind:ident) => { Table<$kind> };
 }
 
 /// Declares the kinds of objects once: the [`Kind`] and [`Object`] enums, the store's maps and their accessors.
@@ -225,11 +254,28 @@ impl Object {
     }
 }
 
+/// Sorts objects by kind, and then as an API server lists them: by `namespace/name` as one string.
+pub fn sort_by_storage_key(objects: &mut [Object]) {
+    objects.sort_by_cached_key(|object| {
+        let ObjectMeta { namespace, name, .. } = object.metadata();
+        (object.kind(), [&**namespace, "/", &**name].concat())
+    });
+}
+
 impl ObjectStore {
     /// Iterates over the pods of a namespace, sorted by name.
     pub fn pods_in<'a>(&'a self, namespace: &'a Str) -> impl Iterator<Item = &'a Arc<Pod>> {
         let first = NamespacedName::new(namespace.clone(), "");
         self.pods.range(first..).take_while(move |(key, _)| key.namespace == *namespace).map(|(_, pod)| pod)
+    }
+
+    /// Returns the pods that are assigned to a node which is not in the store, sorted by key.
+    pub fn pods_on_missing_nodes(&self) -> Vec<&Arc<Pod>> {
+        let known: FxHashSet<&Str> = self.nodes.keys().map(|key| &key.name).collect();
+        let missing = self.pods.node_names().filter(|name| !known.contains(name));
+        let mut pods: Vec<&Arc<Pod>> = missing.flat_map(|name| self.pods.on_node(name)).collect();
+        pods.sort_unstable_by_key(|&pod| (&pod.metadata.namespace, &pod.metadata.name));
+        pods
     }
 
     /// Returns the node with the given name.

@@ -133,7 +133,9 @@ pub(super) struct AnalysisTarget {
 
 impl AnalysisTarget {
     /// Loads the cluster that the arguments select.
-    pub fn load(args: &AnalysisArgs, program: &Program) -> anyhow::Result<Self> {
+    ///
+    /// It is never freed: the process exits after the command, and freeing 100,000 pods takes longer than most analyses.
+    pub fn load(args: &AnalysisArgs, program: &Program) -> anyhow::Result<&'static mut Self> {
         let mut target = if args.live {
             load_live(args, program)?
         } else if let Some(location) = &args.rec {
@@ -157,7 +159,7 @@ impl AnalysisTarget {
         if let Some(sandbox) = target.cluster.sandbox() {
             sandbox.api().quota.check()?;
         }
-        Ok(target)
+        Ok(Box::leak(Box::new(target)))
     }
 
     /// Returns the pod to analyze: that of the pod or workload `name`, or else that of the manifest `file`, which

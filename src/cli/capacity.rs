@@ -57,7 +57,7 @@ pub struct CapacityArgs {
 
 /// Runs the capacity analysis, prints the report and returns the exit code.
 pub(super) fn run(args: &CapacityArgs, program: &Program) -> anyhow::Result<u8> {
-    let mut target = AnalysisTarget::load(&args.target, program)?;
+    let target = AnalysisTarget::load(&args.target, program)?;
     let resolved = target.resolve_pod(args.pod.as_deref(), args.pod_file.as_deref(), &args.target);
     let ResolvedPod { key, is_hypothetical } = match resolved {
         Ok(resolved) => resolved,

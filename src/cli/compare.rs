@@ -166,7 +166,7 @@ fn compare_cluster(args: &CompareArgs, program: &Program) -> anyhow::Result<Vec<
     // The flags refer to the profiles of the configurations that are compared.
     let mut source = args.target.clone();
     source.input.profiles = ProfileArgs::default();
-    let mut target = AnalysisTarget::load(&source, program)?;
+    let target = AnalysisTarget::load(&source, program)?;
     let base = target.cluster.fork();
     // A recording and the sample cluster have feature gates of their own.
     let gates = if args.target.rec.is_some() && !input.gates.list.is_empty() {
@@ -216,7 +216,7 @@ fn unbind(object: &mut Object, configuration: &SchedulerConfig) {
     }
     let pod = Arc::make_mut(pod);
     pod.spec.node_name = "".into();
-    pod.status = crate::api::objects::PodStatus::default();
+    pod.status = crate::api::objects::PodStatus::default().into();
 }
 
 fn compare_scenario(args: &CompareArgs, name: &str, program: &Program) -> anyhow::Result<Vec<ConfigResult>> {

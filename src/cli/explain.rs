@@ -46,7 +46,7 @@ pub struct ExplainArgs {
 
 /// Prints the explanation and returns the exit code.
 pub(super) fn run(args: &ExplainArgs, program: &Program) -> anyhow::Result<u8> {
-    let mut target = AnalysisTarget::load(&args.target, program)?;
+    let target = AnalysisTarget::load(&args.target, program)?;
     // Resolving a workload may create a pod for it.
     let loaded = target.cluster.sandbox().cloned();
     let format = match args.output {
@@ -57,7 +57,7 @@ pub(super) fn run(args: &ExplainArgs, program: &Program) -> anyhow::Result<u8> {
     let ResolvedPod { key, is_hypothetical } =
         match target.resolve_pod(args.pod.as_deref(), args.pod_file.as_deref(), &args.target) {
             Ok(resolved) => resolved,
-            Err(error) => return print_missing_pods(PodDenied::missing_pods(error)?, &target, format),
+            Err(error) => return print_missing_pods(PodDenied::missing_pods(error)?, target, format),
         };
     let against = args.against.as_deref().map(|node| target.node(node)).transpose()?;
     let sandbox = target.cluster.to_sandbox_without_controllers();

@@ -60,10 +60,10 @@ pub struct FixArgs {
 
 /// Searches for fixes, prints them and returns the exit code.
 pub(super) fn run(args: &FixArgs, program: &Program) -> anyhow::Result<u8> {
-    let mut target = AnalysisTarget::load(&args.target, program)?;
+    let target = AnalysisTarget::load(&args.target, program)?;
     let pod = match target.resolve_pod(args.pod.as_deref(), args.pod_file.as_deref(), &args.target) {
         Ok(pod) => pod,
-        Err(error) => return print_missing_pods(PodDenied::missing_pods(error)?, &target, args.output),
+        Err(error) => return print_missing_pods(PodDenied::missing_pods(error)?, target, args.output),
     };
     let query = FixQuery { pod: pod.key, is_hypothetical: pod.is_hypothetical, max_fixes: args.max.get() };
     let report = query.run(&target.cluster.to_sandbox(), &JobHandle::with_time_limit(Some(args.timeout)))?;

@@ -227,6 +227,8 @@ pub(super) fn assemble(
     }
     api.quota.limit = limit;
     prepare(&mut configuration, &mut api, &sources);
+    // The text is larger than the scheduler's state, and only errors in the manifests refer to it.
+    drop((sources, loaded.origins));
     notes.extend(report.notes());
     notes.extend(input_notes);
     notes.extend(orphaned_pods_note(&api));
@@ -290,13 +292,8 @@ fn summarize_unused_kinds(report: &mut LoadReport) -> Option<String> {
 fn orphaned_pods_note(api: &SandboxApi) -> Option<String> {
     /// Maximum number of pods listed by name.
     const MAX_LISTED: usize = 3;
-    let objects = api.objects();
-    let orphans: Vec<String> = objects
-        .pods
-        .values()
-        .filter(|pod| pod.is_assigned() && objects.node(&pod.spec.node_name).is_none())
-        .map(|pod| format!("{} on {}", pod.key(), pod.spec.node_name))
-        .collect();
+    let pods = api.objects().pods_on_missing_nodes().into_iter();
+    let orphans: Vec<String> = pods.map(|pod| format!("{} on {}", pod.key(), pod.spec.node_name)).collect();
     let more = orphans.len().checked_sub(MAX_LISTED).filter(|more| *more > 0);
     let more = more.map(|more| format!(" and {more} more")).unwrap_or_default();
     let named: Vec<&str> = orphans.iter().take(MAX_LISTED).map(String::as_str).collect();

@@ -76,7 +76,7 @@ fn change_words(args: &WhatIfArgs) -> anyhow::Result<Vec<&str>> {
 pub(super) fn run(args: &WhatIfArgs, program: &Program) -> anyhow::Result<u8> {
     let split = change_words(args)?;
     let edits = parse::parse(&split, &|name| Ok(input::read_file(Path::new(name))?.text))?;
-    let mut target = AnalysisTarget::load(&args.target, program)?;
+    let target = AnalysisTarget::load(&args.target, program)?;
 
     let report = WhatIfQuery { edits }.run(target.cluster.fork(), &JobHandle::default())?;
     let print = |format| {

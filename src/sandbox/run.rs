@@ -1,10 +1,8 @@
 //! Runs a sandbox headless until it is idle. Implements `schedscope run`.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
 
-use schedscope_api::objects::Pod;
-use schedscope_api::{Duration, NamespacedName, SharedMap, Str, Time, Uid};
+use schedscope_api::{Duration, NamespacedName, PodTable, Str, Time, Uid};
 use schedscope_scheduler::config::NotEvaluated;
 
 use crate::controllers::ControllerEventLog;
@@ -190,24 +188,26 @@ pub fn run_with_observer(
     }
 }
 
-fn summary(sandbox: &Sandbox, before: &SharedMap<NamespacedName, Arc<Pod>>) -> RunSummary {
+fn summary(sandbox: &Sandbox, before: &PodTable) -> RunSummary {
     let mut pending: BTreeMap<&NamespacedName, &Uid> = before
+        .unassigned()
         .iter()
-        .filter(|(_, pod)| !pod.is_assigned() && !pod.is_terminal())
+        .filter(|(_, pod)| !pod.is_terminal())
         .map(|(key, pod)| (key, pod.uid()))
         .collect();
-    let pods_now = &sandbox.api().objects().pods;
-    let is_new = |(key, _): &(&NamespacedName, &Arc<Pod>)| !before.contains_key(*key);
-    pending.extend(pods_now.iter().filter(is_new).map(|(key, pod)| (key, pod.uid())));
+    let changes: Vec<_> = sandbox.api().objects().pods.changes_since(before).collect();
+    let created = changes.iter().filter(|change| change.old.is_none());
+    pending.extend(created.filter_map(|change| Some((change.key, change.new?.uid()))));
     // With the optional controllers or a scenario, pods are deleted for many reasons.
     let is_dynamic = sandbox.controllers.has_manager() || sandbox.scenario().is_some();
     let results = pending.iter().map(|(key, uid)| pod_result(sandbox, key, uid)).collect();
     // Otherwise only the scheduler deletes pods, apart from those that were already terminating.
-    let evicted = before
+    let evicted = changes
         .iter()
-        .filter(|(_, pod)| !is_dynamic && pod.is_assigned() && !pod.is_terminating())
-        .filter(|(key, pod)| pods_now.get(*key).is_none_or(|now| now.uid() != pod.uid()))
-        .map(|(key, _)| key.clone())
+        .filter_map(|change| Some((change.old?, change.new)))
+        .filter(|(old, _)| !is_dynamic && old.is_assigned() && !old.is_terminating())
+        .filter(|(old, new)| new.is_none_or(|new| new.uid() != old.uid()))
+        .map(|(old, _)| old.key())
         .collect();
     RunSummary {
         pods: results,

@@ -155,7 +155,7 @@ impl Scheduler {
                 true
             }
             Progress::Failed(failure) => {
-                self.handle_binding_cycle_error(binding, framework, failure);
+                self.handle_binding_cycle_error(*binding, framework, failure);
                 true
             }
         }
@@ -311,7 +311,7 @@ impl Scheduler {
             Some(failure) => {
                 let (profile, since) = (&binding.cycle.profile_name, binding.stage_stamp);
                 self.shared.metering().point(profile, "Bind", Code::Error, since);
-                self.fail_bind(binding, failure);
+                self.fail_bind(*binding, failure);
             }
         }
     }
@@ -335,7 +335,7 @@ impl Scheduler {
                 binding.stage = BindingStage::Bind;
                 self.resume_after_bind(number, binding);
             }
-            Err(error) => self.fail_bind(binding, Failure::Status(Status::error(error))),
+            Err(error) => self.fail_bind(*binding, Failure::Status(Status::error(error))),
         }
     }
 
@@ -346,7 +346,7 @@ impl Scheduler {
         }
     }
 
-    fn resume_after_bind(&mut self, number: BindingNumber, binding: BindingCycle) {
+    fn resume_after_bind(&mut self, number: BindingNumber, binding: Box<BindingCycle>) {
         let uid = binding.cycle.queued.uid().clone();
         let is_stepped = binding.cycle.is_stepped;
         self.binding_cycles.put_back(number, binding);

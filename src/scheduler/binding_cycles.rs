@@ -15,7 +15,8 @@ pub(super) type BindingNumber = u64;
 /// All running binding cycles.
 #[derive(Clone, Debug, Default)]
 pub(super) struct BindingCycles {
-    cycles: BTreeMap<BindingNumber, BindingCycle>,
+    /// Boxed, because a cycle is large and is taken out and put back at every stage.
+    cycles: BTreeMap<BindingNumber, Box<BindingCycle>>,
     numbers: BTreeSet<(Uid, BindingNumber)>,
     next_number: BindingNumber,
     /// The cycles that may be able to make progress.
@@ -32,11 +33,11 @@ impl BindingCycles {
         let number = self.next_number;
         self.next_number += 1;
         self.ready.insert(number);
-        self.put_back(number, binding);
+        self.put_back(number, Box::new(binding));
     }
 
     /// Removes a pod's cycle for modification and clears its ready flag.
-    pub fn take(&mut self, uid: &Uid) -> Option<(BindingNumber, BindingCycle)> {
+    pub fn take(&mut self, uid: &Uid) -> Option<(BindingNumber, Box<BindingCycle>)> {
         let number = self.number_of(uid)?;
         let binding = self.cycles.remove(&number)?;
         self.numbers.remove(&(uid.clone(), number));
@@ -51,7 +52,7 @@ impl BindingCycles {
     }
 
     /// Reinserts a cycle under its number and registers its timer and watched kinds.
-    pub fn put_back(&mut self, number: BindingNumber, binding: BindingCycle) {
+    pub fn put_back(&mut self, number: BindingNumber, binding: Box<BindingCycle>) {
         self.numbers.insert((binding.cycle.queued.uid().clone(), number));
         if let Some(at) = binding.wake_at {
             self.timers.insert((at, number));
@@ -67,23 +68,23 @@ impl BindingCycles {
 
     /// Returns the cycle of a pod.
     pub fn get(&self, uid: &Uid) -> Option<&BindingCycle> {
-        self.cycles.get(&self.number_of(uid)?)
+        self.cycles.get(&self.number_of(uid)?).map(Box::as_ref)
     }
 
     /// Returns the cycle of a pod mutably. The caller must not change `wake_at` or `watched`.
     pub fn get_mut(&mut self, uid: &Uid) -> Option<&mut BindingCycle> {
         let number = self.number_of(uid)?;
-        self.cycles.get_mut(&number)
+        self.cycles.get_mut(&number).map(Box::as_mut)
     }
 
     /// Returns all cycles in start order.
     pub fn iter(&self) -> impl DoubleEndedIterator<Item = &BindingCycle> {
-        self.cycles.values()
+        self.cycles.values().map(Box::as_ref)
     }
 
     /// Returns all cycles mutably. The caller must not change `wake_at` or `watched`.
     pub fn iter_mut(&mut self) -> impl Iterator<Item = &mut BindingCycle> {
-        self.cycles.values_mut()
+        self.cycles.values_mut().map(Box::as_mut)
     }
 
     /// Returns the number of cycles.

@@ -14,7 +14,7 @@ use super::cycle::BindingStage;
 use super::plugin_view;
 use super::pod_group_trace::GroupTrace;
 use super::trace::{CycleTrace, Phase};
-use super::view::{BindingRow, Counts, CycleSummary, QueueMoveRecord, QueueRow, View, WaitingRow};
+use super::view::{BindingRow, Counts, CycleSummary, Pods, QueueMoveRecord, QueueRow, View, WaitingRow};
 
 impl Scheduler {
     /// Builds a view of the current state. Takes time linear in the number of pending pods and nodes, so a
@@ -71,7 +71,7 @@ impl Scheduler {
         View {
             now,
             counts,
-            pods: self.shared.objects.pods.clone(),
+            pods: Pods::clone(&self.shared.objects.pods),
             pod_names: self.log.pod_names.clone(),
             active_q,
             backoff_q,

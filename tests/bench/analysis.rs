@@ -1,8 +1,13 @@
 //! Benchmarks `pending`, `explain` and `fix` for each cause of a pending pod, on 5,000 nodes with 20,000 pods.
+//!
+//! If `SCHEDSCOPE_WORKLOAD` names a directory with `cluster.json` and `pending.json`, times each analysis on that
+//! cluster instead. See `production.rs`.
 
 #![expect(clippy::unwrap_used, reason = "a benchmark may end at once")]
 
-use criterion::{BenchmarkId, Criterion, criterion_group, criterion_main};
+mod production;
+
+use criterion::{BenchmarkId, Criterion, criterion_group};
 use serde_json::{Value, json};
 
 use schedscope::analysis::Analysis as _;
@@ -20,6 +25,7 @@ use schedscope::sandbox::job::JobHandle;
 use schedscope::sandbox::store::SandboxApi;
 use schedscope::scheduler::SchedulerOptions;
 
+const START: Time = Time::from_secs(1_767_225_600);
 const N_NODES: usize = 5_000;
 const N_PODS_PER_NODE: usize = 4;
 
@@ -64,14 +70,17 @@ fn cluster() -> Sandbox {
     }
     let text = json!({"apiVersion": "v1", "kind": "List", "items": items}).to_string();
     let sources = [Source { name: "cluster.json".to_owned(), text }];
-    let start = Time::from_secs(1_767_225_600);
-    let (api, _) = SandboxApi::from_manifests(load(&sources).unwrap(), &sources, start).unwrap();
+    let (api, _) = SandboxApi::from_manifests(load(&sources).unwrap(), &sources, START).unwrap();
+    sandbox(api)
+}
+
+fn sandbox(api: SandboxApi) -> Sandbox {
     let (registry, gates) = (in_tree_registry(), FeatureGates::default());
     let options = LoadOptions { gates: &gates, has_plugin: &|name| registry.contains(name) };
     let config = SchedulerConfig::with_defaults(options);
     let profiles = build_profiles(&config.profiles, &registry, &config.gates).unwrap();
     let options = SchedulerOptions::default().configured(&config);
-    Sandbox::new(profiles.into_values().collect(), options, api, start).unwrap()
+    Sandbox::new(profiles.into_values().collect(), options, api, START).unwrap()
 }
 
 /// Returns one pending pod for each common cause.
@@ -154,4 +163,11 @@ fn pending(criterion: &mut Criterion) {
 }
 
 criterion_group!(benches, analysis, pending);
-criterion_main!(benches);
+
+fn main() {
+    if let Some(directory) = std::env::var_os("SCHEDSCOPE_WORKLOAD") {
+        return production::run(directory.as_ref());
+    }
+    benches();
+    Criterion::default().configure_from_args().final_summary();
+}

@@ -166,7 +166,7 @@ impl<'a> SimulatedCluster<'a> {
         self.is_healed = true;
         self.calls.heal();
         self.watches.heal(self.now);
-        for (_, pod) in self.api.objects().pods.clone() {
+        for pod in self.api.objects().pods.values().cloned().collect::<Vec<_>>() {
             if is_blocked_forever(&pod) {
                 self.end_pod(&pod.metadata.name);
             }

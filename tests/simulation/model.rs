@@ -333,7 +333,7 @@ impl Model {
 
     /// Runs to quiescence: completes all calls successfully, delivers all events and retries every pod.
     fn settle(&mut self) -> Checked {
-        for (_, pod) in self.api.objects().pods.clone() {
+        for pod in self.api.objects().pods.values().cloned().collect::<Vec<_>>() {
             // Finish pods that would never settle because a plugin holds them forever or their node is gone.
             let is_orphan = pod.is_assigned() && self.api.objects().node(&pod.spec.node_name).is_none();
             if is_orphan || pod.metadata.annotations.keys().any(|key| key.starts_with("test.schedscope.dev/"))

@@ -58,13 +58,15 @@ impl<'a> Assessment<'a> {
         let (info, snapshot) = (&*evaluation.trace.pod_info, &evaluation.trace.snapshot);
         let own_node = daemon_node(&info.pod).filter(|name| snapshot.get(name).is_some());
         let classifier = Classifier { pod: info, own_node, has_unusable_claim };
-        let candidates = evaluation.nodes.iter().filter_map(|result| {
-            let info = &**snapshot.get(&result.node)?;
+        let candidates = evaluation.nodes.iter().enumerate().filter_map(|(at, result)| {
+            // An evaluation of all nodes is in the order of the snapshot.
+            let in_order = snapshot.list().get(at).filter(|info| *info.name() == result.node);
+            let info = &**in_order.or_else(|| snapshot.get(&result.node))?;
             let obstacles = classifier.obstacles(info, &result.rejections);
             Some(Candidate { info, node: info.node()?, rejections: &result.rejections, obstacles })
         });
         let mut nodes: Vec<Candidate<'a>> = candidates.collect();
-        nodes.sort_by(|a, b| a.info.name().cmp(b.info.name()));
+        nodes.sort_by_cached_key(|node| -> &'a str { node.info.name() });
         Self { cluster, evaluation, info, pod: &info.pod, nodes }
     }
 

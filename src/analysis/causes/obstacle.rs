@@ -210,7 +210,7 @@ impl Classifier<'_> {
         if allocatable == 0 && self.pod.resources.requests.scalar_resources.contains_key(resource) {
             Obstacle::Lacks(resource.into())
         } else if requested > allocatable
-            || requested > allocatable.saturating_sub(daemon_overhead(&self.pod.pod, node, resource))
+            || daemon_overhead_exceeds(&self.pod.pod, node, resource, allocatable.saturating_sub(requested))
         {
             Obstacle::TooSmall(resource.into())
         } else {
@@ -225,12 +225,25 @@ pub(super) fn daemon_overhead(pod: &Pod, node: &NodeInfo, resource: &str) -> i64
     if controller_of(pod).0 == "DaemonSet" {
         return 0;
     }
-    let is_daemon =
-        |pod: &Pod| pod.metadata.controller().is_some_and(|it| matches!(&*it.kind, "DaemonSet" | "Node"));
     let amounts = node.pods().iter().map(|other| (other, amount_of(&other.resources.requests, resource)));
     amounts
         .filter(|(other, amount)| *amount > 0 && is_daemon(&other.pod))
         .fold(0, |sum, it| sum.saturating_add(it.1))
+}
+
+/// Returns whether the [`daemon_overhead`] is more than `limit`.
+fn daemon_overhead_exceeds(pod: &Pod, node: &NodeInfo, resource: &str, limit: i64) -> bool {
+    // DaemonSet pods start with their node, so a few of the last pods usually show that the rest is within the limit.
+    let mut rest = amount_of(node.requested(), resource);
+    let is_within_limit = node.pods().iter().rev().filter(|other| !is_daemon(&other.pod)).any(|other| {
+        rest = rest.saturating_sub(amount_of(&other.resources.requests, resource));
+        rest <= limit
+    });
+    !is_within_limit && daemon_overhead(pod, node, resource) > limit
+}
+
+fn is_daemon(pod: &Pod) -> bool {
+    pod.metadata.controller().is_some_and(|it| matches!(&*it.kind, "DaemonSet" | "Node"))
 }
 
 /// Returns the node that the DaemonSet controller has created a pod for.

@@ -280,15 +280,8 @@ fn turnover(before: &Sandbox, after: &Sandbox) -> BTreeMap<WorkloadName, Turnove
 /// Returns the pods that run in `cluster` but not in `other`.
 fn running_only_in<'a>(cluster: &'a Sandbox, other: &'a Sandbox) -> impl Iterator<Item = &'a Arc<Pod>> {
     let runs = |pod: &Pod| pod.is_assigned() && !pod.is_terminating();
-    // Both maps are sorted and share almost all of their pods, so one pass is much faster than lookups.
-    let mut others = other.api().objects().pods.iter().peekable();
-    cluster.api().objects().pods.iter().filter_map(move |(key, pod)| {
-        if others.next_if(|(_, other)| Arc::ptr_eq(other, pod)).is_some() {
-            return None;
-        }
-        while others.next_if(|(other, _)| *other < key).is_some() {}
-        let same = others.next_if(|(other, _)| *other == key).map(|(_, other)| other);
-        let runs_in_other = same.is_some_and(|other| other.uid() == pod.uid() && runs(other));
-        (runs(pod) && !runs_in_other).then_some(pod)
+    cluster.api().objects().pods.changes_since(&other.api().objects().pods).filter_map(move |change| {
+        let pod = change.new.filter(|pod| runs(pod))?;
+        change.old.is_none_or(|other| other.uid() != pod.uid() || !runs(other)).then_some(pod)
     })
 }

@@ -16,7 +16,7 @@ const IGNORED_VOLUMES: [&str; 5] = ["configMap", "downwardAPI", "emptyDir", "pro
 
 /// Assigns the same number to pods that every plugin treats alike.
 pub(super) struct Identities {
-    /// The keys of [`PER_POD_KEYS`] that no pod selects by.
+    /// The keys of [`PER_POD_KEYS`] that Pending pods have and no pod selects by.
     ignored_keys: Vec<&'static str>,
     numbers: BTreeMap<String, usize>,
 }
@@ -24,7 +24,14 @@ pub(super) struct Identities {
 impl Identities {
     pub(super) fn new(objects: &ObjectStore) -> Self {
         let mut ignored_keys = PER_POD_KEYS.to_vec();
+        let has_key = |pod: &Pod, key: &str| {
+            pod.metadata.labels.contains_key(key) || pod.metadata.annotations.contains_key(key)
+        };
+        ignored_keys.retain(|key| objects.pods.unassigned().values().any(|pod| has_key(pod, key)));
         for pod in objects.pods.values() {
+            if ignored_keys.is_empty() {
+                break;
+            }
             let affinity =
                 pod.spec.affinity.iter().flat_map(|it| it.pod_affinity.iter().chain(&it.pod_anti_affinity));
             let terms =

@@ -18,12 +18,12 @@ pub(super) fn schedule(base: &Sandbox, pods: &[&Arc<Pod>], job: &JobHandle) -> R
     let selected: BTreeSet<NamespacedName> = pods.iter().map(|pod| pod.key()).collect();
     // A nominated pod keeps its reservation, and the members of a group count toward its minimum.
     let is_needed = |pod: &Pod| {
-        pod.is_assigned()
-            || !pod.status.nominated_node_name.is_empty()
+        !pod.status.nominated_node_name.is_empty()
             || pod.pod_group_name().is_some()
             || selected.contains(&pod.key())
     };
-    let others: Vec<&Arc<Pod>> = base.api().objects().pods.values().filter(|pod| !is_needed(pod)).collect();
+    let others: Vec<&Arc<Pod>> =
+        base.api().objects().pods.unassigned().values().filter(|pod| !is_needed(pod)).collect();
     // With an injected fault, a pod that fits might not be bound.
     let mut copy = scratch_copy(base).without_faults();
     others.iter().for_each(|pod| copy.suspend_owners(pod));

@@ -85,7 +85,7 @@ impl<'a> Answer<'a> {
 
     /// Returns the warnings for the answer.
     ///
-    /// Reads every pod once. Evaluates the pods of the answer that have a recorded verdict, or that are
+    /// Evaluates the pods of the answer that have a recorded verdict, or that are
     /// unschedulable and depend on a missing kind.
     pub fn warnings(&self) -> Warnings {
         let inventory = self.sandbox.inventory();
@@ -103,7 +103,7 @@ impl<'a> Answer<'a> {
                 &self.pods.iter().map(|(pod, _)| &pod.metadata.namespace).collect(),
             ),
             dependencies: Dependencies::new(objects),
-            owners: loaded.pods.values().filter_map(|pod| owner_key(pod)).collect(),
+            owners: self.owners_with_pods_in(loaded),
             comparisons: BTreeMap::new(),
             last_evaluation: None,
             findings: Findings::default(),
@@ -132,6 +132,21 @@ impl<'a> Answer<'a> {
             }
         }
         findings.finish(is_certain)
+    }
+
+    /// Returns those controllers of the answer's new pods that also have a pod in `loaded`.
+    fn owners_with_pods_in(&self, loaded: &ObjectStore) -> BTreeSet<OwnerKey<'_>> {
+        let new = self.pods.iter().filter(|(pod, _)| !loaded.pods.contains_key(&pod.key()));
+        let mut owners: BTreeSet<OwnerKey<'_>> = new.filter_map(|(pod, _)| owner_key(pod)).collect();
+        owners.retain(|&owner| {
+            // The names of pods usually start with that of their controller, so the search starts there.
+            let first = NamespacedName::new(owner.0, owner.2);
+            let later =
+                loaded.pods.range(first.clone()..).take_while(|(key, _)| key.namespace == first.namespace);
+            let earlier = loaded.pods_in(&first.namespace).take_while(|pod| pod.metadata.name < first.name);
+            later.map(|(_, pod)| pod).chain(earlier).any(|pod| owner_key(pod) == Some(owner))
+        });
+        owners
     }
 
     fn has(&self, aspect: Aspect) -> bool {
@@ -173,7 +188,7 @@ struct Review<'a> {
     loaded: &'a ObjectStore,
     gaps: Gaps<'a>,
     dependencies: Dependencies<'a>,
-    /// The controllers of the loaded pods.
+    /// The controllers that have both a loaded pod and a new one.
     owners: BTreeSet<OwnerKey<'a>>,
     /// The comparison for identical replicas, by controller and message.
     comparisons: BTreeMap<(OwnerKey<'a>, String), Comparison>,
@@ -196,8 +211,11 @@ impl<'a> Review<'a> {
         }
         let loaded = self.loaded;
         let inventory = answer.sandbox.inventory();
-        let rejected =
-            loaded.pods.values().filter_map(|pod| Some((pod, RecordedVerdict::of(pod, inventory)?)));
+        let rejected = loaded
+            .pods
+            .unassigned()
+            .values()
+            .filter_map(|pod| Some((pod, RecordedVerdict::of(pod, inventory)?)));
         let mut seen = BTreeSet::new();
         for (pod, verdict) in
             rejected.filter(|(_, verdict)| seen.insert(verdict.message.clone())).take(MAX_SAMPLES)
@@ -524,10 +542,8 @@ fn has_cluster_state(objects: &ObjectStore, inventory: &Inventory) -> bool {
     inventory.captured_at.is_some()
         || !inventory.kubelet_versions.is_empty()
         || inventory.kinds.values().any(|coverage| !matches!(coverage, Coverage::Absent | Coverage::Present))
-        || objects
-            .pods
-            .values()
-            .any(|pod| pod.condition("Ready").is_some() || RecordedVerdict::of(pod, inventory).is_some())
+        || objects.pods.has_ready_conditions()
+        || objects.pods.unassigned().values().any(|pod| RecordedVerdict::of(pod, inventory).is_some())
 }
 
 fn owner_key(pod: &Pod) -> Option<OwnerKey<'_>> {
@@ -561,26 +577,32 @@ fn helpful_gaps<'g>(pod: &Pod, evaluation: &PodEvaluation, gaps: &[&'g Gap]) -> 
     };
     let mut helpful = BTreeSet::new();
     let may_preempt = pod.spec.preemption_policy.as_deref() != Some("Never");
+    // If no filter holds the pod back, it waits for its group or for a claim.
+    let is_awaited = |gap: &Gap| match gap.dependency.need {
+        Need::Object(_) => true,
+        _ => pod.pod_group_name().is_some() && gap.dependency.lifts.contains(&names::GANG_SCHEDULING),
+    };
+    let awaited: BTreeSet<usize> = (0..gaps.len()).filter(|i| is_awaited(gaps[*i])).collect();
     for node in &evaluation.nodes {
-        let mut pods = evaluation.trace.snapshot.get(&node.node).into_iter().flat_map(|info| info.pods());
-        let has_victims = may_preempt && pods.any(|other| other.pod.priority() < pod.priority());
-        let mut needed = BTreeSet::new();
-        let is_open =
+        let mut needed = awaited.clone();
+        let mut needs_victims = false;
+        let may_be_open =
             node.rejections.iter().all(|rejection| match lifting(rejection.plugin, &rejection.status) {
                 Some(found) => {
                     needed.extend(found);
                     true
                 }
-                None => has_victims && rejection.status.code() == Code::Unschedulable,
+                None => {
+                    needs_victims = true;
+                    may_preempt && rejection.status.code() == Code::Unschedulable
+                }
             });
-        if is_open {
+        let has_victims = || {
+            let mut pods = evaluation.trace.snapshot.get(&node.node).into_iter().flat_map(|info| info.pods());
+            pods.any(|other| other.pod.priority() < pod.priority())
+        };
+        if may_be_open && !needed.is_subset(&helpful) && (!needs_victims || has_victims()) {
             helpful.extend(needed);
-            // No filter holds the pod back, so it waits for its group or for a claim.
-            let is_waiting = |gap: &Gap| match gap.dependency.need {
-                Need::Object(_) => true,
-                _ => pod.pod_group_name().is_some() && gap.dependency.lifts.contains(&names::GANG_SCHEDULING),
-            };
-            helpful.extend((0..gaps.len()).filter(|i| is_waiting(gaps[*i])));
         }
     }
     let is_known = |name: &str| evaluation.trace.snapshot.get(name).is_some();

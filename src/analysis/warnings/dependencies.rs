@@ -63,7 +63,7 @@ pub(super) struct Dependencies<'a> {
 impl<'a> Dependencies<'a> {
     pub fn new(objects: &'a ObjectStore) -> Self {
         let mut terms = Vec::new();
-        let assigned = objects.pods.values().filter(|pod| pod.is_assigned());
+        let assigned = objects.pods.assigned_with_references().values();
         for affinity in assigned.filter_map(|pod| pod.spec.affinity.as_ref()) {
             for (rules, need) in
                 [(&affinity.pod_affinity, Need::Minor), (&affinity.pod_anti_affinity, Need::Required)]

@@ -191,7 +191,7 @@ impl<'a> Gaps<'a> {
         let bound = objects.persistent_volumes.values().filter(|volume| volume.status.phase == "Bound");
         let claims = bound.filter_map(|volume| volume.spec.claim_ref.as_ref()).map(|claim| &claim.namespace);
         let namespaces = objects.namespaces.keys().map(|key| &key.name);
-        let pods = objects.pods.keys().map(|key| &key.namespace);
+        let pods = objects.pods.namespaces();
         let mut known = claims.chain(namespaces).chain(pods).chain(asked.iter().copied());
         known.any(|name| !listed.contains(name) && !is_usually_empty(name))
     }
@@ -219,9 +219,12 @@ impl<'a> Gaps<'a> {
 
     fn add_dangling(&mut self) {
         let objects = self.objects;
-        for (key, pod) in objects.pods.iter().filter(|(_, pod)| is_running(pod)) {
+        for pod in objects.pods_on_missing_nodes().into_iter().filter(|pod| is_running(pod)) {
+            let node = NamespacedName::cluster(pod.spec.node_name.clone());
+            self.require((Kind::Pod, &pod.key()), Kind::Node, node);
+        }
+        for (key, pod) in objects.pods.assigned_with_references().iter().filter(|(_, pod)| is_running(pod)) {
             let from = (Kind::Pod, key);
-            self.require(from, Kind::Node, NamespacedName::cluster(pod.spec.node_name.clone()));
             for claim in claim_keys(pod) {
                 self.require(from, Kind::PersistentVolumeClaim, claim);
             }
@@ -279,7 +282,8 @@ impl<'a> Gaps<'a> {
     }
 
     fn add_uncounted_nodes(&mut self) {
-        let verdicts = self.objects.pods.values().filter_map(|pod| RecordedVerdict::of(pod, self.inventory));
+        let pending = self.objects.pods.unassigned().values();
+        let verdicts = pending.filter_map(|pod| RecordedVerdict::of(pod, self.inventory));
         // One message may be older than the removal of a node, so all must count more nodes.
         let fewest = verdicts.filter_map(|verdict| verdict.n_nodes()).min();
         let loaded = self.objects.nodes.len();
@@ -293,10 +297,10 @@ impl<'a> Gaps<'a> {
         if !matches!(self.inventory.coverage("Pod"), Coverage::Absent | Coverage::Present) {
             return;
         }
-        if !objects.pods.values().any(|pod| pod.is_assigned()) {
+        if objects.pods.unassigned().len() == objects.pods.len() {
             return self.add(Kind::Pod, || Evidence::NoRunningPods);
         }
-        let with_pods: BTreeSet<&Str> = objects.pods.keys().map(|key| &key.namespace).collect();
+        let with_pods: BTreeSet<&Str> = objects.pods.namespaces().collect();
         let has_system_pods =
             with_pods.iter().any(|name| &***name == "kube-system" || name.starts_with("openshift-"));
         let has_kubelets = !self.inventory.kubelet_versions.is_empty();

@@ -179,10 +179,8 @@ impl DrainPlan {
             NodeSelection::Labels { text, .. } if self.nodes.is_empty() => Some(text.clone()),
             _ => None,
         };
-        for (key, pod) in sandbox.api().objects().pods.iter() {
-            if nodes.binary_search(&pod.spec.node_name).is_ok() {
-                self.pods.entry(key.clone()).or_insert_with(|| Arc::clone(pod));
-            }
+        for pod in nodes.iter().flat_map(|node| sandbox.api().objects().pods.on_node(node)) {
+            self.pods.entry(pod.key()).or_insert_with(|| Arc::clone(pod));
         }
         self.nodes.extend(nodes);
         self.nodes.sort();
@@ -308,9 +306,18 @@ impl DrainPlan {
         }
         let namespaces: BTreeSet<Str> = evicted.keys().map(|it| it.key.namespace.clone()).collect();
         let mut n_ready: BTreeMap<WorkloadName, usize> = BTreeMap::new();
-        for pod in namespaces.iter().flat_map(|name| start.api().objects().pods_in(name)) {
-            *n_ready.entry(ClusterState::of(start).workload_of(pod)).or_default() +=
-                usize::from(is_ready(pod));
+        for namespace in &namespaces {
+            let pods: Vec<&Arc<Pod>> = start.api().objects().pods_in(namespace).collect();
+            for replicas in pods.chunk_by(|a, b| are_siblings(a, b)) {
+                let Some(workload) = replicas.first().map(|pod| ClusterState::of(start).workload_of(pod))
+                else {
+                    continue;
+                };
+                if evicted.contains_key(&workload) {
+                    *n_ready.entry(workload).or_default() +=
+                        replicas.iter().filter(|pod| is_ready(pod)).count();
+                }
+            }
         }
         let mut notes = Vec::new();
         for (workload, pods) in evicted {
@@ -325,6 +332,13 @@ impl DrainPlan {
         }
         notes
     }
+}
+
+/// Returns whether two pods of a namespace are equal in everything that determines their top controller.
+fn are_siblings(a: &Pod, b: &Pod) -> bool {
+    a.metadata.owner_references == b.metadata.owner_references
+        && a.metadata.controller().is_some_and(|owner| owner.kind != "Node")
+        && a.metadata.labels == b.metadata.labels
 }
 
 /// Returns whether a pod has a hostPath volume that may hold its own data. Mounts are not loaded, so a read-only one counts.

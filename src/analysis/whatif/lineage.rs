@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use schedscope_api::objects::Pod;
-use schedscope_api::{NamespacedName, Uid};
+use schedscope_api::{NamespacedName, PodChange, Uid};
 use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::controllers::pod_replacement::{EvictionOutcome, eviction_outcome};
 
@@ -33,20 +33,24 @@ impl Lineage {
         let mut arrivals: BTreeMap<WorkloadName, Vec<Arc<Pod>>> = BTreeMap::new();
         let mut by_origin: BTreeMap<&NamespacedName, &Arc<Pod>> = BTreeMap::new();
         let mut created: BTreeMap<WorkloadName, BTreeMap<NamespacedName, &Arc<Pod>>> = BTreeMap::new();
-        for (key, pod) in new_pods.iter().filter(|(_, pod)| !pod.is_terminating()) {
-            let workload = || ClusterState::of(end).workload_of(pod);
-            match old_pods.get(key).filter(|old| old.uid() == pod.uid()) {
-                Some(old) if old.is_assigned() => {}
-                Some(_) => arrivals.entry(workload()).or_default().push(Arc::clone(pod)),
-                None => {
-                    by_origin.insert(origin(start, end, key), pod);
-                    created.entry(workload()).or_default().insert(key.clone(), pod);
-                }
+        for (key, old) in old_pods.unassigned() {
+            if let Some(pod) = new_pods.get(key).filter(|pod| pod.uid() == old.uid() && !pod.is_terminating())
+            {
+                arrivals.entry(ClusterState::of(end).workload_of(pod)).or_default().push(Arc::clone(pod));
+            }
+        }
+        let changes: Vec<PodChange<'_>> = new_pods.changes_since(old_pods).collect();
+        for &PodChange { key, old, new } in &changes {
+            let Some(pod) = new.filter(|pod| !pod.is_terminating()) else { continue };
+            if old.is_none_or(|old| old.uid() != pod.uid()) {
+                by_origin.insert(origin(start, end, key), pod);
+                created.entry(ClusterState::of(end).workload_of(pod)).or_default().insert(key.clone(), pod);
             }
         }
         let mut departures = Vec::new();
-        for (key, pod) in old_pods.iter().filter(|(_, pod)| pod.is_assigned() && !pod.is_terminating()) {
-            if new_pods.get(key).is_none_or(|new| new.uid() != pod.uid() || new.is_terminating()) {
+        for &PodChange { key, old, new } in &changes {
+            let Some(pod) = old.filter(|pod| pod.is_assigned() && !pod.is_terminating()) else { continue };
+            if new.is_none_or(|new| new.uid() != pod.uid() || new.is_terminating()) {
                 let workload = ClusterState::of(start).workload_of(pod);
                 let replacement =
                     by_origin.get(key).and_then(|new| created.get_mut(&workload)?.remove(&new.key()));

@@ -3,6 +3,7 @@
 //!
 //! All values are integers, so they are identical on every machine. Ratios are in thousandths.
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -150,13 +151,14 @@ fn measure_resource(resource: Str, uses: &[ResourceUse]) -> ResourceMeasure {
 }
 
 fn is_empty(node: &NodeInfo) -> bool {
-    node.pods().iter().all(|info| eviction_outcome(&info.pod) == EvictionOutcome::NodeBound)
+    // DaemonSet pods start with their node, so the last pod usually decides.
+    node.pods().iter().rev().all(|info| eviction_outcome(&info.pod) == EvictionOutcome::NodeBound)
 }
 
 /// Computes the metrics for `nodes`.
 pub(super) fn measure(nodes: &[Arc<NodeInfo>]) -> Measures {
     let mut measures = Measures { nodes: nodes.len(), ..Measures::default() };
-    let mut by_resource: BTreeMap<Str, Vec<ResourceUse>> = BTreeMap::new();
+    let mut by_resource: BTreeMap<Cow<'static, str>, Vec<ResourceUse>> = BTreeMap::new();
     for node in nodes {
         measures.empty_nodes += usize::from(is_empty(node));
         let [cpu, memory, pod_slots] = main_uses(node).map(|used| non_negative(used.free()));
@@ -170,11 +172,12 @@ pub(super) fn measure(nodes: &[Arc<NodeInfo>]) -> Measures {
         measures.stranded.1 += non_negative(memory);
         for used in resource_uses(node) {
             if used.allocatable > 0 && !matches!(&*used.resource, names::PODS | names::EPHEMERAL_STORAGE) {
-                by_resource.entry(Str::from(&*used.resource)).or_default().push(used);
+                by_resource.entry(used.resource.clone()).or_default().push(used);
             }
         }
     }
-    measures.resources = by_resource.into_iter().map(|(name, uses)| measure_resource(name, &uses)).collect();
+    measures.resources =
+        by_resource.into_iter().map(|(name, uses)| measure_resource(name.into(), &uses)).collect();
     measures.resources.sort_by_key(|it| (&*it.resource != names::CPU, &*it.resource != names::MEMORY));
     measures
 }

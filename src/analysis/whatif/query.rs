@@ -50,8 +50,7 @@ impl Analysis for WhatIfQuery {
         }
         // A new node does not requeue every pod that fits on it. kube-scheduler retries the others within minutes.
         if edits.iter().any(|edit| matches!(edit, Edit::AddNodes { .. })) {
-            let pods = start.scheduler().objects().pods.values().filter(|pod| !pod.is_assigned());
-            for pod in pods.map(|pod| pod.key()).collect::<Vec<_>>() {
+            for pod in start.scheduler().objects().pods.unassigned().keys().cloned().collect::<Vec<_>>() {
                 apply_edit(&mut start, &Edit::Activate(pod))?;
             }
         }
@@ -183,12 +182,12 @@ fn answer<'a>(report: &WhatIfReport, end: &'a Sandbox) -> Answer<'a> {
         _ if effect.to.is_some() => Some(Outcome::Scheduled),
         _ => Some(Outcome::Unschedulable),
     };
-    let outcomes: BTreeMap<&NamespacedName, Outcome> =
-        report.pods.iter().filter_map(|effect| Some((effect.current(), outcome(effect)?))).collect();
-    let pods = end.api().objects().pods.iter().filter_map(|(key, pod)| {
-        let stays_pending = (!pod.is_assigned() && !pod.is_terminal()).then_some(Outcome::Unchanged);
-        Some((Arc::clone(pod), outcomes.get(key).copied().or(stays_pending)?))
-    });
+    let all = &end.api().objects().pods;
+    let pending = all.unassigned().iter().filter(|(_, pod)| !pod.is_terminal());
+    let mut outcomes: BTreeMap<&NamespacedName, Outcome> =
+        pending.map(|(key, _)| (key, Outcome::Unchanged)).collect();
+    outcomes.extend(report.pods.iter().filter_map(|effect| Some((effect.current(), outcome(effect)?))));
+    let pods = outcomes.into_iter().filter_map(|(key, outcome)| Some((Arc::clone(all.get(key)?), outcome)));
     let mut aspects = vec![Aspect::AllPods];
     aspects.extend(report.edits.iter().filter_map(|edit| match edit {
         Edit::Drain { .. } => Some(Aspect::Evictions),

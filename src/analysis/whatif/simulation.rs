@@ -57,8 +57,8 @@ struct Watcher {
 impl Watcher {
     fn new(sandbox: &Sandbox) -> Self {
         let now = sandbox.now();
-        let pods = sandbox.api().objects().pods.values();
-        let pending: Vec<_> = pods.filter(|pod| !pod.is_assigned() && !pod.is_terminal()).collect();
+        let pods = sandbox.api().objects().pods.unassigned().values();
+        let pending: Vec<_> = pods.filter(|pod| !pod.is_terminal()).collect();
         Self {
             waiting: pending.iter().map(|pod| (pod.metadata.uid.clone(), now)).collect(),
             placements: pending.iter().map(|pod| (pod.key(), None)).collect(),
@@ -144,10 +144,9 @@ pub(super) fn simulate(
     }
     let counts = sandbox.scheduler().counts();
     let pods = &sandbox.api().objects().pods;
-    let placed = pods.values().filter(|pod| pod.is_assigned()).count();
-    let is_foreign =
-        |pod: &&Arc<Pod>| !pod.is_assigned() && !sandbox.scheduler().has_profile(&pod.spec.scheduler_name);
-    let not_evaluated = pods.values().filter(is_foreign).count();
+    let placed = pods.len() - pods.unassigned().len();
+    let is_foreign = |pod: &&Arc<Pod>| !sandbox.scheduler().has_profile(&pod.spec.scheduler_name);
+    let not_evaluated = pods.unassigned().values().filter(is_foreign).count();
     Ok(Outcome {
         totals: Totals {
             placed,

@@ -21,7 +21,7 @@ pub const HOSTNAME: &str = "kubernetes.io/hostname";
 
 /// Returns the pods bound to a node, sorted by name.
 pub fn pods_on(api: &SandboxApi, node: &Str) -> Vec<Arc<Pod>> {
-    api.objects().pods.values().filter(|pod| pod.spec.node_name == *node).cloned().collect()
+    api.objects().pods.on_node(node).into_iter().cloned().collect()
 }
 
 /// Taints a node as the node lifecycle controller does when its heartbeats stop.

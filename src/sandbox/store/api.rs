@@ -7,7 +7,7 @@
 //! Terminal pods have no projection, because the scheduler's watch excludes them. If the API is served, their
 //! unstructured form remains until it is deleted or garbage collected (`pkg/controller/podgc`).
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use serde_json::Value;
@@ -16,7 +16,7 @@ use schedscope_api::inventory::Inventory;
 use schedscope_api::manifest::{LoadReport, Loaded, ManifestErrors, Segment, Source};
 use schedscope_api::objects::{Condition, Pod, PodCondition, PodGroup, PodStatus};
 use schedscope_api::watch::WatchEvent;
-use schedscope_api::{Duration, Kind, NamespacedName, Object, ObjectStore, Str, Time, Uid};
+use schedscope_api::{Duration, Kind, NamespacedName, Object, ObjectStore, SharedMap, Str, Time, Uid};
 
 use super::admission::chain::{AdmissionChain, in_creation_order, is_handwritten, is_new};
 use super::admission::{DEFAULT_GRACE_PERIOD, quota};
@@ -66,7 +66,7 @@ pub struct SandboxApi {
     events: Vec<WatchEvent>,
     version: u64,
     /// Number of deleted objects per kind and name.
-    deletions: BTreeMap<(Kind, NamespacedName), u32>,
+    deletions: SharedMap<(Kind, NamespacedName), u32>,
     /// Terminating pods, ordered by the end of their grace period.
     pub(super) terminating: BTreeSet<(Time, NamespacedName)>,
     /// Whether controllers are running that eventually remove finalizers.
@@ -478,9 +478,9 @@ impl SandboxApi {
         if self.has_kubelets {
             return;
         }
-        while let Some((_, key)) = self.terminating.first().filter(|(due, _)| *due <= now).cloned() {
-            self.terminating.pop_first();
-            self.remove(Kind::Pod, &key);
+        while let Some(entry) = self.terminating.first().filter(|(due, _)| *due <= now).cloned() {
+            self.remove(Kind::Pod, &entry.1);
+            self.terminating.remove(&entry);
         }
         self.finalize_namespaces();
     }
@@ -554,7 +554,10 @@ impl SandboxApi {
     pub fn remove(&mut self, kind: Kind, key: &NamespacedName) -> bool {
         let Some(object) = self.objects.remove(kind, key) else { return false };
         self.unstructured.forget(kind, key);
-        if kind == Kind::Pod && object.metadata().deletion_timestamp.is_some() {
+        // Only a pod that was loaded as terminating may be due at another time than its deletion timestamp.
+        if let Some(due) = object.metadata().deletion_timestamp.filter(|_| kind == Kind::Pod)
+            && !self.terminating.remove(&(due, key.clone()))
+        {
             self.terminating.retain(|(_, pod)| pod != key);
         }
         self.version += 1;
@@ -568,8 +571,8 @@ impl SandboxApi {
     /// Removes the pods of a deleted node, unless pod garbage collection is enabled. Returns the number of
     /// pods that the node had.
     pub(crate) fn remove_pods_on_node(&mut self, node: &Str) -> usize {
-        let pods = self.objects.pods.iter().filter(|(_, pod)| pod.spec.node_name == *node);
-        let orphans: Vec<NamespacedName> = pods.map(|(key, _)| key.clone()).collect();
+        let orphans: Vec<NamespacedName> =
+            self.objects.pods.on_node(node).into_iter().map(|pod| pod.key()).collect();
         if !self.collects_pods() {
             for pod in &orphans {
                 self.remove(Kind::Pod, pod);

@@ -321,14 +321,17 @@ impl SchedulingQueue {
         if !is_registered_event(env, &event) {
             return NominationChanges::default();
         }
-        let hints = HintEvaluator::new(env, event, old, new);
-        let candidates = self.unschedulable.iter();
-        let moves = evaluate_hints_for_pods(
-            candidates.filter(|(_, info)| pre_check.is_none_or(|check| check(info.pod()))),
-            &hints,
-            &mut self.log,
-        );
-        let changes = self.move_pods(env, moves, event);
+        let mut changes = NominationChanges::default();
+        if self.unschedulable.len() > 0 {
+            let hints = HintEvaluator::new(env, event, old, new);
+            let candidates = self.unschedulable.rejected_by(|rejectors| hints.concerns(rejectors));
+            let moves = evaluate_hints_for_pods(
+                candidates.filter(|(_, info)| pre_check.is_none_or(|check| check(info.pod()))),
+                &hints,
+                &mut self.log,
+            );
+            changes = self.move_pods(env, moves, event);
+        }
         self.active.add_event_if_any_in_flight(event, old, new);
         changes
     }
@@ -606,7 +609,8 @@ struct Move {
     hint_evaluation: Option<QueueMove>,
 }
 
-/// Evaluates queueing hints for pods in unschedulablePods and returns the pods that the event moves.
+/// Evaluates queueing hints for pods in unschedulablePods and returns the pods that the event moves, sorted by
+/// name.
 fn evaluate_hints_for_pods<'a>(
     candidates: impl Iterator<Item = (&'a NamespacedName, &'a Arc<QueuedPodInfo>)>,
     hints: &HintEvaluator<'_>,
@@ -617,15 +621,21 @@ fn evaluate_hints_for_pods<'a>(
     let can_move = |info: &QueuedPodInfo| {
         !info.is_gated() || info.gating_plugin_events.iter().any(|gating| gating.matches(&event))
     };
+    let logs_skips = log.level == MoveLogLevel::HintEvaluations;
+    let mut results: Vec<_> = candidates
+        .filter(|(_, info)| can_move(info))
+        .map(|(key, info)| (key, info, hints.strategy(info)))
+        .filter(|(.., strategy)| logs_skips || *strategy != QueueingStrategy::Skip)
+        .collect();
+    results.sort_unstable_by_key(|&(key, ..)| key);
     let mut moves = Vec::new();
-    for (key, info) in candidates.filter(|(_, info)| can_move(info)) {
-        let strategy = hints.strategy(info);
-        if strategy != QueueingStrategy::Skip {
+    for (key, info, strategy) in results {
+        if strategy == QueueingStrategy::Skip {
+            log.extend(hint_evaluation(hints, info, false));
+        } else {
             let is_logged = log.level >= MoveLogLevel::Moves;
             let hint_evaluation = if is_logged { hint_evaluation(hints, info, false) } else { None };
             moves.push(Move { key: key.clone(), strategy, hint_evaluation });
-        } else if log.level == MoveLogLevel::HintEvaluations {
-            log.extend(hint_evaluation(hints, info, false));
         }
     }
     moves

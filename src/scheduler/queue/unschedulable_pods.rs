@@ -2,10 +2,11 @@
 //!
 //! Mirrors `pkg/scheduler/backend/queue/unschedulable_pods.go`.
 
+use std::collections::{BTreeMap, BTreeSet, btree_map};
 use std::sync::{Arc, OnceLock};
 
 use crate::framework::{ClusterEvent, QueuedPodInfo};
-use schedscope_api::{Duration, NamespacedName, SharedMap, SharedSet, Time};
+use schedscope_api::{Duration, NamespacedName, SharedMap, SharedSet, Str, Time};
 
 use super::digest;
 
@@ -16,10 +17,27 @@ struct Entry {
     digest: OnceLock<u64>,
 }
 
-/// The unschedulable pods, indexed by name and by age.
+/// The profile and the plugins that rejected a pod. They determine which events can requeue it.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Rejectors {
+    pub(super) scheduler_name: Str,
+    pub(super) plugins: BTreeSet<Str>,
+}
+
+impl Rejectors {
+    fn of(info: &QueuedPodInfo) -> Self {
+        Self {
+            scheduler_name: info.pod().spec.scheduler_name.clone(),
+            plugins: info.unschedulable_plugins.union(&info.pending_plugins).cloned().collect(),
+        }
+    }
+}
+
+/// The unschedulable pods, indexed by name, by rejectors and by age.
 #[derive(Clone, Debug, Default)]
 pub(super) struct UnschedulablePods {
     by_key: SharedMap<NamespacedName, Entry>,
+    by_rejectors: BTreeMap<Rejectors, SharedMap<NamespacedName, Arc<QueuedPodInfo>>>,
     /// The pods that the flush can move, oldest first.
     movable_by_age: SharedSet<(Time, NamespacedName)>,
     /// The gated pods that the flush cannot move, oldest first.
@@ -55,6 +73,15 @@ impl UnschedulablePods {
         self.by_key.iter().map(|(key, entry)| (key, &entry.info))
     }
 
+    /// Returns the pods whose rejectors are selected, without visiting the others. They are not sorted.
+    pub(super) fn rejected_by(
+        &self,
+        is_selected: impl Fn(&Rejectors) -> bool,
+    ) -> impl Iterator<Item = (&NamespacedName, &Arc<QueuedPodInfo>)> {
+        let groups = self.by_rejectors.iter().filter(move |(rejectors, _)| is_selected(rejectors));
+        groups.flat_map(|(_, pods)| pods.iter())
+    }
+
     /// Returns the digests of all pods, sorted by pod name.
     pub(super) fn digests(&self) -> impl Iterator<Item = u64> {
         self.by_key.values().map(|entry| *entry.digest.get_or_init(|| digest::pod_digest(&entry.info)))
@@ -68,6 +95,7 @@ impl UnschedulablePods {
     ) -> Option<Arc<QueuedPodInfo>> {
         let replaced = self.remove(&key);
         self.by_age(&info).insert((info.timestamp, key.clone()));
+        self.by_rejectors.entry(Rejectors::of(&info)).or_default().insert(key.clone(), Arc::clone(&info));
         self.by_key.insert(key, Entry { info, digest: OnceLock::new() });
         replaced
     }
@@ -77,6 +105,12 @@ impl UnschedulablePods {
             return None;
         }
         let (key, Entry { info, .. }) = self.by_key.remove_with_key(key)?;
+        if let btree_map::Entry::Occupied(mut group) = self.by_rejectors.entry(Rejectors::of(&info)) {
+            group.get_mut().remove(&key);
+            if group.get().is_empty() {
+                group.remove();
+            }
+        }
         self.by_age(&info).remove(&(info.timestamp, key));
         Some(info)
     }
@@ -95,10 +129,10 @@ impl UnschedulablePods {
     /// Sets `was_flushed_from_unschedulable` on the pod.
     pub(super) fn mark_flushed(&mut self, key: &NamespacedName) {
         if self.get(key).is_some_and(|info| !info.was_flushed_from_unschedulable)
-            && let Some(entry) = self.by_key.get_mut(key)
+            && let Some(mut info) = self.remove(key)
         {
-            Arc::make_mut(&mut entry.info).was_flushed_from_unschedulable = true;
-            entry.digest = OnceLock::new();
+            Arc::make_mut(&mut info).was_flushed_from_unschedulable = true;
+            self.insert(key.clone(), info);
         }
     }
 

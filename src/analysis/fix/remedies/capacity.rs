@@ -44,12 +44,34 @@ pub(super) fn add_nodes_with_label(cx: &Context<'_>, key: &Str, value: &Str, ris
 fn choose<'n>(cx: &Context<'_>, nodes: impl Iterator<Item = &'n NodeInfo>) -> Option<(&'n NodeInfo, usize)> {
     let ranked = nodes.filter_map(|info| {
         let node = info.node().filter(|node| !is_virtual_node(node))?;
-        let per_node = pods_per_new_node(cx, info);
-        let count = (per_node > 0).then(|| cx.n_pending.div_ceil(per_node))?;
-        let n_obstacles = cx.n_rejections(info.name(), DEPEND_ON_STATE);
-        Some(((n_obstacles, labels::is_control_plane(node), count, info.name()), info))
+        Some(((cx.n_rejections(info.name(), DEPEND_ON_STATE), labels::is_control_plane(node)), info))
     });
-    ranked.min_by_key(|(rank, _)| *rank).map(|((_, _, count, _), info)| (info, count))
+    let mut ranked: Vec<_> = ranked.collect();
+    ranked.sort_by_key(|&(rank, info)| (rank, info.name()));
+    // Counting reads the pods of a node, so it stops at the first node that no other can beat.
+    let fewest = if is_exclusive(cx) { cx.n_pending } else { 1 };
+    ranked.chunk_by(|a, b| a.0 == b.0).find_map(|equals| {
+        let mut best: Option<(&'n NodeInfo, usize)> = None;
+        for &(_, info) in equals {
+            let per_node = pods_per_new_node(cx, info);
+            let Some(count) = (per_node > 0).then(|| cx.n_pending.div_ceil(per_node)) else { continue };
+            if best.is_none_or(|(_, best)| count < best) {
+                best = Some((info, count));
+            }
+            if count == fewest {
+                break;
+            }
+        }
+        best
+    })
+}
+
+/// Returns whether at most one of the Pending pods can run on a node.
+fn is_exclusive(cx: &Context<'_>) -> bool {
+    let anti_affinity = cx.pod.spec.affinity.as_ref().and_then(|it| it.pod_anti_affinity.as_ref());
+    !host_ports(cx.pod).is_empty()
+        || anti_affinity
+            .is_some_and(|it| it.required.iter().any(|term| term.topology_key == labels::HOSTNAME))
 }
 
 /// Returns how many of the Pending pods fit on a new node like this one, after its DaemonSet pods.
@@ -63,12 +85,8 @@ fn pods_per_new_node(cx: &Context<'_>, like: &NodeInfo) -> usize {
     if ports.iter().any(|port| new.used_ports().conflicts_with(port)) {
         return 0;
     }
-    let anti_affinity = cx.pod.spec.affinity.as_ref().and_then(|it| it.pod_anti_affinity.as_ref());
-    let is_exclusive = !ports.is_empty()
-        || anti_affinity
-            .is_some_and(|it| it.required.iter().any(|term| term.topology_key == labels::HOSTNAME));
     let n_fit = n_fit(&cx.pod_info, &new);
-    if is_exclusive { n_fit.min(1) } else { n_fit }
+    if is_exclusive(cx) { n_fit.min(1) } else { n_fit }
 }
 
 /// Returns how many copies of a pod fit into the free resources of a node.

@@ -80,8 +80,8 @@ fn stepping_by_phase_gives_the_same_placements_as_whole_cycles() {
     let placements = |step: fn(&mut Sandbox) -> bool| {
         let mut sandbox = sample_sandbox(SchedulerOptions::default());
         while step(&mut sandbox) {}
-        let pods = sandbox.api().objects().pods.clone();
-        pods.into_iter().map(|(key, pod)| (key, pod.spec.node_name.clone())).collect::<Vec<_>>()
+        let pods = sandbox.api().objects().pods.iter();
+        pods.map(|(key, pod)| (key.clone(), pod.spec.node_name.clone())).collect::<Vec<_>>()
     };
     assert_eq!(placements(Sandbox::step_phase), placements(Sandbox::step_cycle));
 }

@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use schedscope_api::objects::{Container, Labels, Node, ObjectMeta, Pod};
 use schedscope_api::workloads::{Workload, WorkloadKind, WorkloadSpec};
-use schedscope_api::{NamespacedName, SharedMap, Str, Time, Uid};
+use schedscope_api::{NamespacedName, SharedHashMap, SharedMap, Str, Time, Uid};
 
 use super::daemon_nodes::DaemonNodes;
 use super::job_state::JobState;
@@ -177,7 +177,7 @@ impl Managed {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct WorkloadStore {
     items: SharedMap<WorkloadKey, Arc<Managed>>,
-    by_uid: SharedMap<Uid, WorkloadKey>,
+    by_uid: SharedHashMap<Uid, WorkloadKey>,
     /// Pods by the UID of their controller.
     pub pods: PodIndex,
     /// The pods that are bound before the scheduler runs, highest priority first: the DaemonSet pods of new nodes,
@@ -210,7 +210,14 @@ impl WorkloadStore {
     /// Adds a pod to the index, or removes it if it is deleted.
     pub fn index_pod(&mut self, pod: &Pod, is_deleted: bool) {
         if let Some(uid) = controller_uid(&pod.metadata) {
-            self.pods.update(&Uid::from(&*uid), pod.key(), is_deleted);
+            self.pods.update(&uid, pod.key(), is_deleted);
+        }
+    }
+
+    /// Adds pods that have the same controller to the index.
+    pub fn index_siblings(&mut self, pods: &[&Arc<Pod>]) {
+        if let Some(uid) = pods.first().and_then(|pod| controller_uid(&pod.metadata)) {
+            self.pods.extend(&uid, pods.iter().map(|pod| pod.key()));
         }
     }
 
