@@ -58,7 +58,7 @@ impl Identities {
         essence
             .spec
             .volumes
-            .retain(|volume| !IGNORED_VOLUMES.iter().any(|source| volume.contains_key(*source)));
+            .retain(|volume| !IGNORED_VOLUMES.iter().any(|source| volume.contains_key(source)));
         let (from, to) = (&pod.metadata, &mut essence.metadata);
         to.namespace = from.namespace.clone();
         to.owner_references.clone_from(&from.owner_references);
