@@ -183,6 +183,12 @@ impl Quantity {
         }
     }
 
+    /// Returns whether the amount is stored with a precision finer than `10^scale`, so that [`Self::round_up`] may
+    /// change it.
+    pub const fn is_finer_than(self, scale: i32) -> bool {
+        self.scale < scale
+    }
+
     /// Returns the product in the format of `self`, or `self` if the mantissa overflows 128 bits.
     #[must_use]
     pub fn multiplied(self, factor: Self) -> Self {

@@ -220,17 +220,15 @@ impl Transcript {
             // Doubling would reserve far more than the size limit of the input.
             self.text.reserve_exact(input.len().max(self.text.len() / 4));
         }
-        for piece in input.split_inclusive(|byte| *byte == b'\n') {
-            match piece.strip_suffix(b"\n") {
-                Some(rest) => {
-                    self.text.extend_from_slice(rest);
-                    self.filter_line();
-                    self.text.push(b'\n');
-                    self.line_start = self.text.len();
-                }
-                None => self.text.extend_from_slice(piece),
-            }
+        let mut start = 0;
+        for end in memchr::memchr_iter(b'\n', input) {
+            self.text.extend_from_slice(input.get(start..end).unwrap_or_default());
+            self.filter_line();
+            self.text.push(b'\n');
+            self.line_start = self.text.len();
+            start = end + 1;
         }
+        self.text.extend_from_slice(input.get(start..).unwrap_or_default());
         let tail = self.text.len().saturating_sub(LOG_LINE_TAIL);
         if self.log_end.is_some() && tail > self.line_start {
             self.text.drain(self.line_start..tail);
@@ -312,7 +310,7 @@ impl Transcript {
     /// Quotes a YAML value that starts with the redaction marker.
     fn quote_redacted_value(&mut self) {
         let line = self.text.get(self.line_start..).unwrap_or_default().trim_ascii_end();
-        let Some(at) = line.iter().position(|byte| *byte == b'*') else { return };
+        let Some(at) = memchr::memchr(b'*', line) else { return };
         let (before, value) = line.split_at(at);
         let is_value = before.ends_with(b": ") || before.trim_ascii_start() == b"- ";
         let has_quotes = line.iter().any(|byte| matches!(byte, b'"' | b'\'' | b'{'));

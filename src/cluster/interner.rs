@@ -54,7 +54,6 @@ impl Interner {
         for container in spec.containers.iter_mut().chain(&mut spec.init_containers) {
             self.container(container);
         }
-        self.resources(&mut spec.overhead);
         self.text(&mut pod.status.nominated_node_name);
     }
 

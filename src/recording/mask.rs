@@ -97,7 +97,7 @@ impl Masking {
     }
 
     fn mask_annotations(&self, metadata: &mut ObjectMeta) {
-        for (key, text) in &mut metadata.annotations {
+        for (key, text) in metadata.annotations.iter_mut() {
             if !self.preserves(key, text) && !is_masked(text) {
                 *text = Str::from(masked(text));
             }
@@ -157,7 +157,7 @@ fn has_url_credentials(object: &Object) -> bool {
     };
     match object {
         Object::Pod(pod) => (pod.spec.volumes.iter())
-            .any(|volume| URLS.iter().any(|(source, field)| has_credentials(volume.get(*source), field))),
+            .any(|volume| URLS.iter().any(|(source, field)| has_credentials(volume.get(source), field))),
         Object::PersistentVolume(volume) => has_credentials(volume.spec.azure_disk.as_ref(), "diskURI"),
         _ => false,
     }
@@ -174,7 +174,7 @@ fn redact_urls(object: &mut Object) {
     match object {
         Object::Pod(pod) => {
             for volume in &mut Arc::make_mut(pod).spec.volumes {
-                URLS.iter().for_each(|(source, field)| redact(volume.get_mut(*source), field));
+                URLS.iter().for_each(|(source, field)| redact(volume.get_mut(source), field));
             }
         }
         Object::PersistentVolume(volume) => redact(Arc::make_mut(volume).spec.azure_disk.as_mut(), "diskURI"),
@@ -188,7 +188,7 @@ const OPTIONS: &[(&str, &str)] = &[("csi", "volumeAttributes"), ("flexVolume", "
 fn has_unmasked_options(pod: &Pod) -> bool {
     pod.spec.volumes.iter().any(|volume| {
         OPTIONS.iter().any(|(source, options)| {
-            let options = volume.get(*source).and_then(|source| source.get(*options));
+            let options = volume.get(source).and_then(|source| source.get(*options));
             options.and_then(Value::as_object).is_some_and(has_unmasked_values)
         }) || volume
             .get("ephemeral")
@@ -208,7 +208,7 @@ fn has_unmasked_values(options: &Map<String, Value>) -> bool {
 fn mask_options(pod: &mut Pod) {
     for volume in &mut pod.spec.volumes {
         for (source, options) in OPTIONS {
-            mask_all(volume.get_mut(*source).and_then(|source| source.get_mut(*options)));
+            mask_all(volume.get_mut(source).and_then(|source| source.get_mut(*options)));
         }
         mask_all(volume.get_mut("ephemeral").and_then(|source| source.pointer_mut(TEMPLATE_ANNOTATIONS)));
     }

@@ -52,7 +52,7 @@ pub fn unmerge_label_keys(spec: &mut PodSpec) {
     for constraint in &mut spec.topology_spread_constraints {
         unmerge(&mut constraint.label_selector, &constraint.match_label_keys);
     }
-    let Some(affinity) = &mut spec.affinity else { return };
+    let Some(affinity) = spec.affinity.as_mut() else { return };
     for terms in [&mut affinity.pod_affinity, &mut affinity.pod_anti_affinity].into_iter().flatten() {
         let preferred = terms.preferred.iter_mut().map(|weighted| &mut weighted.pod_affinity_term);
         for term in terms.required.iter_mut().chain(preferred) {

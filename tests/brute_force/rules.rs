@@ -49,7 +49,7 @@ fn required(pod: &Pod, is_anti: bool) -> &[PodAffinityTerm] {
 
 /// Returns the pod's preferred terms with their weights, negated for anti-affinity.
 fn preferred(pod: &Pod) -> Vec<(&PodAffinityTerm, i64)> {
-    let Some(affinity) = &pod.spec.affinity else { return Vec::new() };
+    let Some(affinity) = pod.spec.affinity.as_ref() else { return Vec::new() };
     let list = [(&affinity.pod_affinity, 1), (&affinity.pod_anti_affinity, -1)];
     list.into_iter()
         .filter_map(|(affinity, sign)| Some((affinity.as_ref()?, sign)))

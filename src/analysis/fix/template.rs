@@ -52,7 +52,7 @@ pub(super) fn apply(spec: &mut PodSpec, edit: &TemplateEdit, revision_label: &st
         }
         TemplateEdit::RenameResource { from, to } => {
             let containers = spec.containers.iter_mut().chain(&mut spec.init_containers);
-            for resources in containers.map(|it| &mut it.resources).chain(&mut spec.resources) {
+            for resources in containers.map(|it| &mut it.resources).chain(spec.resources.as_mut()) {
                 for list in [&mut resources.requests, &mut resources.limits] {
                     if let Some(amount) = list.remove(from) {
                         list.insert(to.clone(), amount);
@@ -139,7 +139,7 @@ fn correct_topology_key(spec: &mut PodSpec, from: &str, to: &str) {
     for constraint in spec.topology_spread_constraints.iter_mut().filter(|it| it.topology_key == from) {
         constraint.topology_key = to.to_owned();
     }
-    let Some(affinity) = &mut spec.affinity else { return };
+    let Some(affinity) = spec.affinity.as_mut() else { return };
     for affinity in [affinity.pod_affinity.as_mut(), affinity.pod_anti_affinity.as_mut()] {
         terms(affinity, from).for_each(|term| term.topology_key = to.to_owned());
     }

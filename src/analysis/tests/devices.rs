@@ -123,7 +123,7 @@ fn extended_resources_get_a_claim_of_their_own() {
     let request = pod("p", "1", "", "").replace("requests: {", "requests: {example.com/gpu: '2', ");
     let sandbox = drained(&(manifest + &request));
     assert_eq!(node_of(&sandbox, "p"), "a");
-    let status = pod_of(&sandbox, "p").unwrap().status.extended_resource_claim_status.unwrap();
+    let status = pod_of(&sandbox, "p").unwrap().status.extended_resource_claim_status.clone().unwrap();
     assert!(status.resource_claim_name.starts_with("p-extended-resources-"), "{status:?}");
     assert_eq!(devices_of(&sandbox, &status.resource_claim_name), ["a/g0", "a/g1"]);
     let mapping = &status.request_mappings[0];

@@ -13,7 +13,7 @@ use serde::forward_to_deserialize_any;
 
 use super::error::Segment;
 use super::scalar::{Scalar, resolve};
-use super::tree::{Node, Value};
+use super::tree::{Node, Value, items};
 
 /// An error decoding a value into its target type.
 #[derive(Debug, thiserror::Error)]
@@ -57,6 +57,8 @@ impl serde::de::Error for DecodeError {
 pub(super) struct Decoder<'t, 'a> {
     nodes: &'t [Node<'a>],
     index: usize,
+    /// The values whose fields are treated as missing.
+    skipped: &'t [Option<usize>],
 }
 
 /// Placeholder for an out-of-range index. Never used with a complete tree.
@@ -65,7 +67,16 @@ static PLACEHOLDER: Value<'static> = Value::Plain(std::borrow::Cow::Borrowed("")
 impl<'t, 'a> Decoder<'t, 'a> {
     /// Creates a deserializer for the value at `index`.
     pub(super) const fn new(nodes: &'t [Node<'a>], index: usize) -> Self {
-        Self { nodes, index }
+        Self { nodes, index, skipped: &[] }
+    }
+
+    /// Treats the fields with the values at the indices `skipped` as missing.
+    pub(super) const fn skipping(self, skipped: &'t [Option<usize>]) -> Self {
+        Self { skipped, ..self }
+    }
+
+    const fn child(self, index: usize) -> Self {
+        Self { index, ..self }
     }
 
     fn value(self) -> &'t Value<'a> {
@@ -95,13 +106,13 @@ impl<'t, 'a> Decoder<'t, 'a> {
 
     fn map<'de, V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, DecodeError> {
         visitor
-            .visit_map(Entries { nodes: self.nodes, next: self.index + 1, end: self.end(), key: "" })
+            .visit_map(Entries { map: self, next: self.index + 1, end: self.end(), key: "" })
             .map_err(|error| error.at(self.start()))
     }
 
     fn seq<'de, V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, DecodeError> {
         visitor
-            .visit_seq(Items { nodes: self.nodes, next: self.index + 1, end: self.end(), position: 0 })
+            .visit_seq(Items { list: self, next: self.index + 1, end: self.end(), position: 0 })
             .map_err(|error| error.at(self.start()))
     }
 
@@ -305,7 +316,7 @@ impl<'de> Deserializer<'de> for Decoder<'_, '_> {
 
 /// The entries of a mapping.
 struct Entries<'t, 'a> {
-    nodes: &'t [Node<'a>],
+    map: Decoder<'t, 'a>,
     next: usize,
     end: usize,
     key: &'t str,
@@ -315,10 +326,14 @@ impl<'de, 't> MapAccess<'de> for Entries<'t, '_> {
     type Error = DecodeError;
 
     fn next_key_seed<K: DeserializeSeed<'de>>(&mut self, seed: K) -> Result<Option<K::Value>, DecodeError> {
+        let mut key = self.map.child(self.next);
+        while key.index < self.end && self.map.skipped.contains(&Some(key.end())) {
+            key = key.child(key.child(key.end()).end());
+        }
+        self.next = key.index;
         if self.next >= self.end {
             return Ok(None);
         }
-        let key = Decoder::new(self.nodes, self.next);
         self.key = match key.value() {
             Value::Text(text) | Value::Plain(text) => text,
             Value::Map | Value::Seq => return Err(key.mismatch("a key")),
@@ -329,7 +344,7 @@ impl<'de, 't> MapAccess<'de> for Entries<'t, '_> {
     }
 
     fn next_value_seed<S: DeserializeSeed<'de>>(&mut self, seed: S) -> Result<S::Value, DecodeError> {
-        let value = Decoder::new(self.nodes, self.next);
+        let value = self.map.child(self.next);
         self.next = value.end();
         seed.deserialize(value).map_err(|error| error.at(value.start()).inside(Segment::Key(self.key.into())))
     }
@@ -337,7 +352,7 @@ impl<'de, 't> MapAccess<'de> for Entries<'t, '_> {
 
 /// The items of a list.
 struct Items<'t, 'a> {
-    nodes: &'t [Node<'a>],
+    list: Decoder<'t, 'a>,
     next: usize,
     end: usize,
     position: usize,
@@ -353,12 +368,16 @@ impl<'de> SeqAccess<'de> for Items<'_, '_> {
         if self.next >= self.end {
             return Ok(None);
         }
-        let value = Decoder::new(self.nodes, self.next);
+        let value = self.list.child(self.next);
         self.next = value.end();
         let position = self.position;
         self.position += 1;
         seed.deserialize(value)
             .map(Some)
             .map_err(|error| error.at(value.start()).inside(Segment::Index(position)))
+    }
+
+    fn size_hint(&self) -> Option<usize> {
+        Some(items(self.list.nodes, self.list.index).count().saturating_sub(self.position))
     }
 }

@@ -6,9 +6,15 @@
 //! The source is split at `---` lines first, so that one invalid document does not hide the others. A part
 //! that starts with `{` is parsed as JSON, with a fallback to YAML. List items are decoded one at a time, so
 //! the value tree of a large dump is never fully in memory.
+//!
+//! With a [`Worker`], every other chunk of a large JSON list is decoded on a second thread. The start of that chunk
+//! is a guess, and its items are used only if the first thread arrives exactly there. The worker stops before
+//! anything unusual, so all errors are found and reported by the first thread.
+
+use std::cell::RefCell;
 
 use super::event::{Event, Events, Syntax, Token};
-use super::item::{Document, DocumentProblem, Item, ReadOptions, Rules, TypeMeta};
+use super::item::{Document, DocumentProblem, Item, ReadOptions, Rules, TypeMeta, Worker};
 use super::json::Json;
 use super::object::{ObjectReader, item_type};
 use super::parts::{has_key, split};
@@ -31,6 +37,8 @@ const SNAPSHOT_CONFIGURATION: &str = "schedulerConfig";
 const REDACTED: &str = "***HIDDEN***";
 /// A plain scalar of the same length as [`REDACTED`], so that offsets stay valid.
 const REDACTED_SCALAR: &str = "___HIDDEN___";
+/// The number of bytes of a list that a thread decodes at a time.
+pub(super) const CHUNK_SIZE: usize = 1 << 20;
 
 /// Decodes all documents of a source.
 pub(super) fn read(text: &str, options: ReadOptions<'_>) -> Vec<Document> {
@@ -132,9 +140,57 @@ struct List {
 #[derive(Default)]
 struct Items<'a> {
     decoded: Document,
+    /// The index of the next item in its list.
+    position: usize,
     /// The length of `decoded.items` before the latest item.
     len_before_last: usize,
     buffered: Vec<BufferedItem<'a>>,
+}
+
+/// Consecutive items of a list that a [`Worker`] has decoded.
+struct Chunk {
+    items: Vec<Item>,
+    /// The number of list items.
+    count: usize,
+    /// The offset after the last list item.
+    end: usize,
+}
+
+/// Decodes items from the end of an item on, as long as the results do not depend on their position.
+///
+/// The last of them is left to the caller, which needs its tree if a syntax error follows.
+fn read_chunk(json: Json<'_>, list: &List, options: ReadOptions<'_>) -> Chunk {
+    // The number of results, the number of list items and the offset, before and after the latest item.
+    let mut before = (0, 0, json.offset());
+    let mut after = before;
+    let (mut reader, mut items) = (DocumentReader::new(json, true, options), Items::default());
+    while reader.read_item(list, &mut items) == Ok(true)
+        && items.buffered.is_empty()
+        && items.decoded.items.iter().skip(after.0).all(Item::is_position_independent)
+    {
+        (before, after) = (after, (items.decoded.items.len(), items.position, reader.events.offset()));
+    }
+    let ((len, count, end), mut items) = (before, items.decoded.items);
+    items.truncate(len);
+    Chunk { items, count, end }
+}
+
+/// A parser of a part.
+trait Parser<'a>: Events<'a> {
+    /// Returns the parser if it reads JSON, where parsing can start at any item of a list.
+    fn as_json(&mut self) -> Option<&mut Json<'a>>;
+}
+
+impl<'a> Parser<'a> for Json<'a> {
+    fn as_json(&mut self) -> Option<&mut Self> {
+        Some(self)
+    }
+}
+
+impl<'a> Parser<'a> for Yaml<'a> {
+    fn as_json(&mut self) -> Option<&mut Json<'a>> {
+        None
+    }
 }
 
 /// Reads the documents of one part.
@@ -152,7 +208,7 @@ struct DocumentReader<'a, 'o, E> {
     item: Builder<'a>,
 }
 
-impl<'a, 'o, E: Events<'a>> DocumentReader<'a, 'o, E> {
+impl<'a, 'o, E: Parser<'a>> DocumentReader<'a, 'o, E> {
     fn new(events: E, is_flow: bool, options: ReadOptions<'o>) -> Self {
         let (anchors, head, item) = Default::default();
         Self { events, is_flow, options, offset: 0, anchors, head, item }
@@ -200,6 +256,7 @@ impl<'a, 'o, E: Events<'a>> DocumentReader<'a, 'o, E> {
         Some(Item::Truncated(kind.into()))
     }
 
+    #[inline]
     fn next(&mut self) -> Result<Token<'a>, Syntax> {
         let token =
             self.events.next()?.ok_or_else(|| Syntax::new("the document ends too early", self.offset))?;
@@ -278,32 +335,107 @@ impl<'a, 'o, E: Events<'a>> DocumentReader<'a, 'o, E> {
 
     /// Decodes the items of the list that `start` opens, and adds an empty list to the head in its place.
     fn read_items(&mut self, start: Token<'a>, list: &List, items: &mut Items<'a>) -> Result<(), Syntax> {
-        for position in 0.. {
-            let mut token = self.next()?;
-            if token.event == Event::SeqEnd {
-                break;
-            }
-            self.item.clear();
-            while !self.item.feed(token, &mut self.anchors)? {
-                token = self.next()?;
-            }
-            items.len_before_last = items.decoded.items.len();
-            let is_map = self.item.nodes.first().is_some_and(|node| node.value == Value::Map);
-            let kind_may_follow = list.default.is_none() && !list.name.is_empty();
-            if is_map && kind_may_follow && text_at(&self.item.nodes, 0, &["kind"]).is_none() {
-                let (nodes, problem) = (std::mem::take(&mut self.item.nodes), self.item.problem.take());
-                items.buffered.push(BufferedItem { nodes, problem, position });
-            } else {
-                let (nodes, problem, options) = (&self.item.nodes, self.item.problem.as_ref(), self.options);
-                let (default, at) = (list.default.as_ref(), Some(position));
-                ObjectReader { nodes, problem, default, list: list.name, at, options }
-                    .object(0, &mut items.decoded);
-            }
+        items.position = 0;
+        // A list that is shorter than a chunk does not use the worker.
+        let mut has_more = self.read_items_until(start.offset + CHUNK_SIZE, list, items)?;
+        while has_more {
+            has_more = match self.options.worker {
+                Some(worker) => self.read_two_chunks(worker, list, items)?,
+                None => self.read_item(list, items)?,
+            };
         }
         let end = Token { event: Event::SeqEnd, ..start };
         self.head.feed(start, &mut self.anchors)?;
         self.head.feed(end, &mut self.anchors)?;
         Ok(())
+    }
+
+    /// Decodes items until the last token of one is at `offset` or later. Returns `false` at the end of the list.
+    fn read_items_until(
+        &mut self,
+        offset: usize,
+        list: &List,
+        items: &mut Items<'a>,
+    ) -> Result<bool, Syntax> {
+        while self.read_item(list, items)? {
+            if self.offset >= offset {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    /// Decodes a chunk of items while the worker decodes the next one. Returns `false` at the end of the list.
+    fn read_two_chunks(
+        &mut self,
+        worker: &Worker,
+        list: &List,
+        items: &mut Items<'a>,
+    ) -> Result<bool, Syntax> {
+        let Some(later) = self.events.as_json().and_then(|json| json.guess_later_item(CHUNK_SIZE)) else {
+            return self.read_items_until(self.offset + CHUNK_SIZE, list, items);
+        };
+        let ReadOptions { rules, default_type, default_namespace, retains_unstructured, .. } = self.options;
+        let start = later.offset();
+        let (mut later, mut interner) = (Some(later), worker.interner.take());
+        let (mut has_more, mut chunk) = (Ok(true), None);
+        (worker.join)(&mut || has_more = self.read_items_until(start - 1, list, items), &mut || {
+            let cell = RefCell::new(std::mem::take(&mut interner));
+            let options = ReadOptions {
+                rules,
+                default_type,
+                default_namespace,
+                retains_unstructured,
+                interner: &cell,
+                worker: None,
+            };
+            chunk = later.take().map(|json| read_chunk(json, list, options));
+            interner = cell.into_inner();
+        });
+        worker.interner.replace(interner);
+        if has_more == Ok(true)
+            && let Some(mut chunk) = chunk
+            && let Some(json) = self.events.as_json().filter(|json| json.offset() == start)
+        {
+            json.skip_items(chunk.end);
+            self.offset = chunk.end - 1;
+            items.decoded.items.append(&mut chunk.items);
+            items.position += chunk.count;
+        }
+        has_more
+    }
+
+    /// Decodes the next item of a list. Returns `false` at the end of the list.
+    fn read_item(&mut self, list: &List, items: &mut Items<'a>) -> Result<bool, Syntax> {
+        if let Some(json) = self.events.as_json()
+            && json.read_next_item(&mut self.item)
+        {
+            self.offset = json.offset() - 1;
+        } else {
+            let mut token = self.next()?;
+            if token.event == Event::SeqEnd {
+                return Ok(false);
+            }
+            self.item.clear();
+            while !self.item.feed(token, &mut self.anchors)? {
+                token = self.next()?;
+            }
+        }
+        let position = items.position;
+        items.position += 1;
+        items.len_before_last = items.decoded.items.len();
+        let is_map = self.item.nodes.first().is_some_and(|node| node.value == Value::Map);
+        let kind_may_follow = list.default.is_none() && !list.name.is_empty();
+        if is_map && kind_may_follow && text_at(&self.item.nodes, 0, &["kind"]).is_none() {
+            let (nodes, problem) = (std::mem::take(&mut self.item.nodes), self.item.problem.take());
+            items.buffered.push(BufferedItem { nodes, problem, position });
+        } else {
+            let (nodes, problem, options) = (&self.item.nodes, self.item.problem.as_ref(), self.options);
+            let (default, at) = (list.default.as_ref(), Some(position));
+            ObjectReader { nodes, problem, default, list: list.name, at, options }
+                .object(0, &mut items.decoded);
+        }
+        Ok(true)
     }
 
     fn decode_buffered(&self, Items { mut decoded, buffered, .. }: Items<'a>) -> Document {

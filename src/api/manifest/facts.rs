@@ -208,7 +208,7 @@ fn embedded_configurations(nodes: &[Node<'_>], root: usize) -> Vec<Item> {
         let (key, value) = (text(nodes, key)?, text(nodes, value).filter(|value| is_configuration(value))?);
         let namespace = text_at(nodes, root, &["metadata", "namespace"]).unwrap_or("default");
         let name = text_at(nodes, root, &["metadata", "name"]).unwrap_or_default();
-        let location = Some((NamespacedName::new(namespace, name), key.to_owned()));
+        let location = Some(Box::new((NamespacedName::new(namespace, name), key.to_owned())));
         Some(Item::Configuration { location, text: value.to_owned() })
     });
     configurations.collect()

@@ -1,9 +1,11 @@
 //! What the documents of a source contain, before the loader combines the sources.
 
 use std::borrow::Cow;
+use std::cell::RefCell;
 use std::collections::BTreeSet;
 
 use super::error::Segment;
+use super::interner::Interner;
 use super::tree::Problem;
 use crate::dump::DumpMetadata;
 use crate::inventory::{FailureEvent, PendingPod, SchedulingEvent, UnreadyContainer};
@@ -38,6 +40,18 @@ pub(super) enum Rules {
     Lenient,
 }
 
+/// Calls two functions, possibly at the same time, and returns when both have returned. The second may run on
+/// another thread, or not at all.
+///
+/// This crate starts no threads, so a caller that has them provides this function.
+pub type Join = fn(&mut dyn FnMut(), &mut (dyn FnMut() + Send));
+
+/// The means to decode parts of a large JSON list on a second thread.
+pub(super) struct Worker {
+    pub join: Join,
+    pub interner: RefCell<Interner>,
+}
+
 /// How a source is read.
 #[derive(Clone, Copy)]
 pub(super) struct ReadOptions<'o> {
@@ -48,6 +62,8 @@ pub(super) struct ReadOptions<'o> {
     pub default_namespace: Option<&'o str>,
     /// Whether every object is also kept in unstructured form.
     pub retains_unstructured: bool,
+    pub interner: &'o RefCell<Interner>,
+    pub worker: Option<&'o Worker>,
 }
 
 /// The decoded contents of one document.
@@ -81,14 +97,15 @@ impl Document {
     }
 }
 
-/// One finding in a document. An object may result in several.
+/// One finding in a document. An object may result in several. Large variants are boxed, because a dump has
+/// hundreds of thousands of items.
 pub(super) enum Item {
     /// An object that the scheduler or the simulated controllers read.
     Object(Box<DecodedObject>),
     /// An object of a kind that no plugin uses.
-    Unused(TypeMeta),
+    Unused(Box<TypeMeta>),
     /// The preceding unused object may create pods.
-    NotSimulated(TypeMeta),
+    NotSimulated(Box<TypeMeta>),
     /// The end of a complete list of one type.
     List(Box<TypedList>),
     /// A list that does not show which kinds it covers.
@@ -122,7 +139,7 @@ pub(super) enum Item {
     /// A kubeconfig.
     Kubeconfig,
     /// A scheduler configuration, with the ConfigMap and key that hold it, if any.
-    Configuration { location: Option<(NamespacedName, String)>, text: String },
+    Configuration { location: Option<Box<(NamespacedName, String)>>, text: String },
     /// The configuration in a kube-scheduler-simulator snapshot, which is not decoded.
     SimulatorConfiguration,
     /// The `spec.profile` of OpenShift's `Scheduler` object.
@@ -135,6 +152,21 @@ impl Item {
             Self::Object(object) => Some(object),
             _ => None,
         }
+    }
+
+    /// Returns whether the item is the same wherever in a list its object is. Problems name their position, and the
+    /// end of a nested list refers to earlier items.
+    pub(super) const fn is_position_independent(&self) -> bool {
+        matches!(
+            self,
+            Self::Object(_)
+                | Self::Unused(_)
+                | Self::NotSimulated(_)
+                | Self::SchedulingEvent(_)
+                | Self::FailureEvent(_)
+                | Self::Timestamp(_)
+                | Self::KubeletVersion(_)
+        )
     }
 
     /// Returns whether the item is a Kubernetes object or list, valid or not.

@@ -5,6 +5,7 @@
 use std::borrow::Cow;
 
 use super::event::{Event, Events, Syntax, Token};
+use super::tree::{Builder, MAX_DEPTH, Node, Value, duplicate, narrow};
 
 /// A JSON parser over one part of a source.
 pub struct Json<'a> {
@@ -31,34 +32,167 @@ enum Expect {
     Next,
 }
 
+/// Returns a word of eight equal bytes.
+const fn repeated(byte: u8) -> u64 {
+    u64::from_le_bytes([byte; 8])
+}
+
+/// Returns a word whose first byte that is not zero is at the first byte of `word` that is below `limit`, an ASCII
+/// character.
+const fn first_below(word: u64, limit: u8) -> u64 {
+    word.wrapping_sub(repeated(limit)) & !word & repeated(0x80)
+}
+
+/// Returns the number of zero bytes with which a word starts.
+const fn leading_zero_bytes(word: u64) -> usize {
+    word.trailing_zeros() as usize / 8
+}
+
 impl<'a> Json<'a> {
     /// Creates a parser for `text`, which starts at byte `base` of its source.
     pub fn new(text: &'a str, base: usize) -> Self {
         Self { text, at: 0, base, open: Vec::new(), expect: Expect::Document }
     }
 
+    /// Returns the byte offset in the source up to which the text has been parsed.
+    pub(super) const fn offset(&self) -> usize {
+        self.base + self.at
+    }
+
+    /// Skips from the end of a list item to `offset`, the end of a later item of the same list.
+    pub(super) const fn skip_items(&mut self, offset: usize) {
+        self.at = offset - self.base;
+    }
+
+    /// At the end of a list item, returns a parser at what looks like the end of an item about `distance` bytes
+    /// later: it is followed by the same text, up to the first key. The parser's text ends at twice the distance.
+    ///
+    /// The guess is correct only if this parser later reaches the same offset at the end of an item.
+    pub(super) fn guess_later_item(&self, distance: usize) -> Option<Self> {
+        /// Maximum length of the text from the end of an item to the end of the first key of the next one.
+        const MAX_SEPARATOR: usize = 128;
+        let text = self.text.get(..self.text.floor_char_boundary(self.at + 2 * distance))?;
+        let next = text.as_bytes().get(self.at.checked_sub(1)?..)?;
+        let separator = next.get(..=next.iter().take(MAX_SEPARATOR).position(|byte| *byte == b':')?)?;
+        let start = self.at + distance;
+        let at = start + memchr::memmem::find(text.as_bytes().get(start..)?, separator)? + 1;
+        Some(Self { text, at, open: self.open.clone(), ..*self })
+    }
+
+    /// At the end of a list item, builds the tree of the next one without events, which takes half the time.
+    ///
+    /// Returns `false` and does not advance unless the item is a valid mapping without duplicate keys. Parsing it
+    /// as events then reports what is wrong.
+    pub(super) fn read_next_item(&mut self, into: &mut Builder<'a>) -> bool {
+        let start = self.at;
+        self.skip_space();
+        if self.expect == Expect::Next && self.eat(b',') {
+            self.skip_space();
+            if self.peek() == Some(b'{') {
+                into.clear();
+                if self.container(&mut into.nodes, 1).is_some() {
+                    return true;
+                }
+            }
+        }
+        self.at = start;
+        false
+    }
+
+    /// Appends the tree of the mapping or list that starts at the next byte.
+    fn container(&mut self, nodes: &mut Vec<Node<'a>>, depth: usize) -> Option<()> {
+        let (index, is_map) = (nodes.len(), self.peek()? == b'{');
+        let (value, close) = if is_map { (Value::Map, b'}') } else { (Value::Seq, b']') };
+        nodes.push(Node { value, start: narrow(self.offset()), end: 0 });
+        self.at += 1;
+        self.skip_space();
+        // One bit for the length and the last byte of each key. Only keys with the same bit can be equal.
+        let (mut key_bits, mut may_have_duplicate) = (0_u64, false);
+        let mut is_closed = self.eat(close);
+        while !is_closed {
+            if is_map {
+                let start = self.peek().filter(|byte| *byte == b'"').map(|_| narrow(self.offset()))?;
+                let key = self.string().ok()?;
+                let bit = 1_u64 << ((key.len() * 7 + key.bytes().next_back().map_or(0, usize::from)) % 64);
+                may_have_duplicate |= key_bits & bit != 0;
+                key_bits |= bit;
+                nodes.push(Node { value: Value::Text(key), start, end: narrow(nodes.len() + 1) });
+                self.skip_space();
+                self.eat(b':').then_some(())?;
+                self.skip_space();
+            }
+            let (start, end) = (narrow(self.offset()), narrow(nodes.len() + 1));
+            match self.peek()? {
+                b'{' | b'[' if depth >= MAX_DEPTH => return None,
+                b'{' | b'[' => self.container(nodes, depth + 1)?,
+                b'"' => nodes.push(Node { value: Value::Text(self.string().ok()?), start, end }),
+                b'-' | b'0'..=b'9' => {
+                    nodes.push(Node { value: Value::Plain(self.number().ok()?.into()), start, end })
+                }
+                _ => nodes.push(Node { value: Value::Plain(self.keyword().ok()?.into()), start, end }),
+            }
+            self.skip_space();
+            is_closed = self.eat(close);
+            if !is_closed {
+                self.eat(b',').then_some(())?;
+                self.skip_space();
+            }
+        }
+        let end = narrow(nodes.len());
+        nodes.get_mut(index)?.end = end;
+        (!may_have_duplicate || duplicate(nodes, index).is_none()).then_some(())
+    }
+
+    /// Returns the next eight bytes, of which the first is the least significant.
+    fn peek_word(&self) -> Option<u64> {
+        Some(u64::from_le_bytes(*self.text.as_bytes().get(self.at..)?.first_chunk()?))
+    }
+
     fn peek(&self) -> Option<u8> {
         self.text.as_bytes().get(self.at).copied()
     }
 
-    /// Consumes the next byte if it is one of `bytes`, and returns whether it did.
-    fn eat(&mut self, bytes: &[u8]) -> bool {
-        let matches = self.peek().is_some_and(|byte| bytes.contains(&byte));
+    /// Consumes the next byte if it is `byte`, and returns whether it did.
+    #[inline]
+    fn eat(&mut self, byte: u8) -> bool {
+        let matches = self.peek() == Some(byte);
         self.at += usize::from(matches);
         matches
     }
 
+    #[inline]
     fn skip_space(&mut self) {
         while matches!(self.peek(), Some(b' ' | b'\t' | b'\n' | b'\r')) {
+            self.at += 1;
+            // Indentation is more than half of what kubectl prints.
+            self.at += self.peek_word().map_or(0, |word| leading_zero_bytes(word ^ repeated(b' ')));
+        }
+    }
+
+    /// Advances to the next quote, backslash or control character, or to the end.
+    #[inline]
+    fn skip_characters(&mut self) {
+        while let Some(word) = self.peek_word() {
+            let special = first_below(word ^ repeated(b'"'), 1)
+                | first_below(word ^ repeated(b'\\'), 1)
+                | first_below(word, 0x20);
+            self.at += leading_zero_bytes(special);
+            if special != 0 {
+                return;
+            }
+        }
+        while !matches!(self.peek(), None | Some(b'"' | b'\\' | 0..=0x1f)) {
             self.at += 1;
         }
     }
 
+    #[cold]
     fn error<T>(&self, reason: impl Into<String>) -> Result<T, Syntax> {
         Err(Syntax { reason: reason.into(), offset: self.base + self.at })
     }
 
     /// Returns a syntax error that names the `expected` token.
+    #[cold]
     fn unexpected<T>(&self, expected: &str) -> Result<T, Syntax> {
         match self.text.get(self.at..).and_then(|rest| rest.chars().next()) {
             None => self.error(format!("the JSON ends where {expected} is expected")),
@@ -85,19 +219,21 @@ impl<'a> Json<'a> {
         if map == Some(true) { Event::MapEnd } else { Event::SeqEnd }
     }
 
+    #[inline]
     fn key(&mut self) -> Result<Event<'a>, Syntax> {
         if self.peek() != Some(b'"') {
             return self.unexpected("a key in double quotes");
         }
         let key = self.string()?;
         self.skip_space();
-        if !self.eat(b":") {
+        if !self.eat(b':') {
             return self.unexpected("a colon");
         }
         self.expect = Expect::Value { first: false };
         Ok(Event::Text(key))
     }
 
+    #[inline]
     fn value(&mut self) -> Result<Event<'a>, Syntax> {
         let event = match self.peek() {
             Some(b'{') => return Ok(self.open(true)),
@@ -133,24 +269,36 @@ impl<'a> Json<'a> {
 
     fn number(&mut self) -> Result<&'a str, Syntax> {
         let start = self.at;
-        self.eat(b"-");
-        if !self.eat(b"0") {
+        self.eat(b'-');
+        if !self.eat(b'0') {
             self.digits()?;
         }
-        if self.eat(b".") {
+        if self.eat(b'.') {
             self.digits()?;
         }
-        if self.eat(b"eE") {
-            self.eat(b"+-");
+        if self.eat(b'e') || self.eat(b'E') {
+            _ = self.eat(b'+') || self.eat(b'-');
             self.digits()?;
         }
         Ok(self.text.get(start..self.at).unwrap_or_default())
     }
 
     /// Parses a string. The result is borrowed if it has no escapes.
+    #[inline(always)]
     fn string(&mut self) -> Result<Cow<'a, str>, Syntax> {
         self.at += 1;
-        let mut start = self.at;
+        let start = self.at;
+        self.skip_characters();
+        if self.peek() != Some(b'"') {
+            return self.escaped_string(start).map(Cow::Owned);
+        }
+        self.at += 1;
+        Ok(Cow::Borrowed(self.text.get(start..self.at - 1).unwrap_or_default()))
+    }
+
+    /// Parses the rest of a string whose characters begin at `start`.
+    #[cold]
+    fn escaped_string(&mut self, mut start: usize) -> Result<String, Syntax> {
         let mut unescaped = String::new();
         loop {
             match self.peek() {
@@ -163,16 +311,13 @@ impl<'a> Json<'a> {
                     start = self.at;
                 }
                 Some(0..=0x1f) => return self.error("a control character inside a string must be escaped"),
-                Some(_) => self.at += 1,
+                Some(_) => self.skip_characters(),
             }
         }
         let rest = self.text.get(start..self.at).unwrap_or_default();
         self.at += 1;
-        if unescaped.is_empty() {
-            return Ok(Cow::Borrowed(rest));
-        }
         unescaped.push_str(rest);
-        Ok(Cow::Owned(unescaped))
+        Ok(unescaped)
     }
 
     fn escape(&mut self) -> Result<char, Syntax> {
@@ -222,6 +367,7 @@ impl<'a> Json<'a> {
 }
 
 impl<'a> Events<'a> for Json<'a> {
+    #[inline]
     fn next(&mut self) -> Result<Option<Token<'a>>, Syntax> {
         self.skip_space();
         if self.expect == Expect::Next {
@@ -303,6 +449,20 @@ mod tests {
     fn escapes_are_resolved() {
         let found = events(r#""a\n\"\\\/\u0041\ud83d\ude00\ud83dx""#).unwrap();
         assert_eq!(found, [text("a\n\"\\/A\u{1f600}\u{fffd}x")]);
+    }
+
+    #[test]
+    fn special_characters_are_found_at_every_position_of_a_string() {
+        for length in 0..20 {
+            for fill in ["a", " ", "é"] {
+                let start = fill.repeat(length);
+                let indent = " ".repeat(length);
+                let input = format!("{indent}\"{start}\"\n{indent}\"{start}\\t{start}\"");
+                assert_eq!(events(&input).unwrap(), [text(&start), text(&format!("{start}\t{start}"))]);
+                let error = events(&format!("\"{start}\u{1f}{start}\"")).unwrap_err();
+                assert_eq!(error.offset, start.len() + 1);
+            }
+        }
     }
 
     #[test]

@@ -1,12 +1,18 @@
 //! Combines sources, one at a time, into one set of objects and its inventory.
 
+use std::cell::RefCell;
 use std::collections::BTreeSet;
+use std::hash::BuildHasher as _;
 
-use rustc_hash::FxHashMap;
+use hashbrown::HashTable;
+use rustc_hash::FxBuildHasher;
 
 use super::coverage::CoverageEvidence;
 use super::error::{ManifestError, ManifestErrors, Place, Segment, path_text};
-use super::item::{Autoscaler, DecodedObject, DocumentProblem, Item, KindName, ReadOptions, Rules, TypeMeta};
+use super::interner::Interner;
+use super::item::{
+    Autoscaler, DecodedObject, DocumentProblem, Item, Join, ReadOptions, Rules, TypeMeta, Worker,
+};
 use super::loaded::{FoundConfiguration, GeneratedName, Loaded, Origin, Source, WarningKind};
 use super::parts::{field_place, unquoted_place};
 use super::{document, replicas, schema};
@@ -126,6 +132,32 @@ impl Context<'_> {
     }
 }
 
+/// The objects of all sources, in source order.
+#[derive(Default)]
+struct Objects {
+    list: Vec<(Box<DecodedObject>, Origin)>,
+    /// The index in `list` of each object that has a name of its own, with the hash of its kind and key.
+    positions: HashTable<(u64, usize)>,
+}
+
+impl Objects {
+    fn position(&self, kind: &str, key: &NamespacedName) -> Option<usize> {
+        let hash = FxBuildHasher.hash_one((kind, key));
+        let is_match = |(other, index): &(u64, usize)| {
+            *other == hash && self.list.get(*index).is_some_and(|(it, _)| it.kind == kind && it.key == *key)
+        };
+        self.positions.find(hash, is_match).map(|(_, index)| *index)
+    }
+
+    fn push(&mut self, object: Box<DecodedObject>, origin: Origin) {
+        if !object.has_generated_name {
+            let hash = FxBuildHasher.hash_one((&*object.kind, &object.key));
+            self.positions.insert_unique(hash, (hash, self.list.len()), |(hash, _)| *hash);
+        }
+        self.list.push((object, origin));
+    }
+}
+
 /// Loads sources one at a time, so that only one of them must be in memory.
 ///
 /// An object that occurs more than once is loaded once: the copy with the highest resourceVersion, or else the
@@ -138,11 +170,11 @@ pub struct Loader {
     /// Everything except for the objects and their coverage.
     loaded: Loaded,
     errors: ManifestErrors,
-    objects: Vec<(Box<DecodedObject>, Origin)>,
-    /// The index in `objects` of each object that has a name.
-    positions: FxHashMap<(KindName, NamespacedName), usize>,
+    objects: Objects,
     coverage: CoverageEvidence,
     autoscalers: Vec<Autoscaler>,
+    interner: RefCell<Interner>,
+    worker: Option<Worker>,
 }
 
 impl Loader {
@@ -151,8 +183,27 @@ impl Loader {
         Self { options, ..Self::default() }
     }
 
-    pub(super) fn verbatim() -> Self {
+    /// Creates a loader for conformance cases. It infers no kinds, generates no names, tolerates no duplicate keys
+    /// and always uses the last copy of an object.
+    pub fn verbatim() -> Self {
         Self { is_verbatim: true, ..Self::default() }
+    }
+
+    /// Decodes large JSON lists on two threads, through `join`. The result is the same.
+    #[must_use]
+    pub fn with_join(self, join: Join) -> Self {
+        Self { worker: Some(Worker { join, interner: RefCell::default() }), ..self }
+    }
+
+    /// Adds sources that the user named, and returns the objects of all sources.
+    ///
+    /// # Errors
+    /// Returns the errors of [`Self::finish`].
+    pub fn load(mut self, sources: &[Source]) -> Result<Loaded, ManifestErrors> {
+        for source in sources {
+            self.add(source, &FileOptions::default());
+        }
+        self.finish()
     }
 
     /// Decodes a source and returns what it is. [`Self::finish`] returns its errors.
@@ -168,6 +219,8 @@ impl Loader {
             default_type: file.default_type.as_ref(),
             default_namespace: file.default_namespace.as_deref(),
             retains_unstructured: false,
+            interner: &self.interner,
+            worker: self.worker.as_ref(),
         };
         let documents = document::read(&source.text, options);
         let outcome =
@@ -200,7 +253,8 @@ impl Loader {
                     .entry(format!("{}/{}", type_meta.api_version, type_meta.kind))
                     .or_default() += 1;
             }
-            Item::NotSimulated(TypeMeta { api_version, kind }) => {
+            Item::NotSimulated(type_meta) => {
+                let TypeMeta { api_version, kind } = *type_meta;
                 *inventory.not_simulated.entry(format!("{api_version}/{kind}")).or_default() += 1;
             }
             Item::List(list) => self.coverage.add_list(*list, context.file.namespace.as_ref()),
@@ -253,11 +307,11 @@ impl Loader {
             Item::Dump(metadata) => self.loaded.dumps.push(*metadata),
             Item::ServerVersion(version) => inventory.server_version = Some(version),
             Item::Configuration { location, text } => {
-                let name = match &location {
+                let name = match location.as_deref() {
                     Some((config_map, key)) => format!("{file}: ConfigMap {config_map}: {key}"),
                     None => file.clone(),
                 };
-                let config_map = location.map(|(config_map, _)| config_map);
+                let config_map = location.map(|location| location.0);
                 let found = &mut self.loaded.scheduler_configurations;
                 if !found.iter().any(|known| known.config_map == config_map && known.source.text == text) {
                     found.push(FoundConfiguration { source: Source { name, text }, config_map });
@@ -299,13 +353,11 @@ impl Loader {
             report.warn(file, || WarningKind::NamespaceIgnored { object: label() });
         }
         let origin = Origin { offset: object.offset, ..context.origin.clone() };
-        let position = if object.has_generated_name {
-            self.objects.len()
-        } else {
-            *self.positions.entry((object.kind.clone(), object.key.clone())).or_insert(self.objects.len())
-        };
-        let Some((earlier, earlier_origin)) = self.objects.get_mut(position) else {
-            self.objects.push((object, origin));
+        let position =
+            self.objects.position(&object.kind, &object.key).filter(|_| !object.has_generated_name);
+        let Some((earlier, earlier_origin)) = position.and_then(|index| self.objects.list.get_mut(index))
+        else {
+            self.objects.push(object, origin);
             return;
         };
         let is_stale = !self.is_verbatim && earlier.revision.is_newer_than(&object.revision);
@@ -337,15 +389,19 @@ impl Loader {
     /// Returns the syntax and decoding errors of the files that were named, or of all manifests if the loader is
     /// strict.
     pub fn finish(self) -> Result<Loaded, ManifestErrors> {
-        let Self { options, mut loaded, errors, objects, positions, coverage, autoscalers, is_verbatim } =
-            self;
+        let Self { options, mut loaded, errors, objects, coverage, autoscalers, is_verbatim, .. } = self;
         if errors.total > 0 {
             return Err(errors);
         }
         // An object is not missing if another copy of it is valid.
         loaded.inventory.skipped_objects.retain(|SkippedObject { kind, key, .. }| {
-            key.clone().is_none_or(|key| !positions.contains_key(&(kind.to_string().into(), key)))
+            key.as_ref().is_none_or(|key| objects.position(kind, key).is_none())
         });
+        let objects = objects.list;
+        if objects.iter().any(|(object, _)| object.has_generated_name) {
+            let named = objects.iter().filter(|(object, _)| !object.has_generated_name);
+            loaded.named = named.map(|(object, _)| (object.kind.clone(), object.key.clone())).collect();
+        }
         let mut namespaces = BTreeSet::new();
         for (decoded, origin) in objects {
             loaded.inventory.pending_pods.extend(decoded.pending_pod().map(|pod| (decoded.key.clone(), pod)));
@@ -372,7 +428,6 @@ impl Loader {
         loaded.inventory.kinds = coverage.finish(&namespaces);
         loaded.dumps.iter().for_each(|dump| dump.apply_to(&mut loaded.inventory));
         if !loaded.generated.is_empty() {
-            loaded.named = positions.into_keys().collect();
             loaded.generate_names(options.seed, |_, _| false);
         }
         if !is_verbatim {

@@ -7,8 +7,8 @@
 //! the other defaults.
 //!
 //! The parsers (`yaml`, `json`) emit events, `tree` builds the value tree of one object at a time, `document`
-//! finds the objects of a source, and `object` decodes each into its type through `decode`. The [`Loader`]
-//! combines the results of all sources.
+//! finds the objects of a source, and `object` decodes each into its type through `decode`. Pods share
+//! their equal fields through `interner`. The [`Loader`] combines the results of all sources.
 
 mod coverage;
 mod decode;
@@ -16,6 +16,7 @@ mod document;
 mod error;
 pub mod event;
 mod facts;
+mod interner;
 mod item;
 pub mod json;
 mod loaded;
@@ -31,10 +32,14 @@ pub mod yaml;
 #[cfg(test)]
 mod loader_tests;
 #[cfg(test)]
+mod sharing_tests;
+#[cfg(test)]
 mod tests;
 
+use std::cell::RefCell;
+
 pub use error::{ManifestError, ManifestErrors, Place, Segment, path_text, printable_text};
-pub use item::TypeMeta;
+pub use item::{Join, TypeMeta};
 use item::{ReadOptions, Rules};
 pub use loaded::{FoundConfiguration, LoadReport, LoadWarning, Loaded, Origin, Source, WarningKind};
 pub use loader::{FileOptions, FileOutcome, LoadOptions, Loader};
@@ -43,13 +48,17 @@ pub use schema::FieldSuggestion;
 /// Returns every object of the sources in unstructured form, with `apiVersion` and `kind` set, including
 /// unsupported kinds.
 pub fn unstructured(sources: &[Source]) -> impl Iterator<Item = serde_json::Value> {
-    let options = ReadOptions {
-        rules: Rules::Lenient,
-        default_type: None,
-        default_namespace: None,
-        retains_unstructured: true,
-    };
-    let documents = sources.iter().flat_map(move |source| document::read(&source.text, options));
+    let documents = sources.iter().flat_map(|source| {
+        let options = ReadOptions {
+            rules: Rules::Lenient,
+            default_type: None,
+            default_namespace: None,
+            retains_unstructured: true,
+            interner: &RefCell::default(),
+            worker: None,
+        };
+        document::read(&source.text, options)
+    });
     documents.flat_map(|document| document.unstructured)
 }
 
@@ -58,21 +67,13 @@ pub fn unstructured(sources: &[Source]) -> impl Iterator<Item = serde_json::Valu
 /// # Errors
 /// Returns the syntax and decoding errors of all sources.
 pub fn load(sources: &[Source]) -> Result<Loaded, ManifestErrors> {
-    load_with(Loader::default(), sources)
+    Loader::default().load(sources)
 }
 
-/// Decodes the sources of a conformance case. Unlike [`load`], this infers no kinds, generates no names, tolerates
-/// no duplicate keys and always uses the last copy of an object.
+/// Decodes the sources of a conformance case with a [verbatim](Loader::verbatim) loader.
 ///
 /// # Errors
 /// Returns the syntax and decoding errors of all sources.
 pub fn load_verbatim(sources: &[Source]) -> Result<Loaded, ManifestErrors> {
-    load_with(Loader::verbatim(), sources)
-}
-
-fn load_with(mut loader: Loader, sources: &[Source]) -> Result<Loaded, ManifestErrors> {
-    for source in sources {
-        loader.add(source, &FileOptions::default());
-    }
-    loader.finish()
+    Loader::verbatim().load(sources)
 }

@@ -16,7 +16,7 @@ use crate::dump::{DUMP_API_VERSION, DUMP_KIND, DumpMetadata};
 use crate::objects::ObjectMeta;
 use crate::template_digest::{RECORDED_FIELD, TemplateDigest};
 use crate::workloads::{ControllerObject, ControllerObjectKind, WorkloadKind};
-use crate::{Kind, NamespacedName, Object};
+use crate::{Kind, NamespacedName, Object, Str};
 
 /// The value tree of an object to decode, with its list context.
 #[derive(Clone, Copy)]
@@ -119,7 +119,7 @@ impl<'t> ObjectReader<'t, '_> {
             return;
         }
         if facts::is_kubeconfig(self.nodes, root, kind) && !self.is_verbatim() {
-            into.items.extend([Item::Kubeconfig, Item::Unused(TypeMeta::new("v1", "Config"))]);
+            into.items.extend([Item::Kubeconfig, Item::Unused(TypeMeta::new("v1", "Config").into())]);
             return;
         }
         if kind.is_empty() || version.is_empty() {
@@ -319,7 +319,7 @@ impl<'t> ObjectReader<'t, '_> {
             }
         };
         if scheduler_kind.is_none() {
-            into.items.push(Item::Unused(TypeMeta::new(version, kind)));
+            into.items.push(Item::Unused(TypeMeta::new(version, kind).into()));
         }
         let mut object = match scheduler_kind.map(|kind| self.decode_object(root, kind)).transpose() {
             Ok(object) => object,
@@ -401,7 +401,7 @@ impl<'t> ObjectReader<'t, '_> {
         }
         let namespace = self.options.default_namespace.unwrap_or("default");
         facts::collect(self.nodes, root, version, kind, namespace, &mut into.items);
-        into.items.push(Item::Unused(TypeMeta::new(version, kind)));
+        into.items.push(Item::Unused(TypeMeta::new(version, kind).into()));
         match self.classify(root, version, kind) {
             Classified::Workload(workload) => into.items.push(Item::Object(Box::new(DecodedObject {
                 kind: format!("{}/{kind}", api_group(version)).into(),
@@ -414,7 +414,9 @@ impl<'t> ObjectReader<'t, '_> {
                 offset: self.offset(root),
                 namespace_dropped: false,
             }))),
-            Classified::NotSimulated => into.items.push(Item::NotSimulated(TypeMeta::new(version, kind))),
+            Classified::NotSimulated => {
+                into.items.push(Item::NotSimulated(TypeMeta::new(version, kind).into()))
+            }
             Classified::Irrelevant => {}
         }
     }
@@ -447,7 +449,7 @@ impl<'t> ObjectReader<'t, '_> {
     }
 
     fn decode_object(&self, root: usize, kind: Kind) -> Result<Object, DecodeError> {
-        let mut object = Object::deserialize_kind(kind, Decoder::new(self.nodes, root))?;
+        let mut object = self.options.interner.borrow_mut().decode(kind, self.nodes, root)?;
         self.default_metadata(root, object.metadata_mut(), kind.is_namespaced())?;
         Ok(object)
     }
@@ -475,6 +477,7 @@ impl<'t> ObjectReader<'t, '_> {
             && let Some(at) = get_path(self.nodes, root, &["spec", "template"])
             && let Ok(template) = serde_json::Value::deserialize(Decoder::new(self.nodes, at))
         {
+            self.options.interner.borrow_mut().share_template(self.nodes, at, workload.template_mut());
             let is_stored = !workload.metadata.resource_version.is_empty();
             workload.template_digest =
                 TemplateDigest::read(&template, is_stored, self.text(root, &[RECORDED_FIELD]));
@@ -493,7 +496,7 @@ impl<'t> ObjectReader<'t, '_> {
             metadata.name = self.name_prefix(root).ok_or_else(|| self.missing_name(root))?.into();
         }
         if !is_namespaced {
-            metadata.namespace = "".into();
+            metadata.namespace = Str::default();
         } else if metadata.namespace.is_empty() {
             metadata.namespace = self.options.default_namespace.unwrap_or("default").into();
         }

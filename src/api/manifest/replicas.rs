@@ -16,13 +16,19 @@ fn workloads(loaded: &Loaded) -> impl Iterator<Item = &Workload> {
     })
 }
 
+/// Returns the number of ready pods in a workload's status, unless it is zero.
+fn ready_pods(Workload { status, .. }: &Workload) -> Option<usize> {
+    let ready = status.ready_replicas.max(status.available_replicas).max(status.number_ready);
+    usize::try_from(ready).ok().filter(|ready| *ready > 0)
+}
+
 /// Returns the first workload whose status counts ready pods although the input has none of its pods.
 ///
 /// A dump is taken kind by kind, so a count that merely differs is no evidence. Neither is a ReplicaSet of a
 /// Deployment in the input, which may be in a rollout, or a namespace whose pods were listed completely.
 pub(super) fn find_workload_without_pods(loaded: &Loaded) -> Option<WorkloadWithoutPods> {
     let coverage = loaded.inventory.coverage(Kind::Pod.as_str());
-    if *coverage == Coverage::Listed {
+    if *coverage == Coverage::Listed || workloads(loaded).all(|workload| ready_pods(workload).is_none()) {
         return None;
     }
     let mut pods: FxHashMap<&str, Vec<&ObjectMeta>> = FxHashMap::default();
@@ -39,10 +45,9 @@ pub(super) fn find_workload_without_pods(loaded: &Loaded) -> Option<WorkloadWith
     let known: FxHashSet<(&str, &str)> =
         workloads(loaded).map(|it| (&*it.metadata.namespace, &*it.metadata.name)).collect();
     workloads(loaded).find_map(|workload| {
-        let Workload { metadata, status, .. } = workload;
+        let metadata = &workload.metadata;
         let namespace = &*metadata.namespace;
-        let ready = status.ready_replicas.max(status.available_replicas).max(status.number_ready);
-        let ready = usize::try_from(ready).ok().filter(|ready| *ready > 0)?;
+        let ready = ready_pods(workload)?;
         if matches!(coverage, Coverage::Namespaces(listed) if listed.contains(namespace))
             || owners.contains(&(namespace, &*metadata.name))
             || metadata.controller().is_some_and(|owner| known.contains(&(namespace, owner.name.as_str())))

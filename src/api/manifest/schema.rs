@@ -57,7 +57,7 @@ fn find(fields: &'static [Field], name: &str) -> Option<&'static Field> {
 /// Returns the name of a kind's type in the table, such as `apps.v1.Deployment`, if the table has that version.
 pub(super) fn root_type(api_version: &str, kind: &str) -> Option<&'static str> {
     let (group, version) = api_version.split_once('/').unwrap_or(("core", api_version));
-    let name = format!("{}.{version}.{kind}", group.trim_end_matches(".k8s.io"));
+    let name = [group.trim_end_matches(".k8s.io"), version, kind].join(".");
     TYPES.get_key_value(name.as_str()).map(|(name, _)| *name)
 }
 

@@ -20,8 +20,8 @@ const MAX_ALIASED: usize = 200_000;
 /// Maximum number of values that anchors may store for one part of a source. Each anchor stores a copy of its
 /// subtree.
 const MAX_ANCHORED: usize = 1_000_000;
-/// Maximum number of keys for which duplicates are found by pairwise comparison instead of a hash set.
-const MAX_PAIRWISE_KEYS: usize = 12;
+/// Number of keys of a mapping whose duplicates are found by pairwise comparison. Further keys use a hash set.
+const MAX_PAIRWISE_KEYS: usize = 24;
 
 /// A node of the value tree.
 #[derive(Clone, Debug)]
@@ -123,7 +123,7 @@ pub(super) struct Builder<'a> {
     frames: Vec<Frame>,
 }
 
-fn narrow(offset: usize) -> u32 {
+pub(super) fn narrow(offset: usize) -> u32 {
     u32::try_from(offset).unwrap_or(u32::MAX)
 }
 
@@ -160,6 +160,7 @@ impl<'a> Builder<'a> {
     ///
     /// # Errors
     /// Returns an error if a nesting, anchor or alias limit is exceeded, or if an alias is recursive.
+    #[inline]
     pub(super) fn feed(&mut self, token: Token<'a>, anchors: &mut Anchors<'a>) -> Result<bool, Syntax> {
         let index = self.nodes.len();
         let Token { event, offset, anchor } = token;
@@ -197,6 +198,7 @@ impl<'a> Builder<'a> {
     }
 
     /// Registers the node at `index` as a child of the open container. Keys are converted to strings.
+    #[inline]
     fn child(&mut self, index: usize) {
         let Some(frame) = self.frames.last_mut() else { return };
         let is_key = frame.map && frame.children % 2 == 0;
@@ -205,7 +207,14 @@ impl<'a> Builder<'a> {
             return;
         }
         frame.key = index;
-        let Some(node) = self.nodes.get_mut(index) else { return };
+        if !matches!(self.nodes.get(index), Some(Node { value: Value::Text(_), .. })) {
+            self.convert_key(index);
+        }
+    }
+
+    /// Converts the key at `index` of the open mapping to a string.
+    fn convert_key(&mut self, index: usize) {
+        let (Some(frame), Some(node)) = (self.frames.last_mut(), self.nodes.get_mut(index)) else { return };
         let offset = node.start as usize;
         let invalid = match &mut node.value {
             Value::Text(_) => None,
@@ -271,7 +280,7 @@ impl<'a> Builder<'a> {
         let (index, map, merge, anchor) = (frame.node, frame.map, frame.merge, frame.anchor);
         self.set_end(index);
         if map {
-            if let Some((key, offset)) = self.duplicate(index) {
+            if let Some((key, offset)) = duplicate(&self.nodes, index) {
                 let kind = if index == 0 { ProblemKind::RootDuplicate } else { ProblemKind::DuplicateKey };
                 self.record_problem(kind, format!("the key {key:?} appears twice in this mapping"), offset);
             }
@@ -284,24 +293,6 @@ impl<'a> Builder<'a> {
         }
         self.frames.pop();
         Ok(())
-    }
-
-    /// Returns the first duplicate key of a mapping and its offset.
-    fn duplicate(&self, map: usize) -> Option<(String, usize)> {
-        let is_small = entries(&self.nodes, map).nth(MAX_PAIRWISE_KEYS).is_none();
-        let mut seen = FxHashSet::default();
-        for (position, (key, _)) in entries(&self.nodes, map).enumerate() {
-            let text = self.text(key)?;
-            let is_duplicate = if is_small {
-                entries(&self.nodes, map).take(position).any(|(earlier, _)| self.text(earlier) == Some(text))
-            } else {
-                !seen.insert(text)
-            };
-            if is_duplicate {
-                return Some((text.to_owned(), self.nodes.get(key)?.start as usize));
-            }
-        }
-        None
     }
 
     /// Appends a copy of an anchor's value.
@@ -375,6 +366,25 @@ impl<'a> Builder<'a> {
     }
 }
 
+/// Returns the first duplicate key of a mapping and its offset.
+pub(super) fn duplicate(nodes: &[Node<'_>], map: usize) -> Option<(String, usize)> {
+    let mut first = [""; MAX_PAIRWISE_KEYS];
+    let mut further = FxHashSet::default();
+    for (position, (key, _)) in entries(nodes, map).enumerate() {
+        let (Value::Text(text) | Value::Plain(text)) = &nodes.get(key)?.value else { return None };
+        let text: &str = text;
+        let mut is_duplicate = first.iter().take(position).any(|earlier| *earlier == text);
+        match first.get_mut(position) {
+            Some(slot) => *slot = text,
+            None => is_duplicate |= !further.insert(text),
+        }
+        if is_duplicate {
+            return Some((text.to_owned(), nodes.get(key)?.start as usize));
+        }
+    }
+    None
+}
+
 /// Adjusts the `end` indices of moved nodes.
 fn rebase(nodes: &mut [Node<'_>], by: i64) {
     for node in nodes {
@@ -429,6 +439,20 @@ pub(super) fn get(nodes: &[Node<'_>], map: usize, key: &str) -> Option<usize> {
     entries(nodes, map)
         .find(|(index, _)| matches!(&nodes.get(*index).map(|node| &node.value), Some(Value::Text(text)) if text == key))
         .map(|(_, value)| value)
+}
+
+/// Returns the indices of the values of several keys, in one pass over a mapping without duplicate keys.
+pub(super) fn get_all<const N: usize>(nodes: &[Node<'_>], map: usize, keys: [&str; N]) -> [Option<usize>; N] {
+    let mut values = [None; N];
+    if nodes.get(map).is_some_and(|node| node.value == Value::Map) {
+        for (key, value) in entries(nodes, map) {
+            let name = text(nodes, key);
+            if let Some((_, slot)) = keys.iter().zip(&mut values).find(|(key, _)| Some(**key) == name) {
+                *slot = Some(value);
+            }
+        }
+    }
+    values
 }
 
 /// Returns the index of the value at a path of keys.

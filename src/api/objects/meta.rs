@@ -5,10 +5,10 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use super::nullable;
-use crate::{NamespacedName, Str, Time, Uid};
+use crate::{NamespacedName, Shared, Str, Time, Uid};
 
 /// Labels or annotations, sorted by key.
-pub type Labels = BTreeMap<Str, Str>;
+pub type Labels = Shared<BTreeMap<Str, Str>>;
 
 api_types! {
     /// The fields of `metadata` that the scheduler reads.
@@ -31,7 +31,7 @@ api_types! {
         #[serde(skip_serializing_if = "Option::is_none")]
         pub deletion_timestamp: Option<Time>,
         #[serde(skip_serializing_if = "Vec::is_empty")]
-        pub owner_references: Vec<OwnerReference>,
+        pub owner_references: Shared<Vec<OwnerReference>>,
         #[serde(skip_serializing_if = "Vec::is_empty")]
         pub finalizers: Vec<Str>,
     }

@@ -26,6 +26,7 @@ mod pod;
 mod policy;
 mod scheduling;
 mod storage;
+mod volume;
 mod workloads;
 
 pub use admission::{
@@ -71,6 +72,7 @@ pub use storage::{
     TopologySelectorLabelRequirement, TopologySelectorTerm, VolumeAttachment, VolumeAttachmentSource,
     VolumeAttachmentSpec, VolumeAttachmentStatus, VolumeNodeAffinity, VolumeNodeResources,
 };
+pub use volume::Volume;
 pub use workloads::{
     LabelSelectorSpec, MapSelectorSpec, ReplicaSet, ReplicationController, Service, StatefulSet,
 };

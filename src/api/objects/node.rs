@@ -1,14 +1,13 @@
 //! The `Node` type and taints.
 
 use std::fmt;
-use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
 use super::meta::{Condition, ObjectMeta, str_is_empty};
 use super::nullable;
 use super::pod::ResourceList;
-use crate::Str;
+use crate::{Shared, Str};
 
 api_types! {
     /// A node of the cluster.
@@ -63,7 +62,7 @@ api_types! {
     /// A container image that is present on a node.
     pub struct ContainerImage {
         /// All names of the image, with tags and digests.
-        pub names: Vec<Arc<str>>,
+        pub names: Shared<Vec<Str>>,
         /// The image size in bytes.
         pub size_bytes: i64,
     }

@@ -1,13 +1,15 @@
 //! The `Pod` type with its spec and status.
 
 use std::collections::BTreeMap;
+use std::sync::LazyLock;
 
-use indexmap::IndexMap;
 use serde::{Deserialize, Serialize};
 
 use super::meta::{Condition, LabelSelector, Labels, ObjectMeta, is_zero, str_is_empty};
 use super::nullable;
-use crate::{NamespacedName, Quantity, Str, Time, Uid};
+use super::volume::Volume;
+use crate::shared::Shareable;
+use crate::{NamespacedName, Quantity, Shared, Str, Time, Uid};
 
 /// Quantities by resource name, sorted by name.
 pub type ResourceList = BTreeMap<Str, Quantity>;
@@ -25,7 +27,7 @@ api_types! {
     pub struct Pod {
         pub metadata: ObjectMeta,
         pub spec: PodSpec,
-        pub status: PodStatus,
+        pub status: Shared<PodStatus>,
     }
 }
 
@@ -105,15 +107,15 @@ pub struct PodSpec {
     #[serde(default, deserialize_with = "nullable", skip_serializing_if = "BTreeMap::is_empty")]
     pub node_selector: Labels,
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub affinity: Option<Affinity>,
+    pub affinity: Shared<Option<Affinity>>,
     #[serde(default, deserialize_with = "nullable", skip_serializing_if = "Vec::is_empty")]
-    pub tolerations: Vec<Toleration>,
+    pub tolerations: Shared<Vec<Toleration>>,
     #[serde(default, deserialize_with = "nullable", skip_serializing_if = "Vec::is_empty")]
-    pub topology_spread_constraints: Vec<TopologySpreadConstraint>,
+    pub topology_spread_constraints: Shared<Vec<TopologySpreadConstraint>>,
     #[serde(default, deserialize_with = "nullable")]
-    pub containers: Vec<Container>,
+    pub containers: Shared<Vec<Container>>,
     #[serde(default, deserialize_with = "nullable", skip_serializing_if = "Vec::is_empty")]
-    pub init_containers: Vec<Container>,
+    pub init_containers: Shared<Vec<Container>>,
     /// The name of the pod's RuntimeClass. Only admission reads this field.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub runtime_class_name: Option<Str>,
@@ -122,12 +124,12 @@ pub struct PodSpec {
     pub active_deadline_seconds: Option<i64>,
     /// Resource overhead of the container runtime, from the RuntimeClass.
     #[serde(default, deserialize_with = "nullable", skip_serializing_if = "BTreeMap::is_empty")]
-    pub overhead: ResourceList,
+    pub overhead: Shared<ResourceList>,
     /// Pod-level resources (KEP-2837).
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub resources: Option<ResourceRequirements>,
+    pub resources: Shared<Option<ResourceRequirements>>,
     #[serde(default, deserialize_with = "nullable", skip_serializing_if = "Vec::is_empty")]
-    pub scheduling_gates: Vec<PodSchedulingGate>,
+    pub scheduling_gates: Shared<Vec<PodSchedulingGate>>,
     #[serde(default, deserialize_with = "nullable", skip_serializing_if = "std::ops::Not::not")]
     pub host_network: bool,
     /// Whether the pod uses the host's user namespace; `false` gives it its own (KEP-127).
@@ -140,13 +142,13 @@ pub struct PodSpec {
     pub restart_policy: Option<String>,
     /// The resource claims that the pod's containers may use (KEP-4381).
     #[serde(default, deserialize_with = "nullable", skip_serializing_if = "Vec::is_empty")]
-    pub resource_claims: Vec<PodResourceClaim>,
+    pub resource_claims: Shared<Vec<PodResourceClaim>>,
     /// The group that the pod is scheduled with (KEP-4671).
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub scheduling_group: Option<PodSchedulingGroup>,
     /// Volumes in unstructured form. The volume plugins read them, and ImageLocality reads image volumes.
     #[serde(default, deserialize_with = "nullable", skip_serializing_if = "Vec::is_empty")]
-    pub volumes: Vec<IndexMap<String, serde_json::Value>>,
+    pub volumes: Vec<Volume>,
 }
 
 impl PodSpec {
@@ -158,22 +160,24 @@ impl PodSpec {
     /// Returns the first negative resource quantity as its field path relative to `spec` and the API server's
     /// error message.
     pub fn find_negative_quantity(&self) -> Option<(String, String)> {
-        let in_list = |path: &str, list: &ResourceList| {
+        let in_list = |field: &str, list: &ResourceList| {
             let (name, amount) = list.iter().find(|(_, amount)| amount.signum() < 0)?;
             let reason = format!("Invalid value: \"{amount}\": must be greater than or equal to 0");
-            Some((format!("{path}[{name}]"), reason))
+            Some((format!("{field}[{name}]"), reason))
         };
-        let in_resources = |path: &str, resources: &ResourceRequirements| {
-            in_list(&format!("{path}resources.limits"), &resources.limits)
-                .or_else(|| in_list(&format!("{path}resources.requests"), &resources.requests))
+        let in_resources = |resources: &ResourceRequirements| {
+            in_list("resources.limits", &resources.limits)
+                .or_else(|| in_list("resources.requests", &resources.requests))
         };
         let in_containers = |field: &str, containers: &[Container]| {
-            let mut indexed = containers.iter().enumerate();
-            indexed.find_map(|(n, container)| in_resources(&format!("{field}[{n}]."), &container.resources))
+            containers.iter().enumerate().find_map(|(n, container)| {
+                let (path, reason) = in_resources(&container.resources)?;
+                Some((format!("{field}[{n}].{path}"), reason))
+            })
         };
         in_containers("containers", &self.containers)
             .or_else(|| in_containers("initContainers", &self.init_containers))
-            .or_else(|| self.resources.as_ref().and_then(|resources| in_resources("", resources)))
+            .or_else(|| self.resources.as_ref().and_then(in_resources))
             .or_else(|| in_list("overhead", &self.overhead))
     }
 }
@@ -195,9 +199,9 @@ api_types! {
         #[serde(skip_serializing_if = "Option::is_none")]
         pub start_time: Option<Time>,
         #[serde(skip_serializing_if = "Vec::is_empty")]
-        pub container_statuses: Vec<ContainerStatus>,
+        pub container_statuses: Shared<Vec<ContainerStatus>>,
         #[serde(skip_serializing_if = "Vec::is_empty")]
-        pub init_container_statuses: Vec<ContainerStatus>,
+        pub init_container_statuses: Shared<Vec<ContainerStatus>>,
         /// Pod-level resources that the kubelet has allocated.
         #[serde(skip_serializing_if = "BTreeMap::is_empty")]
         pub allocated_resources: ResourceList,
@@ -213,6 +217,13 @@ api_types! {
         /// The node allocatable resources that the pod's devices consume (KEP-5517).
         #[serde(skip_serializing_if = "Vec::is_empty")]
         pub node_allocatable_resource_claim_statuses: Vec<NodeAllocatableResourceClaimStatus>,
+    }
+}
+
+impl Shareable for PodStatus {
+    fn empty() -> &'static Self {
+        static EMPTY: LazyLock<PodStatus> = LazyLock::new(PodStatus::default);
+        &EMPTY
     }
 }
 

@@ -17,7 +17,7 @@ api_types! {
 
     /// `spec` of a Service or a ReplicationController, which selects pods that have all of the labels.
     pub struct MapSelectorSpec {
-        #[serde(skip_serializing_if = "Labels::is_empty")]
+        #[serde(skip_serializing_if = "std::collections::BTreeMap::is_empty")]
         pub selector: Labels,
     }
 

@@ -17,9 +17,11 @@ pub mod run;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use crate::api::manifest::{ManifestErrors, Source, load_verbatim};
+use crate::api::manifest::{Loader, ManifestErrors, Source};
 use crate::api::objects::Pod;
-use crate::api::{NamespacedName, Object, ObjectStore, Str, Time, Uid};
+use crate::api::store::sort_by_storage_key;
+use crate::api::{NamespacedName, Object, ObjectStore, Time, Uid};
+use crate::cli::input;
 use crate::config::plugin_args::DefaultPreemptionArgs;
 use crate::config::{Diagnostics, FeatureGates, GateErrors, PluginCatalog, ReadOptions, SchedulerConfig};
 use crate::framework::extender::Extender;
@@ -255,10 +257,9 @@ fn read_config(config: Option<&Source>, gates: &FeatureGates) -> Result<Schedule
     }
 }
 
-/// Returns the objects in API server list order and the pending pods in manifest order. A repeated object is
-/// treated as an update and keeps its UID and creation time.
+/// Returns the objects in API server list order and the pending pods in manifest order.
 fn read_objects(manifests: &[Source]) -> Result<(Vec<Object>, Vec<NamespacedName>), CaseError> {
-    let loaded = load_verbatim(manifests)?;
+    let loaded = Loader::verbatim().with_join(input::join).load(manifests)?;
     let mut classes = BTreeMap::new();
     for object in &loaded.objects {
         if let Object::PriorityClass(class) = object {
@@ -266,36 +267,22 @@ fn read_objects(manifests: &[Source]) -> Result<(Vec<Object>, Vec<NamespacedName
         }
     }
     let classes = PriorityClasses::new(&classes);
-    let mut admitted: BTreeMap<(usize, Str), Object> = BTreeMap::new();
-    let mut pending: Vec<NamespacedName> = Vec::new();
-    for (kind, object) in loaded.objects.into_iter().map(|object| (object.kind(), object)) {
+    let (mut admitted, mut pending) = (Vec::with_capacity(loaded.objects.len()), Vec::new());
+    for object in loaded.objects {
+        let kind = object.kind();
         let mut object = admit(object, &classes, EPOCH)?;
-        object.metadata_mut().creation_timestamp.get_or_insert(EPOCH);
-        let key = object.key();
-        // The API server lists in storage key order, which compares `namespace/name` as one string.
-        let storage_key = (kind as usize, Str::from(format!("{}/{}", key.namespace, key.name)));
-        if matches!(&object, Object::Pod(pod) if pod.is_terminal()) {
-            admitted.remove(&storage_key);
-            pending.retain(|existing| *existing != key);
-            continue;
+        match &object {
+            Object::Pod(pod) if pod.is_terminal() => continue,
+            Object::Pod(pod) if !pod.is_assigned() && !pod.is_terminating() => pending.push(pod.key()),
+            _ => {}
         }
-        match admitted.get(&storage_key) {
-            Some(existing) => {
-                let (uid, created) =
-                    (existing.metadata().uid.clone(), existing.metadata().creation_timestamp);
-                object.metadata_mut().uid = uid;
-                object.metadata_mut().creation_timestamp = created;
-            }
-            None if object.metadata().uid.is_empty() => {
-                object.metadata_mut().uid = Uid::from(format!("{kind}/{key}"));
-            }
-            None => {}
+        let metadata = object.metadata_mut();
+        metadata.creation_timestamp.get_or_insert(EPOCH);
+        if metadata.uid.is_empty() {
+            metadata.uid = Uid::from(format!("{kind}/{}", metadata.key()));
         }
-        pending.retain(|existing| kind != crate::api::Kind::Pod || *existing != key);
-        if matches!(&object, Object::Pod(pod) if !pod.is_assigned() && !pod.is_terminating()) {
-            pending.push(key);
-        }
-        admitted.insert(storage_key, object);
+        admitted.push(object);
     }
-    Ok((admitted.into_values().collect(), pending))
+    sort_by_storage_key(&mut admitted);
+    Ok((admitted, pending))
 }

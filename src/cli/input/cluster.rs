@@ -8,6 +8,7 @@ use super::content::{self, HEAD_SIZE};
 use super::error::{InputError, SkipReason};
 use super::layout::{Layout, Role, kind_of_manifest};
 use super::report::{FileReport, InputWarning, SkippedFile};
+use super::threads::join;
 use super::walk::{Files, TextFile, walk};
 use crate::api::inventory::SkippedObject;
 use crate::api::manifest::{
@@ -55,7 +56,7 @@ impl LoadedInput {
     /// # Errors
     /// Returns every invalid object if `options.is_strict` is set.
     pub fn from_dump(sources: Vec<Source>, options: LoadOptions) -> Result<Self, ManifestErrors> {
-        let mut loader = Loader::new(options);
+        let mut loader = Loader::new(options).with_join(join);
         for source in &sources {
             loader.add(source, &FileOptions { is_discovered: true, ..FileOptions::default() });
         }
@@ -81,7 +82,7 @@ impl LoadedInput {
         let size = texts.iter().map(|file| file.source.text.len() as u64).sum();
         let progress = Progress::start("Decoding manifests", size);
         let mut decoding = Decoding {
-            loader: Loader::new(options),
+            loader: Loader::new(options).with_join(join),
             layout: Layout::new(&texts),
             sources: Vec::new(),
             report: FileReport { files: texts.len() + skipped.len(), skipped, warnings: Vec::new() },

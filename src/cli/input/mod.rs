@@ -13,6 +13,7 @@ mod report;
 mod streams;
 #[cfg(test)]
 mod tests;
+mod threads;
 mod walk;
 
 use std::io;
@@ -23,6 +24,7 @@ use crate::recording::files::{BaseDirectory, InputBudget};
 pub use cluster::LoadedInput;
 pub use error::InputError;
 pub use report::FileReport;
+pub use threads::join;
 
 /// Reads the files in order, with one size budget.
 ///

@@ -144,7 +144,7 @@ fn create_volume_claim(cx: &mut ControllerContext<'_>, pod: &Pod, volume: &Volum
         namespace: key.namespace.clone(),
         labels: std::mem::take(&mut claim.metadata.labels),
         annotations: std::mem::take(&mut claim.metadata.annotations),
-        owner_references: vec![owner(pod)],
+        owner_references: vec![owner(pod)].into(),
         ..ObjectMeta::default()
     };
     let event = match cx.api.create(claim.into(), cx.now) {
@@ -237,7 +237,7 @@ fn find_or_create(
             namespace: namespace.clone(),
             labels: template.spec.metadata.labels.clone(),
             annotations,
-            owner_references: vec![owner(pod)],
+            owner_references: vec![owner(pod)].into(),
             ..ObjectMeta::default()
         },
         spec: template.spec.spec.clone(),

@@ -155,7 +155,7 @@ pub fn recreated_pod(pod: &Pod, name: Str) -> Pod {
     new.metadata.deletion_timestamp = None;
     new.metadata.finalizers.clear();
     new.spec.node_name = "".into();
-    new.status = PodStatus::default();
+    new.status = PodStatus::default().into();
     new
 }
 

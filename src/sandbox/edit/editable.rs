@@ -168,7 +168,7 @@ fn editable_metadata(metadata: &ObjectMeta) -> ObjectMeta {
 pub(super) fn editable_pod(pod: &Pod) -> Pod {
     let mut spec = pod.spec.clone();
     spec.node_name = Str::default();
-    Pod { metadata: editable_metadata(&pod.metadata), spec, status: PodStatus::default() }
+    Pod { metadata: editable_metadata(&pod.metadata), spec, status: PodStatus::default().into() }
 }
 
 pub(super) fn editable_node(node: &Node) -> Node {

@@ -56,7 +56,7 @@ fn healthy_copy(like: &Node, name: &Str) -> Node {
     let mut node = like.clone();
     reset_identity(&mut node.metadata, name);
     // Local volumes select their node by labels such as `openebs.io/nodename`.
-    for (key, value) in &mut node.metadata.labels {
+    for (key, value) in node.metadata.labels.iter_mut() {
         let is_identifier = ["node", "nodeid", "nodename", "hostname"].iter().any(|end| key.ends_with(end));
         if is_identifier && (*value == *like.name() || Some(&**value) == like.label(HOSTNAME)) {
             *value = name.clone();

@@ -105,7 +105,7 @@ mod tests {
 
     fn pod_events(change: impl FnOnce(&mut Pod)) -> Vec<String> {
         let mut old = Pod::default();
-        old.spec.scheduling_gates = vec![PodSchedulingGate::default(); 2];
+        *old.spec.scheduling_gates = vec![PodSchedulingGate::default(); 2];
         let mut new = old.clone();
         change(&mut new);
         labels(&pod_scheduling_properties_change(&new, &old))

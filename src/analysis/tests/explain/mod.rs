@@ -134,7 +134,7 @@ fn untolerated_taint_is_shown_with_the_tolerations_compared() {
     tainted.spec.taints.push(taint("gpu", "true", TaintEffect::NoSchedule));
     tainted.spec.taints.push(taint("team", "ml", TaintEffect::NoExecute));
     let tolerant = pod("ml/x-1").spec(|pod| {
-        pod.spec.tolerations = vec![Toleration {
+        *pod.spec.tolerations = vec![Toleration {
             key: Str::from("gpu"),
             operator: String::from("Exists"),
             ..Toleration::default()

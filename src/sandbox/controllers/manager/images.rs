@@ -130,7 +130,7 @@ impl Images {
                 names.push(image.name.clone());
             }
             let size_bytes = i64::try_from(image.bytes).unwrap_or(i64::MAX);
-            node.status.images.push(ContainerImage { names, size_bytes });
+            node.status.images.push(ContainerImage { names: names.into(), size_bytes });
         }
         node.status.images.sort_by_key(|image| std::cmp::Reverse(image.size_bytes));
         node.status.images.truncate(MAX_REPORTED_IMAGES);

@@ -77,6 +77,11 @@ fn max_with(list: &mut ResourceList, other: ResourceList) {
     }
 }
 
+/// Whether [`round_up`] may change a list.
+pub(super) fn needs_rounding(list: &ResourceList) -> bool {
+    list.values().any(|amount| amount.is_finer_than(MILLI))
+}
+
 /// Rounds quantities up to the precision that the API stores.
 pub(super) fn round_up(list: &mut ResourceList) {
     for amount in list.values_mut() {

@@ -15,23 +15,21 @@ mod storage;
 mod validation;
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
 
 use schedscope_api::label::namespace_errors;
 use schedscope_api::objects::{
-    Container, Namespace, Node, Pod, PodCondition, PriorityClass, ResourceClaimSpec, ResourceRequirements,
-    ResourceSlice, Toleration,
+    Container, Namespace, Node, Pod, PodCondition, PodSpec, PodStatus, PriorityClass, ResourceClaimSpec,
+    ResourceRequirements, ResourceSlice, Toleration,
 };
 use schedscope_api::{NamespacedName, Object, Quantity, Str, Time};
 
 use super::error::ApiError;
-use amounts::{aggregate, fill, is_huge_pages, is_pod_level, round_up};
+use amounts::{aggregate, fill, is_huge_pages, is_pod_level, needs_rounding, round_up};
 pub use storage::CLAIM_PROTECTION;
 pub(crate) use storage::default_class_for;
 use storage::{default_pod_disks, default_storage};
 
-/// Default for `spec.schedulerName`.
-const DEFAULT_SCHEDULER: &str = "default-scheduler";
 /// Default termination grace period, in seconds.
 pub(super) const DEFAULT_GRACE_PERIOD: i64 = 30;
 /// Taint of a node whose Ready condition is False.
@@ -224,33 +222,54 @@ fn default_node(node: &mut Node) {
     round_up(&mut status.allocatable);
 }
 
-/// Applies the defaults of a pod's spec.
+/// Applies the defaults of a pod's spec. A field that needs no change stays shared with other pods.
 pub(crate) fn default_pod(pod: &mut Pod) {
+    static DEFAULT_SCHEDULER: LazyLock<Str> = LazyLock::new(|| Str::from("default-scheduler"));
     let spec = &mut pod.spec;
-    for container in spec.containers.iter_mut().chain(&mut spec.init_containers) {
-        fill(&mut container.resources.requests, &container.resources.limits);
-    }
-    if let Some(mut resources) = spec.resources.take() {
-        default_pod_limits(&mut resources, &spec.containers, &spec.init_containers);
-        default_pod_requests(&mut resources, &spec.containers, &spec.init_containers);
-        spec.resources = Some(resources);
-    }
-    for container in spec.containers.iter_mut().chain(&mut spec.init_containers) {
-        for port in &mut container.ports {
-            if spec.host_network && port.host_port == 0 {
-                port.host_port = port.container_port;
-            }
-            if port.protocol.is_empty() {
-                port.protocol.push_str("TCP");
-            }
+    let is_host_network = spec.host_network;
+    for containers in [&mut spec.containers, &mut spec.init_containers] {
+        if containers.iter().any(|container| lacks_defaults(container, is_host_network)) {
+            containers.iter_mut().for_each(|container| default_container(container, is_host_network));
         }
+    }
+    if spec.resources.is_some()
+        && let Some(resources) = spec.resources.as_mut()
+    {
+        default_pod_limits(resources, &spec.containers, &spec.init_containers);
+        default_pod_requests(resources, &spec.containers, &spec.init_containers);
+        round_up_requirements(resources);
     }
     spec.termination_grace_period_seconds.get_or_insert(DEFAULT_GRACE_PERIOD);
     if spec.scheduler_name.is_empty() {
-        spec.scheduler_name = Str::from(DEFAULT_SCHEDULER);
+        spec.scheduler_name = DEFAULT_SCHEDULER.clone();
     }
     default_pod_disks(pod);
-    round_up_pod(pod);
+    round_up_spec(&mut pod.spec);
+    if status_needs_rounding(&pod.status) {
+        round_up_status(&mut pod.status);
+    }
+}
+
+/// Whether [`default_container`] would change a container.
+fn lacks_defaults(container: &Container, is_host_network: bool) -> bool {
+    let ResourceRequirements { requests, limits, .. } = &container.resources;
+    limits.keys().any(|name| !requests.contains_key(name))
+        || container
+            .ports
+            .iter()
+            .any(|port| port.protocol.is_empty() || is_host_network && port.host_port == 0)
+}
+
+fn default_container(container: &mut Container, is_host_network: bool) {
+    fill(&mut container.resources.requests, &container.resources.limits);
+    for port in &mut container.ports {
+        if is_host_network && port.host_port == 0 {
+            port.host_port = port.container_port;
+        }
+        if port.protocol.is_empty() {
+            port.protocol.push_str("TCP");
+        }
+    }
 }
 
 /// Defaults pod-level hugepages limits to the containers' total, if the pod sets pod-level resources but not
@@ -286,21 +305,37 @@ fn round_up_requirements(resources: &mut ResourceRequirements) {
     round_up(&mut resources.limits);
 }
 
-fn round_up_pod(pod: &mut Pod) {
-    for container in pod.spec.containers.iter_mut().chain(&mut pod.spec.init_containers) {
-        round_up_requirements(&mut container.resources);
-    }
-    round_up(&mut pod.spec.overhead);
-    let statuses = pod.status.container_statuses.iter_mut().chain(&mut pod.status.init_container_statuses);
-    for status in statuses {
-        round_up(&mut status.allocated_resources);
-        if let Some(resources) = &mut status.resources {
-            round_up_requirements(resources);
+fn requirements_need_rounding(resources: &ResourceRequirements) -> bool {
+    needs_rounding(&resources.requests) || needs_rounding(&resources.limits)
+}
+
+fn round_up_spec(spec: &mut PodSpec) {
+    for containers in [&mut spec.containers, &mut spec.init_containers] {
+        if containers.iter().any(|container| requirements_need_rounding(&container.resources)) {
+            containers.iter_mut().for_each(|container| round_up_requirements(&mut container.resources));
         }
     }
-    round_up(&mut pod.status.allocated_resources);
-    for resources in [&mut pod.spec.resources, &mut pod.status.resources].into_iter().flatten() {
-        round_up_requirements(resources);
+    if needs_rounding(&spec.overhead) {
+        round_up(&mut spec.overhead);
+    }
+}
+
+fn status_needs_rounding(status: &PodStatus) -> bool {
+    let containers = status.container_statuses.iter().chain(&status.init_container_statuses);
+    let containers = containers.map(|container| (&container.allocated_resources, &container.resources));
+    containers.chain([(&status.allocated_resources, &status.resources)]).any(|(allocated, resources)| {
+        needs_rounding(allocated) || resources.as_ref().is_some_and(requirements_need_rounding)
+    })
+}
+
+fn round_up_status(status: &mut PodStatus) {
+    let containers = status.container_statuses.iter_mut().chain(&mut status.init_container_statuses);
+    let containers =
+        containers.map(|container| (&mut container.allocated_resources, &mut container.resources));
+    for (allocated, resources) in containers.chain([(&mut status.allocated_resources, &mut status.resources)])
+    {
+        round_up(allocated);
+        resources.iter_mut().for_each(round_up_requirements);
     }
 }
 
@@ -383,6 +418,17 @@ mod tests {
     }
 
     #[test]
+    fn fields_that_need_no_defaults_stay_shared() {
+        let first = pod(
+            "{nodeName: n1, containers: [{name: c, resources: {limits: {cpu: 1u}}, ports: [{containerPort: 80}]}]}",
+        );
+        let mut second = first.clone();
+        default_pod(&mut second);
+        assert!(schedscope_api::Shared::ptr_eq(&first.spec.containers, &second.spec.containers));
+        assert!(schedscope_api::Shared::ptr_eq(&first.status, &second.status));
+    }
+
+    #[test]
     fn gated_pod_gets_scheduling_gated_condition() {
         let admitted = pod("{schedulingGates: [{name: example.com/quota}]}");
         let condition = admitted.condition("PodScheduled").unwrap();
@@ -395,14 +441,14 @@ mod tests {
         let admitted = pod(
             "{resources: {limits: {cpu: 4, memory: 4Gi, hugepages-2Mi: 8Mi}}, containers: [{name: a, resources: {requests: {cpu: 1}}}, {name: b, resources: {requests: {cpu: 500m, example.com/gpu: 1}}}], initContainers: [{name: s, restartPolicy: Always, resources: {requests: {cpu: 250m}}}, {name: i, resources: {requests: {cpu: 2}}}]}",
         );
-        let resources = admitted.spec.resources.unwrap();
+        let resources = admitted.spec.resources.as_ref().unwrap();
         assert_eq!(amounts(&resources.requests), ["cpu=2250m", "hugepages-2Mi=8Mi", "memory=4Gi"]);
         let none = pod("{resources: {}, containers: [{name: a, resources: {requests: {cpu: 1}}}]}");
-        assert!(none.spec.resources.unwrap().requests.is_empty());
+        assert!(none.spec.resources.as_ref().unwrap().requests.is_empty());
         let requests_only = pod(
             "{resources: {requests: {cpu: 3}}, containers: [{name: a, resources: {limits: {hugepages-2Mi: 4Mi, cpu: 1}}}]}",
         );
-        let resources = requests_only.spec.resources.unwrap();
+        let resources = requests_only.spec.resources.as_ref().unwrap();
         assert_eq!(amounts(&resources.requests), ["cpu=3", "hugepages-2Mi=4Mi"]);
         assert_eq!(amounts(&resources.limits), ["hugepages-2Mi=4Mi"]);
     }

@@ -9,10 +9,10 @@ use crate::store::denial::Denial;
 /// Merges a class into a pod's spec. Merging it again changes nothing.
 pub(super) fn apply(class: &RuntimeClass, spec: &mut PodSpec) -> Result<(), Denial> {
     if let Some(overhead) = &class.overhead {
-        if !spec.overhead.is_empty() && spec.overhead != overhead.pod_fixed {
+        if !spec.overhead.is_empty() && *spec.overhead != overhead.pod_fixed {
             return Err(Denial::OverheadMismatch(class.metadata.name.clone()));
         }
-        spec.overhead = overhead.pod_fixed.clone();
+        *spec.overhead = overhead.pod_fixed.clone();
     }
     let Some(scheduling) = &class.scheduling else { return Ok(()) };
     for (key, value) in &scheduling.node_selector {

@@ -15,7 +15,7 @@ pub(super) fn resource_errors(spec: &PodSpec) -> Vec<FieldError> {
             errors.extend(requests_above_limits(&container.resources, path));
         }
     }
-    let Some(resources) = &spec.resources else { return errors };
+    let Some(resources) = spec.resources.as_ref() else { return errors };
     errors.extend(requests_above_limits(resources, || "spec.resources.requests".to_owned()));
     for (name, total) in aggregate(&spec.containers, &spec.init_containers, |it| &it.requests) {
         if let Some(request) = resources.requests.get(&name).filter(|request| **request < total) {

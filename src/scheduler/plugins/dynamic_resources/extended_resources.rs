@@ -60,7 +60,7 @@ fn new_claim(pod: &Pod) -> ResourceClaim {
             name: Str::from(PLACEHOLDER_CLAIM_NAME),
             // Identifies the claim while it is in flight, until the API server assigns a UID.
             uid: Uid::from(format!("extended-resources-of-{}", pod.uid())),
-            owner_references: vec![owner],
+            owner_references: vec![owner].into(),
             annotations: [annotation].into(),
             ..ObjectMeta::default()
         },

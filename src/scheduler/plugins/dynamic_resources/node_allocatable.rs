@@ -148,7 +148,7 @@ pub(super) fn check(
     let mut pod = pod.clone();
     pod.status.node_allocatable_resource_claim_statuses = statuses.collect::<Result<_, _>>()?;
     check_demand(&pod, node, pod_level)?;
-    Ok(pod.status.node_allocatable_resource_claim_statuses)
+    Ok(std::mem::take(&mut pod.status.node_allocatable_resource_claim_statuses))
 }
 
 /// Compares the requests of a pod, including its devices, with its pod-level requests and with the node.

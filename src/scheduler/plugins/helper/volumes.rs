@@ -1,10 +1,8 @@
 //! Accessors for the sources of a pod's volumes.
 
-use indexmap::IndexMap;
 use serde_json::Value;
 
-/// An unstructured pod volume: its name and its source.
-pub type Volume = IndexMap<String, Value>;
+pub use schedscope_api::objects::Volume;
 
 /// The source field that references an existing PVC.
 pub const PERSISTENT_VOLUME_CLAIM: &str = "persistentVolumeClaim";

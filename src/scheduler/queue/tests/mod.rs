@@ -282,7 +282,7 @@ fn with_priority(name: &str, priority: i32) -> Pod {
 
 fn gated(name: &str) -> Pod {
     let mut pod = pod(name);
-    pod.spec.scheduling_gates = vec![PodSchedulingGate { name: "gate".into() }];
+    *pod.spec.scheduling_gates = vec![PodSchedulingGate { name: "gate".into() }];
     pod
 }
 

@@ -32,10 +32,11 @@ pub(crate) fn load(
 ) -> Vec<WorkloadKey> {
     let objects = cx.api.objects();
     let mut pods: BTreeMap<WorkloadKey, Vec<Arc<Pod>>> = BTreeMap::new();
-    for pod in objects.pods.values() {
-        cx.workloads.index_pod(pod, false);
-        if let Some(key) = controller_key(&pod.metadata) {
-            pods.entry(key).or_default().push(Arc::clone(pod));
+    let in_order: Vec<&Arc<Pod>> = objects.pods.values().collect();
+    for siblings in in_order.chunk_by(|a, b| have_same_owners(a, b)) {
+        cx.workloads.index_siblings(siblings);
+        if let Some(key) = siblings.first().and_then(|pod| controller_key(&pod.metadata)) {
+            pods.entry(key).or_default().extend(siblings.iter().copied().cloned());
         }
     }
     let mut all = Loading::new();
@@ -65,6 +66,11 @@ pub(crate) fn load(
     }
     keys.iter().for_each(|key| adopt(cx, key, is_snapshot));
     keys.into_iter().filter(|key| cx.workloads.get(key).is_some_and(|it| is_new(cx, it))).collect()
+}
+
+/// Whether two pods have the same owners. Such pods have similar names, so they are mostly adjacent in the store.
+fn have_same_owners(a: &Pod, b: &Pod) -> bool {
+    a.metadata.owner_references == b.metadata.owner_references && a.metadata.namespace == b.metadata.namespace
 }
 
 /// Returns the hash that distinguishes a ReplicaSet from the others of its owner.
@@ -119,7 +125,8 @@ fn owner_by_name(set: &Workload) -> Option<WorkloadKey> {
 /// Gives each workload a UID by which its dependents refer to it, even if the input omits or confuses UIDs.
 fn assign_uids(cx: &ControllerContext<'_>, all: &mut Loading, pods: &BTreeMap<WorkloadKey, Vec<Arc<Pod>>>) {
     let mut referenced: BTreeMap<WorkloadKey, Vec<Uid>> = BTreeMap::new();
-    let pods = pods.values().flatten().map(|pod| &pod.metadata);
+    let siblings = pods.values().flat_map(|pods| pods.chunk_by(|a, b| have_same_owners(a, b)));
+    let pods = siblings.filter_map(<[_]>::first).map(|pod| &pod.metadata);
     for metadata in pods.chain(all.values().map(|(workload, _)| &workload.metadata)) {
         let Some((key, uid)) = controller_key(metadata).zip(controller_uid(metadata)) else { continue };
         let uids = referenced.entry(key).or_default();
@@ -140,7 +147,6 @@ fn assign_uids(cx: &ControllerContext<'_>, all: &mut Loading, pods: &BTreeMap<Wo
 fn adopt(cx: &mut ControllerContext<'_>, key: &WorkloadKey, is_snapshot: bool) {
     operations::adopt_revision(cx, key);
     let Some(mut managed) = cx.workloads.get(key).map(|it| Managed::clone(it)) else { return };
-    let pods = cx.workloads.pods_of(cx.api, managed.uid());
     if managed.has_replica_sets() {
         let sets = cx.workloads.owned_by(WorkloadKind::ReplicaSet, &managed);
         let is_waiting =
@@ -157,6 +163,7 @@ fn adopt(cx: &mut ControllerContext<'_>, key: &WorkloadKey, is_snapshot: bool) {
             managed.is_held = true;
         }
         if key.0 == WorkloadKind::DaemonSet {
+            let pods = cx.workloads.pods_of(cx.api, managed.uid());
             managed.observed_nodes =
                 Some(Arc::new(inference::observed_nodes(cx.api.objects(), &managed, &pods)));
         }

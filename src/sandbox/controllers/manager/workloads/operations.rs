@@ -307,7 +307,7 @@ pub(super) fn add_owned(
     mut workload: Workload,
     revision: Option<Str>,
 ) {
-    workload.metadata.owner_references = vec![templates::owner_reference(&owner.workload)];
+    workload.metadata.owner_references = vec![templates::owner_reference(&owner.workload)].into();
     workload.template_digest = owner.workload.template_digest;
     let note = format!("created {} {}", workload.kind().as_str().to_lowercase(), workload.metadata.name);
     let key = (workload.kind(), workload.key());

@@ -68,8 +68,12 @@ pub(super) fn pod(managed: &Managed, name: Str) -> Pod {
     let mut spec = template.spec.clone();
     // A template may take over an injected container in either list.
     let own = [template.spec.containers.as_slice(), template.spec.init_containers.as_slice()].concat();
-    spec.containers.extend(not_in(&managed.injected.containers, &own));
-    spec.init_containers.extend(not_in(&managed.injected.init_containers, &own));
+    for container in not_in(&managed.injected.containers, &own) {
+        spec.containers.push(container);
+    }
+    for container in not_in(&managed.injected.init_containers, &own) {
+        spec.init_containers.push(container);
+    }
     Pod {
         metadata: ObjectMeta {
             name,
@@ -77,7 +81,7 @@ pub(super) fn pod(managed: &Managed, name: Str) -> Pod {
             labels: template.metadata.labels.clone(),
             annotations: template.metadata.annotations.clone(),
             finalizers: template.metadata.finalizers.clone(),
-            owner_references: vec![owner_reference(&managed.workload)],
+            owner_references: vec![owner_reference(&managed.workload)].into(),
             ..ObjectMeta::default()
         },
         spec,
