@@ -136,6 +136,7 @@ impl Sandbox {
             sandbox.handle(Input::Added(object));
         }
         sandbox.settle();
+        sandbox.scheduler.prepare_snapshot();
         Ok(sandbox)
     }
 

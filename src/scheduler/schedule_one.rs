@@ -551,19 +551,18 @@ impl Scheduler {
         let nodes = cycle.feasible.list(snapshot);
         let no_node = || Next::failed(Status::error("no node to choose from"));
         let Some(best) = totals.iter().max().copied() else { return no_node() };
-        let mut ties: Vec<usize> = Vec::with_capacity(totals.len());
-        ties.extend((0..totals.len()).filter(|index| totals[*index] == best));
-        let n_ties = ties.len();
+        let ties = || totals.iter().enumerate().filter(|(_, total)| **total == best).map(|(index, _)| index);
+        let n_ties = ties().count();
         let choice = match (n_ties, self.options.tie_break) {
             (0 | 1, _) | (_, TieBreak::ByName) => 0,
             (n, TieBreak::Random) => self.shared.rng.borrow_mut().below(n),
         };
         // Index the ties in name order, so that the result does not depend on where the search started.
-        let Some(host) = nth_by_name(snapshot, nodes, &mut ties, choice).cloned() else { return no_node() };
+        let Some(host) = nth_by_name(snapshot, nodes, ties(), choice).cloned() else { return no_node() };
         let evidence = cycle.trace.is_some().then(|| {
             let names = || nodes.iter().map(|node| node.name()).zip(totals.iter());
             let mut ties: Vec<Str> =
-                ties.iter().filter_map(|index| Some(nodes.get(*index)?.name().clone())).collect();
+                ties().filter_map(|index| Some(nodes.get(index)?.name().clone())).collect();
             ties.sort_unstable();
             let runner_up = names()
                 .filter(|(_, total)| **total < best)
@@ -697,20 +696,20 @@ fn record_verdicts(
 
 /// Returns the `n`th name, in sorted order, of the nodes at `indexes` in the list.
 fn nth_by_name<'a>(
-    snapshot: &Snapshot,
+    snapshot: &'a Snapshot,
     nodes: NodeList<'a>,
-    indexes: &mut [usize],
+    indexes: impl Iterator<Item = usize>,
     n: usize,
 ) -> Option<&'a Str> {
-    let name = |index: usize| nodes.get(index).map(|node| node.name());
-    match nodes.positions().filter(|_| indexes.len() > 1 && snapshot.evaluation() == Evaluation::Batch) {
-        Some(positions) => {
-            let ranks = snapshot.name_ranks();
-            let mut ranked: Vec<usize> = indexes.iter().map(|index| ranks[positions[*index]]).collect();
-            let rank = *ranked.select_nth_unstable(n).1;
-            name(indexes.iter().copied().find(|index| ranks[positions[*index]] == rank)?)
+    match nodes
+        .positions()
+        .filter(|positions| positions.len() > 1 && snapshot.evaluation() == Evaluation::Batch)
+    {
+        Some(positions) => snapshot.nth_name(indexes.map(|index| positions[index]), n),
+        None => {
+            let mut names: Vec<&Str> = indexes.filter_map(|index| Some(nodes.get(index)?.name())).collect();
+            (n < names.len()).then(|| *names.select_nth_unstable(n).1)
         }
-        None => name(*indexes.select_nth_unstable_by_key(n, |index| name(*index)).1),
     }
 }
 

@@ -239,6 +239,12 @@ impl Scheduler {
         &self.shared.objects
     }
 
+    /// Indexes the cluster now instead of in the first cycle, so that clones do not each repeat it. Does not affect
+    /// any decision.
+    pub fn prepare_snapshot(&mut self) {
+        self.cache.prepare_snapshot(&mut self.shared.snapshot);
+    }
+
     /// Returns the node snapshot of the last cycle.
     pub fn snapshot(&self) -> &Snapshot {
         &self.shared.snapshot

@@ -336,10 +336,10 @@ fn no_preemption(assessment: &Assessment<'_>, root: &Obstacle, nodes: &Nodes<'_>
         return None;
     }
     let priority = assessment.pod.priority();
-    let mut others = nodes.iter().flat_map(|node| node.info.pods());
+    let mut others = nodes.iter().flat_map(|node| node.info.summarized_pods());
     if assessment.pod.spec.preemption_policy.as_deref() == Some("Never") {
         Some(NoPreemption::PolicyNever)
-    } else if others.all(|other| other.pod.priority() >= priority) {
+    } else if others.all(|(other, _)| other.priority >= priority) {
         Some(NoPreemption::NoLowerPriority { priority })
     } else {
         // Without evidence, preemption is disabled or was not evaluated.

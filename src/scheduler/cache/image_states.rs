@@ -59,9 +59,11 @@ impl ImageStates {
 
     /// Returns the images of a node with their current counts.
     pub(super) fn for_node(&self, node: &Node) -> BTreeMap<Str, ImageStateSummary> {
-        names(node)
-            .into_iter()
-            .filter_map(|name| self.by_name.get(name).map(|state| (name.clone(), *state)))
+        let names = node.status.images.iter().flat_map(|image| &image.names);
+        // The map's own keys are shared by all nodes, so they are in the processor's cache when they are sorted.
+        names
+            .filter_map(|name| self.by_name.get_key_value(name))
+            .map(|(name, state)| (name.clone(), *state))
             .collect()
     }
 }

@@ -78,12 +78,15 @@ pub struct Cache {
     images: Arc<ImageStates>,
     pods: SharedHashMap<Uid, Arc<PodInfo>>,
     assumed: BTreeSet<Uid>,
+    /// Set between [`Cache::prepare_snapshot`] and the first update, to whether any node has changed meanwhile.
+    has_prepared_stale_nodes: Option<bool>,
 }
 
 impl Cache {
     /// Adds or updates a node (`AddNode`, `UpdateNode`) and returns its `NodeInfo`, which includes pods that were
     /// added before the node.
     pub fn put_node(&mut self, node: Arc<Node>) -> Arc<NodeInfo> {
+        self.note_node_change();
         let name = node.name().clone();
         let images = Arc::make_mut(&mut self.images);
         if let Some(old) = self.nodes.get(&name).and_then(|entry| entry.info.node()) {
@@ -106,6 +109,7 @@ impl Cache {
         let Some(old) = self.nodes.get(name).and_then(|entry| entry.info.node()).map(Arc::clone) else {
             return Err(CacheError::UnknownNode { name: name.clone() });
         };
+        self.note_node_change();
         Arc::make_mut(&mut self.images).remove_node(&old);
         Arc::make_mut(&mut self.tree).remove(name);
         self.change_node(name, NodeInfo::remove_node);
@@ -250,13 +254,15 @@ impl Cache {
     /// Updates a snapshot incrementally (`UpdateSnapshot`). Only nodes that changed since the snapshot's last
     /// update are copied, and the node list is rebuilt only if nodes were added or removed.
     pub fn update_snapshot(&mut self, snapshot: &mut Snapshot) {
-        let first_new = snapshot.generation() + 1;
+        // The order of the nodes and their image counts must be those at the time of the first update.
+        let is_stale = self.has_prepared_stale_nodes.take() == Some(true);
+        let first_new = if is_stale { 1 } else { snapshot.generation() + 1 };
         if self.generation < first_new {
             return;
         }
         let nodes = Arc::make_mut(&mut self.nodes);
         let image_version = self.images.version();
-        let mut has_new_node = false;
+        let mut has_new_node = is_stale;
         for (_, name) in self.by_generation.range(first_new..) {
             let Some(entry) = nodes.get_mut(name) else { continue };
             let Some(node) = entry.info.node().map(Arc::clone) else { continue };
@@ -276,6 +282,19 @@ impl Cache {
             snapshot.set_nodes(snapshot.list().to_vec());
         }
         snapshot.set_generation(self.generation);
+    }
+
+    /// Does the work of a snapshot's first update in advance, so that clones share it. Does not change the result of
+    /// that update.
+    pub fn prepare_snapshot(&mut self, snapshot: &mut Snapshot) {
+        if snapshot.generation() == 0 {
+            self.update_snapshot(snapshot);
+            self.has_prepared_stale_nodes = Some(false);
+        }
+    }
+
+    fn note_node_change(&mut self) {
+        self.has_prepared_stale_nodes = self.has_prepared_stale_nodes.map(|_| true);
     }
 
     fn add_pod_to_node(&mut self, pod_info: Arc<PodInfo>) {

@@ -232,19 +232,18 @@ impl Metering {
         }
     }
 
-    /// Reports how often each Filter plugin ran since the last report, omitting skipped plugins.
+    /// Reports how often each Filter plugin ran since the last report. A skipped plugin has no name in `plugins`.
     pub(super) fn record_filter_evaluations(
         &self,
         profile: &str,
-        plugins: impl DoubleEndedIterator<Item = &'static str> + ExactSizeIterator,
-        is_skipped: impl Fn(&str) -> bool,
+        plugins: impl DoubleEndedIterator<Item = Option<&'static str>> + ExactSizeIterator,
     ) {
         let Some((meter, tally)) = &self.0 else { return };
         let mut n = 0;
         for (plugin, count) in plugins.zip(&tally.0).rev() {
             n += count.load(Ordering::Relaxed);
             count.store(0, Ordering::Relaxed);
-            if n > 0 && !is_skipped(plugin) {
+            if let Some(plugin) = plugin.filter(|_| n > 0) {
                 meter.take(Measurement::Evaluated { profile, plugin, point: "Filter", n });
             }
         }

@@ -29,6 +29,7 @@ pub mod pod_group;
 
 mod pod_info;
 pub mod pod_resources;
+mod pod_summary;
 pub mod preemption;
 mod rejections;
 pub mod resource;
@@ -55,11 +56,12 @@ pub use node_info::{HostPort, HostPortInfo, ImageStateSummary, NodeInfo, host_po
 pub use node_list::NodeList;
 pub use node_set::NodeSet;
 pub use plugin::{
-    BindAction, BindPlugin, EnqueueExtensions, FilterPlugin, MAX_NODE_SCORE, MIN_NODE_SCORE, NominatingInfo,
-    PermitPlugin, PlacementGeneratePlugin, PlacementScoreExtensions, PlacementScorePlugin, Plugin,
-    PodDependence, PostBindPlugin, PostFilterPlugin, PostFilterResult, PreBindPlugin, PreBindPreFlightResult,
-    PreBindProgress, PreEnqueuePlugin, PreFilterExtensions, PreFilterPlugin, PreFilterResult, PreScorePlugin,
-    QueueSortPlugin, ReservePlugin, ScoreExtensions, ScorePlugin, SignFragment, SignPlugin, score_each,
+    BindAction, BindPlugin, EnqueueExtensions, FilterPlugin, MAX_NODE_SCORE, MIN_NODE_SCORE, NodeScores,
+    NominatingInfo, PermitPlugin, PlacementGeneratePlugin, PlacementScoreExtensions, PlacementScorePlugin,
+    Plugin, PodDependence, PostBindPlugin, PostFilterPlugin, PostFilterResult, PreBindPlugin,
+    PreBindPreFlightResult, PreBindProgress, PreEnqueuePlugin, PreFilterExtensions, PreFilterPlugin,
+    PreFilterResult, PreScorePlugin, QueueSortPlugin, ReservePlugin, ScoreExtensions, ScorePlugin,
+    SignFragment, SignPlugin, score_each,
 };
 pub use plugin_error::PluginError;
 pub use plugin_state::{ObjectChange, PluginState, PluginStates, QueueUpdate};
@@ -67,6 +69,7 @@ pub(crate) use pod_class_key::PodClassInterner;
 pub use pod_class_key::PodClassKey;
 pub use pod_info::{PodInfo, QueuedPodInfo};
 pub use pod_resources::{PodResources, RequestOptions};
+pub use pod_summary::PodSummary;
 pub use rejections::Rejections;
 pub use resource::Resource;
 pub use runtime::Framework;

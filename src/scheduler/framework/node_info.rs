@@ -10,6 +10,7 @@ use schedscope_api::{NamespacedName, Str};
 
 use super::label_bits::LabelBits;
 use super::pod_info::PodInfo;
+use super::pod_summary::PodSummary;
 use super::resource::Resource;
 
 /// Aggregated information about one node. The node object is `None` if pods refer to a node that does not
@@ -29,16 +30,34 @@ pub struct NodeInfo {
 }
 
 /// The pods of a node, and what is derived from them except for the totals.
-#[derive(Clone, Debug, PartialEq, Default)]
+#[derive(Debug, PartialEq, Default)]
 struct Pods {
     list: Vec<Arc<PodInfo>>,
-    /// The label bits of `list`, stored contiguously because the pods are scattered across the heap.
-    label_bits: Vec<LabelBits>,
+    /// The summary of each pod of `list`.
+    summaries: Vec<PodSummary>,
     n_with_affinity: i32,
     n_with_required_anti_affinity: i32,
     used_ports: HostPortInfo,
     /// Number of pod volumes that refer to each claim (`PVCRefCounts`).
     claims: BTreeMap<NamespacedName, i32>,
+}
+
+impl Clone for Pods {
+    /// Leaves room for one more pod, because adding one is the usual reason for a copy.
+    fn clone(&self) -> Self {
+        fn with_room<T: Clone>(items: &[T]) -> Vec<T> {
+            let mut copy = Vec::with_capacity(items.len() + 1);
+            copy.extend_from_slice(items);
+            copy
+        }
+        Self {
+            list: with_room(&self.list),
+            summaries: with_room(&self.summaries),
+            used_ports: self.used_ports.clone(),
+            claims: self.claims.clone(),
+            ..*self
+        }
+    }
 }
 
 impl Pods {
@@ -118,11 +137,14 @@ impl NodeInfo {
     /// Iterates, in order, over the pods that have these labels and a few false positives, without reading
     /// the other pods.
     pub fn pods_that_may_have(&self, labels: LabelBits) -> impl Iterator<Item = &Arc<PodInfo>> {
-        self.pods()
-            .iter()
-            .zip(&self.pods.label_bits)
-            .filter(move |(_, bits)| bits.may_have(labels))
-            .map(|(pod, _)| pod)
+        self.summarized_pods()
+            .filter(move |(summary, _)| summary.label_bits.may_have(labels))
+            .map(|(_, pod)| pod)
+    }
+
+    /// Iterates over [`Self::pods`], each with its summary.
+    pub fn summarized_pods(&self) -> impl Iterator<Item = (&PodSummary, &Arc<PodInfo>)> {
+        self.pods.summaries.iter().zip(&self.pods.list)
     }
 
     /// Returns the host ports in use.
@@ -176,10 +198,11 @@ impl NodeInfo {
 
     /// Adds a pod.
     pub fn add_pod(&mut self, pod_info: Arc<PodInfo>) {
-        self.add_to_totals(&pod_info);
+        let summary = PodSummary::of(&pod_info);
+        self.add_to_totals(&summary, &pod_info);
         let pods = Arc::make_mut(&mut self.pods);
         pods.account(&pod_info, 1);
-        pods.label_bits.push(pod_info.label_bits);
+        pods.summaries.push(summary);
         pods.list.push(pod_info);
     }
 
@@ -191,28 +214,42 @@ impl NodeInfo {
         let pods = Arc::make_mut(&mut self.pods);
         // Upstream fills the gap with the last pod; the order of pods is visible in the order of victims.
         let pod_info = pods.list.swap_remove(index);
-        pods.label_bits.swap_remove(index);
+        let summary = pods.summaries.swap_remove(index);
         pods.account(&pod_info, -1);
-        self.subtract_from_totals(&pod_info);
+        self.subtract_from_totals(&summary, &pod_info);
         Some(pod_info)
     }
 
     /// Counts a pod and its requests in the totals, without adding it to the list.
-    pub(super) fn add_to_totals(&mut self, pod_info: &PodInfo) {
-        let (resources, non_zero) = (&pod_info.resources, &mut self.non_zero_requested);
+    #[inline]
+    pub(super) fn add_to_totals(&mut self, summary: &PodSummary, pod_info: &PodInfo) {
         self.num_pods += 1;
-        self.requested.add(&resources.requests);
-        non_zero.milli_cpu = non_zero.milli_cpu.saturating_add(resources.non_zero_milli_cpu);
-        non_zero.memory = non_zero.memory.saturating_add(resources.non_zero_memory);
+        self.change_totals(summary, pod_info, i64::saturating_add);
     }
 
     /// Reverses [`Self::add_to_totals`].
-    pub(super) fn subtract_from_totals(&mut self, pod_info: &PodInfo) {
-        let (resources, non_zero) = (&pod_info.resources, &mut self.non_zero_requested);
+    #[inline]
+    pub(super) fn subtract_from_totals(&mut self, summary: &PodSummary, pod_info: &PodInfo) {
         self.num_pods -= 1;
-        self.requested.sub(&resources.requests);
-        non_zero.milli_cpu = non_zero.milli_cpu.saturating_sub(resources.non_zero_milli_cpu);
-        non_zero.memory = non_zero.memory.saturating_sub(resources.non_zero_memory);
+        self.change_totals(summary, pod_info, i64::saturating_sub);
+    }
+
+    fn change_totals(&mut self, summary: &PodSummary, pod_info: &PodInfo, change: impl Fn(i64, i64) -> i64) {
+        let (requested, non_zero) = (&mut self.requested, &mut self.non_zero_requested);
+        let totals = [
+            &mut requested.milli_cpu,
+            &mut requested.memory,
+            &mut requested.ephemeral_storage,
+            &mut non_zero.milli_cpu,
+            &mut non_zero.memory,
+        ];
+        totals.into_iter().zip(summary.requests).for_each(|(total, amount)| *total = change(*total, amount));
+        if summary.has_scalar_resources {
+            for (name, amount) in &pod_info.resources.requests.scalar_resources {
+                let total = requested.scalar_resources.entry(name.clone()).or_default();
+                *total = change(*total, *amount);
+            }
+        }
     }
 }
 

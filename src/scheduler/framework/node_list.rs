@@ -40,6 +40,16 @@ impl<'a> NodeList<'a> {
         self.nodes.get(self.positions.map_or(Some(index), |positions| positions.get(index).copied())?)
     }
 
+    /// Returns the list of the first `n` nodes.
+    #[must_use]
+    pub fn take(self, n: usize) -> Self {
+        let n = n.min(self.len());
+        match self.positions {
+            Some(positions) => Self::at(self.nodes, &positions[..n]),
+            None => Self::of(&self.nodes[..n]),
+        }
+    }
+
     /// Iterates over the nodes.
     pub fn iter(self) -> impl Iterator<Item = &'a Arc<NodeInfo>> {
         (0..self.len()).filter_map(move |index| self.get(index))

@@ -103,6 +103,16 @@ impl NodeSet {
         self.blocks().flat_map(Block::positions)
     }
 
+    /// Appends the positions to a list, in ascending order.
+    pub fn append_to(&self, positions: &mut Vec<usize>) {
+        for block in self.blocks() {
+            match block.mask {
+                u64::MAX => positions.extend(block.index * BLOCK_LEN..(block.index + 1) * BLOCK_LEN),
+                _ => positions.extend(block.positions()),
+            }
+        }
+    }
+
     /// Returns the `n`th position in ascending order, counting from 0.
     pub fn nth(&self, mut n: usize) -> Option<usize> {
         self.blocks().find_map(|block| match n.checked_sub(block.len()) {

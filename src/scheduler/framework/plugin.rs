@@ -46,6 +46,7 @@ use super::node_list::NodeList;
 use super::plugin_state::PluginStates;
 use super::pod_group::{Placement, PlacementScore, PodGroupAssignments, PodGroupInfo};
 use super::pod_info::{PodInfo, QueuedPodInfo};
+use super::pod_summary::PodSummary;
 use super::preemption::PreemptionEvidence;
 use super::status::Status;
 
@@ -169,6 +170,9 @@ pub trait PreFilterExtensions {
     ) -> Status;
 }
 
+/// A test of a pod. It is faster if it can decide by the summary.
+type PodPredicate<'a> = Box<dyn Fn(&PodSummary, &PodInfo) -> bool + 'a>;
+
 /// What a Filter plugin reads of the pods on a node, directly or through its [`PreFilterExtensions`]. A dry run for
 /// preemption or nominated pods uses it to skip work. Declaring less than the plugin reads gives wrong results.
 pub enum PodDependence<'a> {
@@ -177,7 +181,7 @@ pub enum PodDependence<'a> {
     /// Only [`NodeInfo::requested`], [`NodeInfo::non_zero_requested`] and [`NodeInfo::num_pods`].
     Totals,
     /// Only the pods for which the function returns `true`.
-    Matching(Box<dyn Fn(&PodInfo) -> bool + 'a>),
+    Matching(PodPredicate<'a>),
     /// Anything.
     All,
 }
@@ -280,6 +284,15 @@ pub trait PreScorePlugin: Plugin {
     ) -> Status;
 }
 
+/// The raw scores of a list of nodes.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum NodeScores {
+    /// The score of each node, in the order of the list.
+    Each(Vec<i64>),
+    /// The score of every node. NormalizeScore then receives only the first node, and its result applies to all.
+    Equal(i64),
+}
+
 /// Ranks the feasible nodes.
 pub trait ScorePlugin: Plugin {
     /// Returns the raw score of a node. An error aborts the scheduling cycle.
@@ -299,7 +312,7 @@ pub trait ScorePlugin: Plugin {
         state: &CycleState,
         pod: &PodInfo,
         positions: &[usize],
-    ) -> Result<Vec<i64>, Status> {
+    ) -> Result<NodeScores, Status> {
         score_each(self, handle, state, pod, NodeList::at(handle.snapshot.list(), positions))
     }
 
@@ -319,8 +332,12 @@ pub fn score_each(
     state: &CycleState,
     pod: &PodInfo,
     nodes: NodeList<'_>,
-) -> Result<Vec<i64>, Status> {
-    nodes.iter().map(|node| plugin.score(handle, state, pod, node)).collect()
+) -> Result<NodeScores, Status> {
+    nodes
+        .iter()
+        .map(|node| plugin.score(handle, state, pod, node))
+        .collect::<Result<_, _>>()
+        .map(NodeScores::Each)
 }
 
 /// Normalizes the raw scores of all nodes to the range 0 to 100.

@@ -7,7 +7,7 @@ use std::fmt;
 use std::sync::{Arc, OnceLock};
 
 use schedscope_api::objects::Taint;
-use schedscope_api::{NamespacedName, SharedHashMap};
+use schedscope_api::{NamespacedName, SharedHashMap, Str};
 
 use super::Evaluation;
 use super::index::{Columns, ImageIndex, LabelIndex, NodeGroups, NodeLabels, NodeNames, PodIndex};
@@ -99,9 +99,9 @@ impl Snapshot {
         Arc::ptr_eq(self.nodes.get(position)?.node()?, node.node()?).then_some(position)
     }
 
-    /// Returns the index of each node in name order, by position.
-    pub fn name_ranks(&self) -> &[usize] {
-        self.names.ranks()
+    /// Returns the `n`th name, in sorted order, of the nodes at distinct `positions`.
+    pub fn nth_name(&self, positions: impl Iterator<Item = usize>, n: usize) -> Option<&Str> {
+        self.names.nth_name(positions, n)
     }
 
     pub(super) const fn names(&self) -> &Arc<NodeNames> {
@@ -141,6 +141,9 @@ impl Snapshot {
     /// Replaces a node with a newer version. Returns false if the snapshot has no such node.
     pub fn replace(&mut self, node: Arc<NodeInfo>) -> bool {
         let Some(position) = self.position(node.name()) else { return false };
+        if Arc::ptr_eq(&self.nodes[position], &node) {
+            return true;
+        }
         let new = &*node;
         let old = &std::mem::replace(&mut Arc::make_mut(&mut self.nodes)[position], Arc::clone(&node));
         Arc::make_mut(&mut self.columns).replace_node(position, new);
@@ -262,7 +265,6 @@ fn taints_of(node: &NodeInfo) -> (&[Taint], bool) {
 mod tests {
     use super::*;
     use crate::framework::PodInfo;
-    use schedscope_api::Str;
     use schedscope_api::objects::{Node, Pod};
 
     fn node(name: &str, zone: &str) -> Arc<Node> {

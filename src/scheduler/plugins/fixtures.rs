@@ -10,8 +10,8 @@ use crate::config::{FeatureGates, LoadOptions, SchedulerConfig};
 use crate::framework::pod_group::PodGroupInfo;
 use crate::framework::testing::HandleFixture;
 use crate::framework::{
-    CycleState, FilterBatch, Framework, ImageStateSummary, NodeInfo, NodeList, NodeSet, Plugin, PodInfo,
-    QueueingHint, Rejections, Snapshot, Status,
+    CycleState, FilterBatch, Framework, ImageStateSummary, NodeInfo, NodeList, NodeScores, NodeSet, Plugin,
+    PodInfo, QueueingHint, Rejections, Snapshot, Status,
 };
 use schedscope_api::manifest::{Source, load};
 use schedscope_api::objects::{Node, Pod};
@@ -277,8 +277,12 @@ fn run_scores(plugin: &dyn Plugin, fixture: &HandleFixture, pod: &str) -> Result
     let raw: Vec<i64> =
         nodes.iter().map(|node| score.score(&handle, &state, &pod, node)).collect::<Result<_, _>>()?;
     let positions: Vec<usize> = (0..nodes.len()).collect();
+    let each = |scores| match scores {
+        NodeScores::Each(scores) => scores,
+        NodeScores::Equal(score) => vec![score; nodes.len()],
+    };
     assert_eq!(
-        score.score_nodes(&handle, &state, &pod, &positions).as_ref(),
+        score.score_nodes(&handle, &state, &pod, &positions).map(each).as_ref(),
         Ok(&raw),
         "the batch form differs"
     );

@@ -10,8 +10,8 @@ use super::helper::arithmetic::quotient;
 use super::helper::{signers, volumes::text};
 use super::names;
 use crate::framework::{
-    CycleState, Handle, ImageStateSummary, MAX_NODE_SCORE, NodeInfo, Plugin, PodInfo, ScorePlugin,
-    SignFragment, SignPlugin, Status,
+    CycleState, Handle, ImageStateSummary, MAX_NODE_SCORE, NodeInfo, NodeScores, Plugin, PodInfo,
+    ScorePlugin, SignFragment, SignPlugin, Status,
 };
 use schedscope_api::objects::Pod;
 
@@ -52,8 +52,11 @@ impl ScorePlugin for ImageLocality {
         _: &CycleState,
         pod: &PodInfo,
         positions: &[usize],
-    ) -> Result<Vec<i64>, Status> {
+    ) -> Result<NodeScores, Status> {
         let n_nodes = handle.snapshot.num_nodes();
+        if !images(&pod.pod).any(|image| handle.snapshot.images().contains(&normalized_image_name(image))) {
+            return Ok(NodeScores::Equal(0));
+        }
         let mut sums = vec![0; positions.len()];
         for image in images(&pod.pod) {
             let add = |index: usize, state| sums[index] += scaled_size(state, n_nodes);
@@ -61,7 +64,7 @@ impl ScorePlugin for ImageLocality {
         }
         // A node without any of the images scores 0.
         sums.iter_mut().filter(|sum| **sum != 0).for_each(|sum| *sum = score_of(&pod.pod, *sum));
-        Ok(sums)
+        Ok(NodeScores::Each(sums))
     }
 }
 

@@ -12,7 +12,7 @@ use super::names;
 use crate::config::plugin_args::NodeAffinityArgs;
 use crate::framework::{
     ActionType, ClusterEventWithHint, CycleState, EnqueueExtensions, EventResource, FilterBatch,
-    FilterPlugin, Handle, NodeInfo, NodeList, Plugin, PodDependence, PodInfo, PreFilterPlugin,
+    FilterPlugin, Handle, NodeInfo, NodeList, NodeScores, Plugin, PodDependence, PodInfo, PreFilterPlugin,
     PreFilterResult, PreScorePlugin, QueueingHint, ScoreExtensions, ScorePlugin, SignFragment, SignPlugin,
     Status, score_each,
 };
@@ -207,7 +207,7 @@ impl ScorePlugin for NodeAffinity {
         state: &CycleState,
         pod: &PodInfo,
         positions: &[usize],
-    ) -> Result<Vec<i64>, Status> {
+    ) -> Result<NodeScores, Status> {
         let Some(PreScoreState { preferred }) = state.read() else {
             return score_each(self, handle, state, pod, NodeList::at(handle.snapshot.list(), positions));
         };
@@ -218,7 +218,7 @@ impl ScorePlugin for NodeAffinity {
                 *score += if matching.contains(*position) { *weight } else { 0 };
             }
         }
-        Ok(scores)
+        Ok(NodeScores::Each(scores))
     }
 
     fn score_extensions(&self) -> Option<&dyn ScoreExtensions> {

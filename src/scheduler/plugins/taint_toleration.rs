@@ -8,7 +8,7 @@ use super::helper::{signers, taints};
 use super::names;
 use crate::framework::{
     ActionType, ClusterEventWithHint, CycleState, EnqueueExtensions, EventResource, FilterBatch,
-    FilterPlugin, Handle, NodeInfo, NodeList, Plugin, PodDependence, PodInfo, PreScorePlugin,
+    FilterPlugin, Handle, NodeInfo, NodeList, NodeScores, Plugin, PodDependence, PodInfo, PreScorePlugin,
     ScoreExtensions, ScorePlugin, SignFragment, SignPlugin, Status,
 };
 use crate::plugins::helper::hints::{Event, after_own_update, hinted, queue_if};
@@ -98,12 +98,12 @@ impl ScorePlugin for TaintToleration {
         state: &CycleState,
         pod: &PodInfo,
         positions: &[usize],
-    ) -> Result<Vec<i64>, Status> {
+    ) -> Result<NodeScores, Status> {
         let nodes = handle.snapshot.list();
         handle
             .snapshot
             .taint_groups()
-            .map(positions, |position| self.score(handle, state, pod, &nodes[position]))
+            .scores(positions, |position| self.score(handle, state, pod, &nodes[position]))
     }
 
     fn score_extensions(&self) -> Option<&dyn ScoreExtensions> {

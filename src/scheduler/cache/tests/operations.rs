@@ -252,6 +252,24 @@ fn image_node_count_is_refreshed_only_when_the_node_changes() {
 }
 
 #[test]
+fn preparing_a_snapshot_does_not_change_its_first_update() {
+    let changes: [fn(&mut Cache); 3] = [
+        |cache| cache.assume_pod(pod("p", "a", 1)).unwrap(),
+        |cache| drop(cache.put_node(Arc::new(with_images("c", &[(&["img"], 1)])))),
+        |cache| cache.remove_node(&node("b")).unwrap(),
+    ];
+    for change in changes {
+        let mut cache = cache_with(["a", "b"].map(|name| with_images(name, &[(&["img"], 1)])));
+        let (mut prepared, mut snapshot) = (cache.clone(), Snapshot::default());
+        prepared.prepare_snapshot(&mut snapshot);
+        change(&mut cache);
+        change(&mut prepared);
+        prepared.update_snapshot(&mut snapshot);
+        assert_eq!(snapshot, snapshot_of(&mut cache));
+    }
+}
+
+#[test]
 fn duplicate_image_name_counts_once() {
     let mut cache = cache_with([with_images("a", &[(&["img", "img"], 1), (&["img"], 2)])]);
     let snapshot = snapshot_of(&mut cache);

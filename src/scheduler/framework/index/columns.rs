@@ -45,7 +45,7 @@ fn row(node: &NodeInfo) -> [i64; N_COLUMNS] {
         allocatable.memory.saturating_sub(requested.memory),
         allocatable.ephemeral_storage.saturating_sub(requested.ephemeral_storage),
         allocatable.allowed_pod_number.saturating_sub(node.num_pods()),
-        node.pods().iter().map(|pod| i64::from(pod.priority)).min().unwrap_or(i64::MAX),
+        node.summarized_pods().map(|(pod, _)| i64::from(pod.priority)).min().unwrap_or(i64::MAX),
     ]
 }
 

@@ -5,6 +5,7 @@ use std::hash::Hash;
 use rustc_hash::FxHashMap;
 
 use crate::framework::node_set::{Block, NodeSet};
+use crate::framework::plugin::NodeScores;
 
 /// The index of a group among the groups of one property, in order of first appearance in the snapshot.
 pub type GroupId = u32;
@@ -91,25 +92,28 @@ impl NodeGroups {
         }
     }
 
-    /// Returns a value for each of the positions, calling `value` for one position of each group.
+    /// Returns the scores of the nodes at `positions`, calling `score` for one position of each group. Every node must
+    /// be in a group.
     ///
     /// # Errors
-    /// Returns the first error of `value`.
-    pub fn map<E>(
+    /// Returns the first error of `score`.
+    pub fn scores<E>(
         &self,
         positions: &[usize],
-        value: impl Fn(usize) -> Result<i64, E>,
-    ) -> Result<Vec<i64>, E> {
-        let mut by_group: Vec<Option<i64>> = vec![None; self.len()];
-        let mut values = vec![0; positions.len()];
-        for (slot, &position) in values.iter_mut().zip(positions) {
-            *slot = match self.at(position).and_then(|group| by_group.get_mut(group as usize)) {
-                Some(Some(known)) => *known,
-                Some(unknown) => *unknown.insert(value(position)?),
-                None => value(position)?,
-            };
+        score: impl Fn(usize) -> Result<i64, E>,
+    ) -> Result<NodeScores, E> {
+        let firsts = self.iter().filter_map(|blocks| blocks.first()?.positions().next());
+        if self.len() > positions.len() {
+            return positions.iter().copied().map(score).collect::<Result<_, _>>().map(NodeScores::Each);
         }
-        Ok(values)
+        Ok(match firsts.map(score).collect::<Result<Vec<i64>, E>>()?.as_slice() {
+            [first, rest @ ..] if rest.iter().all(|other| other == first) => NodeScores::Equal(*first),
+            by_group => {
+                let score_at =
+                    |position: &usize| self.at(*position).map_or(0, |group| by_group[group as usize]);
+                NodeScores::Each(positions.iter().map(score_at).collect())
+            }
+        })
     }
 
     /// Iterates, in ascending order, over the groups that have any of the nodes.

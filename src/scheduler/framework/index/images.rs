@@ -34,6 +34,11 @@ impl ImageIndex {
         Self { by_name: by_name.into_iter().map(|(name, nodes)| (name.clone(), Arc::new(nodes))).collect() }
     }
 
+    /// Returns whether any node has the image.
+    pub fn contains(&self, image: &str) -> bool {
+        self.by_name.contains_key(image)
+    }
+
     /// Calls `found` for each of the nodes at `positions` that has the image, with the index into `positions` and the
     /// image's state on that node. Fastest if the positions are mostly in ascending order.
     pub fn for_each_at(

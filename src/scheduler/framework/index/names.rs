@@ -4,6 +4,7 @@ use std::sync::OnceLock;
 
 use rustc_hash::FxHashMap;
 
+use crate::framework::node_set::NodeSet;
 use schedscope_api::Str;
 
 /// Converts between the names and the positions of nodes.
@@ -11,14 +12,21 @@ use schedscope_api::Str;
 pub struct NodeNames {
     names: Vec<Str>,
     positions: FxHashMap<Str, usize>,
-    ranks: OnceLock<Vec<usize>>,
+    order: OnceLock<NameOrder>,
+}
+
+/// The order of the nodes by name.
+#[derive(Debug)]
+struct NameOrder {
+    positions_by_rank: Vec<usize>,
+    ranks_by_position: Vec<usize>,
 }
 
 impl NodeNames {
     /// Indexes the names, which are in the order of the positions.
     pub fn new(names: Vec<Str>) -> Self {
         let positions = names.iter().cloned().zip(0..).collect();
-        Self { names, positions, ranks: OnceLock::new() }
+        Self { names, positions, order: OnceLock::new() }
     }
 
     pub fn len(&self) -> usize {
@@ -33,16 +41,22 @@ impl NodeNames {
         self.positions.get(name).copied()
     }
 
-    /// Returns the index of each node in name order, by position.
-    pub fn ranks(&self) -> &[usize] {
-        self.ranks.get_or_init(|| {
-            let mut sorted: Vec<(&Str, usize)> = self.names.iter().zip(0..).collect();
-            sorted.sort_unstable();
-            let mut ranks = vec![0; sorted.len()];
-            for (rank, (_, position)) in sorted.into_iter().enumerate() {
-                ranks[position] = rank;
-            }
-            ranks
-        })
+    /// Returns the `n`th name, in sorted order, of the nodes at distinct `positions`.
+    pub fn nth_name(&self, positions: impl Iterator<Item = usize>, n: usize) -> Option<&Str> {
+        let order = self.order.get_or_init(|| {
+            let mut positions_by_rank: Vec<usize> = (0..self.names.len()).collect();
+            positions_by_rank.sort_by_key(|position| &self.names[*position]);
+            let mut ranks_by_position = vec![0; self.names.len()];
+            positions_by_rank
+                .iter()
+                .enumerate()
+                .for_each(|(rank, position)| ranks_by_position[*position] = rank);
+            NameOrder { positions_by_rank, ranks_by_position }
+        });
+        let mut ranks = NodeSet::empty(self.names.len());
+        positions
+            .filter_map(|position| order.ranks_by_position.get(position))
+            .for_each(|rank| ranks.insert(*rank));
+        self.name(*order.positions_by_rank.get(ranks.nth(n)?)?)
     }
 }

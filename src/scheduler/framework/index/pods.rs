@@ -172,9 +172,12 @@ impl PodIndex {
         // Most pods share their key, so grouping by its address saves reading it for each pod.
         let mut by_address: FxHashMap<*const PodClassKey, usize> = FxHashMap::default();
         let mut added: Vec<(&Arc<PodClassKey>, Vec<usize>)> = Vec::new();
+        let mut addresses = Vec::new();
         for (position, node) in nodes {
-            for pod in node.pods() {
-                let index = *by_address.entry(Arc::as_ptr(&pod.class)).or_insert_with(|| {
+            // A loop that only reads lets the processor fetch several pods at once.
+            addresses.extend(node.pods().iter().map(|pod| Arc::as_ptr(&pod.class)));
+            for (pod, address) in node.pods().iter().zip(addresses.drain(..)) {
+                let index = *by_address.entry(address).or_insert_with(|| {
                     added.push((&pod.class, Vec::new()));
                     added.len() - 1
                 });

@@ -6,7 +6,9 @@
 use std::borrow::Cow;
 use std::sync::Arc;
 
-use crate::framework::{CycleState, Evaluation, Handle, NodeInfo, PodDependence, PodInfo, Status};
+use crate::framework::{
+    CycleState, Evaluation, Handle, NodeInfo, PodDependence, PodInfo, PodSummary, Status,
+};
 
 /// The dry runs for one pod in one cycle.
 pub struct DryRun<'a> {
@@ -71,9 +73,9 @@ impl<'a> DryRun<'a> {
     }
 
     /// Returns whether any plugin reads more of `other` than its requests.
-    pub(super) fn reads(&self, other: &PodInfo) -> bool {
+    pub(super) fn reads(&self, summary: &PodSummary, other: &PodInfo) -> bool {
         self.on_pods.iter().any(|dependence| match dependence {
-            PodDependence::Matching(matches) => matches(other),
+            PodDependence::Matching(matches) => matches(summary, other),
             PodDependence::All => true,
             PodDependence::None | PodDependence::Totals => false,
         })
@@ -101,9 +103,10 @@ impl Simulation<'_> {
     ///
     /// # Errors
     /// Returns an error status if a PreFilter extension fails.
-    pub fn add_pod(&mut self, other: &Arc<PodInfo>) -> Result<(), Status> {
-        if !self.dry_run.reads(other) {
-            self.node.add_to_totals(other);
+    #[inline]
+    pub fn add_pod(&mut self, summary: &PodSummary, other: &Arc<PodInfo>) -> Result<(), Status> {
+        if !self.dry_run.reads(summary, other) {
+            self.node.add_to_totals(summary, other);
             return Ok(());
         }
         self.only_totals_changed = false;
@@ -117,9 +120,10 @@ impl Simulation<'_> {
     ///
     /// # Errors
     /// Returns an error status if the pod is not on the node or a PreFilter extension fails.
-    pub fn remove_pod(&mut self, other: &PodInfo) -> Result<(), Status> {
-        if !self.dry_run.reads(other) {
-            self.node.subtract_from_totals(other);
+    #[inline]
+    pub fn remove_pod(&mut self, summary: &PodSummary, other: &PodInfo) -> Result<(), Status> {
+        if !self.dry_run.reads(summary, other) {
+            self.node.subtract_from_totals(summary, other);
             return Ok(());
         }
         self.only_totals_changed = false;
@@ -136,31 +140,37 @@ impl Simulation<'_> {
 
     /// Runs Filter on the simulated node, first with its nominated pods and then without them.
     pub fn filter(&mut self) -> Status {
-        let status = self.filter_with_nominated_pods();
-        let status = if status.is_success() { self.run_plugins() } else { status };
+        let count = |status: &Status| self.dry_run.handle.framework.count_filter_evaluations(status, 1);
+        let failure = self.filter_with_nominated_pods().inspect(count).filter(|status| !status.is_success());
+        let status = failure.unwrap_or_else(|| {
+            let status = self.run_plugins();
+            count(&status);
+            status
+        });
         self.only_totals_changed |= status.is_success();
         status
     }
 
-    /// Runs Filter with the nominated pods of equal or higher priority added. Succeeds if there are none.
-    pub(super) fn filter_with_nominated_pods(&self) -> Status {
+    /// Runs Filter with the nominated pods of equal or higher priority added. Returns `None` if there are none.
+    /// The caller counts the evaluations.
+    pub(super) fn filter_with_nominated_pods(&self) -> Option<Status> {
         let pod = self.dry_run.pod;
         let mut nominated = self.nominated.iter().filter(|other| other.takes_precedence_over(pod)).peekable();
-        if nominated.peek().is_none() {
-            return Status::SUCCESS;
-        }
+        nominated.peek()?;
         let mut copy = self.clone();
-        nominated
-            .try_for_each(|other| copy.add_pod(other))
-            .map_or_else(|error| error, |()| copy.run_plugins())
+        let error = nominated.try_for_each(|other| copy.add_pod(&PodSummary::of(other), other)).err();
+        Some(error.unwrap_or_else(|| copy.run_plugins()))
     }
 
     fn run_plugins(&self) -> Status {
         let DryRun { handle, pod, on_totals, .. } = self.dry_run;
-        match self.only_totals_changed {
-            true => handle.framework.rerun_filter_plugins(on_totals, handle, &self.state, pod, &self.node),
-            false => handle.framework.run_filter_plugins(handle, &self.state, pod, &self.node),
+        let framework = handle.framework;
+        if self.only_totals_changed {
+            let filters = on_totals.iter().filter_map(|at| framework.plugins.filter.get(*at)?.as_filter());
+            return framework.first_failure(filters, handle, &self.state, pod, &self.node);
         }
+        let filters = framework.active_filters(&self.state).map(|(_, filter)| filter);
+        framework.first_failure(filters, handle, &self.state, pod, &self.node)
     }
 }
 

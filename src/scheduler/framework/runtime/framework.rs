@@ -15,14 +15,22 @@ use crate::framework::meter::{Measurement, Meter, Metering, Stamp};
 use crate::framework::pod_group::{Placement, PlacementScore, PodGroupAssignments, PodGroupInfo};
 use crate::framework::{
     Code, CycleState, Evaluation, FilterPlugin, Handle, MAX_NODE_SCORE, MIN_NODE_SCORE, NodeInfo, NodeList,
-    NodeToStatus, NominatingInfo, Plugin, PodInfo, PostFilterResult, PreFilterExtensions, PreFilterResult,
-    Rejections, ScorePlugin, Status, score_each,
+    NodeScores, NodeToStatus, NominatingInfo, Plugin, PodInfo, PostFilterResult, PreFilterExtensions,
+    PreFilterResult, ScorePlugin, Status, score_each,
 };
 use schedscope_api::objects::Pod;
 use schedscope_api::{Duration, Str};
 
 /// Maximum time that a pod may wait at Permit (`maxTimeout`).
 const PERMIT_TIMEOUT_MAX: Duration = Duration::from_secs(15 * 60);
+
+/// Returns whether PreFilter has skipped the Filter plugin at this position of the profile.
+fn is_filter_skipped(state: &CycleState, position: usize, plugin: &Arc<dyn Plugin>) -> bool {
+    match u32::try_from(position).ok().and_then(|position| 1_u64.checked_shl(position)) {
+        Some(bit) => state.skip_filter_bits & bit != 0,
+        None => state.skip_filter_plugins.contains(plugin.name()),
+    }
+}
 
 /// A scoring plugin with its weight.
 #[derive(Clone, Debug)]
@@ -173,8 +181,9 @@ impl Framework {
         let outcome = self.call_pre_filter_plugins(handle, state, pod);
         self.metering.point(&self.profile_name, "PreFilter", outcome.status.code(), since);
         self.record_evaluations("PreFilter", &outcome.verdicts);
+        let skips = |name| move |verdict: &PluginVerdict| verdict.plugin == name && verdict.status.is_skip();
         let filters = self.plugins.filter.iter().take(64).enumerate();
-        let skipped = filters.filter(|(_, plugin)| state.skip_filter_plugins.contains(plugin.name()));
+        let skipped = filters.filter(|(_, plugin)| outcome.verdicts.iter().any(skips(plugin.name())));
         state.skip_filter_bits = skipped.fold(0, |bits, (i, _)| bits | 1 << i);
         outcome
     }
@@ -252,13 +261,13 @@ impl Framework {
         &'a self,
         state: &'a CycleState,
     ) -> impl Iterator<Item = (usize, &'a dyn FilterPlugin)> {
-        self.plugins.filter.iter().enumerate().filter_map(|(i, plugin)| {
-            let is_skipped = match u32::try_from(i).ok().and_then(|i| 1_u64.checked_shl(i)) {
-                Some(bit) => state.skip_filter_bits & bit != 0,
-                None => state.skip_filter_plugins.contains(plugin.name()),
-            };
-            if is_skipped { None } else { Some((i, plugin.as_filter()?)) }
-        })
+        let active = self
+            .plugins
+            .filter
+            .iter()
+            .enumerate()
+            .filter(|(i, plugin)| !is_filter_skipped(state, *i, plugin));
+        active.filter_map(|(i, plugin)| Some((i, plugin.as_filter()?)))
     }
 
     /// Runs Filter for one node (`RunFilterPlugins`): the first plugin that fails decides.
@@ -269,61 +278,48 @@ impl Framework {
         pod: &PodInfo,
         node: &NodeInfo,
     ) -> Status {
-        self.first_failure(self.active_filters(state), handle, state, pod, node)
+        let filters = self.active_filters(state).map(|(_, filter)| filter);
+        let status = self.first_failure(filters, handle, state, pod, node);
+        self.count_filter_evaluations(&status, 1);
+        status
     }
 
-    /// Like [`Self::run_filter_plugins`] if only the plugins at `positions` can fail. The metrics count the others as
-    /// evaluated.
-    pub(super) fn rerun_filter_plugins(
+    /// Runs the Filter plugins on one node until one fails. The caller counts the evaluations.
+    #[inline]
+    pub(super) fn first_failure<'a>(
         &self,
-        positions: &[usize],
+        filters: impl Iterator<Item = &'a dyn FilterPlugin>,
         handle: &Handle<'_>,
         state: &CycleState,
         pod: &PodInfo,
         node: &NodeInfo,
     ) -> Status {
-        let filters = positions.iter().filter_map(|i| Some((*i, self.plugins.filter.get(*i)?.as_filter()?)));
-        self.first_failure(filters, handle, state, pod, node)
-    }
-
-    fn first_failure<'a>(
-        &self,
-        filters: impl Iterator<Item = (usize, &'a dyn FilterPlugin)>,
-        handle: &Handle<'_>,
-        state: &CycleState,
-        pod: &PodInfo,
-        node: &NodeInfo,
-    ) -> Status {
-        for (position, filter) in filters {
+        for filter in filters {
             let since = self.metering.stamp_if(state.is_sample);
             let status = filter.filter(handle, state, pod, node);
             if since.is_some() {
                 self.metering.plugin(filter.name(), "Filter", status.code(), since);
             }
             if !status.is_success() {
-                self.metering.filtered(position, 1);
                 return status.into_filter_failure(filter.name());
             }
         }
-        self.count_passed(1);
         Status::SUCCESS
     }
 
-    /// Counts nodes on which every Filter plugin was evaluated.
-    fn count_passed(&self, n_nodes: usize) {
-        self.metering.filtered(self.plugins.filter.len().saturating_sub(1), n_nodes);
-    }
-
-    /// Counts the Filter evaluations that a search of one node at a time would have made for these results.
-    pub(super) fn count_filter_evaluations(&self, n_passed: usize, rejections: &Rejections) {
+    /// Counts the evaluations with which [`Self::run_filter_plugins`] reaches this status on `n_nodes` nodes. The
+    /// metrics therefore do not depend on how many calls a batch or a dry run saves.
+    #[inline]
+    pub(super) fn count_filter_evaluations(&self, status: &Status, n_nodes: usize) {
         if !self.metering.is_enabled() {
             return;
         }
-        self.count_passed(n_passed);
-        for (status, n_nodes) in rejections.counts() {
-            if let Some(position) = self.plugins.filter.iter().position(|it| it.name() == status.plugin()) {
-                self.metering.filtered(position, n_nodes);
-            }
+        let last = match status.is_success() {
+            true => self.plugins.filter.len().checked_sub(1),
+            false => self.plugins.filter.iter().position(|plugin| plugin.name() == status.plugin()),
+        };
+        if let Some(last) = last {
+            self.metering.filtered(last, n_nodes);
         }
     }
 
@@ -336,9 +332,9 @@ impl Framework {
 
     /// Reports the number of evaluations of each Filter plugin in this cycle, if a meter is set.
     pub fn record_filter_evaluations(&self, state: &CycleState) {
-        let names = self.plugins.filter.iter().map(|plugin| plugin.name());
-        let is_skipped = |plugin: &str| state.skip_filter_plugins.contains(plugin);
-        self.metering.record_filter_evaluations(&self.profile_name, names, is_skipped);
+        let plugins = self.plugins.filter.iter().enumerate();
+        let names = plugins.map(|(i, plugin)| (!is_filter_skipped(state, i, plugin)).then(|| plugin.name()));
+        self.metering.record_filter_evaluations(&self.profile_name, names);
     }
 
     /// Lets the Filter plugins store in `state` the data needed to explain their results for the snapshot's
@@ -585,6 +581,7 @@ impl Framework {
         nodes: NodeList<'_>,
     ) -> Result<ScoreOutcome, Status> {
         let mut outcome = ScoreOutcome { plugins: Vec::new(), totals: vec![0; nodes.len()] };
+        let mut for_all = 0;
         let positions = nodes.positions().filter(|_| handle.snapshot.evaluation() == Evaluation::Batch);
         for (&WeightedPlugin { weight, .. }, score) in self.active_scores(state) {
             let name = score.name();
@@ -596,14 +593,19 @@ impl Framework {
             let calls =
                 scored.as_ref().map_or_else(|status| (status.code(), 1), |_| (Code::Success, nodes.len()));
             self.metering.plugin_calls(name, "Score", since, &[calls]);
-            let mut scores = scored.map_err(|status| {
+            let scored = scored.map_err(|status| {
                 let text = status.message();
                 Status::error(format!("running Score plugins: plugin {name:?} failed with: {text}"))
             })?;
+            let mut scores = match scored {
+                NodeScores::Equal(score) => vec![score; nodes.len().min(1)],
+                NodeScores::Each(scores) => scores,
+            };
             let raw = (!state.skip_evidence).then(|| scores.clone());
             if let Some(extensions) = score.score_extensions() {
                 let since = self.metering.stamp_if(state.is_sample);
-                let status = extensions.normalize_score(handle, state, pod, nodes, &mut scores);
+                let status =
+                    extensions.normalize_score(handle, state, pod, nodes.take(scores.len()), &mut scores);
                 self.metering.plugin(name, "ScoreExtensionNormalize", status.code(), since);
                 if !status.is_success() {
                     let text = status.message();
@@ -612,22 +614,28 @@ impl Framework {
                     )));
                 }
             }
-            for (total, score) in outcome.totals.iter_mut().zip(&scores) {
-                if !(MIN_NODE_SCORE..=MAX_NODE_SCORE).contains(score) {
-                    return Err(Status::error(format!(
-                        "applying score defaultWeights on Score plugins: plugin {name:?} returns an invalid score \
-                         {score}, it should in the range of [{MIN_NODE_SCORE}, {MAX_NODE_SCORE}] after normalizing"
-                    )));
-                }
-                *total += score * weight;
+            if let Some(score) =
+                scores.iter().find(|score| !(MIN_NODE_SCORE..=MAX_NODE_SCORE).contains(*score))
+            {
+                return Err(Status::error(format!(
+                    "applying score defaultWeights on Score plugins: plugin {name:?} returns an invalid score \
+                     {score}, it should in the range of [{MIN_NODE_SCORE}, {MAX_NODE_SCORE}] after normalizing"
+                )));
             }
-            outcome.plugins.extend(raw.map(|raw| PluginScores {
-                plugin: name,
-                weight,
-                raw,
-                normalized: scores,
-            }));
+            match (scores.as_slice(), weight) {
+                ([score], _) => for_all += score * weight,
+                (_, 1) => outcome.totals.iter_mut().zip(&scores).for_each(|(total, score)| *total += score),
+                _ => {
+                    outcome.totals.iter_mut().zip(&scores).for_each(|(total, score)| *total += score * weight)
+                }
+            }
+            if let Some(raw) = raw {
+                let [raw, normalized] =
+                    [raw, scores].map(|scores| scores.into_iter().cycle().take(nodes.len()).collect());
+                outcome.plugins.push(PluginScores { plugin: name, weight, raw, normalized });
+            }
         }
+        outcome.totals.iter_mut().for_each(|total| *total += for_all);
         Ok(outcome)
     }
 

@@ -9,7 +9,8 @@ use std::sync::Arc;
 
 use super::dry_run::DryRun;
 use crate::framework::{
-    Code, CycleState, Evaluation, FilterBatch, Handle, NodeInfo, NodeSet, PodInfo, Rejections, Status,
+    Code, CycleState, Evaluation, FilterBatch, Handle, NodeInfo, NodeSet, PodInfo, PodSummary, Rejections,
+    Status,
 };
 
 /// The result of a search. Nodes are positions in the snapshot.
@@ -72,25 +73,36 @@ impl<'a> NodeSearch<'a> {
     fn in_windows(self, ranges: [Range<usize>; 2]) -> SearchOutcome {
         let n_nodes = self.handle.snapshot.num_nodes();
         let nominations = Nominations::new(self);
-        let feasible = Vec::with_capacity(self.n_to_find.min(n_nodes));
+        let feasible = Vec::with_capacity(self.window_length(0, 0).min(n_nodes));
         let mut outcome = SearchOutcome { feasible, ..SearchOutcome::default() };
-        let (mut n_visited, mut is_complete) = (0, false);
+        let (mut n_visited, mut n_first_passes, mut end) = (0, 0, None);
         for mut range in ranges {
-            while !range.is_empty() && !is_complete {
+            while !range.is_empty() && end.is_none() {
                 let length = self.window_length(n_visited, outcome.feasible.len()).min(range.len());
                 let window = range.start..range.start + length;
                 (range.start, n_visited) = (window.end, n_visited + length);
                 let mut passed = NodeSet::range(n_nodes, window.clone());
-                if let Some(nominations) = &nominations {
-                    nominations.filter(&mut passed, &mut outcome.rejections);
-                }
+                let passed_first =
+                    nominations.as_ref().map(|it| it.filter(&mut passed, &mut outcome.rejections));
                 self.filter_batch(&mut passed, &mut outcome.rejections, |_, _| false);
-                is_complete = self.collect(&passed, window, &mut outcome);
+                end = self.collect(&passed, window, &mut outcome);
+                let is_visited = |position: &usize| end.is_none_or(|end| *position <= end);
+                n_first_passes += passed_first.map_or(0, |nodes| nodes.iter().filter(is_visited).count());
             }
         }
-        let n_passed = outcome.feasible.len() + usize::from(is_complete && outcome.error.is_none());
-        self.handle.framework.count_filter_evaluations(n_passed, &outcome.rejections);
+        let n_passed = outcome.feasible.len() + usize::from(end.is_some() && outcome.error.is_none());
+        self.count_evaluations(n_first_passes + n_passed, &outcome);
         outcome
+    }
+
+    /// Counts the evaluations that a search of one node at a time makes, given its number of successful passes.
+    fn count_evaluations(self, n_passes: usize, outcome: &SearchOutcome) {
+        let framework = self.handle.framework;
+        if framework.metering.is_enabled() {
+            framework.count_filter_evaluations(&Status::SUCCESS, n_passes);
+            let failures = outcome.rejections.counts().chain(outcome.error.iter().map(|(_, it)| (it, 1)));
+            failures.for_each(|(status, n_nodes)| framework.count_filter_evaluations(status, n_nodes));
+        }
     }
 
     /// Estimates how many more nodes the search visits, from the share of feasible nodes so far.
@@ -134,27 +146,28 @@ impl<'a> NodeSearch<'a> {
     }
 
     /// Adds the feasible nodes of a window to the outcome. If the search ends in the window, discards the results
-    /// from there on and returns `true`.
-    fn collect(self, passed: &NodeSet, window: Range<usize>, outcome: &mut SearchOutcome) -> bool {
+    /// from there on and returns the position at which it ends.
+    fn collect(self, passed: &NodeSet, window: Range<usize>, outcome: &mut SearchOutcome) -> Option<usize> {
         let SearchOutcome { feasible, rejections, error } = outcome;
         if rejections.has_errors() {
             let errors = rejections.iter().filter(|(_, status)| status.is_error());
             *error =
                 errors.min_by_key(|(position, _)| *position).map(|(position, it)| (position, it.clone()));
         }
+        let n_before = feasible.len();
+        passed.append_to(feasible);
         let mut end = error.as_ref().map(|(position, _)| *position);
-        let error_position = end.unwrap_or(usize::MAX);
-        for position in passed.iter().take_while(|position| *position < error_position) {
-            if feasible.len() == self.n_to_find {
-                (end, *error) = (Some(position), None);
-                break;
-            }
-            feasible.push(position);
+        if let Some(end) = end {
+            feasible.truncate(n_before + feasible[n_before..].partition_point(|position| *position < end));
+        }
+        if let Some(beyond_limit) = feasible.get(self.n_to_find) {
+            (end, *error) = (Some(*beyond_limit), None);
+            feasible.truncate(self.n_to_find);
         }
         if let Some(end) = end {
             rejections.remove_all(&NodeSet::range(self.handle.snapshot.num_nodes(), end..window.end));
         }
-        end.is_some()
+        end
     }
 }
 
@@ -180,28 +193,30 @@ impl<'a> Nominations<'a> {
         let mut by_pods = by_totals.clone();
         for (name, other) in nominated.filter(|(_, other)| other.takes_precedence_over(pod)) {
             let Some(position) = handle.snapshot.position(name) else { continue };
-            if dry_run.reads(other) { by_pods.insert(position) } else { by_totals.insert(position) }
+            if dry_run.reads(&PodSummary::of(other), other) {
+                by_pods.insert(position)
+            } else {
+                by_totals.insert(position)
+            }
         }
         by_totals.subtract(&by_pods);
         Some(Self { search, dry_run, by_totals, by_pods })
     }
 
-    /// Moves the nodes that fail this pass from `nodes` to `rejections`.
-    fn filter(&self, nodes: &mut NodeSet, rejections: &mut Rejections) {
+    /// Moves the nodes that fail this pass from `nodes` to `rejections`. Returns the nodes that pass it.
+    fn filter(&self, nodes: &mut NodeSet, rejections: &mut Rejections) -> NodeSet {
         let NodeSearch { handle, state, pod, .. } = self.search;
-        let failed = self.by_pods.select(|position| {
+        let passed_by_pods = self.by_pods.select(|position| {
             if !nodes.contains(position) {
                 return false;
             }
             let status =
                 self.dry_run.simulate(&handle.snapshot.list()[position]).filter_with_nominated_pods();
-            let is_failed = !status.is_success();
-            if is_failed {
-                rejections.add(position, status);
-            }
-            is_failed
+            let Some(status) = status.filter(|status| !status.is_success()) else { return true };
+            rejections.add(position, status);
+            false
         });
-        nodes.subtract(&failed);
+        nodes.subtract(&self.by_pods);
 
         let mut passed = self.by_totals.clone();
         passed.intersect(nodes);
@@ -212,7 +227,9 @@ impl<'a> Nominations<'a> {
             batch.filter_each(|node| filter.filter(handle, state, pod, &self.with_totals(node)));
             true
         });
+        passed.unite(&passed_by_pods);
         nodes.unite(&passed);
+        passed
     }
 
     /// Returns the node with the requests of its nominated pods added.
@@ -222,7 +239,7 @@ impl<'a> Nominations<'a> {
         let mut node = node.clone();
         nominated
             .filter(|other| other.takes_precedence_over(pod))
-            .for_each(|other| node.add_to_totals(other));
+            .for_each(|other| node.add_to_totals(&PodSummary::of(other), other));
         node
     }
 }

@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use crate::framework::preemption::{Reprieve, Victims};
 use crate::framework::runtime::DryRun;
-use crate::framework::{LabelBits, NodeInfo, PodInfo, Status};
+use crate::framework::{LabelBits, NodeInfo, PodInfo, PodSummary, Status};
 use schedscope_api::objects::Pod;
 use schedscope_api::{ObjectStore, Selector, Str, Time};
 
@@ -65,28 +65,33 @@ pub(super) fn start_time(pod: &PodInfo, now: Time) -> Time {
 /// The sort key that puts the most important pod first: highest priority, then earliest start.
 // DIVERGES: Among more than 12 preemptible pods, kube-scheduler's unstable sort can reorder those of equal priority and
 // start time; here they keep their order, so a different one of them can be evicted.
-fn rank(info: &PodInfo, now: Time) -> (Reverse<i32>, Time) {
-    (Reverse(info.priority), start_time(info, now))
+fn rank(pod: &PodSummary, now: Time) -> (Reverse<i32>, Time) {
+    (Reverse(pod.priority), pod.start_time.unwrap_or(now))
 }
 
-/// Returns the pods in reprieve order, each with whether its eviction would violate a budget: first those for which it
-/// would, then the others, each group sorted by rank.
-fn reprieve_order<'a>(
-    mut pods: Vec<(&'a Arc<PodInfo>, bool)>,
-    budgets: &[DisruptionBudget],
-    now: Time,
-) -> Vec<(&'a Arc<PodInfo>, bool)> {
-    pods.sort_by_key(|(pod, _)| rank(pod, now));
+/// A pod of lower priority than the preemptor.
+#[derive(Clone, Copy)]
+struct Preemptible<'a> {
+    summary: &'a PodSummary,
+    info: &'a Arc<PodInfo>,
+    /// Whether evicting the pod would violate a budget.
+    violates_budget: bool,
+}
+
+/// Sorts the pods into reprieve order: first those whose eviction would violate a budget, then the others, each group
+/// by rank.
+fn sort_for_reprieve(pods: &mut [Preemptible<'_>], budgets: &[DisruptionBudget], now: Time) {
+    pods.sort_by_key(|pod| rank(pod.summary, now));
+    if budgets.is_empty() {
+        return;
+    }
     for budget in budgets {
         // The allowed disruptions are spent on the most important pods that the budget covers.
-        let covered =
-            pods.iter_mut().filter(|(it, _)| it.label_bits.may_have(budget.needed) && budget.counts(&it.pod));
-        for (_, violates_budget) in covered.skip(usize::try_from(budget.allowed).unwrap_or(0)) {
-            *violates_budget = true;
-        }
+        let candidates = pods.iter_mut().filter(|pod| pod.summary.label_bits.may_have(budget.needed));
+        let covered = candidates.filter(|pod| budget.counts(&pod.info.pod));
+        covered.skip(usize::try_from(budget.allowed).unwrap_or(0)).for_each(|pod| pod.violates_budget = true);
     }
-    pods.sort_by_key(|(_, violates_budget)| !violates_budget);
-    pods
+    pods.sort_by_key(|pod| !pod.violates_budget);
 }
 
 /// Returns the status of a node that has no pod of lower priority.
@@ -106,24 +111,25 @@ pub fn select_victims_on_node(
 ) -> Result<Victims, Status> {
     let (priority, now) = (dry_run.pod().priority, dry_run.handle().now);
     let mut preemptible = Vec::with_capacity(node.pods().len());
-    preemptible
-        .extend(node.pods().iter().filter(|other| other.priority < priority).map(|other| (other, false)));
+    let lower = node.summarized_pods().filter(|(summary, _)| summary.priority < priority);
+    preemptible.extend(lower.map(|(summary, info)| Preemptible { summary, info, violates_budget: false }));
     if preemptible.is_empty() {
         return Err(no_victims());
     }
     let mut simulation = dry_run.simulate(node);
-    preemptible.iter().try_for_each(|(pod, _)| simulation.remove_pod(pod))?;
+    preemptible.iter().try_for_each(|pod| simulation.remove_pod(pod.summary, pod.info))?;
     // This also rules out a node where the preemptor has affinity to a preemptible pod, a documented limitation.
     let status = simulation.filter();
     if !status.is_success() {
         return Err(status);
     }
     let mut victims = Victims::default();
-    for (pod, violates_budget) in reprieve_order(preemptible, budgets, now) {
-        simulation.add_pod(pod)?;
+    sort_for_reprieve(&mut preemptible, budgets, now);
+    for Preemptible { summary, info: pod, violates_budget } in preemptible {
+        simulation.add_pod(summary, pod)?;
         let rejection = Some(simulation.filter()).filter(|status| !status.is_success());
         if rejection.is_some() {
-            simulation.remove_pod(pod)?;
+            simulation.remove_pod(summary, pod)?;
             victims.pods.push(Arc::clone(pod));
             victims.num_pdb_violations += i64::from(violates_budget);
         }
@@ -131,6 +137,6 @@ pub fn select_victims_on_node(
             victims.tried.push(Reprieve { pod: Arc::clone(pod), violates_budget, rejection });
         }
     }
-    victims.pods.sort_by_key(|pod| rank(pod, now));
+    victims.pods.sort_by_key(|pod| rank(&PodSummary::of(pod), now));
     Ok(victims)
 }

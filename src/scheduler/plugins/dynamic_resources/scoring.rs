@@ -5,7 +5,8 @@ use schedscope_api::NamespacedName;
 
 use super::state::{NodeAllocation, PodClaim, StateData, read};
 use crate::framework::{
-    CycleState, Handle, NodeInfo, NodeList, PodInfo, ScoreExtensions, ScorePlugin, Status, score_each,
+    CycleState, Handle, NodeInfo, NodeList, NodeScores, PodInfo, ScoreExtensions, ScorePlugin, Status,
+    score_each,
 };
 use crate::plugins::helper::normalize_score::DefaultNormalizer;
 
@@ -28,10 +29,10 @@ impl ScorePlugin for DynamicResources {
         state: &CycleState,
         pod: &PodInfo,
         positions: &[usize],
-    ) -> Result<Vec<i64>, Status> {
+    ) -> Result<NodeScores, Status> {
         // The plugin has no PreScore to skip the pods without claims.
         if read(state).is_ok_and(|data| data.nodes.is_empty()) {
-            return Ok(vec![0; positions.len()]);
+            return Ok(NodeScores::Equal(0));
         }
         score_each(self, handle, state, pod, NodeList::at(handle.snapshot.list(), positions))
     }

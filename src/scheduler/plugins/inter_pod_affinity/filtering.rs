@@ -225,12 +225,13 @@ impl FilterPlugin for InterPodAffinity {
         let needed: Vec<LabelBits> =
             own_terms.map(|term| LabelBits::needed_by_parsed(term.selector())).collect();
         let incoming = &pod.pod.metadata;
-        PodDependence::Matching(Box::new(move |other| {
-            let its_terms = other.affinity.as_ref().map_or(&[][..], |terms| &terms.required_anti_affinity);
-            needed.iter().any(|labels| other.label_bits.may_have(*labels))
-                || its_terms
-                    .iter()
-                    .any(|term| term.matches(&incoming.namespace, &incoming.labels, &terms.namespace_labels))
+        let rejects = |term: &AffinityTerm| {
+            term.matches(&incoming.namespace, &incoming.labels, &terms.namespace_labels)
+        };
+        PodDependence::Matching(Box::new(move |summary, other| {
+            needed.iter().any(|labels| summary.label_bits.may_have(*labels))
+                || summary.has_required_anti_affinity
+                    && other.affinity.iter().flat_map(|it| &it.required_anti_affinity).any(rejects)
         }))
     }
 }

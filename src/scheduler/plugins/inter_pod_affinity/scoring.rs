@@ -6,7 +6,7 @@ use super::counts::{CountsBuilder, TopologyCounts};
 use super::explain::{PodsInDomain, in_domains};
 use super::{InterPodAffinity, namespace_labels};
 use crate::framework::{
-    CycleState, Handle, MAX_NODE_SCORE, NodeInfo, NodeList, Plugin, PodAffinityTerms, PodInfo,
+    CycleState, Handle, MAX_NODE_SCORE, NodeInfo, NodeList, NodeScores, Plugin, PodAffinityTerms, PodInfo,
     PreScorePlugin, ScoreExtensions, ScorePlugin, Snapshot, Status, WeightedAffinityTerm,
 };
 use schedscope_api::objects::{Labels, Pod};
@@ -114,10 +114,11 @@ impl ScorePlugin for InterPodAffinity {
         state: &CycleState,
         _: &PodInfo,
         positions: &[usize],
-    ) -> Result<Vec<i64>, Status> {
+    ) -> Result<NodeScores, Status> {
         let state = state.read::<PreScoreState>().ok_or_else(not_found)?;
         let nodes = handle.snapshot.list();
-        Ok(positions.iter().map(|&position| state.weights.sum(&nodes[position], Some(position))).collect())
+        let sum = |&position: &usize| state.weights.sum(&nodes[position], Some(position));
+        Ok(NodeScores::Each(positions.iter().map(sum).collect()))
     }
 
     fn score_extensions(&self) -> Option<&dyn ScoreExtensions> {

@@ -11,8 +11,8 @@ use crate::config::FeatureGates;
 use crate::config::plugin_args::NodeResourcesBalancedAllocationArgs;
 use crate::framework::pod_resources::pod_requests;
 use crate::framework::{
-    CycleState, Handle, MAX_NODE_SCORE, NodeInfo, NodeList, Plugin, PluginStates, PodInfo, PreScorePlugin,
-    RequestOptions, Resource, ScorePlugin, SignFragment, SignPlugin, Status, score_each,
+    CycleState, Handle, MAX_NODE_SCORE, NodeInfo, NodeList, NodeScores, Plugin, PluginStates, PodInfo,
+    PreScorePlugin, RequestOptions, Resource, ScorePlugin, SignFragment, SignPlugin, Status, score_each,
 };
 use crate::plugins::helper::devices::DeviceState;
 use crate::plugins::helper::signers;
@@ -98,7 +98,7 @@ impl ScorePlugin for BalancedAllocation {
         state: &CycleState,
         pod: &PodInfo,
         positions: &[usize],
-    ) -> Result<Vec<i64>, Status> {
+    ) -> Result<NodeScores, Status> {
         let from_columns = state.read::<PreScoreState>().and_then(|state| {
             let score = |amounts: &[Amounts]| score_of(amounts.iter().copied());
             self.scorer.score_pairs(handle.snapshot.columns(), positions, &state.requests, score)

@@ -16,9 +16,10 @@ use crate::framework::index::Column;
 use crate::framework::pod_resources::pod_requests;
 use crate::framework::resource::{is_extended_resource_name, names as resource_names};
 use crate::framework::{
-    Code, CycleState, EnqueueExtensions, FilterBatch, FilterPlugin, Handle, NodeInfo, NodeList, NodeSet,
-    PlacementScorePlugin, Plugin, PluginStates, PodDependence, PodInfo, PreFilterPlugin, PreFilterResult,
-    PreScorePlugin, RequestOptions, Resource, ScorePlugin, SignFragment, SignPlugin, Status, score_each,
+    Code, CycleState, EnqueueExtensions, FilterBatch, FilterPlugin, Handle, NodeInfo, NodeList, NodeScores,
+    NodeSet, PlacementScorePlugin, Plugin, PluginStates, PodDependence, PodInfo, PreFilterPlugin,
+    PreFilterResult, PreScorePlugin, RequestOptions, Resource, ScorePlugin, SignFragment, SignPlugin, Status,
+    score_each,
 };
 use crate::plugins::helper::devices::DeviceState;
 use crate::plugins::helper::signers;
@@ -380,7 +381,7 @@ impl ScorePlugin for Fit {
         state: &CycleState,
         pod: &PodInfo,
         positions: &[usize],
-    ) -> Result<Vec<i64>, Status> {
+    ) -> Result<NodeScores, Status> {
         let from_columns = state.read::<PreScoreState>().and_then(|state| {
             let score = |amounts: &[Amounts]| self.strategy.score(amounts.iter().copied());
             self.scorer.score_pairs(handle.snapshot.columns(), positions, &state.requests, score)

@@ -10,7 +10,7 @@ use crate::config::plugin_args::ResourceSpec;
 use crate::framework::index::{Column, Columns};
 use crate::framework::pod_resources::{non_zero_defaults, pod_requests};
 use crate::framework::resource::{is_scalar_resource_name, names};
-use crate::framework::{Handle, NodeInfo, PodInfo, RequestOptions, Resource};
+use crate::framework::{Handle, NodeInfo, NodeScores, PodInfo, RequestOptions, Resource};
 use crate::plugins::helper::devices::{
     AllocatedState, DeviceSlices, DeviceState, ExtendedResources, IndexedSlice, PoolId, device_matches,
     is_dra_extended_resource_name, node_matches, selector_cache,
@@ -157,7 +157,7 @@ impl ResourceAllocationScorer {
         positions: &[usize],
         requests: &[i64],
         score: impl Fn(&[Amounts]) -> i64,
-    ) -> Option<Vec<i64>> {
+    ) -> Option<NodeScores> {
         let mut scored =
             self.resources.iter().zip(requests).filter(|(it, request)| !it.is_scalar || **request != 0);
         let (Some(first), Some(second), None) = (scored.next(), scored.next(), scored.next()) else {
@@ -170,22 +170,29 @@ impl ResourceAllocationScorer {
             allocatable,
             weight: resource.weight,
         };
-        // Nodes without allocatable resources have nothing to score. Neighbors are often equal, as in a new cluster.
-        let mut previous = ([0; 4], score(&[]));
-        let score_at = |position: &usize| {
-            let row = columns.get([a, b, c, d], *position);
-            if row.iter().zip(previous.0).any(|(new, old)| *new != old) {
-                let pair = [amounts(first, row[0], row[1]), amounts(second, row[2], row[3])];
-                previous = match (row[0], row[2]) {
-                    (0, 0) => (row, score(&[])),
-                    (_, 0) => (row, score(&pair[..1])),
-                    (0, _) => (row, score(&pair[1..])),
-                    _ => (row, score(&pair)),
-                };
+        let score_of = |row: [i64; 4]| {
+            let pair = [amounts(first, row[0], row[1]), amounts(second, row[2], row[3])];
+            match (row[0], row[2]) {
+                (0, 0) => score(&[]),
+                (_, 0) => score(&pair[..1]),
+                (0, _) => score(&pair[1..]),
+                _ => score(&pair),
             }
-            previous.1
         };
-        Some(positions.iter().map(score_at).collect())
+        // Nodes of one type with equal pods have equal rows, so recent rows are kept, in slots chosen by hash.
+        let mut recent = [([0; 4], score(&[])); 16];
+        let mut scores = vec![0; positions.len()];
+        for (slot, position) in scores.iter_mut().zip(positions) {
+            let row = columns.get([a, b, c, d], *position);
+            let hash =
+                (row[0] ^ row[1].wrapping_add(row[3])).cast_unsigned().wrapping_mul(0x9e37_79b9_7f4a_7c15);
+            let (known_row, known_score) = &mut recent[(hash >> 60) as usize];
+            if (0..4).fold(0, |difference, i| difference | (row[i] ^ known_row[i])) != 0 {
+                (*known_row, *known_score) = (row, score_of(row));
+            }
+            *slot = *known_score;
+        }
+        Some(NodeScores::Each(scores))
     }
 
     /// Returns the columns of the [`Self::node_amounts`] of a resource, if it has any.

@@ -30,7 +30,7 @@ impl Strategy {
     }
 
     /// Returns the score of a node with these resource amounts.
-    #[inline]
+    #[inline(always)]
     pub(super) fn score(&self, resources: impl Iterator<Item = Amounts>) -> i64 {
         let (mut sum, mut weights) = (0_i64, 0_i64);
         for amounts in resources {
@@ -48,7 +48,7 @@ impl Strategy {
         }
     }
 
-    #[inline]
+    #[inline(always)]
     fn resource_score(&self, requested: i64, capacity: i64) -> i64 {
         let percent = |amount: i64| quotient(amount.wrapping_mul(MAX_NODE_SCORE), capacity);
         match self {

@@ -11,8 +11,8 @@ use super::explain::SpreadScore;
 use super::{HOSTNAME, PodTopologySpread};
 use crate::framework::topology::{DebugCounts, Domain, DomainCounts, Domains};
 use crate::framework::{
-    CycleState, Handle, MAX_NODE_SCORE, NodeInfo, NodeList, NodeSet, Plugin, PodInfo, PreScorePlugin,
-    ScoreExtensions, ScorePlugin, Snapshot, Status,
+    CycleState, Handle, MAX_NODE_SCORE, NodeInfo, NodeList, NodeScores, NodeSet, Plugin, PodInfo,
+    PreScorePlugin, ScoreExtensions, ScorePlugin, Snapshot, Status,
 };
 use crate::plugins::helper::arithmetic::{quotient, rounded};
 use schedscope_api::Str;
@@ -249,7 +249,7 @@ impl ScorePlugin for PodTopologySpread {
         state: &CycleState,
         _: &PodInfo,
         positions: &[usize],
-    ) -> Result<Vec<i64>, Status> {
+    ) -> Result<NodeScores, Status> {
         let state = state.read::<PreScoreState>().ok_or_else(not_found)?;
         let mut sums = vec![0.0; positions.len()];
         for spread in &state.spreads {
@@ -261,7 +261,7 @@ impl ScorePlugin for PodTopologySpread {
         let score = |(sum, &position): (f64, &usize)| {
             if is_ignored(&state.ignored, &nodes[position]) { 0 } else { rounded(sum) }
         };
-        Ok(sums.into_iter().zip(positions).map(score).collect())
+        Ok(NodeScores::Each(sums.into_iter().zip(positions).map(score).collect()))
     }
 
     fn score_extensions(&self) -> Option<&dyn ScoreExtensions> {
