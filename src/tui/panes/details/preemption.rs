@@ -46,7 +46,7 @@ pub(super) fn preemption(page: &mut Page, evidence: &PreemptionEvidence, cx: &Cx
     if !evidence.rejected.is_empty() {
         page.heading(format!("rejected nodes {}", evidence.rejected.len()));
         for (node, why) in evidence.rejected.iter().take(N_REJECTED) {
-            page.item(node.to_string(), why.clone());
+            page.item(node.to_string(), why.to_string());
         }
         page.more(evidence.rejected.len(), N_REJECTED);
     }
