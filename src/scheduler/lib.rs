@@ -27,6 +27,9 @@ mod binding_cycle;
 mod binding_cycles;
 mod cycle;
 mod diagnostic_log;
+#[cfg(test)]
+#[path = "tests/differential/mod.rs"]
+mod differential;
 mod digest;
 pub mod effect;
 mod evaluate;
