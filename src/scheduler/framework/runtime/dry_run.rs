@@ -42,6 +42,8 @@ impl<'a> DryRun<'a> {
         });
         if has_other_state || handle.snapshot.evaluation() == Evaluation::PerNode {
             dry_run.on_pods = vec![PodDependence::All];
+            // Every plugin reruns after every change, so that the reference shares no shortcut.
+            dry_run.on_totals = framework.active_filters(state).map(|(position, _)| position).collect();
         }
         dry_run
     }
