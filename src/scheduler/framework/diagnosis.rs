@@ -5,8 +5,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, LazyLock};
 
-use indexmap::IndexMap;
-
 use schedscope_api::Str;
 
 use super::index::NodeNames;
@@ -19,9 +17,9 @@ use super::status::{Code, Status};
 #[derive(Clone, Debug, Default)]
 pub struct NodeToStatus {
     /// The statuses of the nodes of a snapshot, with their names.
-    by_position: Option<(Arc<NodeNames>, Rejections)>,
+    by_position: Option<Box<(Arc<NodeNames>, Rejections)>>,
     /// The statuses of the nodes that are not in that snapshot.
-    by_name: IndexMap<Str, Status>,
+    by_name: BTreeMap<Str, Status>,
     absent: Status,
 }
 
@@ -41,12 +39,13 @@ impl NodeToStatus {
     }
 
     fn position(&self, node_name: &str) -> Option<usize> {
-        self.by_position.as_ref()?.0.position(node_name)
+        self.by_position.as_deref()?.0.position(node_name)
     }
 
     /// Sets the status of a node.
     pub fn set(&mut self, node_name: Str, status: Status) {
-        let Some((position, (names, rejections))) = self.position(&node_name).zip(self.by_position.as_mut())
+        let Some((position, (names, rejections))) =
+            self.position(&node_name).zip(self.by_position.as_deref_mut())
         else {
             self.by_name.insert(node_name, status);
             return;
@@ -61,8 +60,9 @@ impl NodeToStatus {
         if rejections.is_empty() {
             return;
         }
-        let (_, known) =
-            self.by_position.get_or_insert_with(|| (Arc::clone(snapshot.names()), Rejections::default()));
+        let (_, known) = &mut **self
+            .by_position
+            .get_or_insert_with(|| Box::new((Arc::clone(snapshot.names()), Rejections::default())));
         self.by_name.retain(|name, status| {
             let position = snapshot.position(name);
             position.inspect(|position| known.add(*position, status.clone())).is_none()
@@ -72,7 +72,7 @@ impl NodeToStatus {
 
     /// Returns the status of a node.
     pub fn get(&self, node_name: &str) -> &Status {
-        let status = match self.position(node_name).zip(self.by_position.as_ref()) {
+        let status = match self.position(node_name).zip(self.by_position.as_deref()) {
             Some((position, (_, rejections))) => rejections.get(position),
             None => self.by_name.get(node_name),
         };
@@ -91,7 +91,7 @@ impl NodeToStatus {
 
     /// Returns the number of nodes with an entry.
     pub fn len(&self) -> usize {
-        self.by_position.as_ref().map_or(0, |(_, rejections)| rejections.len()) + self.by_name.len()
+        self.by_position.as_deref().map_or(0, |(_, rejections)| rejections.len()) + self.by_name.len()
     }
 
     /// Returns whether no node has an entry.
@@ -101,7 +101,7 @@ impl NodeToStatus {
 
     /// Iterates over the entries in unspecified order.
     pub fn iter(&self) -> impl Iterator<Item = (&Str, &Status)> {
-        let by_position = self.by_position.iter().flat_map(|(names, rejections)| {
+        let by_position = self.by_position.as_deref().into_iter().flat_map(|(names, rejections)| {
             rejections.iter().filter_map(|(position, status)| Some((names.name(position)?, status)))
         });
         by_position.chain(&self.by_name)
@@ -109,14 +109,16 @@ impl NodeToStatus {
 
     /// Iterates over the statuses with their number of nodes. Equal statuses can appear more than once.
     pub fn counts(&self) -> impl Iterator<Item = (&Status, usize)> {
-        let by_position = self.by_position.iter().flat_map(|(_, rejections)| rejections.counts());
+        let by_position =
+            self.by_position.as_deref().into_iter().flat_map(|(_, rejections)| rejections.counts());
         by_position.chain(self.by_name.values().map(|status| (status, 1)))
     }
 
     /// Returns the nodes of the snapshot whose status has this code (`NodesForStatusCode`).
     pub fn nodes_for_status_code(&self, snapshot: &Snapshot, code: Code) -> NodeSet {
         let mut all = NodeSet::all(snapshot.num_nodes());
-        let same_nodes = self.by_position.as_ref().filter(|(names, _)| Arc::ptr_eq(names, snapshot.names()));
+        let same_nodes =
+            self.by_position.as_deref().filter(|(names, _)| Arc::ptr_eq(names, snapshot.names()));
         match same_nodes {
             Some((names, rejections)) if self.absent.code() == code => {
                 all.subtract(&rejections.nodes_where(names.len(), |status| status.code() != code));

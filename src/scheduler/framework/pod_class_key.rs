@@ -4,7 +4,7 @@ use std::fmt;
 use std::hash::{BuildHasher, Hash, Hasher};
 use std::sync::{Arc, Mutex, PoisonError};
 
-use rustc_hash::{FxBuildHasher, FxHashMap};
+use rustc_hash::{FxBuildHasher, FxHashMap, FxHasher};
 
 use schedscope_api::Str;
 use schedscope_api::objects::{Labels, Pod, PodAffinity};
@@ -14,7 +14,6 @@ use super::label_bits::LabelBits;
 
 /// A pod's namespace, labels, affinity terms and whether it is terminating. No affinity term or spread constraint
 /// can distinguish two pods with equal keys.
-#[derive(Debug)]
 pub struct PodClassKey {
     hash: u64,
     /// One of the pods, which may have been deleted.
@@ -25,10 +24,11 @@ pub struct PodClassKey {
 
 impl PodClassKey {
     pub(super) fn new(pod: &Arc<Pod>) -> Self {
+        let affinity = PodAffinityTerms::of(pod).map(Arc::new);
         Self {
-            hash: hash_of(pod),
+            hash: FxBuildHasher.hash_one((metadata_hash(pod), affinity.as_deref().map(terms_hash))),
             sample: Arc::clone(pod),
-            affinity: PodAffinityTerms::of(pod).map(Arc::new),
+            affinity,
             label_bits: LabelBits::of(&pod.metadata.labels),
         }
     }
@@ -64,14 +64,34 @@ impl PodClassKey {
     }
 }
 
-fn hash_of(pod: &Pod) -> u64 {
+fn metadata_hash(pod: &Pod) -> u64 {
     let labels: &Labels = &pod.metadata.labels;
     FxBuildHasher.hash_one((&pod.metadata.namespace, labels, pod.is_terminating()))
+}
+
+fn terms_hash(terms: &PodAffinityTerms) -> u64 {
+    let mut hasher = FxHasher::default();
+    for term in terms.iter() {
+        (term.topology_key(), term.only_namespaces()).hash(&mut hasher);
+        term.selector().requirements().iter().for_each(|it| (it.key(), it.values()).hash(&mut hasher));
+    }
+    hasher.finish()
 }
 
 fn unparsed_terms(pod: &Pod) -> [Option<&PodAffinity>; 2] {
     let affinity = pod.spec.affinity.as_ref();
     [affinity.and_then(|it| it.pod_affinity.as_ref()), affinity.and_then(|it| it.pod_anti_affinity.as_ref())]
+}
+
+impl fmt::Debug for PodClassKey {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("PodClassKey")
+            .field("namespace", self.namespace())
+            .field("labels", self.labels())
+            .field("is_terminating", &self.is_terminating())
+            .field("affinity", &self.affinity)
+            .finish()
+    }
 }
 
 impl PartialEq for PodClassKey {
@@ -102,7 +122,7 @@ pub(crate) struct PodClassInterner {
 
 impl PodClassInterner {
     pub fn key_of(&self, pod: &Arc<Pod>) -> Arc<PodClassKey> {
-        let slot = hash_of(pod) % N_SLOTS as u64;
+        let slot = metadata_hash(pod) % N_SLOTS as u64;
         let mut slots = self.slots.lock().unwrap_or_else(PoisonError::into_inner);
         match slots.get(&slot) {
             Some(key) if key.has_metadata_of(pod) && unparsed_terms(&key.sample) == unparsed_terms(pod) => {

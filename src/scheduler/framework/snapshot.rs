@@ -144,8 +144,8 @@ impl Snapshot {
         if Arc::ptr_eq(&self.nodes[position], &node) {
             return true;
         }
-        let new = &*node;
-        let old = &std::mem::replace(&mut Arc::make_mut(&mut self.nodes)[position], Arc::clone(&node));
+        let old = &std::mem::replace(&mut Arc::make_mut(&mut self.nodes)[position], node);
+        let new = &Arc::clone(&self.nodes[position]);
         Arc::make_mut(&mut self.columns).replace_node(position, new);
         self.pods.replace_node(position, old, new);
         self.count_claims(old, new);

@@ -599,7 +599,12 @@ impl Framework {
             })?;
             let mut scores = match scored {
                 NodeScores::Equal(score) => vec![score; nodes.len().min(1)],
-                NodeScores::Each(scores) => scores,
+                NodeScores::Each(scores) if scores.len() == nodes.len() => scores,
+                NodeScores::Each(scores) => {
+                    let (n_scores, n_nodes) = (scores.len(), nodes.len());
+                    let text = format!("plugin {name:?} returned {n_scores} scores for {n_nodes} nodes");
+                    return Err(Status::error(format!("running Score plugins: {text}")));
+                }
             };
             let raw = (!state.skip_evidence).then(|| scores.clone());
             if let Some(extensions) = score.score_extensions() {
