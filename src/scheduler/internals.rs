@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use crate::framework::meter::{Meter, Metering};
 use crate::framework::runtime::WeightedPlugin;
-use crate::framework::{ClusterEvent, Framework, NodeInfo, Plugin};
+use crate::framework::{ClusterEvent, Framework, NodeInfo, Plugin, Snapshot};
 use schedscope_api::{NamespacedName, Object, Str, Time};
 
 use super::Scheduler;
@@ -121,12 +121,15 @@ impl Scheduler {
         for pod in objects.pods.values().filter(|pod| !pod.spec.node_name.is_empty() && !pod.is_terminal()) {
             *n_pods_by_node.entry(&pod.spec.node_name).or_default() += 1;
         }
-        let list = self.shared.snapshot.list();
+        // No cycle has used a snapshot that is only prepared, and a replay of the same inputs has none.
+        let empty = Snapshot::default();
+        let snapshot = if self.cache.is_snapshot_only_prepared() { &empty } else { &self.shared.snapshot };
+        let list = snapshot.list();
         Internals {
             cache: (cached.len(), cached.values().map(|node| node.pods().len()).sum()),
             snapshot: (list.len(), list.iter().map(|node| node.pods().len()).sum()),
             reported: (objects.nodes.len(), n_pods_by_node.values().sum()),
-            snapshot_diff: self.snapshot_diff(&cached),
+            snapshot_diff: Self::snapshot_diff(snapshot, &cached),
             watch_diff: self.watch_diff(&cached, &n_pods_by_node),
             assumed: self.assumed_pods().map(|pod| (pod.key(), pod.spec.node_name.clone())).collect(),
             nominated: self.nominations().map(|(node, pod)| (pod.key(), node.clone())).collect(),
@@ -144,9 +147,8 @@ impl Scheduler {
         }
     }
 
-    fn snapshot_diff(&self, cached: &BTreeMap<&Str, &NodeInfo>) -> Differences {
+    fn snapshot_diff(snapshot: &Snapshot, cached: &BTreeMap<&Str, &NodeInfo>) -> Differences {
         let mut differences = Differences::default();
-        let snapshot = &self.shared.snapshot;
         for (name, node) in cached {
             match snapshot.get(name) {
                 None => differences.add((*name).clone(), "only in the cache"),

@@ -219,7 +219,8 @@ impl InputLog {
     /// Logs a digest of the scheduler's state if a recording is being written.
     fn log_digest(&mut self, scheduler: &Scheduler) {
         self.inputs_since_digest = 0;
-        if self.is_writing() {
+        // A writer that has failed computes no digests, so the backlog would retain each clone of the scheduler.
+        if self.channel.as_ref().is_some_and(|channel| channel.shared.failure.get().is_none()) {
             let digest = LazyDigest::new(Box::new(scheduler.deferred_digest_parts()));
             self.append(Message::Digest(Arc::new(digest)));
         }

@@ -293,6 +293,11 @@ impl Cache {
         }
     }
 
+    /// Returns whether a snapshot has been prepared and still awaits its first update.
+    pub const fn is_snapshot_only_prepared(&self) -> bool {
+        self.has_prepared_stale_nodes.is_some()
+    }
+
     fn note_node_change(&mut self) {
         self.has_prepared_stale_nodes = self.has_prepared_stale_nodes.map(|_| true);
     }

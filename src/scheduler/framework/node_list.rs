@@ -20,7 +20,7 @@ impl<'a> NodeList<'a> {
         Self { nodes, positions: None }
     }
 
-    /// Creates the list of the nodes at distinct `positions` in [`Snapshot::list`](super::Snapshot::list).
+    /// Creates the list of the nodes at distinct `positions` in [`Snapshot::list`].
     pub const fn at(snapshot_list: &'a [Arc<NodeInfo>], positions: &'a [usize]) -> Self {
         Self { nodes: snapshot_list, positions: Some(positions) }
     }
