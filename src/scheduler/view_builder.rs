@@ -113,7 +113,7 @@ impl Scheduler {
         const NODE: usize = 600;
         /// Bytes for the diagnostic log.
         const LOG: usize = 400_000;
-        let n_nodes = self.cache.nodes().count();
+        let n_nodes = self.cache.node_count();
         LOG + self.objects().len() * ENTRY + self.n_pending() * QUEUED + n_nodes * NODE
     }
 

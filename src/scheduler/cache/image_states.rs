@@ -30,6 +30,20 @@ impl ImageStates {
         self.version
     }
 
+    /// Returns whether removing `old` and adding `new` would leave every count and size as it is.
+    pub(super) fn is_unchanged_by(&self, old: &Node, new: &Node) -> bool {
+        // An image that no other node has is forgotten, and then takes the size that this node reports.
+        let keeps_size = |name: &Str, size: i64| {
+            self.by_name.get(name).is_some_and(|it| it.num_nodes > 1 || it.size == size)
+        };
+        old.status.images == new.status.images
+            && new
+                .status
+                .images
+                .iter()
+                .all(|image| image.names.iter().all(|name| keeps_size(name, image.size_bytes)))
+    }
+
     /// Counts the images of a node. An image keeps the size reported by the first node that had it.
     pub(super) fn add_node(&mut self, node: &Node) {
         let mut counted: BTreeSet<&Str> = BTreeSet::new();

@@ -31,12 +31,14 @@ impl NodeTree {
         self.zone_by_node.len()
     }
 
-    /// Appends a node to its zone, or moves it there if its zone changed.
-    pub(super) fn add_or_update(&mut self, node: &Node) {
+    /// Returns whether the node is in the tree, in its current zone.
+    pub(super) fn has(&self, node: &Node) -> bool {
+        self.zone_by_node.get(node.name()).is_some_and(|zone| *zone == zone_key(node))
+    }
+
+    /// Appends a node to its zone, and removes it from its previous one.
+    pub(super) fn append(&mut self, node: &Node) {
         let zone = zone_key(node);
-        if self.zone_by_node.get(node.name()) == Some(&zone) {
-            return;
-        }
         self.remove(node.name());
         match self.zones.iter_mut().find(|(key, _)| *key == zone) {
             Some((_, names)) => names.push(node.name().clone()),

@@ -2,12 +2,12 @@
 //!
 //! Mirrors `pkg/scheduler/backend/cache/cache.go`.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::sync::{Arc, OnceLock};
 
 use crate::framework::{Evaluation, NodeInfo, PodInfo, Snapshot};
 use schedscope_api::objects::{Node, Pod};
-use schedscope_api::{Digest, Digestible, NamespacedName, SharedHashMap, Str, Uid};
+use schedscope_api::{Digest, Digestible, NamespacedName, SharedHashMap, SharedMap, Str, Uid};
 
 use super::image_states::ImageStates;
 use super::node_tree::NodeTree;
@@ -44,7 +44,7 @@ struct Entry {
     info: Arc<NodeInfo>,
     /// The cache generation of the entry's last change.
     generation: u64,
-    /// The version of the image counts in `info`, or `None` if the node was updated since they were set.
+    /// The version of the image counts in `info`, or `None` if the node's images have changed since.
     image_version: Option<u64>,
     /// The digest of `info`, computed lazily and reset on every change.
     digest: OnceLock<u64>,
@@ -70,15 +70,18 @@ impl Entry {
 /// The scheduler cache. Clones are cheap and copy on write.
 #[derive(Clone, Debug, Default)]
 pub struct Cache {
-    nodes: Arc<BTreeMap<Str, Entry>>,
+    nodes: SharedHashMap<Str, Entry>,
+    /// The keys of `nodes`, sorted.
+    names: Arc<BTreeSet<Str>>,
     /// Node names by the generation of their last change, for incremental snapshot updates.
-    by_generation: Arc<BTreeMap<u64, Str>>,
+    by_generation: SharedMap<u64, Str>,
     generation: u64,
     tree: Arc<NodeTree>,
     images: Arc<ImageStates>,
     pods: SharedHashMap<Uid, Arc<PodInfo>>,
     assumed: BTreeSet<Uid>,
-    /// Set between [`Cache::prepare_snapshot`] and the first update, to whether any node has changed meanwhile.
+    /// Set between [`Cache::prepare_snapshot`] and the first update, to whether the order of the nodes or
+    /// their images have changed meanwhile.
     has_prepared_stale_nodes: Option<bool>,
 }
 
@@ -86,16 +89,21 @@ impl Cache {
     /// Adds or updates a node (`AddNode`, `UpdateNode`) and returns its `NodeInfo`, which includes pods that were
     /// added before the node.
     pub fn put_node(&mut self, node: Arc<Node>) -> Arc<NodeInfo> {
-        self.note_node_change();
         let name = node.name().clone();
-        let images = Arc::make_mut(&mut self.images);
-        if let Some(old) = self.nodes.get(&name).and_then(|entry| entry.info.node()) {
-            images.remove_node(old);
+        let old = self.nodes.get(&name).and_then(|entry| entry.info.node()).cloned();
+        let changes_images = !old.as_ref().is_some_and(|old| self.images.is_unchanged_by(old, &node));
+        if changes_images {
+            self.note_node_change();
+            let images = Arc::make_mut(&mut self.images);
+            old.iter().for_each(|old| images.remove_node(old));
+            images.add_node(&node);
         }
-        images.add_node(&node);
-        Arc::make_mut(&mut self.tree).add_or_update(&node);
+        if !self.tree.has(&node) {
+            self.note_node_change();
+            Arc::make_mut(&mut self.tree).append(&node);
+        }
         let entry = self.change_node(&name, |info| info.set_node(node));
-        entry.image_version = None;
+        entry.image_version = entry.image_version.filter(|_| !changes_images);
         Arc::clone(&entry.info)
     }
 
@@ -243,7 +251,11 @@ impl Cache {
     /// Iterates over all entries, sorted by node name. An entry without a node object is a name that only
     /// pods refer to. Image counts are those of the last snapshot.
     pub fn nodes(&self) -> impl Iterator<Item = &Arc<NodeInfo>> {
-        self.nodes.values().map(|entry| &entry.info)
+        self.entries().map(|(_, entry)| &entry.info)
+    }
+
+    fn entries(&self) -> impl Iterator<Item = (&Str, &Entry)> {
+        self.names.iter().filter_map(|name| Some((name, self.nodes.get(name)?)))
     }
 
     /// Returns whether the cache has a node with this name, or a pod that refers to it.
@@ -260,15 +272,15 @@ impl Cache {
         if self.generation < first_new {
             return;
         }
-        let nodes = Arc::make_mut(&mut self.nodes);
+        let nodes = &mut self.nodes;
         let image_version = self.images.version();
         let mut has_new_node = is_stale;
         for (_, name) in self.by_generation.range(first_new..) {
             let Some(entry) = nodes.get_mut(name) else { continue };
-            let Some(node) = entry.info.node().map(Arc::clone) else { continue };
+            let Some(node) = entry.info.node() else { continue };
             if entry.image_version != Some(image_version) {
                 entry.image_version = Some(image_version);
-                let states = self.images.for_node(&node);
+                let states = self.images.for_node(node);
                 if *entry.info.image_states() != states {
                     Arc::make_mut(&mut entry.info).set_image_states(states);
                 }
@@ -321,15 +333,17 @@ impl Cache {
     /// Applies `change` to an entry, creating it if necessary, and advances its generation.
     fn change_node(&mut self, name: &Str, change: impl FnOnce(&mut NodeInfo)) -> &mut Entry {
         self.generation += 1;
-        let by_generation = Arc::make_mut(&mut self.by_generation);
-        let entry = Arc::make_mut(&mut self.nodes).entry(name.clone()).or_insert_with(|| Entry {
-            info: Arc::new(NodeInfo::new(name.clone())),
-            generation: 0,
-            image_version: None,
-            digest: OnceLock::new(),
+        let entry = self.nodes.entry(name.clone()).or_insert_with(|| {
+            Arc::make_mut(&mut self.names).insert(name.clone());
+            Entry {
+                info: Arc::new(NodeInfo::new(name.clone())),
+                generation: 0,
+                image_version: None,
+                digest: OnceLock::new(),
+            }
         });
-        by_generation.remove(&entry.generation);
-        by_generation.insert(self.generation, name.clone());
+        self.by_generation.remove(&entry.generation);
+        self.by_generation.insert(self.generation, name.clone());
         entry.generation = self.generation;
         entry.digest = OnceLock::new();
         change(Arc::make_mut(&mut entry.info));
@@ -340,8 +354,9 @@ impl Cache {
     fn drop_if_unused(&mut self, name: &Str) {
         let Some(entry) = self.nodes.get(name) else { return };
         if entry.info.node().is_none() && entry.info.pods().is_empty() {
-            Arc::make_mut(&mut self.by_generation).remove(&entry.generation);
-            Arc::make_mut(&mut self.nodes).remove(name);
+            self.by_generation.remove(&entry.generation);
+            self.nodes.remove(name);
+            Arc::make_mut(&mut self.names).remove(name);
         }
     }
 }
@@ -353,7 +368,7 @@ fn pod_uid(pod: &Pod) -> Result<&Uid, CacheError> {
 impl Digestible for Cache {
     fn digest(&self, digest: &mut Digest) {
         digest.len(self.nodes.len());
-        for (name, entry) in self.nodes.iter() {
+        for (name, entry) in self.entries() {
             digest.str(name).u64(entry.digest());
         }
         digest.len(self.assumed.len());

@@ -56,8 +56,12 @@ impl<'a> FilterBatch<'a> {
     /// Like [`Self::filter_groups`], for groups of nodes that are members of exactly the same `sets`.
     pub fn filter_by_membership(&mut self, sets: &[NodeSet], filter: impl Fn(&NodeInfo) -> Status) {
         let mut rest: Vec<Block> = self.remaining.blocks().collect();
+        if sets.is_empty() {
+            return self.filter_blocks(&rest, &filter);
+        }
+        let mut group = Vec::new();
         while let Some(first) = rest.first().and_then(|block| block.positions().next()) {
-            let mut group = rest.clone();
+            group.clone_from(&rest);
             for set in sets {
                 let inverse = if set.contains(first) { 0 } else { u64::MAX };
                 group.iter_mut().for_each(|block| block.mask &= set.restrict(*block).mask ^ inverse);

@@ -13,9 +13,11 @@ use crate::framework::{
 };
 use crate::plugins::helper::hints::{Event, after_own_update, hinted, queue_if};
 use schedscope_api::objects::{Node, Pod, TaintEffect, Toleration};
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
 
 const REASON: &str = "node(s) had untolerated taint(s)";
+static UNTOLERATED: LazyLock<Status> =
+    LazyLock::new(|| Status::unresolvable(REASON).with_plugin(names::TAINT_TOLERATION));
 
 /// The TaintToleration plugin.
 #[derive(Clone, Copy, Debug, Default)]
@@ -48,7 +50,7 @@ impl FilterPlugin for TaintToleration {
         let taints = node.node().map_or(&[][..], |node| &node.spec.taints);
         let tolerations = &pod.pod.spec.tolerations;
         match taints::first_untolerated(taints, tolerations, self.comparison_operators) {
-            Some(_) => Status::unresolvable(REASON),
+            Some(_) => UNTOLERATED.clone(),
             None => Status::SUCCESS,
         }
     }
@@ -151,7 +153,8 @@ mod tests {
             filter(&TaintToleration::default(), pod, &[&tainted(taints)], &[]).unwrap_or_default().remove(0)
         };
         let dedicated = "{key: dedicated, value: user1, effect: NoSchedule}";
-        let untolerated = Status::unresolvable("node(s) had untolerated taint(s)");
+        let untolerated =
+            Status::unresolvable("node(s) had untolerated taint(s)").with_plugin("TaintToleration");
         assert_eq!(filter("{}", dedicated), untolerated);
         let tolerant = "{spec: {tolerations: [{key: dedicated, value: user1, effect: NoSchedule}]}}";
         assert_eq!(filter(tolerant, dedicated), Status::SUCCESS);

@@ -112,6 +112,13 @@ impl Columns {
         std::array::from_fn(|i| page.values[columns[i] as usize][position % BLOCK_LEN])
     }
 
+    /// Returns `false` if the bounds alone show that [`Self::below`] finds no node.
+    pub fn may_be_below(&self, column: Column, amount: i64, nodes: &NodeSet) -> bool {
+        nodes
+            .blocks()
+            .any(|block| self.pages.get(block.index).is_some_and(|it| it.bounds[column as usize].0 < amount))
+    }
+
     /// Returns those of the nodes whose value is less than `amount`.
     pub fn below(&self, column: Column, amount: i64, nodes: &NodeSet) -> NodeSet {
         nodes.select_blocks(|block| self.pages.get(block.index).map_or(0, |page| page.below(column, amount)))

@@ -206,16 +206,13 @@ impl FilterPlugin for InterPodAffinity {
     ) {
         let filter = |node: &NodeInfo| self.filter(handle, state, pod, node);
         let Some(counted) = state.read::<PreFilterState>() else { return batch.filter_each(filter) };
-        let (nodes, remaining) = (handle.snapshot.list(), batch.remaining());
-        let mut checks = Vec::new();
-        if !counted.terms.affinity.is_empty() {
-            checks.push(remaining.select(|at| counted.is_affinity_satisfied(&nodes[at], Some(at))));
-        }
-        for counts in [&counted.anti_affinity, &counted.existing_anti_affinity] {
-            if !counts.is_empty() {
-                checks.push(remaining.select(|at| counts.is_any_positive(&nodes[at], Some(at))));
-            }
-        }
+        // The status depends on whether the node has each affinity key, and on which of its domains have pods.
+        let with_keys = counted.affinity.keys().map(|(domains, _)| domains.labeled().clone());
+        let all_counts = [&counted.affinity, &counted.anti_affinity, &counted.existing_anti_affinity];
+        let with_pods = all_counts.into_iter().flat_map(TopologyCounts::keys).map(|(domains, counts)| {
+            domains.groups().select_among(batch.remaining(), |domain| counts.get(domain) > 0)
+        });
+        let checks: Vec<_> = with_keys.chain(with_pods).collect();
         batch.filter_by_membership(&checks, filter);
     }
 

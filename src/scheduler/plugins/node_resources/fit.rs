@@ -244,14 +244,18 @@ fn shortfall(requests: &Resource, node: &NodeInfo) -> usize {
 /// is free, and whether too little of it is allocatable.
 fn shortages(handle: &Handle<'_>, requests: &Resource, nodes: &NodeSet) -> Vec<NodeSet> {
     let columns = handle.snapshot.columns();
-    let mut sets = vec![columns.below(Column::FreePods, 1, nodes)];
+    let short_of = |column, amount| {
+        columns.may_be_below(column, amount, nodes).then(|| columns.below(column, amount, nodes))
+    };
+    let mut sets = Vec::from_iter(short_of(Column::FreePods, 1));
     for (requested, free, allocatable) in [
         (requests.milli_cpu, Column::FreeCpu, Column::AllocatableCpu),
         (requests.memory, Column::FreeMemory, Column::AllocatableMemory),
         (requests.ephemeral_storage, Column::FreeStorage, Column::AllocatableStorage),
     ] {
-        if requested > 0 {
-            let short = columns.below(free, requested, nodes);
+        if requested > 0
+            && let Some(short) = short_of(free, requested)
+        {
             sets.extend([columns.below(allocatable, requested, &short), short]);
         }
     }
