@@ -279,7 +279,7 @@ fn replica(pod: &Pod, name: Str, may_preempt: bool) -> Pod {
     let mut copy = recreated_pod(pod, name);
     copy.metadata.annotations = Labels::default();
     if !may_preempt {
-        copy.spec.preemption_policy = Some("Never".to_owned());
+        copy.spec.preemption_policy = Some("Never".to_owned()).into();
     }
     copy
 }

@@ -11,7 +11,7 @@ pub type Str = Arc<str>;
 pub type Uid = Arc<str>;
 
 /// The namespace and name of an object. The namespace is empty for cluster-scoped objects.
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct NamespacedName {
     /// `metadata.namespace`.
     pub namespace: Str,

@@ -75,7 +75,7 @@ pub fn have_same_template(a: &Workload, b: &Workload, ignored_label: &str) -> bo
             json!({"metadata": {"annotations": metadata.annotations}, "spec": {"volumes": spec.volumes}});
         let mut rest = if is_reduced { retain_allowed_template(rest) } else { rest };
         remove_defaults(&mut rest);
-        (labels, PodSpec { volumes: Vec::new(), ..spec.clone() }, rest)
+        (labels, PodSpec { volumes: crate::Shared::new(), ..spec.clone() }, rest)
     };
     comparable(a.template()) == comparable(b.template())
 }

@@ -612,6 +612,14 @@ impl ControllerObject {
         }
     }
 
+    /// Returns the object's metadata.
+    pub fn metadata(&self) -> &ObjectMeta {
+        match self {
+            Self::Workload(workload) => &workload.metadata,
+            Self::NodeGroup(group) => &group.metadata,
+        }
+    }
+
     /// Returns the object's metadata mutably.
     pub fn metadata_mut(&mut self) -> &mut ObjectMeta {
         match self {

@@ -212,7 +212,7 @@ pub(super) fn assemble_live(
         start: setup::START,
         controllers: args.input.controllers.settings()?,
         is_grouping: true,
-        prepare: Box::new(|_, _, _| {}),
+        prepare: None,
     };
     drop(dump);
     let record = RecordArgs::default();

@@ -112,7 +112,7 @@ pub(super) fn build(
         start: START,
         controllers,
         is_grouping: true,
-        prepare: Box::new(|_, _, _| {}),
+        prepare: None,
     };
     let mut setup = setup::assemble(configuration, inputs, &args, record, mode, program)?;
     setup.sandbox = setup.sandbox.with_scenario(plan.into());

@@ -56,12 +56,12 @@ pub(super) fn run(args: &SandboxArgs, program: &Program) -> anyhow::Result<u8> {
         program,
         now,
         is_grouping,
-        |configuration, api, sources| {
+        Some(Box::new(|configuration, api, sources| {
             prepare(configuration, api, has_scheduler, now);
             for error in unstructured::serve_manifests(api, manifest::unstructured(sources), now) {
                 print_notice(&format!("not served: {error}"));
             }
-        },
+        })),
     )?;
     if let Some(options) = &options {
         tui::check(options.is_plain).map_err(|error| console::with_hint(&error))?;

@@ -13,7 +13,7 @@ use crate::api::workloads::ControllerObject;
 use crate::api::{Duration, Kind, Str, Time};
 use crate::cli::args::{InputArgs, RecordArgs};
 use crate::cli::controllers::{take_input, workload_notes};
-use crate::cli::input::{FileReport, LoadedInput};
+use crate::cli::input::{FileReport, LoadedInput, ReleasedSources};
 use crate::cli::output::{print_notice, print_summary};
 use crate::cli::profiles::{ClusterSchedulers, ConfigSelection, ResolvedConfig};
 use crate::cli::program::Program;
@@ -116,7 +116,7 @@ pub(super) fn build(
     let has_own_cycles = mode == RunMode::Console
         && args.is_static_sample()
         && sample::feature_gates(&args.gates.list) != args.gates.list;
-    build_prepared(args, record, mode, program, START, !has_own_cycles, |_, _, _| {})
+    build_prepared(args, record, mode, program, START, !has_own_cycles, None)
 }
 
 /// Like `build`, but starts at `start` and first calls `prepare` on the configuration and the cluster.
@@ -127,7 +127,7 @@ pub(super) fn build_prepared(
     program: &Program,
     start: Time,
     is_grouping: bool,
-    prepare: impl FnOnce(&mut SchedulerConfig, &mut SandboxApi, &[Source]),
+    prepare: Option<Box<Prepare<'_>>>,
 ) -> anyhow::Result<Setup> {
     let mut with_gates = args.clone();
     if args.is_static_sample() {
@@ -141,21 +141,19 @@ pub(super) fn build_prepared(
         (sample, Str::from(args.controllers.name()))
     } else {
         let options = LoadOptions { is_strict: args.strict, seed: args.seed };
-        (LoadedInput::read(&args.filenames, options)?, source_name(&args.filenames))
+        let mut input = LoadedInput::read(&args.filenames, options)?;
+        if prepare.is_none() {
+            input.released = ReleasedSources::release(&mut input.sources, &args.filenames);
+        }
+        (input, source_name(&args.filenames))
     };
-    let inputs = SandboxInputs {
-        input,
-        name,
-        start,
-        controllers: args.controllers.settings()?,
-        is_grouping,
-        prepare: Box::new(prepare),
-    };
+    let inputs =
+        SandboxInputs { input, name, start, controllers: args.controllers.settings()?, is_grouping, prepare };
     assemble(configuration, inputs, args, record, mode, program)
 }
 
 /// A callback that modifies the configuration and the cluster before the sandbox is built.
-type Prepare<'a> = dyn FnOnce(&mut SchedulerConfig, &mut SandboxApi, &[Source]) + 'a;
+pub(super) type Prepare<'a> = dyn FnOnce(&mut SchedulerConfig, &mut SandboxApi, &[Source]) + 'a;
 
 /// The inputs for building a sandbox.
 pub(super) struct SandboxInputs<'a> {
@@ -170,7 +168,7 @@ pub(super) struct SandboxInputs<'a> {
     /// Whether the pods of a group share one scheduling cycle, as in kube-scheduler.
     pub is_grouping: bool,
     /// The callback that modifies the configuration and the cluster first.
-    pub prepare: Box<Prepare<'a>>,
+    pub prepare: Option<Box<Prepare<'a>>>,
 }
 
 /// Builds a sandbox from manifests and a configuration.
@@ -183,7 +181,7 @@ pub(super) fn assemble(
     program: &Program,
 ) -> anyhow::Result<Setup> {
     let SandboxInputs { input, name, start, controllers: settings, is_grouping, prepare } = inputs;
-    let LoadedInput { mut loaded, sources, files } = input;
+    let LoadedInput { mut loaded, sources, released, files } = input;
     if loaded.report.documents == 0 {
         // Most likely the command that should have produced the input failed.
         let error = format!("no objects found in {name}. {DUMP_ADVICE}");
@@ -203,7 +201,10 @@ pub(super) fn assemble(
         .is_some_and(|settings| settings.is_enabled(ControllerKind::Autoscaler))
         && loaded.controller_objects.iter().any(|object| matches!(object, ControllerObject::NodeGroup(_)));
     let (cluster_input, input_notes) = take_input(&mut loaded, settings.is_some())?;
-    let mut api = SandboxApi::from_loaded(&mut loaded, &sources, start)?;
+    let mut api = match released {
+        Some(released) => SandboxApi::from_loaded_with(&mut loaded, || released.read(), start)?,
+        None => SandboxApi::from_loaded(&mut loaded, &sources, start)?,
+    };
     let (inventory, mut report) = (loaded.inventory, loaded.report);
     // As with --live, the dump of a user who may not list nodes still has the cluster's verdict on each pod.
     let has_verdicts =
@@ -226,7 +227,9 @@ pub(super) fn assemble(
         notes.extend(summarize_unused_kinds(&mut report));
     }
     api.quota.limit = limit;
-    prepare(&mut configuration, &mut api, &sources);
+    if let Some(prepare) = prepare {
+        prepare(&mut configuration, &mut api, &sources);
+    }
     // The text is larger than the scheduler's state, and only errors in the manifests refer to it.
     drop((sources, loaded.origins));
     notes.extend(report.notes());

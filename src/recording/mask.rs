@@ -120,7 +120,7 @@ fn has_runtime_fields(object: &Object) -> bool {
 
 fn mask_runtime_fields(object: &mut Object) {
     match object {
-        Object::Pod(pod) => Arc::make_mut(pod).spec.restart_policy = None,
+        Object::Pod(pod) => Arc::make_mut(pod).spec.restart_policy = None.into(),
         Object::PodDisruptionBudget(budget) => {
             let budget = Arc::make_mut(budget);
             budget.spec.unhealthy_pod_eviction_policy = None;

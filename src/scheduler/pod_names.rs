@@ -87,6 +87,10 @@ impl Page {
     }
 
     fn insert(&mut self, at: usize, (namespace, name): (&str, &str), is_assigned: bool) {
+        if self.entries.len() == self.entries.capacity() {
+            // Most pages stay half full, so doubling would waste as much memory as the entries take.
+            self.entries.reserve_exact(NAMES_MAX / 16);
+        }
         let start = self.text.len();
         self.text.extend([namespace, "/", name]);
         let full = &self.text[start..];
@@ -105,7 +109,8 @@ impl Page {
 
     fn halves(&self) -> [Arc<Self>; 2] {
         <[_; 2]>::from(self.entries.split_at(self.entries.len() / 2)).map(|entries| {
-            let mut half = Self::default();
+            let text = String::with_capacity(entries.iter().map(|entry| entry.len).sum());
+            let mut half = Self { text, entries: Vec::with_capacity(entries.len()) };
             for (at, entry) in entries.iter().enumerate() {
                 half.insert(at, self.name(entry).parts(), entry.is_assigned);
             }

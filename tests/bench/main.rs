@@ -23,7 +23,7 @@ fn scheduling_cycle(criterion: &mut Criterion) {
     group.sample_size(10);
     for workload in Workload::ALL {
         let sources = CaseSources { manifests: workload.manifests(), ..CaseSources::default() };
-        let case = Case::new(&sources).unwrap();
+        let case = Case::new(sources).unwrap();
         group.throughput(Throughput::Elements(case.pending().len() as u64));
         group.bench_function(BenchmarkId::from_parameter(workload.name()), |bencher| {
             bencher.iter_custom(|n| {

@@ -194,7 +194,7 @@ fn compare(seed: u64) -> bool {
         manifests: vec![Source { name: "cluster.json".to_owned(), text }],
         ..CaseSources::default()
     };
-    let case = Case::new(&sources).unwrap();
+    let case = Case::new(sources).unwrap();
     let decision = case.decide(&NamespacedName::new("default", "preemptor")).unwrap();
     let fits_somewhere = (0..reference.nodes.len()).any(|node| reference.fits(node, &[]));
     let context = format!("seed {seed}: {reference:?}");

@@ -85,7 +85,7 @@ pub fn case(name: &str, files: &Files, tally: &mut Tally) {
         extenders: source(files, "extenders.yaml"),
         feature_gates: files.get("gates").cloned().unwrap_or_default(),
     };
-    let case = match Case::new(&sources) {
+    let case = match Case::new(sources) {
         Ok(case) => case,
         Err(error) => {
             tally.left_out.insert(name.to_owned(), error.to_string());

@@ -33,7 +33,7 @@ fn source(files: &Files, name: &str) -> Option<Source> {
 
 pub fn case(files: &Files) -> Case {
     let manifests = ["cluster.yaml", "cluster.json", "pending.yaml", "pending.json"];
-    Case::new(&CaseSources {
+    Case::new(CaseSources {
         manifests: manifests.into_iter().filter_map(|manifest| source(files, manifest)).collect(),
         config: source(files, "config.yaml"),
         extenders: None,

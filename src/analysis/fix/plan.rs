@@ -324,7 +324,7 @@ impl Planner<'_> {
                 // Admission rejects a pod that has what it added earlier, and by then the old pod is deleted.
                 unmerge_label_keys(&mut spec);
                 if spec.priority_class_name != pod.spec.priority_class_name {
-                    (spec.priority, spec.preemption_policy) = (None, None);
+                    (spec.priority, spec.preemption_policy) = (None, None.into());
                 }
             }
             Ok(strategic(PatchTarget::Pod, pod.key(), json!({"spec": between(&pod.spec, &spec)?}), mode))

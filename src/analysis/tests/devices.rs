@@ -58,7 +58,7 @@ fn claim_is_allocated_and_reserved_before_the_pod_is_bound() {
     assert_eq!(devices_of(&sandbox, "c"), ["a/g0", "a/g1"]);
     assert_eq!(users_of(&sandbox, "c"), ["p"]);
     let claim = claim_of(&sandbox, "c");
-    assert_eq!(claim.metadata.finalizers, ["resource.kubernetes.io/delete-protection".into()]);
+    assert_eq!(*claim.metadata.finalizers, ["resource.kubernetes.io/delete-protection".into()]);
     let selector = claim.status.allocation.and_then(|allocation| allocation.node_selector).unwrap();
     assert_eq!(selector.node_selector_terms[0].match_fields[0].values, ["a"]);
 }

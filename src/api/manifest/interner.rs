@@ -12,9 +12,9 @@ use serde::de::{DeserializeOwned, Error as _, Visitor, value};
 use serde::{Deserialize, Deserializer, forward_to_deserialize_any};
 
 use super::decode::{DecodeError, Decoder};
-use super::tree::{Node, Value, entries, get, get_all, items, text};
+use super::tree::{Node, Value, entries, get, get_all, get_path, items, text};
 use crate::objects::{
-    Affinity, Container, ContainerStatus, Labels, OwnerReference, Pod, PodStatus, Toleration,
+    Affinity, Container, ContainerStatus, Labels, OwnerReference, Pod, PodStatus, ResourceList, Toleration,
     TopologySpreadConstraint, Volume,
 };
 use crate::workloads::PodTemplate;
@@ -34,6 +34,8 @@ static STATUS_FIELDS: LazyLock<&[&str]> = LazyLock::new(field_names::<ContainerS
 pub(super) struct Interner {
     strings: Strings,
     image_names: FxHashSet<Shared<Vec<Str>>>,
+    node_resources: Memo<Shared<ResourceList>>,
+    preemption_policies: Memo<Shared<Option<String>>>,
     labels: Memo<Labels>,
     annotations: Memo<Labels>,
     owners: Memo<Shared<Vec<OwnerReference>>>,
@@ -65,7 +67,17 @@ impl Interner {
             let node = Arc::make_mut(node);
             node.metadata.labels = self.strings.labels(&node.metadata.labels);
             node.metadata.name = self.strings.get(&node.metadata.name);
-            for image in &mut node.status.images {
+            let status = &mut node.status;
+            for (field, list) in
+                [("capacity", &mut status.capacity), ("allocatable", &mut status.allocatable)]
+            {
+                if let Some(at) = get_path(nodes, root, &["status", field])
+                    && let Some(shared) = self.node_resources.decode(nodes, Some(at), &[])
+                {
+                    *list = shared;
+                }
+            }
+            for image in &mut status.images {
                 image.names = intern(&mut self.image_names, &image.names);
             }
         }
@@ -87,7 +99,7 @@ impl Interner {
         let [metadata, spec, status] = get_all(nodes, root, ["metadata", "spec", "status"]);
         let [labels, annotations, owners] =
             get_all(nodes, metadata?, ["labels", "annotations", "ownerReferences"]);
-        let [selector, affinity, tolerations, constraints, containers, init, volumes] = get_all(
+        let [selector, affinity, tolerations, constraints, containers, init, volumes, policy] = get_all(
             nodes,
             spec?,
             [
@@ -98,6 +110,7 @@ impl Interner {
                 "containers",
                 "initContainers",
                 "volumes",
+                "preemptionPolicy",
             ],
         );
         let shared = [
@@ -111,6 +124,7 @@ impl Interner {
             containers,
             init,
             volumes,
+            policy,
             status,
         ];
         let mut pod = Pod::deserialize(Decoder::new(nodes, root).skipping(&shared)).ok()?;
@@ -128,8 +142,9 @@ impl Interner {
         spec.topology_spread_constraints = self.constraints.decode(nodes, constraints, &[])?;
         spec.containers = self.containers.decode(nodes, containers, &CONTAINER_FIELDS)?;
         spec.init_containers = self.containers.decode(nodes, init, &CONTAINER_FIELDS)?;
+        spec.preemption_policy = self.preemption_policies.decode(nodes, policy, &[])?;
         if let Some(volumes) = volumes {
-            spec.volumes = self.volumes(nodes, volumes)?;
+            spec.volumes = self.volumes(nodes, volumes)?.into();
         }
         pod.status = self.status(nodes, status)?;
         Some(pod)

@@ -84,7 +84,7 @@ impl Document {
     /// Records that the items from index `first` on are a complete list of one type.
     pub(super) fn add_list(&mut self, item_type: TypeMeta, first: usize, scope: Option<Str>) {
         let objects = self.items.iter().skip(first).filter_map(Item::object);
-        let namespaces = objects.map(|object| object.key.namespace.clone()).collect();
+        let namespaces = objects.map(|object| object.key().namespace).collect();
         self.items.push(Item::List(Box::new(TypedList { item_type, scope, namespaces })));
     }
 
@@ -204,15 +204,15 @@ pub(super) struct TypedList {
 /// The name of a built-in kind, or `GROUP/KIND` for a custom workload, whose kind may have a built-in name.
 pub(super) type KindName = Cow<'static, str>;
 
-/// An object in the form of the scheduler, of the simulated controllers, or both.
+/// An object in the form of the scheduler, of the simulated controllers, or both. The loader holds one for
+/// every object while the text is in memory, so it repeats nothing from the metadata.
 pub(super) struct DecodedObject {
     pub kind: KindName,
-    /// The namespace and name. If the name is generated, this holds its prefix.
-    pub key: NamespacedName,
     pub has_generated_name: bool,
     pub object: Option<Object>,
     pub controller_object: Option<ControllerObject>,
-    pub revision: Revision,
+    /// The newest time in the object's conditions.
+    pub observed: Option<Time>,
     /// The container that holds up a Pending pod.
     pub unready_container: Option<Box<UnreadyContainer>>,
     pub offset: usize,
@@ -221,6 +221,20 @@ pub(super) struct DecodedObject {
 }
 
 impl DecodedObject {
+    fn metadata(&self) -> Option<&ObjectMeta> {
+        let of_controller_object = || self.controller_object.as_ref().map(ControllerObject::metadata);
+        self.object.as_ref().map(Object::metadata).or_else(of_controller_object)
+    }
+
+    /// Returns the namespace and name. If the name is generated, this holds its prefix.
+    pub(super) fn key(&self) -> NamespacedName {
+        self.metadata().map(ObjectMeta::key).unwrap_or_default()
+    }
+
+    pub(super) fn revision(&self) -> Revision {
+        self.metadata().map(|metadata| Revision::new(metadata, self.observed)).unwrap_or_default()
+    }
+
     pub(super) fn has_same_content(&self, other: &Self) -> bool {
         self.object == other.object && self.controller_object == other.controller_object
     }
@@ -240,7 +254,7 @@ impl DecodedObject {
     /// Returns whether the object has fields that only a cluster sets. A handwritten pod may name its node, but
     /// then has no phase.
     pub(super) fn is_from_cluster(&self) -> bool {
-        self.revision.is_stored
+        self.revision().is_stored
             || matches!(&self.object, Some(Object::Pod(pod)) if (pod.is_assigned() && !pod.status.phase.is_empty())
                 || !pod.metadata.owner_references.is_empty()
                 || !pod.status.conditions.is_empty())
@@ -248,7 +262,7 @@ impl DecodedObject {
 }
 
 /// The fields that order the copies of an object.
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, Default)]
 pub(super) struct Revision {
     /// Whether the object has a UID, a resourceVersion or a creation time.
     pub is_stored: bool,
@@ -260,7 +274,7 @@ pub(super) struct Revision {
 }
 
 impl Revision {
-    pub(super) fn new(metadata: &ObjectMeta, observed: Option<Time>) -> Self {
+    fn new(metadata: &ObjectMeta, observed: Option<Time>) -> Self {
         let ObjectMeta { uid, resource_version, creation_timestamp: created, .. } = metadata;
         let is_stored = !uid.is_empty() || !resource_version.is_empty() || created.is_some();
         Self { is_stored, version: resource_version.parse().ok(), created: *created, observed }

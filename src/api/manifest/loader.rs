@@ -3,6 +3,7 @@
 use std::cell::RefCell;
 use std::collections::BTreeSet;
 use std::hash::BuildHasher as _;
+use std::sync::Arc;
 
 use hashbrown::HashTable;
 use rustc_hash::FxBuildHasher;
@@ -105,7 +106,8 @@ impl FileOutcome {
 struct Context<'s> {
     source: &'s Source,
     file: &'s FileOptions,
-    origin: Origin,
+    /// The origin of the document, which its objects share.
+    origin: Arc<Origin>,
 }
 
 impl Context<'_> {
@@ -135,7 +137,7 @@ impl Context<'_> {
 /// The objects of all sources, in source order.
 #[derive(Default)]
 struct Objects {
-    list: Vec<(Box<DecodedObject>, Origin)>,
+    list: Vec<(Box<DecodedObject>, Arc<Origin>)>,
     /// The index in `list` of each object that has a name of its own, with the hash of its kind and key.
     positions: HashTable<(u64, usize)>,
 }
@@ -144,14 +146,14 @@ impl Objects {
     fn position(&self, kind: &str, key: &NamespacedName) -> Option<usize> {
         let hash = FxBuildHasher.hash_one((kind, key));
         let is_match = |(other, index): &(u64, usize)| {
-            *other == hash && self.list.get(*index).is_some_and(|(it, _)| it.kind == kind && it.key == *key)
+            *other == hash && self.list.get(*index).is_some_and(|(it, _)| it.kind == kind && it.key() == *key)
         };
         self.positions.find(hash, is_match).map(|(_, index)| *index)
     }
 
-    fn push(&mut self, object: Box<DecodedObject>, origin: Origin) {
+    fn push(&mut self, object: Box<DecodedObject>, origin: Arc<Origin>) {
         if !object.has_generated_name {
-            let hash = FxBuildHasher.hash_one((&*object.kind, &object.key));
+            let hash = FxBuildHasher.hash_one((&*object.kind, &object.key()));
             self.positions.insert_unique(hash, (hash, self.list.len()), |(hash, _)| *hash);
         }
         self.list.push((object, origin));
@@ -230,10 +232,10 @@ impl Loader {
             return outcome;
         }
         let origin = Origin { file: source.name.as_str().into(), is_lenient, document: 0, offset: 0 };
-        let mut context = Context { source, file, origin };
         for document in documents {
             self.loaded.report.documents += 1;
-            context.origin.document = document.number;
+            let origin = Arc::new(Origin { document: document.number, ..origin.clone() });
+            let context = Context { source, file, origin };
             for item in document.items {
                 self.add_item(item, &context);
             }
@@ -345,28 +347,28 @@ impl Loader {
         if object.object.is_some() {
             self.coverage.add_kind(&object.kind);
         }
-        self.observe(object.revision.newest_time());
+        let (key, revision) = (object.key(), object.revision());
+        self.observe(revision.newest_time());
         self.loaded.inventory.is_snapshot |= object.is_from_cluster();
         let (file, report) = (&context.source.name, &mut self.loaded.report);
-        let label = || format!("{} {}", object.kind, object.key);
+        let label = || format!("{} {key}", object.kind);
         if object.namespace_dropped {
             report.warn(file, || WarningKind::NamespaceIgnored { object: label() });
         }
-        let origin = Origin { offset: object.offset, ..context.origin.clone() };
-        let position =
-            self.objects.position(&object.kind, &object.key).filter(|_| !object.has_generated_name);
+        let origin = Arc::clone(&context.origin);
+        let position = self.objects.position(&object.kind, &key).filter(|_| !object.has_generated_name);
         let Some((earlier, earlier_origin)) = position.and_then(|index| self.objects.list.get_mut(index))
         else {
             self.objects.push(object, origin);
             return;
         };
-        let is_stale = !self.is_verbatim && earlier.revision.is_newer_than(&object.revision);
+        let is_stale = !self.is_verbatim && earlier.revision().is_newer_than(&revision);
         // A dump often has several copies of an object, but a user who names a file expects it to take effect.
         let is_expected = !self.is_verbatim
             && earlier.is_from_cluster()
             && object.is_from_cluster()
             && (context.file.is_discovered
-                || object.revision.is_newer_than(&earlier.revision)
+                || revision.is_newer_than(&earlier.revision())
                 || object.has_same_content(earlier));
         if is_expected {
             report.duplicates += 1;
@@ -397,20 +399,24 @@ impl Loader {
         loaded.inventory.skipped_objects.retain(|SkippedObject { kind, key, .. }| {
             key.as_ref().is_none_or(|key| objects.position(kind, key).is_none())
         });
+        drop(objects.positions);
         let objects = objects.list;
+        loaded.objects.reserve_exact(objects.len());
+        loaded.origins.reserve_exact(objects.len());
         if objects.iter().any(|(object, _)| object.has_generated_name) {
             let named = objects.iter().filter(|(object, _)| !object.has_generated_name);
-            loaded.named = named.map(|(object, _)| (object.kind.clone(), object.key.clone())).collect();
+            loaded.named = named.map(|(object, _)| (object.kind.clone(), object.key())).collect();
         }
         let mut namespaces = BTreeSet::new();
         for (decoded, origin) in objects {
-            loaded.inventory.pending_pods.extend(decoded.pending_pod().map(|pod| (decoded.key.clone(), pod)));
-            let DecodedObject { kind, key, has_generated_name, object, controller_object, .. } = *decoded;
-            if has_generated_name {
+            loaded.inventory.pending_pods.extend(decoded.pending_pod().map(|pod| (decoded.key(), pod)));
+            let prefix = decoded.has_generated_name.then(|| decoded.key());
+            let DecodedObject { kind, object, controller_object, offset, .. } = *decoded;
+            if let Some(prefix) = prefix {
                 let object = object.is_some().then_some(loaded.objects.len());
                 let controller_object =
                     controller_object.is_some().then_some(loaded.controller_objects.len());
-                loaded.generated.push(GeneratedName { kind, prefix: key, object, controller_object });
+                loaded.generated.push(GeneratedName { kind, prefix, object, controller_object });
             }
             loaded.controller_objects.extend(controller_object);
             let Some(object) = object else { continue };
@@ -423,7 +429,7 @@ impl Loader {
             }
             *loaded.report.objects.entry(object.kind()).or_default() += 1;
             loaded.objects.push(object);
-            loaded.origins.push(origin);
+            loaded.origins.push(Origin { offset, ..Origin::clone(&origin) });
         }
         loaded.inventory.kinds = coverage.finish(&namespaces);
         loaded.dumps.iter().for_each(|dump| dump.apply_to(&mut loaded.inventory));

@@ -4,7 +4,7 @@ use serde::Deserialize as _;
 
 use super::decode::{DecodeError, Decoder, describe};
 use super::error::Segment;
-use super::item::{DecodedObject, Document, DocumentProblem, Item, ReadOptions, Revision, Rules, TypeMeta};
+use super::item::{DecodedObject, Document, DocumentProblem, Item, ReadOptions, Rules, TypeMeta};
 use super::tree::{
     Keep, Node, Problem, ProblemKind, Value, append_json, copy_unique, entries, get, get_path, is_null,
     items, text, text_at,
@@ -321,7 +321,7 @@ impl<'t> ObjectReader<'t, '_> {
         if scheduler_kind.is_none() {
             into.items.push(Item::Unused(TypeMeta::new(version, kind).into()));
         }
-        let mut object = match scheduler_kind.map(|kind| self.decode_object(root, kind)).transpose() {
+        let object = match scheduler_kind.map(|kind| self.decode_object(root, kind)).transpose() {
             Ok(object) => object,
             Err(error) => {
                 into.items.push(Item::Invalid(self.decode_problem(root, kind, error)));
@@ -344,17 +344,12 @@ impl<'t> ObjectReader<'t, '_> {
         {
             controller_object = Some(ControllerObject::Workload(workload));
         }
-        let metadata = match (&mut object, &mut controller_object) {
-            (Some(object), _) => Some(object.metadata()),
-            (None, Some(object)) => Some(&*object.metadata_mut()),
-            (None, None) => None,
-        };
-        let observed = facts::newest_condition_time(self.nodes, root);
-        let identity = metadata.map(|metadata| (metadata.key(), Revision::new(metadata, observed)));
         if !self.is_verbatim() && !facts::is_stored(self.nodes, root) {
             self.check_fields(root, version, kind, into);
         }
-        let Some((key, revision)) = identity else { return };
+        if object.is_none() && controller_object.is_none() {
+            return;
+        }
         if scheduler_kind == Some(Kind::Node)
             && let Some(version) = self.text(root, &["status", "nodeInfo", "kubeletVersion"])
         {
@@ -366,11 +361,10 @@ impl<'t> ObjectReader<'t, '_> {
         into.items.push(Item::Object(Box::new(DecodedObject {
             unready_container: unready_container.map(Box::new),
             kind: name.into(),
-            key,
             has_generated_name: self.name_prefix(root).is_some(),
             object,
             controller_object,
-            revision,
+            observed: facts::newest_condition_time(self.nodes, root),
             offset: self.offset(root),
             namespace_dropped: is_cluster_scoped && self.text(root, &["metadata", "namespace"]).is_some(),
         })));
@@ -405,11 +399,10 @@ impl<'t> ObjectReader<'t, '_> {
         match self.classify(root, version, kind) {
             Classified::Workload(workload) => into.items.push(Item::Object(Box::new(DecodedObject {
                 kind: format!("{}/{kind}", api_group(version)).into(),
-                key: workload.key(),
                 has_generated_name: self.name_prefix(root).is_some(),
                 object: None,
                 unready_container: None,
-                revision: Revision::new(&workload.metadata, None),
+                observed: None,
                 controller_object: Some(ControllerObject::Workload(workload)),
                 offset: self.offset(root),
                 namespace_dropped: false,

@@ -33,7 +33,7 @@ api_types! {
         #[serde(skip_serializing_if = "Vec::is_empty")]
         pub owner_references: Shared<Vec<OwnerReference>>,
         #[serde(skip_serializing_if = "Vec::is_empty")]
-        pub finalizers: Vec<Str>,
+        pub finalizers: Shared<Vec<Str>>,
     }
 }
 

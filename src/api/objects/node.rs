@@ -42,9 +42,9 @@ api_types! {
     /// `status` of a node.
     pub struct NodeStatus {
         #[serde(skip_serializing_if = "ResourceList::is_empty")]
-        pub capacity: ResourceList,
+        pub capacity: Shared<ResourceList>,
         #[serde(skip_serializing_if = "ResourceList::is_empty")]
-        pub allocatable: ResourceList,
+        pub allocatable: Shared<ResourceList>,
         #[serde(skip_serializing_if = "Vec::is_empty")]
         pub conditions: Vec<NodeCondition>,
         #[serde(skip_serializing_if = "Vec::is_empty")]

@@ -103,7 +103,7 @@ pub struct PodSpec {
     #[serde(default, deserialize_with = "nullable", skip_serializing_if = "String::is_empty")]
     pub priority_class_name: String,
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub preemption_policy: Option<String>,
+    pub preemption_policy: Shared<Option<String>>,
     #[serde(default, deserialize_with = "nullable", skip_serializing_if = "BTreeMap::is_empty")]
     pub node_selector: Labels,
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -118,7 +118,7 @@ pub struct PodSpec {
     pub init_containers: Shared<Vec<Container>>,
     /// The name of the pod's RuntimeClass. Only admission reads this field.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub runtime_class_name: Option<Str>,
+    pub runtime_class_name: Shared<Option<Str>>,
     /// How long the pod may run. Only the `Terminating` and `NotTerminating` scopes of quotas read this field.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub active_deadline_seconds: Option<i64>,
@@ -139,16 +139,16 @@ pub struct PodSpec {
     pub termination_grace_period_seconds: Option<i64>,
     /// `None` for `Always`, the policy of almost all pods. Only the kubelet reads this field.
     #[serde(default, deserialize_with = "not_always", skip_serializing_if = "Option::is_none")]
-    pub restart_policy: Option<String>,
+    pub restart_policy: Shared<Option<String>>,
     /// The resource claims that the pod's containers may use (KEP-4381).
     #[serde(default, deserialize_with = "nullable", skip_serializing_if = "Vec::is_empty")]
     pub resource_claims: Shared<Vec<PodResourceClaim>>,
     /// The group that the pod is scheduled with (KEP-4671).
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub scheduling_group: Option<PodSchedulingGroup>,
+    pub scheduling_group: Shared<Option<PodSchedulingGroup>>,
     /// Volumes in unstructured form. The volume plugins read them, and ImageLocality reads image volumes.
     #[serde(default, deserialize_with = "nullable", skip_serializing_if = "Vec::is_empty")]
-    pub volumes: Vec<Volume>,
+    pub volumes: Shared<Vec<Volume>>,
 }
 
 impl PodSpec {
@@ -182,9 +182,9 @@ impl PodSpec {
     }
 }
 
-fn not_always<'de, D: serde::Deserializer<'de>>(deserializer: D) -> Result<Option<String>, D::Error> {
+fn not_always<'de, D: serde::Deserializer<'de>>(deserializer: D) -> Result<Shared<Option<String>>, D::Error> {
     let policy = Option::<String>::deserialize(deserializer)?;
-    Ok(policy.filter(|policy| !policy.is_empty() && policy != "Always"))
+    Ok(policy.filter(|policy| !policy.is_empty() && policy != "Always").into())
 }
 
 api_types! {

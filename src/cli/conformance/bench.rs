@@ -533,7 +533,7 @@ mod tests {
                     {allocatable: {cpu: 4, pods: 9}}}\n- {apiVersion: v1, kind: Pod, metadata: {name: p, namespace: \
                     default}, spec: {containers: [{name: c, image: i}]}}\n";
         let manifests = vec![Source { name: "test".to_owned(), text: text.to_owned() }];
-        let case = Case::new(&CaseSources { manifests, ..CaseSources::default() }).unwrap();
+        let case = Case::new(CaseSources { manifests, ..CaseSources::default() }).unwrap();
         let report = measure_metering(case).unwrap();
         assert_eq!(report.pods, 1);
         assert!(report.plain_seconds > 0.0 && report.metered_seconds > 0.0);
@@ -548,7 +548,7 @@ mod tests {
                  {{containers: [{{name: c, image: i, resources: {{requests: {{{requests}}}}}}}]}}}}"
             );
             let manifests = vec![Source { name: "test".to_owned(), text }];
-            let case = Case::new(&CaseSources { manifests, ..CaseSources::default() }).unwrap();
+            let case = Case::new(CaseSources { manifests, ..CaseSources::default() }).unwrap();
             measure_cycles(case, evaluation).unwrap().placement_digest
         };
         let cases = [("a", "cpu: 1"), ("b", "cpu: 1"), ("a", "cpu: 5"), ("a", "memory: 5")];
@@ -584,7 +584,7 @@ mod tests {
             text = format!("{text}\n---\n{}", claim_and_pod(class));
         }
         let manifests = vec![Source { name: "test".to_owned(), text }];
-        let case = Case::new(&CaseSources { manifests, ..CaseSources::default() }).unwrap();
+        let case = Case::new(CaseSources { manifests, ..CaseSources::default() }).unwrap();
         let report = measure_cycles(case, Evaluation::Batch).unwrap();
         assert_eq!((report.pods, report.scheduled), (2, 2));
     }

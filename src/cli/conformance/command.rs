@@ -35,7 +35,7 @@ const EXTENDERS: &str = "extenders.yaml";
 
 /// Evaluates each pending pod, prints the decisions and returns the exit code.
 pub(in crate::cli) fn decide(args: &DecideArgs) -> anyhow::Result<u8> {
-    let case = Case::new(&sources(args)?)?;
+    let case = Case::new(sources(args)?)?;
     let mut out = stdout().lock();
     for key in case.pending().iter().filter(|key| is_selected(args, key)) {
         let decision = case.decide(key).with_context(|| format!("pod {key}"))?;
@@ -80,7 +80,8 @@ fn read_bench_case(directory: &Path) -> anyhow::Result<(Case, Option<Source>)> {
         extenders: None,
         feature_gates: String::new(),
     };
-    Ok((Case::new(&sources)?, sources.config))
+    let config = sources.config.clone();
+    Ok((Case::new(sources)?, config))
 }
 
 /// Measures the overhead of recording and the time spent waiting for the recording to finish.

@@ -127,7 +127,7 @@ impl Case {
     ///
     /// # Errors
     /// Returns an error if the feature gates, configuration, manifests or extender rules are invalid.
-    pub fn new(sources: &CaseSources) -> Result<Self, CaseError> {
+    pub fn new(sources: CaseSources) -> Result<Self, CaseError> {
         let gates = FeatureGates::parse(sources.feature_gates.trim())?;
         let config = read_config(sources.config.as_ref(), &gates)?;
         let registry = in_tree_registry();
@@ -142,7 +142,7 @@ impl Case {
             CaseProfile { framework, preemption: preempts.then(|| DefaultPreemption::new(args, &gates)) }
         });
         let profiles = profiles.collect();
-        let (objects, pending) = read_objects(&sources.manifests)?;
+        let (objects, pending) = read_objects(sources.manifests)?;
         let extenders = Extender::all_from_config(&config.extenders);
         let simulated = match &sources.extenders {
             _ if extenders.is_empty() => None,
@@ -258,17 +258,19 @@ fn read_config(config: Option<&Source>, gates: &FeatureGates) -> Result<Schedule
 }
 
 /// Returns the objects in API server list order and the pending pods in manifest order.
-fn read_objects(manifests: &[Source]) -> Result<(Vec<Object>, Vec<NamespacedName>), CaseError> {
-    let loaded = Loader::verbatim().with_join(input::join).load(manifests)?;
+fn read_objects(manifests: Vec<Source>) -> Result<(Vec<Object>, Vec<NamespacedName>), CaseError> {
+    let objects = Loader::verbatim().with_join(input::join).load(&manifests)?.objects;
+    // The text takes as much memory as the objects.
+    drop(manifests);
     let mut classes = BTreeMap::new();
-    for object in &loaded.objects {
+    for object in &objects {
         if let Object::PriorityClass(class) = object {
             classes.insert(object.key(), Arc::clone(class));
         }
     }
     let classes = PriorityClasses::new(&classes);
-    let (mut admitted, mut pending) = (Vec::with_capacity(loaded.objects.len()), Vec::new());
-    for object in loaded.objects {
+    let (mut admitted, mut pending) = (Vec::with_capacity(objects.len()), Vec::new());
+    for object in objects {
         let kind = object.kind();
         let mut object = admit(object, &classes, EPOCH)?;
         match &object {

@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use super::content::{self, HEAD_SIZE};
 use super::error::{InputError, SkipReason};
 use super::layout::{Layout, Role, kind_of_manifest};
+use super::released::ReleasedSources;
 use super::report::{FileReport, InputWarning, SkippedFile};
 use super::threads::join;
 use super::walk::{Files, TextFile, walk};
@@ -38,6 +39,8 @@ pub struct LoadedInput {
     pub loaded: Loaded,
     /// The files that have objects.
     pub sources: Vec<Source>,
+    /// How to read `sources` again, if they have been freed.
+    pub released: Option<ReleasedSources>,
     /// The files of `-f`, or `None` if the objects come from elsewhere.
     pub files: Option<FileReport>,
 }
@@ -48,7 +51,7 @@ impl LoadedInput {
     /// # Errors
     /// Returns every invalid object.
     pub fn from_sources(sources: Vec<Source>) -> Result<Self, ManifestErrors> {
-        Ok(Self { loaded: manifest::load(&sources)?, sources, files: None })
+        Ok(Self { loaded: manifest::load(&sources)?, sources, released: None, files: None })
     }
 
     /// Decodes the files of a dump that is in memory. As in an archive, invalid objects are skipped.
@@ -60,7 +63,7 @@ impl LoadedInput {
         for source in &sources {
             loader.add(source, &FileOptions { is_discovered: true, ..FileOptions::default() });
         }
-        Ok(Self { loaded: loader.finish()?, sources, files: None })
+        Ok(Self { loaded: loader.finish()?, sources, released: None, files: None })
     }
 
     /// Reads and decodes files, directories and archives.
@@ -201,7 +204,7 @@ impl Decoding {
             report.warnings.push(InputWarning::RedactedNodes);
         }
         layout.apply_to(&mut loaded);
-        Ok(LoadedInput { loaded, sources, files: Some(report) })
+        Ok(LoadedInput { loaded, sources, released: None, files: Some(report) })
     }
 }
 

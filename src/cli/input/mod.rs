@@ -9,6 +9,7 @@ mod cluster;
 mod content;
 mod error;
 mod layout;
+mod released;
 mod report;
 mod streams;
 #[cfg(test)]
@@ -23,6 +24,7 @@ use crate::api::manifest::Source;
 use crate::recording::files::{BaseDirectory, InputBudget};
 pub use cluster::LoadedInput;
 pub use error::InputError;
+pub use released::ReleasedSources;
 pub use report::FileReport;
 pub use threads::join;
 

@@ -171,7 +171,7 @@ fn replace_workload(
     if has_new_template && has_immutable_template(old) {
         let spec = &mut new.template_mut().spec;
         if spec.priority_class_name != old.template().spec.priority_class_name {
-            (spec.priority, spec.preemption_policy) = (None, None);
+            (spec.priority, spec.preemption_policy) = (None, None.into());
         }
         new.metadata = ObjectMeta { uid: "".into(), creation_timestamp: None, ..new.metadata };
         workloads::remove(cx, &(old.kind(), old.key()));

@@ -77,7 +77,11 @@ pub(crate) fn node(api: &ObjectStore, name: &Str) -> Arc<Node> {
             labels: [(Str::from(HOSTNAME), name.clone())].into(),
             ..ObjectMeta::default()
         },
-        status: NodeStatus { capacity: capacity.clone(), allocatable: capacity, ..NodeStatus::default() },
+        status: NodeStatus {
+            capacity: capacity.clone().into(),
+            allocatable: capacity.into(),
+            ..NodeStatus::default()
+        },
         ..Node::default()
     })
 }

@@ -7,6 +7,7 @@
 //! Terminal pods have no projection, because the scheduler's watch excludes them. If the API is served, their
 //! unstructured form remains until it is deleted or garbage collected (`pkg/controller/podgc`).
 
+use std::cell::LazyCell;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
@@ -144,6 +145,19 @@ impl SandboxApi {
     /// # Errors
     /// Returns an error that lists every other invalid object with its source location.
     pub fn from_loaded(loaded: &mut Loaded, sources: &[Source], now: Time) -> Result<Self, ManifestErrors> {
+        Self::from_loaded_with(loaded, || sources, now)
+    }
+
+    /// Like [`Self::from_loaded`], but calls `read_sources` only if an object is invalid.
+    ///
+    /// # Errors
+    /// Returns the errors of [`Self::from_loaded`].
+    pub fn from_loaded_with<S: AsRef<[Source]>>(
+        loaded: &mut Loaded,
+        read_sources: impl FnOnce() -> S,
+        now: Time,
+    ) -> Result<Self, ManifestErrors> {
+        let sources = LazyCell::new(read_sources);
         let mut api = Self::default();
         api.set_inventory(&loaded.inventory);
         let mut errors = Vec::new();
@@ -152,7 +166,7 @@ impl SandboxApi {
             let (path, reason) = error
                 .invalid_field()
                 .map_or_else(|| ("", error.to_string()), |(field, reason)| (field, reason.to_owned()));
-            let error = origin.error(sources, kind, &key, &Segment::path(path), reason);
+            let error = origin.error(S::as_ref(&sources), kind, &key, &Segment::path(path), reason);
             if origin.is_lenient {
                 loaded.skip(kind, key, error);
             } else {

@@ -202,6 +202,10 @@ impl NodeInfo {
         self.add_to_totals(&summary, &pod_info);
         let pods = Arc::make_mut(&mut self.pods);
         pods.account(&pod_info, 1);
+        if pods.summaries.len() == pods.summaries.capacity() {
+            // Doubling would leave a third of the summaries of a cluster unused.
+            pods.summaries.reserve_exact(4 + pods.summaries.len() / 8);
+        }
         pods.summaries.push(summary);
         pods.list.push(pod_info);
     }

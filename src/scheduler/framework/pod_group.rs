@@ -220,7 +220,7 @@ mod tests {
         pod.metadata.namespace = "default".into();
         pod.metadata.uid = name.into();
         pod.spec.node_name = node.into();
-        pod.spec.scheduling_group = Some(PodSchedulingGroup { pod_group_name: "g".into() });
+        pod.spec.scheduling_group = Some(PodSchedulingGroup { pod_group_name: "g".into() }).into();
         Arc::new(pod)
     }
 

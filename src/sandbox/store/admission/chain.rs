@@ -88,7 +88,7 @@ impl AdmissionChain {
             && !pod.spec.priority_class_name.is_empty()
             && !self.observed_priorities.contains_key(&pod.spec.priority_class_name)
         {
-            let observed = (priority, pod.spec.preemption_policy.clone());
+            let observed = (priority, Option::clone(&pod.spec.preemption_policy));
             self.observed_priorities.insert(pod.spec.priority_class_name.clone(), observed);
         }
     }
@@ -183,7 +183,9 @@ impl AdmissionChain {
             && let Some((priority, policy)) = self.observed_priorities.get(&pod.spec.priority_class_name)
         {
             pod.spec.priority = Some(*priority);
-            pod.spec.preemption_policy = pod.spec.preemption_policy.take().or_else(|| policy.clone());
+            if pod.spec.preemption_policy.is_none() {
+                pod.spec.preemption_policy = policy.clone().into();
+            }
         }
     }
 

@@ -204,7 +204,9 @@ fn admit_priority(pod: &mut Pod, classes: &PriorityClasses<'_>) -> Result<(), Ap
         })?
     };
     pod.spec.priority = Some(value);
-    pod.spec.preemption_policy = pod.spec.preemption_policy.take().or(policy);
+    if pod.spec.preemption_policy.is_none() {
+        pod.spec.preemption_policy = policy.into();
+    }
     Ok(())
 }
 
@@ -218,8 +220,11 @@ fn default_node(node: &mut Node) {
     if status.allocatable.is_empty() {
         status.allocatable = status.capacity.clone();
     }
-    round_up(&mut status.capacity);
-    round_up(&mut status.allocatable);
+    for list in [&mut status.capacity, &mut status.allocatable] {
+        if needs_rounding(list) {
+            round_up(list);
+        }
+    }
 }
 
 /// Applies the defaults of a pod's spec. A field that needs no change stays shared with other pods.

@@ -6,7 +6,7 @@ use schedscope_api::objects::PodSchedulingGroup;
 
 fn member(name: &str) -> Pod {
     let mut pod = pod(name);
-    pod.spec.scheduling_group = Some(PodSchedulingGroup { pod_group_name: "g".into() });
+    pod.spec.scheduling_group = Some(PodSchedulingGroup { pod_group_name: "g".into() }).into();
     pod
 }
 
