@@ -234,7 +234,8 @@ impl<'a> Evaluator<'a> {
         (!verdict.status.is_success() && !verdict.status.is_skip()).then_some(&verdict.status)
     }
 
-    /// Runs every Filter plugin on the nodes at `positions` in the snapshot. Returns `None` if `on_progress` cancels the evaluation.
+    /// Runs every Filter plugin on the nodes at `positions` in the snapshot. Returns `None` if `on_progress`
+    /// cancels the evaluation.
     fn nodes(
         &self,
         positions: Range<usize>,

@@ -200,7 +200,7 @@ def generate(name, n_nodes, n_pending, seed):
     if name in STORAGE_AND_DEVICES:
         return STORAGE_AND_DEVICES[name](n_nodes or 1000, n_pending or 500)
     if name == "mixed-500":
-        return production.generate("mixed", 500, n_pending, seed)
+        return production.generate("mixed", n_nodes or 500, n_pending, seed)
     return production.generate(name, n_nodes or 5000, n_pending, seed)
 
 
