@@ -30,6 +30,7 @@ pub mod template_digest;
 pub mod time;
 pub mod transcript;
 pub mod url;
+pub mod version;
 pub mod watch;
 pub mod workloads;
 
@@ -44,3 +45,4 @@ pub use shared::{Shared, SharedHashMap, SharedMap, SharedSet};
 pub use store::{Kind, Object, ObjectStore, TypedObject};
 pub use time::{Duration, Time};
 pub use url::Url;
+pub use version::KubernetesVersion;

@@ -3,7 +3,7 @@
 use std::fmt;
 
 use crate::inventory::Inventory;
-use crate::{ObjectStore, Str};
+use crate::{KubernetesVersion, ObjectStore, Str};
 
 /// What was loaded, and from where.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -26,43 +26,30 @@ pub struct LoadSummary {
     pub invalid_objects: usize,
 }
 
-/// A Kubernetes minor release, such as v1.35.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Release {
-    /// The major version.
-    pub major: u32,
-    /// The minor version.
-    pub minor: u32,
-}
-
 /// The Kubernetes version of a cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ClusterVersion {
     /// The version of the API server.
-    Server(Release),
+    Server(KubernetesVersion),
     /// The versions of the kubelets, for an input that lacks the version of the API server.
     Kubelets {
         /// The lowest version.
-        oldest: Release,
+        oldest: KubernetesVersion,
         /// The highest version.
-        newest: Release,
+        newest: KubernetesVersion,
     },
 }
 
-impl Release {
-    /// Parses the start of a `gitVersion` such as `v1.35.2-gke.1200`.
-    fn parse(version: &str) -> Option<Self> {
-        let mut numbers = version.trim_start_matches('v').split(['.', '-', '+']).map(str::parse);
-        Some(Self { major: numbers.next()?.ok()?, minor: numbers.next()?.ok()? })
-    }
+fn minor_release(version: &str) -> Option<KubernetesVersion> {
+    version.parse().ok().map(KubernetesVersion::without_patch)
 }
 
 impl ClusterVersion {
     fn of(inventory: &Inventory) -> Option<Self> {
-        if let Some(release) = inventory.server_version.as_deref().and_then(Release::parse) {
+        if let Some(release) = inventory.server_version.as_deref().and_then(minor_release) {
             return Some(Self::Server(release));
         }
-        let releases = || inventory.kubelet_versions.iter().filter_map(|version| Release::parse(version));
+        let releases = || inventory.kubelet_versions.iter().filter_map(|version| minor_release(version));
         Some(Self::Kubelets { oldest: releases().min()?, newest: releases().max()? })
     }
 }
@@ -93,12 +80,6 @@ fn with_separators(count: usize) -> String {
     match count / 1000 {
         0 => count.to_string(),
         thousands => format!("{},{:03}", with_separators(thousands), count % 1000),
-    }
-}
-
-impl fmt::Display for Release {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "v{}.{}", self.major, self.minor)
     }
 }
 
@@ -143,7 +124,7 @@ mod tests {
             nodes: 500,
             pods: 1_009_003,
             pending: 13,
-            version: Some(ClusterVersion::Server(Release { major: 1, minor: 35 })),
+            version: Some(ClusterVersion::Server(KubernetesVersion { major: 1, minor: 35, patch: None })),
             files: 41,
             skipped_files: 6,
             invalid_objects: 1,

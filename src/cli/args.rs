@@ -5,6 +5,7 @@ use std::path::PathBuf;
 
 use clap::{ArgGroup, Args, Subcommand, ValueEnum};
 
+use crate::api::KubernetesVersion;
 use crate::cli::controllers::{ControllerArgs, Sample};
 use crate::cli::embedded_config::TrustArgs;
 use crate::cli::profiles::ProfileArgs;
@@ -40,7 +41,7 @@ pub struct InputArgs {
     /// Flags that adapt the configuration to the cluster's own scheduler.
     #[command(flatten)]
     pub profiles: ProfileArgs,
-    /// Feature gate flags.
+    /// Flags that select the Kubernetes release and its feature gates.
     #[command(flatten)]
     pub gates: GateArgs,
     /// Whether the extenders of a scenario or in a ConfigMap are called.
@@ -528,6 +529,9 @@ pub struct GateArgs {
     /// Set feature gates in kube-scheduler's syntax, such as GenericWorkload=true,GangScheduling=true
     #[arg(long = "feature-gates", value_name = "LIST", default_value = "", hide_default_value = true)]
     pub list: String,
+    /// Reproduce the scheduler of this Kubernetes version, such as 1.35 or 1.35.12
+    #[arg(long, value_name = "VERSION")]
+    pub kubernetes_version: Option<KubernetesVersion>,
 }
 
 /// The output format of a configuration.

@@ -84,6 +84,7 @@ pub fn case(name: &str, files: &Files, tally: &mut Tally) {
         config: source(files, "config.yaml"),
         extenders: source(files, "extenders.yaml"),
         feature_gates: files.get("gates").cloned().unwrap_or_default(),
+        ..CaseSources::default()
     };
     let case = match Case::new(sources) {
         Ok(case) => case,

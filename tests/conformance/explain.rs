@@ -38,6 +38,7 @@ pub fn case(files: &Files) -> Case {
         config: source(files, "config.yaml"),
         extenders: None,
         feature_gates: files.get("gates").cloned().unwrap_or_default(),
+        ..CaseSources::default()
     })
     .unwrap()
 }

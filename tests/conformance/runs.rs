@@ -114,6 +114,7 @@ pub fn sources(files: &Files) -> CaseSources {
         config: source("config.yaml"),
         extenders: source("extenders.yaml"),
         feature_gates: files.get("gates").cloned().unwrap_or_default(),
+        ..CaseSources::default()
     }
 }
 

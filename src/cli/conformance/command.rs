@@ -20,7 +20,7 @@ use crate::cli::conformance::{Case, CaseSources, EPOCH, bench, run};
 use crate::cli::output::print;
 use crate::cli::program::Program;
 use crate::cli::{exit_code, input};
-use crate::config::{FeatureGates, LoadOptions, SchedulerConfig};
+use crate::config::{FeatureGates, LoadOptions, Release, SchedulerConfig};
 use crate::framework::Evaluation;
 use crate::recording::files::BaseDirectory;
 use crate::recording::recorder::{Recorder, RecorderOptions};
@@ -77,8 +77,7 @@ fn read_bench_case(directory: &Path) -> anyhow::Result<(Case, Option<Source>)> {
     let sources = CaseSources {
         manifests: input::read_sources(&manifests)?,
         config: input::read_sources(&files_in(directory, &[CONFIG]))?.pop(),
-        extenders: None,
-        feature_gates: String::new(),
+        ..CaseSources::default()
     };
     let config = sources.config.clone();
     Ok((Case::new(sources)?, config))
@@ -145,6 +144,7 @@ pub(in crate::cli) fn script_sources(args: &ScriptArgs) -> anyhow::Result<CaseSo
         config: input::read_sources(&config)?.pop(),
         extenders: input::read_sources(&confined(&[EXTENDERS])?)?.pop(),
         feature_gates: args.gates.list.clone(),
+        release: args.gates.kubernetes_version.map(Release::nearest).unwrap_or_default(),
     })
 }
 
@@ -172,6 +172,7 @@ fn sources(args: &DecideArgs) -> anyhow::Result<CaseSources> {
         config: input::read_sources(&config)?.pop(),
         extenders: input::read_sources(&extenders)?.pop(),
         feature_gates: args.gates.list.clone(),
+        release: args.gates.kubernetes_version.map(Release::nearest).unwrap_or_default(),
     })
 }
 

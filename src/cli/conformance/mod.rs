@@ -23,7 +23,9 @@ use crate::api::store::sort_by_storage_key;
 use crate::api::{NamespacedName, Object, ObjectStore, Time, Uid};
 use crate::cli::input;
 use crate::config::plugin_args::DefaultPreemptionArgs;
-use crate::config::{Diagnostics, FeatureGates, GateErrors, PluginCatalog, ReadOptions, SchedulerConfig};
+use crate::config::{
+    Diagnostics, FeatureGates, GateErrors, PluginCatalog, ReadOptions, Release, SchedulerConfig,
+};
 use crate::framework::extender::Extender;
 use crate::framework::runtime::{ProfileError, build_profiles};
 use crate::framework::{Framework, PodInfo, RequestOptions};
@@ -57,6 +59,8 @@ pub struct CaseSources {
     pub extenders: Option<Source>,
     /// Feature gates in the syntax of `--feature-gates`.
     pub feature_gates: String,
+    /// The release of kube-scheduler to reproduce.
+    pub release: Release,
 }
 
 /// An error loading or evaluating a case.
@@ -128,7 +132,7 @@ impl Case {
     /// # Errors
     /// Returns an error if the feature gates, configuration, manifests or extender rules are invalid.
     pub fn new(sources: CaseSources) -> Result<Self, CaseError> {
-        let gates = FeatureGates::parse(sources.feature_gates.trim())?;
+        let gates = FeatureGates::parse_for(sources.release, sources.feature_gates.trim())?;
         let config = read_config(sources.config.as_ref(), &gates)?;
         let registry = in_tree_registry();
         let frameworks = build_profiles(&config.profiles, &registry, &gates)?;

@@ -17,6 +17,7 @@ pub mod plugin_args;
 pub mod plugin_names;
 mod plugins;
 mod presets;
+mod release;
 mod scheduler_config;
 pub mod v1;
 mod validation;
@@ -31,6 +32,7 @@ pub use import::{ImportError, ImportNote, ImportedConfig, UnknownPlugins};
 pub use plugin_names::PluginCatalog;
 pub use plugins::{ExtensionPoint, PluginRef, PluginSet, Plugins};
 pub use presets::{NotEvaluated, Preset, UnknownPreset};
+pub use release::{Behavior, Behaviors, Release};
 pub use scheduler_config::{
     AddProfileError, LoadOptions, PluginConfig, Profile, ReadOptions, SchedulerConfig,
 };

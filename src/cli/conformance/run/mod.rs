@@ -130,7 +130,8 @@ pub fn run_recorded(
 
 /// Sets up the initial state: the cluster exists and the pending pods have been added.
 fn set_up(sources: &CaseSources, record: OpenLog<'_>) -> Result<Driver, RunError> {
-    let gates = FeatureGates::parse(sources.feature_gates.trim()).map_err(CaseError::from)?;
+    let gates =
+        FeatureGates::parse_for(sources.release, sources.feature_gates.trim()).map_err(CaseError::from)?;
     let config = read_config(sources.config.as_ref(), &gates)?;
     let calls = Calls::default();
     let mut registry = in_tree_registry();

@@ -9,6 +9,8 @@ use std::fmt;
 use schedscope_api::go_text::quoted;
 pub use table::Gate;
 
+use super::{Behavior, Behaviors, Release};
+
 /// The maturity stage of a feature.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Stage {
@@ -105,20 +107,18 @@ impl fmt::Display for Gate {
 /// Number of `u64` words needed for one bit per gate.
 const WORDS: usize = Gate::ALL.len().div_ceil(64);
 
-/// The set of enabled feature gates.
+/// The enabled feature gates of a release, and its behaviors that no gate controls.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct FeatureGates {
     /// A bit per gate.
     enabled: [u64; WORDS],
+    release: Release,
+    behaviors: Behaviors,
 }
 
 impl Default for FeatureGates {
     fn default() -> Self {
-        let mut gates = Self { enabled: [0; WORDS] };
-        for gate in Gate::ALL {
-            gates.put(*gate, gate.default_value());
-        }
-        gates
+        Self::for_release(Release::default())
     }
 }
 
@@ -127,6 +127,25 @@ const ALL_ALPHA: &str = "AllAlpha";
 const ALL_BETA: &str = "AllBeta";
 
 impl FeatureGates {
+    /// Returns the defaults of a release.
+    pub fn for_release(release: Release) -> Self {
+        let mut gates = Self { enabled: [0; WORDS], release, behaviors: release.behaviors() };
+        for gate in Gate::ALL {
+            gates.put(*gate, gate.default_value());
+        }
+        gates
+    }
+
+    /// Returns the release.
+    pub const fn release(&self) -> Release {
+        self.release
+    }
+
+    /// Returns whether the release has the behavior.
+    pub const fn has(&self, behavior: Behavior) -> bool {
+        self.behaviors.contains(behavior)
+    }
+
     /// Returns whether the gate is enabled.
     pub const fn is_enabled(&self, gate: Gate) -> bool {
         self.enabled[gate as usize / 64] & (1 << (gate as usize % 64)) != 0
@@ -143,14 +162,22 @@ impl FeatureGates {
         Ok(self)
     }
 
-    /// Parses a `--feature-gates` list such as `A=true,B=false` and applies it to the defaults. If a gate is
-    /// repeated, the last value wins. `AllAlpha` and `AllBeta` set all gates of a stage that the list does
+    /// Like [`Self::parse_for`], for the default release.
+    ///
+    /// # Errors
+    /// See [`Self::parse_for`].
+    pub fn parse(text: &str) -> Result<Self, GateErrors> {
+        Self::parse_for(Release::default(), text)
+    }
+
+    /// Parses a `--feature-gates` list such as `A=true,B=false` and applies it to the defaults of `release`. If a
+    /// gate is repeated, the last value wins. `AllAlpha` and `AllBeta` set all gates of a stage that the list does
     /// not name.
     ///
     /// # Errors
     /// Returns an error if a gate is unknown or locked, a value is missing or not a boolean, or an enabled
     /// gate has a disabled dependency.
-    pub fn parse(text: &str) -> Result<Self, GateErrors> {
+    pub fn parse_for(release: Release, text: &str) -> Result<Self, GateErrors> {
         let mut values: Vec<(&str, bool)> = Vec::new();
         for part in text.split(',').filter(|part| !part.is_empty()) {
             let (name, value) = match part.split_once('=') {
@@ -168,7 +195,7 @@ impl FeatureGates {
             values.retain(|(earlier, _)| *earlier != name);
             values.push((name, on));
         }
-        let mut gates = Self::default();
+        let mut gates = Self::for_release(release);
         let mut errors = Vec::new();
         for (stage, name) in [(Stage::Alpha, ALL_ALPHA), (Stage::Beta, ALL_BETA)] {
             let Some((_, on)) = values.iter().find(|(listed, _)| *listed == name) else { continue };
