@@ -214,6 +214,14 @@ pub struct Transcript {
 }
 
 impl Transcript {
+    /// Reserves memory for an input of about `size` bytes, so that the text is not copied as it grows. If that much
+    /// is not available, the text grows as needed.
+    pub fn expecting(size: u64) -> Self {
+        let mut text = Vec::new();
+        _ = text.try_reserve_exact(usize::try_from(size).unwrap_or(0));
+        Self { text, ..Self::default() }
+    }
+
     /// Appends input, which may end anywhere in a line.
     pub fn push(&mut self, input: &[u8]) {
         if self.text.capacity() - self.text.len() < input.len() {

@@ -55,6 +55,11 @@ impl InputBudget {
         self.limit_mib
     }
 
+    /// Returns the number of bytes that may still be loaded.
+    pub const fn remaining(&self) -> u64 {
+        self.remaining.get()
+    }
+
     /// Returns `bytes` to the budget, after the memory that they were spent on has been released.
     pub fn refund(&self, bytes: u64) {
         self.remaining.set(self.remaining.get().saturating_add(bytes));

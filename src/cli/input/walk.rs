@@ -261,7 +261,7 @@ impl Walker<'_> {
         let result = if metadata.is_file() && Format::of(&head) == Format::Zip {
             self.zip(&at.unpacked(), BufReader::new(file))
         } else {
-            self.contents(at, &head, &mut file)
+            self.contents(at, &head, &mut file, metadata.len())
         };
         progress.set_position(end);
         result
@@ -269,11 +269,17 @@ impl Walker<'_> {
 
     fn stream(&mut self, at: &Location, stream: &mut dyn Read) -> Result<(), Failure> {
         let head = read_head(stream).map_err(|error| at.unreadable(error))?;
-        self.contents(at, &head, stream)
+        self.contents(at, &head, stream, 0)
     }
 
-    /// Reads a stream whose `head` has been read already.
-    fn contents(&mut self, at: &Location, head: &[u8], rest: &mut dyn Read) -> Result<(), Failure> {
+    /// Reads a stream whose `head` has been read already. `size` is its length in bytes, or 0 if that is unknown.
+    fn contents(
+        &mut self,
+        at: &Location,
+        head: &[u8],
+        rest: &mut dyn Read,
+        size: u64,
+    ) -> Result<(), Failure> {
         let kind = kind_of_manifest(&at.path).filter(|_| !at.is_named);
         if let Some(reason) = kind.and_then(|kind| content::damage(kind, head)) {
             return Err(Failure::Skip(reason));
@@ -281,7 +287,7 @@ impl Walker<'_> {
         let mut whole = head.chain(rest);
         let (inner, expansion) = (at.unpacked(), self.expansion);
         match Format::of(head) {
-            Format::Plain => self.text(at, head, &mut whole),
+            Format::Plain => self.text(at, head, &mut whole, size),
             Format::Unsupported(_) if at.is_log() => Err(Failure::Skip(SkipReason::NotManifest)),
             Format::Unsupported(name) => Err(Failure::Skip(SkipReason::UnsupportedCompression(name))),
             _ if inner.layers > MAX_LAYERS => Err(Failure::Skip(SkipReason::TooDeep)),
@@ -364,7 +370,7 @@ impl Walker<'_> {
         Ok(())
     }
 
-    fn text(&mut self, at: &Location, head: &[u8], whole: &mut dyn Read) -> Result<(), Failure> {
+    fn text(&mut self, at: &Location, head: &[u8], whole: &mut dyn Read, size: u64) -> Result<(), Failure> {
         match content::skip_reason(&at.path, head) {
             // The decoder reports where a named file is wrong.
             Some(SkipReason::NotManifest) if at.is_named => {}
@@ -379,9 +385,9 @@ impl Walker<'_> {
             let units = content::utf16_units(&bytes).unwrap_or_default();
             self.budget.refund(bytes.len() as u64);
             drop(bytes);
-            self.filter(&mut String::from_utf16_lossy(&units).as_bytes())?
+            self.filter(&mut String::from_utf16_lossy(&units).as_bytes(), 0)?
         } else {
-            self.filter(whole)?
+            self.filter(whole, size)?
         };
         let text = match String::from_utf8(bytes) {
             Ok(text) => text,
@@ -400,8 +406,8 @@ impl Walker<'_> {
     }
 
     /// Reads text to its end, without the container logs and messages in it.
-    fn filter(&self, text: &mut dyn Read) -> io::Result<(Vec<u8>, Findings)> {
-        let mut transcript = Transcript::default();
+    fn filter(&self, text: &mut dyn Read, size: u64) -> io::Result<(Vec<u8>, Findings)> {
+        let mut transcript = Transcript::expecting(size.min(self.budget.remaining()));
         let mut block = vec![0; BLOCK_SIZE];
         loop {
             let length = text.read(&mut block)?;
