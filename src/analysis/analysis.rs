@@ -5,6 +5,7 @@ use schedscope_api::{NamespacedName, Str};
 use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::edit::EditError;
 use schedscope_sandbox::job::{Canceled, JobHandle};
+use schedscope_sandbox::run::PreemptionLoop;
 use schedscope_sandbox::store::ApiError;
 use schedscope_sandbox::store::object_limit::TooManyObjects;
 use schedscope_scheduler::config::NotEvaluated;
@@ -26,8 +27,8 @@ pub trait Analysis {
 #[derive(Debug, thiserror::Error)]
 pub enum AnalysisError {
     /// The job was canceled.
-    #[error("the simulation was canceled")]
-    Canceled(#[from] Canceled),
+    #[error("the simulation was canceled or reached its time limit")]
+    Canceled(Canceled),
     /// The pod does not exist.
     #[error("pod {0} not found")]
     PodNotFound(NamespacedName),
@@ -72,6 +73,16 @@ pub enum AnalysisError {
     /// A simulation exceeded the object limit.
     #[error(transparent)]
     TooManyObjects(#[from] TooManyObjects),
+    /// A simulation would never become idle.
+    #[error(transparent)]
+    PreemptionLoop(#[from] PreemptionLoop),
+}
+
+// Not derived, because the cause would be printed after a message that already contains it.
+impl From<Canceled> for AnalysisError {
+    fn from(canceled: Canceled) -> Self {
+        Self::Canceled(canceled)
+    }
 }
 
 /// Why an analysis returned a partial report.
@@ -85,6 +96,8 @@ pub enum StopReason {
     SimulationLimit,
     /// A simulation exceeded the object limit.
     ObjectLimit,
+    /// A pod kept preempting in a simulation.
+    PreemptionLoop,
 }
 
 impl StopReason {
@@ -95,6 +108,7 @@ impl StopReason {
             Self::ReplicaLimit => "the replica limit was reached",
             Self::SimulationLimit => "the simulation limit was reached",
             Self::ObjectLimit => "a simulation exceeded --max-objects",
+            Self::PreemptionLoop => "a pod kept preempting in a simulation without being scheduled",
         }
     }
 }

@@ -169,7 +169,7 @@ impl Analysis for CapacityQuery {
     fn run(self, base: &Sandbox, job: &JobHandle) -> Result<CapacityReport, AnalysisError> {
         require_profile(base, &self.pod)?;
         let mut sandbox = scratch_copy(base);
-        run_with_observer(&mut sandbox, Duration::ZERO, &mut |_, _| true);
+        run_with_observer(&mut sandbox, Duration::ZERO, &mut |_, _| true)?;
         sandbox.suspend_owners(&self.pod);
         let before = sandbox.api().objects().pods.clone();
         let mut report = CapacityReport::new(self.pod.key(), self.may_preempt);
@@ -197,7 +197,11 @@ impl Analysis for CapacityQuery {
                 break;
             }
             created.map_err(|error| AnalysisError::CreatePod(error.into()))?;
-            settle(&mut sandbox, &key, self.may_preempt);
+            if self.may_preempt {
+                run_with_observer(&mut sandbox, Duration::ZERO, &mut |_, _| true)?;
+            } else {
+                settle(&mut sandbox, &key);
+            }
             let Some(pod) = sandbox.api().objects().pods.get(&key) else { break };
             if !pod.is_assigned() {
                 rejected = Some(Arc::clone(pod));
@@ -240,12 +244,8 @@ fn warnings(
     Answer { sandbox, pods: vec![subject], aspects }.warnings()
 }
 
-/// Runs scheduling cycles until the pod's outcome is decided.
-fn settle(sandbox: &mut Sandbox, key: &NamespacedName, may_preempt: bool) {
-    if may_preempt {
-        run_with_observer(sandbox, Duration::ZERO, &mut |_, _| true);
-        return;
-    }
+/// Runs scheduling cycles until the outcome of a pod that does not preempt is decided.
+fn settle(sandbox: &mut Sandbox, key: &NamespacedName) {
     let uid = sandbox.api().objects().pods.unassigned().get(key).map(|pod| pod.uid().clone());
     let Some(uid) = uid else { return };
     let mut n_steps = 2 * sandbox.scheduler().n_pending() + 8;

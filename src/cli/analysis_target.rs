@@ -154,7 +154,7 @@ impl AnalysisTarget {
         target.cluster.scheduler_mut().set_tracing(true);
         target.cluster.set_object_limit(args.input.limit.max_objects);
         if args.run {
-            run_until_idle(target.cluster.fork());
+            run_until_idle(target.cluster.fork()).preemption_loop.map_or(Ok(()), Err)?;
         }
         if let Some(sandbox) = target.cluster.sandbox() {
             sandbox.api().quota.check()?;

@@ -13,6 +13,7 @@ pub mod faults;
 pub mod generate;
 pub mod import;
 pub mod job;
+mod preemption_loop;
 pub mod run;
 pub mod sample;
 mod sandbox;

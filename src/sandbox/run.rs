@@ -6,6 +6,8 @@ use schedscope_api::{Duration, NamespacedName, PodTable, Str, Time, Uid};
 use schedscope_scheduler::config::NotEvaluated;
 
 use crate::controllers::ControllerEventLog;
+use crate::preemption_loop::PreemptionCounter;
+pub use crate::preemption_loop::PreemptionLoop;
 use crate::sandbox::{Sandbox, TICK};
 use crate::scenario::Scenario;
 use crate::store::Rejection;
@@ -79,6 +81,8 @@ pub struct RunSummary {
     pub cycles: u64,
     /// Simulated time, in milliseconds.
     pub simulated_ms: u64,
+    /// Why the run was abandoned before it became idle, if it was.
+    pub preemption_loop: Option<PreemptionLoop>,
 }
 
 /// One step of a run.
@@ -105,14 +109,33 @@ pub fn run_with_cycle_time(
     observer: &mut dyn FnMut(&Sandbox, RunStep) -> bool,
 ) -> RunSummary {
     let before = sandbox.api().objects().pods.clone();
-    run_with_observer(sandbox, cycle_time, observer);
-    summary(sandbox, &before)
+    let preemption_loop = run_with_observer(sandbox, cycle_time, observer).err();
+    summary(sandbox, &before, preemption_loop)
 }
 
 /// Runs scheduling cycles and advances time until the sandbox is idle. Calls `observer` after each step and
 /// stops early if it returns false or the sandbox exceeds its object limit. Returns whether the run
 /// completed.
+///
+/// # Errors
+/// Returns an error if a pod keeps preempting without being scheduled, unless a scenario is still running.
 pub fn run_with_observer(
+    sandbox: &mut Sandbox,
+    cycle_time: Duration,
+    observer: &mut dyn FnMut(&Sandbox, RunStep) -> bool,
+) -> Result<bool, PreemptionLoop> {
+    let mut preemptions = PreemptionCounter::new(sandbox.scheduler());
+    let mut result = Ok(());
+    let is_complete = run_steps(sandbox, cycle_time, &mut |sandbox, step| {
+        if !sandbox.scenario().is_some_and(Scenario::has_pending_work) {
+            result = preemptions.observe(sandbox.scheduler());
+        }
+        observer(sandbox, step) && result.is_ok()
+    });
+    result.map(|()| is_complete)
+}
+
+fn run_steps(
     sandbox: &mut Sandbox,
     cycle_time: Duration,
     observer: &mut dyn FnMut(&Sandbox, RunStep) -> bool,
@@ -188,7 +211,7 @@ pub fn run_with_observer(
     }
 }
 
-fn summary(sandbox: &Sandbox, before: &PodTable) -> RunSummary {
+fn summary(sandbox: &Sandbox, before: &PodTable, preemption_loop: Option<PreemptionLoop>) -> RunSummary {
     let mut pending: BTreeMap<&NamespacedName, &Uid> = before
         .unassigned()
         .iter()
@@ -212,6 +235,7 @@ fn summary(sandbox: &Sandbox, before: &PodTable) -> RunSummary {
     RunSummary {
         pods: results,
         evicted,
+        preemption_loop,
         rejected: sandbox.api().rejections().iter().cloned().collect(),
         cycles: sandbox.scheduler().counts().cycles,
         simulated_ms: u64::try_from(sandbox.elapsed().as_millis()).unwrap_or(u64::MAX),

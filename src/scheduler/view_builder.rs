@@ -188,6 +188,11 @@ impl Scheduler {
         self.n_outcomes
     }
 
+    /// Returns the number of preemptions that have started, each with one or more victims.
+    pub const fn n_preemptions(&self) -> u64 {
+        self.n_preemption_runs
+    }
+
     /// Returns the number of pending pods, including those in a scheduling or binding cycle.
     pub fn n_pending(&self) -> usize {
         let queued = QueueName::ALL.map(|queue| self.queue.len(queue));

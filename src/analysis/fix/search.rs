@@ -255,6 +255,7 @@ impl Search<'_> {
             match reported.and_then(|()| self.verify(candidate, job)) {
                 Err(AnalysisError::Canceled(_)) => return Ok(Some(StopReason::Canceled)),
                 Err(AnalysisError::TooManyObjects(_)) => return Ok(Some(StopReason::ObjectLimit)),
+                Err(AnalysisError::PreemptionLoop(_)) => return Ok(Some(StopReason::PreemptionLoop)),
                 result => result?,
             }
         }

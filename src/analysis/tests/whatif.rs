@@ -1,7 +1,7 @@
 //! Tests for the verdict of a what-if analysis and the effects that it reports.
 
-use schedscope_analysis::Analysis;
 use schedscope_analysis::whatif::{DrainNote, Verdict, WhatIfQuery, WhatIfReport, text};
+use schedscope_analysis::{Analysis, AnalysisError};
 use schedscope_api::shell::ConnectionFlags;
 use schedscope_sandbox::edit::parse::parse;
 use schedscope_sandbox::job::JobHandle;
@@ -410,4 +410,23 @@ fn ordered_stateful_set_replaces_an_evicted_pod_only_after_lower_ordinals_are_re
         let report = WhatIfQuery { edits }.run(&cluster, &JobHandle::default()).unwrap();
         assert_eq!(report.verdict(), expected, "{policy}: {:?}", report.pods);
     }
+}
+
+#[test]
+fn a_pod_that_keeps_preempting_ends_the_simulation_with_an_error() {
+    let node = |name: &str| {
+        format!(
+            "apiVersion: v1\nkind: Node\nmetadata: {{name: {name}, labels: {{zone: z}}}}\n\
+             status: {{allocatable: {{cpu: '4', memory: 8Gi, pods: '10'}}}}\n---\n"
+        )
+    };
+    // The replacement of each victim is scheduled on the other node of the zone.
+    let term = "{labelSelector: {matchLabels: {app: web}}, topologyKey: zone}";
+    let spec = format!(
+        ", priority: 1000, affinity: {{podAntiAffinity: {{requiredDuringSchedulingIgnoredDuringExecution: [{term}]}}}}"
+    );
+    let cluster = [node("a"), node("b"), node("c"), web(&["a"]), pod("db", "1", "", &spec)].concat();
+    let edits = parse(&["cordon", "c"], &|name| Err(name.into())).unwrap();
+    let error = WhatIfQuery { edits }.run(&sandbox(&cluster), &JobHandle::default()).unwrap_err();
+    assert!(matches!(&error, AnalysisError::PreemptionLoop(it) if &*it.pod.name == "db"), "{error}");
 }

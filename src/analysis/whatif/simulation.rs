@@ -137,7 +137,7 @@ pub(super) fn simulate(
         watcher.observe(sandbox);
         job.report(job.done() + usize::from(step == RunStep::Cycle), 0).is_ok()
             && !sandbox.scenario().is_some_and(Scenario::is_over)
-    });
+    })?;
     sandbox.api().quota.check()?;
     if !is_complete {
         job.check()?;

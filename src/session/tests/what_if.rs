@@ -143,7 +143,8 @@ fn drain_evicts_only_as_many_pods_at_a_time_as_the_budget_allows() {
     run_with_observer(&mut cluster, Duration::ZERO, &mut |cluster, _| {
         assert!(healthy(cluster) >= 2);
         true
-    });
+    })
+    .unwrap();
     assert!(cluster.api().objects().pods.values().all(|pod| &*pod.spec.node_name == "b"));
 }
 

@@ -11,7 +11,7 @@ use schedscope_debugger::{Operation, OperationResult};
 use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::controllers::Controllers;
 use schedscope_sandbox::edit::EditError;
-use schedscope_sandbox::run::{RunStep, run_with_observer};
+use schedscope_sandbox::run::{PreemptionLoop, RunStep, run_with_observer};
 use schedscope_sandbox::store::SandboxApi;
 use schedscope_scheduler::config::{Diagnostics, FeatureGates, GateErrors, ReadOptions, SchedulerConfig};
 use schedscope_scheduler::framework::runtime::{ProfileError, Registry, build_profiles};
@@ -76,6 +76,8 @@ enum RunError {
     PodNotAttempted(NamespacedName),
     #[error(transparent)]
     Edit(#[from] EditError),
+    #[error(transparent)]
+    PreemptionLoop(#[from] PreemptionLoop),
 }
 
 /// The result of running a lesson.
@@ -263,7 +265,7 @@ impl Run {
             }
             ops.push(Operation::from(step));
             ops.len() < OPS_MAX
-        });
+        })?;
         if has_ended { Ok(()) } else { Err(RunError::TooManyOperations) }
     }
 

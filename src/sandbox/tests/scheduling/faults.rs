@@ -25,7 +25,7 @@ fn advance(sandbox: &mut Sandbox, seconds: u64) {
 #[track_caller]
 fn run_until_idle(sandbox: &mut Sandbox) {
     let mut steps = 0..5_000;
-    let is_complete = run_with_observer(sandbox, Duration::ZERO, &mut |_, _| steps.next().is_some());
+    let is_complete = run_with_observer(sandbox, Duration::ZERO, &mut |_, _| steps.next().is_some()).unwrap();
     assert!(is_complete, "the run does not end: {:?}", sandbox.faults());
 }
 
