@@ -18,7 +18,8 @@ use tokio::time::{Instant, sleep, sleep_until};
 
 use schedscope_api::objects::Pod;
 use schedscope_api::{Object, Str, Time};
-use schedscope_scheduler::effect::{ApiFailure, ApiFailureReason, Effect, EffectKind};
+use schedscope_scheduler::config::{Behavior, FeatureGates};
+use schedscope_scheduler::effect::{ApiFailure, ApiFailureReason, Effect, EffectKind, RETRY_DELAYS};
 use schedscope_scheduler::framework::{ApiWrite, WriteVerb};
 use schedscope_scheduler::input::Input;
 
@@ -31,10 +32,6 @@ use crate::requests::ApiRequest;
 
 /// Maximum number of retries in response to `Retry-After` (client-go's `maxRetries`).
 const MAX_RETRIES: usize = 10;
-/// `retry.DefaultBackoff`: an initial delay of 10 ms, a factor of 5, and 4 steps.
-const RETRY_DELAY: Duration = Duration::from_millis(10);
-const RETRY_FACTOR: u32 = 5;
-const MAX_ATTEMPTS: usize = 4;
 /// Maximum number of times that an Event is sent, `EVENT_RETRY_DELAY` apart.
 const MAX_EVENT_ATTEMPTS: usize = 12;
 const EVENT_RETRY_DELAY: Duration = Duration::from_secs(10);
@@ -85,6 +82,8 @@ pub struct Writer {
     /// Whether requests may be sent. Checked just before each request, so that queued requests are not sent
     /// after the Lease is lost.
     is_enabled: Arc<AtomicBool>,
+    /// The gates and behaviors of the scheduler, which determine the requests that are retried.
+    gates: FeatureGates,
 }
 
 /// A client whose `Debug` output is opaque, because it holds credentials.
@@ -129,10 +128,9 @@ impl RequestError {
         Self::new(0, error.to_string())
     }
 
-    /// Returns whether the error is an internal error, service unavailable, a conflict or a refused
-    /// connection (`util.Retriable`).
-    fn is_retriable(&self) -> bool {
-        matches!(self.code, 409 | 500 | 503) || self.connection == ConnectionFailure::Refused
+    /// Returns whether the error is an internal error, service unavailable or a refused connection.
+    fn is_transient(&self) -> bool {
+        matches!(self.code, 500 | 503) || self.connection == ConnectionFailure::Refused
     }
 
     /// Returns the `code` label, as in client-go's metrics.
@@ -182,7 +180,15 @@ impl Writer {
             events: Arc::new(Mutex::new(EventRecorder::new(host))),
             is_enabled: Arc::new(AtomicBool::new(false)),
             metrics: None,
+            gates: FeatureGates::default(),
         }
+    }
+
+    /// Retries the requests that the release of `gates` retries.
+    #[must_use]
+    pub const fn with_gates(mut self, gates: FeatureGates) -> Self {
+        self.gates = gates;
+        self
     }
 
     /// Enables request metrics, labeled with the host of `server`.
@@ -219,7 +225,11 @@ impl Writer {
                 let result = self.write(write).await.map_err(ApiFailure::from);
                 return Some(Input::Written { id, result });
             }
-            EffectKind::Bind { pod, uid, node } => self.send(&requests::bind(&pod, &uid, &node)).await,
+            EffectKind::Bind { pod, uid, node } => {
+                let is_retried =
+                    |error: &RequestError| self.gates.has(Behavior::BindRetry) && error.is_transient();
+                self.send_retrying_if(&requests::bind(&pod, &uid, &node), is_retried).await
+            }
             EffectKind::DeletePod { pod, uid } => match self.send(&requests::delete_pod(&pod, &uid)).await {
                 // The UID precondition failed: a new pod has the same name, so the victim is already deleted.
                 Err(error) if error.code == 409 => Err(RequestError { code: 404, ..error }),
@@ -306,13 +316,21 @@ impl Writer {
 
     /// Sends a request and retries retriable errors with kube-scheduler's backoff.
     async fn send_with_retry(&self, request: &ApiRequest) -> Result<Value, RequestError> {
-        let mut delay = RETRY_DELAY;
-        for _ in 1..MAX_ATTEMPTS {
+        let retries_conflicts = self.gates.has(Behavior::StatusPatchFromLatestPod);
+        self.send_retrying_if(request, |error| error.is_transient() || retries_conflicts && error.code == 409)
+            .await
+    }
+
+    async fn send_retrying_if(
+        &self,
+        request: &ApiRequest,
+        is_retried: impl Fn(&RequestError) -> bool,
+    ) -> Result<Value, RequestError> {
+        for delay in RETRY_DELAYS {
             match self.send(request).await {
-                Err(error) if error.is_retriable() => sleep(delay).await,
+                Err(error) if is_retried(&error) => sleep(delay).await,
                 result => return result,
             }
-            delay *= RETRY_FACTOR;
         }
         self.send(request).await
     }
@@ -457,6 +475,43 @@ mod tests {
         let input = writer.execute(bind(), EffectContext::default(), Time::ZERO).await;
         let Some(Input::EffectDone { result: Err(failure), .. }) = input else { return String::new() };
         failure.message
+    }
+
+    /// Sends a Binding to a server that responds with `codes` in turn, and returns the number of requests.
+    async fn count_bind_requests(version: &str, codes: &'static [u16]) -> usize {
+        use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+
+        let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let config = kube::Config::new(format!("http://{}", listener.local_addr().unwrap()).parse().unwrap());
+        let release = schedscope_scheduler::config::Release::nearest(version.parse().unwrap());
+        let gates = FeatureGates::parse_for(release, "").unwrap();
+        let writer = Writer::new(Client::try_from(config).unwrap(), 0.0, 1, "host").with_gates(gates);
+        writer.set_enabled(true);
+        let mut n_requests = 0;
+        let server = async {
+            for code in codes.iter().cycle() {
+                let (mut stream, _) = listener.accept().await.unwrap();
+                stream.read_u8().await.unwrap();
+                n_requests += 1;
+                let response =
+                    format!("HTTP/1.1 {code} X\r\nConnection: close\r\nContent-Length: 2\r\n\r\n{{}}");
+                stream.write_all(response.as_bytes()).await.unwrap();
+                stream.read_to_end(&mut Vec::new()).await.unwrap();
+            }
+        };
+        tokio::select! {
+            () = server => {}
+            _ = error_of(&writer) => {}
+        }
+        n_requests
+    }
+
+    #[tokio::test]
+    async fn bind_is_retried_only_after_transient_errors_and_only_in_releases_that_retry() {
+        assert_eq!(count_bind_requests("1.37", &[500, 503, 201]).await, 3);
+        assert_eq!(count_bind_requests("1.37", &[500]).await, 4);
+        assert_eq!(count_bind_requests("1.37", &[409]).await, 1);
+        assert_eq!(count_bind_requests("1.36", &[500]).await, 1);
     }
 
     #[tokio::test]

@@ -152,7 +152,8 @@ impl Sandbox {
         Self { now, effects: effects.into_iter().collect(), ..Self::from_parts(scheduler, api, start) }
     }
 
-    fn from_parts(scheduler: Scheduler, api: SandboxApi, start: Time) -> Self {
+    fn from_parts(scheduler: Scheduler, mut api: SandboxApi, start: Time) -> Self {
+        api.set_release(scheduler.gates().release());
         Self {
             scheduler,
             api,
@@ -172,6 +173,21 @@ impl Sandbox {
             manifest_namespace: None,
             loaded: None,
         }
+    }
+
+    /// Returns a copy of the cluster and its controllers with a newly started scheduler. The copy has no faults and
+    /// is not recorded.
+    ///
+    /// # Errors
+    /// Returns an error if no scheduler can be built from the profiles.
+    pub fn with_new_scheduler(
+        &self,
+        profiles: Vec<Framework>,
+        options: SchedulerOptions,
+    ) -> Result<Self, SchedulerError> {
+        let started = Self::new(profiles, options, self.api.clone(), self.now)?;
+        let (controllers, manifest_namespace) = (self.controllers.clone(), self.manifest_namespace.clone());
+        Ok(Self { start: self.start, controllers, manifest_namespace, ..started }.with_input_of(self))
     }
 
     /// Sets what is known about the input from which the cluster was loaded. For a snapshot, the current state
@@ -804,7 +820,9 @@ impl Sandbox {
 
     fn execute_effect(&mut self, effect: Effect) {
         let id = effect.id;
-        if let Some(failure) = self.faults.fail_call(&effect) {
+        let retries_binds = self.scheduler.gates().has(schedscope_scheduler::config::Behavior::BindRetry);
+        if let Some(failed) = self.faults.fail_call(&effect, self.now, retries_binds) {
+            let crate::faults::FailedCall::Final(failure) = failed else { return };
             return self.handle(match effect.kind {
                 EffectKind::Write(_) => Input::Written { id, result: Err(failure) },
                 _ => Input::EffectDone { id, result: Err(failure) },

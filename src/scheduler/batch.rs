@@ -1,12 +1,17 @@
 //! Opportunistic batching: reuses the node ranking of one cycle for subsequent equivalent pods.
 //!
 //! Mirrors `pkg/scheduler/framework/runtime/batch.go` (KEP-5598). Applies only to consecutive pods that have
-//! equal signatures and fill their nodes: the last selected node must not fit the next pod, because otherwise
-//! that node would need to be rescored.
+//! equal signatures. If the last selected node also fits the next pod, its score is stale. The ranking is then
+//! unusable, unless the release has [`Behavior::BatchRescoring`].
 
-use crate::framework::{CycleState, Framework, PodInfo};
+use crate::config::Behavior;
+use crate::framework::meter::Measurement;
+use crate::framework::runtime::PluginScores;
+use crate::framework::{Framework, NodeList, TieBreak};
 use schedscope_api::{Digest, Digestible, Duration, Str, Time};
 
+use super::SchedulerOptions;
+use super::cycle::Cycle;
 use super::shared_state::SharedState;
 
 /// Maximum age of a ranking (`maxBatchAge`).
@@ -20,8 +25,10 @@ pub(super) struct Batch {
 }
 
 #[derive(Clone, Debug, PartialEq)]
-struct Ranking {
+pub(super) struct Ranking {
     signature: Str,
+    /// The scores of each plugin, if they are needed for rescoring.
+    scores: Vec<PluginScores>,
     /// The nodes that were not selected. Sorted on first use, with the best node last.
     nodes: Vec<RankedNode>,
     is_sorted: bool,
@@ -37,9 +44,57 @@ pub(super) struct RankedNode {
     pub randomizer: u64,
     /// The node.
     pub name: Str,
+    /// The node's index in the scores of each plugin.
+    pub index: usize,
+}
+
+/// Returns the tie-breaker for a [`RankedNode`].
+pub(super) fn randomizer(shared: &SharedState, tie_break: TieBreak) -> u64 {
+    match tie_break {
+        TieBreak::Random => shared.rng.borrow_mut().next_u64(),
+        TieBreak::ByName => 0,
+    }
 }
 
 impl Ranking {
+    /// Creates a ranking of the nodes that were scored but not selected, in any order. Returns `None` if there are none.
+    pub fn new(signature: Str, nodes: Vec<RankedNode>, scores: Vec<PluginScores>, now: Time) -> Option<Self> {
+        (!nodes.is_empty()).then_some(Self { signature, scores, nodes, is_sorted: false, created: now })
+    }
+
+    /// Scores `node` for the cycle's pod, adds it, and recomputes all totals, because normalization is relative to
+    /// the other nodes. On error, returns upstream's reason and leaves the ranking unchanged.
+    fn reinsert(
+        &mut self,
+        node: RankedNode,
+        shared: &SharedState,
+        framework: &Framework,
+        cycle: &Cycle,
+    ) -> Result<(), &'static str> {
+        let positions = self.nodes.iter().chain([&node]).map(|node| shared.snapshot.position(&node.name));
+        let positions: Vec<usize> = positions.collect::<Option<_>>().ok_or("node_missing")?;
+        let nodes = NodeList::at(shared.snapshot.list(), &positions);
+        let (handle, pod) = (shared.handle(framework), cycle.pod_info());
+        let mut state = cycle.state.clone();
+        state.skip_evidence = false;
+        if !framework.run_pre_score_plugins(&handle, &mut state, pod, nodes).0.is_success() {
+            return Err("prescore_error");
+        }
+        let cached = |plugin: &str, at: usize| {
+            let scores = self.scores.iter().find(|scores| scores.plugin == plugin);
+            scores.and_then(|scores| scores.raw.get(self.nodes.get(at)?.index)).copied().unwrap_or(0)
+        };
+        let outcome =
+            framework.rescore_last_node(&handle, &state, pod, nodes, cached).or(Err("rescore_error"))?;
+        self.nodes.push(node);
+        for (index, (node, total)) in self.nodes.iter_mut().zip(outcome.totals).enumerate() {
+            (node.index, node.total) = (index, total);
+        }
+        self.scores = outcome.plugins;
+        self.is_sorted = false;
+        Ok(())
+    }
+
     /// Removes and returns the best node. Sorts lazily, because most rankings are never used.
     fn take_best(&mut self) -> Option<Str> {
         if !self.is_sorted {
@@ -65,46 +120,45 @@ impl Batch {
         &mut self,
         shared: &SharedState,
         framework: &Framework,
-        state: &CycleState,
-        pod: &PodInfo,
-        signature: Option<&Str>,
-        cycle_number: u64,
+        options: &SchedulerOptions,
+        cycle: &Cycle,
     ) -> Result<Str, Option<&'static str>> {
+        let (pod, can_rescore) = (cycle.pod_info(), options.gates.has(Behavior::BatchRescoring));
         let ranking = self.ranking.as_mut().filter(|ranking| !ranking.nodes.is_empty()).ok_or(None)?;
         let last =
-            self.last.as_ref().filter(|last| last.number + 1 == cycle_number).ok_or(Some("pod_skipped"))?;
-        if signature != Some(&ranking.signature) {
+            self.last.as_ref().filter(|last| last.number + 1 == cycle.number).ok_or(Some("pod_skipped"))?;
+        if can_rescore && !pod.pod.status.nominated_node_name.is_empty() {
+            return Err(Some("pod_nominated"));
+        }
+        if cycle.signature.as_ref() != Some(&ranking.signature) {
             return Err(Some("pod_incompatible"));
         }
         if shared.now > ranking.created + BATCH_AGE_MAX {
             return Err(Some("expired"));
         }
         let last_node = shared.snapshot.get(&last.selected).ok_or(Some("node_missing"))?;
-        let status = framework.run_filter_plugins(&shared.handle(framework), state, pod, last_node);
-        if status.is_rejected() { ranking.take_best().ok_or(None) } else { Err(Some("node_not_full")) }
+        let status = framework.run_filter_plugins(&shared.handle(framework), &cycle.state, pod, last_node);
+        if status.is_success() && can_rescore {
+            let since = framework.metering.stamp();
+            let randomizer = randomizer(shared, options.tie_break);
+            let node = RankedNode { total: 0, randomizer, name: last.selected.clone(), index: 0 };
+            let result = ranking.reinsert(node, shared, framework, cycle);
+            if let Some(since) = since {
+                framework.metering.take(Measurement::BatchRescored { profile: &cycle.profile_name, since });
+            }
+            result?;
+        } else if !status.is_rejected() {
+            return Err(Some(if can_rescore { "filter_error" } else { "node_not_full" }));
+        }
+        ranking.take_best().ok_or(None)
     }
 
-    /// Stores the result of a cycle (`StoreScheduleResults`). `others` are the nodes that were scored but not
-    /// selected, in any order.
-    pub fn store(
-        &mut self,
-        now: Time,
-        signature: Option<&Str>,
-        hint: Option<&Str>,
-        selected: &Str,
-        others: Vec<RankedNode>,
-        cycle_number: u64,
-    ) {
-        self.last = Some(LastCycle { number: cycle_number, selected: selected.clone() });
-        if hint == Some(selected) {
-            return;
+    /// Stores the result of a cycle (`StoreScheduleResults`). The ranking is kept if the hinted node was selected.
+    pub fn store(&mut self, cycle: &Cycle, selected: &Str, ranking: Option<Ranking>) {
+        self.last = Some(LastCycle { number: cycle.number, selected: selected.clone() });
+        if cycle.node_hint.as_ref() != Some(selected) {
+            self.ranking = ranking;
         }
-        self.ranking = match signature {
-            Some(signature) if !others.is_empty() => {
-                Some(Ranking { signature: signature.clone(), nodes: others, is_sorted: false, created: now })
-            }
-            Some(_) | None => None,
-        };
     }
 }
 

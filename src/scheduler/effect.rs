@@ -5,11 +5,17 @@ use std::sync::Arc;
 use crate::framework::ApiWrite;
 use crate::framework::extender::ExtenderCall;
 use schedscope_api::objects::{Condition, Pod, PodCondition, PodGroup};
-use schedscope_api::{NamespacedName, Str, Uid};
+use schedscope_api::{Duration, NamespacedName, Str, Uid};
 
 pub use crate::framework::api_write::{ApiFailure, ApiFailureReason};
 
 use super::view::ObjectEvent;
+
+/// The delays before the retries of a call that kube-scheduler retries (client-go's `retry.DefaultBackoff`). The driver
+/// retries, and reports only the final result.
+// DIVERGES: kube-scheduler lengthens each delay at random, by up to 10%.
+pub const RETRY_DELAYS: [Duration; 3] =
+    [Duration::from_millis(10), Duration::from_millis(50), Duration::from_millis(250)];
 
 /// The ID of an effect. The effect's result is reported with the same ID.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -28,7 +34,8 @@ pub struct Effect {
 /// [`super::input::Input::EffectDone`]. Events have no result.
 #[derive(Clone, Debug, PartialEq)]
 pub enum EffectKind {
-    /// POST a Binding of the pod to the node.
+    /// POST a Binding of the pod to the node. With [`crate::config::Behavior::BindRetry`], retry after an internal
+    /// error, an unavailable service or a refused connection.
     Bind {
         /// The pod.
         pod: NamespacedName,

@@ -5,7 +5,7 @@
 
 use std::sync::Arc;
 
-use crate::config::Gate;
+use crate::config::{Behavior, Gate};
 use crate::framework::meter::{Measurement, Stamp};
 use crate::framework::{
     ActionType, ClusterEvent, EventResource, QueueUpdate, node_scheduling_properties_change,
@@ -45,6 +45,7 @@ impl Scheduler {
                     (true, false) => return self.object_added(new),
                     (false, false) if old_pod.uid() != new_pod.uid() => {
                         // A watch that missed the deletion in between reports a replacement as an update.
+                        // DIVERGES: before v1.35.12 and v1.36.8, kube-scheduler handles it as an update of one pod.
                         self.object_deleted(old);
                         return self.object_added(new);
                     }
@@ -193,16 +194,49 @@ impl Scheduler {
         if old.is_assigned() {
             self.update_assigned_pod_in_cache(old, new);
         } else if new.is_assigned() {
-            self.add_assigned_pod_to_cache(new);
-            if self.is_responsible_for(old) {
-                self.remove_from_queue_and_nominator(old);
-            } else {
-                self.log.foreign_pods.remove(&old.key());
-            }
+            self.handle_pod_assigned(old, new);
         } else if self.is_responsible_for(old) {
             self.update_pod_in_scheduling_queue(old, &new);
         } else {
             self.log.foreign_pods.insert(new.key(), new);
+        }
+    }
+
+    /// Moves a pod that was bound from the queue to the cache.
+    fn handle_pod_assigned(&mut self, old: &Arc<Pod>, new: Arc<Pod>) {
+        if !self.is_responsible_for(old) {
+            self.add_assigned_pod_to_cache(new);
+            self.log.foreign_pods.remove(&old.key());
+        } else if self.options.gates.has(Behavior::SinglePodEventHandler) {
+            self.add_assigned_pod_to_cache(new);
+            self.remove_from_queue_and_nominator(old);
+        } else {
+            // Upstream's two handlers run concurrently. The queue's handler receives a deletion.
+            self.handle_unscheduled_pod_removal(old);
+            self.add_assigned_pod_to_cache(new);
+        }
+    }
+
+    /// Handles a pod that is no longer unscheduled, without distinguishing a binding from a deletion. The cache is
+    /// not changed.
+    fn handle_unscheduled_pod_removal(&mut self, pod: &Arc<Pod>) {
+        self.remove_from_queue_and_nominator(pod);
+        if self.shared.waiting_pods.reject(pod.uid(), "", "removed").is_some() {
+            let object = Object::Pod(Arc::clone(pod));
+            self.dispatch_event_to_queue(ClusterEvent::ASSIGNED_POD_DELETE, Some(&object), None, None);
+        } else if !pod.status.nominated_node_name.is_empty() {
+            self.requeue_after_nomination_removed(pod);
+        }
+    }
+
+    /// Removes a deleted pod from the cache if it is still assumed and no cycle remains that could forget it. This
+    /// happens if the watch missed a successful binding.
+    pub(super) fn release_orphaned_assumption(&mut self, pod: &Pod) {
+        let uid = pod.uid();
+        let exists = self.shared.objects.pods.get(&pod.key()).is_some_and(|current| current.uid() == uid);
+        let has_cycle = self.binding_cycles.get(uid).is_some() || self.queue.is_in_flight(uid);
+        if !exists && !has_cycle && self.cache.is_assumed_pod(pod) {
+            self.handle_assumed_pod_deletion(pod);
         }
     }
 
@@ -227,10 +261,11 @@ impl Scheduler {
         let since = self.shared.metering().stamp();
         let changes = self.queue.add(&self.shared.queue_env(), pod_info);
         self.shared.nominator.apply(&self.shared.objects, changes);
-        self.record_event_latency(&ClusterEvent::UNSCHEDULED_POD_ADD, since);
+        let event = ClusterEvent::unscheduled_pod(self.gates(), ActionType::ADD);
+        self.record_event_latency(&event, since);
         if self.options.gates.is_enabled(Gate::GangScheduling) {
             let object = Object::Pod(pod);
-            self.dispatch_event_to_queue(ClusterEvent::UNSCHEDULED_POD_ADD, None, Some(&object), None);
+            self.dispatch_event_to_queue(event, None, Some(&object), None);
         }
     }
 
@@ -241,7 +276,8 @@ impl Scheduler {
         }
         self.put_pod_group_member(new);
         if self.cache.is_assumed_pod(new) {
-            if new.is_terminating() && !old.is_terminating() {
+            let is_deleted = new.is_terminating() && !old.is_terminating();
+            if is_deleted && self.options.gates.has(Behavior::SinglePodEventHandler) {
                 self.handle_assumed_pod_deletion(new);
             }
             return;
@@ -250,7 +286,7 @@ impl Scheduler {
         let since = self.shared.metering().stamp();
         let changes = self.queue.update(&self.shared.queue_env(), Some(old), pod_info);
         self.shared.nominator.apply(&self.shared.objects, changes);
-        self.record_event_latency(&ClusterEvent::UNSCHEDULED_POD_UPDATE, since);
+        self.record_event_latency(&ClusterEvent::unscheduled_pod(self.gates(), ActionType::UPDATE), since);
         let nominated = &old.status.nominated_node_name;
         if !nominated.is_empty() && *nominated != new.status.nominated_node_name {
             self.requeue_after_nomination_removed(old);
@@ -275,11 +311,15 @@ impl Scheduler {
         let since = self.shared.metering().stamp();
         let changes = self.queue.delete(pod);
         self.shared.nominator.apply(&self.shared.objects, changes);
-        self.record_event_latency(&ClusterEvent::UNSCHEDULED_POD_DELETE, since);
+        self.record_event_latency(&ClusterEvent::unscheduled_pod(self.gates(), ActionType::DELETE), since);
         self.last_messages.remove(pod.uid());
     }
 
     fn delete_pod_from_scheduling_queue(&mut self, pod: &Arc<Pod>) {
+        if !self.options.gates.has(Behavior::SinglePodEventHandler) {
+            self.handle_unscheduled_pod_removal(pod);
+            return self.release_orphaned_assumption(pod);
+        }
         self.remove_from_queue_and_nominator(pod);
         self.shared.pod_groups.remove(pod);
         if self.cache.is_assumed_pod(pod) {
@@ -294,8 +334,12 @@ impl Scheduler {
         let Ok(assumed) = self.cache.get_pod(pod) else { return };
         let assumed = Arc::clone(assumed);
         let uid = assumed.uid().clone();
-        let is_waiting = self.shared.waiting_pods.reject(&uid, "", "removed");
-        if is_waiting != Some(true) {
+        // The binding cycle of a rejected pod forgets it.
+        let is_rejected =
+            self.shared.waiting_pods.reject(&uid, "", "removed").is_some_and(|is_first| {
+                is_first || !self.options.gates.has(Behavior::PreemptionCancelsBinding)
+            });
+        if !is_rejected {
             let forgotten = self.cache.forget_pod(&assumed.pod);
             self.record_cache_error(forgotten);
             self.forget_pod_group_member(&assumed.pod);
@@ -329,7 +373,7 @@ impl Scheduler {
         self.put_pod_group_member(&new);
         let updated = self.cache.update_pod(old, self.shared.pod_info(Arc::clone(&new)));
         self.record_cache_error(updated);
-        let events = pod_scheduling_properties_change(&new, old);
+        let events = pod_scheduling_properties_change(&new, old, self.gates());
         let (old_object, new_object) = (Object::Pod(Arc::clone(old)), Object::Pod(new));
         for event in events {
             self.dispatch_event_to_queue(event, Some(&old_object), Some(&new_object), None);

@@ -8,6 +8,7 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
+use crate::config::Behavior;
 use crate::framework::meter::Measurement;
 use crate::framework::preemption::{Candidate, PendingVictim};
 use schedscope_api::objects::{Pod, PodCondition};
@@ -34,8 +35,9 @@ impl Scheduler {
         is_async: bool,
     ) {
         let victims = candidate.victims.pods.iter().map(|victim| &victim.pod);
+        let skips_terminating = self.options.gates.has(Behavior::SkipTerminatingVictims);
         let mut queued_victims: VecDeque<Arc<Pod>> =
-            victims.filter(|victim| !victim.is_terminating()).cloned().collect();
+            victims.filter(|victim| !(skips_terminating && victim.is_terminating())).cloned().collect();
         let last = if is_async { queued_victims.pop_back() } else { None };
         if is_async {
             if last.is_none() {
@@ -148,7 +150,7 @@ impl Scheduler {
         } else if run.ready_since.is_none() {
             run.ready_since = Some(self.wait_clock_now());
         }
-        let has_victims = run.failure.is_none() && !(run.queued_victims.is_empty() && run.last.is_none());
+        let has_victims = !run.queued_victims.is_empty() || run.last.is_some();
         let is_finished =
             run.is_started && run.evicting.is_empty() && run.clearing.is_empty() && !has_victims;
         if !is_finished {
@@ -161,8 +163,10 @@ impl Scheduler {
         let is_success = run.failure.is_none();
         self.shared.metering().take(Measurement::PreemptionEnded { is_success, since: run.stamp });
         let uid = &run.preemptor.uid;
-        self.shared.preemption.preempting.remove(uid);
-        self.shared.preemption.last_victims_pending_preemption.remove(uid);
+        if self.gates_until_evicted() {
+            self.shared.preemption.preempting.remove(uid);
+            self.shared.preemption.last_victims_pending_preemption.remove(uid);
+        }
         if run.should_activate_preemptor || run.failure.is_some() {
             // Without the evictions, no event may arrive that requeues the preemptor.
             self.queue.activate(&self.shared.queue_env(), &run.preemptor.pods);
@@ -186,9 +190,14 @@ impl Scheduler {
         self.resume_after_preemption(Ok(()));
     }
 
+    /// Returns whether a preemptor stays gated while its last victim is being evicted.
+    const fn gates_until_evicted(&self) -> bool {
+        self.options.gates.has(Behavior::PreemptorGatedUntilEvicted)
+    }
+
     /// Publishes the last victim for the preemptor's gate, once all other victims are evicted.
     fn publish_last_victim(&mut self, run: &PreemptionRun) {
-        let Some(last) = run.last.as_ref().filter(|_| run.failure.is_none()) else { return };
+        let Some(last) = run.last.as_ref().filter(|_| self.gates_until_evicted()) else { return };
         self.shared.preemption.last_victims_pending_preemption.insert(
             run.preemptor.uid.clone(),
             PendingVictim {
@@ -201,11 +210,19 @@ impl Scheduler {
 
     fn preempt_next(&mut self, run: &mut PreemptionRun) {
         let victim = run.queued_victims.pop_front();
+        let is_last = victim.is_none();
         let Some(victim) = victim.or_else(|| if run.evicting.is_empty() { run.last.take() } else { None })
         else {
             return;
         };
+        if run.is_async && run.last.is_none() && !self.gates_until_evicted() {
+            self.shared.preemption.preempting.remove(&run.preemptor.uid);
+        }
         self.preempt_pod(run, victim);
+        // A victim that needs no API call may release its node before the preemptor is ungated.
+        let is_in_memory = run.evicting.is_empty();
+        run.should_activate_preemptor |=
+            is_last && is_in_memory && self.gates().has(Behavior::InMemoryPreemptionActivation);
         if run.queued_victims.is_empty() && run.evicting.is_empty() {
             self.publish_last_victim(run);
         }
@@ -226,16 +243,23 @@ impl Scheduler {
         self.advance_preemption(run, index);
     }
 
-    /// Evicts one victim. A waiting pod is rejected and a pod in PreBind is canceled, both without an API
-    /// call. Any other pod is marked with `DisruptionTarget` and deleted.
+    /// Stops the binding cycle of a victim that is not bound yet. Returns the end of the Event's note, or `None` if
+    /// the victim must be deleted.
+    fn preempt_in_memory(&mut self, victim: &Pod, plugin: &str) -> Option<&'static str> {
+        let waiting_pods = &mut self.shared.waiting_pods;
+        if !self.options.gates.has(Behavior::PreemptionCancelsBinding) {
+            return waiting_pods.reject(victim.uid(), plugin, "preempted").map(|_| "");
+        }
+        waiting_pods
+            .preempt(victim.uid(), plugin, "preempted")
+            .unwrap_or_else(|| self.cancel_in_pre_bind(victim, plugin))
+            .then_some(" (in kube-scheduler memory).")
+    }
+
+    /// Evicts one victim: in memory if possible, otherwise by marking it with `DisruptionTarget` and deleting it.
     fn preempt_pod(&mut self, run: &mut PreemptionRun, victim: Arc<Pod>) {
-        let is_in_memory = self
-            .shared
-            .waiting_pods
-            .preempt(victim.uid(), &run.plugin, "preempted")
-            .unwrap_or_else(|| self.cancel_in_pre_bind(&victim, &run.plugin));
-        if is_in_memory {
-            self.record_preempted(run, &victim, " (in kube-scheduler memory).");
+        if let Some(suffix) = self.preempt_in_memory(&victim, &run.plugin) {
+            self.record_preempted(run, &victim, suffix);
             return;
         }
         let condition = PodCondition {
@@ -247,7 +271,7 @@ impl Scheduler {
                 run.preemptor.scheduler_name, run.preemptor.kind
             ),
             last_transition_time: None,
-            observed_generation: victim.metadata.generation,
+            observed_generation: self.observed_generation(&victim, "DisruptionTarget"),
         };
         let is_marked = !is_new_condition(&victim, &condition);
         let kind = if is_marked {
@@ -304,10 +328,15 @@ impl Scheduler {
                     run.evicting.insert(victim.clone(), entry);
                 }
                 // The victim is already deleted, which counts as success.
-                Err(failure) if failure.reason == ApiFailureReason::NotFound => {}
+                Err(failure)
+                    if failure.reason == ApiFailureReason::NotFound
+                        && (entry.is_deleting || self.gates_until_evicted()) => {}
                 Err(failure) => {
                     self.record_internal_error(&format!("preempting pod {}: {failure}", entry.pod.key()));
-                    run.failure.get_or_insert(failure);
+                    run.fail(failure, self.options.parallelism);
+                    if self.options.gates.has(Behavior::PreemptionCancelsBinding) {
+                        run.last = None;
+                    }
                 }
             }
         }

@@ -7,7 +7,7 @@ use std::borrow::Cow;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use crate::config::Gate;
+use crate::config::{Behavior, Gate};
 use crate::framework::extender::{EXTENDER_NAME, Extender};
 use crate::framework::runtime::{NodeSearch, SearchOutcome};
 use crate::framework::{
@@ -21,7 +21,7 @@ use schedscope_api::{Str, Uid};
 use crate::plugins::dynamic_resources::node_allocatable_claim_statuses;
 
 use super::Scheduler;
-use super::batch::RankedNode;
+use super::batch::{self, RankedNode, Ranking};
 use super::cycle::{Cycle, Failure, FeasibleNodes, Next, Suspended, framework_of};
 use super::effect::ApiFailure;
 use super::trace::{
@@ -96,7 +96,10 @@ impl Scheduler {
                 self.start_preemptions();
             }
             next if cycle.state.pod_group_cycle.is_some() => self.handle_member_result(cycle, next),
-            Next::Failed(failure, nominating_info) => {
+            Next::Failed(failure, mut nominating_info) => {
+                if phase != Phase::PostFilter && nominating_info == NominatingInfo::clear() {
+                    nominating_info = self.nomination_after_failure();
+                }
                 self.handle_scheduling_failure(cycle, failure, &nominating_info);
                 self.start_preemptions();
             }
@@ -181,6 +184,7 @@ impl Scheduler {
             queued_for: self.shared.now - cycle.queued.timestamp,
             popped_from,
             profile: cycle.profile_name.clone(),
+            gates: self.options.gates,
             explainers: self.shared.explainers_of(&cycle.profile_name),
             snapshot: self.shared.snapshot.clone(),
             phase: Phase::Pop,
@@ -253,7 +257,9 @@ impl Scheduler {
         if framework.has_post_filter_plugins() {
             return Next::Phase(Phase::PostFilter);
         }
-        Next::Failed(Failure::Fit(self.fit_error(cycle)), NominatingInfo::clear())
+        let clears = self.options.gates.has(Behavior::StaleFailureStateFix);
+        let nominating_info = if clears { NominatingInfo::clear() } else { NominatingInfo::Noop };
+        Next::Failed(Failure::Fit(self.fit_error(cycle)), nominating_info)
     }
 
     /// Returns the number of candidate nodes.
@@ -367,18 +373,18 @@ impl Scheduler {
             return;
         }
         let since = framework.metering.stamp();
-        cycle.signature = framework.sign_pod(&self.shared.handle(framework), &cycle.queued.signed_pod);
+        let is_signed_in_queue = self.options.gates.has(Behavior::SignatureOnEnqueue);
+        let pod = if is_signed_in_queue { &cycle.queued.signed_pod } else { cycle.queued.pod() };
+        cycle.signature = framework.sign_pod(&self.shared.handle(framework), pod);
         let batch = self.batches.entry(cycle.profile_name.clone()).or_default();
-        let hint = batch.node_hint(
-            &self.shared,
-            framework,
-            &cycle.state,
-            &cycle.queued.pod_info,
-            cycle.signature.as_ref(),
-            cycle.number,
-        );
+        let hint = batch.node_hint(&self.shared, framework, &self.options, cycle);
         framework.metering.record_node_hint(&cycle.profile_name, &hint, since);
         cycle.node_hint = hint.ok();
+    }
+
+    /// Returns whether a later cycle may normalize this cycle's raw scores again.
+    fn may_rescore(&self, cycle: &Cycle) -> bool {
+        cycle.signature.is_some() && self.options.gates.has(Behavior::BatchRescoring)
     }
 
     /// Stores the ranking of this cycle for subsequent pods.
@@ -386,23 +392,21 @@ impl Scheduler {
         if !self.options.is_batching {
             return;
         }
-        let mut others = Vec::new();
-        if cycle.signature.is_some() && cycle.node_hint.as_ref() != Some(host) {
-            others.reserve_exact(cycle.feasible.len());
-            let mut rng = self.shared.rng.borrow_mut();
-            let nodes = cycle.feasible.list(&self.shared.snapshot).iter();
-            for (node, total) in nodes.zip(totals).filter(|(node, _)| node.name() != host) {
-                let randomizer = match self.options.tie_break {
-                    TieBreak::Random => rng.next_u64(),
-                    TieBreak::ByName => 0,
-                };
-                others.push(RankedNode { total: *total, randomizer, name: node.name().clone() });
+        let signature = cycle.signature.clone().filter(|_| cycle.node_hint.as_ref() != Some(host));
+        let ranking = signature.and_then(|signature| {
+            let nodes = cycle.feasible.list(&self.shared.snapshot).iter().zip(totals).enumerate();
+            let mut others = Vec::with_capacity(cycle.feasible.len());
+            for (index, (node, total)) in nodes.filter(|(_, (node, _))| node.name() != host) {
+                let randomizer = batch::randomizer(&self.shared, self.options.tie_break);
+                others.push(RankedNode { total: *total, randomizer, name: node.name().clone(), index });
             }
-        }
-        let (now, since) = (self.shared.now, self.shared.metering().stamp());
+            let scores = cycle.scores.as_ref().filter(|_| self.may_rescore(cycle));
+            let scores = scores.map(|scores| scores.plugins.clone()).unwrap_or_default();
+            Ranking::new(signature, others, scores, self.shared.now)
+        });
+        let since = self.shared.metering().stamp();
         let n_others = cycle.feasible.len().saturating_sub(1);
-        let batch = self.batches.entry(cycle.profile_name.clone()).or_default();
-        batch.store(now, cycle.signature.as_ref(), cycle.node_hint.as_ref(), host, others, cycle.number);
+        self.batches.entry(cycle.profile_name.clone()).or_default().store(cycle, host, ranking);
         let is_used = cycle.node_hint.as_ref().map(|hint| hint == host);
         let is_signed = cycle.signature.is_some();
         self.shared.metering().record_ranking_stored(
@@ -447,7 +451,7 @@ impl Scheduler {
     }
 
     /// Returns the number of feasible nodes after which the search ends (`numFeasibleNodesToFind`).
-    fn num_feasible_nodes_to_find(&self, framework: &Framework, n_nodes: usize) -> usize {
+    pub fn num_feasible_nodes_to_find(&self, framework: &Framework, n_nodes: usize) -> usize {
         let extenders = &self.shared.extenders;
         let has_scoring = framework.has_score_plugins() || extenders.iter().any(Extender::is_prioritizer);
         if !has_scoring && !extenders.iter().any(Extender::is_filter) {
@@ -520,6 +524,8 @@ impl Scheduler {
     }
 
     pub(super) fn score(&mut self, cycle: &mut Cycle, framework: &Framework) -> Next {
+        // The raw scores are part of the evidence.
+        cycle.state.skip_evidence &= !self.may_rescore(cycle);
         let handle = self.shared.handle(framework);
         let nodes = cycle.feasible.list(handle.snapshot);
         match framework.run_score_plugins(&handle, &cycle.state, cycle.pod_info(), nodes) {

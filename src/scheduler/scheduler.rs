@@ -12,7 +12,7 @@ use crate::config::Gate;
 use crate::framework::extender::EXTENDER_NAME;
 use crate::framework::meter::Measurement;
 use crate::framework::runtime::{QueueingHintMap, Registry};
-use crate::framework::{CallResult, ExternalCall, Framework, HandleRequest, Snapshot};
+use crate::framework::{CallResult, ExternalCall, Framework, HandleRequest, NominatingInfo, Snapshot};
 use crate::queue::{
     HintResult, MoveLogLevel, PluginHint, QueueMove, QueueName, QueueOptions, QueueProfile, SchedulingQueue,
 };
@@ -99,7 +99,7 @@ impl Scheduler {
             let name = framework.profile_name.clone();
             let sort = framework.plugins.queue_sort.first().cloned();
             queue_sort = Some(sort.ok_or_else(|| SchedulerError::NoQueueSort(name.to_string()))?);
-            let mut hints = QueueingHintMap::new(&framework);
+            let mut hints = QueueingHintMap::new(&framework, &options.gates);
             if !options.extenders.is_empty() {
                 hints.register_every_event(EXTENDER_NAME);
             }
@@ -109,7 +109,7 @@ impl Scheduler {
         }
         let queue_sort = queue_sort.ok_or(SchedulerError::NoProfile)?;
         let has_pod_groups = options.is_grouping && options.gates.is_enabled(Gate::GenericWorkload);
-        let queue_options = QueueOptions { has_pod_groups, ..options.queue };
+        let queue_options = QueueOptions { has_pod_groups, gates: options.gates, ..options.queue };
         let mut queue = SchedulingQueue::new(queue_options, queue_sort);
         let has_metrics =
             by_name.values().any(|profile: &QueueProfile| profile.framework.metering.is_enabled());
@@ -385,6 +385,9 @@ impl Scheduler {
                 HandleRequest::ActivateAfterCycle(pods) => self.pods_to_activate.extend(pods),
                 HandleRequest::Preempt { preemptor, candidate, plugin, is_async } => {
                     self.prepare_candidate(Preemptor::pod(preemptor), candidate, plugin, is_async);
+                }
+                HandleRequest::ClearNomination(pod) => {
+                    self.patch_pod(&pod, None, &NominatingInfo::clear());
                 }
                 HandleRequest::Write { pod, plugin, write } => {
                     let id = self.emit(EffectKind::Write(write.clone()));

@@ -105,7 +105,7 @@ fn entered(queue: QueueName, event: ClusterEvent) -> String {
         format!("timed out ({by}): moved to {queue}")
     } else if event == ClusterEvent::FORCE_ACTIVATE {
         format!("activated ({by}): moved to {queue}")
-    } else if event == ClusterEvent::UNSCHEDULED_POD_ADD {
+    } else if event.is_unscheduled_pod_add() {
         format!("added to {queue}")
     } else {
         format!("{by}: moved to {queue}")
@@ -115,7 +115,7 @@ fn entered(queue: QueueName, event: ClusterEvent) -> String {
 /// Describes what triggered an attempt.
 pub fn triggered_by(trigger: &AttemptTrigger) -> String {
     let event = trigger.event;
-    if event == ClusterEvent::UNSCHEDULED_POD_ADD && trigger.answers.is_empty() {
+    if event.is_unscheduled_pod_add() && trigger.answers.is_empty() {
         return "pod creation".to_owned();
     }
     if event == ClusterEvent::SCHEDULE_ATTEMPT_FAILURE {

@@ -1,6 +1,6 @@
 //! Describes which events would requeue a rejected pod, and why a plugin returned a given queueing hint.
 //!
-//! The texts follow `EventsToRegister` and the hint functions of each plugin in kube-scheduler v1.36. Other
+//! The texts follow `EventsToRegister` and the hint functions of each plugin in kube-scheduler. Other
 //! plugins are described by their registered events.
 
 use std::collections::BTreeMap;
@@ -29,9 +29,13 @@ pub struct RegisteredEvents {
 pub fn registered_events(view: &View, row: &QueueRow) -> Vec<RegisteredEvents> {
     let no_plugins = BTreeMap::new();
     let events_by_plugin = view.listeners.get(&row.pod.spec.scheduler_name).unwrap_or(&no_plugins);
+    // Where DefaultPreemption registers no events, those of the rejecting plugins ungate a preemptor.
+    let defers_to_rejectors = |gate: &Str| {
+        **gate == *names::DEFAULT_PREEMPTION && events_by_plugin.get(gate).is_some_and(Vec::is_empty)
+    };
     let rejectors: Vec<&Str> = match &row.gated_by {
-        Some(gate) => vec![gate],
-        None => row.unschedulable_plugins.iter().chain(&row.pending_plugins).collect(),
+        Some(gate) if !defers_to_rejectors(gate) => vec![gate],
+        Some(_) | None => row.unschedulable_plugins.iter().chain(&row.pending_plugins).collect(),
     };
     let registration = |plugin: &Str| {
         let events = events_by_plugin.get(plugin).map_or(&[][..], Vec::as_slice);
@@ -128,10 +132,7 @@ pub(super) fn hint_reason(plugin: &str, event: ClusterEvent, result: &HintResult
     };
     let is = |resource: EventResource| event.resource == resource;
     let has = |action: ActionType| event.action_type.intersects(action);
-    let is_pod = matches!(
-        event.resource,
-        EventResource::Pod | EventResource::AssignedPod | EventResource::UnschedulablePod
-    );
+    let is_pod = event.resource.is_pod();
     let either = |queue: &'static str, skip: &'static str| if requeues { queue } else { skip };
     let reason = match plugin {
         names::NODE_RESOURCES_FIT if is(EventResource::Node) && has(ActionType::ADD) => {
@@ -166,6 +167,9 @@ pub(super) fn hint_reason(plugin: &str, event: ClusterEvent, result: &HintResult
         }
         names::NODE_UNSCHEDULABLE if is(EventResource::Node) => {
             either("the node was uncordoned", "the node is cordoned, or was already schedulable")
+        }
+        names::NODE_UNSCHEDULABLE if is(EventResource::TargetPod) => {
+            either("the pod tolerates cordoned nodes now", "the pod does not tolerate cordoned nodes")
         }
         names::NODE_UNSCHEDULABLE => either(
             "the pod tolerates cordoned nodes now",
@@ -229,13 +233,15 @@ pub(super) fn hint_reason(plugin: &str, event: ClusterEvent, result: &HintResult
             "the limit of a driver is higher, or the CSINode is new",
             "no driver's limit is higher than before",
         ),
-        names::POD_TOPOLOGY_SPREAD if is_pod => {
-            either("the pod matches a constraint, or no longer does", "the pod still matches no constraint")
-        }
+        names::POD_TOPOLOGY_SPREAD if is_pod => either(
+            "the pod matches a constraint, or no longer does",
+            "the pod is not scheduled, or still matches no constraint",
+        ),
         names::POD_TOPOLOGY_SPREAD if is(EventResource::Node) => either(
             "the node changes the domains of a constraint",
             "the node changes no domain of a constraint",
         ),
+        names::INTER_POD_AFFINITY if is(EventResource::TargetPod) => "the pod's own labels changed",
         names::INTER_POD_AFFINITY if is_pod => either(
             "the pod matches the affinity, or no longer matches the anti-affinity",
             "the pod is not scheduled, or matches no (anti-)affinity term",

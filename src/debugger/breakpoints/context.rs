@@ -11,7 +11,7 @@ use schedscope_api::objects::Pod;
 use schedscope_api::watch::WatchEvent;
 use schedscope_api::{Object, ObjectStore};
 use schedscope_scheduler::framework::runtime::PluginVerdict;
-use schedscope_scheduler::framework::{ActionType, ClusterEvent, EventResource, Status};
+use schedscope_scheduler::framework::{ActionType, ClusterEvent, Status};
 use schedscope_scheduler::trace::{CycleOutcome, CycleTrace, NodeVerdict, Phase};
 use schedscope_scheduler::view::{Counts, CycleSummary, QueueMoveRecord};
 use schedscope_scheduler::{HintResult, QueueMove, Scheduler};
@@ -93,7 +93,7 @@ pub struct EventValue {
 impl EventValue {
     fn from_cluster_event(event: &ClusterEvent) -> Self {
         let resource = match event.resource {
-            EventResource::AssignedPod | EventResource::UnschedulablePod => "Pod",
+            resource if resource.is_pod() => "Pod",
             other => other.as_str().rsplit('/').next().unwrap_or_default(),
         };
         Self {

@@ -5,9 +5,9 @@ use std::num::NonZeroU32;
 
 use schedscope_api::watch::WatchEvent;
 use schedscope_api::{Duration, Kind, NamespacedName, Str, Time};
-use schedscope_scheduler::effect::{ApiFailure, Effect, EffectId, EffectKind};
+use schedscope_scheduler::effect::{ApiFailure, Effect, EffectId, EffectKind, RETRY_DELAYS};
 
-use super::spec::{Behavior, CallFault, CallKind, Fault};
+use super::spec::{Behavior, CallFault, CallKind, Fault, InjectedError};
 use crate::store::resource_name;
 
 /// Maximum number of held calls in a [`FaultsView`].
@@ -25,6 +25,8 @@ pub struct Injector {
     calls: BTreeMap<(Time, EffectId), Effect>,
     /// The last held call of each object. Later calls wait for it, as in the client for a live cluster.
     last_calls: BTreeMap<(Kind, NamespacedName), (Time, EffectId)>,
+    /// Number of retries so far, for each held call that has failed.
+    retries: BTreeMap<EffectId, usize>,
     /// The delayed watch events in their original order, with their delivery times.
     events: VecDeque<(Time, WatchEvent)>,
 }
@@ -42,7 +44,7 @@ pub struct FaultsView {
     pub n_events: usize,
 }
 
-/// A call that is slow or hangs, or that waits for such a call to the same object.
+/// A call that is slow, hangs or is to be retried, or that waits for such a call to the same object.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct HeldCall {
     /// The operation, such as `bind` or `patch`.
@@ -60,6 +62,14 @@ impl FaultsView {
     pub const fn is_empty(&self) -> bool {
         self.faults.is_empty() && self.n_calls == 0 && self.n_events == 0
     }
+}
+
+/// The outcome of a call that is made to fail.
+pub(crate) enum FailedCall {
+    /// The call is held back until its next retry.
+    Retried,
+    /// The scheduler receives this error.
+    Final(ApiFailure),
 }
 
 /// An effect as an API call.
@@ -132,6 +142,7 @@ impl Injector {
     pub(crate) fn cancel_calls(&mut self) {
         self.calls.clear();
         self.last_calls.clear();
+        self.retries.clear();
     }
 
     /// Returns the same faults with nothing held back, for a scheduler that lists the cluster again.
@@ -170,8 +181,15 @@ impl Injector {
         Some(effect)
     }
 
-    /// Returns the error that replaces the execution of the effect, if any.
-    pub(crate) fn fail_call(&mut self, effect: &Effect) -> Option<ApiFailure> {
+    /// Returns the failure that replaces the execution of the effect, if any. If `retries_binds` is set, a Binding is
+    /// retried after an internal error.
+    pub(crate) fn fail_call(
+        &mut self,
+        effect: &Effect,
+        now: Time,
+        retries_binds: bool,
+    ) -> Option<FailedCall> {
+        let n_retries = self.retries.remove(&effect.id).unwrap_or(0);
         if self.call_faults.is_empty() {
             return None;
         }
@@ -180,8 +198,17 @@ impl Injector {
             Behavior::Fail(error) => Some(error),
             Behavior::Hang | Behavior::Slow(_) => None,
         })?;
+        let is_retriable = retries_binds && call.class == CallKind::Bind && error == InjectedError::Internal;
+        if let Some(delay) = RETRY_DELAYS.get(n_retries).filter(|_| is_retriable) {
+            let retry = (now.saturating_add(*delay), effect.id);
+            self.retries.insert(effect.id, n_retries + 1);
+            self.calls.insert(retry, effect.clone());
+            let last = self.last_calls.entry(call.object).or_insert(retry);
+            *last = retry.max(*last);
+            return Some(FailedCall::Retried);
+        }
         let (kind, key) = &call.object;
-        Some(error.response(&resource_name(*kind), &key.name))
+        Some(FailedCall::Final(error.response(&resource_name(*kind), &key.name)))
     }
 
     /// Applies the first fault that matches the call and whose behavior `select` accepts.

@@ -6,6 +6,7 @@ use std::fmt;
 use std::ops::BitOr;
 use std::sync::Arc;
 
+use crate::config::{Behavior, FeatureGates};
 use crate::named_enum::named_enum;
 use schedscope_api::Object;
 use schedscope_api::objects::Pod;
@@ -31,10 +32,14 @@ named_enum! {
         ResourceSlice => "resource.k8s.io/ResourceSlice",
         DeviceClass => "resource.k8s.io/DeviceClass",
         PodGroup => "scheduling.k8s.io/PodGroup",
-        /// A pod that is assigned to a node. Used only in incoming events.
+        /// A pod that is assigned to a node.
         AssignedPod,
-        /// A pod that is waiting to be scheduled. Used only in incoming events.
+        /// A pod that is waiting to be scheduled, in a release without [`Behavior::TargetPodEvents`].
         UnschedulablePod,
+        /// A pod that is waiting to be scheduled, in a release with [`Behavior::TargetPodEvents`].
+        UnscheduledPod,
+        /// The rejected pod itself, in a release with [`Behavior::TargetPodEvents`].
+        TargetPod,
         /// Any resource.
         WildCard => "*",
     }
@@ -43,9 +48,15 @@ named_enum! {
 impl EventResource {
     /// Returns whether a registration for `self` matches events of `incoming`.
     fn matches(self, incoming: Self) -> bool {
-        self == Self::WildCard
-            || self == incoming
-            || self == Self::Pod && matches!(incoming, Self::AssignedPod | Self::UnschedulablePod)
+        self == Self::WildCard || self == incoming || self == Self::Pod && incoming.is_pod()
+    }
+
+    /// Returns whether the objects are pods.
+    pub const fn is_pod(self) -> bool {
+        matches!(
+            self,
+            Self::Pod | Self::AssignedPod | Self::UnschedulablePod | Self::UnscheduledPod | Self::TargetPod
+        )
     }
 }
 
@@ -91,13 +102,15 @@ action_types! {
     UPDATE_POD_SCHEDULING_GATES_ELIMINATED = 11, "UpdatePodSchedulingGatesEliminated";
     /// The list of claims that were generated for a pod changed.
     UPDATE_POD_GENERATED_RESOURCE_CLAIM = 12, "UpdatePodGeneratedResourceClaim";
+    /// A pod's requests increased. Occurs only with [`Behavior::TargetPodEvents`].
+    UPDATE_POD_SCALE_UP = 13, "UpdatePodScaleUp";
 }
 
 impl ActionType {
     /// No action.
     pub const NONE: Self = Self(0);
     /// All actions.
-    pub const ALL: Self = Self((1 << 13) - 1);
+    pub const ALL: Self = Self((1 << 14) - 1);
     /// All update actions.
     pub const UPDATE: Self = Self(Self::ALL.0 & !(Self::ADD.0 | Self::DELETE.0));
 
@@ -111,9 +124,10 @@ impl ActionType {
         self.0 & other.0 == other.0
     }
 
-    /// Returns the raw bits, for the digest.
+    /// Returns a number that identifies the set, for the digest. Actions that only some releases have are left out of
+    /// the set of all updates, so that they do not change the digests in recordings of other releases.
     pub const fn bits(self) -> u32 {
-        self.0
+        if self.contains(Self::UPDATE) { self.0 & !Self::UPDATE_POD_SCALE_UP.0 } else { self.0 }
     }
 }
 
@@ -174,12 +188,6 @@ impl ClusterEvent {
     pub const ASSIGNED_POD_ADD: Self = Self::new(EventResource::AssignedPod, ActionType::ADD);
     /// An assigned pod was deleted, or its reservation was released (`EventAssignedPodDelete`).
     pub const ASSIGNED_POD_DELETE: Self = Self::new(EventResource::AssignedPod, ActionType::DELETE);
-    /// An unscheduled pod was added (`EventUnscheduledPodAdd`).
-    pub const UNSCHEDULED_POD_ADD: Self = Self::new(EventResource::UnschedulablePod, ActionType::ADD);
-    /// An unscheduled pod was updated (`EventUnscheduledPodUpdate`).
-    pub const UNSCHEDULED_POD_UPDATE: Self = Self::new(EventResource::UnschedulablePod, ActionType::UPDATE);
-    /// An unscheduled pod was deleted or assigned to a node (`EventUnscheduledPodDelete`).
-    pub const UNSCHEDULED_POD_DELETE: Self = Self::new(EventResource::UnschedulablePod, ActionType::DELETE);
 
     /// A node was added.
     pub const NODE_ADD: Self = Self::new(EventResource::Node, ActionType::ADD);
@@ -196,6 +204,20 @@ impl ClusterEvent {
     /// The pod has been unschedulable for too long (`framework.EventUnschedulableTimeout`).
     pub const UNSCHEDULABLE_TIMEOUT: Self =
         Self::named(EventResource::WildCard, ActionType::ALL, "UnschedulableTimeout");
+
+    /// Creates an event of an unscheduled pod, with the label that it has in the release of `gates`.
+    pub const fn unscheduled_pod(gates: &FeatureGates, action_type: ActionType) -> Self {
+        match gates.has(Behavior::TargetPodEvents) {
+            true => Self::new(EventResource::UnscheduledPod, action_type),
+            false => Self::new(EventResource::UnschedulablePod, action_type),
+        }
+    }
+
+    /// Returns whether the event is the creation of an unscheduled pod.
+    pub fn is_unscheduled_pod_add(&self) -> bool {
+        matches!(self.resource, EventResource::UnschedulablePod | EventResource::UnscheduledPod)
+            && self.action_type == ActionType::ADD
+    }
 
     /// Returns the event's name as used in logs and metrics (`ClusterEvent.Label`).
     pub fn label(&self) -> String {
@@ -216,7 +238,7 @@ impl ClusterEvent {
         self.is_wildcard()
             || self.resource.matches(incoming.resource)
                 && self.action_type.intersects(incoming.action_type)
-                && incoming.action_type.bits() <= self.action_type.bits()
+                && incoming.action_type <= self.action_type
     }
 }
 
@@ -244,12 +266,14 @@ pub struct ClusterEventWithHint {
     pub event: ClusterEvent,
     /// The function that computes the queueing hint.
     pub queueing_hint_fn: Option<QueueingHintFn>,
+    /// The events that replace `event` in a release with [`Behavior::TargetPodEvents`], if there are any.
+    pub narrowed: Vec<ClusterEvent>,
 }
 
 impl ClusterEventWithHint {
     /// Registers an event that always requeues the pod.
     pub const fn always(event: ClusterEvent) -> Self {
-        Self { event, queueing_hint_fn: None }
+        Self { event, queueing_hint_fn: None, narrowed: Vec::new() }
     }
 
     /// Registers an event that requeues the pod depending on `hint`.
@@ -265,7 +289,28 @@ impl ClusterEventWithHint {
         + Sync
         + 'static,
     ) -> Self {
-        Self { event, queueing_hint_fn: Some(Arc::new(hint)) }
+        Self { event, queueing_hint_fn: Some(Arc::new(hint)), narrowed: Vec::new() }
+    }
+
+    /// Restricts a registration for pods to assigned pods, in releases that distinguish them.
+    #[must_use]
+    pub fn for_assigned_pods(self) -> Self {
+        let actions = self.event.action_type;
+        self.narrowed_to(EventResource::AssignedPod, actions)
+    }
+
+    /// Restricts a registration for pods to the rejected pod itself, in releases that distinguish it.
+    #[must_use]
+    pub fn for_target_pod(self) -> Self {
+        let actions = self.event.action_type;
+        self.narrowed_to(EventResource::TargetPod, actions)
+    }
+
+    /// Adds to the events that replace the registration in a release with [`Behavior::TargetPodEvents`].
+    #[must_use]
+    pub fn narrowed_to(mut self, resource: EventResource, actions: ActionType) -> Self {
+        self.narrowed.push(ClusterEvent::new(resource, actions));
+        self
     }
 }
 

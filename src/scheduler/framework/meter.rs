@@ -78,6 +78,8 @@ pub enum Measurement<'a> {
     NodeHint { profile: &'a str, is_hinted: bool, since: Stamp },
     /// A cycle's ranking was stored. `hint` is `hint_used` or `hint_not_used` if there was a node hint.
     ResultsStored { profile: &'a str, hint: Option<&'static str>, since: Stamp },
+    /// The last selected node was scored again for a stored ranking.
+    BatchRescored { profile: &'a str, since: Stamp },
     /// A stored ranking was discarded.
     BatchFlushed { profile: &'a str, reason: &'static str },
 }

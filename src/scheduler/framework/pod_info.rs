@@ -98,6 +98,8 @@ pub struct QueuedPodInfo {
     pub consecutive_errors_count: u32,
     /// Whether the pod was last moved by the flush of unschedulable pods.
     pub was_flushed_from_unschedulable: bool,
+    /// When the pod was last flushed since its last attempt, if that postpones the next flush.
+    pub flush_timestamp: Option<Time>,
     /// When the pod first entered activeQ, or `None` if it has always been gated.
     pub initial_attempt_timestamp: Option<Time>,
     /// The plugins that rejected the pod.
@@ -122,6 +124,7 @@ impl QueuedPodInfo {
             unschedulable_count: 0,
             consecutive_errors_count: 0,
             was_flushed_from_unschedulable: false,
+            flush_timestamp: None,
             initial_attempt_timestamp: None,
             unschedulable_plugins: BTreeSet::new(),
             pending_plugins: BTreeSet::new(),
@@ -138,6 +141,11 @@ impl QueuedPodInfo {
     /// Returns `metadata.uid`.
     pub fn uid(&self) -> &Uid {
         self.pod_info.uid()
+    }
+
+    /// Returns the time from which the pod's wait for the next flush is counted.
+    pub fn waiting_since(&self) -> Time {
+        self.flush_timestamp.unwrap_or(self.timestamp)
     }
 
     /// Returns whether a PreEnqueue plugin gates the pod.

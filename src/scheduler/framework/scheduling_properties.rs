@@ -8,17 +8,28 @@ use std::collections::BTreeMap;
 use schedscope_api::objects::{Node, Pod};
 
 use super::events::{ActionType, ClusterEvent, EventResource};
-use super::pod_resources::PodResources;
+use super::pod_resources::{PodResources, RequestOptions};
 use super::resource::Resource;
+use crate::config::{Behavior, FeatureGates};
 
 /// Returns the cluster events for a pod update, in upstream's order. An update that changes no scheduling
 /// property yields a single generic Update event, which only matches plugins registered for all updates.
-pub fn pod_scheduling_properties_change(new: &Pod, old: &Pod) -> Vec<ClusterEvent> {
-    let resource =
-        if new.is_assigned() { EventResource::AssignedPod } else { EventResource::UnschedulablePod };
+/// The events of an unscheduled pod are those that its own queueing hints receive.
+pub fn pod_scheduling_properties_change(new: &Pod, old: &Pod, gates: &FeatureGates) -> Vec<ClusterEvent> {
+    let has_target_pod_events = gates.has(Behavior::TargetPodEvents);
+    let resource = match (new.is_assigned(), has_target_pod_events) {
+        (true, _) => EventResource::AssignedPod,
+        (false, true) => EventResource::TargetPod,
+        (false, false) => EventResource::UnschedulablePod,
+    };
+    // Pod-level requests count here regardless of their feature gate, and those of devices do not.
+    let options =
+        RequestOptions { pod_level: true, device_claims: false, ..RequestOptions::from_gates(gates) };
+    let [after, before] = [new, old].map(|pod| PodResources::with_options(pod, options).requests);
     let changes = [
         (new.metadata.labels != old.metadata.labels, ActionType::UPDATE_POD_LABEL),
-        (is_scaled_down(new, old), ActionType::UPDATE_POD_SCALE_DOWN),
+        (is_less(&after, &before), ActionType::UPDATE_POD_SCALE_DOWN),
+        (has_target_pod_events && is_less(&before, &after), ActionType::UPDATE_POD_SCALE_UP),
         (
             new.spec.scheduling_gates.is_empty() && !old.spec.scheduling_gates.is_empty(),
             ActionType::UPDATE_POD_SCHEDULING_GATES_ELIMINATED,
@@ -69,10 +80,6 @@ fn condition_statuses(node: &Node) -> BTreeMap<&str, &str> {
     node.status.conditions.iter().map(|c| (c.type_.as_str(), c.status.as_str())).collect()
 }
 
-fn is_scaled_down(new: &Pod, old: &Pod) -> bool {
-    is_less(&PodResources::of(new).requests, &PodResources::of(old).requests)
-}
-
 /// Returns whether any resource amount decreased or was removed.
 fn is_less(new: &Resource, old: &Resource) -> bool {
     amounts(old).any(|(name, amount)| {
@@ -108,7 +115,7 @@ mod tests {
         *old.spec.scheduling_gates = vec![PodSchedulingGate::default(); 2];
         let mut new = old.clone();
         change(&mut new);
-        labels(&pod_scheduling_properties_change(&new, &old))
+        labels(&pod_scheduling_properties_change(&new, &old, &FeatureGates::default()))
     }
 
     fn node_events(old: &Node, change: impl FnOnce(&mut Node)) -> Vec<String> {
@@ -153,7 +160,7 @@ mod tests {
         };
         let versions = [Pod::default(), pod("a", "r"), pod("a", "q"), pod("b", "q")];
         for (old, new) in versions.iter().zip(versions.iter().skip(1)) {
-            let events = labels(&pod_scheduling_properties_change(new, old));
+            let events = labels(&pod_scheduling_properties_change(new, old, &FeatureGates::default()));
             assert_eq!(events, ["UnschedulablePodUpdatePodGeneratedResourceClaim"]);
         }
     }

@@ -84,7 +84,7 @@ impl FilterPlugin for NodePorts {
 impl EnqueueExtensions for NodePorts {
     fn events_to_register(&self) -> Vec<ClusterEventWithHint> {
         vec![
-            hinted(EventResource::Pod, ActionType::DELETE, after_pod_deleted),
+            hinted(EventResource::Pod, ActionType::DELETE, after_pod_deleted).for_assigned_pods(),
             always(EventResource::Node, ActionType::ADD),
         ]
     }

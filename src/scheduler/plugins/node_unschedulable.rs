@@ -3,11 +3,15 @@
 //!
 //! Follows `plugins/nodeunschedulable/node_unschedulable.go`.
 
+use std::sync::Arc;
+
 use super::helper::{signers, taints};
 use super::names;
+use crate::config::{Behavior, FeatureGates, Gate};
 use crate::framework::{
     ActionType, ClusterEventWithHint, CycleState, EnqueueExtensions, EventResource, FilterBatch,
-    FilterPlugin, Handle, NodeInfo, Plugin, PodDependence, PodInfo, SignFragment, SignPlugin, Status,
+    FilterPlugin, Handle, NodeInfo, Plugin, PodDependence, PodInfo, PreFilterPlugin, PreFilterResult,
+    SignFragment, SignPlugin, Status,
 };
 use crate::plugins::helper::hints::{Event, Hint, hinted, queue_if};
 use schedscope_api::objects::{Node, Pod, TaintEffect};
@@ -19,10 +23,20 @@ const TAINT_KEY: &str = "node.kubernetes.io/unschedulable";
 #[derive(Clone, Copy, Debug, Default)]
 pub struct NodeUnschedulable {
     /// Whether TaintTolerationComparisonOperators is enabled.
-    pub comparison_operators: bool,
+    comparison_operators: bool,
+    /// Whether the plugin implements PreFilter.
+    has_pre_filter: bool,
 }
 
 impl NodeUnschedulable {
+    /// Creates the plugin.
+    pub const fn new(gates: &FeatureGates) -> Self {
+        Self {
+            comparison_operators: gates.is_enabled(Gate::TaintTolerationComparisonOperators),
+            has_pre_filter: gates.has(Behavior::NodeNamePreFilter),
+        }
+    }
+
     fn tolerates(self, pod: &Pod) -> bool {
         let effect = TaintEffect::NoSchedule;
         let mut tolerations = pod.spec.tolerations.iter();
@@ -41,7 +55,22 @@ impl Plugin for NodeUnschedulable {
     fn name(&self) -> &'static str {
         names::NODE_UNSCHEDULABLE
     }
+    fn as_pre_filter(&self) -> Option<&dyn PreFilterPlugin> {
+        if self.has_pre_filter { Some(self) } else { None }
+    }
     implements! { as_filter: FilterPlugin, as_enqueue_extensions: EnqueueExtensions, as_sign: SignPlugin }
+}
+
+impl PreFilterPlugin for NodeUnschedulable {
+    fn pre_filter(
+        &self,
+        _: &Handle<'_>,
+        _: &mut CycleState,
+        _: &PodInfo,
+        _: &[Arc<NodeInfo>],
+    ) -> (Option<PreFilterResult>, Status) {
+        (None, Status::SUCCESS)
+    }
 }
 
 impl FilterPlugin for NodeUnschedulable {
@@ -76,7 +105,8 @@ impl EnqueueExtensions for NodeUnschedulable {
             hinted(EventResource::Pod, ActionType::UPDATE_POD_TOLERATION, move |pod, event| {
                 let (_, updated) = event.changed::<Pod>()?;
                 queue_if(updated.uid() == pod.uid() && plugin.tolerates(updated))
-            }),
+            })
+            .for_target_pod(),
         ]
     }
 }

@@ -35,7 +35,10 @@ impl PreEnqueuePlugin for SchedulingGates {
 
 impl EnqueueExtensions for SchedulingGates {
     fn events_to_register(&self) -> Vec<ClusterEventWithHint> {
-        vec![hinted(EventResource::Pod, ActionType::UPDATE_POD_SCHEDULING_GATES_ELIMINATED, after_own_update)]
+        vec![
+            hinted(EventResource::Pod, ActionType::UPDATE_POD_SCHEDULING_GATES_ELIMINATED, after_own_update)
+                .for_target_pod(),
+        ]
     }
 }
 

@@ -6,13 +6,14 @@
 use super::helper::normalize_score::DefaultNormalizer;
 use super::helper::{signers, taints};
 use super::names;
+use crate::config::{Behavior, FeatureGates, Gate};
 use crate::framework::{
     ActionType, ClusterEventWithHint, CycleState, EnqueueExtensions, EventResource, FilterBatch,
-    FilterPlugin, Handle, NodeInfo, NodeList, NodeScores, Plugin, PodDependence, PodInfo, PreScorePlugin,
-    ScoreExtensions, ScorePlugin, SignFragment, SignPlugin, Status,
+    FilterPlugin, Handle, NodeInfo, NodeList, NodeScores, Plugin, PodDependence, PodInfo, PreFilterPlugin,
+    PreFilterResult, PreScorePlugin, ScoreExtensions, ScorePlugin, SignFragment, SignPlugin, Status,
 };
 use crate::plugins::helper::hints::{Event, after_own_update, hinted, queue_if};
-use schedscope_api::objects::{Node, Pod, TaintEffect, Toleration};
+use schedscope_api::objects::{Node, Pod, Taint, TaintEffect, Toleration};
 use std::sync::{Arc, LazyLock};
 
 const REASON: &str = "node(s) had untolerated taint(s)";
@@ -23,7 +24,22 @@ static UNTOLERATED: LazyLock<Status> =
 #[derive(Clone, Copy, Debug, Default)]
 pub struct TaintToleration {
     /// Whether TaintTolerationComparisonOperators is enabled.
-    pub comparison_operators: bool,
+    comparison_operators: bool,
+    /// Whether the message names the first untolerated taint.
+    names_taint: bool,
+    /// Whether the plugin implements PreFilter.
+    has_pre_filter: bool,
+}
+
+impl TaintToleration {
+    /// Creates the plugin.
+    pub const fn new(gates: &FeatureGates) -> Self {
+        Self {
+            comparison_operators: gates.is_enabled(Gate::TaintTolerationComparisonOperators),
+            names_taint: !gates.has(Behavior::UnnamedTaintMessage),
+            has_pre_filter: gates.has(Behavior::NodeNamePreFilter),
+        }
+    }
 }
 
 /// The pod's tolerations that apply to PreferNoSchedule taints.
@@ -36,6 +52,9 @@ impl Plugin for TaintToleration {
     fn name(&self) -> &'static str {
         names::TAINT_TOLERATION
     }
+    fn as_pre_filter(&self) -> Option<&dyn PreFilterPlugin> {
+        if self.has_pre_filter { Some(self) } else { None }
+    }
     implements! {
         as_filter: FilterPlugin,
         as_pre_score: PreScorePlugin,
@@ -45,11 +64,26 @@ impl Plugin for TaintToleration {
     }
 }
 
+impl PreFilterPlugin for TaintToleration {
+    fn pre_filter(
+        &self,
+        _: &Handle<'_>,
+        _: &mut CycleState,
+        _: &PodInfo,
+        _: &[Arc<NodeInfo>],
+    ) -> (Option<PreFilterResult>, Status) {
+        (None, Status::SUCCESS)
+    }
+}
+
 impl FilterPlugin for TaintToleration {
     fn filter(&self, _: &Handle<'_>, _: &CycleState, pod: &PodInfo, node: &NodeInfo) -> Status {
         let taints = node.node().map_or(&[][..], |node| &node.spec.taints);
         let tolerations = &pod.pod.spec.tolerations;
         match taints::first_untolerated(taints, tolerations, self.comparison_operators) {
+            Some(Taint { key, value, .. }) if self.names_taint => {
+                Status::unresolvable(format!("node(s) had untolerated taint {{{key}: {value}}}"))
+            }
             Some(_) => UNTOLERATED.clone(),
             None => Status::SUCCESS,
         }
@@ -125,7 +159,7 @@ impl EnqueueExtensions for TaintToleration {
         };
         vec![
             hinted(EventResource::Node, ActionType::ADD | ActionType::UPDATE_NODE_TAINT, after_node_change),
-            hinted(EventResource::Pod, ActionType::UPDATE_POD_TOLERATION, after_own_update),
+            hinted(EventResource::Pod, ActionType::UPDATE_POD_TOLERATION, after_own_update).for_target_pod(),
         ]
     }
 }

@@ -11,6 +11,7 @@ use serde_json::Value;
 use super::helper::volumes::{self, Volume};
 use super::helper::{listers, signers};
 use super::names;
+use crate::config::{Behavior, FeatureGates};
 use crate::framework::{
     ActionType, ClusterEventWithHint, CycleState, EnqueueExtensions, EventResource, FilterPlugin, Handle,
     NodeInfo, Plugin, PodInfo, PreFilterExtensions, PreFilterPlugin, PreFilterResult, SignFragment,
@@ -23,14 +24,27 @@ use schedscope_api::objects::Pod;
 const DISK_REASON: &str = "node(s) had no available disk";
 const CLAIM_REASON: &str = "node(s) unavailable due to PersistentVolumeClaim with ReadWriteOncePod access mode already \
                             in-use by another pod";
+const EARLIER_CLAIM_REASON: &str =
+    "node has pod using PersistentVolumeClaim with the same name and ReadWriteOncePod access mode";
 const READ_WRITE_ONCE_POD: &str = "ReadWriteOncePod";
 
 /// The volume source types that can conflict.
 const DISKS: [&str; 4] = ["gcePersistentDisk", "awsElasticBlockStore", "iscsi", "rbd"];
 
 /// The VolumeRestrictions plugin.
-#[derive(Clone, Copy, Debug, Default)]
-pub struct VolumeRestrictions;
+#[derive(Clone, Copy, Debug)]
+pub struct VolumeRestrictions {
+    /// The message for a ReadWriteOncePod claim that is in use.
+    claim_reason: &'static str,
+}
+
+impl VolumeRestrictions {
+    /// Creates the plugin.
+    pub const fn new(gates: &FeatureGates) -> Self {
+        let is_reworded = gates.has(Behavior::ReadWriteOncePodMessage);
+        Self { claim_reason: if is_reworded { CLAIM_REASON } else { EARLIER_CLAIM_REASON } }
+    }
+}
 
 #[derive(Clone, Debug)]
 struct ExclusiveClaims {
@@ -248,7 +262,7 @@ impl FilterPlugin for VolumeRestrictions {
         }
         match state.read::<ExclusiveClaims>() {
             None => not_found(),
-            Some(claims) if claims.n_uses > 0 => Status::unschedulable(CLAIM_REASON),
+            Some(claims) if claims.n_uses > 0 => Status::unschedulable(self.claim_reason),
             Some(_) => Status::SUCCESS,
         }
     }
@@ -257,7 +271,7 @@ impl FilterPlugin for VolumeRestrictions {
 impl EnqueueExtensions for VolumeRestrictions {
     fn events_to_register(&self) -> Vec<ClusterEventWithHint> {
         vec![
-            hinted(EventResource::Pod, ActionType::DELETE, after_pod_deleted),
+            hinted(EventResource::Pod, ActionType::DELETE, after_pod_deleted).for_assigned_pods(),
             always(EventResource::Node, ActionType::ADD),
             hinted(EventResource::PersistentVolumeClaim, ActionType::ADD, after_own_claim_change),
         ]
@@ -286,7 +300,11 @@ mod tests {
 
     /// Filters a pod with `volume` against a node that runs a pod with `existing`.
     fn filter_next_to(volume: &str, existing: &str) -> Result<Vec<Status>, Status> {
-        filter(&VolumeRestrictions, &with_volume("new", volume), &[NODE], &[&with_volume("old", existing)])
+        filter(&plugin(), &with_volume("new", volume), &[NODE], &[&with_volume("old", existing)])
+    }
+
+    fn plugin() -> VolumeRestrictions {
+        VolumeRestrictions::new(&FeatureGates::default())
     }
 
     #[test]
@@ -331,7 +349,7 @@ mod tests {
         let claim = "persistentVolumeClaim: {claimName: data}";
         let result = |volume: &str, deleted: &str| {
             let deleted = pod_object(&with_volume("old", deleted));
-            hint(&VolumeRestrictions, 0, &pod(&with_volume("new", volume)), Some(&deleted), None)
+            hint(&plugin(), 0, &pod(&with_volume("new", volume)), Some(&deleted), None)
         };
         assert_eq!(result(disk, disk), Ok(QueueingHint::Queue));
         assert_eq!(result(claim, claim), Ok(QueueingHint::Queue));
@@ -340,7 +358,7 @@ mod tests {
         let elsewhere = with_volume("old", disk).replace("namespace: default", "namespace: other");
         let elsewhere = pod_object(&elsewhere);
         let new = pod(&with_volume("new", disk));
-        assert_eq!(hint(&VolumeRestrictions, 0, &new, Some(&elsewhere), None), Ok(QueueingHint::QueueSkip));
+        assert_eq!(hint(&plugin(), 0, &new, Some(&elsewhere), None), Ok(QueueingHint::QueueSkip));
     }
 
     const CLAIM_IN_USE: &str = "node(s) unavailable due to PersistentVolumeClaim with ReadWriteOncePod access mode already in-use by another pod";
@@ -364,7 +382,7 @@ mod tests {
             ["a", "b"].map(|name| format!("{{kind: Node, apiVersion: v1, metadata: {{name: {name}}}}}"));
         let all = [&nodes, objects].concat().join("\n---\n");
         let new = user("new", "default", "data").replace("nodeName: a, ", "");
-        filter_in(&VolumeRestrictions, &all, &new)
+        filter_in(&plugin(), &all, &new)
     }
 
     #[test]
@@ -396,16 +414,16 @@ mod tests {
         let fixture = fixture_from(&format!("{node}\n---\n{manifest}"));
         let (handle, mut state) = (fixture.handle(), CycleState::new());
         let pod = pod_info(&user("new", "default", "data"));
-        let (_, status) = VolumeRestrictions.pre_filter(&handle, &mut state, &pod, fixture.snapshot.list());
+        let (_, status) = plugin().pre_filter(&handle, &mut state, &pod, fixture.snapshot.list());
         assert!(status.is_success());
         let node = &fixture.snapshot.list()[0];
         let mut empty = NodeInfo::clone(node);
         empty.remove_pod(&node.pods()[0].pod);
-        let verdict = |state: &CycleState| VolumeRestrictions.filter(&handle, state, &pod, &empty).message();
+        let verdict = |state: &CycleState| plugin().filter(&handle, state, &pod, &empty).message();
         assert_eq!(verdict(&state), CLAIM_IN_USE);
         let old = pod_info(&user("old", "default", "data"));
         let namesake = pod_info(&user("namesake", "other", "data"));
-        let extensions = VolumeRestrictions.pre_filter_extensions();
+        let extensions = plugin().pre_filter_extensions();
         let Some(extensions) = extensions else { unreachable!("the plugin has PreFilter extensions") };
         extensions.remove_pod(&handle, &mut state, &pod, &old, &empty);
         assert_eq!(verdict(&state), "");
@@ -418,7 +436,7 @@ mod tests {
     #[test]
     fn adding_a_claim_of_the_pod_requeues() {
         let new = pod(&user("new", "default", "data"));
-        let result = |claim: &str| hint(&VolumeRestrictions, 2, &new, None, Some(&object(claim)));
+        let result = |claim: &str| hint(&plugin(), 2, &new, None, Some(&object(claim)));
         assert_eq!(result(&with_claim("data", "default")), Ok(QueueingHint::Queue));
         assert_eq!(result(&with_claim("data", "other")), Ok(QueueingHint::QueueSkip));
         assert_eq!(result(&with_claim("logs", "default")), Ok(QueueingHint::QueueSkip));

@@ -25,6 +25,9 @@ pub(super) fn pod_digest(info: &QueuedPodInfo) -> u64 {
     }
     digest.str(&info.gating_plugin).len(info.gating_plugin_events.len());
     info.gating_plugin_events.iter().for_each(|gating| add_event(&mut digest, gating));
+    if let Some(time) = info.flush_timestamp {
+        digest.u64(time.as_nanos());
+    }
     digest.finish()
 }
 

@@ -58,7 +58,7 @@ impl<'a> HintEvaluator<'a> {
 
     /// Returns whether the event is an update of another unscheduled pod, which is irrelevant to this pod.
     pub(super) fn is_other_pod_update(&self, info: &QueuedPodInfo) -> bool {
-        self.event.resource == EventResource::UnschedulablePod
+        matches!(self.event.resource, EventResource::UnschedulablePod | EventResource::TargetPod)
             && self.old.is_some()
             && matches!(self.new, Some(Object::Pod(pod)) if pod.uid() != info.uid())
     }

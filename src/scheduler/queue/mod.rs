@@ -32,6 +32,7 @@ pub use scheduling_queue::SchedulingQueue;
 
 use std::collections::BTreeMap;
 
+use crate::config::FeatureGates;
 use crate::framework::runtime::QueueingHintMap;
 use crate::framework::{Framework, Handle, QueuedPodInfo};
 use crate::named_enum::named_enum;
@@ -52,6 +53,8 @@ pub struct QueueOptions {
     /// Whether the pods of a group are scheduled together (`GenericWorkload`). A member that fails is then
     /// retried after its backoff, without waiting for an event.
     pub has_pod_groups: bool,
+    /// The feature gates and the behaviors of the release.
+    pub gates: FeatureGates,
 }
 
 impl Default for QueueOptions {
@@ -62,6 +65,7 @@ impl Default for QueueOptions {
             pod_max_in_unschedulable_pods_duration: Duration::from_secs(5 * 60),
             pop_from_backoff_q: true,
             has_pod_groups: false,
+            gates: FeatureGates::default(),
         }
     }
 }

@@ -6,8 +6,10 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use crate::config::{Behavior, FeatureGates, plugin_names as names};
 use crate::framework::{
-    ClusterEvent, Code, Handle, Plugin, PodInfo, QueuedPodInfo, pod_scheduling_properties_change,
+    ActionType, ClusterEvent, Code, EventResource, Handle, Plugin, PodInfo, QueuedPodInfo,
+    pod_scheduling_properties_change,
 };
 use schedscope_api::objects::Pod;
 use schedscope_api::{Digest, Digestible, Duration, NamespacedName, Object, SharedHashMap, Time, Uid};
@@ -19,7 +21,7 @@ use super::digest::{add_event, add_object};
 use super::hints::{HintEvaluator, has_rejectors};
 use super::move_log::{MoveLog, MoveLogLevel};
 use super::nominator::{NominationChange, NominationChanges};
-use super::unschedulable_pods::UnschedulablePods;
+use super::unschedulable_pods::{UnschedulablePods, can_be_moved_by};
 use super::{
     BackoffPod, InFlightPod, PendingPods, Popped, PoppedFrom, QueueEnv, QueueError, QueueMove, QueueName,
     QueueOptions, QueueingStrategy, UnschedulablePod,
@@ -53,7 +55,7 @@ impl SchedulingQueue {
             backoff: BackoffQueue::new(&queue_sort),
             backoff_policy: BackoffPolicy::new(&options),
             active: ActiveQueue::new(queue_sort),
-            unschedulable: UnschedulablePods::default(),
+            unschedulable: UnschedulablePods::new(&options.gates),
             keys: SharedHashMap::default(),
             log: MoveLog::default(),
             options,
@@ -73,18 +75,20 @@ impl SchedulingQueue {
 
     /// Adds a new unscheduled pod (`Add`) to activeQ, or to unschedulablePods if PreEnqueue gates it.
     pub fn add(&mut self, env: &QueueEnv<'_>, pod_info: Arc<PodInfo>) -> NominationChanges {
-        self.add_with_event(env, pod_info, ClusterEvent::UNSCHEDULED_POD_ADD)
+        self.add_with_event(env, pod_info, ActionType::ADD)
     }
 
     fn add_with_event(
         &mut self,
         env: &QueueEnv<'_>,
         pod_info: Arc<PodInfo>,
-        event: ClusterEvent,
+        action: ActionType,
     ) -> NominationChanges {
+        let event = ClusterEvent::unscheduled_pod(&self.options.gates, action);
         let mut changes = NominationChanges::default();
         let info = QueuedPodInfo::new(Arc::clone(&pod_info), env.handle.now);
-        if self.transfer(env, info, None, QueueName::Active, event) == QueueName::Active {
+        let queue = self.transfer(env, info, None, QueueName::Active, event);
+        if queue == QueueName::Active || self.options.gates.has(Behavior::NominateOnAdd) {
             changes.0.push(NominationChange::Add(pod_info));
         }
         changes
@@ -102,7 +106,8 @@ impl SchedulingQueue {
         new: Arc<PodInfo>,
     ) -> NominationChanges {
         let key = new.pod.key();
-        let events = old.map_or_else(Vec::new, |old| pod_scheduling_properties_change(&new.pod, old));
+        let gates = self.options.gates;
+        let events = old.map_or_else(Vec::new, |old| pod_scheduling_properties_change(&new.pod, old, &gates));
         let old_object = old.map(|old| Object::Pod(Arc::clone(old)));
         let new_object = Object::Pod(Arc::clone(&new.pod));
         let mut changes = NominationChanges::default();
@@ -118,7 +123,8 @@ impl SchedulingQueue {
                 let signed_pod = Arc::clone(&new.pod);
                 (QueuedPodInfo { pod_info: Arc::clone(&new), signed_pod, ..info.clone() }, queue)
             }
-            None => return self.add_with_event(env, new, ClusterEvent::UNSCHEDULED_POD_UPDATE),
+            None if gates.has(Behavior::TargetPodEvents) => return self.add(env, new),
+            None => return self.add_with_event(env, new, ActionType::UPDATE),
         };
         self.replace(&key, in_place, queue);
         let old_pod = old.unwrap_or(&new.pod);
@@ -145,7 +151,7 @@ impl SchedulingQueue {
                 self.log.extend(hint_evaluation(hints, &info, false));
             }
             let queue = self.requeue(env, Arc::unwrap_or_clone(info), strategy, hints.event());
-            if queue == QueueName::Active && hints.event() == ClusterEvent::UNSCHEDULED_POD_UPDATE {
+            if self.renominates(queue, hints.event(), ActionType::UPDATE) {
                 changes.0.push(NominationChange::Add(Arc::clone(&new)));
             }
             // DIVERGES: kube-scheduler keeps processing a pod update after moving the pod to backoffQ, so a second
@@ -155,6 +161,15 @@ impl SchedulingQueue {
             }
         }
         changes
+    }
+
+    /// Returns whether a pod that an event moved to `queue` is nominated again according to its status. Without
+    /// [`Behavior::NominateOnAdd`], that happens when `action` on an unscheduled pod moves it to activeQ.
+    fn renominates(&self, queue: QueueName, event: ClusterEvent, action: ActionType) -> bool {
+        let gates = &self.options.gates;
+        queue == QueueName::Active
+            && event == ClusterEvent::unscheduled_pod(gates, action)
+            && !gates.has(Behavior::NominateOnAdd)
     }
 
     /// Removes a pod that was deleted or bound by another component (`Delete`). A pod in flight stays in
@@ -189,7 +204,8 @@ impl SchedulingQueue {
         let waiting = unschedulable.or_else(|| Some((self.backoff.remove(key)?, QueueName::Backoff)));
         waiting.is_some_and(|(info, origin)| {
             let (info, event) = (Arc::unwrap_or_clone(info), ClusterEvent::FORCE_ACTIVATE);
-            self.transfer(env, info, Some(origin), QueueName::Active, event) == QueueName::Active
+            let origin = self.options.gates.has(Behavior::ActivationSkipsPreEnqueue).then_some(origin);
+            self.transfer(env, info, origin, QueueName::Active, event) == QueueName::Active
         })
     }
 
@@ -266,6 +282,7 @@ impl SchedulingQueue {
         }
         self.backoff_policy.record_failure(&mut info, env.handle.now);
         info.was_flushed_from_unschedulable = false;
+        info.flush_timestamp = None;
 
         let strategy = self.strategy_for_in_flight(env, &info);
         let event = ClusterEvent::SCHEDULE_ATTEMPT_FAILURE;
@@ -308,8 +325,7 @@ impl SchedulingQueue {
     /// Handles a cluster event (`MoveAllToActiveOrBackoffQueue`): requeues the pods that it may make
     /// schedulable and stores it for the pods in flight.
     ///
-    /// Considers only pods that pass `pre_check`. Pods that an `UnschedulablePodAdd` event moves to activeQ
-    /// are added to the nominator, like a newly added pod.
+    /// Considers only pods that pass `pre_check`.
     pub fn move_all_to_active_or_backoff_queue(
         &mut self,
         env: &QueueEnv<'_>,
@@ -326,7 +342,9 @@ impl SchedulingQueue {
             let hints = HintEvaluator::new(env, event, old, new);
             let candidates = self.unschedulable.rejected_by(|rejectors| hints.concerns(rejectors));
             let moves = evaluate_hints_for_pods(
-                candidates.filter(|(_, info)| pre_check.is_none_or(|check| check(info.pod()))),
+                candidates.filter(|(_, info)| {
+                    can_be_moved_by(info, &event) && pre_check.is_none_or(|check| check(info.pod()))
+                }),
                 &hints,
                 &mut self.log,
             );
@@ -361,11 +379,12 @@ impl SchedulingQueue {
             return;
         }
         for key in &keys {
-            self.unschedulable.mark_flushed(key);
+            self.unschedulable.mark_flushed(key, tick);
         }
         let event = ClusterEvent::UNSCHEDULABLE_TIMEOUT;
         let hints = HintEvaluator::new(env, event, None, None);
         let candidates = keys.iter().filter_map(|key| Some((key, self.unschedulable.get(key)?)));
+        let candidates = candidates.filter(|(_, info)| self.unschedulable.can_be_flushed(info));
         let moves = evaluate_hints_for_pods(candidates, &hints, &mut self.log);
         let _none = self.move_pods(env, moves, event);
         self.active.add_event_if_any_in_flight(event, None, None);
@@ -404,14 +423,11 @@ impl SchedulingQueue {
 
     /// Returns a snapshot of all pods in the queue, for display. Clones one `Arc` per pod.
     pub fn pending_pods(&self, now: Time) -> PendingPods {
-        let backoff_pod = |info: &Arc<QueuedPodInfo>, is_error| {
-            let count = if is_error { info.consecutive_errors_count } else { info.unschedulable_count };
-            BackoffPod {
-                remaining: info.backoff_expiration - now,
-                duration: self.backoff_policy.delay(count),
-                info: Arc::clone(info),
-                is_error,
-            }
+        let backoff_pod = |info: &Arc<QueuedPodInfo>, is_error| BackoffPod {
+            remaining: info.backoff_expiration - now,
+            duration: self.backoff_policy.delay(info),
+            info: Arc::clone(info),
+            is_error,
         };
         let mut backoff: Vec<BackoffPod> = Vec::new();
         let mut errors = self.backoff.error_pods().iter().peekable();
@@ -423,7 +439,10 @@ impl SchedulingQueue {
         }
         backoff.extend(errors.map(|info| backoff_pod(info, true)));
         let unschedulable = self.unschedulable.iter().map(|(_, info)| UnschedulablePod {
-            flush_at: UnschedulablePods::can_be_flushed(info).then(|| self.leftover_flush(info.timestamp)),
+            flush_at: self
+                .unschedulable
+                .can_be_flushed(info)
+                .then(|| self.leftover_flush(info.waiting_since())),
             info: Arc::clone(info),
         });
         let mut in_flight: Vec<_> = self.active.in_flight_pods().values().collect();
@@ -504,7 +523,7 @@ impl SchedulingQueue {
             self.log.extend(hint_evaluation);
             let pod_info = Arc::clone(&info.pod_info);
             let queue = self.requeue(env, Arc::unwrap_or_clone(info), strategy, event);
-            if queue == QueueName::Active && event == ClusterEvent::UNSCHEDULED_POD_ADD {
+            if self.renominates(queue, event, ActionType::ADD) {
                 changes.0.push(NominationChange::Add(pod_info));
             }
         }
@@ -550,7 +569,7 @@ impl SchedulingQueue {
     ) -> QueueName {
         let key = info.pod().key();
         if self.is_poppable(target) && !origin.is_some_and(|origin| self.is_poppable(origin)) {
-            run_pre_enqueue_plugins(env, &mut info);
+            run_pre_enqueue_plugins(env, &mut info, &self.options.gates);
             if info.is_gated() {
                 self.store_gated(&key, info, event);
                 return QueueName::Unschedulable;
@@ -575,9 +594,12 @@ impl SchedulingQueue {
     }
 
     /// Stores a gated pod in unschedulablePods, unless a pod of that name is in another queue.
-    fn store_gated(&mut self, key: &NamespacedName, info: QueuedPodInfo, event: ClusterEvent) {
+    fn store_gated(&mut self, key: &NamespacedName, mut info: QueuedPodInfo, event: ClusterEvent) {
         if self.active.has(key) || self.backoff.has(key) {
             return;
+        }
+        if self.options.gates.has(Behavior::GatedPodFlushInterval) {
+            info.was_flushed_from_unschedulable = false;
         }
         if !self.unschedulable.has(key) {
             self.log.entered(key, QueueName::Unschedulable, event);
@@ -616,14 +638,8 @@ fn evaluate_hints_for_pods<'a>(
     hints: &HintEvaluator<'_>,
     log: &mut MoveLog,
 ) -> Vec<Move> {
-    let event = hints.event();
-    // Only events that the gating plugin registered can ungate the pod.
-    let can_move = |info: &QueuedPodInfo| {
-        !info.is_gated() || info.gating_plugin_events.iter().any(|gating| gating.matches(&event))
-    };
     let logs_skips = log.level == MoveLogLevel::HintEvaluations;
     let mut results: Vec<_> = candidates
-        .filter(|(_, info)| can_move(info))
         .map(|(key, info)| (key, info, hints.strategy(info)))
         .filter(|(.., strategy)| logs_skips || *strategy != QueueingStrategy::Skip)
         .collect();
@@ -663,15 +679,16 @@ fn is_registered_event(env: &QueueEnv<'_>, event: &ClusterEvent) -> bool {
 
 /// Runs the PreEnqueue plugins (`runPreEnqueuePlugins`), starting with the current gating plugin. The first
 /// plugin that rejects the pod gates it.
-fn run_pre_enqueue_plugins(env: &QueueEnv<'_>, info: &mut QueuedPodInfo) {
+fn run_pre_enqueue_plugins(env: &QueueEnv<'_>, info: &mut QueuedPodInfo, gates: &FeatureGates) {
+    let first = if gates.has(Behavior::GatingPluginEvents) { info.gating_plugin.clone() } else { "".into() };
     let pod = Arc::clone(info.pod());
     if let Some(profile) = env.profiles.get(&pod.spec.scheduler_name) {
         let handle = Handle { framework: &profile.framework, ..env.handle };
         let metering = &profile.framework.metering;
         let (since, is_sample) = (metering.stamp(), metering.is_sample());
         let plugins = &profile.framework.plugins.pre_enqueue;
-        let current_gate = plugins.iter().filter(|plugin| plugin.name() == info.gating_plugin.as_ref());
-        let others = plugins.iter().filter(|plugin| plugin.name() != info.gating_plugin.as_ref());
+        let current_gate = plugins.iter().filter(|plugin| plugin.name() == first.as_ref());
+        let others = plugins.iter().filter(|plugin| plugin.name() != first.as_ref());
         let gate = current_gate.chain(others).filter_map(|plugin| plugin.as_pre_enqueue()).find(|plugin| {
             let since = metering.stamp_if(is_sample);
             let status = plugin.pre_enqueue(&handle, &pod);
@@ -681,16 +698,26 @@ fn run_pre_enqueue_plugins(env: &QueueEnv<'_>, info: &mut QueuedPodInfo) {
         // Upstream records a success even if the pod is gated.
         metering.point(&profile.framework.profile_name, "PreEnqueue", Code::Success, since);
         if let Some(plugin) = gate {
-            let profiles = env.profiles.values();
-            let events: BTreeSet<ClusterEvent> =
-                profiles.flat_map(|profile| profile.hints.events_of(plugin.name())).collect();
-            info.gating_plugin_events = events.into_iter().collect();
+            info.gating_plugin_events = ungating_events(env, plugin.name(), gates);
             info.gating_plugin = plugin.name().into();
             info.unschedulable_plugins.insert(plugin.name().into());
             return;
         }
     }
     info.gating_plugin = "".into();
+}
+
+/// Returns the cluster events on which a pod that `plugin` gates is reconsidered. An update of the pod itself always
+/// is.
+fn ungating_events(env: &QueueEnv<'_>, plugin: &str, gates: &FeatureGates) -> Vec<ClusterEvent> {
+    if gates.has(Behavior::GatingPluginEvents) {
+        let events = env.profiles.values().flat_map(|profile| profile.hints.events_of(plugin));
+        events.collect::<BTreeSet<_>>().into_iter().collect()
+    } else if plugin == names::SCHEDULING_GATES {
+        Vec::new()
+    } else {
+        vec![ClusterEvent::new(EventResource::WildCard, ActionType::ALL)]
+    }
 }
 
 /// Covers all state that affects behavior and excludes state that is only displayed.

@@ -5,6 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet, btree_map};
 use std::sync::{Arc, OnceLock};
 
+use crate::config::{Behavior, FeatureGates};
 use crate::framework::{ClusterEvent, QueuedPodInfo};
 use schedscope_api::{Duration, NamespacedName, SharedMap, SharedSet, Str, Time};
 
@@ -34,8 +35,10 @@ impl Rejectors {
 }
 
 /// The unschedulable pods, indexed by name, by rejectors and by age.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug)]
 pub(super) struct UnschedulablePods {
+    flushes_gated_pods: bool,
+    has_flush_timestamps: bool,
     by_key: SharedMap<NamespacedName, Entry>,
     by_rejectors: BTreeMap<Rejectors, SharedMap<NamespacedName, Arc<QueuedPodInfo>>>,
     /// The pods that the flush can move, oldest first.
@@ -45,15 +48,24 @@ pub(super) struct UnschedulablePods {
 }
 
 impl UnschedulablePods {
-    fn by_age(&mut self, info: &QueuedPodInfo) -> &mut SharedSet<(Time, NamespacedName)> {
-        if Self::can_be_flushed(info) { &mut self.movable_by_age } else { &mut self.gated_by_age }
+    pub(super) fn new(gates: &FeatureGates) -> Self {
+        Self {
+            flushes_gated_pods: gates.has(Behavior::GatedPodFlush),
+            has_flush_timestamps: gates.has(Behavior::GatedPodFlushInterval),
+            by_key: SharedMap::default(),
+            by_rejectors: BTreeMap::new(),
+            movable_by_age: SharedSet::default(),
+            gated_by_age: SharedSet::default(),
+        }
     }
 
-    /// Returns whether the leftover flush can move the pod. A gated pod moves only if its gating plugin
-    /// registered the flush event.
-    pub(super) fn can_be_flushed(info: &QueuedPodInfo) -> bool {
-        let timeout = ClusterEvent::UNSCHEDULABLE_TIMEOUT;
-        !info.is_gated() || info.gating_plugin_events.iter().any(|event| event.matches(&timeout))
+    fn by_age(&mut self, info: &QueuedPodInfo) -> &mut SharedSet<(Time, NamespacedName)> {
+        if self.can_be_flushed(info) { &mut self.movable_by_age } else { &mut self.gated_by_age }
+    }
+
+    /// Returns whether the leftover flush can move the pod.
+    pub(super) fn can_be_flushed(&self, info: &QueuedPodInfo) -> bool {
+        self.flushes_gated_pods || can_be_moved_by(info, &ClusterEvent::UNSCHEDULABLE_TIMEOUT)
     }
 
     pub(super) fn get(&self, key: &NamespacedName) -> Option<&Arc<QueuedPodInfo>> {
@@ -94,7 +106,7 @@ impl UnschedulablePods {
         info: Arc<QueuedPodInfo>,
     ) -> Option<Arc<QueuedPodInfo>> {
         let replaced = self.remove(&key);
-        self.by_age(&info).insert((info.timestamp, key.clone()));
+        self.by_age(&info).insert((info.waiting_since(), key.clone()));
         self.by_rejectors.entry(Rejectors::of(&info)).or_default().insert(key.clone(), Arc::clone(&info));
         self.by_key.insert(key, Entry { info, digest: OnceLock::new() });
         replaced
@@ -111,7 +123,7 @@ impl UnschedulablePods {
                 group.remove();
             }
         }
-        self.by_age(&info).remove(&(info.timestamp, key));
+        self.by_age(&info).remove(&(info.waiting_since(), key));
         Some(info)
     }
 
@@ -126,12 +138,15 @@ impl UnschedulablePods {
         keys
     }
 
-    /// Sets `was_flushed_from_unschedulable` on the pod.
-    pub(super) fn mark_flushed(&mut self, key: &NamespacedName) {
-        if self.get(key).is_some_and(|info| !info.was_flushed_from_unschedulable)
+    /// Records that the pod is flushed at `now`.
+    pub(super) fn mark_flushed(&mut self, key: &NamespacedName, now: Time) {
+        let flush_timestamp = self.has_flush_timestamps.then_some(now);
+        if self.get(key).is_some_and(|info| !info.was_flushed_from_unschedulable || flush_timestamp.is_some())
             && let Some(mut info) = self.remove(key)
         {
-            Arc::make_mut(&mut info).was_flushed_from_unschedulable = true;
+            let flushed = Arc::make_mut(&mut info);
+            flushed.was_flushed_from_unschedulable = true;
+            flushed.flush_timestamp = flush_timestamp;
             self.insert(key.clone(), info);
         }
     }
@@ -146,4 +161,9 @@ impl UnschedulablePods {
         let gated = self.gated_by_age.get_min().map(|(timestamp, _)| *timestamp);
         self.oldest_movable().into_iter().chain(gated).min()
     }
+}
+
+/// Returns whether the event can move the pod: it is not gated, or its gating plugin registered the event.
+pub(super) fn can_be_moved_by(info: &QueuedPodInfo, event: &ClusterEvent) -> bool {
+    !info.is_gated() || info.gating_plugin_events.iter().any(|gating| gating.matches(event))
 }

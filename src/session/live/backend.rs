@@ -135,6 +135,7 @@ impl LiveBackend {
         let mut writer = {
             let _context = runtime.enter();
             Writer::new(client.clone(), setup.qps, setup.burst, &setup.host)
+                .with_gates(*engine.scheduler().gates())
         };
         let (mut monitor, mut headless) = (None, None);
         if let Some(hooks) = setup.headless {

@@ -12,6 +12,7 @@ use super::script::{Fault, Graceful};
 use super::{groups, lines};
 use crate::api::watch::WatchEvent;
 use crate::api::{Duration, Kind, NamespacedName, Object, Str, Time};
+use crate::config::Behavior;
 use crate::framework::extender::{Extender, ExtenderCall, ExtenderVerb};
 use crate::plugins::names;
 use crate::recording::handle_input;
@@ -19,9 +20,9 @@ use crate::recording::recorder::InputLog;
 use crate::sandbox::extender::{FakeExtenderError, FakeExtenders, FakeResponse};
 use crate::sandbox::faults::InjectedError;
 use crate::sandbox::store::ApiError;
-use crate::sandbox::store::admission::PriorityClasses;
+use crate::sandbox::store::admission::{PodLevelDefaulting, PriorityClasses};
 use crate::scheduler::Scheduler;
-use crate::scheduler::effect::{ApiFailure, Effect, EffectId, EffectKind};
+use crate::scheduler::effect::{ApiFailure, Effect, EffectId, EffectKind, RETRY_DELAYS};
 use crate::scheduler::input::{Command, Input};
 use crate::scheduler::tasks::{BackgroundTask, ReadyTask};
 use crate::testkit::plugins::Calls;
@@ -31,11 +32,6 @@ const TICK: Duration = Duration::from_micros(1);
 /// The duration of a pod write on the timer clock, unless the current cycle makes the write. Also how far the
 /// timer clock moves past the main clock whenever that advances.
 const CALL: Duration = Duration::from_nanos(1);
-/// Maximum number of times that a status patch is sent on retriable errors (`retry.DefaultBackoff`).
-const PATCH_ATTEMPTS: usize = 4;
-/// The delays between retries of a status patch.
-const PATCH_DELAYS: [Duration; 3] =
-    [Duration::from_millis(10), Duration::from_millis(50), Duration::from_millis(250)];
 
 /// A delayed call in flight.
 #[derive(Clone, Debug)]
@@ -47,10 +43,23 @@ struct DelayedCall {
 
 #[derive(Clone, Debug)]
 enum CallKind {
-    Bind { pod: NamespacedName, node: Str },
-    Delete { pod: NamespacedName },
+    /// A slow Binding, which completes when it is due.
+    Bind(Binding),
+    /// A Binding that is sent again when it is due.
+    BindRetry(Binding),
+    Delete {
+        pod: NamespacedName,
+    },
     Extender(Box<FakeResponse>),
     Patch(Box<Patch>),
+}
+
+/// A pending Binding.
+#[derive(Clone, Debug)]
+struct Binding {
+    pod: NamespacedName,
+    node: Str,
+    n_retries: usize,
 }
 
 /// A pending status patch.
@@ -59,8 +68,7 @@ struct Patch {
     pod: NamespacedName,
     condition: Option<ConditionPatch>,
     nominated_node_name: Option<Str>,
-    /// Number of remaining sends, including retries.
-    sends_left: usize,
+    n_retries: usize,
 }
 
 /// The configured extenders and their simulator.
@@ -105,8 +113,8 @@ pub(super) struct Driver {
 impl Driver {
     pub fn new(scheduler: Scheduler, calls: Calls, extenders: Option<Extenders>, now: Time) -> Self {
         Self {
+            api: RunApi::new(PodLevelDefaulting::of(scheduler.gates())),
             scheduler,
-            api: RunApi::default(),
             now,
             lines: Lines::default(),
             graceful: Graceful::Off,
@@ -351,16 +359,7 @@ impl Driver {
                 }
                 self.handle(Input::Written { id, result: result.map_err(ApiFailure::from) });
             }
-            EffectKind::Bind { pod, node, .. } => {
-                self.advance_for_write();
-                let description = format!("bind {pod} -> {node}");
-                if !self.try_delay("bind", &pod, &description, id, || CallKind::Bind {
-                    pod: pod.clone(),
-                    node: node.clone(),
-                }) {
-                    self.bind(id, &pod, &node);
-                }
-            }
+            EffectKind::Bind { pod, node, .. } => self.send_binding(id, Binding { pod, node, n_retries: 0 }),
             EffectKind::DeletePod { pod, .. } => {
                 self.advance_for_write();
                 let description = format!("delete {pod}");
@@ -378,7 +377,7 @@ impl Driver {
             }
             EffectKind::PatchPodStatus { pod, condition, nominated_node_name, base, .. } => {
                 let condition = condition.map(|condition| ConditionPatch::between(&base, &condition));
-                self.patch(id, Patch { pod, condition, nominated_node_name, sends_left: PATCH_ATTEMPTS });
+                self.patch(id, Patch { pod, condition, nominated_node_name, n_retries: 0 });
             }
         }
     }
@@ -428,27 +427,46 @@ impl Driver {
 
     fn complete_delayed_call(&mut self, DelayedCall { id, call, .. }: DelayedCall) {
         match call {
-            CallKind::Bind { pod, node } => self.bind(id, &pod, &node),
+            CallKind::Bind(binding) => self.bind(id, binding),
+            CallKind::BindRetry(binding) => self.send_binding(id, binding),
             CallKind::Delete { pod } => self.evict(id, &pod),
             CallKind::Patch(patch) => self.patch(id, *patch),
             CallKind::Extender(response) => self.end_extender_bind(id, *response),
         }
     }
 
-    /// Consumes the next injected failure for this call, if any. Returns it and whether it is retriable.
-    fn fault(&mut self, verb: &str, pod: &NamespacedName) -> Option<(ApiFailure, bool)> {
+    /// Consumes the next injected failure for this call, if any. Returns the response and its class.
+    fn fault(&mut self, verb: &str, pod: &NamespacedName) -> Option<(ApiFailure, InjectedError)> {
         let fault = self.faults.get_mut(&(verb.to_owned(), pod.clone())).filter(|fault| fault.times > 0)?;
         fault.times -= 1;
-        let is_retried = matches!(fault.error, InjectedError::Internal | InjectedError::Conflict);
-        Some((fault.error.response("pods", &fault.name), is_retried))
+        Some((fault.error.response("pods", &fault.name), fault.error))
     }
 
-    fn bind(&mut self, id: EffectId, pod: &NamespacedName, node: &Str) {
+    fn send_binding(&mut self, id: EffectId, binding: Binding) {
+        self.advance_for_write();
+        let description = format!("bind {} -> {}", binding.pod, binding.node);
+        if !self.try_delay("bind", &binding.pod, &description, id, || CallKind::Bind(binding.clone())) {
+            self.bind(id, binding);
+        }
+    }
+
+    fn bind(&mut self, id: EffectId, binding: Binding) {
+        let Binding { pod, node, n_retries } = &binding;
         let result = match self.api.pod(pod) {
             Err(error) => Err(error.into()),
             Ok(_) => match self.fault("bind", pod) {
-                Some((failure, _)) => {
+                Some((failure, error)) => {
                     self.lines.add(format!("bind {pod} -> {node} fails: {failure}"));
+                    let is_retried =
+                        error == InjectedError::Internal && self.scheduler.gates().has(Behavior::BindRetry);
+                    if let Some(delay) = RETRY_DELAYS.get(*n_retries).filter(|_| is_retried) {
+                        let call = CallKind::BindRetry(Binding { n_retries: n_retries + 1, ..binding });
+                        return self.delayed_calls.push(DelayedCall {
+                            due: self.timer_clock + *delay,
+                            id,
+                            call,
+                        });
+                    }
                     Err(failure)
                 }
                 None => {
@@ -486,15 +504,16 @@ impl Driver {
                 let patched = self.api.patch_status(&pod, condition.as_ref(), nominated_node_name.as_ref());
                 patched.map_err(ApiFailure::from)
             }
-            Some((failure, is_retried)) => {
+            Some((failure, error)) => {
                 self.lines.add(format!("patch {pod} fails: {failure}"));
-                patch.sends_left -= 1;
-                if is_retried && patch.sends_left > 0 {
+                let retries_conflicts = self.scheduler.gates().has(Behavior::StatusPatchFromLatestPod);
+                let is_retried =
+                    error == InjectedError::Internal || retries_conflicts && error == InjectedError::Conflict;
+                if let Some(&delay) = RETRY_DELAYS.get(patch.n_retries).filter(|_| is_retried) {
+                    patch.n_retries += 1;
                     if self.is_within_attempt() {
                         return self.patch(id, patch);
                     }
-                    let delay =
-                        PATCH_DELAYS.get(PATCH_ATTEMPTS - 1 - patch.sends_left).copied().unwrap_or_default();
                     let call = CallKind::Patch(Box::new(patch));
                     self.delayed_calls.push(DelayedCall { due: self.timer_clock + delay, id, call });
                     return;

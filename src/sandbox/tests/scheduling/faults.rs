@@ -5,9 +5,12 @@ use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::edit::Edit;
 use schedscope_sandbox::faults::{FORMS, FaultChange};
 use schedscope_sandbox::run::run_with_observer;
+use schedscope_sandbox::testkit::plugins::Calls;
 use schedscope_sandbox::testkit::sandboxes::{
-    annotations, apply, drain, events, node, node_of, pod, pod_of, sandbox, sandbox_with_test_plugins,
+    annotations, apply, build, drain, events, node, node_of, pod, pod_of, sandbox, sandbox_with_test_plugins,
 };
+use schedscope_scheduler::SchedulerOptions;
+use schedscope_scheduler::config::{FeatureGates, Release};
 
 fn parse(text: &str) -> Result<FaultChange, String> {
     FaultChange::parse(&text.split_whitespace().collect::<Vec<_>>()).map_err(|error| error.to_string())
@@ -58,6 +61,39 @@ fn failed_bind_unreserves_and_forgets_the_pod_and_the_retry_succeeds() {
     assert!(sandbox.faults().is_empty());
     run_until_idle(&mut sandbox);
     assert_eq!(node_of(&sandbox, "web"), "a");
+}
+
+fn one_pod_in_release_with_bind_retries() -> Sandbox {
+    let gates = FeatureGates::parse_for(Release::nearest("1.37".parse().unwrap()), "").unwrap();
+    let options = SchedulerOptions { gates, ..SchedulerOptions::default() };
+    build(&(node("a", "4") + &pod("web", "3", "", "")), None, &Calls::default(), options)
+}
+
+#[test]
+fn bind_is_retried_three_times_within_one_attempt() {
+    let mut sandbox = one_pod_in_release_with_bind_retries();
+    fault(&mut sandbox, "bind fail count=3");
+    sandbox.step_cycle();
+    // client-go's default backoff waits 10, 50 and 250 ms.
+    let last_retry = sandbox.now() + Duration::from_millis(310);
+    sandbox.advance_to(last_retry - Duration::from_millis(1), |_| true);
+    assert_eq!(node_of(&sandbox, "web"), "");
+    sandbox.advance_to(last_retry, |_| true);
+    assert_eq!(events(&sandbox), ["Scheduled default/web: Successfully assigned default/web to a"]);
+    assert!(sandbox.faults().is_empty());
+}
+
+#[test]
+fn bind_fails_after_the_last_retry_or_a_conflict() {
+    for text in ["bind fail count=4", "bind fail error=conflict"] {
+        let mut sandbox = one_pod_in_release_with_bind_retries();
+        fault(&mut sandbox, text);
+        run_until_idle(&mut sandbox);
+        let events = events(&sandbox);
+        assert_eq!(events.len(), 2, "{events:?}");
+        assert!(events[0].starts_with("FailedScheduling default/web: running Bind plugin"), "{events:?}");
+        assert_eq!(node_of(&sandbox, "web"), "a");
+    }
 }
 
 #[test]

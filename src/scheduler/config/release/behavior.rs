@@ -29,17 +29,75 @@ macro_rules! behaviors {
 behaviors! {
     // Filter and Score plugins
     BalancedAllocationDelta: "NodeResourcesBalancedAllocation scores how much the pod changes the balance of a node.",
+    UnnamedTaintMessage: "TaintToleration's message does not name the taint.",
+    ReadWriteOncePodMessage: "The message for a ReadWriteOncePod claim that another pod uses is reworded.",
+    OversizedRequestUnresolvable: "Preemption skips a node whose allocatable resources are less than the pod's requests.",
+    ImageVolumeLocality: "ImageLocality scores the images of image volumes.",
+    ImageVolumeThreshold: "ImageLocality counts an image volume like a container in the size that scores 100.",
+    GenericDeclaredFeaturesMessage: "NodeDeclaredFeatures does not name the missing features, and requires a node's list to be sorted.",
+    CsiDriverOptIn: "VolumeLimitScaling requires a CSI driver on the node only if it sets preventPodSchedulingIfMissing.",
+    PortworxAlwaysMigrated: "NodeVolumeLimits counts in-tree Portworx volumes even if the CSINode does not list them as migrated.",
+    ResizeByPodTotals: "A pod that is being resized requests the largest of its desired, allocated and actual totals.",
+    NodeNamePreFilter: "NodeName, NodeUnschedulable and TaintToleration run at PreFilter, and NodeName runs first.",
     NamespaceSelectorFix: "A pod's namespaceSelector selects only the namespaces whose labels match it.",
 
     // Dynamic Resource Allocation
+    DynamicResourcesScore: "DynamicResources prefers nodes that satisfy an earlier firstAvailable subrequest.",
+    UnusablePoolsSkipped: "Incomplete and invalid resource pools are skipped, and an invalid pool rejects only the node.",
+    ExtendedResourceParity: "Extended resources that DRA provides are scored and have implicit names, and a new DeviceClass requeues pods.",
+    BatchingWithDeviceClasses: "DRAExtendedResource disables batching only for pods that request a resource of a DeviceClass.",
+    ClaimLimitPerRequest: "The limit of 32 devices per claim is checked request by request.",
+    SharedAdminAccess: "A device that one claim of a pod uses with admin access remains available to its other claims.",
+    CountersPerDriver: "Resource pools of different drivers have separate counters even if their names are equal.",
+    AllDevicesSubrequestFix: "A subrequest with allocationMode All is independent of the first subrequest.",
+    AllocationTimeoutError: "A timeout of the device allocator fails the scheduling cycle instead of rejecting the node.",
+    ClaimOwnerMessage: "The message about a ResourceClaim that was generated for another pod capitalizes Pod.",
+    QuietDeallocation: "DynamicResources adds to the FailedScheduling message only if it deallocates a claim.",
+    DeviceSelectorErrorDetails: "The runtime error of a CEL selector names the device and suggests optional chaining.",
+    DistinctAttributeFix: "A distinctAttribute constraint compares all devices, including those of one request.",
+    ConsumableCapacityFixes: "Invalid capacity requests are errors, and allocationMode All includes exhausted devices.",
+    CounterSliceNodeSelection: "A ResourceSlice with shared counters makes its pool visible only on the nodes that it selects.",
+    CompactAllocationConfig: "An allocation lists each configuration once, without requests if it applies to all.",
+    ClaimLifecycleFixes: "Deleting an allocated claim requeues pods, and an allocation stays in flight until PreBind ends.",
+    TaintRuleSelectorRequired: "A DeviceTaintRule without a device selector taints no device instead of all devices.",
 
     // Preemption
+    SingleNominationPatch: "If preemption cannot help, one status patch sets the condition and clears the nomination.",
+    PreemptorGatedUntilEvicted: "A preemptor is gated until its last victim is evicted, and a missing victim counts as evicted.",
+    PreemptionCancelsBinding: "Preemption cancels the binding of a victim at Permit or PreBind, and ends when an eviction fails.",
+    InMemoryPreemptionActivation: "A preemptor is activated at once if its last victim was only waiting at Permit or in PreBind.",
+    SkipTerminatingVictims: "Preemption does not delete a victim that is already terminating.",
+    PreemptionSuccessMessage: "The FailedScheduling message names the node and the number of victims of a preemption.",
+    FirstViolatedBudgetOnly: "A victim that violates a PodDisruptionBudget does not count against further budgets.",
 
     // Binding cycles and failure handling
+    StaleFailureStateFix: "A failure without preemption always clears the nomination, and never affects a recreated pod.",
+    StatusPatchFromLatestPod: "Status patches use the latest pod and retry conflicts; a failed binding clears its nomination.",
+    ParallelPreBind: "PreBind plugins that allow it run in parallel.",
+    BindRetry: "A Binding is sent up to four times if the API server is unavailable or returns an internal error.",
 
     // Queue, events and queueing hints
+    SeparateErrorBackoff: "Backoff grows with the rejections or the consecutive errors of a pod, not with all its attempts.",
+    ActivationSkipsPreEnqueue: "A pod that is activated out of backoffQ does not run PreEnqueue again.",
+    GatingPluginEvents: "A gated pod is reconsidered only on the events of the plugin that gates it.",
+    SignatureOnEnqueue: "A pod is signed for batching when it is added to or updated in the queue, not in each cycle.",
+    SinglePodEventHandler: "Deleting an assumed pod frees its node at once, and binding a nominated pod requeues no other pods.",
+    NominatedPodHints: "Affinity and spread hints consider nominated pods, a pod's own labels and others' anti-affinity.",
+    GatedPodFlush: "The flush of unschedulablePods after five minutes also runs PreEnqueue for gated pods.",
+    GatedPodFlushInterval: "A pod that is still gated after a flush is next flushed five minutes later.",
+    TargetPodEvents: "Plugins register separately for events of assigned pods, of unscheduled pods and of the rejected pod itself.",
+    ExplicitTaintEvents: "A change of a node's taints requeues only the pods whose rejecting plugin registered that event.",
+    AnyAntiAffinityTermHint: "A pod is requeued when a pod that matches any of its anti-affinity terms is deleted or relabeled.",
+    NominateOnAdd: "The nominatedNodeName of a new pod reserves capacity even while the pod is gated.",
+    BatchRescoring: "Opportunistic batching rescores the last selected node if it still fits, and skips nominated pods.",
 
     // Configuration
+    JsonValuesInErrors: "Configuration errors show values as JSON instead of Go syntax, with shorter messages.",
+    LabelKeyErrorText: "The configuration error for a malformed label key calls it a label key.",
+    BindingTimeoutArgument: "DynamicResources has the argument bindingTimeout.",
+    ScoringStrategyValidation: "NodeResourcesFit accepts requestedToCapacityRatio only with the strategy of that name.",
+    PlacementExtensionPoints: "Pod groups have their own scheduling cycle, with PlacementGenerate and PlacementScore.",
+    PodGroupPostFilter: "Pod groups have the extension point PodGroupPostFilter, and GenericWorkload enables gang scheduling.",
 }
 
 impl fmt::Display for Behavior {

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use super::outcomes::{PluginScores, PluginVerdict, PreFilterOutcome, ScoreOutcome};
 use super::profile::ProfileError;
 use super::registry::{FactoryContext, Registry, RegistryError, extends};
-use crate::config::{EffectivePlugins, ExtensionPoint, FeatureGates, Profile};
+use crate::config::{EffectivePlugins, ExtensionPoint, FeatureGates, PluginCatalog, Profile, plugin_names};
 use crate::framework::explain::Explainers;
 use crate::framework::meter::{Measurement, Meter, Metering, Stamp};
 use crate::framework::pod_group::{Placement, PlacementScore, PodGroupAssignments, PodGroupInfo};
@@ -116,8 +116,16 @@ impl Framework {
             registry: registry.clone(),
             ..Self::default()
         };
-        let has_point = |name: &str, point| instances.get(name).map(|plugin| extends(plugin.as_ref(), point));
-        let effective = EffectivePlugins::expand(&profile.plugins, &profile.scheduler_name, &has_point)?;
+        let has_point = |name: &str, point| {
+            let plugin = instances.get(name)?;
+            // The release determines whether an in-tree plugin exists, and where it may be enabled.
+            match plugin_names::is_in_tree(name) {
+                true => PluginCatalog::default().extends(name, point, gates),
+                false => Some(extends(plugin.as_ref(), point)),
+            }
+        };
+        let effective =
+            EffectivePlugins::expand(&profile.plugins, &profile.scheduler_name, gates, &has_point)?;
         let at = |point| -> Vec<Arc<dyn Plugin>> {
             effective.at(point).iter().filter_map(|plugin| instances.get(&plugin.name).cloned()).collect()
         };
@@ -550,7 +558,12 @@ impl Framework {
         nodes: NodeList<'_>,
     ) -> Result<ScoreOutcome, Status> {
         let since = self.metering.stamp();
-        let outcome = self.call_score_plugins(handle, state, pod, nodes);
+        let outcome = self.call_score_plugins(handle, state, pod, nodes, |score| {
+            match nodes.positions().filter(|_| handle.snapshot.evaluation() == Evaluation::Batch) {
+                Some(positions) => score.score_nodes(handle, state, pod, positions),
+                None => score_each(score, handle, state, pod, nodes),
+            }
+        });
         let code = outcome.as_ref().map_or_else(Status::code, |_| Code::Success);
         self.metering.point(&self.profile_name, "Score", code, since);
         self.metering.record_with(|meter| {
@@ -561,6 +574,28 @@ impl Framework {
             }
         });
         outcome
+    }
+
+    /// Runs Score for the last of `nodes` only, and NormalizeScore for all. `cached` returns the raw score that a
+    /// plugin gave the node at an index of `nodes` in an earlier cycle.
+    ///
+    /// # Errors
+    /// Returns the same errors as [`Framework::run_score_plugins`].
+    pub fn rescore_last_node(
+        &self,
+        handle: &Handle<'_>,
+        state: &CycleState,
+        pod: &PodInfo,
+        nodes: NodeList<'_>,
+        cached: impl Fn(&str, usize) -> i64,
+    ) -> Result<ScoreOutcome, Status> {
+        self.call_score_plugins(handle, state, pod, nodes, |score| {
+            let scores = nodes.iter().enumerate().map(|(index, node)| match index + 1 < nodes.len() {
+                true => Ok(cached(score.name(), index)),
+                false => score.score(handle, state, pod, node),
+            });
+            scores.collect::<Result<_, _>>().map(NodeScores::Each)
+        })
     }
 
     /// Iterates over the Score plugins that PreScore has not skipped.
@@ -579,17 +614,14 @@ impl Framework {
         state: &CycleState,
         pod: &PodInfo,
         nodes: NodeList<'_>,
+        raw_scores: impl Fn(&dyn ScorePlugin) -> Result<NodeScores, Status>,
     ) -> Result<ScoreOutcome, Status> {
         let mut outcome = ScoreOutcome { plugins: Vec::new(), totals: vec![0; nodes.len()] };
         let mut for_all = 0;
-        let positions = nodes.positions().filter(|_| handle.snapshot.evaluation() == Evaluation::Batch);
         for (&WeightedPlugin { weight, .. }, score) in self.active_scores(state) {
             let name = score.name();
             let since = self.metering.stamp_if(state.is_sample);
-            let scored = match positions {
-                Some(positions) => score.score_nodes(handle, state, pod, positions),
-                None => score_each(score, handle, state, pod, nodes),
-            };
+            let scored = raw_scores(score);
             let calls =
                 scored.as_ref().map_or_else(|status| (status.code(), 1), |_| (Code::Success, nodes.len()));
             self.metering.plugin_calls(name, "Score", since, &[calls]);

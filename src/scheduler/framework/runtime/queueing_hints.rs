@@ -5,6 +5,7 @@
 
 use std::fmt;
 
+use crate::config::{Behavior, FeatureGates};
 use crate::framework::events::{
     ActionType, ClusterEvent, ClusterEventWithHint, EventResource, QueueingHintFn,
 };
@@ -53,11 +54,11 @@ const NODE_TAINT_UPDATE: ClusterEvent = ClusterEvent::new(EventResource::Node, A
 
 impl QueueingHintMap {
     /// Collects the registered events of every plugin in the profile that can reject a pod.
-    pub fn new(framework: &Framework) -> Self {
+    pub fn new(framework: &Framework, gates: &FeatureGates) -> Self {
         let mut map = Self::default();
         for plugin in framework.all.iter().filter(|plugin| can_reject(plugin.as_ref())) {
             match plugin.as_enqueue_extensions() {
-                Some(extensions) => map.register(plugin.name(), extensions.events_to_register()),
+                Some(extensions) => map.register(plugin.name(), extensions.events_to_register(), gates),
                 None => map.register_every_event(plugin.name()),
             }
         }
@@ -67,22 +68,30 @@ impl QueueingHintMap {
     /// Registers all events with the hint Queue. Used for plugins that declare no events, and for the
     /// extenders under their shared name.
     pub fn register_every_event(&mut self, plugin: &'static str) {
-        let events = UNROLLED_RESOURCES
-            .map(|resource| ClusterEventWithHint::always(ClusterEvent::new(resource, ActionType::ALL)));
-        self.register(plugin, events);
+        for resource in UNROLLED_RESOURCES {
+            self.insert(
+                ClusterEvent::new(resource, ActionType::ALL),
+                QueueingHintFunction { plugin, hint: None },
+            );
+        }
     }
 
-    fn register(&mut self, plugin: &'static str, events: impl IntoIterator<Item = ClusterEventWithHint>) {
+    fn register(&mut self, plugin: &'static str, events: Vec<ClusterEventWithHint>, gates: &FeatureGates) {
         let mut node_actions = ActionType::NONE;
-        for ClusterEventWithHint { event, queueing_hint_fn: hint } in events {
+        for ClusterEventWithHint { event, queueing_hint_fn: hint, narrowed } in events {
             if event.resource == EventResource::Node {
                 node_actions = node_actions | event.action_type;
             }
-            self.insert(event, QueueingHintFunction { plugin, hint });
+            let is_narrowed = gates.has(Behavior::TargetPodEvents) && !narrowed.is_empty();
+            for event in if is_narrowed { narrowed } else { vec![event] } {
+                self.insert(event, QueueingHintFunction { plugin, hint: hint.clone() });
+            }
         }
         // The queue's pre-check drops the Add event of a node with an untolerated taint. The taint may be
         // removed later, so plugins that register Node Add are also registered for taint updates.
-        if node_actions.intersects(ActionType::ADD) && !node_actions.intersects(ActionType::UPDATE_NODE_TAINT)
+        if !gates.has(Behavior::ExplicitTaintEvents)
+            && node_actions.intersects(ActionType::ADD)
+            && !node_actions.intersects(ActionType::UPDATE_NODE_TAINT)
         {
             self.insert(NODE_TAINT_UPDATE, QueueingHintFunction { plugin, hint: None });
         }
@@ -141,7 +150,7 @@ mod tests {
 
     fn hint_map(plugins: Vec<FakePlugin>) -> QueueingHintMap {
         let all = plugins.into_iter().map(|plugin| Arc::new(plugin) as Arc<dyn Plugin>).collect();
-        QueueingHintMap::new(&Framework { all, ..Framework::default() })
+        QueueingHintMap::new(&Framework { all, ..Framework::default() }, &FeatureGates::default())
     }
 
     fn fake(name: &'static str, events: &[ClusterEvent]) -> FakePlugin {

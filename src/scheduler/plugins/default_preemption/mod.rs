@@ -16,10 +16,10 @@ use std::sync::Arc;
 
 pub use candidates::{best_candidates, pick_candidate};
 pub use extenders::call_extenders;
-pub use victims::{DisruptionBudget, select_victims_on_node};
+pub use victims::{DisruptionBudget, DisruptionBudgets, select_victims_on_node};
 
 use crate::config::plugin_args::DefaultPreemptionArgs;
-use crate::config::{FeatureGates, Gate};
+use crate::config::{Behavior, FeatureGates, Gate};
 use crate::framework::preemption::PreemptionEvidence;
 use crate::framework::{
     ActionType, ClusterEventWithHint, Code, CycleState, EnqueueExtensions, EventResource, FitError, Handle,
@@ -29,8 +29,8 @@ use crate::framework::{
 use crate::plugins::helper::hints::hinted;
 use crate::plugins::helper::listers::pod_group;
 use crate::plugins::names;
-use schedscope_api::NamespacedName;
 use schedscope_api::objects::Pod;
+use schedscope_api::{NamespacedName, ObjectStore};
 
 /// The reason why a pod may not preempt others.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -55,6 +55,14 @@ pub struct DefaultPreemption {
     /// Whether TopologyAwareWorkloadScheduling is enabled: a group is evaluated in several placements, and
     /// none of them may preempt other pods.
     is_topology_aware: bool,
+    /// Whether the plugin registers the event that ungates a preemptor.
+    registers_events: bool,
+    /// Whether the plugin itself clears the nomination of a pod that preemption cannot help on any node.
+    clears_nomination: bool,
+    /// Whether a successful preemption has a message.
+    reports_success: bool,
+    /// Whether a victim that violates a budget is not counted against further budgets.
+    stops_at_first_violation: bool,
 }
 
 impl DefaultPreemption {
@@ -65,6 +73,18 @@ impl DefaultPreemption {
             is_async: gates.is_enabled(Gate::SchedulerAsyncPreemption),
             is_workload_aware: gates.is_enabled(Gate::WorkloadAwarePreemption),
             is_topology_aware: gates.is_enabled(Gate::TopologyAwareWorkloadScheduling),
+            registers_events: gates.has(Behavior::GatingPluginEvents),
+            clears_nomination: !gates.has(Behavior::SingleNominationPatch),
+            reports_success: gates.has(Behavior::PreemptionSuccessMessage),
+            stops_at_first_violation: gates.has(Behavior::FirstViolatedBudgetOnly),
+        }
+    }
+
+    /// Returns the PodDisruptionBudgets for [`select_victims_on_node`].
+    pub fn budgets(&self, objects: &ObjectStore) -> DisruptionBudgets {
+        DisruptionBudgets {
+            budgets: DisruptionBudget::all(objects),
+            stops_at_first_violation: self.stops_at_first_violation,
         }
     }
 
@@ -134,8 +154,7 @@ impl DefaultPreemption {
             priority: latest.priority(),
             ..pod.clone()
         };
-        let dry_runs = match candidates::find_candidates(self.args, handle, state, &preemptor, node_to_status)
-        {
+        let dry_runs = match candidates::find_candidates(self, handle, state, &preemptor, node_to_status) {
             Ok(dry_runs) => dry_runs,
             Err(status) => return (None, status),
         };
@@ -145,6 +164,9 @@ impl DefaultPreemption {
             ..PreemptionEvidence::default()
         };
         if evidence.candidates.is_empty() {
+            if self.clears_nomination && dry_runs.rejections.is_empty() {
+                handle.request(HandleRequest::ClearNomination(preemptor.pod));
+            }
             let mut fit_error =
                 FitError { num_all_nodes: handle.snapshot.num_nodes(), ..FitError::default() };
             fit_error.diagnosis.node_to_status.set_all(handle.snapshot, dry_runs.rejections);
@@ -169,13 +191,21 @@ impl DefaultPreemption {
         evidence.selected = Some(candidate.node_name.clone());
         evidence.criterion = Some(criterion);
         let nominating_info = NominatingInfo::Override(candidate.node_name.clone());
+        let status = if self.reports_success {
+            let (node, n) = (&candidate.node_name, candidate.victims.pods.len());
+            let message =
+                format!("found a potential placement for pod on node {node}, preempting {n} victims");
+            Status::new(Code::Success, message)
+        } else {
+            Status::SUCCESS
+        };
         handle.request(HandleRequest::Preempt {
             preemptor: preemptor.pod,
             candidate,
             plugin: names::DEFAULT_PREEMPTION.into(),
             is_async: self.is_async,
         });
-        (Some(PostFilterResult { nominating_info, evidence: Some(Arc::new(evidence)) }), Status::SUCCESS)
+        (Some(PostFilterResult { nominating_info, evidence: Some(Arc::new(evidence)) }), status)
     }
 }
 
@@ -241,10 +271,13 @@ impl PreEnqueuePlugin for DefaultPreemption {
 
 impl EnqueueExtensions for DefaultPreemption {
     fn events_to_register(&self) -> Vec<ClusterEventWithHint> {
-        if !self.is_async {
+        if !self.is_async || !self.registers_events {
             return Vec::new();
         }
         // The event ungates the pod. The other plugins that rejected it decide whether it is requeued.
-        vec![hinted(EventResource::Pod, ActionType::DELETE, |_, _| Ok(QueueingHint::QueueSkip))]
+        vec![
+            hinted(EventResource::Pod, ActionType::DELETE, |_, _| Ok(QueueingHint::QueueSkip))
+                .for_assigned_pods(),
+        ]
     }
 }

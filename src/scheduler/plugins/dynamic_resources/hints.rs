@@ -4,20 +4,22 @@
 //! rejected pod whose own claims all exist.
 
 use super::pod_claims::claims_of;
+use crate::config::{Behavior, FeatureGates};
 use crate::framework::{ActionType, ClusterEventWithHint, EventResource, PluginError, QueueingHint};
 use crate::plugins::helper::hints::{Event, Hint, UnexpectedObject, always, hinted, queue_if};
 
 use schedscope_api::objects::{Pod, ResourceClaim};
 
 /// Returns the events that the plugin registers.
-pub(super) fn events() -> Vec<ClusterEventWithHint> {
+pub(super) fn events(gates: &FeatureGates) -> Vec<ClusterEventWithHint> {
     let node = ActionType::ADD | ActionType::UPDATE_NODE_LABEL | ActionType::UPDATE_NODE_ALLOCATABLE;
     let change = ActionType::ADD | ActionType::UPDATE;
+    let claim = if gates.has(Behavior::ClaimLifecycleFixes) { change | ActionType::DELETE } else { change };
     let generated = ActionType::UPDATE_POD_GENERATED_RESOURCE_CLAIM;
     vec![
         always(EventResource::Node, node),
-        hinted(EventResource::ResourceClaim, change, after_claim_change),
-        hinted(EventResource::Pod, generated, after_pod_change),
+        hinted(EventResource::ResourceClaim, claim, after_claim_change),
+        hinted(EventResource::Pod, generated, after_pod_change).for_target_pod(),
         always(EventResource::DeviceClass, change),
         always(EventResource::ResourceSlice, change),
     ]
@@ -28,10 +30,11 @@ fn unexpected(error: UnexpectedObject) -> PluginError {
 }
 
 fn after_claim_change(pod: &Pod, event: Event<'_>) -> Hint {
-    let (old, new) = event.changed::<ResourceClaim>().map_err(unexpected)?;
+    let (old, new) = event.objects::<ResourceClaim>().map_err(unexpected)?;
+    let was_allocated = old.is_some_and(|old| old.status.allocation.is_some());
+    let Some(new) = new else { return queue_if(was_allocated) };
     let Ok(claims) = claims_of(event.handle, pod) else { return Ok(QueueingHint::QueueSkip) };
-    let is_deallocated =
-        old.is_some_and(|old| old.status.allocation.is_some()) && new.status.allocation.is_none();
+    let is_deallocated = was_allocated && new.status.allocation.is_none();
     let is_referenced = claims.iter().any(|(_, claim)| claim.metadata.uid == new.metadata.uid);
     queue_if(is_deallocated || is_referenced && old.is_none_or(|old| old.status != new.status))
 }

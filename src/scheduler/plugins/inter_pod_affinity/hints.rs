@@ -8,15 +8,18 @@ use crate::framework::{
     ActionType, AffinityTerm, ClusterEventWithHint, EnqueueExtensions, EventResource, PodAffinityTerms,
     QueueingHint,
 };
-use crate::plugins::helper::hints::{Event, Hint, has_node, hinted, queue_if};
+use crate::plugins::helper::hints::{Event, Hint, PlacedPods, hinted, queue_if};
 use schedscope_api::objects::{Node, Pod};
 
 impl EnqueueExtensions for InterPodAffinity {
     fn events_to_register(&self) -> Vec<ClusterEventWithHint> {
         let pods = ActionType::ADD | ActionType::UPDATE_POD_LABEL | ActionType::DELETE;
         let nodes = ActionType::ADD | ActionType::UPDATE_NODE_LABEL;
+        let plugin = self.clone();
         vec![
-            hinted(EventResource::Pod, pods, after_pod_change),
+            hinted(EventResource::Pod, pods, move |pod, event| after_pod_change(&plugin, pod, event))
+                .for_assigned_pods()
+                .narrowed_to(EventResource::TargetPod, ActionType::UPDATE_POD_LABEL),
             hinted(EventResource::Node, nodes, after_node_change),
         ]
     }
@@ -26,28 +29,35 @@ fn matches_all(terms: &[AffinityTerm], pod: &Pod) -> bool {
     matches_all_terms(terms, &pod.metadata.namespace, &pod.metadata.labels)
 }
 
-fn after_pod_change(pod: &Pod, event: Event<'_>) -> Hint {
+fn after_pod_change(plugin: &InterPodAffinity, pod: &Pod, event: Event<'_>) -> Hint {
     let (old, new) = event.objects::<Pod>()?;
+    // The releases that consider nominated pods also consider the anti-affinity of other pods.
+    let is_symmetric = plugin.placed_pods == PlacedPods::AssignedOrNominated;
     // The pod's own labels changed; its old labels may have matched the anti-affinity of existing pods.
-    if old.is_some() && new.is_some_and(|new| new.uid() == pod.uid()) {
+    if is_symmetric && old.is_some() && new.is_some_and(|new| new.uid() == pod.uid()) {
         return Ok(QueueingHint::Queue);
     }
-    if [old, new].into_iter().flatten().any(|other| !has_node(other)) {
+    if [old, new].into_iter().flatten().any(|other| !plugin.placed_pods.contains(other)) {
         return Ok(QueueingHint::QueueSkip);
     }
     let (affinity, anti_affinity) = PodAffinityTerms::required_of(pod)?;
+    let conflicts = |terms: &[AffinityTerm], other: &Pod| match plugin.hints_on_any_term {
+        true => terms.chunks(1).any(|term| matches_all(term, other)),
+        false => matches_all(terms, other),
+    };
     match (old, new) {
         (Some(old), Some(new)) => queue_if(
             !matches_all(&affinity, old) && matches_all(&affinity, new)
-                || matches_all(&anti_affinity, old) && !matches_all(&anti_affinity, new),
+                || conflicts(&anti_affinity, old) && !conflicts(&anti_affinity, new),
         ),
         (None, Some(added)) => queue_if(matches_all(&affinity, added)),
+        (Some(deleted), None) if !is_symmetric => queue_if(conflicts(&anti_affinity, deleted)),
         (Some(deleted), None) => {
-            if matches_all(&anti_affinity, deleted) {
+            if conflicts(&anti_affinity, deleted) {
                 return Ok(QueueingHint::Queue);
             }
             let (_, their_anti_affinity) = PodAffinityTerms::required_of(deleted)?;
-            queue_if(matches_all(&their_anti_affinity, pod))
+            queue_if(conflicts(&their_anti_affinity, pod))
         }
         (None, None) => Ok(QueueingHint::QueueSkip),
     }

@@ -26,9 +26,11 @@ pub use explain::{AffinityOnNode, PodsInDomain};
 pub use filtering::explain_affinity;
 pub use scoring::explain_affinity_score;
 
+use super::helper::hints::PlacedPods;
 use super::helper::signers;
 use super::names;
 use crate::config::plugin_args::InterPodAffinityArgs;
+use crate::config::{Behavior, FeatureGates};
 use crate::framework::{
     AffinityTerm, Code, EnqueueExtensions, FilterPlugin, Plugin, PreFilterPlugin, PreScorePlugin,
     ScorePlugin, SignFragment, SignPlugin, Status,
@@ -44,6 +46,11 @@ const REASON_ANTI_AFFINITY: &str = "node(s) didn't match pod anti-affinity rules
 #[derive(Clone, Debug)]
 pub struct InterPodAffinity {
     args: InterPodAffinityArgs,
+    /// Whether the incoming pod's namespace selectors are dropped once they are resolved to names.
+    drops_namespace_selectors: bool,
+    /// Whether one matching anti-affinity term is enough for the queueing hint.
+    hints_on_any_term: bool,
+    placed_pods: PlacedPods,
     // Created once, because Filter returns one of these for most nodes.
     existing_anti_affinity: Status,
     affinity: Status,
@@ -52,14 +59,22 @@ pub struct InterPodAffinity {
 
 impl InterPodAffinity {
     /// Creates the plugin with the given arguments.
-    pub fn new(args: InterPodAffinityArgs) -> Self {
+    pub fn new(args: InterPodAffinityArgs, gates: &FeatureGates) -> Self {
         let named = |code, reason| Status::new(code, reason).with_plugin(names::INTER_POD_AFFINITY);
         Self {
             args,
+            drops_namespace_selectors: gates.has(Behavior::NamespaceSelectorFix),
+            hints_on_any_term: gates.has(Behavior::AnyAntiAffinityTermHint),
+            placed_pods: PlacedPods::of(gates),
             existing_anti_affinity: named(Code::Unschedulable, REASON_EXISTING_ANTI_AFFINITY),
             affinity: named(Code::UnschedulableAndUnresolvable, REASON_AFFINITY),
             anti_affinity: named(Code::Unschedulable, REASON_ANTI_AFFINITY),
         }
+    }
+
+    /// Resolves the namespace selector of a term of the incoming pod.
+    fn resolve(&self, term: &AffinityTerm, objects: &ObjectStore) -> AffinityTerm {
+        term.clone().with_selected_namespaces(objects, self.drops_namespace_selectors)
     }
 }
 

@@ -10,6 +10,7 @@ use std::sync::Arc;
 use self::features::FeatureSet;
 use super::helper::signers;
 use super::names;
+use crate::config::{Behavior, FeatureGates, Gate};
 use crate::framework::{
     ActionType, ClusterEventWithHint, CycleState, EnqueueExtensions, EventResource, FilterPlugin, Handle,
     NodeInfo, Plugin, PodDependence, PodInfo, PreFilterPlugin, PreFilterResult, SignFragment, SignPlugin,
@@ -24,7 +25,19 @@ const REASON: &str = "node(s) didn't match Pod's required features";
 #[derive(Clone, Copy, Debug)]
 pub struct NodeDeclaredFeatures {
     /// Whether the feature gate of the same name is enabled. If not, the plugin does nothing.
-    pub is_enabled: bool,
+    is_enabled: bool,
+    /// Whether the message names the missing features, which the node may list in any order.
+    names_features: bool,
+}
+
+impl NodeDeclaredFeatures {
+    /// Creates the plugin.
+    pub const fn new(gates: &FeatureGates) -> Self {
+        Self {
+            is_enabled: gates.is_enabled(Gate::NodeDeclaredFeatures),
+            names_features: !gates.has(Behavior::GenericDeclaredFeaturesMessage),
+        }
+    }
 }
 
 /// The features that the pod requires.
@@ -73,6 +86,15 @@ impl FilterPlugin for NodeDeclaredFeatures {
             );
         };
         let declared = node.node().map_or(&[][..], |node| &node.status.declared_features);
+        if self.names_features {
+            let missing = needed.names().filter(|name| !declared.iter().any(|it| it == name));
+            return match missing.collect::<Vec<_>>().join(", ") {
+                missing if missing.is_empty() => Status::SUCCESS,
+                missing => Status::unresolvable(format!(
+                    "node declared features check failed - unsatisfied requirements: {missing}"
+                )),
+            };
+        }
         if needed.is_subset(FeatureSet::declared_in(declared)) {
             Status::SUCCESS
         } else {
@@ -102,7 +124,7 @@ impl EnqueueExtensions for NodeDeclaredFeatures {
         let nodes = ActionType::ADD | ActionType::UPDATE_NODE_DECLARED_FEATURE;
         vec![
             hinted(EventResource::Node, nodes, after_node_change),
-            hinted(EventResource::Pod, ActionType::UPDATE, after_pod_update),
+            hinted(EventResource::Pod, ActionType::UPDATE, after_pod_update).for_target_pod(),
         ]
     }
 }
@@ -134,7 +156,7 @@ mod tests {
     use crate::plugins::fixtures::{filter, hint, node_object, pod, pod_object};
     use schedscope_api::Object;
 
-    const PLUGIN: NodeDeclaredFeatures = NodeDeclaredFeatures { is_enabled: true };
+    const PLUGIN: NodeDeclaredFeatures = NodeDeclaredFeatures { is_enabled: true, names_features: false };
     const NODES: [&str; 3] = [
         "{metadata: {name: old}}",
         "{metadata: {name: a}, status: {declaredFeatures: [RestartAllContainersOnContainerExits]}}",
@@ -167,7 +189,7 @@ mod tests {
         for spec in ["", "hostNetwork: true", "hostNetwork: true, hostUsers: true", "hostUsers: false"] {
             assert_eq!(skipped(spec), Err(Status::skip()), "{spec}");
         }
-        let off = NodeDeclaredFeatures { is_enabled: false };
+        let off = NodeDeclaredFeatures { is_enabled: false, ..PLUGIN };
         let pod = "{spec: {hostNetwork: true, hostUsers: false}}";
         assert_eq!(filter(&off, pod, &NODES, &[]), Err(Status::skip()));
         assert!(off.events_to_register().is_empty());

@@ -18,10 +18,12 @@ impl EnqueueExtensions for Fit {
         let nodes = ActionType::ADD | ActionType::UPDATE_NODE_ALLOCATABLE;
         let (fit, options) = (self.clone(), self.assigned_options);
         let mut events = vec![
-            hinted(EventResource::Pod, pods, move |pod, event| after_pod_change(options, pod, event)),
+            hinted(EventResource::Pod, pods, move |pod, event| after_pod_change(options, pod, event))
+                .for_assigned_pods()
+                .narrowed_to(EventResource::TargetPod, ActionType::UPDATE_POD_SCALE_DOWN),
             hinted(EventResource::Node, nodes, move |pod, event| after_node_change(&fit, pod, event)),
         ];
-        if self.has_device_classes() {
+        if self.watches_device_classes() {
             let classes = ActionType::ADD | ActionType::UPDATE;
             events.push(hinted(EventResource::DeviceClass, classes, after_class_change));
         }
@@ -72,7 +74,7 @@ fn after_node_change(fit: &Fit, pod: &Pod, event: Event<'_>) -> Hint {
 /// Returns Queue if the DeviceClass now backs a resource that the pod requests (KEP-5004).
 fn after_class_change(pod: &Pod, event: Event<'_>) -> Hint {
     let (old, new) = event.changed::<DeviceClass>()?;
-    let requests = pod_requests(pod, RequestOptions::default().spec_only(), None);
+    let requests = pod_requests(pod, RequestOptions::CONTAINERS_ONLY, None);
     let resource_name = |class: &DeviceClass| class.spec.extended_resource_name.clone().unwrap_or_default();
     let name = &*resource_name(new);
     queue_if(match old {
@@ -113,7 +115,10 @@ mod tests {
     use QueueingHint::{Queue, QueueSkip};
 
     fn fit() -> Fit {
-        Fit::new(NodeResourcesFitArgs::from_value(None, "").unwrap(), &FeatureGates::default())
+        Fit::new(
+            NodeResourcesFitArgs::from_value(None, "", &FeatureGates::default()).unwrap(),
+            &FeatureGates::default(),
+        )
     }
 
     #[test]

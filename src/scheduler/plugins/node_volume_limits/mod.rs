@@ -20,11 +20,11 @@ pub use explain::{DriverUse, NewVolume, explain_limits};
 use attachments::Attachments;
 use cache::{NodeUsage, UsageCache, per_driver};
 use explain::EvaluatedNodes;
-use usage::{CountedVolume, Lookup, VolumeError, Volumes};
+use usage::{CountedVolume, Lookup, Migration, VolumeError, Volumes};
 
 use super::helper::signers;
 use super::names;
-use crate::config::{FeatureGates, Gate};
+use crate::config::{Behavior, FeatureGates, Gate};
 use crate::framework::{
     ActionType, ClusterEventWithHint, CycleState, EnqueueExtensions, EventResource, FilterPlugin, Handle,
     NodeInfo, Plugin, PluginStates, PodInfo, PreFilterPlugin, PreFilterResult, SignFragment, SignPlugin,
@@ -39,55 +39,64 @@ const REASON: &str = "node(s) exceed max volume count";
 /// The NodeVolumeLimits plugin.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct NodeVolumeLimits {
-    /// Whether VolumeLimitScaling is enabled: a node without the driver is rejected if the `CSIDriver` sets
-    /// `preventPodSchedulingIfMissing`.
+    /// Whether VolumeLimitScaling is enabled: a node without a required driver is rejected.
     needs_driver: bool,
+    /// Whether every `CSIDriver` is required, instead of those that set `preventPodSchedulingIfMissing`.
+    requires_every_driver: bool,
+    /// Whether in-tree Portworx volumes count only on nodes whose `CSINode` lists them as migrated.
+    portworx_is_opt_in: bool,
 }
 
 impl NodeVolumeLimits {
     /// Creates the plugin with the given feature gates.
     pub const fn new(gates: &FeatureGates) -> Self {
-        Self { needs_driver: gates.is_enabled(Gate::VolumeLimitScaling) }
+        Self {
+            needs_driver: gates.is_enabled(Gate::VolumeLimitScaling),
+            requires_every_driver: !gates.has(Behavior::CsiDriverOptIn),
+            portworx_is_opt_in: !gates.has(Behavior::PortworxAlwaysMigrated),
+        }
     }
 }
 
-/// The incoming pod's volumes, resolved for nodes with and without a `CSINode`.
+/// The incoming pod's volumes, resolved for each [`Migration`].
 #[derive(Clone, Debug)]
 struct IncomingVolumes {
     with_csi_node: Result<Arc<Volumes>, VolumeError>,
+    /// `None` in releases in which no node lacks only Portworx.
+    without_portworx: Option<Result<Arc<Volumes>, VolumeError>>,
     without: Result<Arc<Volumes>, VolumeError>,
 }
 
 impl IncomingVolumes {
-    fn of(pod: &Pod, objects: &ObjectStore) -> Self {
-        let volumes = |has_csi_node| {
+    fn of(pod: &Pod, objects: &ObjectStore, portworx_is_opt_in: bool) -> Self {
+        let volumes = |migration| {
             let mut volumes = Volumes::new();
-            Lookup { objects, has_csi_node }.add_new(pod, &mut volumes)?;
+            Lookup { objects, migration }.add_new(pod, &mut volumes)?;
             Ok(Arc::new(volumes))
         };
-        Self { with_csi_node: volumes(true), without: volumes(false) }
+        Self {
+            with_csi_node: volumes(Migration::All),
+            without_portworx: portworx_is_opt_in.then(|| volumes(Migration::WithoutPortworx)),
+            without: volumes(Migration::None),
+        }
     }
 
-    const fn on(&self, has_csi_node: bool) -> &Result<Arc<Volumes>, VolumeError> {
-        if has_csi_node { &self.with_csi_node } else { &self.without }
+    const fn on(&self, migration: Migration) -> &Result<Arc<Volumes>, VolumeError> {
+        match (migration, &self.without_portworx) {
+            (Migration::None, _) => &self.without,
+            (Migration::WithoutPortworx, Some(volumes)) => volumes,
+            (Migration::WithoutPortworx | Migration::All, _) => &self.with_csi_node,
+        }
     }
-}
-
-/// Whether the driver is installed on the node or not required to be. A driver without a `CSIDriver` object
-/// is not required.
-fn is_driver_available(driver: &Str, csi_node: Option<&CSINode>, objects: &ObjectStore) -> bool {
-    let found = objects.csi_drivers.get(&NamespacedName::cluster(driver.clone()));
-    let is_required = found.and_then(|found| found.spec.prevent_pod_scheduling_if_missing) == Some(true);
-    !is_required
-        || csi_node.is_some_and(|node| node.spec.drivers.iter().any(|installed| installed.name == *driver))
 }
 
 /// Returns the node's volume usage without the incoming pod, computing and caching it if needed.
-fn node_usage(handle: &Handle<'_>, node: &NodeInfo) -> Arc<NodeUsage> {
+fn node_usage(handle: &Handle<'_>, node: &NodeInfo, portworx_is_opt_in: bool) -> Arc<NodeUsage> {
     if let Some(cached) = handle.state(|cache: &UsageCache| cache.get(node)).flatten() {
         return cached;
     }
-    let compute = |attachments: &Attachments| NodeUsage::of(node, handle.objects, attachments);
+    let compute =
+        |attachments: &Attachments| NodeUsage::of(node, handle.objects, attachments, portworx_is_opt_in);
     let found = handle.state(|cache: &UsageCache| compute(&cache.attachments));
     let found = Arc::new(found.unwrap_or_else(|| compute(&Attachments::default())));
     handle.change_state(|cache: &mut UsageCache| cache.insert(node.name(), Arc::clone(&found)));
@@ -120,7 +129,7 @@ impl PreFilterPlugin for NodeVolumeLimits {
         if pod.pod.spec.volumes.iter().all(|volume| CountedVolume::of(volume).is_none()) {
             return (None, Status::skip());
         }
-        state.write(self.name(), IncomingVolumes::of(&pod.pod, handle.objects));
+        state.write(self.name(), IncomingVolumes::of(&pod.pod, handle.objects, self.portworx_is_opt_in));
         (None, Status::SUCCESS)
     }
 }
@@ -130,17 +139,17 @@ impl FilterPlugin for NodeVolumeLimits {
         if pod.pod.spec.volumes.is_empty() {
             return Status::SUCCESS;
         }
-        let usage = node_usage(handle, node);
+        let usage = node_usage(handle, node, self.portworx_is_opt_in);
         // A profile may enable the plugin at Filter but not at PreFilter.
         let resolved;
         let incoming = match state.read::<IncomingVolumes>() {
             Some(incoming) => incoming,
             None => {
-                resolved = IncomingVolumes::of(&pod.pod, handle.objects);
+                resolved = IncomingVolumes::of(&pod.pod, handle.objects, self.portworx_is_opt_in);
                 &resolved
             }
         };
-        match incoming.on(usage.csi_node.is_some()) {
+        match incoming.on(usage.migration) {
             Ok(incoming) => self.check(incoming, &usage, handle.objects),
             Err(error @ VolumeError::ClaimNotFound { .. }) => Status::unresolvable(error.to_string()),
             Err(error) => Status::error(error),
@@ -163,12 +172,24 @@ impl FilterPlugin for NodeVolumeLimits {
 }
 
 impl NodeVolumeLimits {
+    /// Whether the driver is installed on the node or not required to be. A driver without a `CSIDriver` object
+    /// is not required.
+    fn is_driver_available(&self, driver: &Str, csi_node: Option<&CSINode>, objects: &ObjectStore) -> bool {
+        let found = objects.csi_drivers.get(&NamespacedName::cluster(driver.clone()));
+        let is_required = found.is_some_and(|found| {
+            self.requires_every_driver || found.spec.prevent_pod_scheduling_if_missing == Some(true)
+        });
+        !is_required
+            || csi_node
+                .is_some_and(|node| node.spec.drivers.iter().any(|installed| installed.name == *driver))
+    }
+
     /// Checks whether the volumes in `incoming` can be added to the node.
     fn check(&self, incoming: &Volumes, usage: &NodeUsage, objects: &ObjectStore) -> Status {
         let csi_node = usage.csi_node.as_deref();
         if self.needs_driver
             && let Some(driver) =
-                incoming.values().find(|driver| !is_driver_available(driver, csi_node, objects))
+                incoming.values().find(|driver| !self.is_driver_available(driver, csi_node, objects))
         {
             return Status::unschedulable(format!("{driver} CSI driver is not installed on the node"));
         }
@@ -195,7 +216,7 @@ impl EnqueueExtensions for NodeVolumeLimits {
         vec![
             always(EventResource::CsiNode, ActionType::ADD),
             hinted(EventResource::CsiNode, ActionType::UPDATE, hints::after_csi_node_updated),
-            hinted(EventResource::Pod, ActionType::DELETE, hints::after_pod_deleted),
+            hinted(EventResource::Pod, ActionType::DELETE, hints::after_pod_deleted).for_assigned_pods(),
             hinted(EventResource::PersistentVolumeClaim, ActionType::ADD, after_used_claim_change),
             hinted(EventResource::VolumeAttachment, ActionType::DELETE, hints::after_attachment_deleted),
         ]

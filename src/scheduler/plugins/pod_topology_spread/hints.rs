@@ -5,40 +5,43 @@
 use super::PodTopologySpread;
 use super::constraints::{Constraint, ConstraintParser, DO_NOT_SCHEDULE, has_all_keys};
 use crate::framework::{ActionType, ClusterEventWithHint, EnqueueExtensions, EventResource, QueueingHint};
-use crate::plugins::helper::hints::{Event, Hint, has_node, hinted, queue_if};
+use crate::plugins::helper::hints::{Event, Hint, PlacedPods, hinted, queue_if};
 
 use schedscope_api::objects::{Labels, Node, Pod};
 
 impl EnqueueExtensions for PodTopologySpread {
     fn events_to_register(&self) -> Vec<ClusterEventWithHint> {
-        let pods = ActionType::ADD
-            | ActionType::UPDATE_POD_LABEL
-            | ActionType::UPDATE_POD_TOLERATION
-            | ActionType::DELETE;
+        let assigned = ActionType::ADD | ActionType::UPDATE_POD_LABEL | ActionType::DELETE;
+        let own = ActionType::UPDATE_POD_LABEL | ActionType::UPDATE_POD_TOLERATION;
         let nodes = ActionType::ADD
             | ActionType::DELETE
             | ActionType::UPDATE_NODE_LABEL
             | ActionType::UPDATE_NODE_TAINT;
+        let placed = self.placed_pods;
         let (on_pod, on_node) = (self.parser.clone(), self.parser.clone());
         vec![
-            hinted(EventResource::Pod, pods, move |pod, event| after_pod_change(&on_pod, pod, event)),
+            hinted(EventResource::Pod, assigned | own, move |pod, event| {
+                after_pod_change(&on_pod, placed, pod, event)
+            })
+            .narrowed_to(EventResource::AssignedPod, assigned)
+            .narrowed_to(EventResource::TargetPod, own),
             hinted(EventResource::Node, nodes, move |pod, event| after_node_change(&on_node, pod, event)),
         ]
     }
 }
 
-/// Whether `other` is the pod itself, or an assigned or nominated pod in the same namespace.
-fn is_involved(other: &Pod, pod: &Pod) -> bool {
-    other.uid() == pod.uid() || has_node(other) && other.metadata.namespace == pod.metadata.namespace
+/// Whether `other` is the pod itself, or a placed pod in the same namespace.
+fn is_involved(placed: PlacedPods, other: &Pod, pod: &Pod) -> bool {
+    other.uid() == pod.uid() || placed.contains(other) && other.metadata.namespace == pod.metadata.namespace
 }
 
 fn matches_any(constraints: &[Constraint], labels: &Labels) -> bool {
     constraints.iter().any(|constraint| constraint.selector.matches(labels))
 }
 
-fn after_pod_change(parser: &ConstraintParser, pod: &Pod, event: Event<'_>) -> Hint {
+fn after_pod_change(parser: &ConstraintParser, placed: PlacedPods, pod: &Pod, event: Event<'_>) -> Hint {
     let (old, new) = event.objects::<Pod>()?;
-    if [old, new].into_iter().flatten().any(|other| !is_involved(other, pod)) {
+    if [old, new].into_iter().flatten().any(|other| !is_involved(placed, other, pod)) {
         return Ok(QueueingHint::QueueSkip);
     }
     let constraints = parser.constraints(pod, event.handle.objects, DO_NOT_SCHEDULE)?;

@@ -120,7 +120,10 @@ fn profile() -> QueueProfile {
     let mut framework = Framework { profile_name: "default-scheduler".into(), all, ..Framework::default() };
     framework.plugins.pre_enqueue =
         framework.all.iter().filter(|plugin| plugin.as_pre_enqueue().is_some()).cloned().collect();
-    QueueProfile { hints: QueueingHintMap::new(&framework), framework }
+    QueueProfile {
+        hints: QueueingHintMap::new(&framework, &crate::config::FeatureGates::default()),
+        framework,
+    }
 }
 
 /// A queue with its cluster state, profiles and nominator.
