@@ -110,8 +110,7 @@ pub fn first_phase(view: &View, plugin: &str) -> Phase {
     if let Some(custom) = view.out_of_tree_plugins.iter().find(|custom| custom.name == plugin) {
         return if custom.scores && !custom.filters { Phase::Score } else { Phase::Filter };
     }
-    let points = plugin_names::in_tree_points(plugin).unwrap_or(&[]);
-    let is_at = |phase: &Phase| points.iter().any(|point| point.as_str() == phase.as_str());
+    let is_at = |phase: &Phase| plugin_names::in_tree_points(plugin).any(|it| it.as_str() == phase.as_str());
     [Phase::Filter, Phase::Score].into_iter().chain(Phase::ALL).find(is_at).unwrap_or(Phase::Filter)
 }
 
@@ -206,6 +205,9 @@ entries! {
         "PodGroupPodsCount": "Prefers the placement in which more of the group's pods fit. It scores placements, not \
             nodes.",
             "Scheduling, Preemption and Eviction / Topology-Aware Workload Scheduling; KEP-5732";
+        "DeferredPodScheduling": "Lets a running pod whose resize is deferred preempt pods on its node. It is alpha in \
+            v1.37, and not simulated.",
+            "Configure Pods and Containers / Resize CPU and Memory Resources assigned to Containers";
     }
     ExtensionPoint {
         "PreEnqueue": "Runs before a pod enters activeQ; a rejected pod stays in unschedulablePods. This does not \
@@ -249,6 +251,9 @@ entries! {
         "PlacementScore": "Scores each placement in which the group fits. The placement with the highest total is \
             selected.",
             "Scheduling, Preemption and Eviction / Topology-Aware Workload Scheduling; KEP-5732";
+        "PodGroupPostFilter": "Runs when a pod group does not fit, and may preempt pods for the whole group. It \
+            exists since v1.37, and is not simulated.",
+            "Scheduling, Preemption and Eviction / Scheduling Framework";
     }
     Step {
         "Pop": "Removes the first pod from activeQ and takes the node snapshot that the cycle uses. If activeQ is \

@@ -11,6 +11,7 @@ use base64::engine::general_purpose::{GeneralPurpose, PAD};
 use serde_json::Value as Json;
 
 use super::document::{Node, Value};
+use super::gates::FeatureGates;
 use schedscope_api::Url;
 use schedscope_api::go_text::{GoDuration, json_number32};
 
@@ -62,6 +63,8 @@ pub(super) struct DecodeErrors {
     pub list: Vec<DecodeError>,
     /// Whether the source is JSON, in which case untyped values are not checked for duplicate keys.
     pub is_json: bool,
+    /// The feature gates, whose release determines the fields that exist.
+    pub gates: FeatureGates,
 }
 
 impl DecodeErrors {
@@ -146,6 +149,11 @@ impl<'a> Fields<'a> {
             Some(node) => T::decode(node, &Path::Field(self.path, name), errors),
             None => T::default(),
         }
+    }
+
+    /// Like [`Self::take`] if the field `exists` in the release. Otherwise it remains unknown.
+    pub(super) fn take_if<T: Decode>(&mut self, exists: bool, name: &'a str, errors: &mut DecodeErrors) -> T {
+        if exists { self.take(name, errors) } else { T::default() }
     }
 
     /// Records unknown and duplicate fields.
@@ -437,12 +445,12 @@ impl<T: Encode> Encode for Slice<T> {
 }
 
 /// Defines a `kubescheduler.config.k8s.io/v1` type. Each field has its serialized name, followed by `always`
-/// or by `empty` (for `omitempty`).
+/// or by `empty` (for `omitempty`), and by `with BEHAVIOR` if only some releases have it.
 macro_rules! object {
     (
         $(#[$meta:meta])*
         pub struct $name:ident {
-            $($(#[$field_meta:meta])* pub $field:ident: $type:ty = $key:literal $when:ident,)*
+            $($(#[$field_meta:meta])* pub $field:ident: $type:ty = $key:literal $when:ident $(with $behavior:ident)?,)*
         }
     ) => {
         $(#[$meta])*
@@ -458,7 +466,13 @@ macro_rules! object {
                 errors: &mut $crate::config::decode::DecodeErrors,
             ) -> Self {
                 let mut fields = $crate::config::decode::Fields::new(node, path, errors);
-                let object = Self { $($field: fields.take($key, errors),)* };
+                let object = Self {
+                    $($field: fields.take_if(
+                        true $(&& errors.gates.has($crate::config::Behavior::$behavior))?,
+                        $key,
+                        errors,
+                    ),)*
+                };
                 fields.finish(errors);
                 object
             }

@@ -5,44 +5,52 @@
 use super::gates::{FeatureGates, Gate};
 use super::plugin_names as names;
 use super::plugins::{ExtensionPoint, PluginRef, PluginSet, Plugins};
+use super::release::Behavior;
 
-/// Returns the default plugins of v1.36 for the feature gates. All are enabled at MultiPoint.
+/// Returns the default plugins for the release and feature gates. All are enabled at MultiPoint.
 pub fn default_plugins(gates: &FeatureGates) -> Plugins {
-    let mut enabled: Vec<(&str, i32)> = vec![
-        (names::SCHEDULING_GATES, 0),
-        (names::PRIORITY_SORT, 0),
-        (names::NODE_UNSCHEDULABLE, 0),
-        (names::NODE_NAME, 0),
-        (names::TAINT_TOLERATION, 3),
-        (names::NODE_AFFINITY, 2),
-        (names::NODE_PORTS, 0),
-        (names::NODE_RESOURCES_FIT, 1),
-        (names::VOLUME_RESTRICTIONS, 0),
-        (names::NODE_VOLUME_LIMITS, 0),
-        (names::VOLUME_BINDING, 0),
-        (names::VOLUME_ZONE, 0),
-        (names::POD_TOPOLOGY_SPREAD, 2),
-        (names::INTER_POD_AFFINITY, 2),
+    let is_name_first = gates.has(Behavior::NodeNamePreFilter);
+    let device_weight = if gates.has(Behavior::DynamicResourcesScore) { 2 } else { 0 };
+    let gang_gate =
+        if gates.has(Behavior::PodGroupPostFilter) { Gate::GenericWorkload } else { Gate::GangScheduling };
+    let has_placements = gates.is_enabled(Gate::TopologyAwareWorkloadScheduling);
+    // Each plugin with its weight, and whether it is included.
+    let candidates = [
+        (names::SCHEDULING_GATES, 0, true),
+        (names::PRIORITY_SORT, 0, true),
+        (names::NODE_NAME, 0, is_name_first),
+        (names::NODE_UNSCHEDULABLE, 0, true),
+        (names::NODE_NAME, 0, !is_name_first),
+        (names::TAINT_TOLERATION, 3, true),
+        (names::NODE_AFFINITY, 2, true),
+        (names::NODE_PORTS, 0, true),
+        (
+            names::DEFERRED_POD_SCHEDULING,
+            0,
+            gates.is_enabled(Gate::InPlacePodVerticalScalingSchedulerPreemption),
+        ),
+        (names::NODE_RESOURCES_FIT, 1, true),
+        (names::VOLUME_RESTRICTIONS, 0, true),
+        (names::NODE_VOLUME_LIMITS, 0, true),
+        (names::VOLUME_BINDING, 0, true),
+        (names::VOLUME_ZONE, 0, true),
+        (names::POD_TOPOLOGY_SPREAD, 2, true),
+        (names::INTER_POD_AFFINITY, 2, true),
         // Ahead of DefaultPreemption: it is better to free an idle claim than to evict a pod.
-        (names::DYNAMIC_RESOURCES, 2),
-        (names::DEFAULT_PREEMPTION, 0),
-        (names::NODE_RESOURCES_BALANCED_ALLOCATION, 1),
-        (names::IMAGE_LOCALITY, 1),
-        (names::DEFAULT_BINDER, 0),
+        (names::DYNAMIC_RESOURCES, device_weight, gates.is_enabled(Gate::DynamicResourceAllocation)),
+        (names::DEFAULT_PREEMPTION, 0, true),
+        (names::NODE_RESOURCES_BALANCED_ALLOCATION, 1, true),
+        (names::IMAGE_LOCALITY, 1, true),
+        (names::DEFAULT_BINDER, 0, true),
+        (names::NODE_DECLARED_FEATURES, 0, gates.is_enabled(Gate::NodeDeclaredFeatures)),
+        (names::GANG_SCHEDULING, 0, gates.is_enabled(gang_gate)),
+        (names::TOPOLOGY_PLACEMENT_GENERATOR, 0, has_placements),
+        (names::POD_GROUP_PODS_COUNT, 1, has_placements),
     ];
-    if gates.is_enabled(Gate::NodeDeclaredFeatures) {
-        enabled.push((names::NODE_DECLARED_FEATURES, 0));
-    }
-    if gates.is_enabled(Gate::GangScheduling) {
-        enabled.push((names::GANG_SCHEDULING, 0));
-    }
-    if gates.is_enabled(Gate::TopologyAwareWorkloadScheduling) {
-        enabled.push((names::TOPOLOGY_PLACEMENT_GENERATOR, 0));
-        enabled.push((names::POD_GROUP_PODS_COUNT, 1));
-    }
-    let enabled = enabled.into_iter().map(|(name, weight)| PluginRef { name: name.to_owned(), weight });
-    let mut plugins = Plugins::default();
-    plugins.multi_point.enabled.extend(enabled);
+    let included = candidates.into_iter().filter(|(_, _, is_included)| *is_included);
+    let mut plugins = Plugins::for_release(gates);
+    plugins.multi_point.enabled =
+        included.map(|(name, weight, _)| PluginRef { name: name.to_owned(), weight }).collect();
     plugins
 }
 

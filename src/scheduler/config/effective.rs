@@ -136,13 +136,13 @@ impl<'a> Builder<'a> {
         if !problems.is_empty() {
             return Err(problems);
         }
-        self.expand().map_err(|problem| vec![problem])
+        self.expand(gates).map_err(|problem| vec![problem])
     }
 
-    /// Returns an error for each enabled plugin whose args are invalid.
+    /// Returns an error for each enabled plugin whose args are invalid or missing.
     fn invalid_args_errors(&self, gates: &FeatureGates) -> Vec<BuildProblem> {
         let enabled = self.plugins.enabled_names();
-        let is_built = |name: &str| enabled.contains(&name) && self.catalog.points(name).is_some();
+        let is_built = |name: &str| enabled.contains(&name) && self.catalog.contains(name, gates);
         let configs = self.profile.plugin_config.iter().filter(|config| is_built(&config.name));
         let problems = configs.filter_map(|config| {
             let errors = FieldErrors(config.args.validate("", gates));
@@ -152,13 +152,28 @@ impl<'a> Builder<'a> {
                 Subject::Args { profile: self.index, plugin: config.name.clone(), fields: fields.clone() };
             (!fields.is_empty()).then_some(BuildProblem { text, subject })
         });
-        problems.collect()
+        // Defaulting skips a plugin that is enabled only at PodGroupPostFilter.
+        let lacks_args = |name: &&&str| {
+            PluginArgs::empty(name, gates).is_some()
+                && self.profile.plugin_config.iter().all(|config| config.name != **name)
+        };
+        let missing = enabled.iter().filter(lacks_args).map(|name| {
+            let (point, plugin) = (ExtensionPoint::PodGroupPostFilter.field_name(), (*name).to_owned());
+            BuildProblem {
+                text: format!(
+                    "initializing plugin {}: got args of type <nil>, want *{name}Args",
+                    quoted(name)
+                ),
+                subject: Subject::Plugin { profile: self.index, point, plugin },
+            }
+        });
+        problems.chain(missing).collect()
     }
 
-    fn expand(&self) -> Result<EffectivePlugins, BuildProblem> {
+    fn expand(&self, gates: &FeatureGates) -> Result<EffectivePlugins, BuildProblem> {
         let name = self.profile.scheduler_name.as_deref().unwrap_or("");
-        let extends = |name: &str, point| self.catalog.points(name).map(|points| points.contains(&point));
-        EffectivePlugins::expand(&self.plugins, name, &extends)
+        let extends = |name: &str, point| self.catalog.extends(name, point, gates);
+        EffectivePlugins::expand(&self.plugins, name, gates, &extends)
             .map_err(|error| BuildProblem { text: error.to_string(), subject: self.subject(error) })
     }
 
@@ -175,10 +190,10 @@ impl<'a> Builder<'a> {
             ExpansionError::PlacementGenerate { .. } => {
                 Subject::Point { profile, point: "placementGenerate" }
             }
-            ExpansionError::ScoreOverflow { point, negative: Some(plugin) } => {
+            ExpansionError::ScoreOverflow { point, negative: Some(plugin), .. } => {
                 Subject::Plugin { profile, point: point.field_name(), plugin }
             }
-            ExpansionError::ScoreOverflow { point, negative: None } => {
+            ExpansionError::ScoreOverflow { point, negative: None, .. } => {
                 Subject::Point { profile, point: point.field_name() }
             }
         }

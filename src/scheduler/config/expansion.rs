@@ -6,11 +6,12 @@
 
 use serde_json::{Map, Value, json};
 
+use super::gates::FeatureGates;
 use super::plugins::{ExtensionPoint, PluginRef, Plugins};
 use schedscope_api::go_text::quoted;
 
 /// The order in which kube-scheduler fills the extension points, which determines the first error.
-const BUILD_ORDER: [ExtensionPoint; 14] = [
+const BUILD_ORDER: [ExtensionPoint; ExtensionPoint::ALL.len()] = [
     ExtensionPoint::PreFilter,
     ExtensionPoint::Filter,
     ExtensionPoint::PostFilter,
@@ -25,6 +26,7 @@ const BUILD_ORDER: [ExtensionPoint; 14] = [
     ExtensionPoint::QueueSort,
     ExtensionPoint::PlacementGenerate,
     ExtensionPoint::PlacementScore,
+    ExtensionPoint::PodGroupPostFilter,
 ];
 
 /// Maximum score of a plugin before weighting.
@@ -89,12 +91,14 @@ pub enum ExpansionError {
         profile: String,
     },
     /// The total score could overflow, or an earlier plugin has a negative weight.
-    #[error("{}: total score of Score plugins could overflow", score_plugins(*point))]
+    #[error("{}total score of Score plugins could overflow", if *names_point { prefix(*point) } else { "" })]
     ScoreOverflow {
         /// The extension point.
         point: ExtensionPoint,
         /// The plugin with a negative weight, if any.
         negative: Option<String>,
+        /// Whether the message names the extension point, as in releases that have two with scores.
+        names_point: bool,
     },
 }
 
@@ -124,10 +128,10 @@ impl Place {
     }
 }
 
-const fn score_plugins(point: ExtensionPoint) -> &'static str {
+const fn prefix(point: ExtensionPoint) -> &'static str {
     match point {
-        ExtensionPoint::PlacementScore => "placement score plugins",
-        _ => "score plugins",
+        ExtensionPoint::PlacementScore => "placement score plugins: ",
+        _ => "score plugins: ",
     }
 }
 
@@ -139,14 +143,16 @@ impl EffectivePlugins {
     pub fn expand(
         plugins: &Plugins,
         profile_name: &str,
+        gates: &FeatureGates,
         extends: ExtendsFn<'_>,
     ) -> Result<Self, ExpansionError> {
+        let points = BUILD_ORDER.into_iter().filter(|point| point.exists(gates));
         // Every extension point is validated before MultiPoint is expanded at any of them.
-        for point in BUILD_ORDER {
+        for point in points.clone() {
             check_point(plugins, point, extends)?;
         }
         let mut effective = Self::default();
-        for point in BUILD_ORDER {
+        for point in points {
             effective.by_point[point as usize] = expanded_at(plugins, point, extends)?;
         }
         let count = |point| effective.at(point).len();
@@ -161,8 +167,10 @@ impl EffectivePlugins {
         if count(ExtensionPoint::PlacementGenerate) > 1 {
             return Err(ExpansionError::PlacementGenerate { profile });
         }
-        for point in [ExtensionPoint::Score, ExtensionPoint::PlacementScore] {
-            effective.set_weights(plugins, point, extends)?;
+        let has_placements = ExtensionPoint::PlacementScore.exists(gates);
+        effective.set_weights(plugins, ExtensionPoint::Score, extends, has_placements)?;
+        if has_placements {
+            effective.set_weights(plugins, ExtensionPoint::PlacementScore, extends, has_placements)?;
         }
         Ok(effective)
     }
@@ -183,6 +191,7 @@ impl EffectivePlugins {
         plugins: &Plugins,
         point: ExtensionPoint,
         extends: ExtendsFn<'_>,
+        names_point: bool,
     ) -> Result<(), ExpansionError> {
         let mut weights: Vec<(&str, i32)> = Vec::new();
         let mut total: i64 = 0;
@@ -196,7 +205,7 @@ impl EffectivePlugins {
             if highest > i64::MAX.wrapping_sub(total) {
                 let negative = weights.iter().find(|(_, weight)| *weight < 0);
                 let negative = negative.map(|(name, _)| (*name).to_owned());
-                return Err(ExpansionError::ScoreOverflow { point, negative });
+                return Err(ExpansionError::ScoreOverflow { point, negative, names_point });
             }
             total = total.wrapping_add(highest);
             weights.push((&plugin.name, weight));

@@ -49,7 +49,7 @@ impl fmt::Display for ImportNote {
             Self::Unwrapped(object) => write!(f, "using the scheduler configuration in {object}"),
             Self::Converted(version) => write!(f, "converted from {version} to v1"),
             Self::RemovedPlugins(plugins) => {
-                write!(f, "NodeVolumeLimits replaces {} in Kubernetes v1.36", plugins.join(", "))
+                write!(f, "NodeVolumeLimits replaces {}", plugins.join(", "))
             }
         }
     }
@@ -230,13 +230,18 @@ fn convert(
         upgrade(root, version);
         notes.push(ImportNote::Converted(version));
     }
-    let dropped = remove_plugins(root, &|name| !name.is_empty() && !options.catalog.contains(name));
+    let dropped =
+        remove_plugins(root, &|name| !name.is_empty() && !options.catalog.contains(name, options.gates));
     let (removed, omitted): (Vec<_>, Vec<_>) =
         dropped.into_iter().partition(|(name, _)| REMOVED_PLUGINS.contains(&name.as_str()));
     if is_supported && unknown == UnknownPlugins::Reject && !omitted.is_empty() {
         let list = omitted.iter().take(MAX_LISTED).map(|(name, offset)| Diagnostic {
             step: Step::Build,
-            text: format!("unknown plugin {}: it does not exist in kube-scheduler v1.36", quoted(name)),
+            text: format!(
+                "unknown plugin {}: it does not exist in kube-scheduler {}",
+                quoted(name),
+                options.gates.release().version().without_patch()
+            ),
             places: vec![Place::find(text, *offset)],
         });
         let source = options.source.to_owned();
@@ -351,7 +356,7 @@ fn restore_required_plugins(config: &mut KubeSchedulerConfiguration, options: Re
             merge_plugins(default_plugins(options.gates), &profile.plugins.clone().unwrap_or_default());
         let set = plugins.at(point);
         let is_inherited = |plugin: &PluginRef| {
-            options.catalog.extends(&plugin.name, point)
+            options.catalog.extends(&plugin.name, point, options.gates) == Some(true)
                 && set.disabled.iter().all(|disabled| *disabled != plugin.name && disabled != "*")
         };
         set.enabled.is_empty() && !plugins.multi_point.enabled.iter().any(is_inherited)

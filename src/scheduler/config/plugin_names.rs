@@ -1,55 +1,82 @@
-//! The names and extension points of the in-tree plugins of kube-scheduler v1.36. Configurations, messages
+//! The names and extension points of the in-tree plugins of kube-scheduler. Configurations, messages
 //! and events use these names.
 //!
 //! Follows `pkg/scheduler/framework/plugins/names` and the interfaces that each plugin implements. The plugin
 //! registry determines which of them are implemented here.
 
+use super::gates::{FeatureGates, Gate};
 use super::plugins::ExtensionPoint;
+use super::release::Behavior;
+
+/// An in-tree plugin. The conditions select the releases that have it.
+struct InTreePlugin {
+    name: &'static str,
+    /// The gate that was introduced with the plugin, unless every release has the plugin.
+    feature: Option<Gate>,
+    /// Each extension point, and the behavior that must be present or absent for it.
+    points: &'static [(ExtensionPoint, Option<(Behavior, bool)>)],
+}
 
 macro_rules! names {
-    ($($constant:ident = $name:literal: $($point:ident)+;)+) => {
+    ($($constant:ident = $name:literal $(since $gate:ident)?: $($point:ident $(($when:tt $behavior:ident))?)+;)+) => {
         $(#[doc = concat!("`", $name, "`.")] pub const $constant: &str = $name;)+
 
-        /// The names of all in-tree plugins.
+        /// The names of the in-tree plugins of all releases.
         pub const ALL: &[&str] = &[$($constant),+];
 
-        /// Returns the extension points of an in-tree plugin, or `None` if there is no such plugin.
-        pub fn in_tree_points(name: &str) -> Option<&'static [ExtensionPoint]> {
-            match name {
-                $($constant => Some(&[$(ExtensionPoint::$point),+]),)+
-                _ => None,
-            }
-        }
+        const IN_TREE: &[InTreePlugin] = &[$(InTreePlugin {
+            name: $name,
+            feature: names!(@ $(since $gate)?),
+            points: &[$((ExtensionPoint::$point, names!(@ $($when $behavior)?))),+],
+        }),+];
     };
+    (@) => { None };
+    (@ since $gate:ident) => { Some(Gate::$gate) };
+    (@ with $behavior:ident) => { Some((Behavior::$behavior, true)) };
+    (@ without $behavior:ident) => { Some((Behavior::$behavior, false)) };
 }
 
 names! {
     PRIORITY_SORT = "PrioritySort": QueueSort;
     DEFAULT_BINDER = "DefaultBinder": Bind;
-    DEFAULT_PREEMPTION = "DefaultPreemption": PreEnqueue PostFilter;
-    DYNAMIC_RESOURCES = "DynamicResources": PreEnqueue PreFilter Filter PostFilter Score Reserve PreBind;
-    GANG_SCHEDULING = "GangScheduling": PreEnqueue Permit;
+    DEFAULT_PREEMPTION = "DefaultPreemption": PreEnqueue PostFilter PodGroupPostFilter;
+    DEFERRED_POD_SCHEDULING = "DeferredPodScheduling" since InPlacePodVerticalScalingSchedulerPreemption:
+        PreFilter Filter Permit;
+    DYNAMIC_RESOURCES = "DynamicResources":
+        PreEnqueue PreFilter Filter PostFilter Score(with DynamicResourcesScore) Reserve PreBind PodGroupPostFilter;
+    GANG_SCHEDULING = "GangScheduling" since GenericWorkload:
+        PreEnqueue Reserve(without PlacementExtensionPoints) Permit;
     IMAGE_LOCALITY = "ImageLocality": Score;
     INTER_POD_AFFINITY = "InterPodAffinity": PreFilter Filter PreScore Score;
     NODE_AFFINITY = "NodeAffinity": PreFilter Filter PreScore Score;
-    NODE_DECLARED_FEATURES = "NodeDeclaredFeatures": PreFilter Filter;
-    NODE_NAME = "NodeName": Filter;
+    NODE_DECLARED_FEATURES = "NodeDeclaredFeatures" since NodeDeclaredFeatures: PreFilter Filter;
+    NODE_NAME = "NodeName": PreFilter(with NodeNamePreFilter) Filter;
     NODE_PORTS = "NodePorts": PreFilter Filter;
     NODE_RESOURCES_BALANCED_ALLOCATION = "NodeResourcesBalancedAllocation": PreScore Score;
     NODE_RESOURCES_FIT = "NodeResourcesFit": PreFilter Filter PreScore Score PlacementScore;
-    NODE_UNSCHEDULABLE = "NodeUnschedulable": Filter;
+    NODE_UNSCHEDULABLE = "NodeUnschedulable": PreFilter(with NodeNamePreFilter) Filter;
     NODE_VOLUME_LIMITS = "NodeVolumeLimits": PreFilter Filter;
     POD_TOPOLOGY_SPREAD = "PodTopologySpread": PreFilter Filter PreScore Score;
     SCHEDULING_GATES = "SchedulingGates": PreEnqueue;
-    TAINT_TOLERATION = "TaintToleration": Filter PreScore Score;
+    TAINT_TOLERATION = "TaintToleration": PreFilter(with NodeNamePreFilter) Filter PreScore Score;
     VOLUME_BINDING = "VolumeBinding": PreFilter Filter PreScore Score Reserve PreBind;
     VOLUME_RESTRICTIONS = "VolumeRestrictions": PreFilter Filter;
     VOLUME_ZONE = "VolumeZone": PreFilter Filter;
-    TOPOLOGY_PLACEMENT_GENERATOR = "TopologyPlacementGenerator": PlacementGenerate;
-    POD_GROUP_PODS_COUNT = "PodGroupPodsCount": PlacementScore;
+    TOPOLOGY_PLACEMENT_GENERATOR = "TopologyPlacementGenerator" since TopologyAwareWorkloadScheduling:
+        PlacementGenerate;
+    POD_GROUP_PODS_COUNT = "PodGroupPodsCount" since TopologyAwareWorkloadScheduling: PlacementScore;
 }
 
-/// Returns whether `name` is an in-tree plugin of kube-scheduler v1.36.
+fn in_tree(name: &str) -> Option<&'static InTreePlugin> {
+    IN_TREE.iter().find(|plugin| plugin.name == name)
+}
+
+/// Iterates over the extension points that an in-tree plugin has in any release.
+pub fn in_tree_points(name: &str) -> impl Iterator<Item = ExtensionPoint> + use<> {
+    in_tree(name).into_iter().flat_map(|plugin| plugin.points).map(|(point, _)| *point)
+}
+
+/// Returns whether `name` is an in-tree plugin in any release.
 pub fn is_in_tree(name: &str) -> bool {
     ALL.contains(&name)
 }
@@ -68,16 +95,9 @@ impl PluginCatalog {
         self
     }
 
-    /// Returns the extension points of a plugin, or `None` if it is not in the catalog.
-    pub fn points(&self, name: &str) -> Option<&[ExtensionPoint]> {
-        in_tree_points(name).or_else(|| {
-            self.out_of_tree.iter().find(|(other, _)| other == name).map(|(_, points)| points.as_slice())
-        })
-    }
-
-    /// Returns whether the plugin is in the catalog.
-    pub fn contains(&self, name: &str) -> bool {
-        self.points(name).is_some()
+    /// Returns whether the plugin is in the catalog, for the release of `gates`.
+    pub fn contains(&self, name: &str, gates: &FeatureGates) -> bool {
+        self.extends(name, ExtensionPoint::Filter, gates).is_some()
     }
 
     /// Returns whether the catalog has out-of-tree plugins.
@@ -85,8 +105,15 @@ impl PluginCatalog {
         !self.out_of_tree.is_empty()
     }
 
-    /// Returns whether the plugin implements the extension point.
-    pub fn extends(&self, name: &str, point: ExtensionPoint) -> bool {
-        self.points(name).is_some_and(|points| points.contains(&point))
+    /// Returns whether the plugin implements the extension point in the release of `gates`, or `None` if the plugin
+    /// does not exist.
+    pub fn extends(&self, name: &str, point: ExtensionPoint, gates: &FeatureGates) -> Option<bool> {
+        let Some(plugin) = in_tree(name) else {
+            let (_, points) = self.out_of_tree.iter().find(|(other, _)| other == name)?;
+            return Some(points.contains(&point));
+        };
+        let holds = |(behavior, is_present)| gates.has(behavior) == is_present;
+        let extends = plugin.points.iter().any(|(it, condition)| *it == point && condition.is_none_or(holds));
+        plugin.feature.is_none_or(|gate| gates.has_feature(gate)).then_some(extends)
     }
 }

@@ -6,6 +6,8 @@ use serde_json::{Map, Value, json};
 
 use super::decode::{Decode, DecodeErrors, Encode, Fields, Path, object};
 use super::document::Node;
+use super::gates::FeatureGates;
+use super::release::Behavior;
 use crate::named_enum::named_enum;
 
 /// An enabled plugin.
@@ -52,6 +54,7 @@ named_enum! {
         PostBind,
         PlacementGenerate,
         PlacementScore,
+        PodGroupPostFilter,
     }
 }
 
@@ -73,6 +76,16 @@ impl ExtensionPoint {
             Self::PostBind => "postBind",
             Self::PlacementGenerate => "placementGenerate",
             Self::PlacementScore => "placementScore",
+            Self::PodGroupPostFilter => "podGroupPostFilter",
+        }
+    }
+
+    /// Returns whether the release of `gates` has the extension point.
+    pub const fn exists(self, gates: &FeatureGates) -> bool {
+        match self {
+            Self::PlacementGenerate | Self::PlacementScore => gates.has(Behavior::PlacementExtensionPoints),
+            Self::PodGroupPostFilter => gates.has(Behavior::PodGroupPostFilter),
+            _ => true,
         }
     }
 }
@@ -84,9 +97,17 @@ pub struct Plugins {
     pub multi_point: PluginSet,
     /// The plugins of each extension point, in the order of [`ExtensionPoint::ALL`].
     by_point: [PluginSet; ExtensionPoint::ALL.len()],
+    /// The extension points that are encoded even if they are empty: after defaulting, those of the release.
+    encoded: Vec<ExtensionPoint>,
 }
 
 impl Plugins {
+    /// Returns empty plugin sets for the extension points of a release.
+    pub(super) fn for_release(gates: &FeatureGates) -> Self {
+        let encoded = ExtensionPoint::ALL.into_iter().filter(|point| point.exists(gates)).collect();
+        Self { encoded, ..Self::default() }
+    }
+
     /// Returns the plugin set of an extension point.
     pub fn at(&self, point: ExtensionPoint) -> &PluginSet {
         &self.by_point[point as usize]
@@ -157,7 +178,7 @@ impl Decode for Plugins {
         let mut fields = Fields::new(node, path, errors);
         let mut plugins = Self { multi_point: fields.take("multiPoint", errors), ..Self::default() };
         for point in ExtensionPoint::ALL {
-            *plugins.at_mut(point) = fields.take(point.field_name(), errors);
+            *plugins.at_mut(point) = fields.take_if(point.exists(&errors.gates), point.field_name(), errors);
         }
         fields.finish(errors);
         plugins
@@ -169,7 +190,9 @@ impl Encode for Plugins {
         let mut plugins = Map::new();
         plugins.insert("multiPoint".to_owned(), self.multi_point.encode());
         for point in ExtensionPoint::ALL {
-            plugins.insert(point.field_name().to_owned(), self.at(point).encode());
+            if self.encoded.contains(&point) || *self.at(point) != PluginSet::default() {
+                plugins.insert(point.field_name().to_owned(), self.at(point).encode());
+            }
         }
         plugins.into()
     }

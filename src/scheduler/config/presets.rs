@@ -98,6 +98,14 @@ impl Preset {
         )
     }
 
+    /// Returns the scoring strategy of NodeResourcesFit, unless it is the default.
+    pub fn scoring_strategy(self) -> Option<String> {
+        self.profile().plugin_config.into_iter().find_map(|config| match config.args {
+            PluginArgs::NodeResourcesFit(args) => Some(args.scoring_strategy?.strategy),
+            _ => None,
+        })
+    }
+
     /// Returns the profile, without a name and without defaults.
     pub fn profile(self) -> KubeSchedulerProfile {
         let mut plugins = Plugins::default();

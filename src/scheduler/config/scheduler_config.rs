@@ -350,8 +350,9 @@ impl Reader<'_> {
             }
         }
         if list.is_empty() && (api_version != API_VERSION || kind != KIND) {
-            let is_args =
-                kind.strip_suffix("Args").is_some_and(|plugin| PluginArgs::PLUGINS.contains(&plugin));
+            let is_args = kind
+                .strip_suffix("Args")
+                .is_some_and(|plugin| PluginArgs::empty(plugin, self.options.gates).is_some());
             let (text, field) = if api_version.matches('/').count() > 1 {
                 (format!("unexpected GroupVersion string: {api_version}"), "apiVersion")
             } else if api_version == API_VERSION && is_args {
@@ -372,7 +373,7 @@ impl Reader<'_> {
     /// Decodes the fields. If there are only strict decoding errors, the values are also validated, so that
     /// all errors are reported at once.
     fn decode(&self) -> Result<KubeSchedulerConfiguration, Diagnostics> {
-        let mut errors = DecodeErrors { is_json: self.is_json, ..DecodeErrors::default() };
+        let mut errors = DecodeErrors { list: Vec::new(), is_json: self.is_json, gates: *self.options.gates };
         let untyped = without_type(self.root);
         let config = KubeSchedulerConfiguration::decode(&untyped, &Path::Text(""), &mut errors);
         errors.list.extend(self.repeated_type_fields());
@@ -436,7 +437,7 @@ impl Reader<'_> {
         };
         let mut list = Vec::new();
         if context == PluginContext::Points {
-            for (path, text) in warnings(&config, catalog) {
+            for (path, text) in warnings(&config, catalog, gates) {
                 list.push(self.at_field(Step::Build, format!("{path}: {text}"), &path));
             }
         }

@@ -1,5 +1,6 @@
 //! Warnings about settings that have no effect, which kube-scheduler accepts silently.
 
+use super::gates::FeatureGates;
 use super::plugin_names::{PluginCatalog, is_in_tree};
 use super::plugins::ExtensionPoint;
 use super::v1::{KubeSchedulerConfiguration, KubeSchedulerProfile};
@@ -9,10 +10,11 @@ use schedscope_api::field::{child, index};
 pub(super) fn warnings(
     config: &KubeSchedulerConfiguration,
     catalog: &PluginCatalog,
+    gates: &FeatureGates,
 ) -> Vec<(String, String)> {
     let mut warnings = Vec::new();
     for (i, profile) in config.profiles.iter().enumerate() {
-        add_profile_warnings(profile, &index("profiles", i), catalog, &mut warnings);
+        add_profile_warnings(profile, &index("profiles", i), catalog, gates, &mut warnings);
     }
     warnings
 }
@@ -21,6 +23,7 @@ fn add_profile_warnings(
     profile: &KubeSchedulerProfile,
     path: &str,
     catalog: &PluginCatalog,
+    gates: &FeatureGates,
     warnings: &mut Vec<(String, String)>,
 ) {
     let Some(plugins) = &profile.plugins else { return };
@@ -31,8 +34,8 @@ fn add_profile_warnings(
         let disabled_path = child(&child(&plugins_path, name), "disabled");
         for (i, plugin) in set.disabled.iter().enumerate().filter(|(_, plugin)| *plugin != "*") {
             let text = match point {
-                _ if catalog.points(plugin).is_none() => format!("there is no plugin {plugin:?}"),
-                Some(point) if !catalog.extends(plugin, point) => {
+                _ if !catalog.contains(plugin, gates) => format!("there is no plugin {plugin:?}"),
+                Some(point) if catalog.extends(plugin, point, gates) == Some(false) => {
                     format!("plugin {plugin:?} has no {} to disable", point.as_str())
                 }
                 _ => continue,

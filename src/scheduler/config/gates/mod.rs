@@ -2,12 +2,13 @@
 //!
 //! Follows `k8s.io/component-base/featuregate`, without emulated versions.
 
-mod table;
+mod names;
 
+use std::collections::BTreeMap;
 use std::fmt;
 
+pub use names::Gate;
 use schedscope_api::go_text::quoted;
-pub use table::Gate;
 
 use super::{Behavior, Behaviors, Release};
 
@@ -36,10 +37,32 @@ impl Stage {
     }
 }
 
+/// The definition of a feature gate in one release.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct GateSpec {
+    /// The maturity of the feature.
+    pub stage: Stage,
+    /// Whether the gate is enabled by default.
+    pub default: bool,
+    /// Whether the gate is locked to its default.
+    pub is_locked: bool,
+    /// The gates that must be enabled if this one is, sorted by name.
+    pub dependencies: &'static [Gate],
+}
+
+/// One difference between two [`FeatureGates`], with the value that it has in the second.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub enum Difference {
+    /// A gate is enabled or disabled.
+    Gate(Gate, bool),
+    /// A behavior is present or absent.
+    Behavior(Behavior, bool),
+}
+
 /// An error in a list of feature gates. The messages match kube-scheduler's.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum GateError {
-    /// The gate does not exist.
+    /// The gate does not exist in the release.
     #[error("unrecognized feature gate: {0}")]
     Unknown(String),
     /// The gate is locked to its default.
@@ -98,20 +121,58 @@ impl fmt::Display for GateErrors {
     }
 }
 
-impl fmt::Display for Gate {
+type GateSpecs = BTreeMap<Gate, GateSpec>;
+
+/// Gate values that kube-scheduler accepts, but that cannot be reproduced for the release.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct UnsupportedGates {
+    /// The release.
+    pub release: Release,
+    /// The gates and their unsupported values, sorted by name.
+    pub gates: Vec<(Gate, bool)>,
+}
+
+impl std::error::Error for UnsupportedGates {}
+
+impl fmt::Display for UnsupportedGates {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(self.as_str())
+        let list = |is_inverted: bool| {
+            let settings = self.gates.iter().map(|(gate, on)| format!("{gate}={}", *on != is_inverted));
+            settings.collect::<Vec<_>>().join(",")
+        };
+        write!(
+            f,
+            "{} is not supported for Kubernetes {}. To evaluate pods with the default behavior, use \
+             --feature-gates {}",
+            list(false),
+            self.release,
+            list(true)
+        )
     }
 }
 
-/// Number of `u64` words needed for one bit per gate.
-const WORDS: usize = Gate::ALL.len().div_ceil(64);
+/// A set of gates, with one bit for each.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+struct GateSet([u64; Gate::ALL.len().div_ceil(64)]);
+
+impl GateSet {
+    const fn contains(&self, gate: Gate) -> bool {
+        self.0[gate as usize / 64] & (1 << (gate as usize % 64)) != 0
+    }
+
+    const fn set(&mut self, gate: Gate, is_present: bool) {
+        let bit = 1 << (gate as usize % 64);
+        let word = &mut self.0[gate as usize / 64];
+        *word = if is_present { *word | bit } else { *word & !bit };
+    }
+}
 
 /// The enabled feature gates of a release, and its behaviors that no gate controls.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct FeatureGates {
-    /// A bit per gate.
-    enabled: [u64; WORDS],
+    enabled: GateSet,
+    /// The gates that are enabled by default.
+    defaults: GateSet,
     release: Release,
     behaviors: Behaviors,
 }
@@ -129,11 +190,11 @@ const ALL_BETA: &str = "AllBeta";
 impl FeatureGates {
     /// Returns the defaults of a release.
     pub fn for_release(release: Release) -> Self {
-        let mut gates = Self { enabled: [0; WORDS], release, behaviors: release.behaviors() };
-        for gate in Gate::ALL {
-            gates.put(*gate, gate.default_value());
+        let mut defaults = GateSet::default();
+        for (gate, value) in release.gate_defaults() {
+            defaults.set(gate, value);
         }
-        gates
+        Self { enabled: defaults, defaults, release, behaviors: release.behaviors() }
     }
 
     /// Returns the release.
@@ -146,20 +207,62 @@ impl FeatureGates {
         self.behaviors.contains(behavior)
     }
 
-    /// Returns whether the gate is enabled.
+    /// Returns whether the gate is enabled. A gate of a later release is disabled, and a gate that was removed
+    /// keeps its last default.
     pub const fn is_enabled(&self, gate: Gate) -> bool {
-        self.enabled[gate as usize / 64] & (1 << (gate as usize % 64)) != 0
+        self.enabled.contains(gate)
+    }
+
+    /// Returns whether the feature of the gate exists, enabled or not: the release or an earlier one has the gate.
+    pub(super) fn has_feature(&self, gate: Gate) -> bool {
+        self.is_enabled(gate) || self.release.gate_defaults().any(|(known, _)| known == gate)
+    }
+
+    /// Checks that a scheduler with these gates can be reproduced.
+    ///
+    /// # Errors
+    /// Returns the gates that are supported only with their default value in the release, and have another.
+    pub fn check_supported(&self) -> Result<(), UnsupportedGates> {
+        let unsupported = self.release.unsupported_gates();
+        let gates: Vec<_> = self.changed().filter(|(gate, _)| unsupported.contains(gate)).collect();
+        if gates.is_empty() { Ok(()) } else { Err(UnsupportedGates { release: self.release, gates }) }
     }
 
     /// Returns a copy with `gate` set to `value`.
     ///
     /// # Errors
-    /// Returns an error if the gate is locked, or if an enabled gate would have a disabled dependency.
+    /// Returns an error if the gate is locked or not in the release, or if an enabled gate would have a disabled
+    /// dependency.
     pub fn with(mut self, gate: Gate, value: bool) -> Result<Self, GateErrors> {
-        check_lock(gate, value)?;
-        self.put(gate, value);
-        self.check_dependencies()?;
+        let specs = self.release.gates();
+        self.set(&specs, gate.as_str(), value)?;
+        self.check_dependencies(&specs)?;
         Ok(self)
+    }
+
+    /// Iterates over the changes that lead from these gates and behaviors to those of `other`: gates first.
+    pub fn differences(&self, other: &Self) -> impl Iterator<Item = Difference> + use<> {
+        let (from, to) = (*self, *other);
+        let gates = Gate::ALL.iter().copied().filter(move |it| from.is_enabled(*it) != to.is_enabled(*it));
+        let behaviors = Behavior::ALL.iter().copied().filter(move |it| from.has(*it) != to.has(*it));
+        gates
+            .map(move |gate| Difference::Gate(gate, to.is_enabled(gate)))
+            .chain(behaviors.map(move |behavior| Difference::Behavior(behavior, to.has(behavior))))
+    }
+
+    /// Returns a copy with one difference applied, to find out which difference changes a decision. The value of
+    /// a gate also becomes its default. Locks and dependencies are not checked, so the result may match no real
+    /// kube-scheduler.
+    #[must_use]
+    pub const fn with_difference(mut self, difference: Difference) -> Self {
+        match difference {
+            Difference::Gate(gate, value) => {
+                self.enabled.set(gate, value);
+                self.defaults.set(gate, value);
+            }
+            Difference::Behavior(behavior, is_present) => self.behaviors.set(behavior, is_present),
+        }
+        self
     }
 
     /// Like [`Self::parse_for`], for the default release.
@@ -196,57 +299,55 @@ impl FeatureGates {
             values.push((name, on));
         }
         let mut gates = Self::for_release(release);
-        let mut errors = Vec::new();
+        let specs = release.gates();
         for (stage, name) in [(Stage::Alpha, ALL_ALPHA), (Stage::Beta, ALL_BETA)] {
             let Some((_, on)) = values.iter().find(|(listed, _)| *listed == name) else { continue };
-            for gate in Gate::ALL.iter().filter(|gate| gate.stage() == stage) {
-                gates.put(*gate, *on);
+            for (gate, _) in specs.iter().filter(|(_, spec)| spec.stage == stage) {
+                gates.enabled.set(*gate, *on);
             }
         }
-        for (name, on) in values.into_iter().filter(|(name, _)| *name != ALL_ALPHA && *name != ALL_BETA) {
-            match Gate::from_name(name).map(|gate| (gate, check_lock(gate, on))) {
-                None => errors.push(GateError::Unknown(name.to_owned())),
-                Some((_, Err(error))) => errors.push(error),
-                Some((gate, Ok(()))) => gates.put(gate, on),
-            }
-        }
+        let named = values.into_iter().filter(|(name, _)| *name != ALL_ALPHA && *name != ALL_BETA);
+        let errors: Vec<_> = named.filter_map(|(name, on)| gates.set(&specs, name, on).err()).collect();
         if !errors.is_empty() {
             return Err(GateErrors(errors));
         }
-        gates.check_dependencies()?;
+        gates.check_dependencies(&specs)?;
         Ok(gates)
     }
 
     /// Iterates over the gates that differ from their defaults, sorted by name, with their values.
     pub fn changed(&self) -> impl Iterator<Item = (Gate, bool)> + '_ {
         let gates = Gate::ALL.iter().map(|gate| (*gate, self.is_enabled(*gate)));
-        gates.filter(|(gate, on)| *on != gate.default_value())
+        gates.filter(|(gate, on)| *on != self.defaults.contains(*gate))
     }
 
-    const fn put(&mut self, gate: Gate, value: bool) {
-        let bit = 1 << (gate as usize % 64);
-        let word = &mut self.enabled[gate as usize / 64];
-        *word = if value { *word | bit } else { *word & !bit };
+    /// Returns the `--feature-gates` list that sets the [changed](Self::changed) gates.
+    pub fn to_list(&self) -> String {
+        self.changed().map(|(gate, on)| format!("{gate}={on}")).collect::<Vec<_>>().join(",")
     }
 
-    fn check_dependencies(&self) -> Result<(), GateErrors> {
+    /// Sets a gate, unless it is locked to the other value or not in `specs`.
+    fn set(&mut self, specs: &GateSpecs, name: &str, value: bool) -> Result<(), GateError> {
+        let found = Gate::from_name(name).and_then(|gate| specs.get_key_value(&gate));
+        let (gate, spec) = found.ok_or_else(|| GateError::Unknown(name.to_owned()))?;
+        if spec.is_locked && value != spec.default {
+            return Err(GateError::Locked { name: gate.as_str(), value });
+        }
+        self.enabled.set(*gate, value);
+        Ok(())
+    }
+
+    fn check_dependencies(&self, specs: &GateSpecs) -> Result<(), GateErrors> {
         let mut errors = Vec::new();
-        for gate in Gate::ALL.iter().filter(|gate| self.is_enabled(**gate)) {
+        for (gate, spec) in specs.iter().filter(|(gate, _)| self.is_enabled(**gate)) {
             let is_off = |needs: &&Gate| !self.is_enabled(**needs);
-            let needs: Vec<_> = gate.dependencies().iter().filter(is_off).map(|gate| gate.as_str()).collect();
+            let needs: Vec<_> = spec.dependencies.iter().filter(is_off).map(|gate| gate.as_str()).collect();
             if !needs.is_empty() {
                 errors.push(GateError::Dependency { gate: gate.as_str(), needs });
             }
         }
         if errors.is_empty() { Ok(()) } else { Err(GateErrors(errors)) }
     }
-}
-
-fn check_lock(gate: Gate, value: bool) -> Result<(), GateError> {
-    if gate.is_locked() && value != gate.default_value() {
-        return Err(GateError::Locked { name: gate.as_str(), value });
-    }
-    Ok(())
 }
 
 #[cfg(test)]
@@ -269,7 +370,7 @@ mod tests {
         assert!(!gates.is_enabled(Gate::TaintTolerationComparisonOperators));
         assert!(!gates.is_enabled(Gate::GangScheduling));
         assert_eq!(FeatureGates::parse(""), Ok(gates));
-        assert_eq!(Gate::GangScheduling.stage(), Stage::Alpha);
+        assert_eq!(gates.release().gates()[&Gate::GangScheduling].stage, Stage::Alpha);
         assert_eq!(gates.changed().count(), 0);
     }
 
@@ -295,6 +396,44 @@ mod tests {
         assert!(gates.is_ok_and(|gates| {
             !gates.is_enabled(Gate::NodeDeclaredFeatures) && gates.is_enabled(Gate::SidecarContainers)
         }));
+    }
+
+    fn of(version: &str, list: &str) -> FeatureGates {
+        FeatureGates::parse_for(Release::nearest(version.parse().unwrap()), list).unwrap()
+    }
+
+    #[test]
+    fn a_later_gate_is_disabled_and_a_removed_gate_keeps_its_last_default() {
+        assert!(!of("1.34", "AllAlpha=true,AllBeta=true").is_enabled(Gate::NodeDeclaredFeatures));
+        assert!(of("1.37", "AllBeta=false").is_enabled(Gate::SchedulerQueueingHints));
+        assert!(!of("1.37", "GenericWorkload=true").is_enabled(Gate::GangScheduling));
+    }
+
+    #[test]
+    fn unsupported_values_are_reported_with_their_release() {
+        let gates = of("1.33", "DynamicResourceAllocation=true,SchedulerQueueingHints=false");
+        assert_eq!(
+            gates.check_supported().unwrap_err().to_string(),
+            "DynamicResourceAllocation=true,SchedulerQueueingHints=false is not supported for Kubernetes \
+             v1.33.13. To evaluate pods with the default behavior, use --feature-gates \
+             DynamicResourceAllocation=false,SchedulerQueueingHints=true"
+        );
+        assert!(of("1.35", "GenericWorkload=true").check_supported().is_err());
+        assert_eq!(of("1.36", "GenericWorkload=true").check_supported(), Ok(()));
+    }
+
+    #[test]
+    fn applying_all_differences_leaves_none_and_every_step_is_supported() {
+        let (mut gates, target) = (of("1.33", ""), of("1.37", ""));
+        let differences: Vec<_> = gates.differences(&target).collect();
+        assert!(differences.contains(&Difference::Gate(Gate::DynamicResourceAllocation, true)));
+        assert!(differences.contains(&Difference::Behavior(Behavior::BalancedAllocationDelta, true)));
+        for (applied, difference) in differences.iter().enumerate() {
+            assert_eq!(gates.differences(&target).count(), differences.len() - applied);
+            gates = gates.with_difference(*difference);
+            assert_eq!(gates.check_supported(), Ok(()));
+        }
+        assert_eq!(gates.differences(&target).next(), None);
     }
 
     #[test]

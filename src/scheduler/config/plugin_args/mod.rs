@@ -42,7 +42,7 @@ fn read<T: Decode + SetDefaults + Validate>(
     gates: &FeatureGates,
 ) -> Result<T, ArgsError> {
     let node = without_type(&Node::from_json(args.unwrap_or(&Value::Null)));
-    let mut errors = DecodeErrors::default();
+    let mut errors = DecodeErrors { gates: *gates, ..DecodeErrors::default() };
     let mut args = T::decode(&node, &Path::Text(path), &mut errors);
     if !errors.list.is_empty() {
         let texts: Vec<String> = errors.list.into_iter().map(|error| error.text).collect();
@@ -82,16 +82,16 @@ impl NodeResourcesFitArgs {
     ///
     /// # Errors
     /// Returns an error if the args cannot be decoded or a value is invalid.
-    pub fn from_value(args: Option<&Value>, path: &str) -> Result<Self, ArgsError> {
-        let args: v1::NodeResourcesFitArgs = read(args, path, &FeatureGates::default())?;
+    pub fn from_value(args: Option<&Value>, path: &str, gates: &FeatureGates) -> Result<Self, ArgsError> {
+        let args: v1::NodeResourcesFitArgs = read(args, path, gates)?;
         let strategy = args.scoring_strategy.unwrap_or_default();
         let shape = strategy.requested_to_capacity_ratio.map(|ratio| ratio.shape);
         Ok(Self {
             ignored_resources: args.ignored_resources,
             ignored_resource_groups: args.ignored_resource_groups,
             scoring_strategy: match (strategy.strategy.as_str(), shape) {
-                (_, Some(shape)) => ScoringStrategy::RequestedToCapacityRatio(shape),
-                ("MostAllocated", None) => ScoringStrategy::MostAllocated,
+                ("RequestedToCapacityRatio", Some(shape)) => ScoringStrategy::RequestedToCapacityRatio(shape),
+                ("MostAllocated", _) => ScoringStrategy::MostAllocated,
                 _ => ScoringStrategy::LeastAllocated,
             },
             resources: strategy.resources,
@@ -189,20 +189,25 @@ mod tests {
 
     #[test]
     fn fit_defaults_to_least_allocated_on_cpu_and_memory() {
-        let args = NodeResourcesFitArgs::from_value(None, "").unwrap();
+        let args = NodeResourcesFitArgs::from_value(None, "", &FeatureGates::default()).unwrap();
         assert_eq!(args.scoring_strategy, ScoringStrategy::LeastAllocated);
         let resources: Vec<_> = args.resources.iter().map(|r| (r.name.as_str(), r.weight)).collect();
         assert_eq!(resources, [("cpu", 1), ("memory", 1)]);
         let args = NodeResourcesFitArgs::from_value(
             Some(&json!({"scoringStrategy": {"type": "MostAllocated", "resources": [{"name": "cpu"}]}})),
             "",
+            &FeatureGates::default(),
         );
         assert_eq!(args.unwrap().resources, [ResourceSpec { name: "cpu".into(), weight: 1 }]);
     }
 
     #[test]
     fn invalid_fit_args_are_rejected_with_upstream_messages() {
-        let error = |args: Value| NodeResourcesFitArgs::from_value(Some(&args), "").unwrap_err().to_string();
+        let error = |args: Value| {
+            NodeResourcesFitArgs::from_value(Some(&args), "", &FeatureGates::default())
+                .unwrap_err()
+                .to_string()
+        };
         assert_eq!(
             error(json!({"scoringStrategy": {"resources": [{"name": "cpu", "weight": 101}]}})),
             "[scoringStrategy.type: Unsupported value: \"\": supported values: \"LeastAllocated\", \

@@ -8,6 +8,8 @@ use super::API_VERSION;
 use super::configuration::with_type;
 use crate::config::decode::{Decode, DecodeErrors, Encode, Path, Slice, object};
 use crate::config::document::{self, Entry, Node};
+use crate::config::gates::{FeatureGates, Gate};
+use crate::config::plugin_names::DYNAMIC_RESOURCES;
 use schedscope_api::go_text::{GoDuration, quoted};
 
 macro_rules! kinds {
@@ -24,12 +26,11 @@ macro_rules! kinds {
         }
 
         impl PluginArgs {
-            /// The plugins that have typed arguments, sorted by name.
-            pub const PLUGINS: &'static [&'static str] = &[$($name),+];
-
-            /// Returns the plugin's args with no field set, or `None` if it has no args type.
-            pub fn empty(plugin: &str) -> Option<Self> {
+            /// Returns the plugin's args with no field set, or `None` if it has no args type in the release.
+            pub fn empty(plugin: &str, gates: &FeatureGates) -> Option<Self> {
                 match plugin {
+                    // The type was introduced with its first field.
+                    DYNAMIC_RESOURCES if !gates.has_feature(Gate::DRASchedulerFilterTimeout) => None,
                     $($name => Some(Self::$plugin($kind::default())),)+
                     _ => None,
                 }
@@ -79,7 +80,7 @@ impl PluginArgs {
     ) -> Self {
         let missing = Node { value: document::Value::Null, offset: 0 };
         let node = node.unwrap_or(&missing);
-        if !Self::PLUGINS.contains(&plugin) {
+        if Self::empty(plugin, &errors.gates).is_none() {
             errors.untyped(path, node);
             return Self::Other(node.to_json());
         }
@@ -315,7 +316,7 @@ object! {
         /// The timeout for Filter on one node; 0 means no timeout.
         pub filter_timeout: Option<GoDuration> = "filterTimeout" always,
         /// Maximum time that PreBind waits for device binding conditions.
-        pub binding_timeout: Option<GoDuration> = "bindingTimeout" empty,
+        pub binding_timeout: Option<GoDuration> = "bindingTimeout" empty with BindingTimeoutArgument,
     }
 }
 

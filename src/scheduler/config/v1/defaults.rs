@@ -16,7 +16,8 @@ use super::configuration::{
 use crate::config::decode::Slice;
 use crate::config::default_plugins::{default_plugins, merge_plugins};
 use crate::config::gates::{FeatureGates, Gate};
-use crate::config::plugins::Plugins;
+use crate::config::plugins::{ExtensionPoint, Plugins};
+use crate::config::release::Behavior;
 use schedscope_api::go_text::GoDuration;
 
 /// The scheduler name of a configuration's only profile, if it has none.
@@ -88,10 +89,13 @@ impl SetDefaults for KubeSchedulerProfile {
 
 /// Returns default args for the enabled plugins that have none configured, sorted by name.
 fn missing_args(plugins: &Plugins, configured: &[PluginConfig], gates: &FeatureGates) -> Vec<PluginConfig> {
+    // As upstream, a plugin that is enabled only at PodGroupPostFilter gets no args.
+    let mut plugins = plugins.clone();
+    plugins.at_mut(ExtensionPoint::PodGroupPostFilter).enabled.clear();
     let names: BTreeSet<&str> = plugins.enabled_names().into_iter().collect();
     let missing = names.into_iter().filter(|name| configured.iter().all(|config| config.name != *name));
     let default = |name: &str| {
-        let mut args = PluginArgs::empty(name)?;
+        let mut args = PluginArgs::empty(name, gates)?;
         args.set_defaults(gates);
         Some(PluginConfig { name: name.to_owned(), args })
     };
@@ -186,7 +190,7 @@ impl SetDefaults for DynamicResourcesArgs {
         if gates.is_enabled(Gate::DRASchedulerFilterTimeout) {
             self.filter_timeout.get_or_insert(GoDuration::from_secs(10));
         }
-        if has_binding_conditions(gates) {
+        if has_binding_conditions(gates) && gates.has(Behavior::BindingTimeoutArgument) {
             self.binding_timeout.get_or_insert(GoDuration::from_secs(600));
         }
     }

@@ -2,10 +2,10 @@
 //!
 //! Follows `pkg/scheduler/apis/config/validation/validation_pluginargs.go`.
 
-use serde_json::json;
-
+use super::wording::Wording;
 use super::{duplicate, invalid_text};
 use crate::config::gates::{FeatureGates, Gate};
+use crate::config::release::Behavior;
 use crate::config::v1::defaults::has_binding_conditions;
 use crate::config::v1::{
     DefaultPreemptionArgs, DynamicResourcesArgs, InterPodAffinityArgs, MAX_CUSTOM_PRIORITY_SCORE,
@@ -28,7 +28,7 @@ pub(in crate::config) trait Validate {
 
 impl Validate for PluginArgs {
     fn validate(&self, path: &str, gates: &FeatureGates) -> Vec<FieldError> {
-        match self {
+        let mut errors = match self {
             Self::DefaultPreemption(args) => args.validate(path, gates),
             Self::DynamicResources(args) => args.validate(path, gates),
             Self::InterPodAffinity(args) => args.validate(path, gates),
@@ -38,7 +38,9 @@ impl Validate for PluginArgs {
             Self::PodTopologySpread(args) => args.validate(path, gates),
             Self::VolumeBinding(args) => args.validate(path, gates),
             Self::Other(_) => Vec::new(),
-        }
+        };
+        errors.iter_mut().for_each(|error| Wording::of(gates).adapt(error));
+        errors
     }
 }
 
@@ -143,7 +145,7 @@ fn label_name(name: &str, path: &str, errors: &mut Vec<FieldError>) {
     }
 }
 
-fn shape_errors(shape: &[UtilizationShapePoint], path: &str) -> Vec<FieldError> {
+fn shape_errors(shape: &[UtilizationShapePoint], path: &str, gates: &FeatureGates) -> Vec<FieldError> {
     if shape.is_empty() {
         return vec![FieldError::required(path, "at least one point must be specified")];
     }
@@ -152,7 +154,11 @@ fn shape_errors(shape: &[UtilizationShapePoint], path: &str) -> Vec<FieldError> 
     let unsorted = unsorted.enumerate().find(|(_, (one, next))| one.utilization >= next.utilization);
     if let Some((i, (_, next))) = unsorted {
         let path = child(&index(path, i + 1), "utilization");
-        errors.push(FieldError::invalid(path, next.utilization, "values must be sorted in increasing order"));
+        let detail = Wording::of(gates).detail(
+            "values must be sorted in increasing order",
+            "utilization values must be sorted in increasing order",
+        );
+        errors.push(FieldError::invalid(path, next.utilization, detail));
     }
     for (i, point) in shape.iter().enumerate() {
         let mut check = |name, value: i32, max: i32| {
@@ -232,10 +238,9 @@ impl Validate for VolumeBindingArgs {
         }
         let shape_path = child(path, "shape");
         if gates.is_enabled(Gate::StorageCapacityScoring) {
-            errors.extend(shape_errors(self.shape.items(), &shape_path));
+            errors.extend(shape_errors(self.shape.items(), &shape_path, gates));
         } else if let Some(shape) = &self.shape.0 {
-            let point = |point: &UtilizationShapePoint| json!({"Utilization": point.utilization, "Score": point.score});
-            let value: serde_json::Value = shape.iter().map(point).collect();
+            let value = Wording::of(gates).shape(shape);
             let detail =
                 "unexpected field `shape`, remove it or turn on the feature gate StorageCapacityScoring";
             errors.push(FieldError::invalid(shape_path, value, detail));
@@ -245,7 +250,7 @@ impl Validate for VolumeBindingArgs {
 }
 
 impl Validate for NodeResourcesFitArgs {
-    fn validate(&self, path: &str, _: &FeatureGates) -> Vec<FieldError> {
+    fn validate(&self, path: &str, gates: &FeatureGates) -> Vec<FieldError> {
         let mut errors = Vec::new();
         for (i, name) in self.ignored_resources.iter().enumerate() {
             label_name(name, &index(&child(path, "ignoredResources"), i), &mut errors);
@@ -274,7 +279,14 @@ impl Validate for NodeResourcesFitArgs {
         }
         let ratio_path = child(&path, "requestedToCapacityRatio");
         match (&strategy.requested_to_capacity_ratio, strategy.strategy == "RequestedToCapacityRatio") {
-            (Some(ratio), true) => errors.extend(shape_errors(&ratio.shape, &child(&ratio_path, "shape"))),
+            (Some(ratio), _) if !gates.has(Behavior::ScoringStrategyValidation) => {
+                errors.extend(shape_errors(&ratio.shape, &child(&path, "shape"), gates));
+            }
+            (Some(ratio), true) => {
+                errors.extend(shape_errors(&ratio.shape, &child(&ratio_path, "shape"), gates))
+            }
+            // DIVERGES: Before v1.36, kube-scheduler crashes if the strategy `RequestedToCapacityRatio` has no
+            // parameters. Here it is a validation error.
             (None, true) => {
                 let detail = "must be specified when type is RequestedToCapacityRatio";
                 errors.push(FieldError::required(ratio_path, detail));

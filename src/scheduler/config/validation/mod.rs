@@ -4,10 +4,9 @@
 //! checks are independent, and all errors are reported.
 
 mod args;
+mod wording;
 
 use std::collections::BTreeMap;
-
-use serde_json::{Value, json};
 
 use super::gates::FeatureGates;
 use super::plugins::{ExtensionPoint, PluginSet};
@@ -19,6 +18,7 @@ pub(super) use args::Validate;
 use schedscope_api::field::{FieldError, child, index};
 use schedscope_api::go_text::quoted;
 use schedscope_api::label;
+use wording::Wording;
 
 /// Plugins of earlier versions that are invalid in v1.
 pub(super) const REMOVED_PLUGINS: [&str; 4] = ["AzureDiskLimits", "CinderLimits", "EBSLimits", "GCEPDLimits"];
@@ -35,12 +35,13 @@ fn duplicate(path: impl Into<String>, text: &str) -> FieldError {
 
 /// Returns all validation errors of a configuration.
 pub(super) fn validate(config: &KubeSchedulerConfiguration, gates: &FeatureGates) -> Vec<FieldError> {
+    let wording = Wording::of(gates);
     let mut errors = Vec::new();
     let burst = config.client_connection.burst;
     if burst < 0 {
         errors.push(FieldError::invalid("clientConnection.burst", burst, "must be non-negative"));
     }
-    validate_leader_election(&config.leader_election, &mut errors);
+    validate_leader_election(&config.leader_election, wording, &mut errors);
     let parallelism = config.parallelism.unwrap_or(0);
     if parallelism <= 0 {
         let detail = "should be an integer value greater than zero";
@@ -52,13 +53,12 @@ pub(super) fn validate(config: &KubeSchedulerConfiguration, gates: &FeatureGates
         validate_profile(profile, &path, gates, &mut errors);
         let name = profile.scheduler_name.as_deref().unwrap_or("");
         if names.insert(name, i).is_some() {
-            // Upstream shows the other field's path as an empty object.
             let mut error = FieldError::duplicate(child(&path, "schedulerName"), "");
-            error.value = Some("{}".to_owned());
+            error.value = Some(wording.scheduler_name_path().to_owned());
             errors.push(error);
         }
     }
-    validate_queue_sort(&config.profiles, &mut errors);
+    validate_queue_sort(&config.profiles, wording, &mut errors);
     validate_percentage("percentageOfNodesToScore", config.percentage_of_nodes_to_score, &mut errors);
     let initial = config.pod_initial_backoff_seconds.unwrap_or(0);
     if initial <= 0 {
@@ -69,11 +69,15 @@ pub(super) fn validate(config: &KubeSchedulerConfiguration, gates: &FeatureGates
         let detail = "must be greater than or equal to PodInitialBackoffSeconds";
         errors.push(FieldError::invalid("podMaxBackoffSeconds", max, detail));
     }
-    validate_extenders(&config.extenders, &mut errors);
+    validate_extenders(&config.extenders, wording, &mut errors);
     errors
 }
 
-fn validate_leader_election(config: &LeaderElectionConfiguration, errors: &mut Vec<FieldError>) {
+fn validate_leader_election(
+    config: &LeaderElectionConfiguration,
+    wording: Wording,
+    errors: &mut Vec<FieldError>,
+) {
     if config.leader_elect != Some(true) {
         return;
     }
@@ -84,14 +88,21 @@ fn validate_leader_election(config: &LeaderElectionConfiguration, errors: &mut V
         ("retryPeriod", config.retry_period),
     ] {
         if duration.0 <= 0 {
-            errors.push(invalid_text(path(name), &duration.to_string(), "must be greater than zero"));
+            errors.push(FieldError::invalid(
+                path(name),
+                wording.duration(duration),
+                "must be greater than zero",
+            ));
         }
     }
     if config.lease_duration <= config.renew_deadline {
         // The error shows the value of `renewDeadline`, not that of `leaseDuration`.
-        let value = config.renew_deadline.to_string();
-        let detail = "must be greater than `RenewDeadline`";
-        errors.push(invalid_text(path("leaseDuration"), &value, detail));
+        let value = wording.duration(config.renew_deadline);
+        let detail = wording.detail(
+            "must be greater than `RenewDeadline`",
+            "LeaseDuration must be greater than RenewDeadline",
+        );
+        errors.push(FieldError::invalid(path("leaseDuration"), value, detail));
     }
     for (name, value) in [
         ("resourceLock", &config.resource_lock),
@@ -127,7 +138,7 @@ fn validate_profile(
     validate_percentage(&percentage_path, profile.percentage_of_nodes_to_score, errors);
     if let Some(plugins) = &profile.plugins {
         let plugins_path = child(path, "plugins");
-        // MultiPoint and the pod group extension points are not checked.
+        // MultiPoint and the placement extension points are not checked.
         let points = ExtensionPoint::ALL.into_iter().filter(|point| {
             !matches!(point, ExtensionPoint::PlacementGenerate | ExtensionPoint::PlacementScore)
         });
@@ -160,7 +171,7 @@ fn reject_removed_plugin(name: &str, path: String, errors: &mut Vec<FieldError>)
 }
 
 /// Checks that all profiles have the same QueueSort plugin and args.
-fn validate_queue_sort(profiles: &[KubeSchedulerProfile], errors: &mut Vec<FieldError>) {
+fn validate_queue_sort(profiles: &[KubeSchedulerProfile], wording: Wording, errors: &mut Vec<FieldError>) {
     let empty = PluginSet::default();
     let set = |profile: &KubeSchedulerProfile| {
         let plugins = profile.plugins.as_ref();
@@ -187,8 +198,11 @@ fn validate_queue_sort(profiles: &[KubeSchedulerProfile], errors: &mut Vec<Field
             let path = child(&child(&path, "plugins"), "queueSort");
             errors.push(FieldError::invalid(
                 path,
-                set_text(&profile_set),
-                "must be the same for all profiles",
+                wording.plugin_set(&profile_set),
+                wording.detail(
+                    "must be the same for all profiles",
+                    "queueSort must be the same for all profiles",
+                ),
             ));
         }
         for config in profile.plugin_config.iter().filter(|config| config.name == queue_sort) {
@@ -199,22 +213,13 @@ fn validate_queue_sort(profiles: &[KubeSchedulerProfile], errors: &mut Vec<Field
             if !is_same {
                 let path = child(&child(&path, "pluginConfig"), "args");
                 let detail = "queueSort must be the same for all profiles";
-                errors.push(FieldError::invalid(path, config.args.encode(), detail));
+                errors.push(FieldError::invalid(path, wording.args(&config.args), detail));
             }
         }
     }
 }
 
-/// Formats a plugin set as kube-scheduler does in errors.
-fn set_text(set: &PluginSet) -> Value {
-    let list = |plugins: Vec<Value>| if plugins.is_empty() { Value::Null } else { plugins.into() };
-    let entry = |name: &str, weight: i32| json!({"Name": name, "Weight": weight});
-    let enabled = set.enabled.iter().map(|plugin| entry(&plugin.name, plugin.weight)).collect();
-    let disabled = set.disabled.iter().map(|name| entry(name, 0)).collect();
-    json!({"Enabled": list(enabled), "Disabled": list(disabled)})
-}
-
-fn validate_extenders(extenders: &[Extender], errors: &mut Vec<FieldError>) {
+fn validate_extenders(extenders: &[Extender], wording: Wording, errors: &mut Vec<FieldError>) {
     let mut seen: Vec<&str> = Vec::new();
     for (i, extender) in extenders.iter().enumerate() {
         let path = index("extenders", i);
@@ -225,7 +230,9 @@ fn validate_extenders(extenders: &[Extender], errors: &mut Vec<FieldError>) {
         for (j, ExtenderManagedResource { name, .. }) in extender.managed_resources.iter().enumerate() {
             let path = child(&index(&child(&path, "managedResources"), j), "name");
             for detail in extended_resource_errors(name) {
-                errors.push(invalid_text(path.as_str(), name, detail));
+                let mut error = invalid_text(path.as_str(), name, detail);
+                wording.adapt(&mut error);
+                errors.push(error);
             }
             if seen.contains(&name.as_str()) {
                 errors.push(invalid_text(path, name, "duplicate extender managed resource name"));

@@ -96,7 +96,7 @@ fn profile_rows(
         point_rows(&mut rows, point, default.at(point), plugins.at(point));
     }
     for config in &profile.plugin_config {
-        let default = PluginArgs::empty(&config.name).map(|mut args| {
+        let default = PluginArgs::empty(&config.name, gates).map(|mut args| {
             args.set_defaults(gates);
             args.encode()
         });

@@ -6,12 +6,15 @@ use indexmap::IndexMap;
 
 use super::Framework;
 use super::registry::{Registry, RegistryError};
-use crate::config::{ExpansionError, FeatureGates, Profile};
+use crate::config::{ExpansionError, FeatureGates, Profile, UnsupportedGates};
 use schedscope_api::Str;
 
 /// An error building a profile. The messages match kube-scheduler's.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ProfileError {
+    /// A feature gate has a value that is not supported for the release.
+    #[error(transparent)]
+    Unsupported(#[from] UnsupportedGates),
     /// A plugin has more than one `pluginConfig` entry.
     #[error("repeated config for plugin {0}")]
     RepeatedConfig(String),
@@ -54,13 +57,14 @@ pub enum ProfileError {
 /// (`profile.NewMap`).
 ///
 /// # Errors
-/// Returns an error if a profile is invalid, two profiles have the same name, or their QueueSort
-/// configurations differ.
+/// Returns an error if a feature gate is not supported, a profile is invalid, two profiles have the same name, or
+/// their QueueSort configurations differ.
 pub fn build_profiles(
     profiles: &[Profile],
     registry: &Registry,
     gates: &FeatureGates,
 ) -> Result<IndexMap<Str, Framework>, ProfileError> {
+    gates.check_supported()?;
     let mut built: IndexMap<Str, Framework> = IndexMap::new();
     let mut first_sort = None;
     for profile in profiles {

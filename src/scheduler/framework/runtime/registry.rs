@@ -9,6 +9,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
 
+use crate::config::plugin_names::is_in_tree;
 use crate::config::{ExtensionPoint, FeatureGates, PluginCatalog};
 use crate::framework::plugin::Plugin;
 use crate::framework::plugin_error::PluginError;
@@ -159,7 +160,7 @@ impl Registry {
     /// Returns the plugins that a configuration may enable, in-tree and out-of-tree, with their extension
     /// points.
     pub fn catalog(&self, gates: &FeatureGates) -> PluginCatalog {
-        let others = self.entries.values().filter(|plugin| !PluginCatalog::default().contains(&plugin.name));
+        let others = self.entries.values().filter(|plugin| !is_in_tree(&plugin.name));
         others.fold(PluginCatalog::default(), |catalog, plugin| {
             let context = FactoryContext { gates, profile_name: "" };
             let instance =
@@ -214,6 +215,8 @@ pub(super) fn extends(plugin: &dyn Plugin, point: ExtensionPoint) -> bool {
         ExtensionPoint::PostBind => plugin.as_post_bind().is_some(),
         ExtensionPoint::PlacementGenerate => plugin.as_placement_generate().is_some(),
         ExtensionPoint::PlacementScore => plugin.as_placement_score().is_some(),
+        // It exists only in releases whose pod groups are not supported.
+        ExtensionPoint::PodGroupPostFilter => false,
     }
 }
 
@@ -250,8 +253,10 @@ mod tests {
         registry.add(PluginDefinition::new("Strict", needs_args).at([ExtensionPoint::Filter])).unwrap();
         let catalog = registry.catalog(&gates);
         for name in ["Odd", "Strict"] {
-            assert_eq!(catalog.points(name), Some(&[ExtensionPoint::Filter][..]), "{name}");
+            let extends = |point: &ExtensionPoint| catalog.extends(name, *point, &gates).unwrap();
+            let points: Vec<_> = ExtensionPoint::ALL.into_iter().filter(extends).collect();
+            assert_eq!(points, [ExtensionPoint::Filter], "{name}");
         }
-        assert_eq!(catalog.points("Even"), None);
+        assert!(!catalog.contains("Even", &gates));
     }
 }
