@@ -12,10 +12,10 @@ use rustc_hash::FxHashSet;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use super::objects::{
-    CSIDriver, CSINode, CSIStorageCapacity, DeviceClass, LimitRange, Namespace, Node, ObjectMeta,
-    PersistentVolume, PersistentVolumeClaim, Pod, PodDisruptionBudget, PodGroup, PriorityClass, ReplicaSet,
-    ReplicationController, ResourceClaim, ResourceClaimTemplate, ResourceQuota, ResourceSlice, RuntimeClass,
-    Service, StatefulSet, StorageClass, VolumeAttachment,
+    CSIDriver, CSINode, CSIStorageCapacity, DeviceClass, DeviceTaintRule, LimitRange, Namespace, Node,
+    ObjectMeta, PersistentVolume, PersistentVolumeClaim, Pod, PodDisruptionBudget, PodGroup, PriorityClass,
+    ReplicaSet, ReplicationController, ResourceClaim, ResourceClaimTemplate, ResourceQuota, ResourceSlice,
+    RuntimeClass, Service, StatefulSet, StorageClass, VolumeAttachment,
 };
 use super::{NamespacedName, PodTable, Str};
 
@@ -233,6 +233,8 @@ kinds! {
     VolumeAttachment { field: volume_attachments, api_version: "storage.k8s.io/v1", resource: "volumeattachments", namespaced: false },
     /// A device class.
     DeviceClass { field: device_classes, api_version: "resource.k8s.io/v1", resource: "deviceclasses", namespaced: false },
+    /// A rule that taints devices.
+    DeviceTaintRule { field: device_taint_rules, api_version: "resource.k8s.io/v1", resource: "devicetaintrules", namespaced: false },
     /// A resource slice.
     ResourceSlice { field: resource_slices, api_version: "resource.k8s.io/v1", resource: "resourceslices", namespaced: false },
     /// A resource claim template.

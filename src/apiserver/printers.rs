@@ -228,6 +228,14 @@ pub(super) fn cells(id: ResourceId, object: &Value, now: Time) -> Vec<Cell> {
             text("Pool", fields.text("/spec/pool/name")),
             created,
         ],
+        "DeviceTaintRule" => vec![
+            name,
+            text("Key", fields.text("/spec/taint/key")),
+            text("Value", fields.text("/spec/taint/value")),
+            text("Effect", fields.text("/spec/taint/effect")),
+            text("TimeAdded", fields.text("/spec/taint/timeAdded")),
+            created,
+        ],
         "ResourceClaimTemplate" | "DeviceClass" => vec![name, created],
         _ => vec![name, text("Created At", fields.text("/metadata/creationTimestamp"))],
     }

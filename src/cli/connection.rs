@@ -117,6 +117,10 @@ pub(super) fn watched_kinds(configuration: &SchedulerConfig) -> Vec<Kind> {
             | Kind::LimitRange
             | Kind::ResourceQuota
             | Kind::ResourceClaimTemplate => false,
+            Kind::DeviceClass | Kind::ResourceClaim | Kind::ResourceSlice => {
+                configuration.gates.is_enabled(Gate::DynamicResourceAllocation)
+            }
+            Kind::DeviceTaintRule => configuration.gates.is_enabled(Gate::DRADeviceTaintRules),
             Kind::PodGroup => configuration.gates.is_enabled(Gate::GenericWorkload),
             _ => true,
         })

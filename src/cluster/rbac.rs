@@ -45,6 +45,7 @@ pub const fn impact_if_forbidden(kind: Kind) -> &'static str {
         Kind::DeviceClass | Kind::ResourceClaim | Kind::ResourceSlice => {
             "Pods that claim devices cannot be scheduled, or not as in the cluster."
         }
+        Kind::DeviceTaintRule => "Devices that a rule taints appear to be available.",
         Kind::ResourceClaimTemplate => {
             "No impact: claims are created from templates before a pod is scheduled."
         }

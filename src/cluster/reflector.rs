@@ -1,8 +1,8 @@
 //! The reflector: lists and watches one kind, and restarts as needed.
 //!
 //! The kube crate's watcher provides streaming lists, bookmarks and relisting after 410. This module adds
-//! two fallbacks: from a streaming list that does not complete to a paginated list, and from a forbidden
-//! cluster-wide watch to one namespace. Objects are reduced on arrival to the fields that the scheduler reads.
+//! three fallbacks: from a streaming list that does not complete to a paginated list, from a forbidden cluster-wide
+//! watch to one namespace, and from an API version that is not served to one that is. Objects are reduced on arrival to the fields that the scheduler reads.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -16,11 +16,13 @@ use serde_json::Value;
 use tokio::sync::mpsc::Sender;
 use tokio::time::{sleep, timeout};
 
+use schedscope_api::conversion::Conversion;
 use schedscope_api::{Kind, NamespacedName, Object, Str};
 
 use crate::connect::describe_error;
 use crate::informers::Report;
 use crate::interner::Interner;
+use crate::list::served_version;
 use crate::transform::{strip_unused_fields, strip_unused_pod_fields};
 
 /// The field selector for the pods that the scheduler watches.
@@ -43,6 +45,7 @@ pub async fn reflect(
     let mut reflector = Reflector {
         client,
         kind,
+        version: kind.api_version(),
         reports,
         interner: Interner::default(),
         namespace: None,
@@ -57,6 +60,7 @@ pub async fn reflect(
                 tracing::debug!(target: "live", "{resource}: falling back from a streaming list to LIST: {reason}");
                 reflector.is_streaming = false;
             }
+            WatchEnd::ServedAs(version) => reflector.version = version,
             WatchEnd::Restricted(namespace) => {
                 reflector.namespace = Some(namespace.clone());
                 if reflector.reports.send((kind, Report::Restricted { namespace })).await.is_err() {
@@ -73,6 +77,8 @@ enum WatchEnd {
     StreamingFailed(StreamingFailure),
     /// The kind is forbidden cluster-wide and must be watched in this namespace.
     Restricted(Str),
+    /// The kind must be watched in this API version.
+    ServedAs(&'static str),
 }
 
 /// Why a streaming list did not complete.
@@ -132,6 +138,8 @@ impl StreamingList {
 struct Reflector {
     client: Client,
     kind: Kind,
+    /// The watched API version.
+    version: &'static str,
     reports: Sender<(Kind, Report)>,
     interner: Interner,
     /// The watched namespace, or `None` for the whole cluster.
@@ -158,6 +166,9 @@ impl Reflector {
                     }
                     if let Some(namespace) = self.take_fallback(&event) {
                         return WatchEnd::Restricted(namespace);
+                    }
+                    if let Some(version) = self.other_version(&event).await {
+                        return WatchEnd::ServedAs(version);
                     }
                     // A paginated list emits `Init` before its first request, so that is no sign of success.
                     if !matches!(event, Err(_) | Ok(Event::Init)) {
@@ -187,7 +198,7 @@ impl Reflector {
     }
 
     fn api(&self) -> Api<DynamicObject> {
-        let (client, resource) = (self.client.clone(), api_resource(self.kind));
+        let (client, resource) = (self.client.clone(), api_resource_in(self.kind, self.version));
         match &self.namespace {
             Some(namespace) => Api::namespaced_with(client, namespace, &resource),
             None => Api::all_with(client, &resource),
@@ -212,14 +223,22 @@ impl Reflector {
         None
     }
 
+    /// Returns the API version to continue in, if the event shows that the server does not serve the watched one.
+    async fn other_version(&self, event: &watcher::Result<Event<DynamicObject>>) -> Option<&'static str> {
+        status_of(event.as_ref().err()?).filter(|status| status.code == 404)?;
+        let served = timeout(SILENCE, served_version(&self.client, self.kind)).await.ok()?;
+        served.filter(|version| *version != self.version)
+    }
+
     fn report_of(&mut self, event: watcher::Result<Event<DynamicObject>>) -> Report {
-        let mut report_object = |object, report: fn(Object) -> Report| match decode(self.kind, object) {
-            Ok(mut object) => {
-                self.interner.intern(&mut object);
-                report(object)
-            }
-            Err((key, error)) => Report::Unreadable { key, error },
-        };
+        let mut report_object =
+            |object, report: fn(Object) -> Report| match decode(self.kind, self.version, object) {
+                Ok(mut object) => {
+                    self.interner.intern(&mut object);
+                    report(object)
+                }
+                Err((key, error)) => Report::Unreadable { key, error },
+            };
         match event {
             Ok(Event::Init) => Report::Listing,
             Ok(Event::InitApply(object)) => report_object(object, Report::Listed),
@@ -245,7 +264,11 @@ async fn is_reachable(client: &Client) -> bool {
 }
 
 pub(crate) fn api_resource(kind: Kind) -> ApiResource {
-    let (group, version) = kind.api_version().split_once('/').unwrap_or(("", kind.api_version()));
+    api_resource_in(kind, kind.api_version())
+}
+
+fn api_resource_in(kind: Kind, api_version: &str) -> ApiResource {
+    let (group, version) = api_version.split_once('/').unwrap_or(("", api_version));
     let gvk = GroupVersionKind::gvk(group, version, kind.as_str());
     ApiResource::from_gvk_with_plural(&gvk, kind.resource())
 }
@@ -258,9 +281,16 @@ fn key_of(object: &DynamicObject) -> NamespacedName {
     }
 }
 
-/// Decodes the fields that the scheduler reads.
-pub(crate) fn decode(kind: Kind, object: DynamicObject) -> Result<Object, (NamespacedName, String)> {
+/// Decodes the fields that the scheduler reads from an object in the given API version.
+pub(crate) fn decode(
+    kind: Kind,
+    version: &str,
+    mut object: DynamicObject,
+) -> Result<Object, (NamespacedName, String)> {
     let key = key_of(&object);
+    Conversion::find(version, kind.as_str())
+        .and_then(|conversion| conversion.map_or(Ok(()), |it| it.apply(&mut object.data)))
+        .map_err(|error| (key.clone(), error.to_string()))?;
     let mut metadata = object.metadata;
     metadata.managed_fields = None;
     let result = serde_json::to_value(metadata).and_then(|metadata| {
@@ -351,7 +381,7 @@ mod tests {
                 "metadata": {"name": "n1", "managedFields": [{"manager": "kubelet"}]},
                 "status": {"allocatable": {"cpu": cpu}, "nodeInfo": {"machineID": "x"}},
             });
-            decode(Kind::Node, serde_json::from_value(text).unwrap())
+            decode(Kind::Node, "v1", serde_json::from_value(text).unwrap())
         };
         assert_eq!(object(Value::from("4")).unwrap().key().to_string(), "n1");
         assert_eq!(object(Value::from("four")).unwrap_err().0.to_string(), "n1");

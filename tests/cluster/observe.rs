@@ -101,3 +101,31 @@ fn forbidden_kind_is_reported_and_other_informers_sync() {
     assert_eq!(first["informers"]["nodes"], "synced");
     assert_eq!(first["informers"]["persistentvolumes"], "forbidden");
 }
+
+#[test]
+#[ignore = "needs a real control plane, built with Go"]
+fn device_taint_rules_are_watched_in_the_version_that_the_server_serves() {
+    let gates = "DRADeviceTaintRules=true";
+    let cluster = ControlPlane::start(Options { has_scheduler: true, gates, ..Options::default() });
+    let create = |version: &str, kind: &str, plural: &str, metadata, spec| {
+        let version = format!("resource.k8s.io/{version}");
+        cluster
+            .create(plural, json!({"apiVersion": version, "kind": kind, "metadata": metadata, "spec": spec}));
+    };
+    cluster.create_node("n1", "z");
+    let taint = json!({"deviceSelector": {"pool": "n1"}, "taint": {"key": "broken", "effect": "NoSchedule"}});
+    create("v1beta2", "DeviceTaintRule", "devicetaintrules", json!({"name": "broken"}), taint);
+    create("v1", "DeviceClass", "deviceclasses", json!({"name": "gpu"}), json!({}));
+    let pool = json!({"name": "n1", "generation": 1, "resourceSliceCount": 1});
+    let slice = json!({"driver": "example.com", "nodeName": "n1", "pool": pool, "devices": [{"name": "d0"}]});
+    create("v1", "ResourceSlice", "resourceslices", json!({"name": "n1"}), slice);
+    let claim = json!({"devices": {"requests": [{"name": "r", "exactly": {"deviceClassName": "gpu"}}]}});
+    create("v1", "ResourceClaim", "resourceclaims", json!({"name": "gpu", "namespace": "default"}), claim);
+
+    let live = Live::start(&cluster.kubeconfig(), &["--feature-gates", gates]);
+    let claims = json!({"resourceClaims": [{"name": "gpu", "resourceClaimName": "gpu"}]});
+    cluster.create_pod_with("p", "default-scheduler", "100m", claims);
+    let comparison = live.comparisons(1).remove(0);
+    assert_eq!(comparison["agreement"], "same", "{comparison}");
+    assert!(comparison.to_string().contains("cannot allocate all claims"), "{comparison}");
+}

@@ -54,6 +54,8 @@ fn manifest() -> String {
          apiVersion: apps/v1\nkind: ReplicaSet\nmetadata: {name: zqreplicaset, namespace: zqnamespace}\nspec: {selector: {matchLabels: {zqapplabel: zqwebapp}}}\n---\n\
          apiVersion: policy/v1\nkind: PodDisruptionBudget\nmetadata: {name: zqbudget, namespace: zqnamespace}\nspec: {minAvailable: 1, selector: {matchExpressions: [{key: zqapplabel, operator: In, values: [zqwebapp, zqapiapp]}]}}\nstatus: {disruptionsAllowed: 1, disruptedPods: {zqwebapp-1: '2026-01-01T00:00:00Z'}}\n---\n\
          apiVersion: resource.k8s.io/v1\nkind: DeviceClass\nmetadata: {name: zqdeviceclass}\nspec: {config: [{opaque: {driver: example.com, parameters: {zqopaquekey: zqopaquevalue}}}]}\n---\n\
+         apiVersion: resource.k8s.io/v1\nkind: DeviceTaintRule\nmetadata: {name: zqrule}\n\
+         spec: {deviceSelector: {pool: zqpool, device: zqdevice}, taint: {key: zqdevicetaint, value: zqbroken, effect: NoSchedule}}\n---\n\
          apiVersion: resource.k8s.io/v1\nkind: ResourceClaimTemplate\nmetadata: {name: zqtemplate, namespace: zqnamespace}\n\
          spec: {metadata: {labels: {zqtemplatelabel: zqtemplatevalue}, annotations: {zqtemplateannotation: zqtemplatetext}}, spec: {devices: {requests: [{name: zqrequest, exactly: {deviceClassName: zqdeviceclass}}]}}}\n---\n",
     );

@@ -4,6 +4,7 @@
 
 use schedscope_api::objects::{NodeCondition, NodeSelectorRequirement, Taint};
 use schedscope_api::{NamespacedName, Quantity, Str};
+use schedscope_scheduler::plugins::dynamic_resources::evidence::TaintEvidence;
 
 use super::outside::cause::OutsideCause;
 
@@ -228,6 +229,7 @@ impl Cause {
         "device-class-missing",
         "no-matching-device",
         "devices-exhausted",
+        "devices-tainted",
         "gang",
         "preempting",
         "plugin",
@@ -279,6 +281,7 @@ impl Cause {
             Self::Devices { problem: DeviceProblem::ClassMissing(_), .. } => "device-class-missing",
             Self::Devices { problem: DeviceProblem::NoMatch(_), .. } => "no-matching-device",
             Self::Devices { problem: DeviceProblem::Exhausted { .. }, .. } => "devices-exhausted",
+            Self::Devices { problem: DeviceProblem::Tainted(_), .. } => "devices-tainted",
             Self::Gang { .. } => "gang",
             Self::Preempting { .. } => "preempting",
             Self::Plugin { .. } => "plugin",
@@ -632,6 +635,8 @@ pub enum DeviceProblem {
     ClassMissing(Str),
     /// No device in a ResourceSlice matches the selectors of the request and of this class.
     NoMatch(Str),
+    /// A node has enough free devices, but some of them have this untolerated taint.
+    Tainted(Box<TaintEvidence>),
     /// Too few of the matching devices are free on any one node.
     Exhausted {
         /// The DeviceClass.

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use schedscope_api::objects::{Pod, PodResourceClaim};
 use schedscope_api::{NamespacedName, ObjectStore, Str};
-use schedscope_scheduler::plugins::dynamic_resources::evidence;
+use schedscope_scheduler::plugins::dynamic_resources::evidence::{self, TaintEvidence};
 use schedscope_scheduler::plugins::helper::devices::DeviceId;
 
 use super::assessment::{Assessment, Nodes};
@@ -18,6 +18,8 @@ struct Supply {
     has_match: bool,
     most_free: usize,
     holders: BTreeSet<NamespacedName>,
+    /// A taint without which a node would have enough devices.
+    taint: Option<TaintEvidence>,
 }
 
 /// Describes the claim that cannot be allocated on any of `nodes`. Returns `None` if each request could be satisfied
@@ -46,8 +48,14 @@ pub(super) fn unallocatable(assessment: &Assessment<'_>, nodes: &Nodes<'_>) -> O
                 if supply.requested == 0 || request.count < supply.requested {
                     (supply.class, supply.requested) = (request.class, request.count.max(1));
                 }
-                supply.most_free =
-                    supply.most_free.max(request.devices.iter().filter(|it| it.is_usable).count());
+                let n_free = request.devices.iter().filter(|it| it.is_usable).count();
+                supply.most_free = supply.most_free.max(n_free);
+                let taints = request.devices.iter().filter_map(|it| it.taint.as_ref());
+                let mut taints = taints.filter(|it| it.is_only_obstacle);
+                if usize::try_from(request.count).is_ok_and(|count| n_free + taints.clone().count() >= count)
+                {
+                    supply.taint = supply.taint.take().or_else(|| taints.next().cloned());
+                }
                 for device in request.devices {
                     if device.is_on_node && device.selectors.iter().all(|it| matches!(it.verdict, Ok(true))) {
                         supply.has_match = true;
@@ -58,15 +66,18 @@ pub(super) fn unallocatable(assessment: &Assessment<'_>, nodes: &Nodes<'_>) -> O
         }
     }
     supplies.into_iter().find_map(
-        |((claim, _), Supply { class, requested, has_match, most_free, holders })| {
+        |((claim, _), Supply { class, requested, has_match, most_free, holders, taint })| {
             let problem = if !has_match {
                 DeviceProblem::NoMatch(class)
             } else if usize::try_from(requested).is_ok_and(|requested| most_free < requested) {
-                DeviceProblem::Exhausted {
-                    class,
-                    requested,
-                    most_free,
-                    holders: holders.into_iter().collect(),
+                match taint {
+                    Some(taint) => DeviceProblem::Tainted(Box::new(taint)),
+                    None => DeviceProblem::Exhausted {
+                        class,
+                        requested,
+                        most_free,
+                        holders: holders.into_iter().collect(),
+                    },
                 }
             } else {
                 return None;

@@ -545,6 +545,7 @@ fn device_problem(problem: &DeviceProblem) -> String {
                 "matches no device of class {class} on an eligible node; check its selectors and the DRA driver"
             )
         }
+        DeviceProblem::Tainted(taint) => format!("needs devices that have the untolerated taint {taint}"),
         DeviceProblem::Exhausted { class, requested, most_free, holders } => {
             let held =
                 if holders.is_empty() { String::new() } else { format!("; in use by {}", keys(holders)) };

@@ -5,8 +5,9 @@
 //! other objects.
 
 use schedscope_api::objects::{
-    CSIDriver, CSINode, DeviceClass, IntOrString, LabelSelector, NodeSelector, PersistentVolume,
-    PersistentVolumeClaim, PodDisruptionBudget, PodGroup, ResourceClaim, ResourceSlice, StorageClass,
+    CSIDriver, CSINode, DeviceClass, DeviceTaintRule, IntOrString, LabelSelector, NodeSelector,
+    PersistentVolume, PersistentVolumeClaim, PodDisruptionBudget, PodGroup, ResourceClaim, ResourceSlice,
+    StorageClass,
 };
 use schedscope_api::store::{Kind, Object, ObjectStore};
 use schedscope_api::{NamespacedName, Quantity, Str};
@@ -56,6 +57,7 @@ pub fn describe_object(store: &ObjectStore, kind: Kind, key: &NamespacedName) ->
         Object::ResourceClaim(claim) => describer.device_claim(&claim),
         Object::ResourceSlice(slice) => describer.slice(&slice),
         Object::DeviceClass(class) => describer.device_class(&class),
+        Object::DeviceTaintRule(rule) => taint_rule(&rule),
         Object::CSIDriver(driver) => describer.driver(&driver),
         Object::CSINode(node) => describer.csi_node(&node),
         other => ObjectDescription {
@@ -82,6 +84,17 @@ pub const fn kind_label(kind: Kind) -> &'static str {
         Kind::Node => "node",
         other => other.as_str(),
     }
+}
+
+fn taint_rule(rule: &DeviceTaintRule) -> ObjectDescription {
+    let taint = &rule.spec.taint;
+    let mut fields = vec![("taint", format!("{}={}:{}", taint.key, taint.value, taint.effect))];
+    if let Some(selector) = &rule.spec.device_selector {
+        let criteria = [("driver", &selector.driver), ("pool", &selector.pool), ("device", &selector.device)];
+        fields.extend(criteria.map(|(label, name)| (label, name.as_deref().unwrap_or("any").to_owned())));
+    }
+    let headline = "It adds a taint to the devices that it selects.".to_owned();
+    ObjectDescription { headline, fields, related: Vec::new() }
 }
 
 struct ObjectDescriber<'a> {

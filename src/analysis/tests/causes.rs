@@ -504,6 +504,20 @@ fn resource_claim_is_followed_to_its_class_and_devices() {
         &objects,
         &["devices-exhausted: ResourceClaim gpu requests 2 of class big, and no node has more than 1 free"],
     );
+
+    objects.push(dra("ResourceSlice", "b", &slice.replace("name: a,", "name: b,")));
+    let rule = "deviceSelector: {pool: b}, taint: {key: broken, value: fan, effect: NoSchedule}";
+    objects.push(dra("DeviceTaintRule", "repair", rule));
+    let gates = FeatureGates::parse("DRADeviceTaintRules=true").unwrap();
+    let options = SchedulerOptions { gates, ..SchedulerOptions::default() };
+    let sandbox = build(&objects.concat(), None, &Calls::default(), options);
+    let found = diagnose(ClusterState::of(&sandbox), &sandbox.scheduler().objects().pods[&key("p")]);
+    let cause = found.cause().map(|it| format!("{}: {it}", it.code()));
+    let expected = "devices-tainted: ResourceClaim gpu needs devices that have the untolerated taint \
+                    broken=fan:NoSchedule (DeviceTaintRule repair)";
+    assert_eq!(cause.as_deref(), Some(expected));
+    // Without the feature gate, the rule has no effect.
+    assert_causes(&objects, &[]);
 }
 
 #[test]

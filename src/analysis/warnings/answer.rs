@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use schedscope_api::inventory::{Coverage, Inventory};
 use schedscope_api::objects::Pod;
-use schedscope_api::{Kind, NamespacedName, ObjectStore, Time};
+use schedscope_api::{Kind, NamespacedName, ObjectStore, SelectedVersion, Time};
 use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::run::PodResult;
 use schedscope_sandbox::workloads::{Owner, WorkloadOrigin};
@@ -55,6 +55,8 @@ pub enum Aspect {
     RecordedVerdicts,
     /// The verdict is certain for a reason other than scheduling, such as a blocked eviction.
     Certain,
+    /// The answer compares the cluster's version with this one, so it depends on both being supported.
+    Upgrade(SelectedVersion),
 }
 
 /// The result of an analysis, as far as warnings depend on it.
@@ -102,7 +104,7 @@ impl<'a> Answer<'a> {
                 inventory,
                 &self.pods.iter().map(|(pod, _)| &pod.metadata.namespace).collect(),
             ),
-            dependencies: Dependencies::new(objects),
+            dependencies: Dependencies::new(objects).with_gates(self.sandbox.scheduler().gates()),
             owners: self.owners_with_pods_in(loaded),
             comparisons: BTreeMap::new(),
             last_evaluation: None,
@@ -120,6 +122,12 @@ impl<'a> Answer<'a> {
             findings.remove_suspicions();
         }
         findings.add_omissions(inventory);
+        for aspect in &self.aspects {
+            if let Aspect::Upgrade(target) = aspect {
+                findings.add_unsupported(Severity::Inconclusive, inventory.version);
+                findings.add_unsupported(Severity::Inconclusive, Some(*target));
+            }
+        }
         if self.has(Aspect::AllPods) {
             findings.add_unapplied(Severity::Inconclusive, inventory);
             // The pods of the objects in a snapshot are in the snapshot too.

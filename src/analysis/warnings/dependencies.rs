@@ -4,6 +4,7 @@ use schedscope_api::objects::{
     PersistentVolumeClaim, Pod, PodAffinityTerm, RESOURCE_DEVICE_CLASS_PREFIX, ResourceClaimSpec,
 };
 use schedscope_api::{Kind, NamespacedName, ObjectStore, Selector};
+use schedscope_scheduler::config::{FeatureGates, Gate};
 use schedscope_scheduler::plugins::helper::{ephemeral, volumes};
 use schedscope_scheduler::plugins::names;
 
@@ -58,6 +59,7 @@ pub(super) struct Dependencies<'a> {
     /// The affinity terms of assigned pods that select namespaces by label: the pods that each matches, and
     /// whether it rejects them or only changes their scores.
     terms: Vec<(Selector, Need)>,
+    has_taint_rules: bool,
 }
 
 impl<'a> Dependencies<'a> {
@@ -77,12 +79,18 @@ impl<'a> Dependencies<'a> {
                 }
             }
         }
-        Self { objects, terms }
+        Self { objects, terms, has_taint_rules: false }
+    }
+
+    /// Adds the kinds that the scheduler reads only with a feature gate.
+    pub fn with_gates(self, gates: &FeatureGates) -> Self {
+        Self { has_taint_rules: gates.is_enabled(Gate::DRADeviceTaintRules), ..self }
     }
 
     /// Returns the dependencies of a pod.
     pub fn of(&self, pod: &Pod, admission: Admission) -> Vec<Dependency> {
-        let mut list = List { objects: self.objects, found: Vec::new() };
+        let mut list =
+            List { objects: self.objects, has_taint_rules: self.has_taint_rules, found: Vec::new() };
         list.add_placement(pod);
         list.add_namespaces(pod, &self.terms);
         list.add_volumes(pod);
@@ -95,6 +103,7 @@ impl<'a> Dependencies<'a> {
 /// The dependencies of one pod.
 struct List<'a> {
     objects: &'a ObjectStore,
+    has_taint_rules: bool,
     found: Vec<Dependency>,
 }
 
@@ -276,6 +285,9 @@ impl List<'_> {
     fn add_allocation(&mut self) {
         self.add(Kind::ResourceSlice, Need::Required, DEVICE_PLUGINS);
         self.add(Kind::ResourceClaim, Need::Optional, &[]);
+        if self.has_taint_rules {
+            self.add(Kind::DeviceTaintRule, Need::Optional, &[]);
+        }
     }
 
     fn add_admission(&mut self, pod: &Pod, admission: Admission) {

@@ -1,8 +1,8 @@
 //! One warning: its subject, its stable code and its text.
 
 use schedscope_api::inventory::{Approximation, WorkloadWithoutPods};
-use schedscope_api::{Kind, NamespacedName, Str};
-use schedscope_scheduler::config::NotEvaluated;
+use schedscope_api::{Kind, NamespacedName, SelectedVersion, Str};
+use schedscope_scheduler::config::{NotEvaluated, Release};
 
 use super::gaps::Evidence;
 use super::recorded::Difference;
@@ -12,7 +12,7 @@ use crate::explain::{counted, listed};
 const N_NAMES: usize = 3;
 
 /// All codes that [`Warning::code`] returns.
-pub const CODES: [&str; 14] = [
+pub const CODES: [&str; 15] = [
     "VerdictDisagrees",
     "KindMissing",
     "KindForbidden",
@@ -27,6 +27,7 @@ pub const CODES: [&str; 14] = [
     "ExtendersOmitted",
     "ProfileApproximate",
     "OwnersInferred",
+    "VersionUnsupported",
 ];
 
 /// How much a warning matters for an answer.
@@ -96,6 +97,8 @@ pub enum Subject {
     Absent(Vec<Kind>),
     /// Owners of these kinds are not in the input and are inferred from their pods.
     InferredOwners(Vec<String>),
+    /// The version is outside the supported range, so the nearest release is simulated.
+    UnsupportedVersion(SelectedVersion),
 }
 
 /// A reason why an answer may be wrong.
@@ -131,6 +134,7 @@ impl Warning {
             Subject::Approximate(..) => "ProfileApproximate",
             Subject::Absent(_) => "KindAbsent",
             Subject::InferredOwners(_) => "OwnersInferred",
+            Subject::UnsupportedVersion(_) => "VersionUnsupported",
         }
     }
 
@@ -185,6 +189,13 @@ impl Warning {
             Subject::Approximate(..) => "approximate profile".to_owned(),
             Subject::Absent(kinds) => format!("{} absent", counted(kinds.len(), "kind")),
             Subject::InferredOwners(_) => "owners inferred".to_owned(),
+            Subject::UnsupportedVersion(SelectedVersion { cluster, release }) => {
+                format!(
+                    "Kubernetes {} simulated as {}",
+                    cluster.version.without_patch(),
+                    release.without_patch()
+                )
+            }
         }
     }
 
@@ -258,6 +269,16 @@ impl Warning {
                 }
                 let (names, purposes) = (listed(&names, usize::MAX), listed(&purposes, usize::MAX));
                 format!("{names} are not in the input. If the cluster has any, they affect {purposes}.")
+            }
+            Subject::UnsupportedVersion(SelectedVersion { cluster, release }) => {
+                let minor = |release: Option<Release>| release.unwrap_or_default().version().without_patch();
+                format!(
+                    "Kubernetes {} is outside the supported range, {} to {}. The scheduler of {release} is simulated \
+                     instead, and its decisions and messages may differ.",
+                    cluster.version,
+                    minor(Release::all().next()),
+                    minor(Release::all().next_back()),
+                )
             }
             Subject::InferredOwners(kinds) => {
                 let kinds: Vec<String> = kinds.iter().map(|kind| plural(kind)).collect();
@@ -405,6 +426,7 @@ const fn purpose(kind: Kind) -> &'static str {
         Kind::PersistentVolumeClaim | Kind::PersistentVolume | Kind::StorageClass => "volume binding",
         Kind::CSINode | Kind::VolumeAttachment => "volume limits",
         Kind::CSIDriver | Kind::CSIStorageCapacity => "storage capacity",
+        Kind::DeviceTaintRule => "device taints",
         Kind::DeviceClass | Kind::ResourceSlice | Kind::ResourceClaim | Kind::ResourceClaimTemplate => {
             "device allocation"
         }

@@ -23,6 +23,8 @@ const STORAGE_KINDS: &[&str] =
 /// The older versions of each kind, newest first.
 const OLDER_VERSIONS: &[(&str, &[&str], Rewrite)] = &[
     ("resource.k8s.io/v1beta2", DEVICE_KINDS, same_fields),
+    ("resource.k8s.io/v1beta2", &["DeviceTaintRule"], same_fields),
+    ("resource.k8s.io/v1alpha3", &["DeviceTaintRule"], same_fields),
     ("resource.k8s.io/v1beta1", &["DeviceClass"], same_fields),
     ("resource.k8s.io/v1beta1", &["ResourceClaim"], |claim| nest_requests(claim, &["spec", "devices"])),
     ("resource.k8s.io/v1beta1", &["ResourceClaimTemplate"], |template| {

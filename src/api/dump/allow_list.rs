@@ -235,7 +235,7 @@ fn fields_of(api_version: &str, kind: &str) -> &'static Retain {
         "CronJob" => &Fields("", &[("spec", &CRON_JOB_SPEC), ("status", &WORKLOAD_STATUS)]),
         "PriorityClass" => &Fields("globalDefault preemptionPolicy value", &[]),
         "RuntimeClass" => &Fields("handler overhead scheduling", &[]),
-        "CSINode" | "LimitRange" | "ResourceSlice" => &Fields("spec", &[]),
+        "CSINode" | "DeviceTaintRule" | "LimitRange" | "ResourceSlice" => &Fields("spec", &[]),
         "PodDisruptionBudget" | "PodGroup" | "ResourceQuota" => &Fields(
             "spec",
             &[(

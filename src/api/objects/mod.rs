@@ -40,16 +40,16 @@ pub use devices::{
     DeviceAllocationResult, DeviceAttribute, DeviceCapacity, DeviceClaim, DeviceClaimConfiguration,
     DeviceClass, DeviceClassSpec, DeviceConfiguration, DeviceConstraint, DeviceCounterConsumption,
     DeviceRequest, DeviceRequestAllocationResult, DeviceSelector, DeviceSubRequest, DeviceTaint,
-    DeviceToleration, ExactDeviceRequest, NodeAllocatableResourceMapping, OpaqueDeviceConfiguration,
-    RESOURCE_DEVICE_CLASS_PREFIX, ResourceClaim, ResourceClaimConsumerReference, ResourceClaimSpec,
-    ResourceClaimStatus, ResourceClaimTemplate, ResourceClaimTemplateSpec, ResourcePool, ResourceSlice,
-    ResourceSliceSpec,
+    DeviceTaintRule, DeviceTaintRuleSpec, DeviceTaintSelector, DeviceToleration, ExactDeviceRequest,
+    NodeAllocatableResourceMapping, OpaqueDeviceConfiguration, RESOURCE_DEVICE_CLASS_PREFIX, ResourceClaim,
+    ResourceClaimConsumerReference, ResourceClaimSpec, ResourceClaimStatus, ResourceClaimTemplate,
+    ResourceClaimTemplateSpec, ResourcePool, ResourceSlice, ResourceSliceSpec,
 };
 pub use meta::{Condition, LabelSelector, LabelSelectorRequirement, Labels, ObjectMeta, OwnerReference};
 pub use node::{ContainerImage, Node, NodeCondition, NodeSpec, NodeStatus, Taint, TaintEffect};
 pub use pod::{
-    Affinity, Container, ContainerExtendedResourceRequest, ContainerPort, ContainerResourceClaim,
-    ContainerRestartRule, ContainerStatus, EVICTION_ANNOTATIONS, NodeAffinity,
+    ActualResources, Affinity, Container, ContainerExtendedResourceRequest, ContainerPort,
+    ContainerResourceClaim, ContainerRestartRule, ContainerStatus, EVICTION_ANNOTATIONS, NodeAffinity,
     NodeAllocatableResourceClaimStatus, NodeSelector, NodeSelectorRequirement, NodeSelectorTerm, Pod,
     PodAffinity, PodAffinityTerm, PodCondition, PodExtendedResourceClaimStatus, PodResourceClaim,
     PodResourceClaimStatus, PodSchedulingGate, PodSchedulingGroup, PodSpec, PodStatus,

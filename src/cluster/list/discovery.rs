@@ -76,3 +76,12 @@ impl<'a> Discovery<'a> {
         None
     }
 }
+
+/// Returns the newest supported version in which the server serves a kind. Returns `None` if there is none, or if
+/// discovery fails.
+pub(crate) async fn served_version(client: &Client, kind: Kind) -> Option<&'static str> {
+    let supported = supported_versions(kind.as_str());
+    let mut discovery = Discovery::new(client).await;
+    let served = discovery.find(api_group(kind.api_version()), kind.as_str(), &supported).await?;
+    supported.into_iter().find(|version| *version == served.resource.api_version)
+}

@@ -20,10 +20,12 @@ use schedscope_api::dump::{
 use schedscope_api::template_digest::TemplateDigest;
 
 use crate::clock;
+pub(crate) use discovery::served_version;
 use discovery::{Discovery, ServedResource};
 pub use poller::ClusterPoller;
 use requests::RequestError;
 use schedulers::SchedulerFinder;
+pub use schedulers::read_schedulers;
 
 /// The workloads that are not a [`Kind`], as API version, kind and resource.
 const WORKLOADS: &[(&str, &str, &str)] = &[

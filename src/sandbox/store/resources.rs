@@ -176,6 +176,10 @@ const RESOURCES: &[Resource] = &[
     resource(RBAC, "v1", "Role", "roles"),
     resource(RBAC, "v1", "RoleBinding", "rolebindings"),
     resource(DEVICES, "v1", "DeviceClass", "deviceclasses").cluster_scoped().projection(Kind::DeviceClass),
+    resource(DEVICES, "v1", "DeviceTaintRule", "devicetaintrules")
+        .cluster_scoped()
+        .status()
+        .projection(Kind::DeviceTaintRule),
     resource(DEVICES, "v1", "ResourceClaim", "resourceclaims").status().projection(Kind::ResourceClaim),
     resource(DEVICES, "v1", "ResourceClaimTemplate", "resourceclaimtemplates")
         .projection(Kind::ResourceClaimTemplate),

@@ -532,6 +532,14 @@ fn for_devices(problem: &DeviceProblem) -> String {
             "Check that the DRA driver for {class} publishes ResourceSlices, and compare their attributes with \
              the claim's selectors."
         ),
+        DeviceProblem::Tainted(taint) => match &taint.rule {
+            Some(rule) => format!(
+                "Delete the DeviceTaintRule {rule} if the devices can be used again, or recreate the claim with a toleration."
+            ),
+            None => String::from(
+                "Check why the DRA driver taints the devices, or recreate the claim with a toleration.",
+            ),
+        },
         DeviceProblem::Exhausted { class, .. } => {
             format!("Add a node with devices of the class {class}, or wait until another claim is released.")
         }

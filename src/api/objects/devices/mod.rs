@@ -1,8 +1,9 @@
-//! Dynamic resource allocation types (`resource.k8s.io/v1`, KEP-4381): `DeviceClass`, with claims and slices
-//! in submodules.
+//! Dynamic resource allocation types (`resource.k8s.io/v1`, KEP-4381): `DeviceClass`, with claims, slices
+//! and taint rules in submodules.
 
 mod claims;
 mod slices;
+mod taint_rules;
 
 pub use claims::{
     AllocatedDeviceStatus, AllocationResult, CapacityRequirements, DeviceAllocationConfiguration,
@@ -16,6 +17,7 @@ pub use slices::{
     DeviceCapacity, DeviceCounterConsumption, DeviceTaint, NodeAllocatableResourceMapping, ResourcePool,
     ResourceSlice, ResourceSliceSpec,
 };
+pub use taint_rules::{DeviceTaintRule, DeviceTaintRuleSpec, DeviceTaintSelector};
 
 use super::meta::ObjectMeta;
 use crate::Str;

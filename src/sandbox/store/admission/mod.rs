@@ -9,6 +9,7 @@ mod amounts;
 pub(crate) mod chain;
 mod label_keys;
 mod limit_range;
+mod pod_level;
 pub(super) mod quota;
 mod runtime_class;
 mod storage;
@@ -25,7 +26,8 @@ use schedscope_api::objects::{
 use schedscope_api::{NamespacedName, Object, Quantity, Str, Time};
 
 use super::error::ApiError;
-use amounts::{aggregate, fill, is_huge_pages, is_pod_level, needs_rounding, round_up};
+use amounts::{fill, needs_rounding, round_up};
+pub use pod_level::PodLevelDefaulting;
 pub use storage::CLAIM_PROTECTION;
 pub(crate) use storage::default_class_for;
 use storage::{default_pod_disks, default_storage};
@@ -45,8 +47,13 @@ const GATED_MESSAGE: &str = "Scheduling is blocked due to non-empty scheduling g
 ///
 /// # Errors
 /// Returns an error if a pod names a PriorityClass that does not exist or has a negative quantity.
-pub fn admit(object: Object, classes: &PriorityClasses<'_>, now: Time) -> Result<Object, ApiError> {
-    let mut object = admit_spec(object, classes, now)?;
+pub fn admit(
+    object: Object,
+    classes: &PriorityClasses<'_>,
+    pod_level: PodLevelDefaulting,
+    now: Time,
+) -> Result<Object, ApiError> {
+    let mut object = admit_spec(object, classes, pod_level, now)?;
     if let Object::Pod(pod) = &mut object {
         default_status(Arc::make_mut(pod), now);
     }
@@ -57,14 +64,19 @@ pub fn admit(object: Object, classes: &PriorityClasses<'_>, now: Time) -> Result
 ///
 /// # Errors
 /// Returns an error if a pod names a PriorityClass that does not exist or has a negative quantity.
-pub fn admit_spec(mut object: Object, classes: &PriorityClasses<'_>, now: Time) -> Result<Object, ApiError> {
+pub fn admit_spec(
+    mut object: Object,
+    classes: &PriorityClasses<'_>,
+    pod_level: PodLevelDefaulting,
+    now: Time,
+) -> Result<Object, ApiError> {
     match &mut object {
         Object::Pod(pod) => {
             let pod = Arc::make_mut(pod);
             if let Some((field, reason)) = pod.spec.find_negative_quantity() {
                 return Err(ApiError::invalid("Pod", &pod.metadata.name, &format!("spec.{field}"), reason));
             }
-            default_pod(pod);
+            default_pod_with(pod, pod_level);
             admit_priority(pod, classes)?;
         }
         Object::Node(node) => default_node(Arc::make_mut(node)),
@@ -77,6 +89,9 @@ pub fn admit_spec(mut object: Object, classes: &PriorityClasses<'_>, now: Time) 
         Object::ResourceClaim(claim) => default_claim(&mut Arc::make_mut(claim).spec),
         Object::ResourceClaimTemplate(template) => default_claim(&mut Arc::make_mut(template).spec.spec),
         Object::ResourceSlice(slice) => default_slice(Arc::make_mut(slice), now),
+        Object::DeviceTaintRule(rule) => {
+            Arc::make_mut(rule).spec.taint.time_added.get_or_insert(now.truncate_to_second());
+        }
         other => default_storage(other),
     }
     Ok(object)
@@ -227,8 +242,13 @@ fn default_node(node: &mut Node) {
     }
 }
 
-/// Applies the defaults of a pod's spec. A field that needs no change stays shared with other pods.
+/// Applies the defaults of a pod's spec that leave a stored pod of any release unchanged.
 pub(crate) fn default_pod(pod: &mut Pod) {
+    default_pod_with(pod, PodLevelDefaulting::OnDecode);
+}
+
+/// Applies the defaults of a pod's spec. A field that needs no change stays shared with other pods.
+fn default_pod_with(pod: &mut Pod, pod_level: PodLevelDefaulting) {
     static DEFAULT_SCHEDULER: LazyLock<Str> = LazyLock::new(|| Str::from("default-scheduler"));
     let spec = &mut pod.spec;
     let is_host_network = spec.host_network;
@@ -237,13 +257,11 @@ pub(crate) fn default_pod(pod: &mut Pod) {
             containers.iter_mut().for_each(|container| default_container(container, is_host_network));
         }
     }
-    if spec.resources.is_some()
-        && let Some(resources) = spec.resources.as_mut()
-    {
-        default_pod_limits(resources, &spec.containers, &spec.init_containers);
-        default_pod_requests(resources, &spec.containers, &spec.init_containers);
-        round_up_requirements(resources);
+    if pod_level == PodLevelDefaulting::OnCreate {
+        // The containers' totals are computed from what the API has already rounded.
+        round_up_spec(spec);
     }
+    pod_level.apply(spec);
     spec.termination_grace_period_seconds.get_or_insert(DEFAULT_GRACE_PERIOD);
     if spec.scheduler_name.is_empty() {
         spec.scheduler_name = DEFAULT_SCHEDULER.clone();
@@ -277,34 +295,6 @@ fn default_container(container: &mut Container, is_host_network: bool) {
     }
 }
 
-/// Defaults pod-level hugepages limits to the containers' total, if the pod sets pod-level resources but not
-/// hugepages.
-fn default_pod_limits(resources: &mut ResourceRequirements, containers: &[Container], init: &[Container]) {
-    if resources.limits.is_empty() && resources.requests.is_empty() {
-        return;
-    }
-    for (name, limit) in aggregate(containers, init, |resources| &resources.limits) {
-        if is_huge_pages(&name) && !resources.requests.contains_key(&name) {
-            resources.limits.entry(name).or_insert(limit);
-        }
-    }
-}
-
-/// If the pod has pod-level limits, defaults its requests to the containers' total, or else to those limits.
-fn default_pod_requests(resources: &mut ResourceRequirements, containers: &[Container], init: &[Container]) {
-    if resources.limits.is_empty() {
-        return;
-    }
-    for (name, request) in aggregate(containers, init, |resources| &resources.requests) {
-        if is_pod_level(&name) && !is_huge_pages(&name) {
-            resources.requests.entry(name).or_insert(request);
-        }
-    }
-    for (name, limit) in resources.limits.iter().filter(|(name, _)| is_pod_level(name)) {
-        resources.requests.entry(name.clone()).or_insert(*limit);
-    }
-}
-
 fn round_up_requirements(resources: &mut ResourceRequirements) {
     round_up(&mut resources.requests);
     round_up(&mut resources.limits);
@@ -315,6 +305,9 @@ fn requirements_need_rounding(resources: &ResourceRequirements) -> bool {
 }
 
 fn round_up_spec(spec: &mut PodSpec) {
+    if spec.resources.as_ref().is_some_and(requirements_need_rounding) {
+        spec.resources.iter_mut().for_each(round_up_requirements);
+    }
     for containers in [&mut spec.containers, &mut spec.init_containers] {
         if containers.iter().any(|container| requirements_need_rounding(&container.resources)) {
             containers.iter_mut().for_each(|container| round_up_requirements(&mut container.resources));
@@ -329,7 +322,8 @@ fn status_needs_rounding(status: &PodStatus) -> bool {
     let containers = status.container_statuses.iter().chain(&status.init_container_statuses);
     let containers = containers.map(|container| (&container.allocated_resources, &container.resources));
     containers.chain([(&status.allocated_resources, &status.resources)]).any(|(allocated, resources)| {
-        needs_rounding(allocated) || resources.as_ref().is_some_and(requirements_need_rounding)
+        let actual = resources.iter().flat_map(|it| it.requests.iter().chain([&it.limits]));
+        allocated.iter().chain(actual).any(needs_rounding)
     })
 }
 
@@ -339,8 +333,8 @@ fn round_up_status(status: &mut PodStatus) {
         containers.map(|container| (&mut container.allocated_resources, &mut container.resources));
     for (allocated, resources) in containers.chain([(&mut status.allocated_resources, &mut status.resources)])
     {
-        round_up(allocated);
-        resources.iter_mut().for_each(round_up_requirements);
+        let actual = resources.iter_mut().flat_map(|it| it.requests.iter_mut().chain([&mut it.limits]));
+        allocated.iter_mut().chain(actual).for_each(round_up);
     }
 }
 
@@ -371,7 +365,12 @@ mod tests {
         for object in all {
             store.insert(object);
         }
-        match admit(last, &PriorityClasses::new(&store.priority_classes), Time::ZERO)? {
+        match admit(
+            last,
+            &PriorityClasses::new(&store.priority_classes),
+            PodLevelDefaulting::OnDecode,
+            Time::ZERO,
+        )? {
             Object::Pod(pod) => Ok(Pod::clone(&pod)),
             other => unreachable!("{other:?}"),
         }
@@ -486,7 +485,10 @@ mod tests {
         );
         let store = ObjectStore::default();
         let classes = PriorityClasses::new(&store.priority_classes);
-        let admitted: Vec<_> = all.into_iter().map(|it| admit(it, &classes, Time::ZERO).unwrap()).collect();
+        let admitted: Vec<_> = all
+            .into_iter()
+            .map(|it| admit(it, &classes, PodLevelDefaulting::OnDecode, Time::ZERO).unwrap())
+            .collect();
         let [Object::Node(a), Object::Node(b), Object::Namespace(shop)] = admitted.as_slice() else {
             unreachable!("three objects")
         };

@@ -13,6 +13,7 @@ use super::pod_claims::{ClaimError, consumer, is_in_memory, is_reserved_for};
 use super::reservation::add_finalizer;
 use super::state::{StateData, read, read_mut};
 use super::{DynamicResources, node_allocatable};
+use crate::config::Behavior;
 use crate::framework::api_write::{ApiFailure, ApiFailureReason};
 use crate::framework::{
     ApiWrite, CycleState, Handle, HandleRequest, Plugin, PodInfo, PreBindPlugin, PreBindPreFlightResult,
@@ -40,10 +41,19 @@ pub(super) struct Binding {
     index: usize,
     /// The UID under which the claim's allocation is in flight.
     uid: Uid,
+    /// The allocations that stay in flight until PreBind has succeeded.
+    deferred: Vec<Uid>,
     step: Step,
 }
 
 impl Binding {
+    /// Ends the in-flight allocations of all written claims. After a failure, Unreserve does that.
+    fn remove_deferred(&mut self, handle: &Handle<'_>) {
+        for uid in self.deferred.drain(..) {
+            handle.change_state(|devices: &mut DeviceState| devices.claims.remove_in_flight(&uid, true));
+        }
+    }
+
     /// Returns the deadline and the next poll time, if PreBind is waiting for binding conditions.
     pub(super) const fn wait_for_devices(&self) -> Option<(Time, Time)> {
         match self.step {
@@ -142,7 +152,12 @@ impl PreBindPlugin for DynamicResources {
                     (step, Some(PreBindProgress::Pending { wake_at: None }))
                 }
                 Next::Wait(step, at) => (step, Some(PreBindProgress::Pending { wake_at: Some(at) })),
-                Next::End(status) => return PreBindProgress::Done(status),
+                Next::End(status) => {
+                    if status.is_success() {
+                        data.binding.remove_deferred(handle);
+                    }
+                    return PreBindProgress::Done(status);
+                }
             };
             if let Ok(data) = read_mut(state) {
                 data.binding.step = step;
@@ -316,7 +331,8 @@ impl Binder<'_> {
     /// Continues after the claim has been allocated and reserved for the pod.
     fn reserved(&mut self, claim: Arc<ResourceClaim>) -> Next {
         if !self.is_extended() {
-            self.remove_in_flight(self.assume(&claim).is_ok());
+            let is_assumed = self.assume(&claim).is_ok();
+            self.remove_in_flight(is_assumed);
             self.update_claim(self.data.binding.index, claim);
             return self.next_claim();
         }
@@ -351,10 +367,15 @@ impl Binder<'_> {
         Ok(())
     }
 
-    /// Ends the in-flight allocation of the current claim, unless other pods share it.
-    fn remove_in_flight(&self, is_assumed: bool) {
-        if self.allocation().is_some() {
-            let uid = &self.data.binding.uid;
+    /// Ends the in-flight allocation of the current claim, unless other pods share it or the release defers that.
+    fn remove_in_flight(&mut self, is_assumed: bool) {
+        if self.allocation().is_none() {
+            return;
+        }
+        let Binding { uid, deferred, .. } = &mut self.data.binding;
+        if self.plugin.gates.has(Behavior::ClaimLifecycleFixes) {
+            deferred.push(uid.clone());
+        } else {
             self.handle
                 .change_state(|devices: &mut DeviceState| devices.claims.remove_in_flight(uid, is_assumed));
         }

@@ -10,9 +10,11 @@ use super::filtering::{NOT_AVAILABLE, unavailable_claims};
 use super::pod_claims::is_in_memory;
 use super::reservation::deletion;
 use super::state::{StateData, read};
+use crate::config::Behavior;
+use crate::framework::api_write::ApiFailureReason;
 use crate::framework::{
-    ApiWrite, CycleState, Handle, NodeToStatus, Plugin, PodInfo, PostFilterPlugin, PostFilterResult, Status,
-    WriteVerb,
+    ApiWrite, Code, CycleState, Handle, NodeToStatus, Plugin, PodInfo, PostFilterPlugin, PostFilterResult,
+    Status, WriteVerb,
 };
 use schedscope_api::objects::{Pod, ResourceClaim};
 
@@ -25,6 +27,7 @@ impl PostFilterPlugin for DynamicResources {
         node_to_status: &NodeToStatus,
     ) -> (Option<PostFilterResult>, Status) {
         let status = match read(state) {
+            _ if !self.is_enabled() => nothing_deallocated(self, "plugin disabled"),
             Ok(data) => deallocate_claims(self, handle, data, &pod.pod, node_to_status),
             Err(status) => status,
         };
@@ -36,6 +39,15 @@ impl PostFilterPlugin for DynamicResources {
     }
 }
 
+/// Returns the status for a PostFilter without effect, with `reason` in the releases that report one.
+fn nothing_deallocated(plugin: &DynamicResources, reason: &'static str) -> Status {
+    if plugin.gates.has(Behavior::QuietDeallocation) {
+        Status::bare(Code::Unschedulable)
+    } else {
+        Status::unschedulable(reason)
+    }
+}
+
 fn deallocate_claims(
     plugin: &DynamicResources,
     handle: &Handle<'_>,
@@ -44,7 +56,7 @@ fn deallocate_claims(
     node_to_status: &NodeToStatus,
 ) -> Status {
     if data.claims.is_empty() {
-        return Status::unschedulable("no new claims to deallocate");
+        return nothing_deallocated(plugin, "no new claims to deallocate");
     }
     let stale = data.extended_claim().map(|entry| &entry.claim).filter(|claim| !is_in_memory(claim));
     for index in unavailable_anywhere(plugin, handle, data, node_to_status) {
@@ -59,7 +71,7 @@ fn deallocate_claims(
             Some(Ok(_)) | None => Status::unschedulable("deallocation of ResourceClaim completed"),
         };
     }
-    let Some(stale) = stale else { return Status::unschedulable("still not schedulable") };
+    let Some(stale) = stale else { return nothing_deallocated(plugin, "still not schedulable") };
     for (verb, claim) in deletion(stale) {
         let key = claim.metadata.key();
         match handle.write(ApiWrite { verb, object: claim.into() }) {
@@ -71,6 +83,9 @@ fn deallocate_claims(
                     key.namespace, key.name
                 ));
             }
+            Some(Err(failure))
+                if failure.reason == ApiFailureReason::NotFound
+                    && plugin.gates.has(Behavior::ClaimLifecycleFixes) => {}
             Some(Err(failure)) => return Status::error(failure),
         }
     }

@@ -5,9 +5,10 @@
 //! allocator's search determines whether a combination of devices satisfies the constraints, counters and
 //! other requests.
 
+use std::fmt;
 use std::sync::Arc;
 
-use super::allocator::capacity::has_capacity_left;
+use super::allocator::capacity::share_of;
 use super::allocator::request::Request;
 use super::allocator::{Allocator, Candidate, Pool, has_untolerated_taint};
 use super::binding_conditions;
@@ -91,14 +92,33 @@ pub struct DeviceEvidence {
     pub holders: Vec<NamespacedName>,
     /// Whether the device is allocated exclusively. Always false for a request with admin access.
     pub is_taken: bool,
-    /// The first untolerated taint, as `key=value:effect`.
-    pub taint: Option<String>,
+    /// The first untolerated taint.
+    pub taint: Option<TaintEvidence>,
     /// The counters that the device would consume.
     pub counters: Vec<CounterEvidence>,
     /// Whether the device has enough free capacity.
     pub has_capacity: bool,
     /// Whether the device, considered in isolation, could be allocated to the request.
     pub is_usable: bool,
+}
+
+/// A taint of a device that a request does not tolerate.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct TaintEvidence {
+    /// The taint.
+    pub taint: DeviceTaint,
+    /// The DeviceTaintRule that adds the taint, or `None` if the driver publishes it.
+    pub rule: Option<Str>,
+    /// Whether the device would be usable without taints.
+    pub is_only_obstacle: bool,
+}
+
+impl fmt::Display for TaintEvidence {
+    /// Formats the taint as `key=value:effect`, followed by its rule.
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}={}:{}", self.taint.key, self.taint.value, self.taint.effect)?;
+        self.rule.as_ref().map_or(Ok(()), |rule| write!(f, " (DeviceTaintRule {rule})"))
+    }
 }
 
 /// A selector and its result.
@@ -199,7 +219,7 @@ impl Explainer<'_> {
             None => Vec::new(),
         };
         let pool_evidence = |pool: &Pool<'_>| {
-            let missing = pool.is_incomplete.then(|| "slices are missing".to_owned());
+            let missing = (pool.is_incomplete && !pool.is_usable()).then(|| "slices are missing".to_owned());
             PoolEvidence { id: pool.id.clone(), problem: missing.or_else(|| pool.invalid.clone()) }
         };
         Ok(DevicesEvidence {
@@ -259,8 +279,6 @@ impl Explainer<'_> {
         let is_on_node =
             !candidate.has_own_node_selection() || device_matches(self.node, device).unwrap_or(false);
         let features = allocator.features;
-        let taint =
-            if features.device_taints { first_untolerated_taint(&device.taints, request) } else { None };
         let counters: Vec<CounterEvidence> = device
             .consumes_counters
             .iter()
@@ -275,15 +293,23 @@ impl Explainer<'_> {
             })
             .collect();
         let consumed = candidate.allocated_capacity();
-        let has_capacity =
-            !features.consumable_capacity || has_capacity_left(&consumed, request.capacity, &device.capacity);
+        let has_capacity = !features.consumable_capacity
+            || matches!(share_of(&device.capacity, request.capacity, &consumed, features), Ok(Some(_)));
         let is_free = request.is_admin() || !candidate.is_allocated_exclusively();
-        let is_usable = selectors.iter().all(|selector| selector.verdict == Ok(true))
+        let is_eligible = selectors.iter().all(|selector| selector.verdict == Ok(true))
             && is_on_node
             && is_free
-            && taint.is_none()
             && has_capacity
             && counters.iter().all(|counter| counter.left >= counter.needed);
+        let mut taints = device.taints.iter().filter(|_| features.device_taints);
+        let taint =
+            taints.find(|taint| has_untolerated_taint(std::slice::from_ref(*taint), request.tolerations));
+        let taint = taint.map(|taint| TaintEvidence {
+            taint: taint.clone(),
+            rule: candidate.slice.rules.source_of(taint, candidate.slice_spec(), device).cloned(),
+            is_only_obstacle: is_eligible,
+        });
+        let is_usable = is_eligible && taint.is_none();
         let holders = (self.holders)(&id);
         DeviceEvidence {
             id,
@@ -320,12 +346,4 @@ fn selectors(
             Some(SelectorEvidence { expression, is_from_class, verdict })
         })
         .collect()
-}
-
-/// Returns the first taint that the request does not tolerate.
-fn first_untolerated_taint(taints: &[DeviceTaint], request: &Request<'_>) -> Option<String> {
-    let taint = taints
-        .iter()
-        .find(|taint| has_untolerated_taint(std::slice::from_ref(*taint), request.tolerations))?;
-    Some(format!("{}={}:{}", taint.key, taint.value, taint.effect))
 }

@@ -81,6 +81,9 @@ pub(super) type NodeClaim = (Arc<ResourceClaim>, Vec<ContainerExtendedResourceRe
 /// # Errors
 /// Returns a rejection if neither a device plugin nor a DeviceClass provides a requested resource, or the
 /// claim is stale.
+// DIVERGES: With the alpha feature DRAExtendedResource, kube-scheduler v1.34 allocates separate devices for init containers,
+// uses no devices on a node with an allocatable amount of 0, and does not check huge pages that a node lacks. Here
+// these cases are handled as in v1.35.
 pub(super) fn claim_on_node(
     state: &StateData,
     pod: &Pod,

@@ -7,6 +7,7 @@ use super::allocator::{AllocateError, Allocator, RequestError};
 use super::pod_claims::pod_claims;
 use super::state::{ClaimState, NodeAllocation, PodClaim, StateData, read};
 use super::{binding_conditions, extended_resources, node_allocatable};
+use crate::config::Behavior;
 use crate::framework::{
     CycleState, FilterPlugin, Handle, NodeInfo, Plugin, PodInfo, PreFilterPlugin, PreFilterResult, Status,
 };
@@ -27,8 +28,8 @@ impl PreFilterPlugin for DynamicResources {
         _: &[Arc<NodeInfo>],
     ) -> (Option<PreFilterResult>, Status) {
         let cycle = state.pod_group_cycle;
-        let result =
-            handle.state(|devices: &DeviceState| find_claims(self, handle, devices, &pod.pod, cycle));
+        let find = |devices: &DeviceState| find_claims(self, handle, devices, &pod.pod, cycle);
+        let result = if self.is_enabled() { handle.state(find) } else { None };
         let (data, status) = match result.unwrap_or_else(|| Ok(StateData::default())) {
             Ok(data) if data.claims.is_empty() => (data, Status::skip()),
             Ok(data) => (data, Status::SUCCESS),
@@ -48,8 +49,8 @@ fn find_claims(
     pod: &Pod,
     pod_group_cycle: Option<u64>,
 ) -> Result<StateData, Status> {
-    let named = pod_claims(&devices.claims, handle.objects, pod)
-        .map_err(|error| Status::unresolvable(error.to_string()))?;
+    let named =
+        pod_claims(devices, handle.objects, pod).map_err(|error| Status::unresolvable(error.to_string()))?;
     let (extended, scalar_resources) = extended_resources::claim_of_pod(devices, handle.objects, pod).unzip();
     let claims =
         named.into_iter().map(|(_, claim)| (claim, false)).chain(extended.map(|claim| (claim, true)));
@@ -227,8 +228,12 @@ fn allocate(
     match allocator.allocate(node, &pending) {
         Ok(Some(results)) => Ok(results.into_iter().chain(shared).collect()),
         Ok(None) => Err(Status::unresolvable("cannot allocate all claims")),
-        Err(error @ AllocateError::InvalidPools) => Err(Status::unresolvable(error.to_string())),
-        Err(error @ AllocateError::TimedOut) => Err(Status::error(format!("node {}: {error}", node.name()))),
+        Err(error @ AllocateError::TimedOut) if allocator.features.has(Behavior::AllocationTimeoutError) => {
+            Err(Status::error(format!("node {}: {error}", node.name())))
+        }
+        Err(error @ (AllocateError::InvalidPools | AllocateError::TimedOut)) => {
+            Err(Status::unresolvable(error.to_string()))
+        }
         Err(error) => Err(Status::error(error)),
     }
 }

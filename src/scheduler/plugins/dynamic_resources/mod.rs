@@ -1,8 +1,8 @@
 //! DynamicResources: schedules a pod on a node where its ResourceClaims can be allocated (KEP-4381).
 //!
 //! Follows `plugins/dynamicresources`. The allocator is in `allocator`, and the cluster state that it uses
-//! in [`crate::plugins::helper::devices`]. Not implemented, since their feature gates are off by default: pod
-//! group claims (DRAWorkloadResourceClaims) and DeviceTaintRules.
+//! in [`crate::plugins::helper::devices`]. Claims of pod groups (DRAWorkloadResourceClaims, off by default) are
+//! not implemented.
 
 mod allocator;
 mod binding;
@@ -24,7 +24,7 @@ use std::sync::Arc;
 
 use super::names;
 use crate::config::plugin_args::DynamicResourcesArgs;
-use crate::config::{FeatureGates, Gate};
+use crate::config::{Behavior, FeatureGates, Gate};
 use crate::framework::{
     ClusterEventWithHint, EnqueueExtensions, FilterPlugin, Handle, Plugin, PluginStates, PostFilterPlugin,
     PreBindPlugin, PreEnqueuePlugin, PreFilterPlugin, ReservePlugin, ScorePlugin, SignFragment, SignPlugin,
@@ -58,32 +58,11 @@ pub struct DynamicResources {
     selectors: SelectorCache,
 }
 
-/// Unsupported feature gates that would change the plugin's behavior. They are off by default; enabling one
-/// is an error.
-const NOT_SUPPORTED: [Gate; 2] = [Gate::DRADeviceTaintRules, Gate::DRAWorkloadResourceClaims];
-
-/// The enabled feature gates that the plugin does not support.
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("not supported: feature gate {} (turn off with {}=false)", join(.0, " and "), join(.0, "=false,"))]
-pub struct UnsupportedGates(Vec<Gate>);
-
-fn join(gates: &[Gate], separator: &str) -> String {
-    gates.iter().map(ToString::to_string).collect::<Vec<_>>().join(separator)
-}
-
 impl DynamicResources {
     /// Creates the plugin with the given arguments.
-    ///
-    /// # Errors
-    /// Returns an error if an unsupported feature gate is enabled.
-    pub fn new(args: DynamicResourcesArgs, gates: &FeatureGates) -> Result<Self, UnsupportedGates> {
-        let unsupported: Vec<Gate> =
-            NOT_SUPPORTED.into_iter().filter(|gate| gates.is_enabled(*gate)).collect();
-        if !unsupported.is_empty() {
-            return Err(UnsupportedGates(unsupported));
-        }
+    pub fn new(args: DynamicResourcesArgs, gates: &FeatureGates) -> Self {
         let has_timeout = gates.is_enabled(Gate::DRASchedulerFilterTimeout);
-        Ok(Self {
+        Self {
             gates: *gates,
             features: Features::new(gates),
             node_allocatable: gates.is_enabled(Gate::DRANodeAllocatableResources),
@@ -91,7 +70,12 @@ impl DynamicResources {
             max_steps: steps_within(if has_timeout { args.filter_timeout } else { Duration::ZERO }),
             binding_timeout: args.binding_timeout,
             selectors: selector_cache(gates),
-        })
+        }
+    }
+
+    /// Whether the plugin does anything. A profile can list it although its feature gate is disabled.
+    fn is_enabled(&self) -> bool {
+        self.gates.is_enabled(Gate::DynamicResourceAllocation)
     }
 }
 
@@ -102,12 +86,14 @@ impl Plugin for DynamicResources {
     fn add_states(&self, states: &mut PluginStates) {
         states.add(DeviceState::new(&self.gates));
     }
+    fn as_score(&self) -> Option<&dyn ScorePlugin> {
+        self.gates.has(Behavior::DynamicResourcesScore).then_some(self)
+    }
     implements! {
         as_pre_enqueue: PreEnqueuePlugin,
         as_pre_filter: PreFilterPlugin,
         as_filter: FilterPlugin,
         as_post_filter: PostFilterPlugin,
-        as_score: ScorePlugin,
         as_reserve: ReservePlugin,
         as_pre_bind: PreBindPlugin,
         as_enqueue_extensions: EnqueueExtensions,
@@ -118,15 +104,15 @@ impl Plugin for DynamicResources {
 impl PreEnqueuePlugin for DynamicResources {
     fn pre_enqueue(&self, handle: &Handle<'_>, pod: &Arc<Pod>) -> Status {
         match pod_claims::claims_of(handle, pod) {
-            Ok(_) => Status::SUCCESS,
-            Err(error) => Status::unresolvable(error.to_string()),
+            Err(error) if self.is_enabled() => Status::unresolvable(error.to_string()),
+            _ => Status::SUCCESS,
         }
     }
 }
 
 impl EnqueueExtensions for DynamicResources {
     fn events_to_register(&self) -> Vec<ClusterEventWithHint> {
-        hints::events()
+        if self.is_enabled() { hints::events(&self.gates) } else { Vec::new() }
     }
 }
 

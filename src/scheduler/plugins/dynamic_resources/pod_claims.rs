@@ -4,8 +4,9 @@
 
 use std::sync::Arc;
 
+use crate::config::Behavior;
 use crate::framework::Handle;
-use crate::plugins::helper::devices::{Claims, DeviceState};
+use crate::plugins::helper::devices::DeviceState;
 use schedscope_api::objects::{Pod, PodResourceClaim, ResourceClaim, ResourceClaimConsumerReference};
 use schedscope_api::{NamespacedName, ObjectStore, Str};
 
@@ -23,8 +24,9 @@ pub(super) enum ClaimError {
     NotFound { claim: NamespacedName },
     #[error("resourceclaim {0:?} is being deleted")]
     Deleting(Str),
-    #[error("ResourceClaim {}/{} was not created for Pod {}/{} (Pod is not owner)", .claim.namespace, .claim.name, .pod.namespace, .pod.name)]
-    NotOwner { claim: NamespacedName, pod: NamespacedName },
+    /// `noun` is `Pod` or `pod`.
+    #[error("ResourceClaim {}/{} was not created for {noun} {}/{} ({noun} is not owner)", .claim.namespace, .claim.name, .pod.namespace, .pod.name)]
+    NotOwner { claim: NamespacedName, pod: NamespacedName, noun: &'static str },
 }
 
 /// Whether the claim exists only in memory.
@@ -57,7 +59,7 @@ pub(super) type NamedClaim<'a> = (&'a str, Arc<ResourceClaim>);
 /// Returns an error for the first claim that is missing, being deleted, or generated for another
 /// pod.
 pub(super) fn pod_claims<'a>(
-    claims: &Claims,
+    devices: &DeviceState,
     objects: &ObjectStore,
     pod: &'a Pod,
 ) -> Result<Vec<NamedClaim<'a>>, ClaimError> {
@@ -65,7 +67,7 @@ pub(super) fn pod_claims<'a>(
     for named in &pod.spec.resource_claims {
         let Some((name, is_generated)) = claim_name(pod, named)? else { continue };
         let key = NamespacedName { namespace: pod.metadata.namespace.clone(), name: Str::from(name) };
-        let Some(claim) = claims.get(objects, &key) else {
+        let Some(claim) = devices.claims.get(objects, &key) else {
             return Err(ClaimError::NotFound { claim: key });
         };
         if claim.metadata.deletion_timestamp.is_some() {
@@ -76,7 +78,8 @@ pub(super) fn pod_claims<'a>(
             controller.is_some_and(|owner| owner.uid == pod.uid().as_ref())
         };
         if is_generated && !is_owner() {
-            return Err(ClaimError::NotOwner { claim: key, pod: pod.key() });
+            let noun = if devices.gates.has(Behavior::ClaimOwnerMessage) { "Pod" } else { "pod" };
+            return Err(ClaimError::NotOwner { claim: key, pod: pod.key(), noun });
         }
         found.push((named.name.as_str(), Arc::clone(claim)));
     }
@@ -85,7 +88,7 @@ pub(super) fn pod_claims<'a>(
 
 /// Returns the claims that a pod references, from the scheduler's claim cache.
 pub(super) fn claims_of<'a>(handle: &Handle<'_>, pod: &'a Pod) -> Result<Vec<NamedClaim<'a>>, ClaimError> {
-    let found = handle.state(|devices: &DeviceState| pod_claims(&devices.claims, handle.objects, pod));
+    let found = handle.state(|devices: &DeviceState| pod_claims(devices, handle.objects, pod));
     found.unwrap_or_else(|| Ok(Vec::new()))
 }
 

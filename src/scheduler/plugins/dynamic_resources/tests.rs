@@ -12,25 +12,9 @@ use crate::plugins::helper::devices::DeviceId;
 use schedscope_api::objects::{DeviceClass, ResourceClaim};
 use schedscope_api::{NamespacedName, Object, Uid};
 
-fn try_plugin(gates: &str) -> Result<DynamicResources, UnsupportedGates> {
+fn plugin(gates: &str) -> DynamicResources {
     let gates = FeatureGates::parse(gates).unwrap();
     DynamicResources::new(DynamicResourcesArgs::from_value(None, "", &gates).unwrap(), &gates)
-}
-
-fn plugin(gates: &str) -> DynamicResources {
-    try_plugin(gates).unwrap()
-}
-
-#[test]
-fn unsupported_feature_gates_are_rejected() {
-    let rejected = |gates: &str| try_plugin(gates).unwrap_err().to_string();
-    let rules = "not supported: feature gate DRADeviceTaintRules (turn off with DRADeviceTaintRules=false)";
-    assert_eq!(rejected("AllBeta=true"), rules);
-    assert_eq!(
-        rejected("AllAlpha=true,AllBeta=true"),
-        "not supported: feature gate DRADeviceTaintRules and DRAWorkloadResourceClaims (turn off with \
-         DRADeviceTaintRules=false,DRAWorkloadResourceClaims=false)"
-    );
 }
 
 /// Builds a fixture with the nodes `one` and `two`, each with one GPU, and the given objects.

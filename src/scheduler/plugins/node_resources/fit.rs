@@ -11,7 +11,7 @@ use std::sync::{Arc, OnceLock};
 use super::resource_allocation::{Amounts, ResourceAllocationScorer, ScoredDevices};
 use super::strategies::Strategy;
 use crate::config::plugin_args::NodeResourcesFitArgs;
-use crate::config::{FeatureGates, Gate};
+use crate::config::{Behavior, FeatureGates, Gate};
 use crate::framework::index::Column;
 use crate::framework::pod_resources::pod_requests;
 use crate::framework::resource::{is_extended_resource_name, names as resource_names};
@@ -100,12 +100,7 @@ impl Fit {
             // spec and ignores pod-level requests.
             scorer: ResourceAllocationScorer::new(
                 &args.resources,
-                RequestOptions {
-                    use_status: false,
-                    pod_level: false,
-                    pod_level_status: false,
-                    device_claims: false,
-                },
+                RequestOptions::CONTAINERS_ONLY,
                 false,
                 gates,
             ),
@@ -119,9 +114,9 @@ impl Fit {
         without_negatives(Resource::from_list(&pod_requests(pod, self.options, None)))
     }
 
-    /// Whether DRA devices may back extended resources.
-    pub(super) const fn has_device_classes(&self) -> bool {
-        self.gates.is_enabled(Gate::DRAExtendedResource)
+    /// Whether a change of a DeviceClass can requeue a pod.
+    pub(super) const fn watches_device_classes(&self) -> bool {
+        self.gates.is_enabled(Gate::DRAExtendedResource) && self.gates.has(Behavior::ExtendedResourceParity)
     }
 
     /// Computes the Filter status of a node: Success if no resource is insufficient.
@@ -131,7 +126,8 @@ impl Fit {
         if insufficient.is_empty() {
             return Status::SUCCESS;
         }
-        let is_unresolvable = insufficient.iter().any(InsufficientResource::is_unresolvable);
+        let is_unresolvable = self.gates.has(Behavior::OversizedRequestUnresolvable)
+            && insufficient.iter().any(InsufficientResource::is_unresolvable);
         let code = if is_unresolvable { Code::UnschedulableAndUnresolvable } else { Code::Unschedulable };
         let reasons = insufficient.iter().map(InsufficientResource::reason).collect();
         Status::with_reasons(code, reasons).with_plugin(self.name())
@@ -399,7 +395,9 @@ impl ScorePlugin for Fit {
 
 impl SignPlugin for Fit {
     fn is_signable(&self, handle: &Handle<'_>, pod: &Pod) -> bool {
-        !is_any_backed_by_devices(handle, || self.requests_of(pod))
+        (self.gates.has(Behavior::BatchingWithDeviceClasses)
+            || !self.gates.is_enabled(Gate::DRAExtendedResource))
+            && !is_any_backed_by_devices(handle, || self.requests_of(pod))
     }
 
     fn sign_pod(&self, pod: &Pod) -> Result<Vec<SignFragment>, Status> {
@@ -417,7 +415,10 @@ mod tests {
     use crate::plugins::fixtures::{filter, node_with_allocatable, pod_requesting, scores};
 
     fn fit(args: &serde_json::Value) -> Fit {
-        Fit::new(NodeResourcesFitArgs::from_value(Some(args), "").unwrap(), &FeatureGates::default())
+        Fit::new(
+            NodeResourcesFitArgs::from_value(Some(args), "", &FeatureGates::default()).unwrap(),
+            &FeatureGates::default(),
+        )
     }
 
     fn pod(requests: &str) -> String {

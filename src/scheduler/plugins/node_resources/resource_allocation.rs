@@ -5,8 +5,8 @@
 
 use std::sync::Arc;
 
-use crate::config::FeatureGates;
 use crate::config::plugin_args::ResourceSpec;
+use crate::config::{Behavior, FeatureGates};
 use crate::framework::index::{Column, Columns};
 use crate::framework::pod_resources::{non_zero_defaults, pod_requests};
 use crate::framework::resource::{is_scalar_resource_name, names};
@@ -105,10 +105,12 @@ impl ResourceAllocationScorer {
                 is_dra_extended_resource_name(&resource.name)
                     && devices.extended_resources.class(&resource.name).is_some()
             };
-            scalars.any(is_backed).then(|| ScoredDevices {
-                allocated: devices.claims.allocated_state(),
-                slices: Arc::clone(&devices.slices),
-                classes: Arc::clone(&devices.extended_resources),
+            (devices.gates.has(Behavior::ExtendedResourceParity) && scalars.any(is_backed)).then(|| {
+                ScoredDevices {
+                    allocated: devices.claims.allocated_state(),
+                    slices: Arc::clone(&devices.slices),
+                    classes: Arc::clone(&devices.extended_resources),
+                }
             })
         });
         found.flatten()

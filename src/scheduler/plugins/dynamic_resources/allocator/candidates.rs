@@ -55,6 +55,11 @@ impl<'a> Candidate<'a> {
         self.pool_use.iter().flatten().any(|used| used.devices.contains(&self.device.name))
     }
 
+    /// Whether an allocated or in-flight claim has a share of the device, even one without capacity.
+    pub fn has_shares(&self) -> bool {
+        self.pool_use.iter().flatten().any(|used| used.shares.contains_key(&self.device.name))
+    }
+
     /// Returns the capacity consumed by allocated claims and by in-flight claims.
     pub fn allocated_capacity(&self) -> [Option<&'a ConsumedCapacity>; 2] {
         self.pool_use.map(|used| used?.capacity.get(&self.device.name))

@@ -6,6 +6,7 @@ use super::candidates::Candidate;
 use super::features::Features;
 use super::picks::{Pick, Picks, RequestId};
 use super::request::Request;
+use crate::config::Behavior;
 use schedscope_api::Str;
 use schedscope_api::objects::{DeviceAttribute, DeviceConstraint};
 
@@ -13,6 +14,8 @@ use schedscope_api::objects::{DeviceAttribute, DeviceConstraint};
 enum Kind {
     Match,
     Distinct,
+    /// `distinctAttribute` before [`Behavior::DistinctAttributeFix`]; see [`check`].
+    PartlyDistinct,
 }
 
 /// A constraint of a supported kind.
@@ -56,7 +59,10 @@ impl<'a> Constraint<'a> {
     pub(super) fn new(spec: &'a DeviceConstraint, features: Features) -> Option<Self> {
         let (kind, attribute) = match (&spec.match_attribute, &spec.distinct_attribute) {
             (Some(attribute), _) => (Kind::Match, attribute),
-            (None, Some(attribute)) if features.is_incubating() => (Kind::Distinct, attribute),
+            (None, Some(attribute)) if features.is_incubating() => {
+                let is_fixed = features.has(Behavior::DistinctAttributeFix);
+                (if is_fixed { Kind::Distinct } else { Kind::PartlyDistinct }, attribute)
+            }
             _ => return None,
         };
         Some(Self { kind, attribute, requests: &spec.requests })
@@ -74,7 +80,10 @@ impl<'a> Constraint<'a> {
                 let first = picks.iter().find(|pick| self.covers(pick.request));
                 first.is_none_or(|pick| compare(pick) == Some(true))
             }
-            Kind::Distinct => picks
+            Kind::Distinct => {
+                picks.iter().filter(|pick| self.covers(pick.request)).all(|pick| compare(pick) == Some(false))
+            }
+            Kind::PartlyDistinct => picks
                 .chunk_by(|a, b| a.owner == b.owner)
                 .filter_map(<[_]>::last)
                 .filter(|pick| self.covers(pick.request) && !(is_relaxed && pick.owner == proposal.owner))

@@ -2,8 +2,10 @@
 
 use std::collections::BTreeMap;
 
+use super::features::Features;
 use super::pools::Pool;
-use crate::plugins::helper::devices::AllocatedState;
+use crate::config::Behavior;
+use crate::plugins::helper::devices::{AllocatedState, PoolId};
 use schedscope_api::Quantity;
 use schedscope_api::objects::Device;
 
@@ -12,6 +14,27 @@ pub type CounterSets<'a> = BTreeMap<&'a str, BTreeMap<&'a str, Quantity>>;
 
 /// The names of a counter set and of one of its counters.
 type CounterName<'a> = (&'a str, &'a str);
+
+/// Identifies the pools whose devices are charged to the same counters.
+///
+/// Before [`Behavior::CountersPerDriver`], pools with the same name share the counters of the one that is charged first.
+// DIVERGES: kube-scheduler confuses the counters of equally named pools of different drivers across all nodes of a
+// scheduling cycle; here only within one node. Its result depends on the order in which nodes are filtered.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Account<'a> {
+    driver: Option<&'a str>,
+    pool: &'a str,
+}
+
+impl<'a> Account<'a> {
+    pub(super) fn of(id: &'a PoolId, features: Features) -> Self {
+        Self { driver: features.has(Behavior::CountersPerDriver).then_some(&*id.driver), pool: &id.pool }
+    }
+
+    pub(super) fn covers(self, id: &PoolId) -> bool {
+        *id.pool == *self.pool && self.driver.is_none_or(|driver| *id.driver == *driver)
+    }
+}
 
 /// The remaining counters of a pool, sorted by name. Immutable: each charge produces a new balance.
 pub(super) struct Balance<'a>(Vec<(CounterName<'a>, Quantity)>);

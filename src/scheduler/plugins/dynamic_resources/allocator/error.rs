@@ -1,5 +1,6 @@
 //! The errors of the allocator. The messages match kube-scheduler.
 
+use super::capacity::CapacityError;
 use crate::plugins::helper::devices::{DeviceId, InvalidNodeSelector, PoolId};
 use schedscope_api::objects::ResourceClaim;
 use schedscope_api::{NamespacedName, Str};
@@ -16,12 +17,20 @@ pub enum AllocateError {
     /// Unlike the other errors, this one only rejects the node (`ErrFailedAllocationOnNode`).
     #[error("invalid resource pools were encountered")]
     InvalidPools,
+    #[error("pool {pool} is invalid: {reason}")]
+    InvalidPool { pool: Str, reason: String },
     #[error(transparent)]
     SliceSelection(#[from] SliceSelectionError),
     #[error(transparent)]
     DeviceSelection(#[from] InvalidNodeSelector),
     #[error("claim {claim}: number of requested devices {total} exceeds the claim limit of {}", MAX_DEVICES)]
     TooManyDevices { claim: NamespacedName, total: usize },
+    #[error(
+        "claim {claim}, request {request}: adding {added} devices exceeds the claim limit of {}, with {previous} \
+         already accounted for",
+        MAX_DEVICES
+    )]
+    RequestExceedsLimit { claim: NamespacedName, request: Str, added: usize, previous: usize },
     #[error("claim {claim}, constraint #{index}: empty constraint (unsupported constraint type?)")]
     EmptyConstraint { claim: NamespacedName, index: usize },
     #[error(
@@ -38,10 +47,28 @@ pub enum AllocateError {
     /// `kind` is `class` or `claim`.
     #[error("{kind} {owner}: selector #{index}: CEL {} error: {source}", .source.phase())]
     Selector { kind: &'static str, owner: NamespacedName, index: usize, source: CelError },
+    /// The detailed form of a runtime error in [`Self::Selector`].
+    #[error("{kind} {owner}: selector #{index} on device {device}: CEL runtime error: {source}{}", advice(.source))]
+    SelectorOnDevice {
+        kind: &'static str,
+        owner: NamespacedName,
+        index: usize,
+        device: Box<DeviceId>,
+        source: EvalError,
+    },
     #[error(
         "create NodeSelector for claim {claim}: unsupported ResourceSlice.NodeSelector with {n_terms} terms"
     )]
     SeveralTerms { claim: Str, n_terms: usize },
+}
+
+/// Returns the text that follows the message of a selector's runtime error.
+fn advice(error: &EvalError) -> &'static str {
+    if !error.to_string().contains("no such key:") {
+        return "";
+    }
+    ". consider using CEL optional chaining (.? followed by orValue()) or guarding the check with has() for \
+     optional fields"
 }
 
 /// The reason why a request or subrequest cannot be allocated.
@@ -65,6 +92,8 @@ pub enum RequestError {
     InvalidPool(PoolId),
     #[error("cannot add device {0} because a claim constraint would not be satisfied")]
     ConstraintViolated(DeviceId),
+    #[error("checking capacity for device {device}: {source}")]
+    Capacity { device: String, source: Box<CapacityError> },
 }
 
 impl RequestError {

@@ -1,6 +1,6 @@
-//! The feature gates that affect allocation.
+//! The feature gates and the behaviors of the release that affect allocation.
 
-use crate::config::{FeatureGates, Gate};
+use crate::config::{Behavior, FeatureGates, Gate};
 
 /// The enabled allocator features (`structured.Features`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -17,6 +17,9 @@ pub struct Features {
     pub partitionable_devices: bool,
     /// `DRAPrioritizedList`.
     pub prioritized_list: bool,
+    /// `DRAFractionalCapacityRange`.
+    pub fractional_capacity_range: bool,
+    gates: FeatureGates,
 }
 
 impl Features {
@@ -30,12 +33,19 @@ impl Features {
             device_taints: gates.is_enabled(Gate::DRADeviceTaints),
             partitionable_devices: gates.is_enabled(Gate::DRAPartitionableDevices),
             prioritized_list: gates.is_enabled(Gate::DRAPrioritizedList),
+            fractional_capacity_range: gates.is_enabled(Gate::DRAFractionalCapacityRange),
+            gates: *gates,
         }
+    }
+
+    /// Whether the release has `behavior`.
+    pub const fn has(self, behavior: Behavior) -> bool {
+        self.gates.has(behavior)
     }
 
     /// Whether upstream would use its incubating allocator, which supports `distinctAttribute` and
     /// `bindsToNode`.
     pub const fn is_incubating(self) -> bool {
-        self.consumable_capacity || self.device_binding_and_status
+        self.consumable_capacity || self.device_binding_and_status || self.fractional_capacity_range
     }
 }

@@ -1,6 +1,6 @@
 //! The DRA allocator: finds devices for claims on one node (KEP-4381 and its extensions).
 //!
-//! Results and error messages match `k8s.io/dynamic-resource-allocation/structured` v0.36.3. kube-scheduler selects one
+//! Results and error messages match `k8s.io/dynamic-resource-allocation/structured`. kube-scheduler selects one
 //! of several implementations by feature gate; [`Features::is_incubating`] covers the differences between them.
 //!
 //! An allocation has four phases: `pools` and `candidates` list the node's devices, `plan` validates the claims,
@@ -28,6 +28,7 @@ pub use error::{AllocateError, CelError, RequestError, SliceSelectionError};
 pub use features::Features;
 pub use pools::Pool;
 
+use crate::config::Behavior;
 use crate::plugins::helper::devices::{AllocatedState, DeviceClasses, DeviceSlices};
 use plan::{ClaimPlan, Context};
 use schedscope_api::Duration;
@@ -85,7 +86,9 @@ impl Allocator {
         if let Some(solution) = search::solve(cx, &plans)? {
             return result::build(cx, &plans, &solution).map(Some);
         }
-        if pools.iter().any(|pool| pool.invalid.is_some()) {
+        if self.features.has(Behavior::UnusablePoolsSkipped)
+            && pools.iter().any(|pool| pool.invalid.is_some())
+        {
             return Err(AllocateError::InvalidPools);
         }
         Ok(None)

@@ -6,7 +6,7 @@
 use std::iter;
 
 use super::candidates::Candidate;
-use super::counters::Balance;
+use super::counters::{Account, Balance};
 use super::request::Request;
 use crate::plugins::helper::devices::ConsumedCapacity;
 
@@ -70,10 +70,9 @@ impl<'a> Picks<'a> {
         iter::successors(self.latest[position], |&index| self.previous[index]).map(|index| &self.stack[index])
     }
 
-    /// Returns the counters after the latest pick that was charged to a pool of this name.
-    pub(super) fn balance(&self, pool_name: &str) -> Option<&Balance<'a>> {
-        let mut pool_picks =
-            self.stack.iter().rev().filter(|pick| *pick.candidate.pool.id.pool == *pool_name);
+    /// Returns the counters after the latest pick that was charged to an account.
+    pub(super) fn balance(&self, account: Account<'_>) -> Option<&Balance<'a>> {
+        let mut pool_picks = self.stack.iter().rev().filter(|pick| account.covers(&pick.candidate.pool.id));
         pool_picks.find_map(|pick| pick.balance.as_ref())
     }
 }

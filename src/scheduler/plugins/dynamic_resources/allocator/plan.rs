@@ -6,11 +6,13 @@ use std::cell::Cell;
 
 use super::Allocator;
 use super::candidates::Candidate;
-use super::capacity::has_capacity_left;
+use super::capacity::share_of;
 use super::constraints::Constraint;
 use super::error::{AllocateError, CelError, MAX_DEVICES, RequestError};
+use super::features::Features;
 use super::pools::Pool;
 use super::request::{ALL, EXACT_COUNT, Request};
+use crate::config::Behavior;
 use crate::plugins::helper::devices::device_matches;
 use schedscope_api::NamespacedName;
 use schedscope_api::objects::{DeviceClass, DeviceRequest, DeviceSelector, Node, ResourceClaim};
@@ -63,11 +65,19 @@ impl<'a> ClaimPlan<'a> {
     /// Validates a claim: its requests, then their total size, then its constraints.
     pub(super) fn new(cx: Context<'a>, claim: &'a ResourceClaim) -> Result<Self, AllocateError> {
         let spec = &claim.spec.devices;
-        let requests = spec.requests.iter().map(|request| alternatives(cx, claim, request));
-        let requests = requests.collect::<Result<Vec<_>, _>>()?;
-
-        let smallest = requests.iter().filter_map(|list| list.iter().map(|entry| entry.demand.size()).min());
-        let total = smallest.fold(0, usize::saturating_add);
+        let mut requests = Vec::with_capacity(spec.requests.len());
+        let mut total: usize = 0;
+        for request in &spec.requests {
+            let alternatives = alternatives(cx, claim, request)?;
+            let added = alternatives.iter().map(|entry| entry.demand.size()).min().unwrap_or_default();
+            let previous = total;
+            total = total.saturating_add(added);
+            if total > MAX_DEVICES && cx.allocator.features.has(Behavior::ClaimLimitPerRequest) {
+                let (claim, request) = (claim.metadata.key(), request.name.clone());
+                return Err(AllocateError::RequestExceedsLimit { claim, request, added, previous });
+            }
+            requests.push(alternatives);
+        }
         if total > MAX_DEVICES {
             return Err(AllocateError::TooManyDevices { claim: claim.metadata.key(), total });
         }
@@ -104,11 +114,30 @@ fn alternatives<'a>(
             name: first.name.clone(),
         });
     }
-    Request::alternatives(request).map(|entry| Alternative::new(cx, claim, entry)).collect()
+    let mut alternatives = Vec::new();
+    for entry in Request::alternatives(request) {
+        // Before the fix, the second subrequest reuses the matches that mode `All` has cached for the first.
+        let cached = match alternatives.as_slice() {
+            [Alternative { demand: Demand::All(_), filter, .. }]
+                if entry.is_for_all() && !features.has(Behavior::AllDevicesSubrequestFix) =>
+            {
+                Some(filter)
+            }
+            _ => None,
+        };
+        alternatives.push(Alternative::new(cx, claim, entry, cached)?);
+    }
+    Ok(alternatives)
 }
 
 impl<'a> Alternative<'a> {
-    fn new(cx: Context<'a>, claim: &'a ResourceClaim, request: Request<'a>) -> Result<Self, AllocateError> {
+    /// Validates a request. If `cached` is set, it selects the devices for mode `All` instead of the request.
+    fn new(
+        cx: Context<'a>,
+        claim: &'a ResourceClaim,
+        request: Request<'a>,
+        cached: Option<&DeviceFilter<'a>>,
+    ) -> Result<Self, AllocateError> {
         let invalid = |error: RequestError| error.at(claim, request.name);
         if let Some(index) = request.selectors.iter().position(|selector| selector.cel.is_none()) {
             return Err(AllocateError::EmptySelector {
@@ -131,7 +160,7 @@ impl<'a> Alternative<'a> {
         let filter = DeviceFilter::new(cx, claim, class, &request);
         let demand = match request.mode {
             EXACT_COUNT => Demand::Count(usize::try_from(request.count.max(0)).unwrap_or(usize::MAX)),
-            ALL => Demand::All(all_devices(cx, claim, &request, &filter)?),
+            ALL => Demand::All(all_devices(cx, claim, &request, cached.unwrap_or(&filter))?),
             mode => return Err(invalid(RequestError::UnsupportedMode(mode.into()))),
         };
         Ok(Self { request, class, demand, filter })
@@ -145,19 +174,26 @@ fn all_devices(
     request: &Request<'_>,
     filter: &DeviceFilter<'_>,
 ) -> Result<Vec<usize>, AllocateError> {
-    let n_usable = cx.pools.iter().take_while(|pool| pool.is_usable()).count();
+    let n_usable = cx.pools.iter().take_while(|pool| pool.is_usable() && !pool.is_incomplete).count();
+    let features = cx.allocator.features;
     let mut positions = Vec::new();
     // A selector error in an earlier pool takes precedence over the error for an unusable pool.
     for (position, candidate) in
         cx.candidates.iter().take_while(|device| device.pool_index < n_usable).enumerate()
     {
-        if filter.accepts(position)?
-            && (!cx.allocator.features.consumable_capacity
-                || has_capacity_left(
-                    &candidate.allocated_capacity(),
-                    request.capacity,
-                    &candidate.device.capacity,
-                ))
+        if !filter.accepts(position)? {
+            continue;
+        }
+        let counts_consumed = !features.has(Behavior::ConsumableCapacityFixes);
+        let consumed = if counts_consumed { candidate.allocated_capacity() } else { [None; 2] };
+        let invalid = |source| {
+            let device = candidate.device.name.to_string();
+            RequestError::Capacity { device, source: Box::new(source) }.at(claim, request.name)
+        };
+        if !features.consumable_capacity
+            || share_of(&candidate.device.capacity, request.capacity, &consumed, features)
+                .map_err(invalid)?
+                .is_some()
         {
             positions.push(position);
         }
@@ -182,21 +218,31 @@ struct Selector<'a> {
 }
 
 impl Selector<'_> {
-    fn accepts(&self, candidate: &Candidate<'_>) -> Result<bool, AllocateError> {
-        let compiled =
-            self.compiled.as_ref().map_err(|error| self.error(CelError::Compile(error.clone())))?;
-        candidate
-            .slice
-            .matches(candidate.index_in_slice, compiled)
-            .map_err(|error| self.error(CelError::Runtime(error)))
-    }
-
-    fn error(&self, source: CelError) -> AllocateError {
+    fn accepts(&self, candidate: &Candidate<'_>, features: Features) -> Result<bool, AllocateError> {
+        let source = match &self.compiled {
+            Ok(compiled) => match candidate.slice.matches(candidate.index_in_slice, compiled) {
+                Ok(is_match) => return Ok(is_match),
+                Err(error) => CelError::Runtime(error),
+            },
+            Err(error) => CelError::Compile(error.clone()),
+        };
         let (kind, owner) = match self.owner {
             Owner::Class(class) => ("class", NamespacedName::cluster(class.metadata.name.clone())),
             Owner::Claim(claim) => ("claim", claim.metadata.key()),
         };
-        AllocateError::Selector { kind, owner, index: self.index, source }
+        let index = self.index;
+        Err(match source {
+            CelError::Runtime(source) if features.has(Behavior::DeviceSelectorErrorDetails) => {
+                AllocateError::SelectorOnDevice {
+                    kind,
+                    owner,
+                    index,
+                    device: Box::new(candidate.id()),
+                    source,
+                }
+            }
+            source => AllocateError::Selector { kind, owner, index, source },
+        })
     }
 }
 
@@ -241,7 +287,7 @@ impl<'a> DeviceFilter<'a> {
             return Ok(false);
         }
         for selector in &self.selectors {
-            if !selector.accepts(candidate)? {
+            if !selector.accepts(candidate, self.cx.allocator.features)? {
                 return Ok(false);
             }
         }

@@ -10,6 +10,7 @@ use std::sync::Arc;
 use super::counters::{Balance, CounterSets};
 use super::error::SliceSelectionError;
 use super::features::Features;
+use crate::config::Behavior;
 use crate::plugins::helper::devices::{
     AllocatedState, DeviceSlices, IndexedSlice, PoolId, device_matches, node_matches,
 };
@@ -26,6 +27,7 @@ pub struct Pool<'a> {
     pub is_incomplete: bool,
     /// The validation error, if the pool is invalid.
     pub invalid: Option<String>,
+    is_usable: bool,
     /// The slices whose devices may serve the node.
     pub(super) device_slices: Vec<SliceRef<'a>>,
     /// The slices for other nodes; their devices consume the same counters.
@@ -37,7 +39,7 @@ pub struct Pool<'a> {
 impl Pool<'_> {
     /// Whether devices can be allocated from the pool.
     pub const fn is_usable(&self) -> bool {
-        !self.is_incomplete && self.invalid.is_none()
+        self.is_usable
     }
 
     /// Returns the slices whose devices may serve the node, in search order.
@@ -56,15 +58,15 @@ impl Pool<'_> {
     }
 }
 
-/// Whether a slice is relevant to a node. A slice with counters always is, because its pool's devices may be
-/// in any slice.
-fn is_relevant(slice: &ResourceSlice, node: &Node) -> Result<bool, SliceSelectionError> {
+/// Whether a slice is relevant to a node. Before [`Behavior::CounterSliceNodeSelection`], a slice with counters always
+/// is, because its pool's devices may be in any slice.
+fn is_relevant(slice: &ResourceSlice, node: &Node, features: Features) -> Result<bool, SliceSelectionError> {
     let (name, spec) = (&slice.metadata.name, &slice.spec);
     let selects_nodes = spec.node_name.as_ref().is_some_and(|name| !name.is_empty())
         || spec.all_nodes == Some(true)
         || spec.node_selector.is_some();
     let error = |device, source| SliceSelectionError { slice: name.clone(), device, source };
-    if !spec.shared_counters.is_empty() {
+    if !spec.shared_counters.is_empty() && !features.has(Behavior::CounterSliceNodeSelection) {
         return Ok(true);
     }
     if selects_nodes || spec.per_device_node_selection != Some(true) {
@@ -91,13 +93,15 @@ pub(super) fn gather_pools<'a>(
     for slice in all.for_node(node.name()) {
         let spec = &slice.slice.spec;
         let needs_gate = !spec.shared_counters.is_empty() || spec.per_device_node_selection.is_some();
-        if (features.partitionable_devices || !needs_gate) && is_relevant(&slice.slice, node)? {
+        if (features.partitionable_devices || !needs_gate) && is_relevant(&slice.slice, node, features)? {
             relevant.entry(PoolId::of(&slice.slice)).or_default().push(slice);
         }
     }
     let mut pools = Vec::with_capacity(relevant.len());
     for (id, slices) in relevant {
-        if let Some(generation) = Generation::current(slices, all.of_pool(&id)) {
+        // Older releases judge a pool only by its slices for the node.
+        let whole_pool = all.of_pool(&id).filter(|_| features.has(Behavior::UnusablePoolsSkipped));
+        if let Some(generation) = Generation::current(slices, whole_pool) {
             pools.push(generation.into_pool(id, features));
         }
     }
@@ -155,12 +159,14 @@ impl<'a> Generation<'a> {
         Some(Self { local, remote, is_complete })
     }
 
-    /// Converts the generation into a pool. An incomplete or invalid pool has no devices and no counters.
+    /// Converts the generation into a pool. An unusable pool has no devices and no counters.
     fn into_pool(self, id: PoolId, features: Features) -> Pool<'a> {
-        let invalid = if self.is_complete { self.validate(features).err() } else { None };
+        let is_considered = self.is_complete || !features.has(Behavior::UnusablePoolsSkipped);
+        let invalid = if is_considered { self.validate(features).err() } else { None };
         let mut pool = Pool {
             id,
             is_incomplete: !self.is_complete,
+            is_usable: is_considered && invalid.is_none(),
             invalid: invalid.map(|error| error.to_string()),
             device_slices: Vec::new(),
             other_slices: Vec::new(),
@@ -168,7 +174,8 @@ impl<'a> Generation<'a> {
         };
         if pool.is_usable() {
             pool.device_slices = self.device_slices().collect();
-            pool.counter_sets = self.counter_sets().map(|set| (&*set.name, set)).collect();
+            let counter_sets = self.counter_sets().filter(|_| features.partitionable_devices);
+            pool.counter_sets = counter_sets.map(|set| (&*set.name, set)).collect();
             pool.other_slices = self.remote;
         }
         pool
@@ -180,7 +187,7 @@ impl<'a> Generation<'a> {
     }
 
     fn counter_sets(&self) -> impl Iterator<Item = &'a CounterSet> {
-        self.local.iter().copied().flat_map(|slice| &slice.slice.spec.shared_counters)
+        self.local.iter().chain(&self.remote).copied().flat_map(|slice| &slice.slice.spec.shared_counters)
     }
 
     /// Checks the rules that span slices, which the API server cannot enforce.
@@ -189,11 +196,11 @@ impl<'a> Generation<'a> {
         if let Some(name) = first_duplicate(devices.map(|device| &*device.name)) {
             return Err(InvalidPool::DuplicateDevice(name));
         }
-        if let Some(name) = first_duplicate(self.counter_sets().map(|set| &*set.name)) {
-            return Err(InvalidPool::DuplicateCounterSet(name));
-        }
         if !features.partitionable_devices {
             return Ok(());
+        }
+        if let Some(name) = first_duplicate(self.counter_sets().map(|set| &*set.name)) {
+            return Err(InvalidPool::DuplicateCounterSet(name));
         }
         let slices = self.local.iter().chain(&self.remote).copied();
         let devices = slices.flat_map(|slice| &slice.slice.spec.devices);

@@ -7,6 +7,7 @@ use super::error::AllocateError;
 use super::picks::Pick;
 use super::plan::{Alternative, ClaimPlan, Context};
 use super::search::Solution;
+use crate::config::Behavior;
 use schedscope_api::node_selector::METADATA_NAME;
 use schedscope_api::objects::{
     AllocationResult, DeviceAllocationConfiguration, DeviceAllocationResult, DeviceRequestAllocationResult,
@@ -29,7 +30,14 @@ pub(super) fn build(
         let picks = solution.picks.of_claim(claim_index);
         let results =
             picks.iter().enumerate().map(|(index, pick)| device_result(cx, plan.claim, index, pick));
-        let config = class_config(&chosen).chain(claim_config(plan.claim, &chosen));
+        let is_compact = cx.allocator.features.has(Behavior::CompactAllocationConfig);
+        let config = class_config(&chosen).chain(claim_config(plan.claim, &chosen, is_compact));
+        let config = config.map(|mut entry| {
+            if is_compact && chosen.iter().all(|choice| choice.request.is_named_in(&entry.requests)) {
+                entry.requests.clear();
+            }
+            entry
+        });
         Ok(AllocationResult {
             devices: DeviceAllocationResult { results: results.collect(), config: config.collect() },
             node_selector: node_selector(cx, plan.claim, picks)?,
@@ -98,14 +106,16 @@ fn class_config(chosen: &[&Alternative<'_>]) -> impl Iterator<Item = DeviceAlloc
     })
 }
 
-/// Returns the claim's own configuration. As in kube-scheduler, an entry that names requests appears once for
-/// each of them that was chosen.
+/// Returns the claim's own configuration. Unless `is_compact` is set, an entry that names requests appears once
+/// for each of them that was chosen.
 fn claim_config(
     claim: &ResourceClaim,
     chosen: &[&Alternative<'_>],
+    is_compact: bool,
 ) -> impl Iterator<Item = DeviceAllocationConfiguration> {
     claim.spec.devices.config.iter().flat_map(move |entry| {
         let n_named = chosen.iter().filter(|choice| choice.request.is_named_in(&entry.requests)).count();
+        let n_named = if is_compact { n_named.min(1) } else { n_named };
         let config = DeviceAllocationConfiguration {
             source: Str::from("FromClaim"),
             requests: entry.requests.clone(),

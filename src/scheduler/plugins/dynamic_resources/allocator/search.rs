@@ -7,13 +7,16 @@
 use std::collections::BTreeMap;
 
 use super::candidates::has_untolerated_taint;
-use super::capacity::{capacity_for_request, has_capacity_left};
+use super::capacity::share_of;
 use super::constraints::{self, Proposal};
-use super::counters::Balance;
+use super::counters::{Account, Balance};
 use super::error::{AllocateError, MAX_DEVICES, RequestError};
 use super::picks::{Pick, Picks, RequestId};
 use super::plan::{Alternative, ClaimPlan, Context, Demand};
+use crate::config::Behavior;
 use crate::plugins::helper::devices::{ConsumedCapacity, add_capacity};
+use schedscope_api::Str;
+use schedscope_api::objects::ResourceClaim;
 
 /// A complete assignment.
 pub(super) struct Solution<'a> {
@@ -68,8 +71,8 @@ pub(super) fn solve<'a>(
             (0..plan.requests.len()).map(|request| RequestState::new(RequestId { claim, request }, plan)),
         );
     }
-    let mut search =
-        Search { cx, picks: Picks::new(cx.candidates.len()), opening_balances: BTreeMap::new(), n_steps: 0 };
+    let (picks, barrier) = (Picks::new(cx.candidates.len()), Barrier::find(cx));
+    let mut search = Search { cx, picks, opening_balances: BTreeMap::new(), barrier, n_steps: 0 };
     let mut n_set: usize = 0;
     while let Some(state) = states.get_mut(n_set) {
         if search.advance(state)? {
@@ -92,14 +95,37 @@ pub(super) fn solve<'a>(
     Ok(Some(Solution { alternatives, picks: search.picks }))
 }
 
+/// An invalid pool that ends the search with an error.
+// DIVERGES: kube-scheduler v1.34 visits resource pools and their slices in random order; here they are sorted by name, as
+// in later releases. The order determines the chosen devices, and whether an invalid pool is reached.
+#[derive(Clone, Copy)]
+struct Barrier<'a> {
+    /// The number of candidates before the pool.
+    position: usize,
+    pool: &'a Str,
+    reason: &'a str,
+}
+
+impl<'a> Barrier<'a> {
+    fn find(cx: Context<'a>) -> Option<Self> {
+        if cx.allocator.features.has(Behavior::UnusablePoolsSkipped) {
+            return None;
+        }
+        cx.pools.iter().enumerate().find_map(|(index, pool)| {
+            let reason = pool.invalid.as_deref()?;
+            let position = cx.candidates.partition_point(|candidate| candidate.pool_index < index);
+            Some(Self { position, pool: &pool.id.pool, reason })
+        })
+    }
+}
+
 struct Search<'a> {
     cx: Context<'a>,
     picks: Picks<'a>,
-    /// The counters before any pick, by pool name. As in kube-scheduler the driver is not part of the key: pools with
-    /// the same name share the counters of the one that is charged first.
-    // DIVERGES: kube-scheduler confuses the counters of equally named pools of different drivers across all nodes of a
-    // scheduling cycle; here only within one node. Its result depends on the order in which nodes are filtered.
-    opening_balances: BTreeMap<&'a str, Balance<'a>>,
+    /// The counters before any pick.
+    opening_balances: BTreeMap<Account<'a>, Balance<'a>>,
+    /// The first invalid pool, in the releases in which a scan that reaches it fails.
+    barrier: Option<Barrier<'a>>,
     n_steps: u64,
 }
 
@@ -115,8 +141,9 @@ impl<'a> Search<'a> {
         while let Some(alternative) = state.remaining.first() {
             self.count_step()?;
             let remaining = MAX_DEVICES - self.picks.of_claim(state.id.claim).len();
-            if state.is_set || alternative.demand.size() <= remaining {
-                if self.next_combination(state, alternative)? {
+            let rest = self.continuation(state, alternative);
+            if state.is_set || alternative.demand.size().max(rest.demand.size()) <= remaining {
+                if self.next_combination(state, alternative, rest)? {
                     state.is_set = true;
                     return Ok(true);
                 }
@@ -127,13 +154,29 @@ impl<'a> Search<'a> {
         Ok(false)
     }
 
+    /// Returns the alternative that determines the number of devices, and all of them but the first.
+    ///
+    /// That is the alternative itself, except before [`Behavior::AllDevicesSubrequestFix`]: there, a subrequest
+    /// with mode `All` contributes one device, and the first subrequest supplies the others.
+    fn continuation(
+        &self,
+        state: &RequestState<'a>,
+        alternative: &'a Alternative<'a>,
+    ) -> &'a Alternative<'a> {
+        let is_affected = matches!(&alternative.demand, Demand::All(all) if !all.is_empty())
+            && !self.cx.allocator.features.has(Behavior::AllDevicesSubrequestFix);
+        state.claim.requests[state.id.request].first().filter(|_| is_affected).unwrap_or(alternative)
+    }
+
     /// Picks the first combination of devices for an alternative, or replaces the current one with its successor.
+    /// `rest` is the alternative's [continuation](Self::continuation).
     fn next_combination(
         &mut self,
         state: &RequestState<'a>,
         alternative: &'a Alternative<'a>,
+        rest: &'a Alternative<'a>,
     ) -> Result<bool, AllocateError> {
-        let size = alternative.demand.size();
+        let size = rest.demand.size();
         if size == 0 {
             return Ok(!state.is_set && matches!(alternative.demand, Demand::Count(_)));
         }
@@ -147,8 +190,10 @@ impl<'a> Search<'a> {
                 cursor = Some(Cursor { position: last.position + 1, n_relaxed: last.n_relaxed });
                 continue;
             };
-            if let Some(pick) = self.next_pick(state, alternative, n_picked, start)? {
-                cursor = Some(Cursor { position: pick.position + 1, n_relaxed: 0 });
+            let current = if n_picked == 0 { alternative } else { rest };
+            if let Some(pick) = self.next_pick(state, current, n_picked, start)? {
+                let position = if std::ptr::eq(current, rest) { pick.position + 1 } else { 0 };
+                cursor = Some(Cursor { position, n_relaxed: 0 });
                 self.picks.push(pick);
                 n_picked += 1;
                 if n_picked == size {
@@ -168,7 +213,9 @@ impl<'a> Search<'a> {
     ) -> Result<Option<Pick<'a>>, AllocateError> {
         let (owner, request, features) = (state.id, &alternative.request, self.cx.allocator.features);
         let positions = match &alternative.demand {
-            Demand::Count(_) => start.position..self.cx.candidates.len(),
+            Demand::Count(_) => {
+                start.position..self.barrier.map_or(self.cx.candidates.len(), |it| it.position)
+            }
             Demand::All(all) => start.position.max(all[n_picked])..all[n_picked] + 1,
         };
         let mut n_relaxed = start.n_relaxed;
@@ -183,8 +230,8 @@ impl<'a> Search<'a> {
                 continue;
             }
             // In mode All, a violated constraint is an error even if the device lacks capacity.
-            let has_capacity = self.has_capacity(position, proposal);
-            if !has_capacity && !request.is_for_all() {
+            let share = self.share(position, proposal, state.claim.claim)?;
+            if share.is_none() && !request.is_for_all() {
                 continue;
             }
             let is_shareable =
@@ -204,13 +251,17 @@ impl<'a> Search<'a> {
                     RequestError::ConstraintViolated(candidate.id()).at(state.claim.claim, request.name)
                 );
             }
-            if is_allowed && has_capacity {
-                let share =
-                    is_shareable.then(|| capacity_for_request(request.capacity, &device.capacity)).flatten();
+            if is_allowed && share.is_some() {
+                let share = share.filter(|_| is_shareable);
                 return Ok(Some(Pick { owner, request, position, candidate, share, balance, n_relaxed }));
             }
         }
-        Ok(None)
+        match self.barrier.filter(|_| !request.is_for_all()) {
+            Some(Barrier { pool, reason, .. }) => {
+                Err(AllocateError::InvalidPool { pool: pool.clone(), reason: reason.to_owned() })
+            }
+            None => Ok(None),
+        }
     }
 
     /// Whether no exclusive use of the device conflicts with the proposal. Admin access only conflicts with
@@ -221,47 +272,58 @@ impl<'a> Search<'a> {
             // Picks of the same claim would be the latest ones.
             exclusive.next().is_none_or(|pick| pick.owner.claim != proposal.owner.claim)
         } else {
-            exclusive.next().is_none() && !proposal.candidate.is_allocated_exclusively()
+            let shares_admin_access = self.cx.allocator.features.has(Behavior::SharedAdminAccess);
+            exclusive.all(|pick| {
+                shares_admin_access && pick.request.is_admin() && pick.owner.claim != proposal.owner.claim
+            }) && !proposal.candidate.is_allocated_exclusively()
         }
     }
 
-    /// Whether other claims and earlier picks leave enough of the device's capacity for the request.
-    fn has_capacity(&self, position: usize, proposal: Proposal<'_>) -> bool {
+    /// Returns the capacity that the request would consume, or `None` if other claims and earlier picks leave too little.
+    fn share(
+        &self,
+        position: usize,
+        proposal: Proposal<'_>,
+        claim: &ResourceClaim,
+    ) -> Result<Option<ConsumedCapacity>, AllocateError> {
         let Proposal { request, candidate, .. } = proposal;
-        if !self.cx.allocator.features.consumable_capacity {
-            return true;
+        let features = self.cx.allocator.features;
+        if !features.consumable_capacity {
+            return Ok(Some(ConsumedCapacity::new()));
         }
         let mut picked = ConsumedCapacity::new();
         for share in self.picks.of_device(position).filter_map(|pick| pick.share.as_ref()) {
             add_capacity(&mut picked, share);
         }
         let [allocated, in_flight] = candidate.allocated_capacity();
-        has_capacity_left(
-            &[allocated, in_flight, Some(&picked)],
-            request.capacity,
-            &candidate.device.capacity,
-        )
+        let consumed = [allocated, in_flight, Some(&picked)];
+        share_of(&candidate.device.capacity, request.capacity, &consumed, features).map_err(|source| {
+            let device = candidate.id().to_string();
+            RequestError::Capacity { device, source: Box::new(source) }.at(claim, request.name)
+        })
     }
 
     /// Charges a device to the counters of its pool.
     fn charge(&mut self, position: usize, is_shareable: bool) -> Charge<'a> {
         let candidate = &self.cx.candidates[position];
-        let (pool, device) = (candidate.pool, candidate.device);
+        let (pool, device, features) = (candidate.pool, candidate.device, self.cx.allocator.features);
         if device.consumes_counters.is_empty() {
             return Charge::Free;
         }
-        if !self.cx.allocator.features.partitionable_devices {
+        if !features.partitionable_devices {
             return Charge::Rejected;
         }
         // A shareable device consumes its counters once, however many shares it has.
         if is_shareable
             && (candidate.allocated_capacity().iter().any(Option::is_some)
+                || features.has(Behavior::ConsumableCapacityFixes) && candidate.has_shares()
                 || self.picks.of_device(position).next().is_some())
         {
             return Charge::Free;
         }
-        let balance = self.picks.balance(&pool.id.pool).unwrap_or_else(|| {
-            let opening = self.opening_balances.entry(&pool.id.pool);
+        let account = Account::of(&pool.id, features);
+        let balance = self.picks.balance(account).unwrap_or_else(|| {
+            let opening = self.opening_balances.entry(account);
             opening.or_insert_with(|| Balance::opening(pool, &self.cx.allocator.allocated))
         });
         balance.after(device).map_or(Charge::Rejected, Charge::Paid)

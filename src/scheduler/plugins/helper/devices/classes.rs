@@ -35,6 +35,12 @@ fn precedence(class: &DeviceClass) -> impl Ord {
 }
 
 impl ExtendedResources {
+    /// Indexes the classes by their explicit names alone.
+    pub fn explicit_only(classes: &DeviceClasses) -> Self {
+        let named = classes.values().filter_map(|class| Some((explicit(class)?.into(), Arc::clone(class))));
+        Self { by_resource: named.collect() }
+    }
+
     /// Returns the class that backs a resource.
     pub fn class(&self, resource: &str) -> Option<&Arc<DeviceClass>> {
         self.by_resource.get(resource)

@@ -2,13 +2,14 @@
 //! resources.
 //!
 //! Follows `DefaultDRAManager` of `plugins/dynamicresources/dra_manager.go`, which DynamicResources and the
-//! node resource plugins share. DeviceTaintRules are not implemented; their feature gate is off by default.
+//! node resource plugins share.
 
 mod allocated;
 mod claims;
 mod classes;
 mod node_selection;
 mod slices;
+mod taint_rules;
 
 pub use allocated::{
     AllocatedDevices, AllocatedState, ConsumedCapacity, DeviceId, PoolId, PoolUse, add_capacity,
@@ -17,13 +18,14 @@ pub use claims::{AssumeError, Claims, EXTENDED_RESOURCE_CLAIM_ANNOTATION};
 pub use classes::{DeviceClasses, ExtendedResources};
 pub use node_selection::{InvalidNodeSelector, device_matches, node_matches};
 pub use slices::{DeviceSlices, IndexedSlice};
+pub use taint_rules::TaintRules;
 
 use std::sync::Arc;
 
-use crate::config::{FeatureGates, Gate};
+use crate::config::{Behavior, FeatureGates, Gate};
 use crate::framework::resource::is_extended_resource_name;
-use crate::framework::{PluginState, QueueUpdate};
-use schedscope_api::objects::{DeviceClass, RESOURCE_DEVICE_CLASS_PREFIX};
+use crate::framework::{ObjectChange, PluginState, QueueUpdate};
+use schedscope_api::objects::{DeviceClass, DeviceTaintRule, RESOURCE_DEVICE_CLASS_PREFIX};
 use schedscope_api::{Digest, Digestible, Kind, Object, ObjectStore, TypedObject};
 use schedscope_cel::SelectorCache;
 
@@ -32,13 +34,14 @@ use schedscope_cel::SelectorCache;
 pub struct DeviceState {
     /// The ResourceClaims.
     pub claims: Claims,
-    /// The ResourceSlices.
+    /// The ResourceSlices, with the taints of the DeviceTaintRules.
     pub slices: Arc<DeviceSlices>,
     /// The DeviceClasses.
     pub classes: Arc<DeviceClasses>,
     /// The classes that back extended resources. Empty if DRAExtendedResource is disabled.
     pub extended_resources: Arc<ExtendedResources>,
-    with_extended_resources: bool,
+    /// The feature gates and the release.
+    pub gates: FeatureGates,
 }
 
 impl DeviceState {
@@ -49,8 +52,28 @@ impl DeviceState {
             slices: Arc::default(),
             classes: Arc::default(),
             extended_resources: Arc::default(),
-            with_extended_resources: gates.is_enabled(Gate::DRAExtendedResource),
+            gates: *gates,
         }
+    }
+
+    /// Applies the rules again to the slices that the old or new version of a rule selects. Returns the slices that
+    /// change.
+    fn rule_changed(&mut self, objects: &ObjectStore, versions: [Option<&Object>; 2]) -> Vec<ObjectChange> {
+        let versions = versions.into_iter().flatten().filter_map(DeviceTaintRule::of);
+        let mut changes = Vec::new();
+        for slice in objects.resource_slices.values() {
+            if !versions.clone().any(|rule| taint_rules::affects(rule, slice, &self.gates)) {
+                continue;
+            }
+            let slices = Arc::make_mut(&mut self.slices);
+            let old = slices.get(slice).cloned();
+            slices.insert(slice, TaintRules::of(slice, objects, &self.gates));
+            let new = slices.get(slice).cloned();
+            if old != new {
+                changes.push((old.map(Object::from), new.map(Object::from)));
+            }
+        }
+        changes
     }
 }
 
@@ -76,10 +99,15 @@ impl Digestible for DeviceState {
 
 impl PluginState for DeviceState {
     fn kinds(&self) -> &'static [Kind] {
-        &[Kind::ResourceClaim, Kind::ResourceSlice, Kind::DeviceClass]
+        &[Kind::ResourceClaim, Kind::ResourceSlice, Kind::DeviceClass, Kind::DeviceTaintRule]
     }
 
-    fn object_changed(&mut self, _: &ObjectStore, old: Option<&Object>, new: Option<&Object>) -> QueueUpdate {
+    fn object_changed(
+        &mut self,
+        objects: &ObjectStore,
+        old: Option<&Object>,
+        new: Option<&Object>,
+    ) -> QueueUpdate {
         match old.or(new).map(Object::kind) {
             Some(Kind::ResourceClaim) => {
                 return self.claims.changed(old.and_then(TypedObject::of), new.and_then(TypedObject::of));
@@ -90,8 +118,11 @@ impl PluginState for DeviceState {
                     slices.remove(old);
                 }
                 if let Some(Object::ResourceSlice(new)) = new {
-                    slices.insert(Arc::clone(new));
+                    slices.insert(new, TaintRules::of(new, objects, &self.gates));
                 }
+            }
+            Some(Kind::DeviceTaintRule) => {
+                return QueueUpdate::Instead(self.rule_changed(objects, [old, new]));
             }
             Some(Kind::DeviceClass) => {
                 let (old, new) = (old.and_then(DeviceClass::of), new.and_then(DeviceClass::of));
@@ -102,8 +133,13 @@ impl PluginState for DeviceState {
                 if let Some(new) = new {
                     classes.insert(new.metadata.name.clone(), Arc::clone(new));
                 }
-                if self.with_extended_resources {
-                    Arc::make_mut(&mut self.extended_resources).changed(old.map(AsRef::as_ref), new);
+                if self.gates.is_enabled(Gate::DRAExtendedResource) {
+                    let resources = Arc::make_mut(&mut self.extended_resources);
+                    if self.gates.has(Behavior::ExtendedResourceParity) {
+                        resources.changed(old.map(AsRef::as_ref), new);
+                    } else {
+                        *resources = ExtendedResources::explicit_only(classes);
+                    }
                 }
             }
             _ => {}

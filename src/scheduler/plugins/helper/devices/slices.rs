@@ -8,6 +8,7 @@ use std::fmt;
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 
 use super::allocated::PoolId;
+use super::taint_rules::TaintRules;
 use schedscope_api::Str;
 use schedscope_api::objects::{Device, DeviceAttribute, ResourceSlice};
 use schedscope_cel::{Attribute, DeviceSelector, EvalError};
@@ -21,15 +22,17 @@ type Verdicts = (Arc<str>, Vec<Option<bool>>);
 /// A slice with its devices prepared for selector evaluation.
 #[derive(Debug)]
 pub struct IndexedSlice {
-    /// The slice.
+    /// The slice, with the taints of `rules`.
     pub slice: Arc<ResourceSlice>,
+    /// The DeviceTaintRules for the slice.
+    pub rules: TaintRules,
     prepared: OnceLock<Vec<schedscope_cel::Device>>,
     verdicts: Mutex<Vec<Verdicts>>,
 }
 
 impl IndexedSlice {
-    fn new(slice: Arc<ResourceSlice>) -> Self {
-        Self { slice, prepared: OnceLock::new(), verdicts: Mutex::default() }
+    fn new(slice: &Arc<ResourceSlice>, rules: TaintRules) -> Self {
+        Self { slice: rules.apply(slice), rules, prepared: OnceLock::new(), verdicts: Mutex::default() }
     }
 
     /// Returns whether a selector matches the device at `index`, or false if there is no such device.
@@ -129,10 +132,10 @@ impl fmt::Debug for DeviceSlices {
 }
 
 impl DeviceSlices {
-    /// Inserts a slice. Any previous slice with the same name must have been removed.
-    pub fn insert(&mut self, slice: Arc<ResourceSlice>) {
+    /// Inserts a slice. Any previous slice with the same name and another node or pool must have been removed.
+    pub fn insert(&mut self, slice: &Arc<ResourceSlice>, rules: TaintRules) {
         let name = slice.metadata.name.clone();
-        let slice = Arc::new(IndexedSlice::new(slice));
+        let slice = Arc::new(IndexedSlice::new(slice, rules));
         match node_of(&slice.slice) {
             Some(node) => {
                 self.on_node.entry(node.clone()).or_default().insert(name.clone(), Arc::clone(&slice))
@@ -150,6 +153,11 @@ impl DeviceSlices {
             None => drop(self.shared.remove(name)),
         }
         remove_from_index(&mut self.by_pool, &PoolId::of(slice), name);
+    }
+
+    /// Returns the stored version of a slice.
+    pub fn get(&self, slice: &ResourceSlice) -> Option<&Arc<ResourceSlice>> {
+        Some(&self.by_pool.get(&PoolId::of(slice))?.get(&slice.metadata.name)?.slice)
     }
 
     /// Returns the slices that may be relevant to a node.
