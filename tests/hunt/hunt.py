@@ -1,0 +1,266 @@
+#!/usr/bin/env python3
+"""Searches for differences between schedscope and kube-scheduler on generated clusters and scripts.
+
+`record` stores the answers of an oracle. `compare` compares schedscope with all stored answers, and exits with code 1
+if a difference remains. docs/conformance.md describes the method and the interface of an oracle.
+"""
+
+import argparse
+import collections
+import dataclasses
+import gzip
+import json
+import os
+import subprocess
+import sys
+import tempfile
+from pathlib import Path
+
+import clusters
+import scripts
+from case import ANSWER_FILES, DECIDE, RUN, Case
+from compare import RACY_RELEASES, Rules
+from shrink import Shrinker
+
+ROOT = Path(__file__).resolve().parents[2]
+GENERATORS = {DECIDE: clusters.generate, RUN: scripts.generate}
+TIMEOUT_SECONDS = 600
+# The outcomes of a comparison.
+EQUAL = "equal"
+# schedscope matches another answer of the oracle to the same input.
+RANDOM = "random"
+# schedscope matches no answer, but the oracle's answers differ from each other no later than schedscope does.
+UNREPEATABLE = "unrepeatable"
+DIFFERENT = "different"
+OUTCOMES = [EQUAL, RANDOM, UNREPEATABLE, DIFFERENT]
+
+
+class Failure(Exception):
+    """A program exited with an error."""
+
+
+@dataclasses.dataclass
+class Program:
+    """An oracle or schedscope: a command that takes `decide` or `run`, and the options that each one requires."""
+
+    command: list
+    options: dict
+
+    def answer(self, case, pod=None):
+        with tempfile.TemporaryDirectory() as directory:
+            case.write(Path(directory))
+            command = [*self.command, case.kind, *self.options[case.kind]]
+            command += ["--feature-gates", ",".join(case.gates)] if case.gates else []
+            command += ["--script", f"{directory}/script.txt"] if case.kind == RUN else []
+            command += ["--pod", pod] if pod else []
+            try:
+                result = subprocess.run([*command, directory], capture_output=True, text=True, timeout=TIMEOUT_SECONDS)
+            except subprocess.TimeoutExpired as error:
+                raise Failure(f"no answer after {TIMEOUT_SECONDS} s") from error
+        if result.returncode != 0:
+            raise Failure(result.stderr.strip().partition("\n")[0] or f"exit code {result.returncode}")
+        return result.stdout
+
+
+def oracle_of(options, release):
+    """Returns the oracle of a release, or None if none was specified."""
+    return options.oracle and Program([options.oracle.replace("{release}", release)], {DECIDE: ["--lines"], RUN: []})
+
+
+@dataclasses.dataclass
+class Record:
+    """A case with the oracle's answer, or its failure. `repeats` has further answers by pod, or by "" for a script."""
+
+    path: Path
+    case: Case
+    answer: str = ""
+    failure: str | None = None
+    repeats: dict = dataclasses.field(default_factory=dict)
+
+    @classmethod
+    def load(cls, path):
+        data = json.loads(gzip.decompress(path.read_bytes()))
+        return cls(path, **data | {"case": Case(**data["case"])})
+
+    def save(self):
+        data = {"case": vars(self.case), "answer": self.answer, "failure": self.failure, "repeats": self.repeats}
+        self.path.parent.mkdir(parents=True, exist_ok=True)
+        partial = self.path.with_suffix(f".{os.getpid()}")
+        partial.write_bytes(gzip.compress(json.dumps(data).encode(), compresslevel=1))
+        partial.replace(self.path)
+
+    @property
+    def name(self):
+        return self.path.name.partition(".")[0]
+
+
+def record_path(options, release, kind, seed):
+    return options.directory / "answers" / release / f"{kind}-{seed:05}.json.gz"
+
+
+def record(options):
+    """Stores the oracle's answer for each seed that has none."""
+    if not options.oracle:
+        sys.exit("error: record requires --oracle or SCHEDSCOPE_ORACLE")
+    for seed in options.seeds:
+        for release in options.releases:
+            for kind in options.kinds:
+                path = record_path(options, release, kind, seed)
+                if path.exists():
+                    continue
+                stored = Record(path, GENERATORS[kind](release, seed))
+                try:
+                    stored.answer = oracle_of(options, release).answer(stored.case)
+                except Failure as failure:
+                    stored.failure = str(failure)
+                    print(f"{release} {stored.name}: the oracle failed: {failure}", flush=True)
+                stored.save()
+    return 0
+
+
+class Comparison:
+    """Compares schedscope with the stored answers of one release and kind."""
+
+    def __init__(self, options, release, kind):
+        self.options, self.release = options, release
+        self.rules = Rules(kind, options.whole_output or not release.startswith(RACY_RELEASES))
+        self.oracle = oracle_of(options, release)
+        version = ["--kubernetes-version", release]
+        self.schedscope = Program([options.schedscope, "conformance"], {DECIDE: version, RUN: version})
+        self.counts = collections.Counter()
+        self.signatures = collections.Counter()
+        self.n_shrunk = 0
+
+    def check(self, stored):
+        if stored.failure:
+            self.counts["oracle failed"] += 1
+            return
+        count = len(stored.answer.splitlines()) if stored.case.kind == DECIDE else 1
+        try:
+            actual = self.schedscope.answer(stored.case)
+        except Failure as failure:
+            self.counts[DIFFERENT] += count
+            print(f"{self.release} {stored.name}: schedscope failed: {failure}\n    {self.write(stored, stored.case)}")
+            return
+        differences = self.rules.differences(stored.answer, actual)
+        self.counts[EQUAL] += count - len(differences)
+        for difference in differences:
+            outcome = self.classify(stored, actual, difference)
+            self.counts[outcome] += 1
+            if outcome == DIFFERENT:
+                self.report(stored, difference)
+
+    def classify(self, stored, actual, difference):
+        """Queries the oracle again to find out whether a difference is caused by its own randomness."""
+        pod = difference.pod
+        first, actual = answer_for(pod, stored.answer), answer_for(pod, actual)
+        repeats = stored.repeats.setdefault(pod or "", [])
+        for index in range(max(self.options.repeats, len(repeats))):
+            if index == len(repeats):
+                if not self.oracle:
+                    break
+                try:
+                    repeats.append(self.oracle.answer(stored.case, pod))
+                except Failure:
+                    return UNREPEATABLE
+                stored.save()
+            if not self.rules.differences(repeats[index], actual):
+                return RANDOM
+        # The answer that agrees longest with schedscope must itself be contradicted by then.
+        answers = [first, *repeats]
+        closest = max(answers, key=lambda answer: self.rules.differences(answer, actual)[0].position)
+        position = self.rules.differences(closest, actual)[0].position
+        if any(other.position <= position for answer in answers for other in self.rules.differences(closest, answer)):
+            return UNREPEATABLE
+        return DIFFERENT
+
+    def report(self, stored, difference):
+        self.signatures[difference.signature] += 1
+        if self.signatures[difference.signature] > self.options.examples:
+            return
+        case = stored.case
+        if self.oracle and self.n_shrunk < self.options.shrink:
+            self.n_shrunk += 1
+            case = self.shrink(case, difference)
+            stored = dataclasses.replace(stored, answer=self.oracle.answer(case))
+        print(f"{self.release} {stored.name} {difference.pod or f'line {difference.position + 1}'}")
+        print(f"    oracle     {difference.expected[:400]}\n    schedscope {difference.actual[:400]}")
+        print(f"    {self.write(stored, case, difference.pod)}", flush=True)
+
+    def shrink(self, case, difference):
+        def has_difference(smaller):
+            try:
+                answers = [program.answer(smaller, difference.pod) for program in (self.oracle, self.schedscope)]
+            except Failure:
+                return False
+            return any(found.signature == difference.signature for found in self.rules.differences(*answers))
+
+        return Shrinker(case, has_difference, self.options.attempts).shrink()
+
+    def write(self, stored, case, pod=None):
+        """Writes a case with the oracle's answer, and returns its directory."""
+        name = f"{stored.name}-{pod.partition('/')[2]}" if pod else stored.name
+        directory = self.options.directory / "differences" / self.release / name
+        case.write(directory)
+        (directory / "release").write_text(f"{self.release}\n")
+        (directory / ANSWER_FILES[case.kind]).write_text(stored.answer)
+        return directory
+
+
+def answer_for(pod, answer):
+    """Returns the decision for one pod, or the whole answer if `pod` is None."""
+    return "".join(line for line in answer.splitlines(True) if pod is None or json.loads(line)["pod"] == pod)
+
+
+def compare(options):
+    """Prints the differences and a table of the outcomes."""
+    rows = [["RELEASE", "KIND", "COMPARED", *(outcome.upper() for outcome in OUTCOMES), "ORACLE-FAILED"]]
+    n_different = 0
+    for release in options.releases:
+        for kind in options.kinds:
+            paths = [record_path(options, release, kind, seed) for seed in options.seeds]
+            comparison = Comparison(options, release, kind)
+            for path in filter(Path.exists, paths):
+                comparison.check(Record.load(path))
+            counts = [comparison.counts[outcome] for outcome in OUTCOMES]
+            if sum(counts) == 0:
+                sys.exit(f"error: {options.directory} has no {kind} answers for {release}; run record first")
+            for signature, count in comparison.signatures.most_common():
+                print(f"{release} {kind}: {count} x {signature}")
+            rows.append([release, kind, sum(counts), *counts, comparison.counts["oracle failed"]])
+            n_different += comparison.counts[DIFFERENT]
+    for row in rows:
+        print("".join(f"{cell:<14}" for cell in row).rstrip())
+    return 1 if n_different else 0
+
+
+def seed_range(text):
+    first, _, last = text.partition("-")
+    return range(int(first), int(last or first) + 1)
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    add = parser.add_argument
+    add("action", choices=["record", "compare"])
+    add("releases", nargs="+", metavar="RELEASE", help="a release with its patch number, such as 1.35.12")
+    add("--kind", choices=list(GENERATORS), help="use only decisions or only scripts")
+    add("--seeds", type=seed_range, default="0-399", metavar="FIRST-LAST", help="default: %(default)s")
+    add("--directory", type=Path, default=os.environ.get("SCHEDSCOPE_HUNT", ROOT / "target/hunt"),
+        help="where answers and differences are stored (default: SCHEDSCOPE_HUNT or target/hunt)")
+    add("--oracle", default=os.environ.get("SCHEDSCOPE_ORACLE"),
+        help="the path of the oracle, in which {release} is replaced (default: SCHEDSCOPE_ORACLE)")
+    add("--schedscope", default=os.environ.get("SCHEDSCOPE_BINARY", ROOT / "target/release/schedscope"),
+        help="the binary to test (default: SCHEDSCOPE_BINARY or the release build)")
+    add("--repeats", type=int, default=10, help="further queries of the oracle per difference (default: %(default)s)")
+    add("--examples", type=int, default=2, help="differences to print per signature (default: %(default)s)")
+    add("--shrink", type=int, default=5, help="differences to shrink per release and kind (default: %(default)s)")
+    add("--attempts", type=int, default=200, help="smaller cases to try per difference (default: %(default)s)")
+    add("--whole-output", action="store_true", help="compare every line of a script in 1.33 and 1.34 too")
+    options = parser.parse_args()
+    options.kinds = [options.kind] if options.kind else list(GENERATORS)
+    return {"record": record, "compare": compare}[options.action](options)
+
+
+if __name__ == "__main__":
+    sys.exit(main())
