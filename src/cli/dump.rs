@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context as _, bail};
 use clap::Args;
 
+use crate::api::KubernetesVersion;
 use crate::api::dump::{ClusterDump, DumpMetadata, Outcome, SchedulerPod};
 use crate::api::manifest::Source;
 use crate::api::summary::counted;
@@ -16,8 +17,8 @@ use crate::cli::{connection, exit_code};
 use crate::cluster::connect::Target;
 use crate::cluster::exec_auth::Terminal;
 use crate::cluster::list::{ReadOptions, read_cluster};
-use crate::config::FeatureGates;
 use crate::config::view::yaml_documents;
+use crate::config::{FeatureGates, Release};
 use crate::recording::recorder::{new_file, remove_partial_file};
 use crate::recording::{DUMP_REDACTION_NOTICE, REDACTION_NOTICE, redact_dump};
 
@@ -38,6 +39,9 @@ pub struct DumpArgs {
     /// kubeconfig context
     #[arg(short = 'n', long, value_name = "NAMESPACE")]
     pub namespace: Option<String>,
+    /// Store this Kubernetes version in the dump instead of the one that the API server reports
+    #[arg(long, value_name = "VERSION")]
+    pub kubernetes_version: Option<KubernetesVersion>,
     /// Cluster connection flags.
     #[command(flatten)]
     pub connection: ConnectionArgs,
@@ -130,6 +134,9 @@ pub(super) fn run(args: &DumpArgs, program: &Program) -> anyhow::Result<u8> {
         bail!("{} already exists (use --force to overwrite)", path.display());
     }
     let (mut dump, ..) = read(&args.connection, args.namespace.as_deref(), false, program)?;
+    if let Some(version) = args.kubernetes_version {
+        dump.metadata.server_version = Some(version.to_string());
+    }
     let gaps = permission_notes(&dump.metadata).into_iter().chain(failure_notes(&dump.metadata));
     let gaps: Vec<String> = gaps.chain(unread_configuration_notes(&dump.metadata.schedulers)).collect();
     if args.redact {
@@ -254,17 +261,20 @@ fn failure_notes(metadata: &DumpMetadata) -> impl Iterator<Item = String> {
 }
 
 /// Returns the notices for loading dumps: the causes of failed lists, and scheduler settings that are not in use.
-pub(super) fn load_notes(dumps: &[DumpMetadata], args: &InputArgs) -> Vec<String> {
-    dumps.iter().flat_map(|dump| failure_notes(dump).chain(scheduler_notes(&dump.schedulers, args))).collect()
+pub(super) fn load_notes(dumps: &[DumpMetadata], args: &InputArgs, release: Release) -> Vec<String> {
+    dumps
+        .iter()
+        .flat_map(|dump| failure_notes(dump).chain(scheduler_notes(&dump.schedulers, args, release)))
+        .collect()
 }
 
-fn scheduler_notes(schedulers: &[SchedulerPod], args: &InputArgs) -> Vec<String> {
+fn scheduler_notes(schedulers: &[SchedulerPod], args: &InputArgs, release: Release) -> Vec<String> {
     let mut notes: Vec<String> =
         unread_configuration_notes(schedulers).filter(|_| args.config.is_none()).collect();
-    // Gates that v1.36 does not have, or has locked, cannot be set.
+    // Gates that the release does not have, or has locked, cannot be set.
     let has_effect = |gate: &&str| {
         let lists = [args.gates.list.clone(), format!("{gate},{}", args.gates.list)];
-        matches!(lists.map(|list| FeatureGates::parse(&list)), [Ok(without), Ok(with)] if without != with)
+        matches!(lists.map(|list| FeatureGates::parse_for(release, &list)), [Ok(without), Ok(with)] if without != with)
     };
     for SchedulerPod { pod, flags, .. } in schedulers {
         let gates = flags.get("feature-gates").into_iter().flat_map(|gates| gates.split(','));
@@ -278,7 +288,8 @@ fn scheduler_notes(schedulers: &[SchedulerPod], args: &InputArgs) -> Vec<String>
     notes
 }
 
-fn unread_configuration_notes(schedulers: &[SchedulerPod]) -> impl Iterator<Item = String> {
+/// Returns a notice for each scheduler whose configuration file could not be read.
+pub(super) fn unread_configuration_notes(schedulers: &[SchedulerPod]) -> impl Iterator<Item = String> {
     schedulers.iter().filter(|scheduler| scheduler.config_map.is_none()).filter_map(|SchedulerPod { pod, flags, .. }| {
         let path = flags.get("config")?;
         Some(format!(

@@ -9,10 +9,11 @@ use anyhow::Context as _;
 use serde_json::json;
 use tokio::runtime::Builder;
 
-use crate::api::inventory::Inventory;
+use crate::analysis::warnings::VersionDocument;
 use crate::api::label::Format;
 use crate::cli::args::{LiveArgs, OutputFormat};
-use crate::cli::profiles::{ClusterSchedulers, ConfigSelection};
+use crate::cli::config_request::{ConfigRequest, ConfigText};
+use crate::cli::live_config::{LiveConfig, LiveSchedulers};
 use crate::cli::program::Program;
 use crate::cli::setup::{Recording, RunMode};
 use crate::cli::signals::StopSignals;
@@ -25,8 +26,7 @@ use crate::cluster::engine::{Engine, Mode};
 use crate::cluster::exec_auth::Terminal;
 use crate::cluster::extender::HttpTransport;
 use crate::cluster::mutation_log::OperatorSettings;
-use crate::cluster::scheduler_names::scheduler_names_in_use;
-use crate::config::Preset;
+use crate::cluster::version::read_versions;
 
 use crate::framework::extender::Extender;
 
@@ -46,12 +46,12 @@ pub(super) fn run(args: &LiveArgs, program: &Program) -> anyhow::Result<u8> {
     {
         anyhow::bail!("--namespace {namespace:?}: {error}");
     }
-    let (file, gates) = (args.config.as_deref(), &args.gates.list);
-    let selection = if args.operate {
-        ConfigSelection::strict(file, gates, program)?
+    let request = if args.operate {
+        ConfigRequest::strict(args.config.as_deref(), &args.gates)?
     } else {
-        ConfigSelection::read(file, gates, &args.profiles, args.trust, program)?
+        ConfigRequest::new(ConfigText::read(args.config.as_deref())?, &args.gates, &args.profiles, args.trust)
     };
+    request.select_any(program)?;
     let runtime = Builder::new_multi_thread()
         .worker_threads(2)
         .thread_name("network")
@@ -60,7 +60,7 @@ pub(super) fn run(args: &LiveArgs, program: &Program) -> anyhow::Result<u8> {
         .context("starting the network threads")?;
     let connection = connection::from_args(&args.connection);
     let terminal = Terminal::default();
-    let setup = runtime.block_on(prepare(args, &connection, selection, program, &terminal))?;
+    let setup = runtime.block_on(prepare(args, &connection, &request, program, &terminal))?;
     if let Some(output) = args.output {
         console::start_plain_log(&args.console)?;
         let (setup, client, recorder, _) = setup;
@@ -112,6 +112,8 @@ struct PrintCursor {
     has_started: bool,
     warning: Option<String>,
     comparison: u64,
+    /// The arguments of the last best match.
+    arguments: Option<String>,
     notice: u64,
 }
 
@@ -123,11 +125,20 @@ impl PrintCursor {
             self.has_started = true;
             let informers: BTreeMap<&str, &str> =
                 live.informers.iter().map(|row| (row.kind.resource(), row.state.as_str())).collect();
+            let version = view.input.inventory.version;
             match output {
                 OutputFormat::Json => {
-                    writeln!(out, "{}", json!({"started": live.target.server, "informers": informers}))?;
+                    writeln!(
+                        out,
+                        "{}",
+                        json!({"started": live.target.server, "kubernetes": version.map(VersionDocument::from), "informers": informers})
+                    )?;
                 }
-                OutputFormat::Table => writeln!(out, "watching {}", clean(&live.target.server))?,
+                OutputFormat::Table => {
+                    let version =
+                        version.map(|version| format!(": Kubernetes {version}")).unwrap_or_default();
+                    writeln!(out, "watching {}{version}", clean(&live.target.server))?;
+                }
             }
         }
         // Until the start, the log reports the kinds that fail.
@@ -177,6 +188,24 @@ impl PrintCursor {
             }
             self.comparison = comparison.number;
         }
+        if let Some(best) = live.best_match.as_ref().filter(|best| self.arguments != Some(best.arguments())) {
+            self.arguments = Some(best.arguments());
+            let message = tui::input::best_match_sentence(best);
+            match output {
+                OutputFormat::Json => writeln!(
+                    out,
+                    "{}",
+                    json!({
+                        "match": best.name(),
+                        "bindings": best.matched.total,
+                        "matched": best.matched.count,
+                        "matchedByCurrent": best.current.count,
+                        "message": message,
+                    })
+                )?,
+                OutputFormat::Table => writeln!(out, "warning: {message}")?,
+            }
+        }
         out.flush()?;
         Ok(())
     }
@@ -186,33 +215,27 @@ impl PrintCursor {
 async fn prepare(
     args: &LiveArgs,
     connection: &Connection,
-    selection: ConfigSelection,
+    request: &ConfigRequest,
     program: &Program,
     terminal: &Terminal,
 ) -> anyhow::Result<(LiveSetup, kube::Client, Option<Recording>, RecordingControl)> {
     let (client, target) = connection::open(connection, terminal).await?;
     // With a configuration of its own, the session may be armed, and must serve no other scheduler names.
-    let names = if args.operate || args.config.is_some() || program.configuration.is_some() {
-        Vec::new()
+    let schedulers = if args.operate || args.config.is_some() || program.configuration.is_some() {
+        LiveSchedulers::default()
     } else {
-        scheduler_names_in_use(
-            &client,
-            &Preset::SCHEDULER_NAMES.map(|(name, _)| name),
-            args.namespace.as_deref(),
-        )
-        .await
+        LiveSchedulers::read(&client, args.namespace.as_deref()).await?
     };
-    // The version is only displayed, and reading it may be forbidden.
-    let server_version = client.apiserver_version().await.ok().map(|version| version.git_version);
-    let mut inventory = Inventory { server_version, ..Inventory::default() };
-    let resolved = selection.resolve(&ClusterSchedulers::named(names), &mut inventory, program)?;
+    let LiveConfig { resolved, inventory, alternatives } =
+        schedulers.resolve(request, &read_versions(&client).await, program)?;
     resolved.print(&inventory);
     let configuration = &resolved.config;
     let extenders = Extender::all_from_config(&configuration.extenders);
     let transport = Arc::new(HttpTransport::new(&extenders)?);
     let options = setup::options(configuration, connection::random_seed(), RunMode::Console);
     let kinds = connection::watched_kinds(configuration);
-    let header = Header::new(configuration, &options, live_now(), &target.context);
+    let header = Header::new(configuration, &options, live_now(), &target.context)
+        .map(|it| it.with_version(inventory.version));
     let (recorder, input_log) =
         setup::start_recording(&args.record, &header, RunMode::Console, program)?.unzip();
     let engine = {
@@ -221,6 +244,7 @@ async fn prepare(
     }
     .context("building the scheduler")?
     .recorded(input_log)
+    .with_alternatives(alternatives)
     .with_inventory(inventory);
     let header = header.context("cannot store the session history")?;
     let recording_control =

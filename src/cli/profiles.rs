@@ -6,7 +6,6 @@
 
 use std::collections::BTreeSet;
 use std::io::BufRead;
-use std::path::Path;
 
 use anyhow::{Context as _, anyhow, bail};
 use clap::Args;
@@ -18,10 +17,7 @@ use crate::api::ObjectStore;
 use crate::api::inventory::{Approximation, Inventory};
 use crate::api::manifest::{FoundConfiguration, Loaded, Source};
 use crate::api::workloads::ControllerObject;
-use crate::api::{Object, Str};
-use crate::cli::config_file::{self, ConfigError};
-use crate::cli::embedded_config::TrustArgs;
-use crate::cli::input;
+use crate::api::{Object, SelectedVersion, Str};
 use crate::cli::output::{print_notice, print_warnings};
 use crate::cli::program::Program;
 use crate::config::v1::DEFAULT_SCHEDULER_NAME;
@@ -29,7 +25,6 @@ use crate::config::{
     FeatureGates, ImportError, ImportedConfig, PluginCatalog, Preset, ReadOptions, SchedulerConfig,
     UnknownPlugins,
 };
-use crate::recording::files::BaseDirectory;
 use crate::recording::{BranchReader, Open, ReplayError};
 
 /// The namespace in which OpenShift stores its scheduler's configuration as `config`, and earlier revisions as
@@ -129,6 +124,12 @@ impl ClusterSchedulers {
         self.names.iter()
     }
 
+    /// Adds scheduler names that are in use.
+    pub fn with_names(mut self, names: impl IntoIterator<Item = Str>) -> Self {
+        self.names.extend(names);
+        self
+    }
+
     /// Describes a cluster of which only the scheduler names are known.
     pub fn named(names: impl IntoIterator<Item = Str>) -> Self {
         Self { names: names.into_iter().collect(), ..Self::default() }
@@ -138,9 +139,14 @@ impl ClusterSchedulers {
 /// A configuration that the command line selects, before it is adapted to a cluster.
 #[derive(Debug)]
 pub(super) struct ConfigSelection {
-    config: SchedulerConfig,
+    /// The configuration.
+    pub config: SchedulerConfig,
+    /// The version that the configuration is validated for.
+    pub version: SelectedVersion,
+    /// The file that the configuration was imported from.
+    source: Option<Source>,
     /// Whether nothing was selected, so that the cluster's own configuration may be used.
-    is_default: bool,
+    pub is_default: bool,
     /// Whether kube-scheduler would run the source as it is.
     is_verbatim: bool,
     flags: ProfileArgs,
@@ -154,6 +160,8 @@ pub(super) struct ConfigSelection {
 pub(super) struct ResolvedConfig {
     /// The configuration.
     pub config: SchedulerConfig,
+    /// The file or ConfigMap that it was imported from.
+    pub source: Option<Source>,
     /// Notices about where it comes from and about its settings.
     pub notes: Vec<String>,
     /// Whether it is exactly what the user configured, so that it may schedule a cluster's pods.
@@ -169,57 +177,14 @@ impl ResolvedConfig {
 }
 
 impl ConfigSelection {
-    /// Reads the configuration in `file`, or selects the program's default.
-    pub fn read(
-        file: Option<&Path>,
-        gates: &str,
-        flags: &ProfileArgs,
-        trust: TrustArgs,
-        program: &Program,
-    ) -> anyhow::Result<Self> {
-        let Some(file) = file else {
-            let selection = Self::new(config_file::load(None, gates, program)?, flags);
-            return Ok(Self {
-                is_default: program.configuration.is_none() && flags.preset.is_none(),
-                ..selection
-            });
-        };
-        let gates = FeatureGates::parse(gates).map_err(ConfigError::Gates)?;
-        let source = input::read_file(file)?;
-        let imported = import(&source, &gates, flags.omit.ignore_unknown_plugins, program)?;
-        config_file::check_profiles(&imported.config, &source.name, program)?;
-        let is_embedded = imported.is_embedded;
-        let mut selection = Self::imported(imported, &source.name, flags);
-        if is_embedded {
-            // The user named a manifest, and may not have seen the extenders in it.
-            trust.check_extenders(&mut selection.config, &source.name, &BaseDirectory::containing(file))?;
-        }
-        Ok(selection)
-    }
-
-    /// Reads the configuration in `file` exactly as kube-scheduler does, or selects the program's default.
-    pub fn strict(file: Option<&Path>, gates: &str, program: &Program) -> Result<Self, ConfigError> {
-        Ok(Self::new(config_file::load(file, gates, program)?, &ProfileArgs::default()))
-    }
-
-    /// Selects a configuration that is embedded in the file `source`, which is in `directory`.
-    pub fn embedded(
-        config: SchedulerConfig,
-        source: &str,
-        directory: &BaseDirectory,
-        flags: &ProfileArgs,
-        trust: TrustArgs,
-    ) -> anyhow::Result<Self> {
-        let mut selection = Self::new(config, flags);
-        trust.check_extenders(&mut selection.config, source, directory)?;
-        Ok(selection)
-    }
-
-    fn new(mut config: SchedulerConfig, flags: &ProfileArgs) -> Self {
+    /// Selects a configuration that has been parsed.
+    pub fn new(mut config: SchedulerConfig, version: SelectedVersion, flags: &ProfileArgs) -> Self {
         let omitted_extenders =
             if flags.omit.ignore_extenders { config.omit_extenders() } else { Vec::new() };
         Self {
             config,
+            version,
+            source: None,
             is_default: false,
             is_verbatim: !flags.is_set(),
             flags: flags.clone(),
@@ -229,12 +194,19 @@ impl ConfigSelection {
         }
     }
 
-    fn imported(imported: ImportedConfig, source: &str, flags: &ProfileArgs) -> Self {
+    /// Selects the configuration that was imported from `source`.
+    pub fn imported(
+        imported: ImportedConfig,
+        source: &Source,
+        version: SelectedVersion,
+        flags: &ProfileArgs,
+    ) -> Self {
         Self {
+            source: Some(source.clone()),
             is_verbatim: !flags.is_set() && !imported.is_embedded && imported.notes.is_empty(),
-            notes: imported.notes.iter().map(|note| format!("{source}: {note}")).collect(),
+            notes: imported.notes.iter().map(|note| format!("{}: {note}", source.name)).collect(),
             omitted_plugins: imported.omitted_plugins,
-            ..Self::new(imported.config, flags)
+            ..Self::new(imported.config, version, flags)
         }
     }
 
@@ -250,6 +222,7 @@ impl ConfigSelection {
         inventory: &mut Inventory,
         program: &Program,
     ) -> anyhow::Result<ResolvedConfig> {
+        inventory.version = Some(self.version);
         let catalog = program.registry.catalog(self.gates());
         if self.is_default {
             self.use_cluster_configuration(cluster, inventory.is_snapshot, &catalog, program)?;
@@ -267,7 +240,8 @@ impl ConfigSelection {
                 self.notes.push(format!("the preset {preset} is not used: {error}"));
             }
         }
-        let Self { mut config, mut notes, is_verbatim, omitted_plugins, omitted_extenders, .. } = self;
+        let Self { mut config, source, mut notes, is_verbatim, omitted_plugins, omitted_extenders, .. } =
+            self;
         for (all, new) in [
             (&mut inventory.omitted_plugins, omitted_plugins),
             (&mut inventory.omitted_extenders, omitted_extenders),
@@ -278,7 +252,7 @@ impl ConfigSelection {
         }
         config.drop_unavailable_plugins(&|name| program.registry.contains(name));
         notes.extend(configuration_notes(&config));
-        Ok(ResolvedConfig { config, notes, is_verbatim })
+        Ok(ResolvedConfig { config, source, notes, is_verbatim })
     }
 
     /// Like `resolve`, for a command whose output has no warnings. Prints them with the notes instead.
@@ -333,14 +307,16 @@ impl ConfigSelection {
     ) -> anyhow::Result<()> {
         let candidates = self.read_candidates(cluster, is_snapshot, program);
         if let Some((source, imported)) = self.only_candidate(&candidates, DEFAULT_SCHEDULER_NAME) {
-            let mut own = Self::imported(imported.clone(), source, &self.flags);
+            let mut own = Self::imported(imported.clone(), source, self.version, &self.flags);
             own.omitted_extenders.extend(own.config.omit_extenders());
-            own.notes.insert(0, format!("using the cluster's scheduler configuration from {source}"));
+            own.notes.insert(0, format!("using the cluster's scheduler configuration from {}", source.name));
             own.notes.append(&mut self.notes);
+            own.is_verbatim = false;
             *self = own;
         } else if let Some(profile) = &cluster.openshift_profile {
             if let Some(preset) = Preset::for_openshift_profile(profile) {
                 self.config.set_profile(DEFAULT_SCHEDULER_NAME, preset.profile(), catalog)?;
+                self.is_verbatim = false;
                 self.notes.push(format!("using the preset {preset}, as in the cluster's Scheduler object"));
             } else {
                 self.notes
@@ -352,6 +328,7 @@ impl ConfigSelection {
                 continue;
             }
             let Some((source, imported)) = self.only_candidate(&candidates, name) else { continue };
+            let source = &source.name;
             let Some(mut profile) = imported.config.profile(name).cloned() else { continue };
             // Plugins and extenders are usually the very reason for a second scheduler.
             if !imported.omitted_plugins.is_empty() || !imported.config.extenders.is_empty() {
@@ -369,13 +346,13 @@ impl ConfigSelection {
         Ok(())
     }
 
-    /// Reads the configurations that are stored in the cluster, each with the name of its source.
+    /// Reads the configurations that are stored in the cluster, each with its source.
     fn read_candidates<'a>(
         &mut self,
         cluster: &'a ClusterSchedulers,
         is_snapshot: bool,
         program: &Program,
-    ) -> Vec<(&'a str, ImportedConfig)> {
+    ) -> Vec<(&'a Source, ImportedConfig)> {
         let is_revision = |found: &&FoundConfiguration| {
             let key = found.config_map.as_ref();
             key.is_some_and(|key| &*key.namespace == OPENSHIFT_NAMESPACE && &*key.name != "config")
@@ -397,7 +374,7 @@ impl ConfigSelection {
                 continue;
             }
             match import(source, self.gates(), true, program) {
-                Ok(imported) => candidates.push((name, imported)),
+                Ok(imported) => candidates.push((source, imported)),
                 Err(error) => {
                     self.notes.push(format!("an invalid scheduler configuration is not used: {error}"))
                 }
@@ -409,27 +386,27 @@ impl ConfigSelection {
     /// Returns the candidate that has a profile for `scheduler`, unless different ones do.
     fn only_candidate<'a>(
         &mut self,
-        candidates: &'a [(&'a str, ImportedConfig)],
+        candidates: &'a [(&'a Source, ImportedConfig)],
         scheduler: &str,
-    ) -> Option<&'a (&'a str, ImportedConfig)> {
+    ) -> Option<&'a (&'a Source, ImportedConfig)> {
         let mut matching =
             candidates.iter().filter(|(_, imported)| imported.config.profile(scheduler).is_some());
         let first = matching.next()?;
-        let differs = |(_, other): &&(&str, ImportedConfig)| {
+        let differs = |(_, other): &&(&Source, ImportedConfig)| {
             other.config.document != first.1.config.document
                 || other.omitted_plugins != first.1.omitted_plugins
         };
         let Some(second) = matching.find(differs) else { return Some(first) };
         self.notes.push(format!(
             "both {} and {} configure the scheduler {scheduler:?}, so neither is used; select one with --config",
-            first.0, second.0
+            first.0.name, second.0.name
         ));
         None
     }
 }
 
 /// Reads a configuration, or a manifest that contains one.
-fn import(
+pub(super) fn import(
     source: &Source,
     gates: &FeatureGates,
     omits_unknown_plugins: bool,

@@ -20,7 +20,8 @@ use schedscope_scheduler::input::{Command, Input};
 use schedscope_scheduler::trace::{CycleOutcome, CycleTrace};
 use schedscope_scheduler::{Scheduler, SchedulerError, SchedulerOptions};
 
-use crate::disagreement::{DisagreementAnalyses, Explained};
+use crate::alternatives::{Alternative, BestMatch};
+use crate::disagreement::{Analyzer, Delivery};
 use crate::informers::{Informers, Report};
 use crate::observer::{Decision, Observer};
 use crate::writer::DISARMED_MESSAGE;
@@ -74,8 +75,8 @@ pub struct Engine {
     /// A second scheduler that receives only watch events and never schedules, for evaluating pods against
     /// the actual cluster state.
     verifier: Scheduler,
-    /// Disagreements whose analysis waits for subsequent watch events.
-    disagreements: DisagreementAnalyses,
+    /// Evaluates the decisions of the cluster's scheduler on clones of the verifier.
+    analyzer: Analyzer,
     informers: Informers,
     mode: Mode,
     /// Whether each bind requires confirmation.
@@ -119,7 +120,7 @@ impl Engine {
         Ok(Self {
             scheduler: Scheduler::new(profiles, options)?,
             verifier: Scheduler::new(verifier_profiles, verifier_options)?,
-            disagreements: DisagreementAnalyses::default(),
+            analyzer: Analyzer::default(),
             informers: Informers::new(kinds),
             mode,
             is_confirming: false,
@@ -161,6 +162,18 @@ impl Engine {
     /// Returns the predictions and their outcomes.
     pub fn observer(&self) -> &Observer {
         &self.observer
+    }
+
+    /// Sets the settings that systematic differences from the cluster's scheduler are tested against.
+    #[must_use]
+    pub fn with_alternatives(mut self, alternatives: Vec<Alternative>) -> Self {
+        self.analyzer.set_alternatives(alternatives);
+        self
+    }
+
+    /// Returns the alternative that matches the cluster's decisions clearly better than the current settings, if any.
+    pub fn best_match(&self) -> Option<BestMatch> {
+        self.analyzer.best_match()
     }
 
     /// Returns the current mode.
@@ -260,11 +273,15 @@ impl Engine {
 
     /// Handles a report from an informer.
     pub fn report(&mut self, kind: Kind, report: Report, now: Time) {
+        let is_watched =
+            self.informers.has_started() && matches!(report, Report::Applied(_) | Report::Deleted(_));
+        let delivery = if is_watched { Delivery::Watch } else { Delivery::List };
         for input in self.informers.handle(kind, report, now) {
             if let (Some(events), Some(event)) = (&mut self.events, event_of(&input)) {
                 events.push(event);
             }
             self.observe(&input, now);
+            self.analyzer.record(&input, delivery, &self.verifier, now);
             self.verifier.handle(now, input.clone());
             self.input(input, now);
         }
@@ -274,14 +291,12 @@ impl Engine {
 
     /// Analyzes the disagreements whose wait for subsequent watch events has ended.
     pub fn analyze_disagreements(&mut self, now: Time) {
-        while let Some(Explained { case, agreement, explanation }) = self.disagreements.pop_due(now) {
-            self.observer.record(case, agreement, explanation);
-        }
+        self.analyzer.analyze_due(now, &mut self.observer);
     }
 
     /// Returns when [`Engine::analyze_disagreements`] next has work to do.
     pub fn next_analysis_at(&self) -> Option<Time> {
-        self.disagreements.next_due()
+        self.analyzer.next_due()
     }
 
     /// Handles the result of an effect, or a command.
@@ -420,24 +435,12 @@ impl Engine {
         if self.mode != Mode::Observe || !self.informers.can_evaluate() {
             return;
         }
-        let is_new_assignment = new.is_assigned() && old.is_none_or(|old| !old.is_assigned());
-        if self.is_ours(new) {
-            let theirs = if is_new_assignment {
-                // A pod that was already bound when first seen has no prediction to compare with.
-                old.map(|_| Decision::Node(new.spec.node_name.clone()))
-            } else {
-                unschedulable_message(new).map(Decision::Unschedulable)
-            };
-            if let (Some(theirs), Some(before)) = (theirs, old)
-                && let Some(case) = self.observer.observe(new, theirs, now)
-                && let Some(Explained { case, agreement, explanation }) =
-                    self.disagreements.analyze(case, before, &self.verifier)
-            {
-                self.observer.record(case, agreement, explanation);
-            }
-        }
-        if let (true, Some(old)) = (is_new_assignment, old) {
-            self.disagreements.record_binding(old, new);
+        // A pod that is first seen with a node or a failure was decided at an unknown time.
+        if let Some(old) = old.filter(|old| old.uid() == new.uid() && !old.is_assigned() && self.is_ours(new))
+            && let Some(theirs) = decision_between(old, new)
+        {
+            let case = self.observer.observe(new, theirs, now);
+            self.analyzer.submit(case, old, &mut self.verifier);
         }
         if new.is_assigned() {
             self.complete_predicted_bind(new.uid(), Ok(()), now);
@@ -535,6 +538,15 @@ fn event_of(input: &Input) -> Option<WatchEvent> {
 
 fn failure(reason: ApiFailureReason, message: &str) -> ApiFailure {
     ApiFailure { reason, message: message.to_owned() }
+}
+
+/// Returns the decision that an update of a pending pod reveals, if any.
+fn decision_between(old: &Pod, new: &Pod) -> Option<Decision> {
+    if new.is_assigned() {
+        return Some(Decision::Node(new.spec.node_name.clone()));
+    }
+    let message = unschedulable_message(new)?;
+    (unschedulable_message(old).as_ref() != Some(&message)).then_some(Decision::Unschedulable(message))
 }
 
 /// Returns the message of the pod's `PodScheduled` condition if it is `Unschedulable`.

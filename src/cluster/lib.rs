@@ -2,10 +2,11 @@
 //! armed.
 //!
 //! `connect` resolves the API server, `reflector` lists and watches each kind, `informers` converts the
-//! reports to inputs, `engine` runs the scheduler, `shadow` compares its decisions with the cluster's, and
+//! reports to inputs, `engine` runs the scheduler, `observer` compares its decisions with the cluster's, and
 //! `writer` sends its writes. The session loop, input capture, history and forks are in
 //! `schedscope_session::live`.
 
+pub mod alternatives;
 pub mod audit;
 pub mod clock;
 pub mod connect;
@@ -33,6 +34,7 @@ mod rotating_client;
 pub mod scheduler_names;
 pub mod tls;
 mod transform;
+pub mod version;
 pub mod view;
 pub mod writer;
 

@@ -5,14 +5,13 @@ use std::sync::Arc;
 use schedscope_api::{Duration, Kind, NamespacedName, Str, Time};
 use schedscope_scheduler::effect::EffectId;
 
+use crate::alternatives::BestMatch;
 use crate::connect::Target;
 use crate::engine::{ArmedPeriod, Engine, Mode};
 use crate::informers::{InformerState, PartialView};
 use crate::mutation_log::OperatorView;
-use crate::observer::{Agreement, Comparison, Decision};
+use crate::observer::{Agreement, Comparison, Decision, Share};
 
-/// Maximum number of comparisons shown.
-const MAX_COMPARISONS: usize = 200;
 /// Maximum number of open predictions shown.
 const MAX_PREDICTIONS: usize = 200;
 
@@ -78,9 +77,11 @@ pub struct LiveView {
     pub comparisons: Arc<Vec<Comparison>>,
     /// Number of comparisons by classification.
     pub counts: Vec<(Agreement, u64)>,
-    /// Percentage of comparisons that agree or are explained. `None` on a partial view, where
+    /// The comparisons that agree or have a verified explanation. `None` on a partial view, where
     /// disagreements are expected.
-    pub rate: Option<f64>,
+    pub rate: Option<Share>,
+    /// The settings that match the cluster's decisions clearly better than the current ones, if any.
+    pub best_match: Option<BestMatch>,
     /// The predictions for pods on which the cluster has not decided yet, with their ages.
     pub open: Vec<(NamespacedName, Decision, Duration)>,
     /// Number of effects withheld in observe mode.
@@ -139,9 +140,10 @@ impl LiveView {
             to_confirm: to_confirm.collect(),
             informers: informers.collect(),
             has_started: engine.informers().has_started(),
-            comparisons: Arc::new(observer.comparisons().rev().take(MAX_COMPARISONS).cloned().collect()),
+            comparisons: Arc::new(observer.comparisons().rev().cloned().collect()),
             counts: Agreement::ALL.iter().map(|agreement| (*agreement, observer.count(*agreement))).collect(),
             rate: observer.rate().filter(|_| partial.is_none()),
+            best_match: engine.best_match().filter(|_| partial.is_none()),
             partial,
             open: open.map(|(pod, decision, age)| (pod.clone(), decision.clone(), age)).collect(),
             n_withheld: engine.n_withheld(),

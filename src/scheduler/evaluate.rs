@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use crate::framework::{NominatingInfo, PodInfo, QueuedPodInfo};
+use crate::framework::{Framework, NominatingInfo, PodInfo, QueuedPodInfo};
 use schedscope_api::objects::Pod;
 
 use super::Scheduler;
@@ -27,6 +27,17 @@ impl Scheduler {
         self.clone().dry_run_in_place(pod, true)
     }
 
+    /// Like `evaluate`, but with the plugins of `framework`, which may come from another configuration or release.
+    /// The requests of pods and the plugins' shared states remain those of this scheduler.
+    pub fn evaluate_with(&self, framework: &Framework, pod: &Arc<Pod>) -> Option<CycleTrace> {
+        self.clone().dry_run_with(framework, pod, false)
+    }
+
+    /// Updates the snapshot as the start of a cycle does, so that dry runs and clones do not each repeat it.
+    pub fn update_snapshot(&mut self) {
+        self.cache.update_snapshot(&mut self.shared.snapshot);
+    }
+
     /// Returns whether extenders are configured. Dry runs never call them.
     pub fn has_extenders(&self) -> bool {
         !self.shared.extenders.is_empty()
@@ -35,7 +46,15 @@ impl Scheduler {
     /// Runs the dry run in place. `self` must be a clone: afterward it is usable only for further queries.
     pub(super) fn dry_run_in_place(&mut self, pod: &Arc<Pod>, has_post_filter: bool) -> Option<CycleTrace> {
         let profiles = Arc::clone(&self.shared.profiles);
-        let framework = framework_of(&profiles, &pod.spec.scheduler_name)?;
+        self.dry_run_with(framework_of(&profiles, &pod.spec.scheduler_name)?, pod, has_post_filter)
+    }
+
+    fn dry_run_with(
+        &mut self,
+        framework: &Framework,
+        pod: &Arc<Pod>,
+        has_post_filter: bool,
+    ) -> Option<CycleTrace> {
         self.options.is_tracing = true;
         self.options.is_batching = false;
         self.evaluates_all_nodes = true;

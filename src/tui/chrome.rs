@@ -59,11 +59,13 @@ struct Segment {
 }
 
 const GAP: usize = 3;
+/// Minimum width of a status bar that shows the release with a label and its patch number.
+const FULL_RELEASE_WIDTH: u16 = 160;
 
 /// Draws the status bar. `n_log_dropped` is the number of dropped log lines.
 pub fn status_bar(area: Rect, buf: &mut Buffer, n_log_dropped: u64, cx: &ChromeCx<'_>) {
     buf.set_style(area, cx.theme.style(Role::StatusBar));
-    let mut left = left_segments(cx);
+    let mut left = left_segments(area.width, cx);
     let mut right = right_segments(n_log_dropped, cx);
     let available = usize::from(area.width).saturating_sub(2);
     while width_of(&left) + GAP + width_of(&right) > available {
@@ -101,7 +103,18 @@ fn width_of(segments: &[Segment]) -> usize {
     segments.iter().map(|segment| segment.line.width()).sum::<usize>() + gaps
 }
 
-fn left_segments(cx: &ChromeCx<'_>) -> Vec<Segment> {
+/// Returns the release of kube-scheduler that the session reproduces.
+fn release(width: u16, cx: &ChromeCx<'_>) -> Segment {
+    const RANK: u8 = 2;
+    let version = cx.view.scheduler.release.version();
+    if width >= FULL_RELEASE_WIDTH {
+        return labeled(RANK, "Kubernetes", &version.to_string(), cx);
+    }
+    let text = version.without_patch().to_string();
+    Segment { rank: RANK, line: Line::styled(text, cx.theme.style(Role::StatusBarValue)) }
+}
+
+fn left_segments(width: u16, cx: &ChromeCx<'_>) -> Vec<Segment> {
     let view = cx.view;
     let style = |role| cx.theme.style(role);
     let (glyph, word, role) = match (&view.failure, view.run_state) {
@@ -162,10 +175,10 @@ fn left_segments(cx: &ChromeCx<'_>) -> Vec<Segment> {
             };
             segments.insert(3, Segment { rank: 0, line: Line::styled(text, style(Role::Warning)) });
         } else if let Some(rate) = live.rate {
-            let n: u64 = live.counts.iter().map(|(_, n)| n).sum();
-            segments.push(labeled(3, "agreement", &format!("{rate:.1}% of {n}"), cx));
+            segments.push(labeled(3, "agreement", &rate.to_string(), cx));
         }
     }
+    segments.insert(2, release(width, cx));
     segments.extend(input::controllers(view).map(|controllers| labeled(2, "controllers", &controllers, cx)));
     if let Some(faults) = crate::faults::indicator(&view.faults) {
         segments.push(Segment { rank: 0, line: Line::styled(faults, style(Role::Warning)) });

@@ -6,6 +6,7 @@ use schedscope_analysis::explain::{counted, listed};
 use schedscope_analysis::warnings::{Evidence, Severity, Subject, Warning, Warnings};
 use schedscope_api::inventory::Coverage;
 use schedscope_api::{Kind, Str};
+use schedscope_cluster::alternatives::BestMatch;
 use schedscope_cluster::informers::{InformerState, PartialView};
 use schedscope_cluster::rbac;
 use schedscope_cluster::view::{InformerRow, LiveView};
@@ -45,8 +46,25 @@ pub fn incompleteness(view: &SessionView) -> Option<String> {
 pub(crate) fn headline(view: &SessionView) -> Option<String> {
     let n = view.input.n_disagreements();
     let disagreements = (n > 0).then(|| format!("the cluster disagrees on {}", counted(n, "pod")));
-    let parts: Vec<String> = disagreements.into_iter().chain(incompleteness(view)).collect();
+    let best_match = best_match(view).map(|best| format!("the cluster's decisions match {}", best.name()));
+    let parts: Vec<String> =
+        best_match.into_iter().chain(disagreements).chain(incompleteness(view)).collect();
     (!parts.is_empty()).then(|| parts.join("; "))
+}
+
+fn best_match(view: &SessionView) -> Option<&BestMatch> {
+    view.live.as_ref()?.best_match.as_ref()
+}
+
+/// Describes the settings that match the cluster's decisions better than the current ones, and how to select them.
+pub fn best_match_sentence(best: &BestMatch) -> String {
+    format!(
+        "The cluster's decisions match {} in {} bindings, and the current settings in {:.1}%. Restart {}.",
+        best.name(),
+        best.matched,
+        best.current.percent(),
+        best.arguments(),
+    )
 }
 
 /// Returns the simulated controllers that can create or delete pods, in a few words.
@@ -87,7 +105,8 @@ pub(crate) fn report(view: &SessionView) -> String {
     };
     let (disagreements, others) = warnings.split_at(n_disagreements);
     let informers = view.live.as_deref().map(informer_sections).unwrap_or_default();
-    if warnings.is_empty() && informers.is_empty() {
+    sections.extend(best_match(view).map(|best| vec![format!("Warning: {}", best_match_sentence(best))]));
+    if warnings.is_empty() && informers.is_empty() && best_match(view).is_none() {
         sections.push(vec!["There are no warnings about the input.".to_owned()]);
     }
     sections.extend(disagreements.iter().map(in_full).chain(informers).chain(others.iter().map(in_full)));

@@ -43,6 +43,18 @@ pub fn kubelets() -> PathBuf {
     go_program("SCHEDSCOPE_KUBELETS", "./kubelets").unwrap_or_else(|error| panic!("{error}"))
 }
 
+/// Returns the path of a kube-scheduler v1.34. One Go module cannot build two releases, so it must be installed.
+pub fn kube_scheduler_1_34() -> PathBuf {
+    const VARIABLE: &str = "SCHEDSCOPE_SCHEDULER_1_34";
+    let path =
+        std::env::var_os(VARIABLE).unwrap_or_else(|| panic!("set {VARIABLE} to a kube-scheduler v1.34"));
+    let output =
+        Command::new(&path).arg("--version").output().unwrap_or_else(|error| panic!("{VARIABLE}: {error}"));
+    let version = String::from_utf8_lossy(&output.stdout);
+    assert!(version.contains("v1.34."), "{VARIABLE} is {version}");
+    path.into()
+}
+
 /// Returns the binary that the environment variable names, or builds `package` in the module `peer/`.
 fn go_program(variable: &str, package: &str) -> Result<PathBuf, String> {
     if let Some(path) = std::env::var_os(variable).map(PathBuf::from) {
@@ -448,7 +460,7 @@ impl Live {
 
     /// Waits for the next line of output.
     #[track_caller]
-    fn next(&self, what: &str) -> Value {
+    pub fn next(&self, what: &str) -> Value {
         match self.lines.recv_timeout(DEADLINE) {
             Ok(line) => line,
             Err(error) => panic!("waiting for {what}: {error}"),

@@ -12,6 +12,7 @@
 
 mod admission;
 mod advice;
+mod agreement;
 mod certificates;
 mod console;
 mod credentials;

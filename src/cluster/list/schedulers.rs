@@ -1,19 +1,60 @@
 //! Finds the pods that run kube-scheduler, and reads the ConfigMaps that hold their configurations.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use kube::Client;
 use serde_json::{Value, json};
 
-use schedscope_api::dump::{ObjectList, ResourceType, SchedulerPod, retain_allowed_configuration};
+use schedscope_api::dump::{
+    ClusterDump, ObjectList, ResourceType, SchedulerPod, retain_allowed_configuration,
+};
 use schedscope_api::manifest::{Source, unstructured};
 
-use super::requests;
+use super::requests::{self, Page, RequestError};
 
 /// The flags of kube-scheduler that affect its decisions. Others may hold credentials.
 const FLAGS: &[&str] = &["config", "emulated-version", "feature-gates"];
 /// The namespace in which OpenShift runs kube-scheduler. Its operator copies the ConfigMap `config` to the node.
 const OPENSHIFT_NAMESPACE: &str = "openshift-kube-scheduler";
+/// Maximum time to wait for the schedulers of a cluster that is not read completely.
+const TIMEOUT: Duration = Duration::from_secs(5);
+
+/// Reads only the schedulers of the control plane and their configurations. What cannot be read is omitted.
+pub async fn read_schedulers(client: &Client) -> ClusterDump {
+    let read = async {
+        let mut finder = SchedulerFinder::default();
+        // In any other namespace, any user might run a pod that resembles a scheduler.
+        for namespace in ["kube-system", OPENSHIFT_NAMESPACE] {
+            match list_candidates(client, namespace).await {
+                Ok(pods) => pods.iter().for_each(|pod| finder.inspect(pod)),
+                Err(error) => {
+                    tracing::debug!(target: "live", err = %error, "Cannot list the pods of {namespace}")
+                }
+            }
+        }
+        let mut dump = ClusterDump::default();
+        let (schedulers, config_maps) = finder.read_configurations(client).await;
+        dump.metadata.schedulers = schedulers;
+        dump.lists.extend(config_maps);
+        dump
+    };
+    tokio::time::timeout(TIMEOUT, read).await.unwrap_or_else(|elapsed| {
+        tracing::debug!(target: "live", err = %elapsed, "Cannot read the cluster's schedulers");
+        ClusterDump::default()
+    })
+}
+
+/// Lists the first page of a namespace's pods and, if there are more, those with the usual labels of a scheduler.
+async fn list_candidates(client: &Client, namespace: &str) -> Result<Vec<Value>, RequestError> {
+    let path = requests::path("v1", Some(namespace), "pods", None);
+    let Page { metadata, mut items } = requests::page(client, &path, None, "").await?;
+    if metadata.continue_.is_some_and(|token| !token.is_empty()) {
+        let selector = requests::escaped("component in (kube-scheduler,scheduler)");
+        items.extend(requests::get::<Page>(client, &format!("{path}?labelSelector={selector}")).await?.items);
+    }
+    Ok(items)
+}
 
 /// A file in a ConfigMap.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]

@@ -21,6 +21,7 @@ use super::find::Find;
 use super::informers::{put_details, put_details_below};
 use super::{Content, Cx, Outcome, Pane, PaneId, Request, Subject, names};
 use crate::action::{Action, Context};
+use crate::input;
 use crate::theme::Role;
 use crate::widgets::cursor::Cursor;
 use crate::widgets::table::{self, Column, Row, Table, cell, spans};
@@ -148,9 +149,10 @@ const fn meaning(agreement: Agreement) -> &'static str {
     match agreement {
         Agreement::Same => "Both schedulers agree.",
         Agreement::Tie => "Tie broken at random: both nodes have the highest score.",
-        Agreement::Timing => "Timing: both agree on the state that the cluster's scheduler used.",
+        Agreement::Timing => "Timing: both agree on a state that the cluster's scheduler can have had.",
         Agreement::Sampling => {
-            "Sampling: the cluster's scheduler may not have evaluated the better node (percentageOfNodesToScore)."
+            "Sampling: the cluster's scheduler may not have evaluated the better node (percentageOfNodesToScore). This \
+             cannot be verified, and is not counted in the agreement rate."
         }
         Agreement::Untried => "This scheduler had not attempted the pod yet; it would agree.",
         Agreement::Different => "Not explained by a tie or by timing.",
@@ -257,6 +259,21 @@ fn summary(live: &LiveView, mode: Mode, cx: &Cx<'_>) -> Vec<Span<'static>> {
     line
 }
 
+/// Draws the settings that match the cluster better, if they fit in half of `area`. Returns the number of rows used.
+fn put_best_match(live: &LiveView, mode: Mode, area: Rect, buf: &mut Buffer, cx: &Cx<'_>) -> u16 {
+    let Some(best) = live.best_match.as_ref().filter(|_| matches!(mode, Mode::Compared | Mode::Differing))
+    else {
+        return 0;
+    };
+    let text = input::best_match_sentence(best);
+    let height = text::wrap(&text, usize::from(area.width.saturating_sub(2))).len();
+    let Some(height) = u16::try_from(height).ok().filter(|height| *height <= area.height / 2) else {
+        return 0;
+    };
+    put_details(Rect { height, ..area }, buf, &[(text, Role::Warning)], cx);
+    height
+}
+
 impl Pane for AgreementPane {
     fn id(&self) -> PaneId {
         PaneId::Agreement
@@ -268,9 +285,8 @@ impl Pane for AgreementPane {
         let dot = cx.glyphs.dot;
         let mut spans = vec![Span::raw("agreement")];
         if let Some(rate) = live.rate {
-            let n: u64 = live.counts.iter().map(|(_, n)| n).sum();
-            spans.push(Span::styled(format!(" {rate:.1}%"), number));
-            spans.push(Span::raw(format!(" of {n}")));
+            spans.push(Span::styled(format!(" {:.1}%", rate.percent()), number));
+            spans.push(Span::raw(format!(" of {}", rate.total)));
         }
         spans.push(Span::raw(format!(" {dot} open")));
         spans.push(Span::styled(format!(" {}", live.open.len()), number));
@@ -336,6 +352,14 @@ impl Pane for AgreementPane {
             let line = Line::from(summary(live, mode, cx));
             text::put_line(buf, area.x + 1, area.y, area.width.saturating_sub(2), &line, cx.glyphs);
         }
+        let head = head
+            + put_best_match(
+                live,
+                mode,
+                Rect { y: area.y + head, height: area.height - head, ..area },
+                buf,
+                cx,
+            );
         let area = Rect { y: area.y + head, height: area.height - head, ..area };
         if entries.is_empty() {
             let why = if self.find.is_on() {

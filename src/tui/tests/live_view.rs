@@ -9,7 +9,7 @@ use schedscope_cluster::engine::Mode;
 use schedscope_cluster::informers::InformerState;
 use schedscope_cluster::leadership::Leadership;
 use schedscope_cluster::mutation_log::OperatorView;
-use schedscope_cluster::observer::{Agreement, Comparison, Decision};
+use schedscope_cluster::observer::{Agreement, Comparison, Decision, Share};
 use schedscope_cluster::preflight::UserIdentity;
 use schedscope_cluster::view::{ConfirmRow, InformerRow, LiveView};
 use schedscope_scheduler::effect::EffectId;
@@ -72,7 +72,8 @@ pub fn live(is_armed: bool, suffix: &str) -> LiveView {
             explanation: format!("node-1 leads node-2 by 3: ImageLocality +3{suffix}").as_str().into(),
         }]),
         counts: vec![(Agreement::Different, 1)],
-        rate: Some(0.0),
+        rate: Some(Share { count: 0, total: 1 }),
+        best_match: None,
         open: vec![(pod("b"), Decision::Node(name("node-3")), Duration::from_secs(61))],
         n_withheld: 2,
         armed_periods: Vec::new(),

@@ -1,14 +1,16 @@
 //! Tests of arming, bind confirmation and the live cluster panes.
 
 use schedscope_api::{Kind, Time};
+use schedscope_cluster::alternatives::{BestMatch, ProfileChoice};
 use schedscope_cluster::connect::Target;
 use schedscope_cluster::engine::Mode;
 use schedscope_cluster::informers::InformerState;
 use schedscope_cluster::leadership::Leadership;
 use schedscope_cluster::mutation_log::OperatorView;
-use schedscope_cluster::observer::{Agreement, Comparison, Decision};
+use schedscope_cluster::observer::{Agreement, Comparison, Decision, Share};
 use schedscope_cluster::preflight::UserIdentity;
 use schedscope_cluster::view::{ConfirmRow, InformerRow, LiveView};
+use schedscope_scheduler::config::{Preset, Release};
 use schedscope_scheduler::effect::EffectId;
 
 use super::*;
@@ -60,7 +62,8 @@ fn live() -> LiveView {
             explanation: "n1 leads n2 by 3: ImageLocality +3".into(),
         }]),
         counts: vec![(Agreement::Different, 1)],
-        rate: Some(0.0),
+        rate: Some(Share { count: 0, total: 1 }),
+        best_match: None,
         open: vec![(NamespacedName::new("shop", "b"), Decision::Node("n3".into()), Duration::ZERO)],
         n_withheld: 0,
         armed_periods: Vec::new(),
@@ -167,6 +170,24 @@ fn disagreement_names_the_plugin_and_prediction_shows_would_bind() {
     console.press("m");
     let screen = console.screen(80, 24);
     assert!(screen.contains("would bind to n3") && !screen.contains("bound to"), "{screen}");
+}
+
+#[test]
+fn best_match_is_named_in_the_header_and_in_full_in_the_agreement_pane() {
+    let best_match = Some(BestMatch {
+        releases: Release::all().take(2).collect(),
+        profile: Some(ProfileChoice::Preset(Preset::EksMostAllocated)),
+        matched: Share { count: 48, total: 50 },
+        current: Share { count: 5, total: 50 },
+    });
+    let mut console = Console::with_view(view(Some(LiveView { best_match, ..live() })));
+    let name = "cluster's decisions match MostAllocated scoring on Kubernetes v1.33 or v1.34";
+    assert!(console.screen(120, 36).contains(name));
+    console.press("9");
+    let screen = console.screen(120, 36);
+    for part in ["96.0% of 50", "10.0%", "eks-most-allocated", "ImageLocality +3"] {
+        assert!(screen.contains(part), "{part} is missing:\n{screen}");
+    }
 }
 
 #[test]

@@ -1,0 +1,122 @@
+//! Selects the configuration of `schedscope live`, from the flags and from what the cluster reveals.
+
+use kube::Client;
+
+use crate::api::dump::{ClusterDump, SchedulerPod};
+use crate::api::inventory::Inventory;
+use crate::api::manifest;
+use crate::cli::config_request::ConfigRequest;
+use crate::cli::profiles::{ClusterSchedulers, ResolvedConfig};
+use crate::cli::program::Program;
+use crate::cli::{dump, setup};
+use crate::cluster::alternatives::Alternative;
+use crate::cluster::list::read_schedulers;
+use crate::cluster::scheduler_names::scheduler_names_in_use;
+use crate::config::{Gate, Preset, Release};
+
+/// What a live cluster reveals about its schedulers.
+#[derive(Debug, Default)]
+pub(super) struct LiveSchedulers {
+    cluster: ClusterSchedulers,
+    pods: Vec<SchedulerPod>,
+}
+
+/// The configuration of a live session.
+pub(super) struct LiveConfig {
+    pub resolved: ResolvedConfig,
+    /// The version, and what the configuration approximates or omits.
+    pub inventory: Inventory,
+    /// The settings that systematic differences are tested against.
+    pub alternatives: Vec<Alternative>,
+}
+
+impl LiveSchedulers {
+    /// Reads the scheduler names in use, and the flags and configurations of the kube-scheduler pods.
+    pub async fn read(client: &Client, namespace: Option<&str>) -> anyhow::Result<Self> {
+        let names = Preset::SCHEDULER_NAMES.map(|(name, _)| name);
+        let (names, found): (_, ClusterDump) =
+            tokio::join!(scheduler_names_in_use(client, &names, namespace), read_schedulers(client));
+        let loaded = manifest::load(&dump::files(&found).collect::<Vec<_>>())?;
+        Ok(Self {
+            cluster: ClusterSchedulers::of(&loaded).with_names(names),
+            pods: found.metadata.schedulers,
+        })
+    }
+
+    /// Adapts `request` to these schedulers. `versions` has the versions that the cluster reports.
+    pub fn resolve(
+        &self,
+        request: &ConfigRequest,
+        versions: &Inventory,
+        program: &Program,
+    ) -> anyhow::Result<LiveConfig> {
+        let (mut resolved, mut inventory) = self.resolve_as_requested(request, versions, program)?;
+        let mut requests = vec![request.clone()];
+        if let Some((pod, gates)) = self.feature_gates() {
+            let mut with_gates = request.clone();
+            // The last value of a gate applies.
+            with_gates.gates.list = format!("{gates},{}", request.gates.list);
+            match self.resolve_as_requested(&with_gates, versions, program) {
+                Ok((other, _)) if other.config.gates == resolved.config.gates => {}
+                Ok(other) => {
+                    (resolved, inventory) = other;
+                    resolved.is_verbatim = false;
+                    resolved.notes.push(format!("using the feature gates of the scheduler {pod}: {gates}"));
+                    requests.insert(0, with_gates);
+                }
+                Err(error) => resolved.notes.push(format!(
+                    "the feature gates of the scheduler {pod} are not used, so results may differ: {error:#}"
+                )),
+            }
+        }
+        resolved.notes.extend(dump::unread_configuration_notes(&self.pods));
+
+        let current = resolved.config.gates.release().version();
+        let expected = versions.detected_version().map_or(current, |detected| detected.version);
+        let mut releases: Vec<_> = Release::all().map(Release::version).collect();
+        releases.retain(|release| release.without_patch() != current.without_patch());
+        releases.sort_by_key(|release| release.minor.abs_diff(expected.minor));
+        // A release that rejects the configuration or the gates cannot be the cluster's.
+        let other_releases = releases.into_iter().filter_map(|release| {
+            requests.iter().cloned().find_map(|mut request| {
+                request.gates.kubernetes_version = Some(release);
+                Some(self.resolve_as_requested(&request, versions, program).ok()?.0.config)
+            })
+        });
+        let other_releases: Vec<_> = other_releases.collect();
+        let alternatives = Alternative::all(&resolved.config, &other_releases, &program.registry);
+        Ok(LiveConfig { resolved, inventory, alternatives })
+    }
+
+    fn resolve_as_requested(
+        &self,
+        request: &ConfigRequest,
+        versions: &Inventory,
+        program: &Program,
+    ) -> anyhow::Result<(ResolvedConfig, Inventory)> {
+        // Only a configuration in a snapshot is trusted. The informers later report what the snapshot covers.
+        let mut inventory = Inventory { is_snapshot: true, ..versions.clone() };
+        let selection = request.select(versions.detected_version(), program)?;
+        let resolved = selection.resolve(&self.cluster, &mut inventory, program)?;
+        setup::profiles(&resolved.config, program)?;
+        Ok((resolved, Inventory { is_snapshot: false, ..inventory }))
+    }
+
+    /// Returns the pod and the `--feature-gates` of the control plane's scheduler, unless its replicas disagree.
+    fn feature_gates(&self) -> Option<(&str, String)> {
+        let is_default = |it: &&SchedulerPod| {
+            let name = it.pod.rsplit('/').next().unwrap_or_default();
+            name.trim_start_matches("openshift-").starts_with("kube-scheduler")
+        };
+        let mut replicas = self.pods.iter().filter(is_default);
+        let first = replicas.next()?;
+        let list = first.flags.get("feature-gates")?;
+        // A distribution may add gates of its own.
+        let is_known = |entry: &&str| {
+            let name = entry.split('=').next().unwrap_or_default().trim();
+            Gate::from_name(name).is_some() || ["AllAlpha", "AllBeta"].contains(&name)
+        };
+        let known = list.split(',').filter(is_known).collect::<Vec<_>>().join(",");
+        replicas.all(|other| other.flags.get("feature-gates") == Some(list)).then_some((&first.pod, known))
+    }
+}

@@ -1,0 +1,269 @@
+//! Finds the release and the preset that explain systematic differences from the cluster's scheduler.
+//!
+//! Once differences accumulate, a trial tests the following bindings against the current settings and against each
+//! alternative. An alternative leaves the trial as soon as it has too many misses, so that most cost only a few
+//! evaluations.
+
+use std::collections::VecDeque;
+
+use schedscope_api::{Duration, Time};
+use schedscope_scheduler::config::v1::{DEFAULT_SCHEDULER_NAME, KubeSchedulerProfile};
+use schedscope_scheduler::config::{Preset, Release, SchedulerConfig};
+use schedscope_scheduler::framework::Framework;
+use schedscope_scheduler::framework::runtime::{Registry, build_profiles};
+
+use crate::observer::Share;
+
+/// Number of recent bindings in which differences are counted.
+const N_RECENT: usize = 200;
+/// Number of differences among those that starts a trial.
+const MIN_DIFFERENCES: usize = 3;
+/// Minimum number of bindings for a result.
+const MIN_SAMPLE: u64 = 30;
+/// Number of bindings after which a trial ends.
+const MAX_SAMPLE: u64 = 200;
+/// Number of bindings between two trials.
+const TRIAL_INTERVAL: usize = 200;
+/// Minimum number of additional bindings that an alternative must match.
+const MIN_LEAD: u64 = 6;
+/// Alternatives whose misses differ by at most this number match equally well.
+const NOISE: u64 = 2;
+/// The time that a trial waits per evaluated node, which is several times what the evaluation takes.
+const WAIT_PER_NODE: Duration = Duration::from_micros(4);
+/// The unused time that a trial may spend at once, on a burst of bindings.
+const MAX_BURST: Duration = Duration::from_secs(2);
+
+/// The profile of default-scheduler in an alternative.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ProfileChoice {
+    /// kube-scheduler's default profile.
+    Default,
+    /// A preset.
+    Preset(Preset),
+}
+
+/// Settings that the cluster's scheduler may have instead of the current ones.
+#[derive(Clone, Debug)]
+pub struct Alternative {
+    /// The release, if it is not the current one.
+    release: Option<Release>,
+    /// The profile, if it is not the current one.
+    choice: Option<ProfileChoice>,
+    profiles: Vec<Framework>,
+}
+
+impl Alternative {
+    /// Returns every combination of a release and a preset that can be built, those with one change first.
+    /// `other_releases` has the `current` configuration for each other release, most plausible first.
+    pub fn all(
+        current: &SchedulerConfig,
+        other_releases: &[SchedulerConfig],
+        registry: &Registry,
+    ) -> Vec<Self> {
+        let mut presets = Preset::ALL;
+        // Of the presets that pack pods, this one changes nothing but the strategy.
+        presets.sort_by_key(|preset| *preset != Preset::EksMostAllocated);
+        let choices = [ProfileChoice::Default].into_iter().chain(presets.map(ProfileChoice::Preset));
+        let others = other_releases.iter().map(|config| (Some(config.gates.release()), config));
+        let mut all = Vec::new();
+        for (release, config) in [(None, current)].into_iter().chain(others) {
+            let mut variants = vec![(None, config.clone())];
+            for choice in choices.clone().filter(|_| config.profile(DEFAULT_SCHEDULER_NAME).is_some()) {
+                if let Some(variant) = with_profile(config, choice, registry)
+                    && variants.iter().all(|(_, other)| other.profiles != variant.profiles)
+                {
+                    variants.push((Some(choice), variant));
+                }
+            }
+            all.extend(variants.into_iter().filter_map(|(choice, config)| {
+                let profiles = build_profiles(&config.profiles, registry, &config.gates).ok()?;
+                Some(Self { release, choice, profiles: profiles.into_values().collect() })
+            }));
+        }
+        // A profile without scoring can select any feasible node, so a match would prove nothing.
+        let has_scoring =
+            |it: &Self| it.profile(DEFAULT_SCHEDULER_NAME).is_none_or(Framework::has_score_plugins);
+        all.retain(|it| (it.release.is_some() || it.choice.is_some()) && has_scoring(it));
+        all.sort_by_key(|it| it.release.is_some() && it.choice.is_some());
+        all
+    }
+
+    /// Returns the profile for a scheduler name.
+    pub(crate) fn profile(&self, scheduler_name: &str) -> Option<&Framework> {
+        self.profiles.iter().find(|profile| &*profile.profile_name == scheduler_name)
+    }
+}
+
+/// Returns `config` with another profile for default-scheduler, unless the other profiles rule that out.
+fn with_profile(
+    config: &SchedulerConfig,
+    choice: ProfileChoice,
+    registry: &Registry,
+) -> Option<SchedulerConfig> {
+    let profile = match choice {
+        ProfileChoice::Default => KubeSchedulerProfile::default(),
+        ProfileChoice::Preset(preset) => preset.profile(),
+    };
+    let mut config = config.clone();
+    config.set_profile(DEFAULT_SCHEDULER_NAME, profile, &registry.catalog(&config.gates)).ok()?;
+    config.drop_unavailable_plugins(&|name| registry.contains(name));
+    Some(config)
+}
+
+/// Settings that match the cluster's decisions clearly better than the current ones.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct BestMatch {
+    /// The releases that match equally well, most plausible first. Empty if the current release matches.
+    pub releases: Vec<Release>,
+    /// The profile of default-scheduler, unless the current one matches.
+    pub profile: Option<ProfileChoice>,
+    /// The sampled bindings that these settings match.
+    pub matched: Share,
+    /// The sampled bindings that the current settings match.
+    pub current: Share,
+}
+
+impl BestMatch {
+    /// Returns the name of the settings, such as `MostAllocated scoring`.
+    pub fn name(&self) -> String {
+        let mut releases = self.releases.clone();
+        releases.sort();
+        let versions: Vec<String> =
+            releases.iter().map(|it| it.version().without_patch().to_string()).collect();
+        let release = versions.split_last().map(|(last, others)| match others {
+            [] => format!("Kubernetes {last}"),
+            _ => format!("Kubernetes {} or {last}", others.join(", ")),
+        });
+        let profile = self.profile.map(|choice| match choice {
+            ProfileChoice::Default => "the default profile".to_owned(),
+            ProfileChoice::Preset(preset) => {
+                preset.scoring_strategy().map_or_else(|| preset.to_string(), |it| format!("{it} scoring"))
+            }
+        });
+        profile.into_iter().chain(release).collect::<Vec<_>>().join(" on ")
+    }
+
+    /// Returns how to select the settings, such as `with --preset eks-most-allocated`.
+    pub fn arguments(&self) -> String {
+        let release = self.releases.first().map(|release| {
+            let version = release.version();
+            format!("--kubernetes-version {}.{}", version.major, version.minor)
+        });
+        let preset = match self.profile {
+            Some(ProfileChoice::Preset(preset)) => Some(format!("--preset {preset}")),
+            Some(ProfileChoice::Default) | None => None,
+        };
+        let flags = preset.into_iter().chain(release).collect::<Vec<_>>().join(" ");
+        match (self.profile, flags.is_empty()) {
+            (Some(ProfileChoice::Default), true) => "without --config and --preset".to_owned(),
+            (Some(ProfileChoice::Default), false) => {
+                format!("without --config and --preset, and with {flags}")
+            }
+            _ => format!("with {flags}"),
+        }
+    }
+}
+
+/// The comparison of the alternatives on one sample of bindings.
+#[derive(Debug)]
+struct Trial {
+    n_sampled: u64,
+    /// Number of bindings that the current settings do not match.
+    current_misses: u64,
+    /// The index and the misses of each alternative that is still in the trial.
+    candidates: Vec<(usize, u64)>,
+}
+
+/// Runs trials while there are differences.
+#[derive(Debug, Default)]
+pub(crate) struct MatchFinder {
+    alternatives: Vec<Alternative>,
+    /// Whether each recent binding was a difference.
+    recent: VecDeque<bool>,
+    trial: Option<Trial>,
+    /// The result of the last finished trial.
+    previous: Option<BestMatch>,
+    /// Number of bindings until the next trial may start.
+    n_to_skip: usize,
+    /// Bindings are not sampled before this time, which bounds the processor time of trials.
+    busy_until: Time,
+}
+
+impl MatchFinder {
+    /// Creates a finder for `alternatives`. Of those that match equally well, the first is reported.
+    pub(crate) fn new(alternatives: Vec<Alternative>) -> Self {
+        Self { alternatives, ..Self::default() }
+    }
+
+    /// Handles a binding by the cluster's scheduler. If it is sampled, `test` returns whether the current settings
+    /// and each alternative, in this order, match it, and how many nodes it evaluated.
+    pub(crate) fn observe(
+        &mut self,
+        is_different: bool,
+        now: Time,
+        test: impl FnOnce(&[&Alternative]) -> (Vec<bool>, usize),
+    ) {
+        if self.recent.len() == N_RECENT {
+            self.recent.pop_front();
+        }
+        self.recent.push_back(is_different);
+        self.n_to_skip = self.n_to_skip.saturating_sub(1);
+        let Some(trial) = &mut self.trial else {
+            let n_differences = self.recent.iter().filter(|is_different| **is_different).count();
+            if n_differences == 0 {
+                self.previous = None;
+            } else if n_differences >= MIN_DIFFERENCES && self.n_to_skip == 0 && !self.alternatives.is_empty()
+            {
+                let candidates = (0..self.alternatives.len()).map(|index| (index, 0)).collect();
+                self.trial = Some(Trial { n_sampled: 0, current_misses: 0, candidates });
+            }
+            return;
+        };
+        if self.busy_until > now + MAX_BURST {
+            return;
+        }
+        let alternatives: Vec<_> =
+            trial.candidates.iter().filter_map(|it| self.alternatives.get(it.0)).collect();
+        let (matches, cost) = test(&alternatives);
+        let wait = WAIT_PER_NODE.saturating_mul(u32::try_from(cost).unwrap_or(u32::MAX));
+        self.busy_until = self.busy_until.max(now).saturating_add(wait);
+        trial.n_sampled += 1;
+        let counters =
+            [&mut trial.current_misses].into_iter().chain(trial.candidates.iter_mut().map(|it| &mut it.1));
+        counters.zip(matches).for_each(|(misses, is_match)| *misses += u64::from(!is_match));
+        let max_misses = NOISE + 1 + trial.n_sampled / 10;
+        trial.candidates.retain(|(_, misses)| *misses <= max_misses);
+        if trial.n_sampled == MAX_SAMPLE || trial.candidates.is_empty() {
+            self.previous = self.result();
+            (self.trial, self.n_to_skip) = (None, TRIAL_INTERVAL);
+        }
+    }
+
+    /// Returns the result of the running trial, or else of the last one.
+    pub(crate) fn best(&self) -> Option<BestMatch> {
+        self.result().or_else(|| self.previous.clone())
+    }
+
+    fn result(&self) -> Option<BestMatch> {
+        let Trial { n_sampled, current_misses, candidates } = self.trial.as_ref()?;
+        let fewest =
+            candidates.iter().map(|(_, misses)| *misses).min().filter(|_| *n_sampled >= MIN_SAMPLE)?;
+        // An alternative must match 90% of the sample, and explain two thirds of the differences.
+        let is_convincing = |misses: u64| {
+            misses * 10 <= *n_sampled && misses * 3 <= *current_misses && misses + MIN_LEAD <= *current_misses
+        };
+        let best =
+            candidates.iter().filter(|(_, misses)| *misses <= fewest + NOISE && is_convincing(*misses));
+        let best: Vec<_> =
+            best.filter_map(|(index, misses)| Some((self.alternatives.get(*index)?, *misses))).collect();
+        let (first, misses) = best.first()?;
+        let equals = best.iter().filter(|(other, _)| first.release.is_some() && other.choice == first.choice);
+        let share = |misses| Share { count: n_sampled - misses, total: *n_sampled };
+        Some(BestMatch {
+            releases: equals.filter_map(|(other, _)| other.release).collect(),
+            profile: first.choice,
+            matched: share(*misses),
+            current: share(*current_misses),
+        })
+    }
+}

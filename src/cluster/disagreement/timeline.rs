@@ -1,0 +1,210 @@
+//! The recent watch events that can affect a decision, and what they reveal about the scheduling queue.
+
+use std::collections::{BTreeMap, VecDeque};
+
+use schedscope_api::objects::Pod;
+use schedscope_api::{Kind, Object, Str, Time, Uid};
+use schedscope_scheduler::Scheduler;
+use schedscope_scheduler::config::plugin_names::PRIORITY_SORT;
+use schedscope_scheduler::framework::{PodResources, RequestOptions};
+use schedscope_scheduler::input::Input;
+
+/// Maximum number of retained events.
+const MAX_EVENTS: usize = 4_096;
+
+/// How an input was received.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Delivery {
+    /// In a list, which reveals neither the order nor the time of changes.
+    List,
+    /// In a watch, in the order in which the cluster's scheduler receives it too.
+    Watch,
+}
+
+/// When the cluster's scheduler attempted one pod, relative to another.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Order {
+    Earlier,
+    Later,
+    Unknown,
+}
+
+/// What is known about the next attempt of the cluster's scheduler for a pending pod.
+#[derive(Clone, Debug)]
+pub(super) struct Attempt {
+    /// The number of the event that created the pod.
+    pub created: u64,
+    /// The number of the last event that is known to precede the attempt: the creation or the last failure.
+    pub after: u64,
+    /// When that event was received.
+    pub after_time: Time,
+    /// Whether the pod entered activeQ at its creation and has not failed since.
+    pub is_first: bool,
+    /// The node that preemption nominated. A binding cycle also nominates a node, but after the decision.
+    pub nominated_node: Str,
+    priority: i32,
+    scheduler_name: Str,
+}
+
+impl Attempt {
+    /// Returns when this attempt was made relative to `other`. activeQ sorts by priority, then by arrival.
+    pub fn order(&self, other: &Self) -> Order {
+        if !self.is_first || !other.is_first || self.scheduler_name != other.scheduler_name {
+            Order::Unknown
+        } else if self.created < other.created && self.priority >= other.priority {
+            Order::Earlier
+        } else if self.created > other.created && self.priority <= other.priority {
+            Order::Later
+        } else {
+            Order::Unknown
+        }
+    }
+}
+
+/// A change to one object.
+#[derive(Clone, Debug)]
+pub(super) struct Event {
+    /// The position among all inputs.
+    pub number: u64,
+    pub received: Time,
+    /// The object after the change, or its last state if it was deleted.
+    pub object: Object,
+    /// The object before the change, unless it was created.
+    pub old: Option<Object>,
+    pub is_deletion: bool,
+    /// The attempt that resulted in this event, if it is a binding for one of the profiles.
+    pub binding: Option<Attempt>,
+}
+
+/// The recent events and the pending pods.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Timeline {
+    events: VecDeque<Event>,
+    pending: BTreeMap<Uid, Attempt>,
+    next_number: u64,
+}
+
+impl Timeline {
+    /// Returns the number that the next input gets.
+    pub const fn next_number(&self) -> u64 {
+        self.next_number
+    }
+
+    /// Iterates over the retained events, oldest first.
+    pub fn events(&self) -> impl Iterator<Item = &Event> {
+        self.events.iter()
+    }
+
+    /// Returns the next attempt of each pending pod.
+    pub const fn pending(&self) -> &BTreeMap<Uid, Attempt> {
+        &self.pending
+    }
+
+    /// Records an input. `scheduler` provides the profiles.
+    pub fn record(&mut self, input: &Input, delivery: Delivery, scheduler: &Scheduler, now: Time) {
+        let (old, object, is_deletion) = match input {
+            Input::Added(new) => (None, new, false),
+            Input::Updated { old, new } => (Some(old), new, false),
+            Input::Deleted(old) => (Some(old), old, true),
+            _ => return,
+        };
+        let (number, object, old) = (self.next_number, object.clone(), old.cloned());
+        let mut event = Event { number, received: now, object, old, is_deletion, binding: None };
+        self.next_number += 1;
+        event.binding = self.update_pending(&event, delivery, scheduler);
+        if delivery == Delivery::Watch && can_affect_decisions(&event, scheduler) {
+            if self.events.len() == MAX_EVENTS {
+                self.events.pop_front();
+            }
+            self.events.push_back(event);
+        }
+    }
+
+    /// Updates the attempt of the event's pod. Returns the attempt if the event is its binding.
+    fn update_pending(
+        &mut self,
+        event: &Event,
+        delivery: Delivery,
+        scheduler: &Scheduler,
+    ) -> Option<Attempt> {
+        let Object::Pod(pod) = &event.object else { return None };
+        let old = match &event.old {
+            Some(Object::Pod(old)) => Some(old),
+            _ => None,
+        };
+        let previous = old.and_then(|old| self.pending.remove(old.uid()).filter(|_| old.uid() == pod.uid()));
+        if event.is_deletion || pod.is_terminal() {
+            return None;
+        }
+        if pod.is_assigned() {
+            return previous;
+        }
+        let profile = scheduler.profiles().find(|profile| profile.profile_name == pod.spec.scheduler_name)?;
+        let next = |created, is_first| Attempt {
+            created,
+            after: event.number,
+            after_time: event.received,
+            is_first,
+            nominated_node: pod.status.nominated_node_name.clone(),
+            priority: pod.priority(),
+            scheduler_name: pod.spec.scheduler_name.clone(),
+        };
+        let attempt = match previous {
+            Some(previous) if old.is_some_and(|old| failure(old) == failure(pod)) => previous,
+            Some(previous) => next(previous.created, false),
+            None => {
+                let is_sorted = profile.plugins.queue_sort.iter().all(|it| it.name() == PRIORITY_SORT);
+                // PreEnqueue plugins can hold back a pod with any of these.
+                let can_be_gated = !pod.spec.scheduling_gates.is_empty()
+                    || !pod.spec.resource_claims.is_empty()
+                    || pod.pod_group_name().is_some();
+                next(event.number, delivery == Delivery::Watch && is_sorted && !can_be_gated)
+            }
+        };
+        self.pending.insert(pod.uid().clone(), attempt);
+        None
+    }
+}
+
+/// Returns the reason and the message of the pod's last failed attempt.
+fn failure(pod: &Pod) -> Option<(&str, &str)> {
+    pod.condition("PodScheduled").map(|condition| (&*condition.reason, &*condition.message))
+}
+
+/// Returns whether an event changes anything that a scheduling cycle of another pod reads.
+fn can_affect_decisions(event: &Event, scheduler: &Scheduler) -> bool {
+    let occupies_node =
+        |pod: &Pod| !pod.is_terminal() && (pod.is_assigned() || !pod.status.nominated_node_name.is_empty());
+    let old = event.old.as_ref().filter(|_| !event.is_deletion);
+    match (old, &event.object) {
+        (None, Object::Pod(pod)) => occupies_node(pod),
+        (None, _) => true,
+        (Some(Object::Pod(old)), Object::Pod(new)) if old.is_assigned() => {
+            let options = RequestOptions::from_gates(scheduler.gates());
+            let requests = |pod| PodResources::with_options(pod, options).requests;
+            old.is_terminal() != new.is_terminal()
+                || old.is_terminating() != new.is_terminating()
+                || old.metadata.labels != new.metadata.labels
+                || requests(old) != requests(new)
+        }
+        (Some(Object::Pod(old)), Object::Pod(new)) => {
+            new.is_assigned() || old.status.nominated_node_name != new.status.nominated_node_name
+        }
+        (Some(Object::Node(old)), Object::Node(new)) => {
+            old.spec != new.spec
+                || old.metadata.labels != new.metadata.labels
+                || old.status.allocatable != new.status.allocatable
+                || old.status.images != new.status.images
+                || old.status.declared_features != new.status.declared_features
+        }
+        // These are updated with every pod. Plugins read only their selectors, or read them only for preemption.
+        (Some(_), object) => !matches!(
+            object.kind(),
+            Kind::ReplicaSet
+                | Kind::ReplicationController
+                | Kind::StatefulSet
+                | Kind::PodDisruptionBudget
+                | Kind::ResourceQuota
+        ),
+    }
+}

@@ -1,0 +1,187 @@
+//! Checks whether a profile can make a given decision on one cluster state.
+
+use std::fmt;
+use std::sync::Arc;
+
+use schedscope_api::Str;
+use schedscope_api::objects::Pod;
+use schedscope_scheduler::Scheduler;
+use schedscope_scheduler::framework::Framework;
+use schedscope_scheduler::trace::{CycleOutcome, CycleTrace, NodeVerdict};
+
+use crate::observer::Decision;
+
+/// Maximum number of plugins that a margin names.
+const MAX_PLUGINS: usize = 3;
+
+/// The result of evaluating a pod, relative to the decision of the cluster's scheduler.
+pub(super) enum Verdict {
+    /// No node is feasible, as the cluster's scheduler reports.
+    Unschedulable,
+    /// The cluster's node is one of these, which have the highest score.
+    Best(Vec<Str>),
+    /// The cluster's node can be the best of a sample of this many feasible nodes.
+    Sampled { size: usize, margin: Option<Margin> },
+    /// The profile cannot make the decision.
+    Impossible(Contradiction),
+}
+
+/// Why a profile cannot make the decision of the cluster's scheduler.
+pub(super) enum Contradiction {
+    /// The cluster's scheduler found no node, but this one is feasible.
+    Feasible(Str),
+    /// The cluster's node is rejected, with this message.
+    Rejected { node: Str, message: String },
+    /// The cluster's node is not in the state.
+    Missing(Str),
+    /// The pod fits on its nominated node, which is not the cluster's.
+    Nominated(Str),
+    /// Another node has a higher score.
+    Outscored(Margin),
+    /// A plugin returned this error.
+    Error(String),
+}
+
+impl Verdict {
+    /// Evaluates `pod` with `profile` on the state of `scheduler`.
+    pub fn new(scheduler: &Scheduler, profile: &Framework, pod: &Arc<Pod>, theirs: &Decision) -> Self {
+        let trace = scheduler.evaluate_with(profile, pod);
+        match (trace.as_ref().map(|trace| (trace, &trace.outcome)), theirs) {
+            (Some((_, CycleOutcome::Unschedulable { .. })), Decision::Unschedulable(_)) => {
+                Self::Unschedulable
+            }
+            (Some((_, CycleOutcome::Tried { node })), Decision::Unschedulable(_)) => {
+                Self::Impossible(Contradiction::Feasible(node.clone()))
+            }
+            (Some((trace, CycleOutcome::Unschedulable { message, .. })), Decision::Node(node)) => {
+                let message = rejection(trace, node).unwrap_or_else(|| message.clone());
+                Self::Impossible(Contradiction::Rejected { node: node.clone(), message })
+            }
+            (Some((trace, CycleOutcome::Tried { node: host })), Decision::Node(node)) => {
+                Self::for_node(scheduler, profile, trace, host, node)
+            }
+            (Some((_, CycleOutcome::Error { message })), _) => {
+                Self::Impossible(Contradiction::Error(message.clone()))
+            }
+            _ => Self::Impossible(Contradiction::Error("the cycle did not finish".to_owned())),
+        }
+    }
+
+    /// Compares the cluster's `node` with `host`, which `trace` selected.
+    fn for_node(
+        scheduler: &Scheduler,
+        profile: &Framework,
+        trace: &CycleTrace,
+        host: &Str,
+        node: &Str,
+    ) -> Self {
+        if let Some(selection) = trace.selection.as_ref().filter(|it| it.ties.contains(node)) {
+            return Self::Best(selection.ties.clone());
+        }
+        if trace.snapshot.position(node).is_none() {
+            return Self::Impossible(Contradiction::Missing(node.clone()));
+        }
+        if let Some(message) = rejection(trace, node) {
+            return Self::Impossible(Contradiction::Rejected { node: node.clone(), message });
+        }
+        if let Some(margin) = Margin::between(trace, host, node) {
+            let verdicts = trace.filter.iter().flat_map(|filter| &filter.verdicts);
+            let n_candidates = verdicts.filter(|verdict| !matches!(verdict, NodeVerdict::Excluded)).count();
+            let size = scheduler.num_feasible_nodes_to_find(profile, n_candidates);
+            return if margin.n_not_better >= size {
+                Self::Sampled { size, margin: Some(margin) }
+            } else {
+                Self::Impossible(Contradiction::Outscored(margin))
+            };
+        }
+        if trace.pod_info.pod.status.nominated_node_name == *host {
+            return Self::Impossible(Contradiction::Nominated(host.clone()));
+        }
+        // Without Score plugins, the search ends at the first feasible node. A nomination makes it start at `node`.
+        let mut nominated = Pod::clone(&trace.pod_info.pod);
+        nominated.status.nominated_node_name = node.clone();
+        match scheduler.evaluate_with(profile, &Arc::new(nominated)).and_then(|it| rejection(&it, node)) {
+            Some(message) => Self::Impossible(Contradiction::Rejected { node: node.clone(), message }),
+            None => Self::Sampled { size: 1, margin: None },
+        }
+    }
+
+    /// Returns whether the profile can make the decision.
+    pub const fn is_possible(&self) -> bool {
+        !matches!(self, Self::Impossible(_))
+    }
+}
+
+impl fmt::Display for Verdict {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Unschedulable => f.write_str("no node is feasible"),
+            Self::Best(nodes) => match nodes.as_slice() {
+                [node] => write!(f, "{node} is the best node"),
+                _ => write!(f, "{} nodes share the highest score", nodes.len()),
+            },
+            Self::Sampled { size, margin: Some(margin) } => {
+                write!(f, "only {size} feasible nodes are scored; among all, {margin}")
+            }
+            Self::Sampled { margin: None, .. } => f.write_str("the first feasible node is selected"),
+            Self::Impossible(Contradiction::Feasible(node)) => write!(f, "{node} is feasible"),
+            Self::Impossible(Contradiction::Rejected { node, message }) => {
+                write!(f, "{node} is rejected: {message}")
+            }
+            Self::Impossible(Contradiction::Missing(node)) => write!(f, "node {node} was not found"),
+            Self::Impossible(Contradiction::Nominated(node)) => {
+                write!(f, "the nominated node {node} is feasible")
+            }
+            Self::Impossible(Contradiction::Outscored(margin)) => margin.fmt(f),
+            Self::Impossible(Contradiction::Error(message)) => write!(f, "the evaluation failed: {message}"),
+        }
+    }
+}
+
+fn rejection(trace: &CycleTrace, node: &Str) -> Option<String> {
+    let position = trace.snapshot.position(node)?;
+    match trace.filter.as_ref()?.verdicts.get(position)? {
+        NodeVerdict::Rejected(status) => Some(format!("{}: {}", status.plugin(), status.message())),
+        NodeVerdict::Excluded => Some("excluded by PreFilter".to_owned()),
+        NodeVerdict::Feasible | NodeVerdict::NotEvaluated => None,
+    }
+}
+
+/// The score margin of one node over another.
+pub(super) struct Margin {
+    leader: Str,
+    other: Str,
+    total: i64,
+    /// Each plugin's contribution to the margin, largest magnitude first.
+    by_plugin: Vec<(&'static str, i64)>,
+    /// Number of feasible nodes whose total is at most that of `other`, including itself.
+    n_not_better: usize,
+}
+
+impl Margin {
+    fn between(trace: &CycleTrace, leader: &Str, other: &Str) -> Option<Self> {
+        let score = trace.score.as_ref()?;
+        let position = |name: &Str| score.nodes.iter().position(|node| node == name);
+        let (a, b) = (position(leader)?, position(other)?);
+        let at = |scores: &[i64], position: usize| scores.get(position).copied();
+        let other_total = at(&score.scores.totals, b)?;
+        let total = at(&score.scores.totals, a)? - other_total;
+        let differences = score.scores.plugins.iter().filter_map(|plugin| {
+            Some((plugin.plugin, plugin.weight * (at(&plugin.normalized, a)? - at(&plugin.normalized, b)?)))
+        });
+        let mut by_plugin: Vec<_> = differences.filter(|(_, difference)| *difference != 0).collect();
+        by_plugin.sort_by_key(|(plugin, difference)| (-difference.abs(), *plugin));
+        let n_not_better = score.scores.totals.iter().filter(|total| **total <= other_total).count();
+        Some(Self { leader: leader.clone(), other: other.clone(), total, by_plugin, n_not_better })
+    }
+}
+
+impl fmt::Display for Margin {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} leads {} by {}", self.leader, self.other, self.total)?;
+        for (i, (plugin, difference)) in self.by_plugin.iter().take(MAX_PLUGINS).enumerate() {
+            write!(f, "{} {plugin} {difference:+}", if i == 0 { ":" } else { "," })?;
+        }
+        Ok(())
+    }
+}
