@@ -6,15 +6,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::BufRead;
-use std::sync::Arc;
 
 use super::reader::{Open, ReadError, RecordingReader, read_rewind_targets};
 use super::record::Record;
 use super::replay::{ReplayError, Replayer};
 use schedscope_api::{Duration, Kind, NamespacedName, Object, ObjectStore, Str, Time};
 use schedscope_scheduler::effect::EffectKind;
-use schedscope_scheduler::framework::PodInfo;
 use schedscope_scheduler::framework::runtime::Registry;
+use schedscope_scheduler::framework::{PodResources, RequestOptions};
 use schedscope_scheduler::input::Input;
 use schedscope_scheduler::trace::{CycleTrace, NodeVerdict, SelectionReason};
 
@@ -216,6 +215,7 @@ impl PodHistory {
 struct ClusterHistory {
     pods: BTreeMap<NamespacedName, PodHistory>,
     objects: ObjectStore,
+    request_options: RequestOptions,
     last: Time,
 }
 
@@ -224,7 +224,10 @@ impl ClusterHistory {
     fn read<R: BufRead>(open: Open<'_, R>) -> Result<Self, ReadError> {
         let rewind_targets = read_rewind_targets(open()?)?;
         let mut reader = RecordingReader::new(open()?)?;
-        let mut cluster = Self::default();
+        // A header with unknown gates does not prevent the comparison of what was recorded.
+        let gates = reader.header().feature_gates().unwrap_or_default();
+        let empty = Self { request_options: RequestOptions::from_gates(&gates), ..Self::default() };
+        let mut cluster = empty.clone();
         let mut checkpoints = BTreeMap::new();
         let mut number = 0;
         loop {
@@ -236,9 +239,7 @@ impl ClusterHistory {
                     number += 1;
                     cluster.input(at, *input);
                 }
-                Some(Record::Rewind { input }) => {
-                    cluster = checkpoints.get(&input).cloned().unwrap_or_default()
-                }
+                Some(Record::Rewind { input }) => cluster = checkpoints.get(&input).unwrap_or(&empty).clone(),
                 Some(_) => {}
                 None => return Ok(cluster),
             }
@@ -288,10 +289,10 @@ impl ClusterHistory {
         let assigned = self.objects.pods.values().filter(|pod| pod.is_assigned() && !pod.is_terminal());
         for pod in assigned {
             let load = loads.entry(pod.spec.node_name.clone()).or_default();
-            let info = PodInfo::new(Arc::clone(pod));
+            let requests = PodResources::with_options(pod, self.request_options).requests;
             load.pods += 1;
-            load.milli_cpu = load.milli_cpu.saturating_add(info.resources.requests.milli_cpu);
-            load.memory = load.memory.saturating_add(info.resources.requests.memory);
+            load.milli_cpu = load.milli_cpu.saturating_add(requests.milli_cpu);
+            load.memory = load.memory.saturating_add(requests.memory);
         }
         loads
     }

@@ -6,6 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use crate::config::FeatureGates;
 use crate::framework::explain::Explainers;
 use crate::framework::preemption::PreemptionEvidence;
 use crate::framework::runtime::{PluginVerdict, ScoreOutcome};
@@ -244,6 +245,8 @@ pub struct CycleTrace {
     pub profile: Str,
     /// The profile's plugins that can explain their results.
     pub explainers: Explainers,
+    /// The release and the feature gates of the scheduler.
+    pub gates: FeatureGates,
     /// The node snapshot that the cycle used.
     pub snapshot: Snapshot,
     /// The last phase that ran.

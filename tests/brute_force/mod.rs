@@ -53,7 +53,7 @@ fn compare(seed: u64) {
         snapshot: cluster.snapshot(),
         ..HandleFixture::default()
     };
-    let affinity = InterPodAffinity::new(InterPodAffinityArgs::default());
+    let affinity = InterPodAffinity::new(InterPodAffinityArgs::default(), &FeatureGates::default());
     let spread = PodTopologySpread::new(PodTopologySpreadArgs::System, &FeatureGates::default());
     for pod in &cluster.pending {
         let context = format!("seed {seed}, {}", pod.metadata.name);

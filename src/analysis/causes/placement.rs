@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use schedscope_api::objects::{Labels, Node, Pod};
 use schedscope_api::selector::Operator;
 use schedscope_api::{NamespacedName, Selector, Str};
+use schedscope_scheduler::config::Behavior;
 use schedscope_scheduler::framework::{AffinityTerm, HostPortInfo, PodInfo, host_ports};
 use schedscope_scheduler::plugins::pod_topology_spread::{SpreadOnNode, explain_spread};
 
@@ -39,7 +40,8 @@ fn selects(assessment: &Assessment<'_>, term: &AffinityTerm, pod: &Pod) -> bool 
 fn selected<'s>(assessment: &'s Assessment<'_>, term: &AffinityTerm) -> Vec<(&'s Pod, &'s str)> {
     static NO_LABELS: Labels = Labels::new();
     let snapshot = &assessment.evaluation.trace.snapshot;
-    let term = term.clone().with_selected_namespaces(assessment.cluster.objects());
+    let drops_selector = assessment.evaluation.trace.gates.has(Behavior::NamespaceSelectorFix);
+    let term = term.clone().with_selected_namespaces(assessment.cluster.objects(), drops_selector);
     let candidates = snapshot.pods().candidates_of(&term).into_iter();
     let classes = candidates.filter(|it| term.matches(it.key().namespace(), it.key().labels(), &NO_LABELS));
     let positions: BTreeSet<usize> =

@@ -8,6 +8,7 @@
 use std::sync::Arc;
 
 use schedscope_api::objects::TaintEffect;
+use schedscope_scheduler::config::Behavior;
 use schedscope_scheduler::framework::resource::{Resource, names as resources};
 use schedscope_scheduler::framework::runtime::PluginScores;
 use schedscope_scheduler::framework::{Code, ExplainContext, MAX_NODE_SCORE, NodeInfo, PodInfo};
@@ -290,7 +291,7 @@ fn scaled(part: i64, whole: i64) -> i64 {
     i64::try_from(value).unwrap_or(i64::MAX)
 }
 
-fn balanced_allocation(_: &CycleTrace, pod: &Arc<PodInfo>, node: &NodeInfo, lines: &mut Lines) -> i64 {
+fn balanced_allocation(trace: &CycleTrace, pod: &Arc<PodInfo>, node: &NodeInfo, lines: &mut Lines) -> i64 {
     let shares = shares(pod, node, false);
     let two = {
         let mut shares = shares.clone();
@@ -311,12 +312,15 @@ fn balanced_allocation(_: &CycleTrace, pod: &Arc<PodInfo>, node: &NodeInfo, line
             shares.clone().map(|share| format!("{} {:.1}%", share.resource, percent(&share))).collect();
         all.join(", ")
     };
-    let (with, without) = (balance(|share| share.with_pod), balance(|share| share.without_pod));
-    let half = MAX_NODE_SCORE / 2;
-    let value = half + (half + with - without) / 2;
+    let with = balance(|share| share.with_pod);
     lines.add(|| {
         format!("with the pod: {}; 100 - half the distance = {with}", format_usage(|share| share.with_pod))
     });
+    if !trace.gates.has(Behavior::BalancedAllocationDelta) {
+        return with;
+    }
+    let (without, half) = (balance(|share| share.without_pod), MAX_NODE_SCORE / 2);
+    let value = half + (half + with - without) / 2;
     lines.add(|| {
         format!(
             "without it: {}; 100 - half the distance = {without}",
@@ -333,6 +337,8 @@ fn image_locality(trace: &CycleTrace, pod: &Arc<PodInfo>, node: &NodeInfo, lines
     let mut sum: i64 = 0;
     let containers = spec.init_containers.iter().chain(&spec.containers);
     let volumes = spec.volumes.iter().filter_map(|volume| volume.get("image")?.get("reference")?.as_str());
+    let volumes = volumes.filter(|_| trace.gates.has(Behavior::ImageVolumeLocality));
+    let n_volumes = if trace.gates.has(Behavior::ImageVolumeThreshold) { volumes.clone().count() } else { 0 };
     for image in containers.map(|container| container.image.as_ref()).chain(volumes) {
         let image = with_tag(image);
         let Some(state) = node.image_states().get(image.as_str()) else {
@@ -347,8 +353,9 @@ fn image_locality(trace: &CycleTrace, pod: &Arc<PodInfo>, node: &NodeInfo, lines
             format!("{image}: {size} x {} of {all_nodes} = {}", state.num_nodes, bytes_short(scaled_size))
         });
     }
-    let n_containers = i64::try_from(spec.init_containers.len() + spec.containers.len()).unwrap_or(1).max(1);
-    let max = IMAGE_MAX_PER_CONTAINER.saturating_mul(n_containers);
+    let n_images =
+        i64::try_from(spec.init_containers.len() + spec.containers.len() + n_volumes).unwrap_or(1).max(1);
+    let max = IMAGE_MAX_PER_CONTAINER.saturating_mul(n_images);
     let capped = sum.clamp(IMAGE_MIN, max);
     let value = scaled(capped - IMAGE_MIN, max - IMAGE_MIN);
     lines.add(|| format!("0 up to {}, 100 from {}: {value}", bytes_short(IMAGE_MIN), bytes_short(max)));

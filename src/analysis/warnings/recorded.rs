@@ -39,7 +39,7 @@ const MEANINGS: [(&str, &[&str]); 22] = [
     ("devices", &["cannot allocate all claims"]),
     ("device class", &["device class"]),
     ("resource claim", &["resourceclaim", "resource claim"]),
-    ("features", &["required features"]),
+    ("features", &["required features", "declared features check"]),
     ("no nodes", &["no nodes available"]),
 ];
 /// The meanings of the reasons, apart from insufficient resources, that other pods cause.

@@ -203,11 +203,11 @@ api_types! {
         #[serde(skip_serializing_if = "Vec::is_empty")]
         pub init_container_statuses: Shared<Vec<ContainerStatus>>,
         /// Pod-level resources that the kubelet has allocated.
-        #[serde(skip_serializing_if = "BTreeMap::is_empty")]
-        pub allocated_resources: ResourceList,
+        #[serde(skip_serializing_if = "Option::is_none")]
+        pub allocated_resources: Option<ResourceList>,
         /// Pod-level resources that are currently applied.
         #[serde(skip_serializing_if = "Option::is_none")]
-        pub resources: Option<ResourceRequirements>,
+        pub resources: Option<ActualResources>,
         /// The claims that were generated from templates.
         #[serde(skip_serializing_if = "Vec::is_empty")]
         pub resource_claim_statuses: Vec<PodResourceClaimStatus>,
@@ -291,10 +291,19 @@ api_types! {
     /// The status of a container. The scheduler reads its resources to account for in-path resizes.
     pub struct ContainerStatus {
         pub name: Str,
-        #[serde(skip_serializing_if = "BTreeMap::is_empty")]
-        pub allocated_resources: ResourceList,
         #[serde(skip_serializing_if = "Option::is_none")]
-        pub resources: Option<ResourceRequirements>,
+        pub allocated_resources: Option<ResourceList>,
+        #[serde(skip_serializing_if = "Option::is_none")]
+        pub resources: Option<ActualResources>,
+    }
+
+    /// The resources that the container runtime has applied, as a status reports them.
+    pub struct ActualResources {
+        /// An empty list reports that nothing is requested, and `None` reports nothing.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        pub requests: Option<ResourceList>,
+        #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+        pub limits: ResourceList,
     }
 
     /// A gate that holds a pod in PreEnqueue.

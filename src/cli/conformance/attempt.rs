@@ -7,9 +7,7 @@ use crate::api::Uid;
 use crate::api::objects::Pod;
 use crate::framework::preemption::Candidate;
 use crate::framework::{Code, Handle, Plugin, PodInfo, QueueSortPlugin, QueuedPodInfo, runtime};
-use crate::plugins::default_preemption::{
-    DefaultPreemption, DisruptionBudget, best_candidates, select_victims_on_node,
-};
+use crate::plugins::default_preemption::{DefaultPreemption, best_candidates, select_victims_on_node};
 use crate::scheduler::Scheduler;
 use crate::scheduler::effect::{Effect, EffectKind};
 use crate::scheduler::input::{Command, Input};
@@ -119,7 +117,7 @@ impl Attempt<'_> {
         if plugin.check_eligibility(handle, &pod.pod, nominated).is_err() {
             return;
         }
-        let budgets = DisruptionBudget::all(handle.objects);
+        let budgets = plugin.budgets(handle.objects);
         let mut candidates = Vec::new();
         let simulator = runtime::DryRun::new(handle, &probed.state, pod);
         let nodes = statuses.nodes_for_status_code(handle.snapshot, Code::Unschedulable);

@@ -34,7 +34,7 @@ use crate::plugins::names;
 use crate::plugins::registry::in_tree_registry;
 use crate::sandbox::extender::FakeExtenderError;
 use crate::sandbox::store::ApiError;
-use crate::sandbox::store::admission::{PriorityClasses, admit};
+use crate::sandbox::store::admission::{PodLevelDefaulting, PriorityClasses, admit};
 use crate::scheduler::input::Input;
 use crate::scheduler::{Scheduler, SchedulerError, SchedulerOptions};
 use attempt::{Attempt, ChosenFirst};
@@ -146,7 +146,7 @@ impl Case {
             CaseProfile { framework, preemption: preempts.then(|| DefaultPreemption::new(args, &gates)) }
         });
         let profiles = profiles.collect();
-        let (objects, pending) = read_objects(sources.manifests)?;
+        let (objects, pending) = read_objects(sources.manifests, &gates)?;
         let extenders = Extender::all_from_config(&config.extenders);
         let simulated = match &sources.extenders {
             _ if extenders.is_empty() => None,
@@ -262,7 +262,10 @@ fn read_config(config: Option<&Source>, gates: &FeatureGates) -> Result<Schedule
 }
 
 /// Returns the objects in API server list order and the pending pods in manifest order.
-fn read_objects(manifests: Vec<Source>) -> Result<(Vec<Object>, Vec<NamespacedName>), CaseError> {
+fn read_objects(
+    manifests: Vec<Source>,
+    gates: &FeatureGates,
+) -> Result<(Vec<Object>, Vec<NamespacedName>), CaseError> {
     let objects = Loader::verbatim().with_join(input::join).load(&manifests)?.objects;
     // The text takes as much memory as the objects.
     drop(manifests);
@@ -276,7 +279,7 @@ fn read_objects(manifests: Vec<Source>) -> Result<(Vec<Object>, Vec<NamespacedNa
     let (mut admitted, mut pending) = (Vec::with_capacity(objects.len()), Vec::new());
     for object in objects {
         let kind = object.kind();
-        let mut object = admit(object, &classes, EPOCH)?;
+        let mut object = admit(object, &classes, PodLevelDefaulting::of(gates), EPOCH)?;
         match &object {
             Object::Pod(pod) if pod.is_terminal() => continue,
             Object::Pod(pod) if !pod.is_assigned() && !pod.is_terminating() => pending.push(pod.key()),

@@ -34,16 +34,17 @@ const PUBLIC_NAMES: &[&str] = &[
 ];
 
 /// The words in the messages of kube-scheduler's plugins, in lower case. Any other word is treated as a name.
-const MESSAGE_WORDS: &str = "a access affinity all allocate already an and annotation another anti anti-affinity are \
-    available be being bind bound by cannot claim claims class conflict constraints controller could count create \
-    created csi deallocate declared deleted device devices did didn't disk do does driver due eligible enough ephemeral \
-    exceed exist existing failed features for found free from gated gates group had has have helpful immediate in \
-    in-use incoming insufficient is label many match max missing mode more no node node's nodeaffinity nodes nominated \
-    non-empty non-existent not of on one or persistent persistentvolume persistentvolume's persistentvolumeclaim \
-    persistentvolumeclaims plugin pod pod's pods ports preemption preemptionpolicy=never pv pvc readwriteoncepod \
-    requested required resource resourceclaim resourceclaims rules s satisfy schedule scheduling selector \
-    affinity/selector spread still storage taint terminating that the to tolerate too topology unavailable unbound \
-    unschedulable untolerated use victims volume volumes waiting was were with yet zone";
+const MESSAGE_WORDS: &str = "a access affinity affinity/selector all allocate already an and annotation another anti \
+    anti-affinity are available be being bind bound by cannot check claim claims class conflict constraints \
+    controller could count create created csi deallocate declared deleted device devices did didn't disk do does \
+    driver due eligible enough ephemeral exceed exist existing failed features for found free from gated gates group \
+    had has have helpful immediate in in-use incoming installed insufficient is label many match max missing mode \
+    more name no node node's nodeaffinity nodes nominated non-empty non-existent not of on one or persistent \
+    persistentvolume persistentvolume's persistentvolumeclaim persistentvolumeclaims placement plugin pod pod's pods \
+    ports potential preempting preemption preemptionpolicy=never pv pvc readwriteoncepod requested required \
+    requirements resource resourceclaim resourceclaims rules s same satisfy schedule scheduling selector spread \
+    still storage taint terminating that the to tolerate too topology unavailable unbound unsatisfied unschedulable \
+    untolerated use using victims volume volumes waiting was were with yet zone";
 
 /// Replaces every name, namespace, label, image and UID in a dump with a pseudonym.
 ///

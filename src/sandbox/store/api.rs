@@ -18,6 +18,7 @@ use schedscope_api::manifest::{LoadReport, Loaded, ManifestErrors, Segment, Sour
 use schedscope_api::objects::{Condition, Pod, PodCondition, PodGroup, PodStatus};
 use schedscope_api::watch::WatchEvent;
 use schedscope_api::{Duration, Kind, NamespacedName, Object, ObjectStore, SharedMap, Str, Time, Uid};
+use schedscope_scheduler::config::{FeatureGates, Release};
 
 use super::admission::chain::{AdmissionChain, in_creation_order, is_handwritten, is_new};
 use super::admission::{DEFAULT_GRACE_PERIOD, quota};
@@ -160,6 +161,9 @@ impl SandboxApi {
         let sources = LazyCell::new(read_sources);
         let mut api = Self::default();
         api.set_inventory(&loaded.inventory);
+        if let Some(selected) = loaded.inventory.version {
+            api.set_release(Release::nearest(selected.release));
+        }
         let mut errors = Vec::new();
         for AdmissionError { index, kind, key, error } in api.load(std::mem::take(&mut loaded.objects), now) {
             let Some(origin) = loaded.origins.get(index) else { continue };
@@ -189,6 +193,11 @@ impl SandboxApi {
     /// Sets what is known about the input, which determines whether a missing class is an error.
     pub(crate) fn set_inventory(&mut self, inventory: &Inventory) {
         self.admission.set_inventory(inventory);
+    }
+
+    /// Sets the release whose defaults and admission apply, with its default feature gates.
+    pub(crate) fn set_release(&mut self, release: Release) {
+        self.admission.gates = FeatureGates::for_release(release);
     }
 
     /// Marks controllers as running, so that finalizers are honored.
@@ -530,12 +539,13 @@ impl SandboxApi {
     /// Stores an object with a new resourceVersion, emits a watch event and updates the usage of quotas.
     pub(crate) fn write(&mut self, mut object: Object) {
         if let Object::ResourceQuota(new) = &mut object {
-            quota::count(&self.objects, Arc::make_mut(new));
+            quota::count(&self.objects, Arc::make_mut(new), self.admission.request_options());
         }
         let mut quotas = Vec::new();
         if !self.objects.resource_quotas.is_empty() {
             let old = self.objects.get(object.kind(), &object.key());
-            quotas = quota::charged(&self.objects, old.as_ref(), Some(&object));
+            quotas =
+                quota::charged(&self.objects, old.as_ref(), Some(&object), self.admission.request_options());
         }
         self.put(object);
         quotas.into_iter().for_each(|quota| self.put(quota.into()));
@@ -576,7 +586,7 @@ impl SandboxApi {
         }
         self.version += 1;
         *self.deletions.entry((kind, key.clone())).or_default() += 1;
-        let quotas = quota::charged(&self.objects, Some(&object), None);
+        let quotas = quota::charged(&self.objects, Some(&object), None, self.admission.request_options());
         self.events.push(WatchEvent::Deleted(object));
         quotas.into_iter().for_each(|quota| self.put(quota.into()));
         true

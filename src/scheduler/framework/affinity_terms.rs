@@ -59,16 +59,19 @@ impl AffinityTerm {
 
     /// Adds the namespaces that the namespace selector matches (`mergeAffinityTermNamespacesIfNotEmpty`).
     ///
-    /// The selector is kept. kube-scheduler later evaluates it against empty labels, so a selector that
-    /// requires a label to be missing matches every namespace.
+    /// Unless `drops_selector` is set, the selector is kept. kube-scheduler later evaluates it against empty labels,
+    /// so a selector that requires a label to be missing then matches every namespace.
     #[must_use]
-    pub fn with_selected_namespaces(mut self, objects: &ObjectStore) -> Self {
+    pub fn with_selected_namespaces(mut self, objects: &ObjectStore, drops_selector: bool) -> Self {
         if !self.namespace_selector.is_empty() && !self.namespace_selector.is_nothing() {
             let selected = objects
                 .namespaces
                 .values()
                 .filter(|namespace| self.namespace_selector.matches(&namespace.metadata.labels));
             self.namespaces.extend(selected.map(|namespace| namespace.metadata.name.clone()));
+            if drops_selector {
+                self.namespace_selector = Selector::nothing();
+            }
         }
         self
     }
@@ -217,7 +220,7 @@ mod tests {
         selected.metadata.name = Str::from("b");
         selected.metadata.labels = labels(&[("team", "x")]);
         objects.insert(selected.into());
-        assert!(term.with_selected_namespaces(&objects).matches("b", &none, &none));
+        assert!(term.with_selected_namespaces(&objects, false).matches("b", &none, &none));
     }
 
     #[test]

@@ -3,9 +3,9 @@
 //! Implements the formula of KEP-753 (sidecars) with in-place resize (KEP-1287), pod-level resources (KEP-2837) and
 //! node-allocatable devices (KEP-5517). Limits are not computed: no scheduling decision depends on them.
 
-use crate::config::{FeatureGates, Gate};
+use crate::config::{Behavior, FeatureGates, Gate};
 use schedscope_api::objects::{
-    Container, NodeAllocatableResourceClaimStatus, Pod, ResourceList, ResourceRequirements,
+    ActualResources, Container, ContainerStatus, NodeAllocatableResourceClaimStatus, Pod, ResourceList,
 };
 use schedscope_api::{Quantity, Str};
 
@@ -23,16 +23,28 @@ pub struct RequestOptions {
     /// Whether to count the node-allocatable resources that the pod's devices consume according to its status
     /// (KEP-5517).
     pub device_claims: bool,
+    /// Whether `use_status` compares the totals of the pod, instead of each container by itself.
+    pub compares_totals: bool,
 }
 
 impl RequestOptions {
+    /// The options that count only the containers' specs and the overhead.
+    pub const CONTAINERS_ONLY: Self = Self {
+        use_status: false,
+        pod_level: false,
+        pod_level_status: false,
+        device_claims: false,
+        compares_totals: false,
+    };
+
     /// Returns the options for an assigned pod under these gates.
     pub const fn from_gates(gates: &FeatureGates) -> Self {
         Self {
-            use_status: true,
+            use_status: gates.is_enabled(Gate::InPlacePodVerticalScaling),
             pod_level: gates.is_enabled(Gate::PodLevelResources),
             pod_level_status: gates.is_enabled(Gate::InPlacePodLevelResourcesVerticalScaling),
             device_claims: gates.is_enabled(Gate::DRANodeAllocatableResources),
+            compares_totals: gates.has(Behavior::ResizeByPodTotals),
         }
     }
 
@@ -107,7 +119,10 @@ pub fn has_plain_requests(pod: &Pod) -> bool {
     let mut containers = status.init_container_statuses.iter().chain(&status.container_statuses);
     pod.spec.resources.is_none()
         && status.node_allocatable_resource_claim_statuses.is_empty()
-        && containers.all(|container| container.resources.is_none())
+        && status.resources.is_none()
+        && containers
+            .all(|container| container.resources.is_none() && container.allocated_resources.is_none())
+        && !is_resize_infeasible(pod)
 }
 
 /// Returns whether an init container keeps running alongside the regular containers (KEP-753).
@@ -120,9 +135,38 @@ fn is_pod_level_resource(name: &str) -> bool {
     name == names::CPU || name == names::MEMORY || name.starts_with(names::HUGEPAGES_PREFIX)
 }
 
+/// Returns whether the kubelet has reported that the pod's node is too small for its resize (KEP-1287).
+fn is_resize_infeasible(pod: &Pod) -> bool {
+    pod.condition("PodResizePending").is_some_and(|condition| condition.reason == "Infeasible")
+}
+
 /// Adds two amounts, where `None` means that the resource is not requested.
 fn plus(a: Option<Quantity>, b: Option<Quantity>) -> Option<Quantity> {
     a.into_iter().chain(b).reduce(|a, b| a + b)
+}
+
+/// How far a resize has progressed for a list of requests.
+#[derive(Clone, Copy)]
+enum Stage {
+    /// The spec.
+    Desired,
+    /// What the kubelet has admitted.
+    Allocated,
+    /// What the container runtime has applied.
+    Actual,
+}
+
+/// How the lists of a pod that may be resizing are combined.
+#[derive(Clone, Copy)]
+enum Resize<'a> {
+    /// Each container requests the maximum of its lists.
+    PerContainer,
+    /// The pod requests the maximum of its totals at each [`Stage`].
+    Totals {
+        is_feasible: bool,
+        /// The allocated and actual totals, if the pod's own status has both.
+        reported: Option<Requests<'a>>,
+    },
 }
 
 /// The desired, allocated and actual requests of a container or a pod, as far as they count.
@@ -138,13 +182,30 @@ impl<'a> Requests<'a> {
     fn with_status(
         pod: &Pod,
         spec: &'a ResourceList,
-        allocated: &'a ResourceList,
-        actual: Option<&'a ResourceRequirements>,
+        allocated: Option<&'a ResourceList>,
+        actual: Option<&'a ActualResources>,
     ) -> Self {
         let Some(actual) = actual else { return Self::desired(spec) };
-        let pending = pod.status.conditions.iter().find(|condition| condition.type_ == "PodResizePending");
-        let is_feasible = pending.is_none_or(|condition| condition.reason != "Infeasible");
-        Self([is_feasible.then_some(spec), Some(allocated), Some(&actual.requests)])
+        Self([(!is_resize_infeasible(pod)).then_some(spec), allocated, actual.requests.as_ref()])
+    }
+
+    /// Returns the lists of a container for totals over the pod: a list that is not reported is taken to equal the
+    /// one before it.
+    fn completed(spec: Option<&'a ResourceList>, reported: Option<&'a ContainerStatus>) -> Self {
+        let allocated = reported.and_then(|reported| reported.allocated_resources.as_ref()).or(spec);
+        let actual = reported.and_then(|reported| reported.resources.as_ref()?.requests.as_ref());
+        Self([spec, allocated, actual.or(allocated)])
+    }
+
+    /// Returns the amount of a resource in one of the lists.
+    fn get_in(self, stage: Stage, name: &str) -> Option<Quantity> {
+        let [desired, allocated, actual] = self.0;
+        let list = match stage {
+            Stage::Desired => desired,
+            Stage::Allocated => allocated,
+            Stage::Actual => actual,
+        };
+        list?.get(name).copied()
     }
 
     fn lists(self) -> impl Iterator<Item = &'a ResourceList> {
@@ -161,6 +222,7 @@ impl<'a> Requests<'a> {
 struct RequestSources<'a> {
     /// In start order, each with whether it keeps running (a sidecar or a regular container).
     containers: Vec<(Requests<'a>, bool)>,
+    resize: Resize<'a>,
     device_claims: &'a [NodeAllocatableResourceClaimStatus],
     /// `spec.resources.requests`, which selects the pod-level resources, and the lists that give their amounts.
     pod_level: Option<(&'a ResourceList, Requests<'a>)>,
@@ -170,11 +232,17 @@ struct RequestSources<'a> {
 impl<'a> RequestSources<'a> {
     fn new(pod: &'a Pod, options: RequestOptions) -> Self {
         let (spec, status) = (&pod.spec, &pod.status);
+        let by_totals = options.use_status && options.compares_totals;
+        let is_feasible = !(by_totals && is_resize_infeasible(pod));
         let init = spec.init_containers.iter().map(|container| (container, is_sidecar(container)));
         let containers = init.chain(spec.containers.iter().map(|container| (container, true)));
         let containers = containers.map(|(container, keeps_running)| {
             let desired = &container.resources.requests;
             let mut statuses = status.init_container_statuses.iter().chain(&status.container_statuses);
+            if by_totals {
+                let reported = statuses.find(|reported| reported.name == container.name);
+                return (Requests::completed(is_feasible.then_some(desired), reported), keeps_running);
+            }
             // An init container that runs to completion cannot be resized.
             let is_resizable = options.use_status && keeps_running;
             let reported =
@@ -183,7 +251,7 @@ impl<'a> RequestSources<'a> {
                 Requests::with_status(
                     pod,
                     desired,
-                    &reported.allocated_resources,
+                    reported.allocated_resources.as_ref(),
                     reported.resources.as_ref(),
                 )
             });
@@ -194,16 +262,20 @@ impl<'a> RequestSources<'a> {
                 options.pod_level && desired.keys().any(|name| is_pod_level_resource(name))
             });
         let actual = status.resources.as_ref().filter(|_| options.use_status && options.pod_level_status);
+        let allocated = status.allocated_resources.as_ref();
+        let reported = allocated
+            .zip(actual.and_then(|actual| actual.requests.as_ref()))
+            .map(|(allocated, actual)| Requests([None, Some(allocated), Some(actual)]));
         Self {
             containers: containers.collect(),
+            resize: if by_totals { Resize::Totals { is_feasible, reported } } else { Resize::PerContainer },
             device_claims: if options.device_claims {
                 &status.node_allocatable_resource_claim_statuses
             } else {
                 &[]
             },
-            pod_level: pod_level.map(|desired| {
-                (desired, Requests::with_status(pod, desired, &status.allocated_resources, actual))
-            }),
+            pod_level: pod_level
+                .map(|desired| (desired, Requests::with_status(pod, desired, allocated, actual))),
             overhead: &spec.overhead,
         }
     }
@@ -212,8 +284,14 @@ impl<'a> RequestSources<'a> {
     fn totals(&self, defaults: Option<&ResourceList>) -> ResourceList {
         let containers = self.containers.iter().flat_map(|(requests, _)| requests.lists());
         let claims = self.device_claims.iter().map(|claim| &claim.resources);
-        let pod_level = self.pod_level.map(|(desired, _)| desired);
-        let lists = containers.chain(claims).chain(pod_level).chain([self.overhead]);
+        let pod_level =
+            self.pod_level.iter().flat_map(|(desired, requests)| requests.lists().chain([*desired]));
+        let reported = match self.resize {
+            Resize::Totals { reported, .. } => reported,
+            Resize::PerContainer => None,
+        };
+        let of_pod = pod_level.chain(reported.into_iter().flat_map(Requests::lists));
+        let lists = containers.chain(claims).chain(of_pod).chain([self.overhead]);
         let mut totals = ResourceList::new();
         for name in
             lists.flat_map(ResourceList::keys).chain(defaults.into_iter().flat_map(ResourceList::keys))
@@ -229,26 +307,45 @@ impl<'a> RequestSources<'a> {
 
     /// Returns the effective request for one resource, or `None` if nothing requests it.
     fn total(&self, name: &str, default: Option<Quantity>) -> Option<Quantity> {
-        let workload = match self.pod_level {
-            Some((desired, requests)) if is_pod_level_resource(name) && desired.contains_key(name) => {
-                Some(requests.get(name).unwrap_or(Quantity::ZERO))
-            }
-            _ => {
-                let claims = self.device_claims.iter().map(|claim| claim.resources.get(name).copied());
-                claims.fold(self.peak_of_containers(name, default), plus)
-            }
-        };
+        let workload = self.pod_level_request(name).or_else(|| self.request_of_containers(name, default));
         // DIVERGES: kube-scheduler adds the overhead to pod-level requests such as 1.5Gi again on every
         // computation; here it is added once. The repeated addition is a bug: it modifies the pod's spec.
         plus(workload, self.overhead.get(name).copied())
     }
 
+    /// Returns the pod-level request for a resource, or `None` if the containers determine the request.
+    fn pod_level_request(&self, name: &str) -> Option<Quantity> {
+        let (desired, requests) = self.pod_level.filter(|_| is_pod_level_resource(name))?;
+        match self.resize {
+            Resize::PerContainer => {
+                desired.contains_key(name).then(|| requests.get(name).unwrap_or(Quantity::ZERO))
+            }
+            Resize::Totals { .. } => requests.get(name),
+        }
+    }
+
+    /// Returns the request of the containers and their devices.
+    fn request_of_containers(&self, name: &str, default: Option<Quantity>) -> Option<Quantity> {
+        let claims = self.device_claims.iter().map(|claim| claim.resources.get(name).copied());
+        let devices = claims.fold(None, plus);
+        let Resize::Totals { is_feasible, reported } = self.resize else {
+            return plus(self.peak_of_containers(|requests| requests.get(name).or(default)), devices);
+        };
+        let at = |stage| self.peak_of_containers(|requests| requests.get_in(stage, name).or(default));
+        // The actual requests of containers, and the totals in the pod's status, include the devices.
+        let granted = match reported {
+            Some(totals) => totals.get(name),
+            None => plus(at(Stage::Allocated), devices).max(at(Stage::Actual)),
+        };
+        if is_feasible { granted.max(plus(at(Stage::Desired), devices)) } else { granted }
+    }
+
     /// Returns the peak request of the containers. Each starts alongside the sidecars and regular containers
     /// before it, which gives KEP-753's `max(max(InitContainerUse(i)), sum(sidecars) + sum(containers))`.
-    fn peak_of_containers(&self, name: &str, default: Option<Quantity>) -> Option<Quantity> {
+    fn peak_of_containers(&self, amount: impl Fn(Requests<'a>) -> Option<Quantity>) -> Option<Quantity> {
         let (mut running, mut peak) = (None, None::<Quantity>);
         for (requests, keeps_running) in &self.containers {
-            let in_use = plus(running, requests.get(name).or(default));
+            let in_use = plus(running, amount(*requests));
             if *keeps_running {
                 running = in_use;
             } else {
@@ -264,7 +361,7 @@ mod tests {
     #![expect(clippy::unwrap_used, reason = "tests")]
 
     use super::*;
-    use schedscope_api::objects::{ContainerStatus, PodCondition};
+    use schedscope_api::objects::{PodCondition, ResourceRequirements};
 
     fn list(pairs: &[(&str, &str)]) -> ResourceList {
         pairs.iter().map(|(name, text)| (Str::from(*name), text.parse().unwrap())).collect()
@@ -272,6 +369,10 @@ mod tests {
 
     fn requirements(pairs: &[(&str, &str)]) -> ResourceRequirements {
         ResourceRequirements { requests: list(pairs), ..ResourceRequirements::default() }
+    }
+
+    fn actual_resources(pairs: &[(&str, &str)]) -> ActualResources {
+        ActualResources { requests: Some(list(pairs)), ..ActualResources::default() }
     }
 
     fn container(name: &str, requests: &[(&str, &str)]) -> Container {
@@ -292,8 +393,8 @@ mod tests {
     fn status(name: &str, allocated: &[(&str, &str)], actuated: &[(&str, &str)]) -> ContainerStatus {
         ContainerStatus {
             name: Str::from(name),
-            allocated_resources: list(allocated),
-            resources: Some(requirements(actuated)),
+            allocated_resources: Some(list(allocated)),
+            resources: Some(actual_resources(actuated)),
         }
     }
 
@@ -409,8 +510,8 @@ mod tests {
     fn pod_level_resize_requires_its_feature_gate() {
         let mut pod = pod(vec![container("c", &[])], vec![]);
         *pod.spec.resources = Some(requirements(&[("cpu", "1"), ("memory", "1Gi")]));
-        pod.status.resources = Some(requirements(&[("cpu", "2")]));
-        pod.status.allocated_resources = list(&[("cpu", "1")]);
+        pod.status.resources = Some(actual_resources(&[("cpu", "2")]));
+        pod.status.allocated_resources = Some(list(&[("cpu", "1")]));
         let cpu = |options| PodResources::with_options(&pod, options).requests.milli_cpu;
         assert_eq!(cpu(RequestOptions::default()), 2000);
         assert_eq!(cpu(RequestOptions { pod_level_status: false, ..RequestOptions::default() }), 1000);
@@ -428,7 +529,7 @@ mod tests {
         ] {
             let mut pod = pod(vec![container("c", &[("cpu", "2")])], vec![]);
             *pod.spec.resources = Some(requirements(&[desired]));
-            pod.status.resources = Some(requirements(&[actual]));
+            pod.status.resources = Some(actual_resources(&[actual]));
             pod.status.conditions = vec![PodCondition {
                 type_: "PodResizePending".into(),
                 status: "True".into(),

@@ -9,6 +9,7 @@ use std::borrow::Cow;
 use super::helper::arithmetic::quotient;
 use super::helper::{signers, volumes::text};
 use super::names;
+use crate::config::{Behavior, FeatureGates};
 use crate::framework::{
     CycleState, Handle, ImageStateSummary, MAX_NODE_SCORE, NodeInfo, NodeScores, Plugin, PodInfo,
     ScorePlugin, SignFragment, SignPlugin, Status,
@@ -22,8 +23,37 @@ const MIN_THRESHOLD: i64 = 23 * MB;
 const MAX_CONTAINER_THRESHOLD: i64 = 1000 * MB;
 
 /// The ImageLocality plugin.
-#[derive(Clone, Copy, Debug, Default)]
-pub struct ImageLocality;
+#[derive(Clone, Copy, Debug)]
+pub struct ImageLocality {
+    /// Whether the images of image volumes add to the size on a node.
+    scores_volumes: bool,
+    /// Whether an image volume raises the upper threshold like a container.
+    volumes_raise_threshold: bool,
+}
+
+impl ImageLocality {
+    /// Creates the plugin.
+    pub const fn new(gates: &FeatureGates) -> Self {
+        Self {
+            scores_volumes: gates.has(Behavior::ImageVolumeLocality),
+            volumes_raise_threshold: gates.has(Behavior::ImageVolumeThreshold),
+        }
+    }
+
+    /// Returns the images that are scored.
+    fn images(self, pod: &Pod) -> impl Iterator<Item = &str> {
+        let containers = pod.spec.init_containers.iter().chain(&pod.spec.containers);
+        let volumes = volume_images(pod).filter(move |_| self.scores_volumes);
+        containers.map(|container| container.image.as_ref()).chain(volumes)
+    }
+
+    /// Returns the size at or above which a node scores 100.
+    fn max_threshold(self, pod: &Pod) -> i64 {
+        let n_volumes = if self.volumes_raise_threshold { volume_images(pod).count() } else { 0 };
+        let count = pod.spec.containers.len() + pod.spec.init_containers.len() + n_volumes;
+        MAX_CONTAINER_THRESHOLD.saturating_mul(i64::try_from(count).unwrap_or(i64::MAX))
+    }
+}
 
 impl Plugin for ImageLocality {
     fn name(&self) -> &'static str {
@@ -42,8 +72,8 @@ impl ScorePlugin for ImageLocality {
     ) -> Result<i64, Status> {
         let n_nodes = handle.snapshot.num_nodes();
         let present =
-            images(&pod.pod).filter_map(|image| node.image_states().get(&*normalized_image_name(image)));
-        Ok(score_of(&pod.pod, present.map(|state| scaled_size(*state, n_nodes)).sum()))
+            self.images(&pod.pod).filter_map(|image| node.image_states().get(&*normalized_image_name(image)));
+        Ok(score_of(self.max_threshold(&pod.pod), present.map(|state| scaled_size(*state, n_nodes)).sum()))
     }
 
     fn score_nodes(
@@ -54,37 +84,35 @@ impl ScorePlugin for ImageLocality {
         positions: &[usize],
     ) -> Result<NodeScores, Status> {
         let n_nodes = handle.snapshot.num_nodes();
-        if !images(&pod.pod).any(|image| handle.snapshot.images().contains(&normalized_image_name(image))) {
+        if !self
+            .images(&pod.pod)
+            .any(|image| handle.snapshot.images().contains(&normalized_image_name(image)))
+        {
             return Ok(NodeScores::Equal(0));
         }
         let mut sums = vec![0; positions.len()];
-        for image in images(&pod.pod) {
+        for image in self.images(&pod.pod) {
             let add = |index: usize, state| sums[index] += scaled_size(state, n_nodes);
             handle.snapshot.images().for_each_at(&normalized_image_name(image), positions, add);
         }
+        let max_threshold = self.max_threshold(&pod.pod);
         // A node without any of the images scores 0.
-        sums.iter_mut().filter(|sum| **sum != 0).for_each(|sum| *sum = score_of(&pod.pod, *sum));
+        sums.iter_mut().filter(|sum| **sum != 0).for_each(|sum| *sum = score_of(max_threshold, *sum));
         Ok(NodeScores::Each(sums))
     }
 }
 
 /// Converts the sum of the scaled image sizes on a node to its score.
-fn score_of(pod: &Pod, sum: i64) -> i64 {
-    // Image volumes add to the sum but do not count as containers.
-    let n_containers = pod.spec.containers.len() + pod.spec.init_containers.len();
-    let max_threshold =
-        MAX_CONTAINER_THRESHOLD.saturating_mul(i64::try_from(n_containers).unwrap_or(i64::MAX));
+fn score_of(max_threshold: i64, sum: i64) -> i64 {
     // `clamp` would panic: without containers, the upper threshold is below the lower one.
     let sum = if sum < MIN_THRESHOLD { MIN_THRESHOLD } else { sum.min(max_threshold) };
     quotient(MAX_NODE_SCORE * (sum - MIN_THRESHOLD), max_threshold - MIN_THRESHOLD)
 }
 
-/// Returns the images of init containers, containers and image volumes.
-fn images(pod: &Pod) -> impl Iterator<Item = &str> {
-    let containers = pod.spec.init_containers.iter().chain(&pod.spec.containers);
+/// Returns the images of the pod's image volumes.
+fn volume_images(pod: &Pod) -> impl Iterator<Item = &str> {
     let volumes = pod.spec.volumes.iter().filter_map(|volume| volume.get("image"));
-    let references = volumes.filter(|image| image.is_object()).map(|image| text(image, "reference"));
-    containers.map(|container| container.image.as_ref()).chain(references)
+    volumes.filter(|image| image.is_object()).map(|image| text(image, "reference"))
 }
 
 /// Returns the size of an image, weighted by the fraction of nodes that have it.
@@ -137,7 +165,7 @@ mod tests {
             node("n3", &[]),
         ];
         let (pod, nodes) = (format!("{{spec: {spec}}}"), nodes.each_ref().map(String::as_str));
-        scores(&ImageLocality, &pod, &nodes, &[])
+        scores(&ImageLocality::new(&FeatureGates::default()), &pod, &nodes, &[])
             .unwrap_or_default()
             .into_iter()
             .map(|(raw, _)| raw)

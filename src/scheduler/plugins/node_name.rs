@@ -2,11 +2,15 @@
 //!
 //! Follows `plugins/nodename/node_name.go`.
 
+use std::sync::Arc;
+
 use super::helper::signers;
 use super::names;
+use crate::config::{Behavior, FeatureGates};
 use crate::framework::{
     ActionType, ClusterEventWithHint, CycleState, EnqueueExtensions, EventResource, FilterBatch,
-    FilterPlugin, Handle, NodeInfo, Plugin, PodDependence, PodInfo, SignFragment, SignPlugin, Status,
+    FilterPlugin, Handle, NodeInfo, Plugin, PodDependence, PodInfo, PreFilterPlugin, PreFilterResult,
+    SignFragment, SignPlugin, Status,
 };
 use crate::plugins::helper::hints::always;
 use schedscope_api::objects::Pod;
@@ -15,13 +19,40 @@ const REASON: &str = "node(s) didn't match the requested node name";
 
 /// The NodeName plugin.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct NodeName;
+pub struct NodeName {
+    /// Whether the plugin implements PreFilter.
+    has_pre_filter: bool,
+}
+
+impl NodeName {
+    /// Creates the plugin.
+    pub const fn new(gates: &FeatureGates) -> Self {
+        Self { has_pre_filter: gates.has(Behavior::NodeNamePreFilter) }
+    }
+}
 
 impl Plugin for NodeName {
     fn name(&self) -> &'static str {
         names::NODE_NAME
     }
+    fn as_pre_filter(&self) -> Option<&dyn PreFilterPlugin> {
+        if self.has_pre_filter { Some(self) } else { None }
+    }
     implements! { as_filter: FilterPlugin, as_enqueue_extensions: EnqueueExtensions, as_sign: SignPlugin }
+}
+
+impl PreFilterPlugin for NodeName {
+    fn pre_filter(
+        &self,
+        _: &Handle<'_>,
+        _: &mut CycleState,
+        pod: &PodInfo,
+        _: &[Arc<NodeInfo>],
+    ) -> (Option<PreFilterResult>, Status) {
+        let requested = &pod.pod.spec.node_name;
+        let only_node = || PreFilterResult { node_names: [requested.clone()].into() };
+        ((!requested.is_empty()).then(only_node), Status::SUCCESS)
+    }
 }
 
 impl FilterPlugin for NodeName {
@@ -71,7 +102,7 @@ mod tests {
     #[test]
     fn pod_with_a_node_name_fits_only_that_node() {
         let run = |pod: &str| {
-            filter(&NodeName, pod, &["{metadata: {name: foo}}"], &[]).unwrap_or_default().remove(0)
+            filter(&NodeName::default(), pod, &["{metadata: {name: foo}}"], &[]).unwrap_or_default().remove(0)
         };
         assert_eq!(run("{}"), Status::SUCCESS);
         assert_eq!(run("{spec: {nodeName: foo}}"), Status::SUCCESS);

@@ -27,7 +27,6 @@ use super::topology_placement::TopologyPlacement;
 use super::volume_binding::VolumeBinding;
 use super::volume_restrictions::VolumeRestrictions;
 use super::volume_zone::VolumeZone;
-use crate::config::Gate;
 use crate::config::plugin_args::{
     DefaultPreemptionArgs, DynamicResourcesArgs, InterPodAffinityArgs, NodeAffinityArgs,
     NodeResourcesBalancedAllocationArgs, NodeResourcesFitArgs, PodTopologySpreadArgs, VolumeBindingArgs,
@@ -45,23 +44,19 @@ type Factory = fn(Args<'_>, &FactoryContext<'_>) -> FactoryResult;
 const IN_TREE: &[(&str, Factory)] = &[
     (names::PRIORITY_SORT, |_, _| shared(PrioritySort)),
     (names::SCHEDULING_GATES, |_, _| shared(SchedulingGates)),
-    (names::NODE_UNSCHEDULABLE, |_, context| {
-        shared(NodeUnschedulable { comparison_operators: comparison_operators(context) })
-    }),
-    (names::NODE_NAME, |_, _| shared(NodeName)),
-    (names::TAINT_TOLERATION, |_, context| {
-        shared(TaintToleration { comparison_operators: comparison_operators(context) })
-    }),
+    (names::NODE_UNSCHEDULABLE, |_, context| shared(NodeUnschedulable::new(context.gates))),
+    (names::NODE_NAME, |_, context| shared(NodeName::new(context.gates))),
+    (names::TAINT_TOLERATION, |_, context| shared(TaintToleration::new(context.gates))),
     (names::NODE_AFFINITY, |args, _| shared(NodeAffinity::new(NodeAffinityArgs::from_value(args, "")?))),
     (names::NODE_PORTS, |_, _| shared(NodePorts)),
     (names::NODE_RESOURCES_FIT, |args, context| {
-        shared(Fit::new(NodeResourcesFitArgs::from_value(args, "")?, context.gates))
+        shared(Fit::new(NodeResourcesFitArgs::from_value(args, "", context.gates)?, context.gates))
     }),
     (names::DEFAULT_PREEMPTION, |args, context| {
         let args = DefaultPreemptionArgs::from_value(args, "")?;
         shared(DefaultPreemption::new(args, context.gates))
     }),
-    (names::VOLUME_RESTRICTIONS, |_, _| shared(VolumeRestrictions)),
+    (names::VOLUME_RESTRICTIONS, |_, context| shared(VolumeRestrictions::new(context.gates))),
     (names::NODE_VOLUME_LIMITS, |_, context| shared(NodeVolumeLimits::new(context.gates))),
     (names::VOLUME_BINDING, |args, context| {
         let args = VolumeBindingArgs::from_value(args, "", context.gates)?;
@@ -70,23 +65,21 @@ const IN_TREE: &[(&str, Factory)] = &[
     (names::VOLUME_ZONE, |_, _| shared(VolumeZone)),
     (names::DYNAMIC_RESOURCES, |args, context| {
         let args = DynamicResourcesArgs::from_value(args, "", context.gates)?;
-        shared(DynamicResources::new(args, context.gates)?)
+        shared(DynamicResources::new(args, context.gates))
     }),
     (names::POD_TOPOLOGY_SPREAD, |args, context| {
         let args = PodTopologySpreadArgs::from_value(args, "")?;
         shared(PodTopologySpread::new(args, context.gates))
     }),
-    (names::INTER_POD_AFFINITY, |args, _| {
-        shared(InterPodAffinity::new(InterPodAffinityArgs::from_value(args, "")?))
+    (names::INTER_POD_AFFINITY, |args, context| {
+        shared(InterPodAffinity::new(InterPodAffinityArgs::from_value(args, "")?, context.gates))
     }),
     (names::NODE_RESOURCES_BALANCED_ALLOCATION, |args, context| {
         let args = NodeResourcesBalancedAllocationArgs::from_value(args, "")?;
         shared(BalancedAllocation::new(&args, context.gates))
     }),
-    (names::IMAGE_LOCALITY, |_, _| shared(ImageLocality)),
-    (names::NODE_DECLARED_FEATURES, |_, context| {
-        shared(NodeDeclaredFeatures { is_enabled: context.gates.is_enabled(Gate::NodeDeclaredFeatures) })
-    }),
+    (names::IMAGE_LOCALITY, |_, context| shared(ImageLocality::new(context.gates))),
+    (names::NODE_DECLARED_FEATURES, |_, context| shared(NodeDeclaredFeatures::new(context.gates))),
     (names::GANG_SCHEDULING, |_, _| shared(GangScheduling)),
     (names::TOPOLOGY_PLACEMENT_GENERATOR, |_, _| shared(TopologyPlacement)),
     (names::POD_GROUP_PODS_COUNT, |_, _| shared(PodGroupPodsCount)),
@@ -95,10 +88,6 @@ const IN_TREE: &[(&str, Factory)] = &[
 
 fn shared(plugin: impl Plugin + 'static) -> FactoryResult {
     Ok(Arc::new(plugin))
-}
-
-const fn comparison_operators(context: &FactoryContext<'_>) -> bool {
-    context.gates.is_enabled(Gate::TaintTolerationComparisonOperators)
 }
 
 /// Returns a registry with every implemented in-tree plugin.
@@ -132,7 +121,9 @@ mod tests {
     #[test]
     fn every_kube_scheduler_plugin_is_registered() {
         let registry = in_tree_registry();
-        assert!(names::ALL.iter().all(|name| registry.contains(name)));
+        let missing: Vec<_> = names::ALL.iter().filter(|name| !registry.contains(name)).collect();
+        // Its feature gate is not supported.
+        assert_eq!(missing, [&names::DEFERRED_POD_SCHEDULING]);
     }
 
     #[test]

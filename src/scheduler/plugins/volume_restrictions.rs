@@ -423,7 +423,8 @@ mod tests {
         assert_eq!(verdict(&state), CLAIM_IN_USE);
         let old = pod_info(&user("old", "default", "data"));
         let namesake = pod_info(&user("namesake", "other", "data"));
-        let extensions = plugin().pre_filter_extensions();
+        let plugin = plugin();
+        let extensions = plugin.pre_filter_extensions();
         let Some(extensions) = extensions else { unreachable!("the plugin has PreFilter extensions") };
         extensions.remove_pod(&handle, &mut state, &pod, &old, &empty);
         assert_eq!(verdict(&state), "");

@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use crate::framework::{NominatingInfo, PodInfo, PodNominator, PodResources};
+use crate::framework::{NominatingInfo, PodInfo, PodNominator, PodResources, RequestOptions};
 use schedscope_api::objects::Pod;
 use schedscope_api::{Digest, Digestible, ObjectStore, Str, Uid};
 
@@ -151,7 +151,10 @@ fn identity_only(pod_info: &PodInfo) -> PodInfo {
     pod.metadata.namespace = pod_info.pod.metadata.namespace.clone();
     pod.metadata.name = pod_info.pod.metadata.name.clone();
     pod.metadata.uid = pod_info.uid().clone();
-    PodInfo { resources: PodResources::default(), ..PodInfo::new(Arc::new(pod)) }
+    PodInfo {
+        resources: PodResources::default(),
+        ..PodInfo::with_options(Arc::new(pod), RequestOptions::CONTAINERS_ONLY)
+    }
 }
 
 impl PodNominator for Nominator {

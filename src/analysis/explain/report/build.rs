@@ -7,7 +7,7 @@ use schedscope_api::objects::Pod;
 use schedscope_api::{NamespacedName, Str};
 use schedscope_scheduler::Scheduler;
 use schedscope_scheduler::config::NotEvaluated;
-use schedscope_scheduler::framework::{Code, NodeInfo, PodInfo, Status};
+use schedscope_scheduler::framework::{Code, NodeInfo, PodInfo, RequestOptions, Status};
 use schedscope_scheduler::full_evaluation::{NodeEvaluation, PodEvaluation, Rejection};
 use schedscope_scheduler::plugins::names;
 use schedscope_scheduler::trace::{CycleOutcome, CycleTrace, NodeVerdict};
@@ -62,6 +62,10 @@ pub fn explain<'a>(
         return Ok(Explanation {
             diagnosis,
             headline: other_scheduler(object, scheduler),
+            requests: requests(&PodInfo::with_options(
+                Arc::clone(object),
+                RequestOptions::from_gates(scheduler.gates()),
+            )),
             ..empty_report(object)
         });
     };
@@ -119,13 +123,12 @@ fn other_scheduler(pod: &Pod, scheduler: &Scheduler) -> String {
 }
 
 /// Builds the report for a pod that no profile has evaluated.
-fn empty_report(pod: &Arc<Pod>) -> Explanation {
+fn empty_report(pod: &Pod) -> Explanation {
     Explanation {
         schema: SCHEMA,
         pod: pod.key().to_string(),
         profile: pod.spec.scheduler_name.to_string(),
         priority: pod.priority(),
-        requests: requests(&PodInfo::new(Arc::clone(pod))),
         assigned_to: pod.is_assigned().then(|| pod.spec.node_name.to_string()),
         ..Explanation::default()
     }

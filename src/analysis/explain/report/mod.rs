@@ -3,7 +3,7 @@
 //!
 //! One model ([`Explanation`]) is built from the scheduler and rendered as text, Markdown or JSON. The JSON
 //! has a versioned schema (`docs/explain.schema.json`), and its reason codes are the closed list in
-//! [`codes`]. Messages of kube-scheduler v1.36 (`FitError.Error`, plugin reasons) appear verbatim.
+//! [`codes`]. Messages of kube-scheduler (`FitError.Error`, plugin reasons) appear verbatim.
 
 mod build;
 pub mod codes;

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use schedscope_api::objects::{Node, NodeSelectorRequirement, Pod, PodSpec};
 use schedscope_api::{NamespacedName, ObjectStore, Str};
-use schedscope_scheduler::framework::{NodeInfo, PodInfo};
+use schedscope_scheduler::framework::{NodeInfo, PodInfo, RequestOptions};
 use schedscope_scheduler::full_evaluation::PodEvaluation;
 
 use crate::causes::{ClusterState, Diagnosis, WorkloadName};
@@ -52,7 +52,10 @@ impl<'a> Context<'a> {
             template,
             n_pending: n_pending.max(1),
             workload: cluster.workload_of(pod),
-            pod_info: PodInfo::new(Arc::clone(pod)),
+            pod_info: PodInfo::with_options(
+                Arc::clone(pod),
+                RequestOptions::from_gates(cluster.scheduler.gates()),
+            ),
             evaluation,
             rejections,
         }

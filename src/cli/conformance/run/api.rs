@@ -15,12 +15,13 @@ use crate::api::objects::{Condition, ObjectMeta, Pod, PodCondition, PodGroup};
 use crate::api::watch::WatchEvent;
 use crate::api::{Kind, NamespacedName, Object, ObjectStore, Str, Time, Uid};
 use crate::framework::{ApiWrite, WriteVerb};
-use crate::sandbox::store::admission::{PriorityClasses, admit_spec};
+use crate::sandbox::store::admission::{PodLevelDefaulting, PriorityClasses, admit_spec};
 use crate::sandbox::store::{ApiError, keep_status, not_found};
 
 /// The stored objects and the undelivered watch events.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug)]
 pub(super) struct RunApi {
+    pod_level: PodLevelDefaulting,
     objects: ObjectStore,
     events: Vec<WatchEvent>,
     version: u64,
@@ -29,6 +30,17 @@ pub(super) struct RunApi {
 }
 
 impl RunApi {
+    /// Creates an empty API.
+    pub fn new(pod_level: PodLevelDefaulting) -> Self {
+        Self {
+            pod_level,
+            objects: ObjectStore::default(),
+            events: Vec::new(),
+            version: 0,
+            generations: BTreeMap::new(),
+        }
+    }
+
     /// Returns the current objects.
     pub fn objects(&self) -> &ObjectStore {
         &self.objects
@@ -47,7 +59,7 @@ impl RunApi {
         classes: &PriorityClasses<'_>,
         now: Time,
     ) -> Result<(), ApiError> {
-        let mut object = admit_spec(object, classes, now)?;
+        let mut object = admit_spec(object, classes, self.pod_level, now)?;
         let (kind, key) = (object.kind(), object.key());
         if matches!(&object, Object::Pod(pod) if pod.is_terminal()) {
             // The scheduler's watch excludes terminated pods, so it sees a deletion.
@@ -203,6 +215,17 @@ impl RunApi {
                 find(self)
             }
         }
+    }
+
+    /// Returns whether the write is a patch of a pod's device statuses that changes nothing.
+    pub fn is_empty_patch(&self, write: &ApiWrite) -> bool {
+        let (WriteVerb::PatchStatus, Object::Pod(new)) = (write.verb, &write.object) else { return false };
+        self.objects.pods.get(&new.key()).is_some_and(|old| {
+            let (old, new) = (&old.status, &new.status);
+            old.extended_resource_claim_status == new.extended_resource_claim_status
+                && old.node_allocatable_resource_claim_statuses
+                    == new.node_allocatable_resource_claim_statuses
+        })
     }
 
     /// Returns a copy of a pod for modification.

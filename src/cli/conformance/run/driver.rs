@@ -103,6 +103,8 @@ pub(super) struct Driver {
     reported_time: Time,
     /// Whether the effects being executed belong to the cycle that just ended.
     is_after_attempt: bool,
+    /// The time of the last requeue after a failure.
+    requeued_at: Time,
     n_moves: u64,
     /// An error that cannot be attributed to a command.
     error: Option<FakeExtenderError>,
@@ -128,6 +130,7 @@ impl Driver {
             timer_clock: now,
             reported_time: now,
             is_after_attempt: false,
+            requeued_at: Time::ZERO,
             n_moves: 0,
             error: None,
             recording: None,
@@ -181,7 +184,13 @@ impl Driver {
         if self.ends_binding_of_member(&input) {
             self.advance_one_tick();
         }
-        self.handle_at(self.now, input);
+        // Pods that fail at the same stop get increasing timestamps, as they do with a real clock.
+        let now = self.now.max(self.requeued_at + CALL);
+        let n_failed = self.scheduler.counts().failed;
+        self.handle_at(now, input);
+        if self.scheduler.counts().failed > n_failed {
+            self.requeued_at = now;
+        }
     }
 
     fn handle_at(&mut self, now: Time, input: Input) {
@@ -290,7 +299,8 @@ impl Driver {
         let is_claim_write = |effect: &Effect| matches!(&effect.kind, EffectKind::Write(write) if write.object.kind() == Kind::ResourceClaim);
         loop {
             // Consecutive writes of a claim all complete before their watch events are delivered.
-            if !self.effects.front().is_some_and(is_claim_write) {
+            let is_empty_patch = |effect: &Effect| matches!(&effect.kind, EffectKind::Write(write) if self.api.is_empty_patch(write));
+            if !self.effects.front().is_some_and(|effect| is_claim_write(effect) || is_empty_patch(effect)) {
                 self.deliver();
             }
             if let Some(effect) = self.effects.pop_front() {
@@ -348,6 +358,10 @@ impl Driver {
         match kind {
             EffectKind::Event(event) => self.lines.add(lines::event(&event)),
             EffectKind::CallExtender(call) => self.call_extender(id, &call),
+            // kube-scheduler does not send a patch that changes nothing.
+            EffectKind::Write(write) if self.api.is_empty_patch(&write) => {
+                self.handle(Input::Written { id, result: Ok(write.object) });
+            }
             EffectKind::Write(write) => {
                 let old = self.api.objects().get(write.object.kind(), &write.object.key());
                 if let Some(line) = lines::write(&write, old.as_ref()) {
@@ -489,11 +503,15 @@ impl Driver {
                 self.api.evict(pod, self.graceful, self.now).map_err(ApiFailure::from)
             }
         };
+        if !self.scheduler.gates().has(Behavior::PreemptionCancelsBinding) {
+            // The reference for these releases continues a preemption only after the handlers have run.
+            self.deliver();
+        }
         self.end_call(Input::EffectDone { id, result });
     }
 
-    /// Sends a status patch. Retriable errors are retried immediately within a cycle, which blocks on the
-    /// patch, and after a delay otherwise.
+    /// Sends a status patch. A cycle blocks until the retries of its own patch have ended, so their delays only
+    /// advance the timer clock.
     fn patch(&mut self, id: EffectId, mut patch: Patch) {
         self.advance_for_write();
         let Patch { pod, condition, nominated_node_name, .. } = &patch;
@@ -512,6 +530,7 @@ impl Driver {
                 if let Some(&delay) = RETRY_DELAYS.get(patch.n_retries).filter(|_| is_retried) {
                     patch.n_retries += 1;
                     if self.is_within_attempt() {
+                        self.timer_clock += delay;
                         return self.patch(id, patch);
                     }
                     let call = CallKind::Patch(Box::new(patch));

@@ -6,9 +6,11 @@ use std::sync::Arc;
 use schedscope_api::inventory::{Coverage, Inventory};
 use schedscope_api::objects::{Pod, RuntimeClass};
 use schedscope_api::{Kind, NamespacedName, Object, ObjectStore, Str, Time};
+use schedscope_scheduler::config::FeatureGates;
+use schedscope_scheduler::framework::RequestOptions;
 
 use super::storage::{default_class_for, is_default_class};
-use super::{PriorityClasses, admit, default_pod, default_tolerations};
+use super::{PodLevelDefaulting, PriorityClasses, admit, default_pod_with, default_tolerations};
 use super::{label_keys, limit_range, quota, runtime_class, validation};
 use crate::store::denial::Denial;
 use crate::store::error::ApiError;
@@ -66,6 +68,8 @@ pub(crate) fn in_creation_order(objects: Vec<Object>) -> Vec<(usize, Object)> {
 pub(in crate::store) struct AdmissionChain {
     /// Whether pods are evicted from lost nodes. If so, new pods get the cluster's default tolerations.
     pub has_node_controllers: bool,
+    /// The API server's feature gates.
+    pub gates: FeatureGates,
     /// The kinds of classes of which the store has every object.
     complete_kinds: BTreeSet<Kind>,
     /// The priority and preemption policy of the loaded pods, by the name of their PriorityClass.
@@ -79,6 +83,11 @@ impl AdmissionChain {
             |kind: &Kind| !inventory.is_snapshot || *inventory.coverage(kind.as_str()) == Coverage::Listed;
         self.complete_kinds =
             [Kind::PriorityClass, Kind::RuntimeClass].into_iter().filter(is_complete).collect();
+    }
+
+    /// Returns what counts as a pod's request in a ResourceQuota.
+    pub const fn request_options(&self) -> RequestOptions {
+        RequestOptions::from_gates(&self.gates)
     }
 
     /// Records the priority of a loaded pod, for new pods whose PriorityClass the input lacks.
@@ -102,7 +111,10 @@ impl AdmissionChain {
             let observed = self.observed_priorities.get(&pod.spec.priority_class_name);
             Arc::make_mut(pod).spec.priority = Some(observed.map_or(0, |(priority, _)| *priority));
         }
-        self.with_defaults(objects, object, now)
+        // A pod that an earlier release stored keeps its `spec.resources`.
+        let pod_level =
+            if is_new(&object) { PodLevelDefaulting::of(&self.gates) } else { PodLevelDefaulting::OnDecode };
+        self.defaulted(objects, object, pod_level, now)
     }
 
     /// Applies the defaults, the priority and the default tolerations.
@@ -112,7 +124,17 @@ impl AdmissionChain {
         object: Object,
         now: Time,
     ) -> Result<Object, ApiError> {
-        let mut object = admit(object, &PriorityClasses::new(&objects.priority_classes), now)?;
+        self.defaulted(objects, object, PodLevelDefaulting::of(&self.gates), now)
+    }
+
+    fn defaulted(
+        &self,
+        objects: &ObjectStore,
+        object: Object,
+        pod_level: PodLevelDefaulting,
+        now: Time,
+    ) -> Result<Object, ApiError> {
+        let mut object = admit(object, &PriorityClasses::new(&objects.priority_classes), pod_level, now)?;
         if let Object::Pod(pod) = &mut object
             && self.has_node_controllers
             && !pod.is_terminal()
@@ -138,6 +160,11 @@ impl AdmissionChain {
         if let Object::Pod(pod) = &mut object {
             self.infer_priority(objects, Arc::make_mut(pod));
         }
+        let pod_level = PodLevelDefaulting::of(&self.gates);
+        let declared = match &object {
+            Object::Pod(pod) if pod_level == PodLevelDefaulting::OnCreate => Some(pod.spec.resources.clone()),
+            _ => None,
+        };
         let mut object = self.with_defaults(objects, object, now)?;
         let mut class = None;
         match &mut object {
@@ -152,6 +179,11 @@ impl AdmissionChain {
                     runtime_class::apply(class, &mut pod.spec).map_err(forbidden)?;
                 }
                 label_keys::merge(pod);
+                if let Some(declared) = declared {
+                    // The defaults include what a LimitRange has added to the containers.
+                    pod.spec.resources = declared;
+                    default_pod_with(pod, pod_level);
+                }
                 ApiError::check_fields("Pod", &key.name, validation::resource_errors(&pod.spec))?;
             }
             Object::PersistentVolumeClaim(claim) if old.is_none() => {
@@ -165,13 +197,13 @@ impl AdmissionChain {
         if let (Object::Pod(pod), Some(class)) = (&object, class) {
             runtime_class::check(class, &pod.spec).map_err(forbidden)?;
         }
-        quota::check(objects, old, &object).map_err(forbidden)?;
+        quota::check(objects, old, &object, self.request_options()).map_err(forbidden)?;
         if let Object::Pod(pod) = &mut object
             && pod.spec.resources.is_some()
         {
             // The API server applies defaults again when it reads a pod, so pod-level requests include those from
             // a LimitRange.
-            default_pod(Arc::make_mut(pod));
+            default_pod_with(Arc::make_mut(pod), pod_level);
         }
         Ok(object)
     }

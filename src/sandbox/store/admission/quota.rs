@@ -22,7 +22,12 @@ const ONE: Quantity = Quantity::from_value(1);
 const COMPUTE: [&str; 3] = ["cpu", "memory", "ephemeral-storage"];
 
 /// Checks that the quotas of its namespace have room for `new`, which replaces `old`.
-pub(super) fn check(objects: &ObjectStore, old: Option<&Object>, new: &Object) -> Result<(), Denial> {
+pub(super) fn check(
+    objects: &ObjectStore,
+    old: Option<&Object>,
+    new: &Object,
+    options: RequestOptions,
+) -> Result<(), Denial> {
     let quotas = in_namespace(&objects.resource_quotas, &new.metadata().namespace);
     let quotas: Vec<&Arc<ResourceQuota>> = quotas.filter(|quota| is_in_scope(quota, new)).collect();
     if let Object::Pod(pod) = new {
@@ -30,7 +35,7 @@ pub(super) fn check(objects: &ObjectStore, old: Option<&Object>, new: &Object) -
     }
     for quota in quotas {
         let [mut requested, mut used, mut limited] = <[ResourceList; 3]>::default();
-        for (name, increase) in usage_change(quota, old, Some(new)) {
+        for (name, increase) in usage_change(quota, old, Some(new), options) {
             let [current, hard] = [&quota.status.used, &quota.spec.hard]
                 .map(|list| list.get(&name).copied().unwrap_or_default());
             if increase.signum() > 0 && current + increase > hard {
@@ -75,13 +80,13 @@ fn check_specified(quota: &ResourceQuota, spec: &PodSpec) -> Result<(), Denial> 
 
 /// Sets the status of a quota from the pods and claims of its namespace. A larger usage in the status is kept,
 /// because a dump may lack some of the objects that its cluster has counted.
-pub(in crate::store) fn count(objects: &ObjectStore, quota: &mut ResourceQuota) {
+pub(in crate::store) fn count(objects: &ObjectStore, quota: &mut ResourceQuota, options: RequestOptions) {
     let namespace = &quota.metadata.namespace;
     let pods = objects.pods_in(namespace).cloned().map(Object::Pod);
     let claims = in_namespace(&objects.persistent_volume_claims, namespace).cloned().map(Object::from);
     let mut used: ResourceList = quota.spec.hard.keys().map(|name| (name.clone(), Quantity::ZERO)).collect();
     for object in pods.chain(claims) {
-        for (name, amount) in usage_change(quota, None, Some(&object)) {
+        for (name, amount) in usage_change(quota, None, Some(&object), options) {
             *used.entry(name).or_default() += amount;
         }
     }
@@ -99,11 +104,12 @@ pub(in crate::store) fn charged(
     objects: &ObjectStore,
     old: Option<&Object>,
     new: Option<&Object>,
+    options: RequestOptions,
 ) -> Vec<ResourceQuota> {
     let Some(object) = new.or(old) else { return Vec::new() };
     let mut changed = Vec::new();
     for quota in in_namespace(&objects.resource_quotas, &object.metadata().namespace) {
-        let change = usage_change(quota, old, new);
+        let change = usage_change(quota, old, new, options);
         if change.is_empty() {
             continue;
         }
@@ -118,9 +124,15 @@ pub(in crate::store) fn charged(
 }
 
 /// Returns the nonzero changes to the resources that a quota limits when `new` replaces `old`.
-fn usage_change(quota: &ResourceQuota, old: Option<&Object>, new: Option<&Object>) -> ResourceList {
-    let [released, mut change] =
-        [old, new].map(|object| object.filter(|it| is_in_scope(quota, it)).map(usage).unwrap_or_default());
+fn usage_change(
+    quota: &ResourceQuota,
+    old: Option<&Object>,
+    new: Option<&Object>,
+    options: RequestOptions,
+) -> ResourceList {
+    let [released, mut change] = [old, new].map(|object| {
+        object.filter(|it| is_in_scope(quota, it)).map(|it| usage(it, options)).unwrap_or_default()
+    });
     for (name, amount) in released {
         *change.entry(name).or_default() -= amount;
     }
@@ -129,17 +141,17 @@ fn usage_change(quota: &ResourceQuota, old: Option<&Object>, new: Option<&Object
 }
 
 /// Returns what an object consumes, under every name by which a quota can limit it.
-fn usage(object: &Object) -> ResourceList {
+fn usage(object: &Object, options: RequestOptions) -> ResourceList {
     match object {
-        Object::Pod(pod) => pod_usage(pod),
+        Object::Pod(pod) => pod_usage(pod, options),
         Object::PersistentVolumeClaim(claim) => claim_usage(claim),
         _ => ResourceList::new(),
     }
 }
 
-fn pod_usage(pod: &Pod) -> ResourceList {
+fn pod_usage(pod: &Pod, options: RequestOptions) -> ResourceList {
     let mut usage = ResourceList::from([("pods".into(), ONE), ("count/pods".into(), ONE)]);
-    for (name, amount) in pod_requests(pod, RequestOptions::default(), None) {
+    for (name, amount) in pod_requests(pod, options, None) {
         usage.insert(format!("requests.{name}").into(), amount);
         if COMPUTE.contains(&&*name) || is_huge_pages(&name) {
             usage.insert(name, amount);

@@ -19,7 +19,7 @@ use serde_json::{Map, Value, json};
 use schedscope_api::label::{name_errors, namespace_errors};
 use schedscope_api::{Duration, Kind, NamespacedName, Object, Time};
 
-use super::admission::{PriorityClasses, admit, validate_names};
+use super::admission::{PodLevelDefaulting, PriorityClasses, admit, validate_names};
 use super::api::{SandboxApi, keep_identity};
 use super::error::{ApiError, DecodeError, check_preconditions};
 use super::resources::ResourceId;
@@ -185,7 +185,8 @@ pub fn update(
 fn update_projection(api: &mut SandboxApi, object: Object, now: Time) -> Result<(), ApiError> {
     let (kind, key) = (object.kind(), object.key());
     let old = api.get(kind, &key)?;
-    let mut object = admit(object, &PriorityClasses::new(&api.objects().priority_classes), now)?;
+    let classes = PriorityClasses::new(&api.objects().priority_classes);
+    let mut object = admit(object, &classes, PodLevelDefaulting::OnDecode, now)?;
     keep_identity(&old, &mut object);
     if matches!(&object, Object::Pod(pod) if pod.is_terminal()) {
         api.remove(kind, &key);

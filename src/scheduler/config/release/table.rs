@@ -136,6 +136,7 @@ pub(super) const MINOR_RELEASES: &[MinorRelease] = &[
             G::PodGroupPreemptionPolicy,
             G::SchedulerPreQueueingHints,
             G::TopologyAwareWorkloadScheduling,
+            G::VolumeBindMountOptions,
         ],
         added: &[
             B::PodGroupPostFilter,

@@ -10,7 +10,8 @@ use std::sync::Arc;
 
 use indexmap::IndexSet;
 
-use super::victims::{DisruptionBudget, no_victims, select_victims_on_node, start_time};
+use super::DefaultPreemption;
+use super::victims::{no_victims, select_victims_on_node, start_time};
 use crate::config::plugin_args::DefaultPreemptionArgs;
 use crate::framework::index::Column;
 use crate::framework::preemption::{Candidate, Criterion, Victims};
@@ -56,7 +57,7 @@ impl DryRuns {
 /// # Errors
 /// Returns an error if there are no nodes, or if there is no candidate and a dry run failed.
 pub(super) fn find_candidates(
-    args: DefaultPreemptionArgs,
+    plugin: &DefaultPreemption,
     handle: &Handle<'_>,
     state: &CycleState,
     pod: &PodInfo,
@@ -74,7 +75,7 @@ pub(super) fn find_candidates(
         TieBreak::Random => handle.rng.borrow_mut().below(nodes.len()),
         TieBreak::ByName => 0,
     };
-    let (start, limit) = (nodes.nth(offset).unwrap_or(0), num_candidates(args, nodes.len()));
+    let (start, limit) = (nodes.nth(offset).unwrap_or(0), num_candidates(plugin.args, nodes.len()));
     let with_victims = match snapshot.evaluation() {
         Evaluation::Batch => {
             snapshot.columns().below(Column::LowestPriority, i64::from(pod.priority), &nodes)
@@ -84,7 +85,8 @@ pub(super) fn find_candidates(
     nodes.subtract(&with_victims);
     let mut dry_runs = DryRuns { start, ..DryRuns::default() };
     if !with_victims.is_empty()
-        && let Some(last) = evaluate(&DryRun::new(handle, state, pod), &with_victims, limit, &mut dry_runs)?
+        && let Some(last) =
+            evaluate(plugin, &DryRun::new(handle, state, pod), &with_victims, limit, &mut dry_runs)?
     {
         let unvisited = if last < start { [last..start, 0..0] } else { [last..n_nodes, 0..start] };
         unvisited.into_iter().for_each(|range| nodes.subtract(&NodeSet::range(n_nodes, range)));
@@ -96,13 +98,14 @@ pub(super) fn find_candidates(
 /// Selects the victims on each of the nodes until there are `limit` candidates. Returns the position of the last node
 /// if that ended the search.
 fn evaluate(
+    plugin: &DefaultPreemption,
     dry_run: &DryRun<'_>,
     nodes: &NodeSet,
     limit: usize,
     dry_runs: &mut DryRuns,
 ) -> Result<Option<usize>, Status> {
     let (handle, start) = (dry_run.handle(), dry_runs.start);
-    let budgets = DisruptionBudget::all(handle.objects);
+    let budgets = plugin.budgets(handle.objects);
     let (mut non_violating, mut violating) = (Vec::new(), Vec::new());
     let mut errors: BTreeMap<Str, String> = BTreeMap::new();
     let mut last = None;

@@ -57,6 +57,14 @@ impl DisruptionBudget {
     }
 }
 
+/// The budgets that protect victims, and how victims count against them.
+#[derive(Clone, Debug)]
+pub struct DisruptionBudgets {
+    pub(super) budgets: Vec<DisruptionBudget>,
+    /// Whether a pod that violates a budget is not counted against the following ones.
+    pub(super) stops_at_first_violation: bool,
+}
+
 /// Returns `status.startTime`, or `now` for a pod that has not started.
 pub(super) fn start_time(pod: &PodInfo, now: Time) -> Time {
     pod.start_time.unwrap_or(now)
@@ -80,7 +88,8 @@ struct Preemptible<'a> {
 
 /// Sorts the pods into reprieve order: first those whose eviction would violate a budget, then the others, each group
 /// by rank.
-fn sort_for_reprieve(pods: &mut [Preemptible<'_>], budgets: &[DisruptionBudget], now: Time) {
+fn sort_for_reprieve(pods: &mut [Preemptible<'_>], budgets: &DisruptionBudgets, now: Time) {
+    let DisruptionBudgets { budgets, stops_at_first_violation } = budgets;
     pods.sort_by_key(|pod| rank(pod.summary, now));
     if budgets.is_empty() {
         return;
@@ -88,6 +97,7 @@ fn sort_for_reprieve(pods: &mut [Preemptible<'_>], budgets: &[DisruptionBudget],
     for budget in budgets {
         // The allowed disruptions are spent on the most important pods that the budget covers.
         let candidates = pods.iter_mut().filter(|pod| pod.summary.label_bits.may_have(budget.needed));
+        let candidates = candidates.filter(|pod| !(*stops_at_first_violation && pod.violates_budget));
         let covered = candidates.filter(|pod| budget.counts(&pod.info.pod));
         covered.skip(usize::try_from(budget.allowed).unwrap_or(0)).for_each(|pod| pod.violates_budget = true);
     }
@@ -107,7 +117,7 @@ pub(super) fn no_victims() -> Status {
 pub fn select_victims_on_node(
     dry_run: &DryRun<'_>,
     node: &NodeInfo,
-    budgets: &[DisruptionBudget],
+    budgets: &DisruptionBudgets,
 ) -> Result<Victims, Status> {
     let (priority, now) = (dry_run.pod().priority, dry_run.handle().now);
     let mut preemptible = Vec::with_capacity(node.pods().len());

@@ -154,8 +154,7 @@ pub(super) fn check(
 /// Compares the requests of a pod, including its devices, with its pod-level requests and with the node.
 fn check_demand(pod: &Pod, node: &NodeInfo, pod_level: bool) -> Result<(), Status> {
     let requests = |pod_level| {
-        let options =
-            RequestOptions { use_status: false, pod_level, pod_level_status: false, device_claims: true };
+        let options = RequestOptions { pod_level, device_claims: true, ..RequestOptions::CONTAINERS_ONLY };
         pod_requests(pod, options, None)
     };
     // Without pod-level requests the two lists are equal.

@@ -125,7 +125,7 @@ impl PreFilterPlugin for InterPodAffinity {
             return (None, Status::unresolvable(format!("parsing pod: {error}")));
         }
         let resolved = |terms: &[AffinityTerm]| -> Vec<AffinityTerm> {
-            terms.iter().map(|term| term.clone().with_selected_namespaces(handle.objects)).collect()
+            terms.iter().map(|term| self.resolve(term, handle.objects)).collect()
         };
         let affinity = incoming.map(|terms| resolved(&terms.required_affinity)).unwrap_or_default();
         let anti_affinity = incoming.map(|terms| resolved(&terms.required_anti_affinity)).unwrap_or_default();

@@ -18,10 +18,15 @@ struct PreScoreState {
 }
 
 /// Adds the weights of the incoming pod's preferred terms for the existing pods that they match.
-fn add_incoming_terms(handle: &Handle<'_>, terms: &PodAffinityTerms, weights: &mut CountsBuilder<'_>) {
+fn add_incoming_terms(
+    plugin: &InterPodAffinity,
+    handle: &Handle<'_>,
+    terms: &PodAffinityTerms,
+    weights: &mut CountsBuilder<'_>,
+) {
     for (list, sign) in [(&terms.preferred_affinity, 1_i32), (&terms.preferred_anti_affinity, -1)] {
         for WeightedAffinityTerm { term, weight } in list {
-            let term = term.clone().with_selected_namespaces(handle.objects);
+            let term = plugin.resolve(term, handle.objects);
             for class in handle.snapshot.pods().candidates_of(&term) {
                 if term.matches(class.key().namespace(), class.key().labels(), &Labels::new()) {
                     weights.add(term.topology_key(), class, i64::from(sign.wrapping_mul(*weight)));
@@ -80,7 +85,7 @@ impl PreScorePlugin for InterPodAffinity {
         let listed = handle.snapshot.list_with_affinity().filter(|_| !has_preferred);
         let mut weights = CountsBuilder::on(handle.snapshot, listed);
         if let Some(terms) = incoming {
-            add_incoming_terms(handle, terms, &mut weights);
+            add_incoming_terms(self, handle, terms, &mut weights);
         }
         add_existing_terms(handle, &pod.pod, i64::from(self.args.hard_pod_affinity_weight), &mut weights);
         let weights = weights.finish();

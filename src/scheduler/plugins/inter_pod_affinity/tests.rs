@@ -1,6 +1,7 @@
 //! Tests for InterPodAffinity. The expected results and scores are from kube-scheduler v1.36.3.
 
 use super::InterPodAffinity;
+use crate::config::FeatureGates;
 use crate::config::plugin_args::InterPodAffinityArgs;
 use crate::framework::testing::HandleFixture;
 use crate::framework::{QueueingHint, SignPlugin, Status};
@@ -22,7 +23,7 @@ const WEB: &str = "{matchLabels: {app: web}}";
 const DB: &str = "{matchLabels: {app: db}}";
 
 fn plugin() -> InterPodAffinity {
-    InterPodAffinity::new(InterPodAffinityArgs::default())
+    InterPodAffinity::new(InterPodAffinityArgs::default(), &FeatureGates::default())
 }
 
 fn pod_in(namespace: &str, name: &str, labels: &str, spec: &str) -> String {
@@ -186,7 +187,7 @@ fn add_pod_and_remove_pod_update_the_counts() {
 }
 
 fn scores(args: InterPodAffinityArgs, pod: &str, pods: &[String]) -> Option<Vec<(i64, i64)>> {
-    scores_in(&InterPodAffinity::new(args), &cluster(pods), pod)
+    scores_in(&InterPodAffinity::new(args, &FeatureGates::default()), &cluster(pods), pod)
 }
 
 #[test]
@@ -317,10 +318,13 @@ fn pods_with_affinity_are_not_signable_and_others_are_signed_by_their_labels() {
     let signed = sign(&plugin(), &plain).unwrap_or_default();
     assert_eq!(signed.len(), 1);
     assert_eq!((signed[0].key, signed[0].value.as_str()), ("v1.Pod.Labels", "{\"app\":\"web\"}"));
-    let ignoring = InterPodAffinity::new(InterPodAffinityArgs {
-        ignore_preferred_terms_of_existing_pods: true,
-        ..InterPodAffinityArgs::default()
-    });
+    let ignoring = InterPodAffinity::new(
+        InterPodAffinityArgs {
+            ignore_preferred_terms_of_existing_pods: true,
+            ..InterPodAffinityArgs::default()
+        },
+        &FeatureGates::default(),
+    );
     assert_eq!(sign(&ignoring, &plain), Ok(Vec::new()));
     assert_eq!(
         sign(&plugin(), &pod_with("p", "", "affinity: {podAffinity: {}}")),

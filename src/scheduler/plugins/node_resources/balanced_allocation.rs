@@ -7,8 +7,8 @@ use std::borrow::Cow;
 
 use super::fit::is_any_backed_by_devices;
 use super::resource_allocation::{Amounts, ResourceAllocationScorer, ScoredDevices};
-use crate::config::FeatureGates;
 use crate::config::plugin_args::NodeResourcesBalancedAllocationArgs;
+use crate::config::{Behavior, FeatureGates};
 use crate::framework::pod_resources::pod_requests;
 use crate::framework::{
     CycleState, Handle, MAX_NODE_SCORE, NodeInfo, NodeList, NodeScores, Plugin, PluginStates, PodInfo,
@@ -24,6 +24,8 @@ use schedscope_api::objects::Pod;
 pub struct BalancedAllocation {
     scorer: ResourceAllocationScorer,
     options: RequestOptions,
+    /// Whether the score is the change in balance, instead of the balance with the pod.
+    scores_change: bool,
     gates: FeatureGates,
 }
 
@@ -41,7 +43,19 @@ impl BalancedAllocation {
         // Device claims in the status of the incoming pod are not counted.
         let incoming_options = RequestOptions { device_claims: false, ..options };
         let scorer = ResourceAllocationScorer::new(&args.resources, incoming_options, true, gates);
-        Self { scorer, options, gates: *gates }
+        Self { scorer, options, scores_change: gates.has(Behavior::BalancedAllocationDelta), gates: *gates }
+    }
+
+    /// Returns the score of a node with these resource amounts.
+    #[inline(always)]
+    fn score_of(&self, amounts: impl Iterator<Item = Amounts> + Clone) -> i64 {
+        let with_pod = balance(amounts.clone().map(|amounts| fraction(amounts.requested, amounts)));
+        if !self.scores_change {
+            return with_pod;
+        }
+        let without_pod = balance(amounts.map(|amounts| fraction(amounts.allocated, amounts)));
+        // Both values are between 50 and 100, so their difference moves the score from 75 toward 50 or 100.
+        MAX_NODE_SCORE / 2 + (MAX_NODE_SCORE / 2 + with_pod - without_pod) / 2
     }
 }
 
@@ -89,7 +103,7 @@ impl ScorePlugin for BalancedAllocation {
         if requests.iter().all(|request| *request == 0) {
             return Ok(0);
         }
-        Ok(score_of(self.scorer.amounts(node, &requests, devices.as_ref().as_ref())))
+        Ok(self.score_of(self.scorer.amounts(node, &requests, devices.as_ref().as_ref())))
     }
 
     fn score_nodes(
@@ -100,7 +114,7 @@ impl ScorePlugin for BalancedAllocation {
         positions: &[usize],
     ) -> Result<NodeScores, Status> {
         let from_columns = state.read::<PreScoreState>().and_then(|state| {
-            let score = |amounts: &[Amounts]| score_of(amounts.iter().copied());
+            let score = |amounts: &[Amounts]| self.score_of(amounts.iter().copied());
             self.scorer.score_pairs(handle.snapshot.columns(), positions, &state.requests, score)
         });
         from_columns.map_or_else(
@@ -108,15 +122,6 @@ impl ScorePlugin for BalancedAllocation {
             Ok,
         )
     }
-}
-
-/// Returns the score of a node with these resource amounts.
-#[inline(always)]
-fn score_of(amounts: impl Iterator<Item = Amounts> + Clone) -> i64 {
-    let with_pod = balance(amounts.clone().map(|amounts| fraction(amounts.requested, amounts)));
-    let without_pod = balance(amounts.map(|amounts| fraction(amounts.allocated, amounts)));
-    // Both values are between 50 and 100, so their difference moves the score from 75 toward 50 or 100.
-    MAX_NODE_SCORE / 2 + (MAX_NODE_SCORE / 2 + with_pod - without_pod) / 2
 }
 
 fn fraction(used: i64, amounts: Amounts) -> f64 {

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use rustc_hash::FxHashMap;
 
 use super::attachments::Attachments;
-use super::usage::{CountedVolume, Lookup, VolumeError, Volumes};
+use super::usage::{CountedVolume, Lookup, Migration, VolumeError, Volumes};
 use crate::framework::{NodeInfo, PluginState, PodInfo, QueueUpdate};
 use crate::plugins::helper::{ephemeral, volumes};
 use schedscope_api::objects::{CSINode, Pod};
@@ -22,6 +22,7 @@ pub(super) struct NodeUsage {
     /// pointer comparison is safe.
     pods: Vec<Arc<PodInfo>>,
     pub(super) csi_node: Option<Arc<CSINode>>,
+    pub(super) migration: Migration,
     /// The volume limit of each driver. Drivers without a limit are omitted.
     pub(super) limits: BTreeMap<Str, i64>,
     /// The volumes used by pods on the node, or the lookup error. Not computed if the node has no limits.
@@ -64,11 +65,17 @@ fn claim_of(pod: &Pod, counted: CountedVolume<'_>, volume_name: &str) -> Option<
 
 impl NodeUsage {
     /// Computes the usage of a node from scratch.
-    pub(super) fn of(node: &NodeInfo, objects: &ObjectStore, attachments: &Attachments) -> Self {
+    pub(super) fn of(
+        node: &NodeInfo,
+        objects: &ObjectStore,
+        attachments: &Attachments,
+        portworx_is_opt_in: bool,
+    ) -> Self {
         let csi_node = objects.csi_nodes.get(&NamespacedName::cluster(node.name().clone())).cloned();
         let mut usage = Self {
             pods: node.pods().to_vec(),
             limits: csi_node.as_deref().map(limits).unwrap_or_default(),
+            migration: Migration::of(csi_node.as_deref(), portworx_is_opt_in),
             csi_node,
             used: Ok(Volumes::new()),
             attached: Volumes::new(),
@@ -83,7 +90,7 @@ impl NodeUsage {
     }
 
     fn collect_volumes(&mut self, node: &NodeInfo, objects: &ObjectStore, attachments: &Attachments) {
-        let lookup = Lookup { objects, has_csi_node: self.csi_node.is_some() };
+        let lookup = Lookup { objects, migration: self.migration };
         let mut used = Volumes::new();
         let mut first_error = None;
         for pod in node.pods() {

@@ -82,7 +82,7 @@ impl DriverUse {
 /// Filter did not evaluate the node or the volumes cannot be determined.
 pub fn explain_limits(state: &CycleState, node: &Str) -> Option<Vec<DriverUse>> {
     let usage = state.read::<EvaluatedNodes>()?.0.get(node)?;
-    let incoming = state.read::<IncomingVolumes>()?.on(usage.csi_node.is_some()).as_ref().ok()?;
+    let incoming = state.read::<IncomingVolumes>()?.on(usage.migration).as_ref().ok()?;
     let used = usage.used.as_ref().ok()?;
     let mut drivers: Vec<&Str> = incoming.values().collect();
     drivers.sort();

@@ -225,7 +225,7 @@ fn missing_required_driver_is_rejected_if_the_feature_gate_is_on() {
     let driver =
         |spec: &str| manifest(Kind::CSIDriver, &format!("name: {DRIVER}"), &format!("spec: {{{spec}}}"));
     let required = driver("preventPodSchedulingIfMissing: true");
-    let gated = NodeVolumeLimits { needs_driver: true };
+    let gated = NodeVolumeLimits { needs_driver: true, ..NodeVolumeLimits::default() };
     let pod = new_pod(&[&claim_source("new")]);
     let run = |plugin, nodes: Vec<String>, driver: &str| {
         status_with(plugin, &[nodes, bound("new").to_vec(), vec![driver.to_owned()]].concat(), &pod)
@@ -308,11 +308,11 @@ fn cached_usage_is_invalidated_by_every_relevant_change() {
     }
     let mut node = NodeInfo::clone(&fixture.snapshot.list()[0]);
     let run = |fixture: &crate::framework::testing::HandleFixture, node: &NodeInfo| {
-        let cached = node_usage(&fixture.handle(), node);
+        let cached = node_usage(&fixture.handle(), node, false);
         let attachments =
             fixture.states.read(|cache: &UsageCache| cache.attachments.clone()).unwrap_or_default();
-        assert_eq!(*cached, NodeUsage::of(node, &fixture.objects, &attachments));
-        assert!(Arc::ptr_eq(&cached, &node_usage(&fixture.handle(), node)), "the usage is cached");
+        assert_eq!(*cached, NodeUsage::of(node, &fixture.objects, &attachments, false));
+        assert!(Arc::ptr_eq(&cached, &node_usage(&fixture.handle(), node, false)), "the usage is cached");
         cached
     };
     let names = |cached: &NodeUsage| {

@@ -9,7 +9,7 @@ use crate::plugins::helper::csi_translation::{
 };
 use crate::plugins::helper::volumes::{EPHEMERAL, PERSISTENT_VOLUME_CLAIM, Volume, text};
 use crate::plugins::helper::{ephemeral, listers, volumes};
-use schedscope_api::objects::{PersistentVolumeClaim, Pod};
+use schedscope_api::objects::{CSINode, MIGRATED_PLUGINS_ANNOTATION, PersistentVolumeClaim, Pod};
 use schedscope_api::{ObjectStore, Str};
 
 /// The driver of each volume, by the volume's unique name: driver and handle.
@@ -68,12 +68,34 @@ impl<'a> CountedVolume<'a> {
     }
 }
 
+/// The in-tree volumes that count as volumes of their CSI driver on a node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Migration {
+    /// None, because the node has no `CSINode`.
+    None,
+    /// Those of every migrated plugin but Portworx.
+    WithoutPortworx,
+    /// Those of every migrated plugin.
+    All,
+}
+
+impl Migration {
+    /// Returns the migration of a node. If `portworx_is_opt_in` is set, the `CSINode` must list that plugin.
+    pub(super) fn of(csi_node: Option<&CSINode>, portworx_is_opt_in: bool) -> Self {
+        let Some(csi_node) = csi_node else { return Self::None };
+        let lists_portworx = || {
+            let listed = csi_node.metadata.annotations.get(MIGRATED_PLUGINS_ANNOTATION);
+            listed.is_some_and(|list| list.split(',').any(|name| name == InTreePlugin::Portworx.name()))
+        };
+        if portworx_is_opt_in && !lists_portworx() { Self::WithoutPortworx } else { Self::All }
+    }
+}
+
 /// The context for resolving volumes.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Lookup<'a> {
     pub(super) objects: &'a ObjectStore,
-    /// Whether the node has a `CSINode`. Without one, no in-tree volume is treated as migrated.
-    pub(super) has_csi_node: bool,
+    pub(super) migration: Migration,
 }
 
 impl Lookup<'_> {
@@ -135,7 +157,10 @@ impl Lookup<'_> {
 
     /// Whether the plugin is migrated to its CSI driver on this node (`isCSIMigrationOn`).
     const fn is_migrated(self, plugin: InTreePlugin) -> bool {
-        self.has_csi_node && plugin.is_migrated()
+        match (self.migration, plugin) {
+            (Migration::None, _) | (Migration::WithoutPortworx, InTreePlugin::Portworx) => false,
+            (Migration::WithoutPortworx | Migration::All, _) => plugin.is_migrated(),
+        }
     }
 
     /// Returns the driver and handle of a claim's volume, or `None` if it does not count.

@@ -12,7 +12,7 @@ use schedscope_api::{NamespacedName, ObjectStore, Str};
 
 use super::annotations::{BIND_COMPLETED, SELECTED_NODE};
 use super::assume_cache::{Assumed, VolumeState};
-use super::error::{InvalidClaimSelector, UnusableClaim, VolumeError};
+use super::error::{UnmatchableClaim, UnusableClaim, VolumeError};
 use super::matching::Candidates;
 use super::provisioning::Provisioning;
 use super::volumes::{MigratedPlugins, ParsedVolume, VolumeIndex};
@@ -93,7 +93,7 @@ pub struct DelayedClaim {
     /// The selected node, if provisioning has already started.
     pub selected_node: Option<Str>,
     /// The candidate volumes, or the error from determining them.
-    pub candidates: Result<Candidates, InvalidClaimSelector>,
+    pub candidates: Result<Candidates, UnmatchableClaim>,
     /// The requirements for provisioning a volume.
     pub provisioning: Provisioning,
 }
@@ -200,6 +200,7 @@ impl PodVolumeClaims {
         objects: &ObjectStore,
         state: &VolumeState,
         profile: &str,
+        has_attributes_classes: bool,
     ) -> Result<Self, VolumeError> {
         let (index, assumed) = (&state.index, state.assumed(profile));
         let (bound, unbound): (Vec<_>, Vec<_>) = keys
@@ -219,7 +220,7 @@ impl PodVolumeClaims {
                 Some((class, Some("WaitForFirstConsumer"))) if claim.spec.volume_name.is_empty() => {
                     delayed.push(DelayedClaim {
                         selected_node: claim.metadata.annotations.get(SELECTED_NODE).cloned(),
-                        candidates: Candidates::of(&claim, index, assumed),
+                        candidates: Candidates::of(&claim, index, assumed, has_attributes_classes),
                         provisioning: Provisioning::of(&claim, class, objects, index),
                         claim,
                     });

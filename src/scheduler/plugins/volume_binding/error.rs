@@ -29,6 +29,17 @@ pub struct InvalidClaimSelector {
     pub(super) source: SelectorError,
 }
 
+/// The reason why no volume can be matched to a claim.
+#[derive(Clone, Debug, thiserror::Error)]
+pub enum UnmatchableClaim {
+    #[error(transparent)]
+    Selector(#[from] InvalidClaimSelector),
+    #[error(
+        "unsupported volumeAttributesClassName is set on claim {0} when the feature-gate VolumeAttributesClass is disabled"
+    )]
+    AttributesClass(NamespacedName),
+}
+
 /// The reason why a node does not satisfy the node affinity of a volume.
 #[derive(Debug, thiserror::Error)]
 pub enum AffinityMismatch {
@@ -46,7 +57,7 @@ pub enum VolumeError {
     #[error("VolumeBindingMode not set for StorageClass {0:?}")]
     NoBindingMode(Str),
     #[error(transparent)]
-    Selector(#[from] InvalidClaimSelector),
+    Unmatchable(#[from] UnmatchableClaim),
     #[error("could not translate pv: {0}")]
     Translation(TranslationError),
     #[error("{} {:?} not found", .kind.resource(), .key.to_string())]

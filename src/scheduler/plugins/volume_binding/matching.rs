@@ -11,7 +11,7 @@ use schedscope_api::{Quantity, Selector, Str};
 
 use super::assume_cache::Assumed;
 use super::by_label::ByLabel;
-use super::error::InvalidClaimSelector;
+use super::error::{InvalidClaimSelector, UnmatchableClaim};
 use super::volumes::{ParsedVolume, VolumeIndex};
 
 /// Maximum number of volume names in `Debug` output.
@@ -216,12 +216,18 @@ impl Candidates {
     /// Collects the volumes that match the claim.
     ///
     /// # Errors
-    /// Returns an error if the claim's selector cannot be parsed.
+    /// Returns an error if the claim's selector cannot be parsed, or if the claim has a VolumeAttributesClass and
+    /// `has_attributes_classes` is not set.
     pub fn of(
         claim: &PersistentVolumeClaim,
         index: &VolumeIndex,
         assumed: &Assumed,
-    ) -> Result<Self, InvalidClaimSelector> {
+        has_attributes_classes: bool,
+    ) -> Result<Self, UnmatchableClaim> {
+        let attributes_class = claim.spec.volume_attributes_class_name.as_deref().unwrap_or_default();
+        if !has_attributes_classes && !attributes_class.is_empty() {
+            return Err(UnmatchableClaim::AttributesClass(claim.key()));
+        }
         let requirements = ClaimRequirements::new(claim)?;
         let mut found = Self::default();
         for volume in index.of_class(claim.class()) {

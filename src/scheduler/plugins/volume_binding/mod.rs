@@ -62,13 +62,19 @@ pub struct VolumeBinding {
     bind_timeout: Duration,
     /// The scorer, or `None` if StorageCapacityScoring is disabled.
     scorer: Option<CapacityScorer>,
+    /// Whether VolumeAttributesClass is enabled.
+    has_attributes_classes: bool,
 }
 
 impl VolumeBinding {
     /// Creates the plugin with the given arguments and feature gates.
     pub fn new(args: &VolumeBindingArgs, gates: &FeatureGates) -> Self {
         let scores = gates.is_enabled(Gate::StorageCapacityScoring);
-        Self { bind_timeout: args.bind_timeout, scorer: scores.then(|| CapacityScorer::new(&args.shape)) }
+        Self {
+            bind_timeout: args.bind_timeout,
+            scorer: scores.then(|| CapacityScorer::new(&args.shape)),
+            has_attributes_classes: gates.is_enabled(Gate::VolumeAttributesClass),
+        }
     }
 }
 
@@ -164,7 +170,9 @@ impl PreFilterPlugin for VolumeBinding {
         };
         let profile = &handle.framework.profile_name;
         let claims = handle
-            .state(|volumes: &VolumeState| PodVolumeClaims::of(&keys, handle.objects, volumes, profile))
+            .state(|volumes: &VolumeState| {
+                PodVolumeClaims::of(&keys, handle.objects, volumes, profile, self.has_attributes_classes)
+            })
             .unwrap_or(Err(VolumeError::NoState));
         let claims = match claims {
             Ok(claims) => claims,

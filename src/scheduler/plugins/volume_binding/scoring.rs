@@ -105,6 +105,8 @@ fn by_class(volumes: &PodVolumes) -> BTreeMap<&str, StorageResource> {
         let Some(capacity) = &provision.capacity else { continue };
         let resource = classes.entry(provision.claim.class()).or_default();
         // All volumes of a class are provisioned from the same capacity, so it is not summed.
+        // DIVERGES: kube-scheduler exits when it scores a CSIStorageCapacity that has only a `maximumVolumeSize`; here
+        // the class counts as full.
         resource.capacity = capacity.capacity.unwrap_or_default().value();
         resource.requested += provision.claim.request().unwrap_or_default().value();
     }

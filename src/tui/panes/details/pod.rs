@@ -6,8 +6,9 @@ use schedscope_api::objects::Pod;
 use schedscope_api::time::human_duration;
 use schedscope_api::url::mask_urls;
 use schedscope_api::{Kind, NamespacedName, Time};
+use schedscope_scheduler::config::FeatureGates;
 use schedscope_scheduler::config::NotEvaluated;
-use schedscope_scheduler::framework::PodInfo;
+use schedscope_scheduler::framework::{PodInfo, RequestOptions};
 use schedscope_scheduler::pod_log::{Attempt, PodLog, VerdictClass};
 use schedscope_scheduler::trace::CycleOutcome;
 use schedscope_scheduler::view::{BindingRow, QueueRow, View};
@@ -102,7 +103,7 @@ pub(super) fn pod(page: &mut Page, key: &NamespacedName, cx: &Cx<'_>) {
     };
     page.item("priority", format!("{}{class}", pod.priority()));
     let info = info_of(view, pod);
-    let requests = info.map(|info| explain::requests(info).join(", ")).unwrap_or_else(|| declared(pod));
+    let requests = info.map(|info| explain::requests(info).join(", ")).unwrap_or_else(|| declared(pod, view));
     page.item("requests", if requests.is_empty() { String::from("nothing") } else { requests });
     for rule in explain::rules(pod) {
         page.item(rule.kind, rule.text);
@@ -147,8 +148,9 @@ fn info_of<'v>(view: &'v View, pod: &Pod) -> Option<&'v PodInfo> {
 }
 
 /// Formats the requests of a pod that has no `PodInfo` yet.
-fn declared(pod: &Pod) -> String {
-    explain::requests(&PodInfo::new(std::sync::Arc::new(pod.clone()))).join(", ")
+fn declared(pod: &Pod, view: &View) -> String {
+    let options = RequestOptions::from_gates(&FeatureGates::for_release(view.release));
+    explain::requests(&PodInfo::with_options(std::sync::Arc::new(pod.clone()), options)).join(", ")
 }
 
 fn ago(view: &View, at: Time) -> String {
