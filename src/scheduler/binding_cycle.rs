@@ -7,7 +7,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use crate::config::Gate;
+use crate::config::{Behavior, Gate};
 use crate::framework::extender::ExtenderResponse;
 use crate::framework::meter::Measurement;
 use crate::framework::runtime::PluginVerdict;
@@ -149,6 +149,10 @@ impl Scheduler {
             }
             Progress::Bound => {
                 self.counts.bound += 1;
+                if !self.options.gates.has(Behavior::SinglePodEventHandler) {
+                    // DIVERGES: kube-scheduler v1.34 and older keep a deleted pod assumed if its binding succeeds.
+                    self.release_orphaned_assumption(binding.cycle.queued.pod());
+                }
                 let node = binding.host;
                 binding.cycle.update_trace(|trace| trace.next = None);
                 self.finish_trace(binding.cycle, CycleOutcome::Bound { node });
@@ -411,13 +415,17 @@ impl Scheduler {
         failure: Failure,
     ) {
         let assumed_pod = Arc::clone(&binding.cycle.assumed_pod().pod);
-        let is_forgotten = self.unreserve_and_forget(&mut binding.cycle, framework);
+        // With two pod handlers, forgetting a pod that is no longer cached is an error.
+        let can_forget = self.options.gates.has(Behavior::SinglePodEventHandler)
+            || self.cache.is_assumed_pod(&assumed_pod);
+        let is_forgotten = self.unreserve_and_forget(&mut binding.cycle, framework) && can_forget;
         let object = Object::Pod(Arc::clone(&assumed_pod));
         let is_rejection = failure.is_rejection();
         if is_forgotten && !is_rejection {
             self.move_all(ClusterEvent::ASSIGNED_POD_DELETE, Some(&object), None, None);
         }
-        let report = self.handle_scheduling_failure(binding.cycle, failure, &NominatingInfo::clear());
+        let nominating_info = self.nomination_after_failure();
+        let report = self.handle_scheduling_failure(binding.cycle, failure, &nominating_info);
         if !is_forgotten || !is_rejection {
             return;
         }

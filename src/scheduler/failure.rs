@@ -4,15 +4,17 @@
 
 use std::sync::Arc;
 
+use crate::config::{Behavior, Gate};
 use crate::framework::NominatingInfo;
 use crate::framework::meter::Measurement;
-use schedscope_api::Str;
 use schedscope_api::objects::{Pod, PodCondition};
+use schedscope_api::{Str, Uid};
 
 use super::Scheduler;
 use super::cycle::{Cycle, Failure};
 use super::effect::{EffectId, EffectKind};
 use super::pending_effect::PendingEffect;
+use super::tasks::TaskMode;
 use super::trace::CycleOutcome;
 use super::view::ObjectEvent;
 
@@ -40,14 +42,20 @@ impl Scheduler {
 
         let current = self.shared.objects.pods.get(&queued.pod().key()).cloned();
         let mut pod_info = Arc::clone(&queued.pod_info);
+        let mut is_dropped = false;
         match current {
-            Some(current) if !current.is_assigned() => {
-                if current.uid() != queued.uid() {
-                    // The pod was recreated with the same name, and the new pod is queued separately.
-                    self.queue.done(queued.uid());
+            // The pod was recreated with the same name, and the new pod is queued separately.
+            Some(current) if !current.is_assigned() && current.uid() != queued.uid() => {
+                // DIVERGES: kube-scheduler v1.34 and older keep the old pod in flight forever, and queue the new pod a
+                // second time if it is being scheduled.
+                self.queue.done(queued.uid());
+                if self.options.gates.has(Behavior::StaleFailureStateFix) {
                     self.finish_failed(cycle, message, is_rejection, nominating_info);
                     return None;
                 }
+                pod_info = self.shared.pod_info(current);
+            }
+            Some(current) if !current.is_assigned() => {
                 pod_info = self.shared.pod_info(current);
                 queued.pod_info = Arc::clone(&pod_info);
                 let env = self.shared.queue_env();
@@ -58,11 +66,12 @@ impl Scheduler {
                 }
             }
             // The pod was deleted, or bound by another component.
-            Some(_) | None => self.queue.done(queued.uid()),
+            Some(_) | None => is_dropped = true,
         }
         self.shared.nominator.add_nominated_pod(&self.shared.objects, Arc::clone(&pod_info), nominating_info);
 
-        let pod = &pod_info.pod;
+        let uses_latest = self.options.gates.has(Behavior::StatusPatchFromLatestPod);
+        let pod = if uses_latest { &pod_info.pod } else { cycle.queued.pod() };
         let note = truncate_message(&message);
         self.record_event(ObjectEvent::failed_scheduling(self.shared.now, pod.key(), note));
         let condition = PodCondition {
@@ -71,15 +80,46 @@ impl Scheduler {
             reason: if is_rejection { "Unschedulable" } else { "SchedulerError" }.to_owned(),
             message: message.clone(),
             last_transition_time: None,
-            observed_generation: pod.metadata.generation,
+            observed_generation: self.observed_generation(pod, "PodScheduled"),
         };
         let patch = self.patch_pod(pod, Some(condition), nominating_info);
-        if self.shared.objects.pods.contains_key(&pod.key()) {
-            self.last_messages.insert(pod.uid().clone(), Str::from(message.as_str()));
+        if is_dropped {
+            self.drop_in_flight_pod(cycle.queued.uid(), patch);
         }
-        cycle.queued.pod_info = pod_info;
+        if self.shared.objects.pods.contains_key(&pod.key()) {
+            self.last_messages.insert(pod_info.uid().clone(), Str::from(message.as_str()));
+        }
+        if pod_info.uid() == cycle.queued.uid() {
+            cycle.queued.pod_info = pod_info;
+        }
         self.finish_failed(cycle, message, is_rejection, nominating_info);
         patch
+    }
+
+    /// Ends the attempt of a failed pod that is not requeued. kube-scheduler does so after the status patch, which
+    /// affects no decision, so the delay is reproduced only where the order of tasks is controlled.
+    fn drop_in_flight_pod(&mut self, uid: &Uid, patch: Option<EffectId>) {
+        match patch.filter(|_| self.options.task_mode == TaskMode::OnCommand) {
+            Some(id) => _ = self.done_after_patch.insert(id, uid.clone()),
+            None => self.queue.done(uid),
+        }
+    }
+
+    /// Returns the change to the nomination after a failure that PostFilter did not handle.
+    pub(super) fn nomination_after_failure(&self) -> NominatingInfo {
+        let gates = &self.options.gates;
+        // In its alpha form, the feature leaves the field to the components that may have set it.
+        let is_shared = gates.is_enabled(Gate::NominatedNodeNameForExpectation)
+            && !gates.has(Behavior::StaleFailureStateFix);
+        if is_shared { NominatingInfo::Noop } else { NominatingInfo::clear() }
+    }
+
+    /// Returns the `observedGeneration` for a condition of the pod, or 0 if the field is disabled and not in use
+    /// (KEP-5067).
+    pub(super) fn observed_generation(&self, pod: &Pod, type_: &str) -> i64 {
+        let is_tracked = self.options.gates.is_enabled(Gate::PodObservedGenerationTracking)
+            || pod.condition(type_).is_some_and(|condition| condition.observed_generation != 0);
+        if is_tracked { pod.metadata.generation } else { 0 }
     }
 
     fn finish_failed(

@@ -6,6 +6,7 @@
 
 use std::sync::Arc;
 
+use crate::config::Behavior;
 use crate::framework::runtime::PluginVerdict;
 use crate::framework::{Code, Framework, Handle, PreBindProgress, Status};
 
@@ -75,7 +76,8 @@ impl Scheduler {
         for plugin in &framework.plugins.pre_bind {
             let name = plugin.name();
             let Some(pre_bind) = plugin.as_pre_bind() else { continue };
-            let is_parallel = binding.cycle.state.parallel_pre_bind_plugins.contains(name);
+            let is_parallel = self.options.gates.has(Behavior::ParallelPreBind)
+                && binding.cycle.state.parallel_pre_bind_plugins.contains(name);
             let can_overlap = is_parallel && previous_is_parallel;
             previous_is_parallel = is_parallel;
             if binding.cycle.state.skip_pre_bind_plugins.contains(name) {

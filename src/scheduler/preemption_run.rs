@@ -56,10 +56,16 @@ impl PreemptionRun {
         !self.clearing.is_empty() || self.evicting.len() >= parallelism.max(1)
     }
 
+    /// Records a failed eviction and drops the victims that wait for a worker. The evictions of the other workers
+    /// are concurrent with the failed one, even if they are resumed one at a time.
+    pub fn fail(&mut self, failure: ApiFailure, parallelism: usize) {
+        self.failure.get_or_insert(failure);
+        self.queued_victims.truncate(parallelism.saturating_sub(self.evicting.len() + 1));
+    }
+
     /// Returns whether the next eviction can start now.
     pub fn can_evict_next(&self, parallelism: usize) -> bool {
         self.is_started
-            && self.failure.is_none()
             && !self.is_blocked(parallelism)
             && (!self.queued_victims.is_empty() || self.evicting.is_empty() && self.last.is_some())
     }

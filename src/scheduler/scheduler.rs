@@ -78,6 +78,8 @@ pub struct Scheduler {
     pub(crate) effects: VecDeque<Effect>,
     pub(crate) next_effect_id: u64,
     pub(crate) pending_effects: BTreeMap<EffectId, PendingEffect>,
+    /// The pods that stay in flight until the status patch of their last failure completes.
+    pub(crate) done_after_patch: BTreeMap<EffectId, schedscope_api::Uid>,
     /// The message from the last failed attempt of each pending pod.
     pub(crate) last_messages: SharedHashMap<Uid, Str>,
     pub(crate) counts: Counts,
@@ -135,6 +137,7 @@ impl Scheduler {
             effects: VecDeque::new(),
             next_effect_id: 1,
             pending_effects: BTreeMap::new(),
+            done_after_patch: BTreeMap::new(),
             last_messages: SharedHashMap::default(),
             counts: Counts::default(),
             n_outcomes: 0,
@@ -336,6 +339,9 @@ impl Scheduler {
     }
 
     fn effect_done(&mut self, id: EffectId, result: Result<(), ApiFailure>) {
+        if let Some(uid) = self.done_after_patch.remove(&id) {
+            self.queue.done(&uid);
+        }
         match self.pending_effects.remove(&id) {
             Some(PendingEffect::Bind { uid, plugin }) => self.handle_bind_result(&uid, plugin, result),
             Some(PendingEffect::Preemption { run, victim }) => {

@@ -62,7 +62,7 @@ impl Stats {
 
 /// Builds a scheduler with the plan's settings.
 pub fn scheduler(plan: &Plan, plugin_calls: &PluginCalls) -> Scheduler {
-    let gates = FeatureGates::parse(plan.gates).expect("gates");
+    let gates = FeatureGates::parse_for(plan.release, plan.gates).expect("gates");
     let extender = Extender {
         url_prefix: "http://absent.example.com".into(),
         filter_verb: "filter".into(),
@@ -80,6 +80,7 @@ pub fn scheduler(plan: &Plan, plugin_calls: &PluginCalls) -> Scheduler {
             ..QueueOptions::default()
         },
         extenders: if plan.has_extender { vec![extender] } else { Vec::new() },
+        is_batching: gates.is_enabled(Gate::OpportunisticBatching),
         gates,
         is_tracing: false,
         ..SchedulerOptions::default()

@@ -26,7 +26,7 @@ mod watch;
 use cluster::{SimulatedCluster, Stats};
 use plan::Plan;
 
-use schedscope::cli::conformance::run;
+use schedscope::cli::conformance::{CaseSources, run};
 
 use crate::support::timing::time;
 
@@ -47,7 +47,7 @@ fn play(seeds: std::ops::RangeInclusive<u64>) -> Stats {
             println!("up to seed {seed}: {:.0} hours, {stats:?}", stats.simulated.as_secs_f64() / 3600.0);
         }
         if let Err(violation) = result {
-            println!("seed {seed}: {violation:?}");
+            println!("seed {seed} on {}: {violation:?}", plan.release);
             failed.push((plan, violation));
         }
     }
@@ -87,9 +87,10 @@ fn soak_many_seeds() {
 #[test]
 fn plan_is_printed_as_a_runnable_script() {
     for seed in 201..=206 {
-        let files = script::files(&Plan::new(seed, 60));
+        let plan = Plan::new(seed, 60);
+        let files = script::files(&plan);
         let read_file = |name: &str| files.get(name).cloned().ok_or_else(|| "there is no such file".into());
-        let sources = crate::conformance::runs::sources(&files);
+        let sources = CaseSources { release: plan.release, ..crate::conformance::runs::sources(&files) };
         let mut n_bound = 0;
         let mut count = |line: &str| n_bound += usize::from(line.contains("bind default/"));
         run::run(&sources, &files["script.txt"], &read_file, &mut count).unwrap();

@@ -11,6 +11,7 @@ use proptest::prelude::*;
 use schedscope::api::manifest::{Source, load};
 use schedscope::api::objects::Pod;
 use schedscope::api::{Duration, Kind, Rng, Time};
+use schedscope::config::Release;
 use schedscope::framework::extender::ExtenderResponse;
 use schedscope::sandbox::store::{SandboxApi, writes};
 use schedscope::scheduler::Scheduler;
@@ -23,7 +24,7 @@ use super::calls::failure;
 use super::checks::{Checks, Violation};
 use super::cluster::{execute_call, key, scheduler};
 use super::objects::{NodePlan, cluster_objects, pod_plan};
-use super::plan::{FailureKind, Plan};
+use super::plan::{FailureKind, Plan, release_for};
 use super::watch::Watches;
 
 /// A random command. Its numbers select among the existing objects or calls.
@@ -114,20 +115,23 @@ fn command() -> impl Strategy<Value = ModelCommand> {
     ]
 }
 
-fn gates() -> impl Strategy<Value = &'static str> {
-    prop::sample::select(vec![
+/// Draws a release and its feature gates.
+fn settings() -> impl Strategy<Value = (Release, &'static str)> {
+    let gates = prop::sample::select(vec![
         "",
         "",
         "SchedulerAsyncPreemption=false",
         "SchedulerPopFromBackoffQ=false",
         "NominatedNodeNameForExpectation=false",
         "GenericWorkload=true,GangScheduling=true",
-    ])
+    ]);
+    (gates, any::<u64>()).prop_map(|(gates, number)| (release_for(gates, number), gates))
 }
 
 struct Model {
     plan: Plan,
     core: Scheduler,
+    plugin_calls: Calls,
     api: SandboxApi,
     watches: Watches,
     checks: Checks,
@@ -139,10 +143,12 @@ struct Model {
 type Checked = Result<(), Violation>;
 
 impl Model {
-    fn new(gates: &'static str) -> Self {
-        let plan = Plan { seed: 7, gates, has_extender: false, has_latency: false, ops: Vec::new() };
+    fn new((release, gates): (Release, &'static str)) -> Self {
+        let plan = Plan { seed: 7, release, gates, has_extender: false, has_latency: false, ops: Vec::new() };
+        let plugin_calls = Calls::default();
         let mut model = Self {
-            core: scheduler(&plan, &Calls::default()),
+            core: scheduler(&plan, &plugin_calls),
+            plugin_calls,
             plan,
             api: SandboxApi::default(),
             watches: Watches::default(),
@@ -374,10 +380,10 @@ proptest! {
 
     #[test]
     fn every_pod_is_in_exactly_one_state_and_settles(
-        gates in gates(),
+        settings in settings(),
         commands in prop::collection::vec(command(), 1..120),
     ) {
-        let mut model = Model::new(gates);
+        let mut model = Model::new(settings);
         for command in &commands {
             prop_assert_eq!(model.execute(command), Ok(()));
         }
@@ -393,30 +399,54 @@ proptest! {
 
     #[test]
     fn replay_and_clone_give_the_same_digests(
-        gates in gates(),
+        settings in settings(),
         commands in prop::collection::vec(command(), 1..80),
         copied_after in 0..80_usize,
     ) {
-        let mut model = Model::new(gates);
+        let mut model = Model::new(settings);
         let mut copy = None;
         for (index, command) in commands.iter().enumerate() {
-            let has_lists = |model: &Model| {
-                let pods = model.api.objects().pods.values();
-                pods.flat_map(|pod| pod.metadata.annotations.values()).any(|value| value.contains(','))
-            };
-            // Test plugins count calls outside the scheduler, so a clone would share their counters.
-            if index == copied_after && !has_lists(&model) {
-                copy = Some((model.core.clone(), model.inputs.len()));
+            if index == copied_after {
+                copy = Some((model.core.clone(), model.plugin_calls.copy(), model.inputs.len()));
                 prop_assert_eq!(model.core.clone().digest(), model.core.digest());
             }
             prop_assert_eq!(model.execute(command), Ok(()));
-            if has_lists(&model) {
-                copy = None;
-            }
         }
         assert_replay(scheduler(&model.plan, &Calls::default()), &model.inputs);
-        if let Some((copy, at)) = copy {
+        if let Some((copy, plugin_calls, at)) = copy {
+            // Test plugins count calls outside the scheduler, so the clone shares the original's counters.
+            model.plugin_calls.restore(&plugin_calls);
             assert_replay(copy, &model.inputs[at..]);
         }
     }
+}
+
+#[test]
+fn tmp_reproduce() {
+    let (mut without, mut with) = (0, 0);
+    for seed in 0..300 {
+        let mut model = Model::new((Release::default(), ""));
+        for c in [
+            ModelCommand::Pod { name: 5, seed },
+            ModelCommand::Deliver { n: 90 },
+            ModelCommand::Step,
+            ModelCommand::Delete { name: 5 },
+        ] {
+            model.execute(&c).unwrap();
+        }
+        let (copy, calls, at) = (model.core.clone(), model.plugin_calls.copy(), model.inputs.len());
+        model
+            .execute(&ModelCommand::Complete { index: 0, failure_kind: Some(FailureKind::ResponseLost) })
+            .unwrap();
+        let fails = || {
+            std::panic::catch_unwind(std::panic::AssertUnwindSafe(|| {
+                assert_replay(copy.clone(), &model.inputs[at..])
+            }))
+            .is_err()
+        };
+        without += usize::from(fails());
+        model.plugin_calls.restore(&calls);
+        with += usize::from(fails());
+    }
+    assert_eq!((without, with), (0, 0), "RESULT");
 }

@@ -6,6 +6,7 @@
 use std::collections::BTreeMap;
 
 use schedscope::api::{Duration, Kind, Rng};
+use schedscope::config::{FeatureGates, Release};
 
 use super::objects::{Feature, NodePlan, PodPlan, cluster_objects, pod_plan};
 
@@ -18,6 +19,8 @@ const NODE_NAMES: usize = 5;
 pub struct Plan {
     /// The seed that generated the plan.
     pub seed: u64,
+    /// The release of kube-scheduler.
+    pub release: Release,
     /// Feature gates that differ from the default.
     pub gates: &'static str,
     /// Whether an ignorable, unreachable extender is configured.
@@ -172,8 +175,20 @@ impl Plan {
             let action = action(rng, has_groups, &mut pods);
             ops.push(Op { after, action });
         }
-        Self { seed, gates, has_extender: one_in(rng, 8), has_latency: !one_in(rng, 4), ops }
+        let release = release_for(gates, seed);
+        Self { seed, release, gates, has_extender: one_in(rng, 8), has_latency: !one_in(rng, 4), ops }
     }
+}
+
+/// Returns one of the releases that support `gates`. Consecutive numbers cycle through them.
+pub fn release_for(gates: &str, number: u64) -> Release {
+    let has_groups = gates.contains("GangScheduling");
+    let others = Release::all().filter(|release| match has_groups {
+        true => *release == Release::fallback(),
+        false => FeatureGates::parse_for(*release, gates).is_ok(),
+    });
+    let releases: Vec<Release> = [Release::default()].into_iter().chain(others).collect();
+    releases[number as usize % releases.len()]
 }
 
 /// Returns a random delay before the next step, giving bursts separated by long idle periods.

@@ -10,7 +10,7 @@ use super::plan::{FailureKind, Plan, StepAction, Verb};
 
 /// Formats the script's files, followed by the plan's steps.
 pub fn print(plan: &Plan) -> String {
-    let mut text = format!("{} steps of seed {}\n", plan.ops.len(), plan.seed);
+    let mut text = format!("{} steps of seed {} on {}\n", plan.ops.len(), plan.seed, plan.release);
     for (name, content) in files(plan) {
         let _ = writeln!(text, "--- {name}\n{}", content.trim_end());
     }

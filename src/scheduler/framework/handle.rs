@@ -89,6 +89,8 @@ pub enum HandleRequest {
         /// for them and fails with an error if one fails.
         is_async: bool,
     },
+    /// Clear the pod's `nominatedNodeName` with a status patch, if it is set. The result is not awaited.
+    ClearNomination(Arc<Pod>),
     /// Write to the API. During the pod's PreBind, the result is returned through
     /// [`CycleState::take_write_result`](super::CycleState::take_write_result) and PreBind is called again.
     /// At any other time the result is not awaited.

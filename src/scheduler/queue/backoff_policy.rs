@@ -3,6 +3,7 @@
 //! The delay starts at `podInitialBackoffSeconds` and doubles with each failure, up to `podMaxBackoffSeconds`
 //! (KubeSchedulerConfiguration reference). KEP-5142 adds the rounding to whole seconds.
 
+use crate::config::Behavior;
 use crate::framework::QueuedPodInfo;
 use schedscope_api::{Duration, Time};
 
@@ -17,6 +18,8 @@ pub(super) struct BackoffPolicy {
     max: Duration,
     /// Whether deadlines are rounded down to whole seconds, so that priority orders the pods within a second.
     has_whole_seconds: bool,
+    /// Whether rejections and consecutive errors are counted separately. Otherwise all attempts count.
+    separates_errors: bool,
 }
 
 impl BackoffPolicy {
@@ -25,12 +28,18 @@ impl BackoffPolicy {
             initial: options.pod_initial_backoff,
             max: options.pod_max_backoff,
             has_whole_seconds: options.pop_from_backoff_q,
+            separates_errors: options.gates.has(Behavior::SeparateErrorBackoff),
         }
     }
 
-    /// Returns the delay after `failures` failures: `min(initial * 2^(failures - 1), max)`, or zero if there
-    /// were none.
-    pub(super) fn delay(&self, failures: u32) -> Duration {
+    /// Returns the delay after the pod's last failure: `min(initial * 2^(failures - 1), max)`, or zero if there
+    /// was none.
+    pub(super) fn delay(&self, info: &QueuedPodInfo) -> Duration {
+        let failures = match (self.separates_errors, info.consecutive_errors_count) {
+            (false, _) => info.attempts,
+            (true, 0) => info.unschedulable_count,
+            (true, errors) => errors,
+        };
         let factor = failures.checked_sub(1).map_or(0, |doublings| 2_u32.saturating_pow(doublings));
         self.initial.saturating_mul(factor).min(self.max)
     }
@@ -45,7 +54,7 @@ impl BackoffPolicy {
             &mut info.consecutive_errors_count
         };
         *failures += 1;
-        let deadline = self.round(now + self.delay(*failures));
+        let deadline = self.round(now + self.delay(info));
         info.timestamp = now;
         info.backoff_expiration = if self.max.is_zero() { Time::ZERO } else { deadline };
     }

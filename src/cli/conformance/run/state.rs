@@ -4,13 +4,14 @@ use super::api::truncate_to_millis;
 use crate::api::time::go_duration;
 use crate::api::{Duration, Time};
 use crate::cli::conformance::EPOCH;
+use crate::config::{Behavior, FeatureGates};
 use crate::scheduler::Scheduler;
 use crate::scheduler::view::{QueueRow, View};
 
 /// Returns the state lines, except the `now` line.
 pub(super) fn lines(scheduler: &Scheduler, now: Time) -> Vec<String> {
     let view = scheduler.view();
-    let mut lines = queues(&view, now);
+    let mut lines = queues(&view, now, scheduler.gates());
     let mut others: Vec<String> = waiting(scheduler).collect();
     others.extend(scheduler.in_flight_pods().iter().map(|pod| format!("in-flight {}", pod.key())));
     others.extend(
@@ -23,23 +24,26 @@ pub(super) fn lines(scheduler: &Scheduler, now: Time) -> Vec<String> {
     lines
 }
 
-fn queues(view: &View, now: Time) -> Vec<String> {
-    let mut lines: Vec<String> = view.active_q.iter().map(|row| queue_line("activeQ", row, now)).collect();
+fn queues(view: &View, now: Time, gates: &FeatureGates) -> Vec<String> {
+    let mut lines: Vec<String> =
+        view.active_q.iter().map(|row| queue_line("activeQ", row, now, gates)).collect();
     let mut backoff: Vec<&QueueRow> = view.backoff_q.iter().collect();
     backoff.sort_by_cached_key(|row| (row.backoff_expiration, row.pod.key().to_string()));
-    lines.extend(backoff.into_iter().map(|row| queue_line("backoffQ", row, now)));
+    lines.extend(backoff.into_iter().map(|row| queue_line("backoffQ", row, now, gates)));
     let mut unschedulable: Vec<&QueueRow> = view.unschedulable_pods.iter().collect();
     unschedulable.sort_by_cached_key(|row| row.pod.key().to_string());
-    lines.extend(unschedulable.into_iter().map(|row| queue_line("unschedulable", row, now)));
+    lines.extend(unschedulable.into_iter().map(|row| queue_line("unschedulable", row, now, gates)));
     lines
 }
 
-fn queue_line(queue: &str, row: &QueueRow, now: Time) -> String {
+fn queue_line(queue: &str, row: &QueueRow, now: Time, gates: &FeatureGates) -> String {
     let mut line = format!("{queue} {} attempts={}", row.pod.key(), row.attempts);
     if let Some(expiration) = row.backoff_expiration {
         line.push_str(&format!(" until=+{}", until(expiration, now)));
     }
-    if let Some(plugin) = &row.gated_by {
+    if let Some(plugin) = row.gated_by.as_deref() {
+        // The reference prints only what its release stores.
+        let plugin = if gates.has(Behavior::GatingPluginEvents) { plugin } else { "?" };
         line.push_str(&format!(" gated-by={plugin}"));
     }
     for (label, plugins) in
@@ -49,7 +53,7 @@ fn queue_line(queue: &str, row: &QueueRow, now: Time) -> String {
             line.push_str(&format!(" {label}={}", plugins.join(",")));
         }
     }
-    if row.consecutive_errors > 0 {
+    if row.consecutive_errors > 0 && gates.has(Behavior::SeparateErrorBackoff) {
         line.push_str(&format!(" errors={}", row.consecutive_errors));
     }
     let nominated = &row.pod.status.nominated_node_name;

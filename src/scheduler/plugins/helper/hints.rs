@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use super::{ephemeral, volumes};
+use crate::config::{Behavior, FeatureGates};
 use crate::framework::{
     ActionType, ClusterEvent, ClusterEventWithHint, EventResource, Handle, PluginError, QueueingHint,
 };
@@ -78,6 +79,30 @@ pub const fn queue_if(condition: bool) -> Hint {
 /// Whether the pod is assigned or nominated to a node.
 pub fn has_node(pod: &Pod) -> bool {
     pod.is_assigned() || !pod.status.nominated_node_name.is_empty()
+}
+
+/// Which pods count toward inter-pod affinity and topology spread in a queueing hint.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum PlacedPods {
+    /// Only assigned pods.
+    Assigned,
+    /// Assigned and nominated pods.
+    AssignedOrNominated,
+}
+
+impl PlacedPods {
+    /// Returns the rule of the selected release.
+    pub const fn of(gates: &FeatureGates) -> Self {
+        if gates.has(Behavior::NominatedPodHints) { Self::AssignedOrNominated } else { Self::Assigned }
+    }
+
+    /// Returns whether the pod counts.
+    pub fn contains(self, pod: &Pod) -> bool {
+        match self {
+            Self::Assigned => pod.is_assigned(),
+            Self::AssignedOrNominated => has_node(pod),
+        }
+    }
 }
 
 /// The hint for an update that matters only if it is of the rejected pod itself.

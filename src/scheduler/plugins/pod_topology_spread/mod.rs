@@ -23,6 +23,7 @@ pub use filtering::explain_spread;
 pub use scoring::explain_spread_score;
 
 use self::constraints::ConstraintParser;
+use super::helper::hints::PlacedPods;
 use super::names;
 use crate::config::plugin_args::PodTopologySpreadArgs;
 use crate::config::{FeatureGates, Gate};
@@ -51,6 +52,7 @@ pub struct PodTopologySpread {
 
     /// Whether TaintTolerationComparisonOperators is enabled.
     comparison_operators: bool,
+    placed_pods: PlacedPods,
     // Created once, because Filter returns one of these for most nodes.
     skew: Status,
     missing_label: Status,
@@ -70,6 +72,7 @@ impl PodTopologySpread {
             parser: ConstraintParser { defaults, match_label_keys },
             is_system_defaulted,
             comparison_operators: gates.is_enabled(Gate::TaintTolerationComparisonOperators),
+            placed_pods: PlacedPods::of(gates),
             skew: named(Code::Unschedulable, REASON_SKEW),
             missing_label: named(Code::UnschedulableAndUnresolvable, REASON_MISSING_LABEL),
         }
