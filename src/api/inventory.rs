@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::objects::{ObjectMeta, Pod};
 use crate::startup::StartupError;
-use crate::{NamespacedName, Str, Time};
+use crate::{ClusterVersion, KubernetesVersion, NamespacedName, SelectedVersion, Str, Time, VersionSource};
 
 /// How much of a kind an input contains.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -127,6 +127,8 @@ pub struct Inventory {
     pub server_version: Option<String>,
     /// The distinct values of `status.nodeInfo.kubeletVersion` of the nodes.
     pub kubelet_versions: BTreeSet<String>,
+    /// The version for which the cluster is simulated, once a release has been selected.
+    pub version: Option<SelectedVersion>,
     /// When the snapshot was taken: the time that the dump records, or else its newest timestamp. Ages are
     /// relative to it.
     pub captured_at: Option<Time>,
@@ -160,6 +162,18 @@ pub struct Inventory {
 }
 
 impl Inventory {
+    /// Returns the version of the API server, or else that of the newest kubelet.
+    pub fn detected_version(&self) -> Option<ClusterVersion> {
+        // Virtual nodes may report the version of their own software.
+        let parse =
+            |text: &String| text.parse::<KubernetesVersion>().ok().filter(|version| version.major == 1);
+        let (version, source) = match self.server_version.as_ref().and_then(parse) {
+            Some(version) => (version, VersionSource::Server),
+            None => (self.kubelet_versions.iter().filter_map(parse).max()?, VersionSource::Kubelets),
+        };
+        Some(ClusterVersion { version, source })
+    }
+
     /// Returns what the input states about a pod, unless the pod has been replaced or bound since it was loaded.
     pub fn pending_pod(&self, pod: &Pod) -> Option<&PendingPod> {
         let loaded = self.pending_pods.get(&pod.key())?;

@@ -45,4 +45,4 @@ pub use shared::{Shared, SharedHashMap, SharedMap, SharedSet};
 pub use store::{Kind, Object, ObjectStore, TypedObject};
 pub use time::{Duration, Time};
 pub use url::Url;
-pub use version::KubernetesVersion;
+pub use version::{ClusterVersion, KubernetesVersion, SelectedVersion, VersionSource};

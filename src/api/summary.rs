@@ -3,7 +3,7 @@
 use std::fmt;
 
 use crate::inventory::Inventory;
-use crate::{KubernetesVersion, ObjectStore, Str};
+use crate::{ObjectStore, SelectedVersion, Str};
 
 /// What was loaded, and from where.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -16,42 +16,14 @@ pub struct LoadSummary {
     pub pods: usize,
     /// The number of those pods that have no node.
     pub pending: usize,
-    /// The Kubernetes version, if the input shows it.
-    pub version: Option<ClusterVersion>,
+    /// The Kubernetes version that is simulated.
+    pub version: Option<SelectedVersion>,
     /// The number of files that were found, including the skipped ones. It is 0 if the input has no files.
     pub files: usize,
     /// The number of files from which nothing was loaded.
     pub skipped_files: usize,
     /// The number of invalid objects and damaged files that were left out.
     pub invalid_objects: usize,
-}
-
-/// The Kubernetes version of a cluster.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum ClusterVersion {
-    /// The version of the API server.
-    Server(KubernetesVersion),
-    /// The versions of the kubelets, for an input that lacks the version of the API server.
-    Kubelets {
-        /// The lowest version.
-        oldest: KubernetesVersion,
-        /// The highest version.
-        newest: KubernetesVersion,
-    },
-}
-
-fn minor_release(version: &str) -> Option<KubernetesVersion> {
-    version.parse().ok().map(KubernetesVersion::without_patch)
-}
-
-impl ClusterVersion {
-    fn of(inventory: &Inventory) -> Option<Self> {
-        if let Some(release) = inventory.server_version.as_deref().and_then(minor_release) {
-            return Some(Self::Server(release));
-        }
-        let releases = || inventory.kubelet_versions.iter().filter_map(|version| minor_release(version));
-        Some(Self::Kubelets { oldest: releases().min()?, newest: releases().max()? })
-    }
 }
 
 impl LoadSummary {
@@ -63,7 +35,7 @@ impl LoadSummary {
             nodes: objects.nodes.len(),
             pods: pods().count(),
             pending: pods().filter(|pod| !pod.is_assigned()).count(),
-            version: ClusterVersion::of(inventory),
+            version: inventory.version,
             files: 0,
             skipped_files: 0,
             invalid_objects: inventory.skipped_objects.len(),
@@ -83,23 +55,13 @@ fn with_separators(count: usize) -> String {
     }
 }
 
-impl fmt::Display for ClusterVersion {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Server(release) => write!(f, "Kubernetes {release}"),
-            Self::Kubelets { oldest, newest } if oldest == newest => write!(f, "kubelets {oldest}"),
-            Self::Kubelets { oldest, newest } => write!(f, "kubelets {oldest} to {newest}"),
-        }
-    }
-}
-
 impl fmt::Display for LoadSummary {
     /// Writes one line. It ends with the number of skipped files, if there are any.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (nodes, pods) = (counted(self.nodes, "node"), counted(self.pods, "pod"));
         write!(f, "Loaded {nodes}, {pods} ({} pending) from {}", with_separators(self.pending), self.source)?;
         let details = [
-            self.version.map(|version| version.to_string()),
+            self.version.map(|version| format!("Kubernetes {version}")),
             (self.invalid_objects > 0).then(|| counted(self.invalid_objects, "invalid object")),
             (self.files > 1).then(|| counted(self.files, "file")),
             (self.skipped_files > 0).then(|| format!("{} skipped", with_separators(self.skipped_files))),
@@ -114,6 +76,7 @@ impl fmt::Display for LoadSummary {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::{ClusterVersion, VersionSource};
 
     #[test]
     fn the_line_has_separators_plurals_and_only_the_known_details() {
@@ -124,31 +87,40 @@ mod tests {
             nodes: 500,
             pods: 1_009_003,
             pending: 13,
-            version: Some(ClusterVersion::Server(KubernetesVersion { major: 1, minor: 35, patch: None })),
+            version: Some(SelectedVersion {
+                cluster: ClusterVersion { version: "1.35".parse().unwrap(), source: VersionSource::Flag },
+                release: "1.35.12".parse().unwrap(),
+            }),
             files: 41,
             skipped_files: 6,
             invalid_objects: 1,
         };
         assert_eq!(
             large.to_string(),
-            "Loaded 500 nodes, 1,009,003 pods (13 pending) from bundle.tar.gz: Kubernetes v1.35, 1 invalid \
+            "Loaded 500 nodes, 1,009,003 pods (13 pending) from bundle.tar.gz: Kubernetes v1.35.12, 1 invalid \
              object, 41 files, 6 skipped"
         );
     }
 
     #[test]
     fn kubelet_versions_stand_in_for_the_server_version() {
+        let release = "1.34.4".parse().unwrap();
         let version = |server: Option<&str>, kubelets: &[&str]| {
             let inventory = Inventory {
                 server_version: server.map(str::to_owned),
                 kubelet_versions: kubelets.iter().map(|version| (*version).into()).collect(),
                 ..Inventory::default()
             };
-            ClusterVersion::of(&inventory).map(|version| version.to_string()).unwrap_or_default()
+            let selected = inventory.detected_version().map(|cluster| SelectedVersion { cluster, release });
+            selected.map(|version| version.to_string()).unwrap_or_default()
         };
-        assert_eq!(version(Some("v1.35.2-gke.1200"), &["v1.34.0"]), "Kubernetes v1.35");
-        assert_eq!(version(None, &["v1.34.1+k3s1", "v1.34.4"]), "kubelets v1.34");
-        assert_eq!(version(None, &["v1.10.0", "v1.9.3", "fake"]), "kubelets v1.9 to v1.10");
+        assert_eq!(version(Some("v1.34.4-gke.1200"), &["v1.33.0"]), "v1.34.4");
+        assert_eq!(version(Some("v1.34.9"), &[]), "v1.34.9 (simulated as v1.34.4)");
+        assert_eq!(version(None, &["v1.34.1+k3s1", "v1.34.4", "v2.1.0"]), "v1.34.4 (inferred from kubelets)");
+        assert_eq!(
+            version(None, &["v1.10.0", "v1.9.3", "fake"]),
+            "v1.10.0 (inferred from kubelets, simulated as v1.34.4)"
+        );
         assert_eq!(version(Some("unknown"), &[]), "");
     }
 }

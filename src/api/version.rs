@@ -50,6 +50,76 @@ impl fmt::Display for KubernetesVersion {
     }
 }
 
+/// Where the version of a cluster comes from, in descending order of trust.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum VersionSource {
+    /// The user specified it.
+    Flag,
+    /// The API server reported it, directly or in a dump.
+    Server,
+    /// The header of a recording has it.
+    Recording,
+    /// It is that of the newest kubelet, which is never newer than the control plane.
+    Kubelets,
+    /// The input has no version.
+    Default,
+}
+
+impl VersionSource {
+    /// Returns the stable name in JSON output.
+    pub const fn code(self) -> &'static str {
+        match self {
+            Self::Flag => "flag",
+            Self::Server => "server",
+            Self::Recording => "recording",
+            Self::Kubelets => "kubelets",
+            Self::Default => "default",
+        }
+    }
+}
+
+/// The version of a cluster's control plane.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct ClusterVersion {
+    /// The version.
+    pub version: KubernetesVersion,
+    /// Where the version comes from.
+    pub source: VersionSource,
+}
+
+/// The version of a cluster, and the release of kube-scheduler that is simulated for it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct SelectedVersion {
+    /// The cluster's version.
+    pub cluster: ClusterVersion,
+    /// The simulated release, with its patch number.
+    pub release: KubernetesVersion,
+}
+
+impl SelectedVersion {
+    /// Returns whether the simulated release has the cluster's minor version.
+    pub fn is_supported(self) -> bool {
+        self.cluster.version.without_patch() == self.release.without_patch()
+    }
+}
+
+impl fmt::Display for SelectedVersion {
+    /// Writes the version with any reason to doubt it, such as `v1.31.2 (inferred from kubelets, simulated as
+    /// v1.33.13)`.
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let ClusterVersion { version, source } = self.cluster;
+        let version = if version == self.release.without_patch() { self.release } else { version };
+        let origin = match source {
+            VersionSource::Kubelets => Some("inferred from kubelets".to_owned()),
+            VersionSource::Default => Some("assumed".to_owned()),
+            VersionSource::Flag | VersionSource::Server | VersionSource::Recording => None,
+        };
+        let substitute = (version != self.release).then(|| format!("simulated as {}", self.release));
+        let remarks: Vec<String> = origin.into_iter().chain(substitute).collect();
+        if remarks.is_empty() { version.fmt(f) } else { write!(f, "{version} ({})", remarks.join(", ")) }
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

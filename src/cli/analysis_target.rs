@@ -7,20 +7,19 @@ use anyhow::{Context as _, bail};
 use clap::{Args, ValueEnum};
 
 use crate::api::Str;
-use crate::api::dump::ClusterDump;
-use crate::api::inventory::Inventory;
-use crate::api::manifest::LoadOptions;
+use crate::api::dump::{ClusterDump, SchedulerPod};
+use crate::api::manifest::{LoadOptions, Source};
 use crate::api::shell::{ConnectionFlags, ShellCommand};
 use crate::api::summary::LoadSummary;
-use crate::cli::args::{ConnectionArgs, InputArgs, RecordArgs};
+use crate::cli::args::{ConnectionArgs, GateArgs, InputArgs, RecordArgs};
+use crate::cli::config_request::ConfigRequest;
 use crate::cli::input::LoadedInput;
 use crate::cli::output::print_summary;
-use crate::cli::profiles::ConfigSelection;
 use crate::cli::program::Program;
 use crate::cli::recording_source::RecordingSource;
 use crate::cli::setup::{RunMode, SandboxInputs, Setup};
 use crate::cli::subject::{self, ResolvedPod};
-use crate::cli::{connection, dump, setup};
+use crate::cli::{connection, dump, recorded_release, setup};
 use crate::debugger::history::HistoryLimits;
 use crate::debugger::recorded::RecordedSession;
 use crate::debugger::search::{SeekResult, SeekTo};
@@ -53,6 +52,22 @@ pub struct AnalysisArgs {
 }
 
 impl AnalysisArgs {
+    /// Returns the value of `--rec` if it names a whole recording rather than a position in it.
+    pub(super) fn whole_recording(&self) -> Option<&Path> {
+        let location = self.rec.as_deref()?;
+        Some(Path::new(location)).filter(|path| path.exists() || !location.contains('@'))
+    }
+
+    /// Fails if a flag selects a configuration, which a recording already has.
+    pub(super) fn check_recording_flags(&self) -> anyhow::Result<()> {
+        if self.input.config.is_some() || self.input.profiles.is_set() {
+            bail!(
+                "--rec: a recording has its own configuration; try another one with `schedscope compare --configs FILE`"
+            );
+        }
+        Ok(())
+    }
+
     /// Returns the line of a schedscope command with the flags that make it load the same cluster, or `None` if an
     /// argument cannot be printed safely. `run` adds `--run`.
     pub(super) fn command_line(
@@ -72,6 +87,7 @@ impl AnalysisArgs {
             ("--sample", sample.map(|sample| sample.get_name().to_owned())),
             ("--config", path(&self.input.config)),
             ("--preset", profiles.preset.map(|preset| preset.as_str().to_owned())),
+            ("--kubernetes-version", self.input.gates.kubernetes_version.map(|version| version.to_string())),
             ("--feature-gates", Some(self.input.gates.list.clone()).filter(|list| !list.is_empty())),
             ("--device-drivers", path(&self.input.device_drivers)),
             ("--controllers", controllers.controllers.clone()),
@@ -129,9 +145,24 @@ pub(super) struct AnalysisTarget {
     pub cluster: Target,
     /// The flags that make kubectl connect to the same cluster.
     pub kubectl: ConnectionFlags,
+    /// The file or ConfigMap that the configuration was imported from.
+    pub configuration_source: Option<Source>,
+    /// The cluster's scheduler pods, if the input lists them.
+    pub schedulers: Vec<SchedulerPod>,
 }
 
 impl AnalysisTarget {
+    fn from_setup(setup: Setup, namespace: Option<&str>, kubectl: ConnectionFlags) -> Self {
+        setup.print_report();
+        let Setup { sandbox, configuration_source, schedulers, .. } = setup;
+        Self {
+            cluster: sandbox.with_manifest_namespace(namespace).into(),
+            kubectl,
+            configuration_source,
+            schedulers,
+        }
+    }
+
     /// Loads the cluster that the arguments select.
     ///
     /// It is never freed: the process exits after the command, and freeing 100,000 pods takes longer than most analyses.
@@ -139,17 +170,17 @@ impl AnalysisTarget {
         let mut target = if args.live {
             load_live(args, program)?
         } else if let Some(location) = &args.rec {
-            if args.input.config.is_some() || args.input.profiles.is_set() {
-                bail!(
-                    "--rec: a recording has its own configuration; try another one with `schedscope compare --configs FILE`"
-                );
+            args.check_recording_flags()?;
+            let cluster = load_recording(location, &args.input.gates, program)?;
+            Self {
+                cluster,
+                kubectl: ConnectionFlags::default(),
+                configuration_source: None,
+                schedulers: Vec::new(),
             }
-            Self { cluster: load_recording(location, program)?, kubectl: ConnectionFlags::default() }
         } else {
             let setup = setup::build(&args.input, &RecordArgs::default(), RunMode::Headless, program)?;
-            setup.print_report();
-            let sandbox = setup.sandbox.with_manifest_namespace(args.namespace.as_deref());
-            Self { cluster: sandbox.into(), kubectl: ConnectionFlags::default() }
+            Self::from_setup(setup, args.namespace.as_deref(), ConnectionFlags::default())
         };
         target.cluster.scheduler_mut().set_tracing(true);
         target.cluster.set_object_limit(args.input.limit.max_objects);
@@ -189,17 +220,16 @@ impl AnalysisTarget {
 
 /// Dumps a live cluster to memory and loads the dump as `-f` would.
 fn load_live(args: &AnalysisArgs, program: &Program) -> anyhow::Result<AnalysisTarget> {
-    let configuration = setup::read_configuration(&args.input, program)?;
+    let configuration = setup::read_configuration(&args.input, false, program)?;
     let (dump, target, namespace) = dump::read(&args.connection, args.namespace.as_deref(), true, program)?;
-    let setup = assemble_live(configuration, dump, &target.context, args, program)?;
-    setup.print_report();
+    let setup = assemble_live(&configuration, dump, &target.context, args, program)?;
     let kubectl = connection::kubectl_flags(&connection::from_args(&args.connection), &target);
-    Ok(AnalysisTarget { cluster: setup.sandbox.with_manifest_namespace(Some(&namespace)).into(), kubectl })
+    Ok(AnalysisTarget::from_setup(setup, Some(&namespace), kubectl))
 }
 
 /// Builds the sandbox for the dump of a live cluster.
 pub(super) fn assemble_live(
-    configuration: ConfigSelection,
+    configuration: &ConfigRequest,
     dump: ClusterDump,
     context: &str,
     args: &AnalysisArgs,
@@ -220,7 +250,7 @@ pub(super) fn assemble_live(
 }
 
 /// Loads the state of a recording at the position given as `FILE` or `FILE@T`.
-fn load_recording(location: &str, program: &Program) -> anyhow::Result<Target> {
+fn load_recording(location: &str, gates: &GateArgs, program: &Program) -> anyhow::Result<Target> {
     // The file name itself may contain an `@`.
     let (file, at) = match location.rsplit_once('@') {
         Some((file, at)) if !Path::new(location).exists() => (file, Some(at)),
@@ -253,7 +283,10 @@ fn load_recording(location: &str, program: &Program) -> anyhow::Result<Target> {
             }
         }
     }
-    let target = debugger.target().clone();
-    print_summary(&LoadSummary::new(location.into(), target.scheduler().objects(), &Inventory::default()));
+    let mut target = debugger.target().clone();
+    if gates.is_set() {
+        target = recorded_release::restart(target, gates, program)?;
+    }
+    print_summary(&LoadSummary::new(location.into(), target.scheduler().objects(), target.inventory()));
     Ok(target)
 }

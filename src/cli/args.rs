@@ -5,10 +5,11 @@ use std::path::PathBuf;
 
 use clap::{ArgGroup, Args, Subcommand, ValueEnum};
 
-use crate::api::KubernetesVersion;
+use crate::api::{ClusterVersion, KubernetesVersion, SelectedVersion, VersionSource};
 use crate::cli::controllers::{ControllerArgs, Sample};
 use crate::cli::embedded_config::TrustArgs;
 use crate::cli::profiles::ProfileArgs;
+use crate::config::Release;
 use crate::sandbox::store::object_limit::ObjectLimit;
 use crate::tui::commands::{DurationError, parse_duration};
 
@@ -451,6 +452,9 @@ pub struct ReplayArgs {
     /// Recording file, or the name of a built-in recording; omit to list the built-in recordings
     #[arg(value_name = "FILE|NAME")]
     pub file: Option<PathBuf>,
+    /// Open a rerun of the session with the scheduler of this Kubernetes version, instead of the recorded decisions
+    #[arg(long, value_name = "VERSION", requires = "file")]
+    pub kubernetes_version: Option<KubernetesVersion>,
     /// Not supported in a replay; accepted only to print a helpful error
     #[arg(long, value_name = "FILE", hide = true)]
     pub record: Option<PathBuf>,
@@ -523,15 +527,29 @@ pub struct ConfigValidateArgs {
     pub gates: GateArgs,
 }
 
-/// Feature gate flags.
+/// Flags that select the Kubernetes release and its feature gates.
 #[derive(Clone, Debug, Default, Args)]
 pub struct GateArgs {
     /// Set feature gates in kube-scheduler's syntax, such as GenericWorkload=true,GangScheduling=true
     #[arg(long = "feature-gates", value_name = "LIST", default_value = "", hide_default_value = true)]
     pub list: String,
-    /// Reproduce the scheduler of this Kubernetes version, such as 1.35 or 1.35.12
+    /// Reproduce the scheduler of this Kubernetes version, such as 1.35 or 1.35.12, instead of the cluster's
     #[arg(long, value_name = "VERSION")]
     pub kubernetes_version: Option<KubernetesVersion>,
+}
+
+impl GateArgs {
+    /// Selects the release for `--kubernetes-version`, or else for the version that was detected.
+    pub(super) fn select(&self, detected: Option<ClusterVersion>) -> SelectedVersion {
+        let flag =
+            self.kubernetes_version.map(|version| ClusterVersion { version, source: VersionSource::Flag });
+        Release::select(flag.or(detected))
+    }
+
+    /// Returns whether any of the flags is given.
+    pub(super) const fn is_set(&self) -> bool {
+        !self.list.is_empty() || self.kubernetes_version.is_some()
+    }
 }
 
 /// The output format of a configuration.
@@ -583,6 +601,9 @@ pub struct BenchArgs {
     /// Call Filter and Score once for each node instead of once for many; the placements are the same
     #[arg(long, conflicts_with_all = ["record", "metered"])]
     pub per_node: bool,
+    /// Feature gate flags.
+    #[command(flatten)]
+    pub gates: GateArgs,
     /// Directories with cluster.yaml, pending.yaml and config.yaml
     #[arg(required = true, value_name = "DIR")]
     pub directories: Vec<PathBuf>,

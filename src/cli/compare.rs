@@ -12,14 +12,15 @@ use serde_json::{Value, json};
 use crate::analysis::Analysis as _;
 use crate::analysis::explain::report::TextFormat;
 use crate::analysis::warnings::{Answer, Aspect, Outcome, Warnings, cluster_warnings};
-use crate::analysis::whatif::reconfigured_replay::{recorded_gates, replay_with_config};
+use crate::analysis::whatif::reconfigured_replay::replay_with_config;
 use crate::analysis::whatif::recorded::recorded_summary;
 use crate::analysis::whatif::{Placements, RunSummary, Simulation, Totals};
 use crate::api::inventory::Inventory;
 use crate::api::time::human_duration;
-use crate::api::{Duration, NamespacedName, Object, ObjectStore};
+use crate::api::{Duration, NamespacedName, Object, ObjectStore, SelectedVersion};
 use crate::cli::analysis_target::{AnalysisArgs, AnalysisTarget, ReportFormat};
-use crate::cli::args::{InputArgs, RecordArgs};
+use crate::cli::args::{GateArgs, InputArgs, RecordArgs};
+use crate::cli::config_request::{ConfigRequest, ConfigText};
 use crate::cli::output::{milliseconds, print_notice, visible};
 use crate::cli::profiles::{ClusterSchedulers, ConfigSelection, ProfileArgs};
 use crate::cli::program::Program;
@@ -28,8 +29,8 @@ use crate::cli::report::{print_json, print_text};
 use crate::cli::setup::RunMode;
 use crate::cli::tables::{bars, markdown, percent, table};
 use crate::cli::totals::{largest_free_text, totals_document, waits};
-use crate::cli::{exit_code, scenario, setup};
-use crate::config::SchedulerConfig;
+use crate::cli::{exit_code, recorded_release, scenario, setup};
+use crate::config::{FeatureGates, Release, SchedulerConfig};
 use crate::recording::recorder::new_file;
 use crate::recording::{Compression, ReadError};
 use crate::sandbox::Sandbox;
@@ -96,7 +97,7 @@ pub(super) fn run(args: &CompareArgs, program: &Program) -> anyhow::Result<u8> {
     if args.target.input.config.is_some() || args.target.input.profiles.preset.is_some() {
         bail!("--config, --preset: specify the configurations with --configs");
     }
-    let whole = args.target.rec.as_ref().filter(|location| !args.reschedule && is_whole_recording(location));
+    let whole = args.target.whole_recording().filter(|_| !args.reschedule);
     if args.record.is_some() && (whole.is_none() || args.configs.len() != 1) {
         bail!(
             "--record: specify one configuration and a whole recording, as in: --configs FILE --rec RECORDING"
@@ -104,7 +105,7 @@ pub(super) fn run(args: &CompareArgs, program: &Program) -> anyhow::Result<u8> {
     }
     let results = match (&args.scenario, whole) {
         (Some(name), _) => compare_scenario(args, name, program)?,
-        (None, Some(file)) => compare_recording(args, Path::new(file), program)?,
+        (None, Some(file)) => compare_recording(args, file, program)?,
         (None, None) => compare_cluster(args, program)?,
     };
     let mut warnings = Warnings::default();
@@ -120,11 +121,6 @@ pub(super) fn run(args: &CompareArgs, program: &Program) -> anyhow::Result<u8> {
     Ok(exit_code::from_answer(true, &warnings))
 }
 
-/// Returns whether a `--rec` value names a whole recording rather than a position in it.
-fn is_whole_recording(location: &str) -> bool {
-    Path::new(location).exists() || !location.contains('@')
-}
-
 /// Returns the flags that select one entry of `--configs`. A file takes precedence over a name.
 fn select(entry: &Path, input: &InputArgs) -> InputArgs {
     let mut input = input.clone();
@@ -137,13 +133,16 @@ fn select(entry: &Path, input: &InputArgs) -> InputArgs {
 /// Reads the configurations of `--configs`, each with its display name.
 fn selections(
     args: &CompareArgs,
-    gates: &str,
+    version: SelectedVersion,
+    gates: &FeatureGates,
     program: &Program,
 ) -> anyhow::Result<Vec<(String, ConfigSelection)>> {
+    let gates = GateArgs { list: gates.to_list(), kubernetes_version: None };
     let read = |entry: &PathBuf| {
         let input = select(entry, &args.target.input);
-        let selection =
-            ConfigSelection::read(input.config.as_deref(), gates, &input.profiles, input.trust, program)?;
+        let text = ConfigText::read(input.config.as_deref())?;
+        let request = ConfigRequest::new(text, &gates, &input.profiles, input.trust);
+        let selection = request.select(Some(version.cluster), program)?;
         Ok((entry.display().to_string(), selection))
     };
     args.configs.iter().map(read).collect()
@@ -168,14 +167,8 @@ fn compare_cluster(args: &CompareArgs, program: &Program) -> anyhow::Result<Vec<
     source.input.profiles = ProfileArgs::default();
     let target = AnalysisTarget::load(&source, program)?;
     let base = target.cluster.fork();
-    // A recording and the sample cluster have feature gates of their own.
-    let gates = if args.target.rec.is_some() && !input.gates.list.is_empty() {
-        input.gates.list.clone()
-    } else {
-        let changed = base.scheduler().gates().changed();
-        changed.map(|(gate, on)| format!("{gate}={on}")).collect::<Vec<_>>().join(",")
-    };
-    let selections = selections(args, &gates, program)?;
+    let version = Release::select(base.inventory().version.map(|version| version.cluster));
+    let selections = selections(args, version, base.scheduler().gates(), program)?;
     let now = base.now();
     let objects: Vec<Object> = base.api().objects().iter().collect();
     let schedulers = ClusterSchedulers::of_objects(&objects);
@@ -242,10 +235,10 @@ fn compare_recording(
     let recorded = RecordingSource::find(file)?;
     let context = || format!("playing {}", recorded.name());
     let registry = &program.registry;
-    let gates = match args.target.input.gates.list.as_str() {
-        "" => recorded_gates(&mut || recorded.open()).with_context(context)?,
-        list => list.to_owned(),
-    };
+    let header = recorded.header()?;
+    let flags = &args.target.input.gates;
+    let version = flags.select(header.version().map(|version| version.cluster));
+    let gates = recorded_release::gates(&header.feature_gates().with_context(context)?, version, flags)?;
     let RunSummary { totals, placements } =
         recorded_summary(&mut || recorded.open(), registry).with_context(context)?;
     let mut results = vec![ConfigResult {
@@ -260,15 +253,16 @@ fn compare_recording(
         .as_ref()
         .map(|path| Compression::from_file_name(&path.to_string_lossy()))
         .unwrap_or_default();
-    for (name, selection) in selections(args, &gates, program)? {
+    for (name, selection) in selections(args, version, &gates, program)? {
         let (configuration, omissions) = resolve(selection, &schedulers, program)?;
         for scheduler in schedulers.names().filter(|scheduler| configuration.profile(scheduler).is_none()) {
             print_notice(&format!(
                 "{name} has no profile for the schedulerName {scheduler:?}: its pods are not evaluated"
             ));
         }
-        let other = replay_with_config(&mut || recorded.open(), &configuration, registry, compression)
-            .with_context(context)?;
+        let other =
+            replay_with_config(&mut || recorded.open(), &configuration, Some(version), registry, compression)
+                .with_context(context)?;
         for note in &other.notes {
             print_notice(&format!("{name}: {note}"));
         }

@@ -3,10 +3,11 @@
 use std::io::{Write as _, stderr};
 use std::path::Path;
 
-use crate::cli::args::{ConfigArgs, ConfigCommand, ConfigFormat};
+use crate::cli::args::{ConfigArgs, ConfigCommand, ConfigFormat, GateArgs};
 use crate::cli::config_file::ConfigError;
 use crate::cli::output::print;
 use crate::cli::program::Program;
+use crate::cli::report::print_version_warning;
 use crate::cli::{config_file, exit_code};
 use crate::config::{SchedulerConfig, view};
 
@@ -14,7 +15,7 @@ use crate::config::{SchedulerConfig, view};
 pub(super) fn run(args: &ConfigArgs, program: &Program) -> anyhow::Result<u8> {
     match &args.command {
         ConfigCommand::View(args) => {
-            let Some(config) = read(args.file.as_deref(), &args.gates.list, program)? else {
+            let Some(config) = read(args.file.as_deref(), &args.gates, program)? else {
                 return Ok(exit_code::INVALID_INPUT);
             };
             print(&match args.output {
@@ -27,7 +28,7 @@ pub(super) fn run(args: &ConfigArgs, program: &Program) -> anyhow::Result<u8> {
             })?;
         }
         ConfigCommand::Validate(args) => {
-            let Some(config) = read(Some(&args.file), &args.gates.list, program)? else {
+            let Some(config) = read(Some(&args.file), &args.gates, program)? else {
                 return Ok(exit_code::INVALID_INPUT);
             };
             print(&view::summary(&config))?;
@@ -38,7 +39,8 @@ pub(super) fn run(args: &ConfigArgs, program: &Program) -> anyhow::Result<u8> {
 
 /// Loads a configuration, or the default if `file` is `None`, and prints its warnings. If it is invalid,
 /// prints the errors and returns `None`.
-fn read(file: Option<&Path>, gates: &str, program: &Program) -> anyhow::Result<Option<SchedulerConfig>> {
+fn read(file: Option<&Path>, gates: &GateArgs, program: &Program) -> anyhow::Result<Option<SchedulerConfig>> {
+    print_version_warning(gates.select(None));
     match config_file::load(file, gates, program) {
         Ok(config) => {
             if !config.warnings.is_empty() {

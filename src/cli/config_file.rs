@@ -3,6 +3,7 @@
 use std::path::Path;
 
 use crate::api::manifest::Source;
+use crate::cli::args::GateArgs;
 use crate::cli::input;
 use crate::cli::input::InputError;
 use crate::cli::program::Program;
@@ -29,16 +30,23 @@ fn gate_lines(errors: &GateErrors) -> String {
 /// Loads a configuration, or the program's default if `file` is `None`.
 pub(super) fn load(
     file: Option<&Path>,
-    gates: &str,
+    gates: &GateArgs,
     program: &Program,
 ) -> Result<SchedulerConfig, ConfigError> {
-    let gates = FeatureGates::parse(gates).map_err(ConfigError::Gates)?;
-    let source = match (file, &program.configuration) {
-        (Some(file), _) => input::read_file(file)?,
-        (None, Some(text)) => Source { name: "the program's configuration".to_owned(), text: text.clone() },
-        (None, None) => return Ok(SchedulerConfig::default_for_gates(&gates)),
+    let gates =
+        FeatureGates::parse_for(gates.select(None).into(), &gates.list).map_err(ConfigError::Gates)?;
+    match file {
+        Some(file) => parse(&input::read_file(file)?, &gates, program),
+        None => default(&gates, program),
+    }
+}
+
+/// Returns the program's default configuration.
+pub(super) fn default(gates: &FeatureGates, program: &Program) -> Result<SchedulerConfig, ConfigError> {
+    let Some(text) = program.configuration.clone() else {
+        return Ok(SchedulerConfig::default_for_gates(gates));
     };
-    parse(&source, &gates, program)
+    parse(&Source { name: "the program's configuration".to_owned(), text }, gates, program)
 }
 
 /// Parses and validates a configuration against the program's plugins.
@@ -60,7 +68,10 @@ pub(super) fn check_profiles(
     name: &str,
     program: &Program,
 ) -> Result<(), ConfigError> {
-    if program.registry.catalog(&config.gates).has_out_of_tree_plugins() {
+    // Unsupported gates are valid in a configuration. They are reported when a scheduler is built.
+    if config.gates.check_supported().is_ok()
+        && program.registry.catalog(&config.gates).has_out_of_tree_plugins()
+    {
         build_profiles(&config.profiles, &program.registry, &config.gates)
             .map_err(|error| ConfigError::Profiles { name: name.to_owned(), error })?;
     }

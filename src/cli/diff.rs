@@ -10,6 +10,7 @@ use crate::cli::exit_code;
 use crate::cli::output::{milliseconds, print};
 use crate::cli::program::Program;
 use crate::cli::recording_source::RecordingSource;
+use crate::config::Release;
 use crate::recording::{
     Comparison, CycleResult, MovedPod, NodeLoad, NodeResult, NodeScoreSummary, PodOutcome, WaitStats, compare,
 };
@@ -24,16 +25,20 @@ pub(super) fn run(args: &DiffArgs, program: &Program) -> anyhow::Result<u8> {
     let (a, b) = (RecordingSource::find(&args.a)?, RecordingSource::find(&args.b)?);
     let comparison = compare(&mut || a.open(), &mut || b.open(), &program.registry)
         .with_context(|| format!("comparing {} with {}", args.a.display(), args.b.display()))?;
+    let releases = [a.header()?.release()?, b.header()?.release()?];
     let text = match args.output {
-        OutputFormat::Table => table(&comparison),
-        OutputFormat::Json => serde_json::to_string(&document(&comparison))? + "\n",
+        OutputFormat::Table => table(&comparison, releases),
+        OutputFormat::Json => serde_json::to_string(&document(&comparison, releases))? + "\n",
     };
     print(&text)?;
     Ok(if comparison.moved.is_empty() { exit_code::OK } else { exit_code::DIFFERENT })
 }
 
-fn table(comparison: &Comparison) -> String {
+fn table(comparison: &Comparison, [release_a, release_b]: [Release; 2]) -> String {
     let mut text = String::new();
+    if release_a != release_b {
+        text.push_str(&format!("A is Kubernetes {release_a}, and B is {release_b}\n\n"));
+    }
     for moved in &comparison.moved {
         text.push_str(&format!("{}\n", clean(&moved.pod.to_string())));
         for (name, outcome, reason, other) in
@@ -133,10 +138,11 @@ fn waits_text(waits: &WaitStats) -> String {
     format!("{} pods, median {median}, 95% {p95}, longest {max}; {} without a node", waits.n, waits.n_pending)
 }
 
-fn document(comparison: &Comparison) -> Value {
+fn document(comparison: &Comparison, [release_a, release_b]: [Release; 2]) -> Value {
     let (a, b) = &comparison.waits;
     json!({
         "schema": SCHEMA,
+        "releases": {"a": release_a.to_string(), "b": release_b.to_string()},
         "equal": comparison.n_equal,
         "moved": comparison.moved.iter().map(moved_document).collect::<Vec<_>>(),
         "nodes": comparison.nodes.iter().map(|(node, a, b)| {

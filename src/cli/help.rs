@@ -47,6 +47,8 @@ const EXAMPLES: &[(&str, &[Example])] = &[
         ("Check whether a node can be drained", "whatif drain node-1 --live"),
         ("Drain a node and add two others", "whatif drain node-1 add 2 like node-2 -f cluster.yaml"),
         ("Check whether a release rolls out", "whatif add release.yaml -n shop -f cluster.yaml"),
+        ("List the pods that an upgrade to Kubernetes 1.37 affects", "whatif version 1.37 --live"),
+        ("Compare the decisions of a recording with those of 1.34", "whatif version 1.34 --rec session.rec"),
     ]),
     ("capacity", &[
         ("Count how many more replicas of a Deployment fit", "capacity deploy/web -n shop --live"),

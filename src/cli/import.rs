@@ -3,16 +3,17 @@
 use anyhow::{Context as _, bail};
 use serde_json::Value;
 
-use crate::api::Time;
+use crate::api::inventory::Inventory;
 use crate::api::manifest::{Source, load};
+use crate::api::{SelectedVersion, Time};
 use crate::cli::args::{ImportArgs, RecordArgs};
-use crate::cli::config_file::ConfigError;
+use crate::cli::config_request::{ConfigRequest, ConfigText};
 use crate::cli::output::print_notice;
-use crate::cli::profiles::{ClusterSchedulers, ConfigSelection};
+use crate::cli::profiles::ClusterSchedulers;
 use crate::cli::program::Program;
 use crate::cli::setup::{Recording, RunMode};
 use crate::cli::{exit_code, input, setup};
-use crate::config::{FeatureGates, ReadOptions, SchedulerConfig};
+use crate::config::SchedulerConfig;
 use crate::recording::Header;
 use crate::recording::files::BaseDirectory;
 use crate::recording::recorder::RecorderError;
@@ -47,14 +48,17 @@ pub(super) fn run(args: &ImportArgs, program: &Program) -> anyhow::Result<u8> {
 /// Imports a kube-scheduler-simulator record by replaying it.
 fn record(args: &ImportArgs, source: &Source, program: &Program) -> anyhow::Result<u8> {
     let record = ClusterRecord::read(&source.name, &source.text)?;
-    let configuration = configuration(args, None, program)?
-        .resolve_and_print(&ClusterSchedulers::of_objects(&record.objects), program)?;
+    let inventory = Inventory { kubelet_versions: record.kubelet_versions.clone(), ..Inventory::default() };
+    let selection = configuration(args, None)?.select(inventory.detected_version(), program)?;
+    let version = selection.version;
+    let configuration =
+        selection.resolve_and_print(&ClusterSchedulers::of_objects(&record.objects), program)?;
     let api = SandboxApi::new(record.objects.clone(), record.start)
         .with_context(|| format!("{}: loading the initial objects", source.name))?;
     for note in &record.notes {
         print_notice(note);
     }
-    record_run(args, &configuration, api, record.start, program, |mut sandbox| {
+    record_run(args, (&configuration, version), api, record.start, program, |mut sandbox| {
         record.play(&mut sandbox)?;
         Ok((sandbox, "the record ends"))
     })
@@ -66,15 +70,17 @@ fn snapshot(args: &ImportArgs, source: Source, program: &Program) -> anyhow::Res
         .ok()
         .and_then(|mut snapshot| snapshot.get_mut("schedulerConfig").map(Value::take))
         .filter(|json| !json.is_null());
-    let selection = configuration(args, json.map(|json| (source.name.clone(), json)), program)?;
+    let request = configuration(args, json.map(|json| (source.name.clone(), json)))?;
     let sources = [source];
     let loaded = load(&sources)?;
     if loaded.objects.is_empty() {
         bail!("{}: not a record file, and it contains no objects", args.file.display());
     }
+    let selection = request.select(loaded.inventory.detected_version(), program)?;
+    let version = selection.version;
     let configuration = selection.resolve_and_print(&ClusterSchedulers::of(&loaded), program)?;
     let (api, _) = SandboxApi::from_manifests(loaded, &sources, setup::START)?;
-    record_run(args, &configuration, api, setup::START, program, |sandbox| {
+    record_run(args, (&configuration, version), api, setup::START, program, |sandbox| {
         let mut sandbox = sandbox.with_controllers(Controllers::new(args.seed));
         run_until_idle(&mut sandbox);
         Ok((sandbox, "at rest"))
@@ -84,7 +90,7 @@ fn snapshot(args: &ImportArgs, source: Source, program: &Program) -> anyhow::Res
 /// Records a sandbox to the output file while `run` drives it. `run` also returns the reason for the end marker.
 fn record_run(
     args: &ImportArgs,
-    configuration: &SchedulerConfig,
+    (configuration, version): (&SchedulerConfig, SelectedVersion),
     mut api: SandboxApi,
     start: Time,
     program: &Program,
@@ -93,7 +99,8 @@ fn record_run(
     api.quota.limit = args.limit.max_objects;
     let options = setup::options(configuration, args.seed, RunMode::Headless);
     let header =
-        Header::new(configuration, &options, start, &setup::source_name(std::slice::from_ref(&args.file)));
+        Header::new(configuration, &options, start, &setup::source_name(std::slice::from_ref(&args.file)))
+            .map(|header| header.with_version(Some(version)));
     let record = RecordArgs { file: Some(args.output.clone()), ..RecordArgs::default() };
     let (recording, input_log) =
         setup::start_recording(&record, &header, RunMode::Headless, program)?.unzip();
@@ -106,34 +113,18 @@ fn record_run(
 }
 
 /// Returns the configuration from `--config`, or else the snapshot's, or else the default.
-fn configuration(
-    args: &ImportArgs,
-    json: Option<(String, Value)>,
-    program: &Program,
-) -> anyhow::Result<ConfigSelection> {
-    match json {
+fn configuration(args: &ImportArgs, json: Option<(String, Value)>) -> anyhow::Result<ConfigRequest> {
+    let text = match json {
         Some((name, mut json)) if args.config.is_none() => {
             // The exported configuration has no `apiVersion` or `kind`.
             if let Some(fields) = json.as_object_mut() {
                 fields.entry("apiVersion").or_insert_with(|| "kubescheduler.config.k8s.io/v1".into());
                 fields.entry("kind").or_insert_with(|| "KubeSchedulerConfiguration".into());
             }
-            let gates = FeatureGates::parse(&args.gates.list).map_err(ConfigError::Gates)?;
-            let source = format!("{name}: schedulerConfig");
-            let catalog = program.registry.catalog(&gates);
-            let options = ReadOptions { source: &source, gates: &gates, catalog: &catalog };
-            let embedded = SchedulerConfig::read(&json.to_string(), options).map_err(|errors| {
-                anyhow::anyhow!("{errors}\n(use --config to specify another configuration)")
-            })?;
-            let directory = BaseDirectory::containing(&args.file);
-            ConfigSelection::embedded(embedded, &source, &directory, &args.profiles, args.trust)
+            let source = Source { name: format!("{name}: schedulerConfig"), text: json.to_string() };
+            ConfigText::Embedded(source, BaseDirectory::containing(&args.file))
         }
-        _ => ConfigSelection::read(
-            args.config.as_deref(),
-            &args.gates.list,
-            &args.profiles,
-            args.trust,
-            program,
-        ),
-    }
+        _ => ConfigText::read(args.config.as_deref())?,
+    };
+    Ok(ConfigRequest::new(text, &args.gates, &args.profiles, args.trust))
 }

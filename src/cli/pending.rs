@@ -118,9 +118,9 @@ fn watch(args: &PendingArgs, query: &PendingQuery, program: &Program) -> anyhow:
             }
             other => other?,
         };
-        let configuration = setup::read_configuration(&args.target.input, program)?;
+        let configuration = setup::read_configuration(&args.target.input, false, program)?;
         let setup =
-            analysis_target::assemble_live(configuration, dump, &target.context, &args.target, program)?;
+            analysis_target::assemble_live(&configuration, dump, &target.context, &args.target, program)?;
         if printed.is_none() {
             setup.print_report();
         }

@@ -4,8 +4,10 @@ use std::fs::File;
 use std::io::{BufRead, BufReader};
 use std::path::{Path, PathBuf};
 
+use anyhow::Context as _;
+
 use crate::debugger::recorded::bundled::{self, Bundled};
-use crate::recording::ReadError;
+use crate::recording::{Header, ReadError, RecordingReader};
 
 /// The name is neither a file nor a bundled recording.
 #[derive(Debug, thiserror::Error)]
@@ -40,6 +42,11 @@ impl RecordingSource {
             Self::File(path) => Box::new(BufReader::new(File::open(path)?)),
             Self::Bundled(bundled) => Box::new(bundled.bytes),
         })
+    }
+
+    /// Reads the header. An error has the name of the recording.
+    pub(super) fn header(&self) -> anyhow::Result<Header> {
+        Ok(self.open().and_then(RecordingReader::new).with_context(|| self.name())?.header().clone())
     }
 
     pub(super) fn name(&self) -> String {

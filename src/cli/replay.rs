@@ -1,19 +1,22 @@
 //! `schedscope replay`: opens a recording in the console, or verifies it headless.
 
+use std::io::Cursor;
 use std::path::Path;
 
-use anyhow::Context as _;
+use anyhow::{Context as _, bail};
 use serde::Serialize;
 
-use crate::api::Str;
-use crate::cli::args::{ConsoleArgs, OutputFormat, ReplayArgs};
+use crate::analysis::warnings::VersionDocument;
+use crate::analysis::whatif::reconfigured_replay::replay_with_config;
+use crate::api::{SelectedVersion, Str};
+use crate::cli::args::{ConsoleArgs, GateArgs, OutputFormat, ReplayArgs};
 use crate::cli::output::{print, print_notice};
 use crate::cli::program::Program;
 use crate::cli::recording_source::RecordingSource;
-use crate::cli::{console, exit_code};
+use crate::cli::{console, exit_code, recorded_release};
 use crate::debugger::recorded::RecordedSession;
 use crate::debugger::recorded::bundled::BUNDLED;
-use crate::recording::{CheckReport, Divergence, ReplayError, check};
+use crate::recording::{CheckReport, Compression, Divergence, ReplayError, check};
 use crate::session::spawn_replay;
 use crate::tui;
 use crate::tui::TuiError;
@@ -34,11 +37,45 @@ pub(super) fn run(args: &ReplayArgs, program: &Program) -> anyhow::Result<u8> {
         return Ok(exit_code::OK);
     };
     let recorded = RecordingSource::find(file)?;
-    if args.check {
-        verify(args, &recorded, program)
-    } else {
-        open_console(&args.console, &recorded, program)
+    match (args.check, other_version(args, &recorded)?) {
+        (true, None) => verify(args, &recorded, program),
+        (true, Some(version)) => bail!(
+            "--kubernetes-version: --check verifies a recording against the release that made it. To compare its \
+             decisions with {0}, run: schedscope whatif version {0} --rec FILE",
+            version.cluster.version
+        ),
+        (false, version) => open_console(&args.console, &recorded, version, program),
     }
+}
+
+/// Returns the version of `--kubernetes-version`, unless the recording has that version.
+fn other_version(args: &ReplayArgs, recorded: &RecordingSource) -> anyhow::Result<Option<SelectedVersion>> {
+    let Some(flag) = args.kubernetes_version else { return Ok(None) };
+    let is_recorded = recorded.header()?.version().is_some_and(|own| {
+        [own.cluster.version, own.release].iter().any(|own| *own == flag || own.without_patch() == flag)
+    });
+    let flags = GateArgs { kubernetes_version: Some(flag), ..GateArgs::default() };
+    Ok((!is_recorded).then(|| flags.select(None)))
+}
+
+/// Reruns a recording with the scheduler of another version.
+fn rerun(
+    recorded: &RecordingSource,
+    version: SelectedVersion,
+    program: &Program,
+) -> anyhow::Result<RecordedSession> {
+    let own = recorded.header()?.configuration(&|_| true)?;
+    let config =
+        recorded_release::configuration((&own.document, &own.gates), version, &GateArgs::default(), program)?;
+    let rerun = replay_with_config(
+        &mut || recorded.open(),
+        &config,
+        Some(version),
+        &program.registry,
+        Compression::None,
+    )?;
+    rerun.notes.iter().for_each(|note| print_notice(note));
+    Ok(RecordedSession::read(Cursor::new(rerun.recording))?)
 }
 
 /// Formats the list of bundled recordings.
@@ -50,15 +87,24 @@ fn list() -> String {
     text
 }
 
-/// Opens the console on the recording and returns the exit code.
-fn open_console(args: &ConsoleArgs, recorded: &RecordingSource, program: &Program) -> anyhow::Result<u8> {
+/// Opens the console on the recording, or on its rerun for another `version`, and returns the exit code.
+fn open_console(
+    args: &ConsoleArgs,
+    recorded: &RecordingSource,
+    version: Option<SelectedVersion>,
+    program: &Program,
+) -> anyhow::Result<u8> {
     // Validate everything before the terminal is initialized.
     let options = console::options(args)?;
     tui::check(options.is_plain).map_err(|error| with_hint(&error))?;
-    let session = recorded.open().and_then(RecordedSession::read).with_context(|| recorded.name())?;
+    let (session, source) = match version {
+        None => (recorded.open().and_then(RecordedSession::read).map_err(Into::into), recorded.name()),
+        Some(version) => (rerun(recorded, version, program), format!("{} (rerun)", recorded.name())),
+    };
+    let session = session.with_context(|| recorded.name())?;
     console::start_log(args, &options.log)?;
-    let source = Str::from(recorded.name());
-    let handle = spawn_replay(&session, &program.registry, source).with_context(|| recorded.name())?;
+    let handle =
+        spawn_replay(&session, &program.registry, Str::from(source)).with_context(|| recorded.name())?;
     drop(session);
     Ok(exit_code::from_console(tui::run(handle, options).map_err(|error| with_hint(&error))?))
 }
@@ -121,6 +167,8 @@ fn line(report: &CheckReport, result: &str) -> String {
 struct Report<'a> {
     schema: &'static str,
     result: &'static str,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    kubernetes: Option<VersionDocument>,
     lines: u64,
     inputs: u64,
     state_comparisons: u64,
@@ -154,6 +202,7 @@ impl<'a> Report<'a> {
         Self {
             schema: SCHEMA,
             result,
+            kubernetes: report.version.map(Into::into),
             lines: report.lines,
             inputs: report.inputs,
             state_comparisons: report.digests,

@@ -7,7 +7,9 @@ use serde_json::{Value, json};
 
 use crate::analysis::explain::report::TextFormat;
 use crate::analysis::warnings::{self, Answer, Aspect, Outcome, Warnings, WarningsDocument};
+use crate::api::inventory::Inventory;
 use crate::api::objects::Pod;
+use crate::api::{ObjectStore, SelectedVersion};
 use crate::cli::analysis_target::TextOrJson;
 use crate::cli::exit_code;
 use crate::cli::output::{json_text, print, print_warnings, visible_lines};
@@ -25,6 +27,13 @@ pub(super) fn print_text(report: &str, warnings: &Warnings, format: TextFormat) 
     }
     let after = warnings::epilogue(warnings, format);
     print(&[visible_lines(&before), warnings.reword(report), visible_lines(&after)].concat())
+}
+
+/// Prints the warning about an unsupported version, for a command whose output has no warnings.
+pub(super) fn print_version_warning(version: SelectedVersion) {
+    let inventory = Inventory { version: Some(version), ..Inventory::default() };
+    let warnings = warnings::cluster_warnings(&ObjectStore::default(), &inventory);
+    print_warnings(&warnings::render(&warnings, TextFormat::Text));
 }
 
 /// Prints a report as JSON, with the keys of its warnings.

@@ -2,20 +2,17 @@
 
 use std::path::Path;
 
-use anyhow::Context as _;
-
 use crate::analysis::explain::report::TextFormat;
 use crate::analysis::whatif::recorded::recorded_arrivals;
 use crate::api::time::human_duration;
 use crate::api::{Duration, Object, Str};
 use crate::cli::args::{InputArgs, RecordArgs};
+use crate::cli::config_request::{ConfigRequest, ConfigText};
 use crate::cli::input::{ConfinedReader, InputError, LoadedInput};
-use crate::cli::profiles::ConfigSelection;
 use crate::cli::program::Program;
 use crate::cli::recording_source::RecordingSource;
 use crate::cli::setup::{RunMode, START, SandboxInputs, Setup};
-use crate::cli::{config_file, input, setup};
-use crate::config::FeatureGates;
+use crate::cli::{input, setup};
 use crate::debugger::recorded::bundled as bundled_recordings;
 use crate::recording::files::BaseDirectory;
 use crate::sandbox::edit::parse::ReadError;
@@ -65,19 +62,17 @@ pub(super) fn load(name: &str, args: &InputArgs) -> anyhow::Result<LoadedScenari
 fn configuration(
     LoadedScenario { file, directory }: &LoadedScenario,
     args: &InputArgs,
-    program: &Program,
-) -> anyhow::Result<ConfigSelection> {
-    let gates = if args.gates.list.is_empty() { &file.feature_gates } else { &args.gates.list };
-    match (&args.config, &file.config) {
-        (Some(_), _) | (None, None) => {
-            ConfigSelection::read(args.config.as_deref(), gates, &args.profiles, args.trust, program)
-        }
-        (None, Some(source)) => {
-            let gates = FeatureGates::parse(gates).context("featureGates")?;
-            let embedded = config_file::parse(source, &gates, program)?;
-            ConfigSelection::embedded(embedded, &source.name, directory, &args.profiles, args.trust)
-        }
+) -> anyhow::Result<ConfigRequest> {
+    let text = match (&args.config, &file.config) {
+        (Some(_), _) | (None, None) => ConfigText::read(args.config.as_deref())?,
+        (None, Some(source)) => ConfigText::Embedded(source.clone(), directory.clone()),
+    };
+    let mut request = ConfigRequest::new(text, &args.gates, &args.profiles, args.trust);
+    if args.gates.list.is_empty() {
+        request.gates.list.clone_from(&file.feature_gates);
+        request.has_sample = file.has_sample;
     }
+    Ok(request)
 }
 
 /// Builds the sandbox for a scenario.
@@ -88,7 +83,7 @@ pub(super) fn build(
     mode: RunMode,
     program: &Program,
 ) -> anyhow::Result<Setup> {
-    let configuration = configuration(scenario, args, program)?;
+    let configuration = configuration(scenario, args)?;
     let file = &scenario.file;
     // A seed on the command line overrides the scenario's seed everywhere.
     let mut args = args.clone();
@@ -114,7 +109,7 @@ pub(super) fn build(
         is_grouping: true,
         prepare: None,
     };
-    let mut setup = setup::assemble(configuration, inputs, &args, record, mode, program)?;
+    let mut setup = setup::assemble(&configuration, inputs, &args, record, mode, program)?;
     setup.sandbox = setup.sandbox.with_scenario(plan.into());
     setup.sandbox.api().quota.check()?;
     Ok(setup)

@@ -17,16 +17,20 @@ use tokio::sync::{mpsc, watch};
 use tracing_subscriber::layer::SubscriberExt as _;
 use tracing_subscriber::util::SubscriberInitExt as _;
 
+use crate::analysis::warnings::cluster_warnings;
+use crate::api::ObjectStore;
+use crate::api::inventory::Inventory;
 use crate::apiserver::listener;
+use crate::cli::config_request::ConfigRequest;
 use crate::cli::klog::Klog;
 use crate::cli::program::Program;
 use crate::cli::serve_args::{ServeArgs, ServerArgs};
 use crate::cli::setup::{Recording, RunMode};
 use crate::cli::signals::StopSignals;
-use crate::cli::{config_file, connection, exit_code, setup};
+use crate::cli::{connection, exit_code, setup};
 use crate::cluster::clock::now;
 use crate::cluster::connect;
-use crate::cluster::connect::Connection;
+use crate::cluster::connect::{Connection, Target};
 use crate::cluster::engine::{Engine, Mode};
 use crate::cluster::exec_auth::Terminal;
 use crate::cluster::extender::HttpTransport;
@@ -39,7 +43,8 @@ use crate::cluster::metrics::registry::Registry;
 use crate::cluster::metrics::work_queue::WorkQueue;
 use crate::cluster::tls::certs::{CertError, CertOptions, ServingCert, server_config};
 use crate::cluster::tls::reload::watch_files;
-use crate::config::{FeatureGates, Gate, SchedulerConfig};
+use crate::cluster::version::read_versions;
+use crate::config::{FeatureGates, SchedulerConfig};
 use crate::framework::RequestOptions;
 use crate::framework::extender::Extender;
 use crate::recording::Header;
@@ -52,8 +57,6 @@ use crate::session::{Command, RunCommand, SessionHandle};
 #[cfg(unix)]
 use crate::tui::remote;
 
-/// The kube-scheduler version that this scheduler follows.
-const KUBERNETES_VERSION: &str = "v1.36.3";
 /// Maximum time to wait for in-flight writes at shutdown.
 const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(5);
 /// The factor by which `renewDeadline` must exceed `retryPeriod` (`JitterFactor`).
@@ -61,8 +64,10 @@ const JITTER: f64 = 1.2;
 
 /// Runs until a stop signal arrives or the lease is lost, and returns the exit code.
 pub(super) fn run(args: &ServeArgs, program: &Program) -> anyhow::Result<u8> {
-    let configuration = configuration(args, program)?;
-    let election = election(&configuration)?;
+    let request = ConfigRequest::strict(args.config.as_deref(), &args.gates)?;
+    // The configuration names the cluster, whose version determines the configuration's defaults.
+    let provisional = with_flags(request.select_any(program)?.config, args);
+    let election = election(&provisional)?;
     let lease_name = election.as_ref().map(|(lease, _)| lease.name.clone()).unwrap_or_default();
     tracing_subscriber::registry()
         .with(Klog { format: args.logging_format, verbosity: args.verbosity })
@@ -70,11 +75,20 @@ pub(super) fn run(args: &ServeArgs, program: &Program) -> anyhow::Result<u8> {
         .context("starting the log")?;
     let serving = runtime("serve")?;
     let network = runtime("network")?;
+    let mut cluster = network.block_on(Cluster::connect(args, &provisional))?;
+    let selection = request.select(cluster.inventory.detected_version(), program)?;
+    let (version, configuration) = (selection.version, with_flags(selection.config, args));
+    cluster.inventory.version = Some(version);
     tracing::info!(
         version = env!("CARGO_PKG_VERSION"),
-        kubernetes = KUBERNETES_VERSION,
+        kubernetes = %version.release,
+        clusterVersion = %version.cluster.version,
+        versionSource = version.cluster.source.code(),
         "Starting Kubernetes Scheduler"
     );
+    for warning in cluster_warnings(&ObjectStore::default(), &cluster.inventory).iter() {
+        tracing::warn!("{}", warning.message());
+    }
 
     let registry = Arc::new(Registry::default());
     set_static_metrics(&registry, &configuration.gates);
@@ -95,7 +109,7 @@ pub(super) fn run(args: &ServeArgs, program: &Program) -> anyhow::Result<u8> {
         tracing::info!(lock, "Attempting to acquire leader lease...");
         registry.set(Metric::LeaderElectionMasterStatus, &[&lease_name], 0.0);
     }
-    let prepared = prepare(args, (&configuration, program), &registry, election, hooks);
+    let prepared = prepare(args, (&configuration, program), cluster, &registry, election, hooks);
     let (setup, client, recorder) = network.block_on(prepared)?;
     let target = setup.target.clone();
     if target.is_insecure {
@@ -137,9 +151,8 @@ fn runtime(name: &str) -> anyhow::Result<Runtime> {
     built.with_context(|| format!("starting the threads of {name}"))
 }
 
-/// Loads the configuration and applies the flag overrides.
-fn configuration(args: &ServeArgs, program: &Program) -> anyhow::Result<SchedulerConfig> {
-    let mut configuration = config_file::load(args.config.as_deref(), &args.gates.list, program)?;
+/// Applies the flags that override fields of the configuration.
+fn with_flags(mut configuration: SchedulerConfig, args: &ServeArgs) -> SchedulerConfig {
     let leader = &mut configuration.document.leader_election;
     let flags = &args.election;
     leader.leader_elect = flags.leader_elect.or(leader.leader_elect).or(Some(true));
@@ -165,7 +178,7 @@ fn configuration(args: &ServeArgs, program: &Program) -> anyhow::Result<Schedule
     if let Some(path) = &args.kubeconfig {
         client.kubeconfig = path.display().to_string();
     }
-    Ok(configuration)
+    configuration
 }
 
 /// Returns the validated lease and options for leader election, or `None` if leader election is disabled.
@@ -185,12 +198,12 @@ fn election(configuration: &SchedulerConfig) -> anyhow::Result<Option<(LeaseName
 
 /// Sets the static metrics: feature gates, build info and version.
 fn set_static_metrics(registry: &Registry, gates: &FeatureGates) {
-    for gate in Gate::ALL {
-        let stage = gate.stage().as_str();
-        let number = if gates.is_enabled(*gate) { 1.0 } else { 0.0 };
+    for (gate, spec) in gates.release().gates() {
+        let stage = spec.stage.as_str();
+        let number = if gates.is_enabled(gate) { 1.0 } else { 0.0 };
         registry.set(Metric::KubernetesFeatureEnabled, &[gate.as_str(), stage], number);
     }
-    let version = KUBERNETES_VERSION;
+    let version = &gates.release().to_string();
     let mut parts = version.trim_start_matches('v').split('.');
     let (major, minor) = (parts.next().unwrap_or_default(), parts.next().unwrap_or_default());
     let platform = format!("{}/{}", std::env::consts::OS, std::env::consts::ARCH);
@@ -208,27 +221,48 @@ fn configz(configuration: &SchedulerConfig) -> String {
     json!({"componentconfig": configuration.document.to_document()}).to_string()
 }
 
+/// A cluster that responds.
+struct Cluster {
+    connection: Connection,
+    client: Client,
+    target: Target,
+    /// The cluster's version.
+    inventory: Inventory,
+}
+
+impl Cluster {
+    async fn connect(args: &ServeArgs, configuration: &SchedulerConfig) -> anyhow::Result<Self> {
+        let configured = PathBuf::from(&configuration.document.client_connection.kubeconfig);
+        let connection = Connection {
+            kubeconfig: args
+                .kubeconfig
+                .clone()
+                .or(Some(configured).filter(|path| !path.as_os_str().is_empty())),
+            server: args.master.clone(),
+            ..Connection::default()
+        };
+        let (client, target) = connection::open(&connection, &Terminal::default()).await?;
+        let inventory = read_versions(&client).await;
+        Ok(Self { connection, client, target, inventory })
+    }
+}
+
 async fn prepare(
     args: &ServeArgs,
     (configuration, program): (&SchedulerConfig, &Program),
+    Cluster { connection, client, target, inventory }: Cluster,
     registry: &Arc<Registry>,
     election: Option<(LeaseName, ElectionOptions)>,
     hooks: HeadlessHooks,
 ) -> anyhow::Result<(LiveSetup, Client, Option<Recording>)> {
     let configured = &configuration.document.client_connection;
-    let kubeconfig = Some(PathBuf::from(&configured.kubeconfig)).filter(|path| !path.as_os_str().is_empty());
-    let connection = Connection {
-        kubeconfig: args.kubeconfig.clone().or(kubeconfig),
-        server: args.master.clone(),
-        ..Connection::default()
-    };
-    let (client, target) = connection::open(&connection, &Terminal::default()).await?;
     let extenders = Extender::all_from_config(&configuration.extenders);
     let transport = Arc::new(HttpTransport::new(&extenders)?);
     // Tracing starts disabled and is enabled only while a console is attached.
     let options = setup::options(configuration, connection::random_seed(), RunMode::Headless);
     let kinds = connection::watched_kinds(configuration);
-    let header = Header::new(configuration, &options, now(), &target.context);
+    let header = Header::new(configuration, &options, now(), &target.context)
+        .map(|it| it.with_version(inventory.version));
     let (recorder, input_log) =
         setup::start_recording(&args.record, &header, RunMode::Console, program)?.unzip();
     let meter = Arc::new(SchedulerMeter::new(Arc::clone(registry)));
@@ -240,7 +274,8 @@ async fn prepare(
     let engine =
         Engine::new(profiles, setup::profiles(configuration, program)?, options, &kinds, Mode::Observe)
             .context("building the scheduler")?
-            .recorded(input_log);
+            .recorded(input_log)
+            .with_inventory(inventory);
     let recording_file = args.record.file.as_ref().map(|file| file.display().to_string()).unwrap_or_default();
     let kubectl = connection::kubectl_flags(&connection, &target);
     let setup = LiveSetup {

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use anyhow::{Context as _, bail};
 
+use crate::api::dump::SchedulerPod;
 use crate::api::inventory::{Coverage, Inventory};
 use crate::api::manifest::{LoadOptions, LoadReport, Source};
 use crate::api::summary::{LoadSummary, counted};
@@ -12,10 +13,11 @@ use crate::api::time::human_duration;
 use crate::api::workloads::ControllerObject;
 use crate::api::{Duration, Kind, Str, Time};
 use crate::cli::args::{InputArgs, RecordArgs};
+use crate::cli::config_request::{ConfigRequest, ConfigText};
 use crate::cli::controllers::{take_input, workload_notes};
 use crate::cli::input::{FileReport, LoadedInput, ReleasedSources};
 use crate::cli::output::{print_notice, print_summary};
-use crate::cli::profiles::{ClusterSchedulers, ConfigSelection, ResolvedConfig};
+use crate::cli::profiles::{ClusterSchedulers, ResolvedConfig};
 use crate::cli::program::Program;
 use crate::cli::rejections;
 use crate::cli::{dump, input};
@@ -50,6 +52,10 @@ pub(super) struct Setup {
     pub summary: LoadSummary,
     /// Notices about the input to show the user.
     pub notes: Vec<String>,
+    /// The file or ConfigMap that the configuration was imported from.
+    pub configuration_source: Option<Source>,
+    /// The cluster's scheduler pods, if the input is a dump that lists them.
+    pub schedulers: Vec<SchedulerPod>,
     /// The recording, if `--record` was given.
     pub recorder: Option<Recording>,
     /// The recording control for the console; `None` without a console.
@@ -115,7 +121,7 @@ pub(super) fn build(
     // pod group cycle, no step would end with the gang waiting at Permit.
     let has_own_cycles = mode == RunMode::Console
         && args.is_static_sample()
-        && sample::feature_gates(&args.gates.list) != args.gates.list;
+        && sample::feature_gates(&args.gates.list, args.gates.select(None).into()) != args.gates.list;
     build_prepared(args, record, mode, program, START, !has_own_cycles, None)
 }
 
@@ -129,11 +135,7 @@ pub(super) fn build_prepared(
     is_grouping: bool,
     prepare: Option<Box<Prepare<'_>>>,
 ) -> anyhow::Result<Setup> {
-    let mut with_gates = args.clone();
-    if args.is_static_sample() {
-        with_gates.gates.list = sample::feature_gates(&args.gates.list);
-    }
-    let configuration = read_configuration(&with_gates, program)?;
+    let configuration = read_configuration(args, args.is_static_sample(), program)?;
     let (input, name) = if args.filenames.is_empty() {
         let mut sample = LoadedInput::from_sources(vec![args.controllers.source()])?;
         // A sample has running pods like a dump, but is complete by definition.
@@ -149,7 +151,7 @@ pub(super) fn build_prepared(
     };
     let inputs =
         SandboxInputs { input, name, start, controllers: args.controllers.settings()?, is_grouping, prepare };
-    assemble(configuration, inputs, args, record, mode, program)
+    assemble(&configuration, inputs, args, record, mode, program)
 }
 
 /// A callback that modifies the configuration and the cluster before the sandbox is built.
@@ -173,7 +175,7 @@ pub(super) struct SandboxInputs<'a> {
 
 /// Builds a sandbox from manifests and a configuration.
 pub(super) fn assemble(
-    selection: ConfigSelection,
+    request: &ConfigRequest,
     inputs: SandboxInputs<'_>,
     args: &InputArgs,
     record: &RecordArgs,
@@ -188,9 +190,15 @@ pub(super) fn assemble(
         let skipped = files.map(|files| files.first_skipped(args.verbose)).unwrap_or_default();
         bail!([vec![error], skipped].concat().join("\n"));
     }
-    let ResolvedConfig { config: mut configuration, notes: configuration_notes, .. } =
-        selection.resolve(&ClusterSchedulers::of(&loaded), &mut loaded.inventory, program)?;
-    let dump_notes = dump::load_notes(&loaded.dumps, args);
+    let selection = request.select(loaded.inventory.detected_version(), program)?;
+    let ResolvedConfig {
+        config: mut configuration,
+        source: configuration_source,
+        notes: configuration_notes,
+        ..
+    } = selection.resolve(&ClusterSchedulers::of(&loaded), &mut loaded.inventory, program)?;
+    let dump_notes = dump::load_notes(&loaded.dumps, args, configuration.gates.release());
+    let schedulers = loaded.dumps.iter().flat_map(|dump| dump.schedulers.clone()).collect();
     let limit = args.limit.max_objects;
     // Otherwise a workload of a dump is only data, and may have any size.
     if settings.is_some() {
@@ -238,8 +246,15 @@ pub(super) fn assemble(
     notes.extend(rejections::notes(api.rejections()));
     notes.extend(configuration_notes);
     notes.extend(dump_notes);
+    let release = configuration.gates.release();
+    if request.has_sample && sample::feature_gates("", release).is_empty() {
+        notes.push(format!(
+            "gang scheduling is not simulated for {release}, so the sample's PodGroup is ignored"
+        ));
+    }
     let options = SchedulerOptions { is_grouping, ..options(&configuration, args.seed, mode) };
-    let header = Header::new(&configuration, &options, start, &name);
+    let header =
+        Header::new(&configuration, &options, start, &name).map(|it| it.with_version(inventory.version));
     let (recorder, input_log) = start_recording(record, &header, mode, program)?.unzip();
     let (input_log, recording_control) = match (mode, header) {
         (RunMode::Console, Ok(header)) => {
@@ -258,7 +273,16 @@ pub(super) fn assemble(
         .with_controllers(controllers);
     notes.extend(workload_notes(&sandbox));
     sandbox.api().quota.check().with_context(|| name.to_string())?;
-    Ok(Setup { sandbox, source: name, summary, notes, recorder, recording_control })
+    Ok(Setup {
+        sandbox,
+        source: name,
+        summary,
+        notes,
+        configuration_source,
+        schedulers,
+        recorder,
+        recording_control,
+    })
 }
 
 /// Returns the error for an input without nodes, about which every answer would be meaningless.
@@ -309,13 +333,21 @@ pub(super) fn options(configuration: &SchedulerConfig, seed: u64, mode: RunMode)
         .configured(configuration)
 }
 
-/// Reads the configuration that the arguments select.
-pub(super) fn read_configuration(args: &InputArgs, program: &Program) -> anyhow::Result<ConfigSelection> {
+/// Reads the configuration that the arguments select. Fails early if no release accepts it.
+pub(super) fn read_configuration(
+    args: &InputArgs,
+    has_sample: bool,
+    program: &Program,
+) -> anyhow::Result<ConfigRequest> {
     let is_stdin = |path: &PathBuf| path.as_os_str() == "-";
     if args.config.as_ref().is_some_and(is_stdin) && args.filenames.iter().any(is_stdin) {
         bail!("--config and --filename cannot both be read from standard input");
     }
-    ConfigSelection::read(args.config.as_deref(), &args.gates.list, &args.profiles, args.trust, program)
+    let text = ConfigText::read(args.config.as_deref())?;
+    let request =
+        ConfigRequest { has_sample, ..ConfigRequest::new(text, &args.gates, &args.profiles, args.trust) };
+    request.select_any(program)?;
+    Ok(request)
 }
 
 /// Creates the volume and device controllers, unless the arguments have `--controllers=none`.

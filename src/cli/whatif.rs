@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use anyhow::bail;
+use anyhow::{Context as _, bail};
 use clap::Args;
 
 use crate::analysis::Analysis as _;
@@ -11,7 +11,7 @@ use crate::analysis::whatif::{Verdict, WhatIfQuery};
 use crate::cli::analysis_target::{AnalysisArgs, AnalysisTarget, ReportFormat};
 use crate::cli::program::Program;
 use crate::cli::report::{print_json, print_text};
-use crate::cli::{exit_code, input, whatif_report};
+use crate::cli::{exit_code, input, whatif_report, whatif_version};
 use crate::sandbox::edit::parse;
 use crate::sandbox::edit::parse::FORMS;
 use crate::sandbox::job::JobHandle;
@@ -45,9 +45,13 @@ fn after_help() -> String {
     for (synopsis, about) in FORMS {
         text.push_str(&format!("  {synopsis:30} {about}\n"));
     }
+    text.push_str(&format!(
+        "  {:30} Compare the decisions of another Kubernetes version; use it alone\n",
+        "version VERSION"
+    ));
     text.push_str(
         "\nWithout -f, --live or --rec the built-in sample cluster is used. The scheduler runs on two copies of the cluster until it is idle: one without and one with the changes. Nothing is written to any cluster. -v lists every affected pod and the totals of both runs.\n\n\
-         Exit codes: 0 SAFE or ROLLS OUT; 1 BLOCKED (a drain never finishes), UNSAFE (a pod is not rescheduled, is lost or is preempted), STALLS or NO EFFECT; 2 invalid input; 3 UNKNOWN or inconclusive: the input is incomplete, or something relevant is not simulated.",
+         Exit codes: 0 SAFE or ROLLS OUT; 1 BLOCKED (a drain never finishes), UNSAFE (a pod is not rescheduled, is lost or is preempted), REJECTED (the version does not accept a setting), STALLS or NO EFFECT; 2 invalid input; 3 UNKNOWN or inconclusive: the input is incomplete, or something relevant is not simulated.",
     );
     text
 }
@@ -75,6 +79,17 @@ fn change_words(args: &WhatIfArgs) -> anyhow::Result<Vec<&str>> {
 /// Runs the what-if simulation, prints the report and returns the exit code.
 pub(super) fn run(args: &WhatIfArgs, program: &Program) -> anyhow::Result<u8> {
     let split = change_words(args)?;
+    match split.as_slice() {
+        ["version", version] => {
+            let version = version.parse().with_context(|| format!("version {version}"))?;
+            return whatif_version::run(version, &args.target, args.output, program);
+        }
+        ["version", ..] => bail!(
+            "version takes one Kubernetes version and no other change, as in: whatif version 1.37. To simulate other \
+             changes with that version, use --kubernetes-version"
+        ),
+        _ => {}
+    }
     let edits = parse::parse(&split, &|name| Ok(input::read_file(Path::new(name))?.text))?;
     let target = AnalysisTarget::load(&args.target, program)?;
 

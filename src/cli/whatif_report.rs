@@ -33,8 +33,7 @@ pub(super) fn render(
     is_verbose: bool,
     kubectl: &ConnectionFlags,
 ) -> String {
-    let max_listed = if is_verbose { usize::MAX } else { MAX_LISTED };
-    let mut out = Writer { format, max_listed, text: String::new() };
+    let mut out = Writer::new(format, is_verbose);
     out.strong(&summary(report));
     if let Some(drain) = &report.drain {
         out.blocked(drain, report.count(PodOutcome::Blocked));
@@ -70,26 +69,46 @@ pub(super) fn render(
     out.text
 }
 
-struct Writer {
+/// Writes the headings and lists of a report, sanitized.
+pub(super) struct Writer {
     format: TextFormat,
     max_listed: usize,
     text: String,
 }
 
 impl Writer {
+    /// Creates a writer that shortens long lists, unless it `is_verbose`.
+    pub fn new(format: TextFormat, is_verbose: bool) -> Self {
+        Self { format, max_listed: if is_verbose { usize::MAX } else { MAX_LISTED }, text: String::new() }
+    }
+
+    pub fn finish(self) -> String {
+        self.text
+    }
+
+    pub fn paragraph(&mut self, text: &str) {
+        match self.format {
+            TextFormat::Text => self.line(text),
+            TextFormat::Markdown => {
+                self.line("");
+                self.line(&markdown(text));
+            }
+        }
+    }
+
     fn line(&mut self, line: &str) {
         self.text.push_str(&clean(line));
         self.text.push('\n');
     }
 
-    fn strong(&mut self, text: &str) {
+    pub fn strong(&mut self, text: &str) {
         match self.format {
             TextFormat::Text => self.line(text),
             TextFormat::Markdown => self.line(&format!("**{}**", markdown(text))),
         }
     }
 
-    fn heading(&mut self, heading: &str) {
+    pub fn heading(&mut self, heading: &str) {
         self.line("");
         self.strong(&format!("{heading}:"));
         if self.format == TextFormat::Markdown {
@@ -98,7 +117,7 @@ impl Writer {
     }
 
     /// Writes an entry of a list. `depth` starts at 1.
-    fn item(&mut self, depth: usize, item: &str) {
+    pub fn item(&mut self, depth: usize, item: &str) {
         match self.format {
             TextFormat::Text => self.line(&format!("{}{item}", "  ".repeat(depth))),
             TextFormat::Markdown => self.line(&format!("{}- {}", "  ".repeat(depth - 1), markdown(item))),
@@ -115,17 +134,21 @@ impl Writer {
     }
 
     fn items(&mut self, items: &[String]) {
-        items.iter().take(self.max_listed).for_each(|item| self.item(1, item));
-        self.more(items.len().saturating_sub(self.max_listed));
+        self.items_at(1, items);
     }
 
-    fn more(&mut self, n: usize) {
+    pub fn items_at(&mut self, depth: usize, items: &[String]) {
+        items.iter().take(self.max_listed).for_each(|item| self.item(depth, item));
+        self.more(depth, items.len().saturating_sub(self.max_listed));
+    }
+
+    fn more(&mut self, depth: usize, n: usize) {
         if n > 0 {
-            self.item(1, &format!("and {n} more (-v lists all)"));
+            self.item(depth, &format!("and {n} more (-v lists all)"));
         }
     }
 
-    fn list(&mut self, heading: &str, items: &[String]) {
+    pub fn list(&mut self, heading: &str, items: &[String]) {
         if !items.is_empty() {
             self.heading(heading);
             self.items(items);
@@ -157,7 +180,7 @@ impl Writer {
             self.items(&group.iter().map(|(line, _)| line.clone()).collect::<Vec<_>>());
             group.iter().take(1).flat_map(|(_, details)| details).for_each(|line| self.item(2, line));
         }
-        self.more(groups.map(<[_]>::len).sum());
+        self.more(1, groups.map(<[_]>::len).sum());
     }
 }
 

@@ -62,7 +62,7 @@ impl Replay {
             pending: PendingEffects::default(),
             divergence: None,
             object_limit: ObjectLimit::default(),
-            inventory: Arc::default(),
+            inventory: Arc::new(Inventory { version: header.version(), ..Inventory::default() }),
             seed: header.seed,
         }
     }

@@ -4,25 +4,28 @@ use indexmap::IndexMap;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use schedscope_api::{Duration, Time};
-use schedscope_scheduler::config::{FeatureGates, LoadOptions, SchedulerConfig};
+use schedscope_api::{ClusterVersion, Duration, KubernetesVersion, SelectedVersion, Time, VersionSource};
+use schedscope_scheduler::config::{FeatureGates, LoadOptions, Release, SchedulerConfig};
 use schedscope_scheduler::framework::extender::Extender;
 use schedscope_scheduler::framework::runtime::{Registry, build_profiles};
 use schedscope_scheduler::tasks::TaskMode;
 use schedscope_scheduler::{QueueOptions, Scheduler, SchedulerOptions, TieBreak};
 
 /// The version of the format that is written. Each version only adds to the previous one.
-pub const FORMAT_VERSION: u64 = 2;
+pub const FORMAT_VERSION: u64 = 3;
 /// The version of the component digests. Digests of a different version are not compared.
 pub const DIGEST_VERSION: u64 = 1;
 /// The prefix of the first line of every recording.
 pub const MAGIC: &str = r#"{"schedscope":"recording","format":"#;
-/// The Kubernetes release that the scheduler follows.
-const KUBERNETES: &str = "v1.36";
 
 /// An error from building a scheduler from a header, or a header from a scheduler's configuration.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum HeaderError {
+    /// This build cannot reproduce the recorded release.
+    #[error(
+        "it was recorded for Kubernetes {0:?}, which this binary does not support: use the binary that recorded it"
+    )]
+    Release(String),
     /// A feature gate is unknown to this build or cannot have the recorded value.
     #[error("feature gates: {0}")]
     Gates(String),
@@ -46,8 +49,11 @@ pub enum HeaderError {
 pub struct Header {
     /// The version of the program that wrote the recording.
     pub app: String,
-    /// The Kubernetes release that the scheduler follows.
+    /// The Kubernetes release that the scheduler follows, such as `v1.35.12`. See [`Header::release`].
     pub kubernetes: String,
+    /// The version of the cluster, if it is not supported and `kubernetes` is only the nearest release.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub cluster_version: Option<String>,
     /// The version of the component digests.
     pub digest_version: u64,
     /// The start time of the recording. No input is earlier.
@@ -109,7 +115,8 @@ impl Header {
         let nanos = |duration: Duration| u64::try_from(duration.as_nanos()).unwrap_or(u64::MAX);
         let header = Self {
             app: env!("CARGO_PKG_VERSION").to_owned(),
-            kubernetes: KUBERNETES.to_owned(),
+            kubernetes: config.gates.release().to_string(),
+            cluster_version: None,
             digest_version: DIGEST_VERSION,
             start,
             source: source.to_owned(),
@@ -139,13 +146,47 @@ impl Header {
         }
     }
 
+    /// Stores the version of the cluster if it is not supported.
+    #[must_use]
+    pub fn with_version(self, selected: Option<SelectedVersion>) -> Self {
+        let unsupported = selected.filter(|selected| !selected.is_supported());
+        Self { cluster_version: unsupported.map(|selected| selected.cluster.version.to_string()), ..self }
+    }
+
+    /// Returns the release. Formats 1 and 2 have `v1.36`, which means the default release.
+    ///
+    /// # Errors
+    /// Returns an error if this build cannot reproduce exactly that release.
+    pub fn release(&self) -> Result<Release, HeaderError> {
+        let exact = |version: KubernetesVersion| {
+            let is_unnamed = version == Release::default().version().without_patch();
+            let release = if is_unnamed { Release::default() } else { Release::nearest(version) };
+            (is_unnamed || release.version() == version).then_some(release)
+        };
+        self.kubernetes
+            .parse()
+            .ok()
+            .and_then(exact)
+            .ok_or_else(|| HeaderError::Release(self.kubernetes.clone()))
+    }
+
+    /// Returns the version of the recorded cluster, or `None` if this build lacks the recorded release.
+    pub fn version(&self) -> Option<SelectedVersion> {
+        let release = self.release().ok()?;
+        let stored = self.cluster_version.as_ref().and_then(|version| version.parse().ok());
+        let version =
+            stored.filter(|version| Release::nearest(*version) == release).unwrap_or(release.version());
+        Some(Release::select(Some(ClusterVersion { version, source: VersionSource::Recording })))
+    }
+
     /// Parses the feature gates.
     ///
     /// # Errors
-    /// Returns an error if a gate is unknown to this build or cannot have the recorded value.
+    /// Returns an error if the release or a gate is unknown to this build, or a gate cannot have the recorded value.
     pub fn feature_gates(&self) -> Result<FeatureGates, HeaderError> {
         let list: Vec<String> = self.gates.iter().map(|(gate, on)| format!("{gate}={on}")).collect();
-        FeatureGates::parse(&list.join(",")).map_err(|error| HeaderError::Gates(error.to_string()))
+        FeatureGates::parse_for(self.release()?, &list.join(","))
+            .map_err(|error| HeaderError::Gates(error.to_string()))
     }
 
     /// Loads the configuration for the plugins that are available both now and at the time of recording.

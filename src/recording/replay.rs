@@ -4,7 +4,7 @@ use std::io::BufRead;
 
 use indexmap::IndexMap;
 
-use schedscope_api::Time;
+use schedscope_api::{SelectedVersion, Time};
 use schedscope_scheduler::Scheduler;
 use schedscope_scheduler::effect::Effect;
 use schedscope_scheduler::framework::runtime::Registry;
@@ -218,6 +218,8 @@ impl Replayer {
 /// The result of verifying a recording.
 #[derive(Clone, Debug, PartialEq, Eq, Default)]
 pub struct CheckReport {
+    /// The version of the recorded cluster, once the header is read.
+    pub version: Option<SelectedVersion>,
     /// Number of lines read, including the header.
     pub lines: u64,
     /// Number of inputs passed to the scheduler.
@@ -251,6 +253,7 @@ pub fn check<R: BufRead>(
     let mut reader = RecordingReader::new(open()?)?;
     let mut replayer = Replayer::new(reader.header(), registry, false)?;
     report.lines = 1;
+    report.version = reader.header().version();
     report.compares_digests = replayer.compares_digests;
     let mut tree = InputTree::default();
     while let Some(entry) = reader.next_entry()? {

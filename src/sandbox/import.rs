@@ -6,7 +6,7 @@
 //! scheduler places the pods. Recorded bindings of pods that are pending here are therefore dropped, as in
 //! the simulator's own replay. Pod completions and deletions are applied.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::Deserialize;
 use serde_json::value::RawValue;
@@ -77,6 +77,8 @@ pub struct ClusterRecord {
     file: String,
     /// Objects that existed at the start.
     pub objects: Vec<Object>,
+    /// The versions of the nodes' kubelets.
+    pub kubelet_versions: BTreeSet<String>,
     /// Time of the first record.
     pub start: Time,
     changes: Vec<TimedChange>,
@@ -132,6 +134,7 @@ impl ClusterRecord {
     pub fn read(file: &str, text: &str) -> Result<Self, ImportError> {
         let mut changes = Vec::new();
         let mut unknown: BTreeMap<String, usize> = BTreeMap::new();
+        let mut kubelet_versions = BTreeSet::new();
         let mut n_late = 0;
         let mut last = None;
         for (line, text) in lines(file, text)? {
@@ -146,8 +149,10 @@ impl ClusterRecord {
             let resource = serde_json::from_str::<Wrapped<'_>>(record.resource.get())
                 .map_or_else(|_| record.resource.get(), |wrapped| wrapped.object.get());
             let object_change = match record.event.as_str() {
-                "Add" => read_object(file, line, resource, &mut unknown)?.map(ObjectChange::Add),
-                "Update" => read_object(file, line, resource, &mut unknown)?.map(ObjectChange::Update),
+                "Add" => read_object(file, line, resource, &mut unknown, &mut kubelet_versions)?
+                    .map(ObjectChange::Add),
+                "Update" => read_object(file, line, resource, &mut unknown, &mut kubelet_versions)?
+                    .map(ObjectChange::Update),
                 "Delete" => read_deletion(resource, &mut unknown)
                     .map_err(|reason| invalid(format!("resource: {reason}")))?,
                 other => return Err(invalid(format!("event: {other:?} is not one of Add, Update, Delete"))),
@@ -182,7 +187,7 @@ impl ClusterRecord {
             }
         }
         let objects = objects.into_values().collect();
-        Ok(Self { file: file.to_owned(), objects, start, changes, notes })
+        Ok(Self { file: file.to_owned(), objects, kubelet_versions, start, changes, notes })
     }
 
     /// Applies the changes to a sandbox that holds the initial objects, running scheduling cycles in between.
@@ -249,12 +254,14 @@ fn read_object(
     line: usize,
     resource: &str,
     unknown: &mut BTreeMap<String, usize>,
+    kubelet_versions: &mut BTreeSet<String>,
 ) -> Result<Option<Object>, ImportError> {
     let source = Source { name: format!("{file}: line {line}: resource"), text: resource.to_owned() };
     let mut loaded = load(&[source]).map_err(ImportError::Resource)?;
     for (kind, n) in loaded.report.unknown {
         *unknown.entry(kind).or_default() += n;
     }
+    kubelet_versions.extend(loaded.inventory.kubelet_versions);
     Ok(loaded.objects.pop())
 }
 

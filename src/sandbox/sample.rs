@@ -4,7 +4,7 @@
 //! backoffQ and pods waiting at Permit. `sample.yaml` documents the outcome of each pending pod.
 
 use schedscope_api::manifest::Source;
-use schedscope_scheduler::config::Gate;
+use schedscope_scheduler::config::{FeatureGates, Gate, Release};
 
 /// The embedded manifest of the sample cluster.
 pub const TEXT: &str = include_str!("sample.yaml");
@@ -16,13 +16,17 @@ pub const WORKLOADS_TEXT: &str = include_str!("sample_workloads.yaml");
 /// The feature gates that the sample's gang requires.
 const GANG_GATES: [Gate; 2] = [Gate::GenericWorkload, Gate::GangScheduling];
 
-/// Adds the feature gates of the sample cluster to a `--feature-gates` list, unless the list sets one of them.
-pub fn feature_gates(list: &str) -> String {
+/// Adds the feature gates of the sample cluster to a `--feature-gates` list, unless the list sets one of them or
+/// they cannot be enabled in `release`.
+pub fn feature_gates(list: &str, release: Release) -> String {
     let mut names = list.split(',').map(|entry| entry.split('=').next().unwrap_or_default().trim());
     if names.any(|name| name == "AllAlpha" || GANG_GATES.iter().any(|gate| gate.as_str() == name)) {
         return list.to_owned();
     }
     let enabled = GANG_GATES.map(|gate| format!("{gate}=true")).join(",");
+    if !FeatureGates::parse_for(release, &enabled).is_ok_and(|gates| gates.check_supported().is_ok()) {
+        return list.to_owned();
+    }
     if list.is_empty() { enabled } else { format!("{enabled},{list}") }
 }
 
@@ -123,6 +127,8 @@ mod tests {
 
     #[test]
     fn gates_of_the_user_take_precedence() {
+        assert_eq!(feature_gates("A=false", Release::nearest("1.34".parse().unwrap())), "A=false");
+        let feature_gates = |list| feature_gates(list, Release::fallback());
         assert_eq!(feature_gates(""), "GenericWorkload=true,GangScheduling=true");
         assert_eq!(feature_gates("A=false"), "GenericWorkload=true,GangScheduling=true,A=false");
         assert_eq!(feature_gates("A=true, GenericWorkload=false"), "A=true, GenericWorkload=false");

@@ -6,6 +6,7 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
+use crate::config::Release;
 use crate::framework::explain::About;
 use crate::framework::{ClusterEvent, NodeInfo};
 use schedscope_api::objects::{Pod, PodDisruptionBudget, PodGroup, ResourceClaim};
@@ -222,6 +223,8 @@ pub type Pods = SharedMap<NamespacedName, Arc<Pod>>;
 pub struct View {
     /// The time of the last input.
     pub now: Time,
+    /// The release of kube-scheduler that is reproduced.
+    pub release: Release,
     /// Counts.
     pub counts: Counts,
     /// All non-terminal pods as of the latest watch events. An assumed pod has no node here yet.

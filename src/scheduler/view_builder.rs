@@ -70,6 +70,7 @@ impl Scheduler {
         };
         View {
             now,
+            release: self.gates().release(),
             counts,
             pods: Pods::clone(&self.shared.objects.pods),
             pod_names: self.log.pod_names.clone(),

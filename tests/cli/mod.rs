@@ -15,6 +15,7 @@ mod input_schedulers;
 mod input_versions;
 mod input_workloads;
 mod invalid_input;
+mod kubernetes_version;
 mod learn;
 mod output;
 mod pending;
@@ -24,6 +25,7 @@ mod security;
 mod shells;
 mod whatif;
 mod whatif_rollout;
+mod whatif_version;
 
 use std::io::Write;
 use std::path::{Path, PathBuf};
@@ -144,6 +146,10 @@ fn dumps() -> PathBuf {
 fn shop() -> String {
     std::fs::read_to_string(dumps().join("shop.yaml")).unwrap()
 }
+
+/// A cluster with kubelets of v1.34.4 and v1.35.12. kube-scheduler binds its pod `cache` to node-b up to v1.35 and to
+/// node-a from v1.36, where `report` then no longer fits.
+const UPGRADE: &str = include_str!("../docs/files/upgrade.yaml");
 
 const NODE: &str = "apiVersion: v1
 kind: Node

@@ -39,7 +39,10 @@ fn table_output_is_aligned_and_has_a_summary() {
     assert_eq!(lines[3], "");
     assert!(lines[4].starts_with("1 bound, 1 pending; "), "{}", lines[4]);
     assert_eq!(lines.len(), 5);
-    assert_eq!(done.stderr, "Loaded 1 node, 2 pods (2 pending) from mixed.yaml\n");
+    assert_eq!(
+        done.stderr,
+        "Loaded 1 node, 2 pods (2 pending) from mixed.yaml: Kubernetes v1.36.8 (assumed)\n"
+    );
     assert!(done.stdout.lines().all(|line| line == line.trim_end()), "blanks at the end of a line");
 }
 
@@ -52,7 +55,16 @@ fn json_output_has_a_stable_schema() {
     let keys: Vec<_> = report.as_object().unwrap().keys().collect();
     assert_eq!(
         keys,
-        ["schema", "pods", "evicted", "attempts", "simulatedMilliseconds", "inconclusive", "warnings"]
+        [
+            "schema",
+            "pods",
+            "evicted",
+            "attempts",
+            "simulatedMilliseconds",
+            "kubernetes",
+            "inconclusive",
+            "warnings"
+        ]
     );
     assert_eq!(report["schema"], "schedscope.dev/run/v1");
     assert_eq!(report["pods"][1], json!({"pod": "shop/web", "state": "bound", "node": "n1"}));

@@ -151,7 +151,7 @@ fn missing_swapped_or_repeated_lines_are_detected() {
 
 #[test]
 fn newer_format_and_unrelated_files_are_distinguished_from_corruption() {
-    let newer = br#"{"schedscope":"recording","format":3,"seal":"of another kind"}"#;
+    let newer = br#"{"schedscope":"recording","format":4,"seal":"of another kind"}"#;
     let error = RecordingReader::new(&[newer.as_slice(), b"\n"].concat()[..]).unwrap_err();
     assert_eq!(error.to_string(), "its format version is 3, but this binary supports 1 to 2");
     for text in [

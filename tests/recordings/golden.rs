@@ -37,6 +37,7 @@ fn recordings_of_every_version_are_replayed() {
         ("format-1.rec", Compression::None),
         ("format-1.rec.zst", Compression::Zstd),
         ("format-2.rec.zst", Compression::Zstd),
+        ("format-3.rec.zst", Compression::Zstd),
     ];
     for (name, compression) in files {
         let path = directory().join(name);

@@ -281,6 +281,21 @@ fn every_configuration_round_trips_through_the_header() {
 }
 
 #[test]
+fn header_names_exactly_one_release() {
+    let config = SchedulerConfig::default_for_gates(&FeatureGates::default());
+    let header = Header::new(&config, &SchedulerOptions::default(), START, "x").unwrap();
+    let release = |kubernetes: &str| {
+        let header = Header { kubernetes: kubernetes.to_owned(), ..header.clone() };
+        header.feature_gates().ok().map(|gates| gates.release().to_string())
+    };
+    assert_eq!(release("v1.36").as_deref(), Some("v1.36.3"));
+    assert_eq!(release("v1.34.2").as_deref(), Some("v1.34.2"));
+    for unknown in ["v1.35", "v1.36.99", "v1.99.0", "latest"] {
+        assert_eq!(release(unknown), None, "{unknown}");
+    }
+}
+
+#[test]
 fn header_preserves_feature_gates_and_omitted_plugins() {
     let gates = FeatureGates::parse("GenericWorkload=true,GangScheduling=true").unwrap();
     let mut config = SchedulerConfig::default_for_gates(&gates);

@@ -39,6 +39,7 @@ fn compare_with_config(recording: &[u8], config: &SchedulerConfig) -> (Compariso
     let other = replay_with_config(
         &mut || Ok(recording),
         config,
+        None,
         &registry,
         schedscope::recording::Compression::default(),
     )

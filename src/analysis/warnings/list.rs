@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use schedscope_api::inventory::{Approximation, Inventory};
-use schedscope_api::{Kind, NamespacedName, Str};
+use schedscope_api::{Kind, NamespacedName, SelectedVersion, Str};
 
 use super::gaps::Evidence;
 use super::recorded::ComparedVerdict;
@@ -16,9 +16,15 @@ pub struct Warnings {
     verdicts: Vec<ComparedVerdict>,
     /// The objects that are not in the input but may exist in the cluster.
     unknown: BTreeSet<(Kind, Str)>,
+    version: Option<SelectedVersion>,
 }
 
 impl Warnings {
+    /// Returns the Kubernetes version for which the answer holds.
+    pub const fn version(&self) -> Option<SelectedVersion> {
+        self.version
+    }
+
     /// Returns the warnings: disagreements first, then the most severe.
     pub fn iter(&self) -> impl Iterator<Item = &Warning> {
         self.warnings.iter()
@@ -64,6 +70,7 @@ impl Warnings {
         self.verdicts.sort_by(|a, b| a.pod.cmp(&b.pod));
         self.verdicts.dedup();
         self.unknown.extend(other.unknown);
+        self.version = other.version.or(self.version);
     }
 
     /// Rewrites the scheduler's statements that an object does not exist, where it is only known that the
@@ -116,6 +123,7 @@ pub(super) struct Findings {
     found: BTreeMap<Subject, Vec<(Severity, Effect, Option<NamespacedName>)>>,
     pub verdicts: Vec<ComparedVerdict>,
     pub unknown: BTreeSet<(Kind, Str)>,
+    version: Option<SelectedVersion>,
 }
 
 impl Findings {
@@ -131,6 +139,8 @@ impl Findings {
 
     /// Adds the findings that affect every answer.
     pub fn add_omissions(&mut self, inventory: &Inventory) {
+        self.version = inventory.version;
+        self.add_unsupported(Severity::Warning, inventory.version);
         let unreadable = inventory.skipped_objects.iter().filter(|object| object.kind.is_empty());
         let files: BTreeSet<String> = unreadable.map(|object| object.file.clone()).collect();
         if !files.is_empty() {
@@ -145,6 +155,13 @@ impl Findings {
                 Severity::Warning,
                 Subject::OmittedExtenders(inventory.omitted_extenders.clone()),
             );
+        }
+    }
+
+    /// Adds a version for which only the nearest release can be simulated.
+    pub fn add_unsupported(&mut self, severity: Severity, version: Option<SelectedVersion>) {
+        if let Some(version) = version.filter(|version| !version.is_supported()) {
+            self.add_general(severity, Subject::UnsupportedVersion(version));
         }
     }
 
@@ -205,6 +222,6 @@ impl Findings {
             !matches!((it.severity, &it.subject), (Severity::Note, Subject::Missing(kind, _)) if named.contains(kind.as_str()))
         });
         sort(&mut warnings);
-        Warnings { warnings, verdicts: self.verdicts, unknown: self.unknown }
+        Warnings { warnings, verdicts: self.verdicts, unknown: self.unknown, version: self.version }
     }
 }

@@ -13,6 +13,7 @@ pub mod recorded;
 mod report;
 mod simulation;
 pub mod text;
+pub mod upgrade;
 
 pub use budgets::{Blocker, BudgetRefusal, BudgetShortage, BudgetViolation};
 pub(crate) use drain::has_host_data;

@@ -18,11 +18,9 @@ use std::io::{BufRead, Write};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use schedscope_api::objects::{Pod, PodCondition};
-use schedscope_api::{Kind, NamespacedName, Object, Time, Uid};
-use schedscope_recording::recorder::{Recorder, RecorderError, RecorderOptions};
-use schedscope_recording::{
-    BranchReader, Compression, Header, HeaderError, Open, ReadError, RecordingReader, Replayer,
-};
+use schedscope_api::{Kind, NamespacedName, Object, SelectedVersion, Time, Uid};
+use schedscope_recording::recorder::{InputLog, Recorder, RecorderError, RecorderOptions};
+use schedscope_recording::{BranchReader, Compression, Header, HeaderError, Open, ReadError, Replayer};
 use schedscope_sandbox::controllers::Controllers;
 use schedscope_sandbox::store::SandboxApi;
 use schedscope_sandbox::{Sandbox, TICK};
@@ -71,17 +69,8 @@ pub struct ReconfiguredReplay {
     pub notes: Vec<String>,
 }
 
-/// Returns the feature gates of a recording as comma-separated `name=value` pairs.
-///
-/// # Errors
-/// Returns an error if the recording cannot be read.
-pub fn recorded_gates<R: BufRead>(open: Open<'_, R>) -> Result<String, ReadError> {
-    let reader = RecordingReader::new(open()?)?;
-    let gates = reader.header().gates.iter().map(|(gate, on)| format!("{gate}={on}"));
-    Ok(gates.collect::<Vec<String>>().join(","))
-}
-
-/// Replays a recording under another configuration. If it contains rewinds, the last branch is used.
+/// Replays a recording under another configuration. If it contains rewinds, the last branch is used. `version`
+/// is that for which the release of `config` was selected.
 ///
 /// # Errors
 /// Returns an error if the recording cannot be read, or if no scheduler can be created from its header or
@@ -89,15 +78,43 @@ pub fn recorded_gates<R: BufRead>(open: Open<'_, R>) -> Result<String, ReadError
 pub fn replay_with_config<R: BufRead>(
     open: Open<'_, R>,
     config: &SchedulerConfig,
+    version: Option<SelectedVersion>,
     registry: &Registry,
     compression: Compression,
 ) -> Result<ReconfiguredReplay, ReconfigureError> {
-    let mut branch = BranchReader::open(open)?;
-    let mut lockstep = Lockstep::new(branch.header(), config, registry, compression)?;
-    while let Some((at, input)) = branch.next_input()? {
-        lockstep.input(at, input);
-    }
-    lockstep.finish()
+    let branch = BranchReader::open(open)?;
+    let header = branch.header();
+    let options = rerun_options(header, config)?;
+    let source = format!("what if: {}", header.source);
+    let new_header = Header::new(config, &options, header.start, &source)?.with_version(version);
+    let buffer = SharedBuffer::default();
+    let recorder_options = RecorderOptions { compression, ..RecorderOptions::default() };
+    let (recorder, input_log) = Recorder::start(Box::new(buffer.clone()), &new_header, recorder_options)?;
+    let Lockstep { mut sandbox, omitted, .. } =
+        Lockstep::play(branch, config, options, registry, Some(input_log))?;
+    sandbox.finish_recording("the recorded session ended here");
+    recorder.finish()?;
+    let notes = omitted.into_iter().map(|(category, n)| format!("left out: {category} ({n})")).collect();
+    Ok(ReconfiguredReplay { recording: buffer.take(), notes })
+}
+
+/// Returns the options with which a recording is rerun under `config`.
+pub(super) fn rerun_options(
+    header: &Header,
+    config: &SchedulerConfig,
+) -> Result<SchedulerOptions, HeaderError> {
+    Ok(SchedulerOptions { task_mode: TaskMode::AtOnce, is_tracing: false, ..header.options()? }
+        .configured(config))
+}
+
+/// Like [`replay_with_config`], but returns only the final state.
+pub(super) fn rerun<R: BufRead>(
+    branch: BranchReader<R>,
+    config: &SchedulerConfig,
+    options: SchedulerOptions,
+    registry: &Registry,
+) -> Result<Sandbox, ReconfigureError> {
+    Ok(Lockstep::play(branch, config, options, registry, None)?.sandbox)
 }
 
 /// The effects of the recorded scheduler.
@@ -155,34 +172,25 @@ struct Lockstep {
     recorded: Replayer,
     writes: SchedulerWrites,
     sandbox: Sandbox,
-    recorder: Recorder,
-    buffer: SharedBuffer,
     has_started: bool,
     /// Number of omitted inputs, by category.
     omitted: BTreeMap<&'static str, u64>,
 }
 
 impl Lockstep {
-    fn new(
-        header: &Header,
+    fn play<R: BufRead>(
+        mut branch: BranchReader<R>,
         config: &SchedulerConfig,
+        options: SchedulerOptions,
         registry: &Registry,
-        compression: Compression,
+        input_log: Option<InputLog>,
     ) -> Result<Self, ReconfigureError> {
+        let header = branch.header();
         let recorded = Replayer::new(header, registry, false)?;
-        let options =
-            SchedulerOptions { task_mode: TaskMode::AtOnce, is_tracing: false, ..header.options()? };
-        let options = options.configured(config);
-        let source = format!("what if: {}", header.source);
-        let new_header = Header::new(config, &options, header.start, &source)?;
-        let buffer = SharedBuffer::default();
-        let sink = Box::new(buffer.clone());
-        let recorder_options = RecorderOptions { compression, ..RecorderOptions::default() };
-        let (recorder, input_log) = Recorder::start(sink, &new_header, recorder_options)?;
         let profiles = build_profiles(&config.profiles, registry, &config.gates);
         let profiles = profiles.map_err(ReconfigureError::Profiles)?.into_values().collect();
         let api = SandboxApi::default();
-        let sandbox = Sandbox::recorded(profiles, options, api, header.start, Some(input_log));
+        let sandbox = Sandbox::recorded(profiles, options, api, header.start, input_log);
         let sandbox =
             sandbox.map_err(ReconfigureError::Scheduler)?.with_controllers(Controllers::new(header.seed));
         let (writes, mut omitted) = (SchedulerWrites::default(), BTreeMap::new());
@@ -190,7 +198,11 @@ impl Lockstep {
             let n = config.extenders.len() as u64;
             omitted.insert("extenders of the other configuration, whose calls all fail", n);
         }
-        Ok(Self { recorded, writes, sandbox, recorder, buffer, has_started: false, omitted })
+        let mut lockstep = Self { recorded, writes, sandbox, has_started: false, omitted };
+        while let Some((at, input)) = branch.next_input()? {
+            lockstep.input(at, input);
+        }
+        Ok(lockstep)
     }
 
     fn input(&mut self, at: Time, input: Input) {
@@ -333,14 +345,6 @@ impl Lockstep {
             return;
         }
         self.sandbox.apply_external_change(|api, _| api.remove(object.kind(), &object.key()));
-    }
-
-    fn finish(mut self) -> Result<ReconfiguredReplay, ReconfigureError> {
-        self.sandbox.finish_recording("the recorded session ended here");
-        self.recorder.finish()?;
-        let notes =
-            self.omitted.into_iter().map(|(category, n)| format!("left out: {category} ({n})")).collect();
-        Ok(ReconfiguredReplay { recording: self.buffer.take(), notes })
     }
 }
 

@@ -15,12 +15,13 @@ use anyhow::Context as _;
 
 use crate::api::NamespacedName;
 use crate::api::manifest::Source;
-use crate::cli::args::{BenchArgs, DecideArgs, ScriptArgs};
+use crate::cli::args::{BenchArgs, DecideArgs, GateArgs, ScriptArgs};
 use crate::cli::conformance::{Case, CaseSources, EPOCH, bench, run};
 use crate::cli::output::print;
 use crate::cli::program::Program;
+use crate::cli::report::print_version_warning;
 use crate::cli::{exit_code, input};
-use crate::config::{FeatureGates, LoadOptions, Release, SchedulerConfig};
+use crate::config::{LoadOptions, Release, SchedulerConfig};
 use crate::framework::Evaluation;
 use crate::recording::files::BaseDirectory;
 use crate::recording::recorder::{Recorder, RecorderOptions};
@@ -52,7 +53,7 @@ pub(in crate::cli) fn decide(args: &DecideArgs) -> anyhow::Result<u8> {
 /// Benchmarks each directory, prints the reports and returns the exit code.
 pub(in crate::cli) fn bench(args: &BenchArgs, program: &Program) -> anyhow::Result<u8> {
     for directory in &args.directories {
-        let (loaded, reading) = bench::timed(|| read_bench_case(directory));
+        let (loaded, reading) = bench::timed(|| read_bench_case(directory, &args.gates));
         let (case, config) = loaded?;
         let report = match &args.record {
             None if args.metered => serde_json::to_value(bench::measure_metering(case)?)?,
@@ -71,12 +72,14 @@ pub(in crate::cli) fn bench(args: &BenchArgs, program: &Program) -> anyhow::Resu
 }
 
 /// Reads the case in a directory, and returns it with the text of its configuration.
-fn read_bench_case(directory: &Path) -> anyhow::Result<(Case, Option<Source>)> {
+fn read_bench_case(directory: &Path, gates: &GateArgs) -> anyhow::Result<(Case, Option<Source>)> {
     let manifests = files_in(directory, &MANIFESTS);
     anyhow::ensure!(!manifests.is_empty(), "{}: no cluster manifests found", directory.display());
     let sources = CaseSources {
         manifests: input::read_sources(&manifests)?,
         config: input::read_sources(&files_in(directory, &[CONFIG]))?.pop(),
+        feature_gates: gates.list.clone(),
+        release: release(gates),
         ..CaseSources::default()
     };
     let config = sources.config.clone();
@@ -90,7 +93,7 @@ fn bench_recording(
     file: &Path,
     program: &Program,
 ) -> anyhow::Result<serde_json::Value> {
-    let gates = FeatureGates::default();
+    let gates = bench::options(&case).gates;
     let configuration = match config {
         None => SchedulerConfig::default_for_gates(&gates),
         Some(source) => {
@@ -144,8 +147,18 @@ pub(in crate::cli) fn script_sources(args: &ScriptArgs) -> anyhow::Result<CaseSo
         config: input::read_sources(&config)?.pop(),
         extenders: input::read_sources(&confined(&[EXTENDERS])?)?.pop(),
         feature_gates: args.gates.list.clone(),
-        release: args.gates.kubernetes_version.map(Release::nearest).unwrap_or_default(),
+        release: release(&args.gates),
     })
+}
+
+/// Returns the release of `--kubernetes-version`, or else the one that the stored cases were recorded with.
+fn release(gates: &GateArgs) -> Release {
+    if gates.kubernetes_version.is_none() {
+        return Release::default();
+    }
+    let version = gates.select(None);
+    print_version_warning(version);
+    version.into()
 }
 
 fn is_selected(args: &DecideArgs, key: &NamespacedName) -> bool {
@@ -172,7 +185,7 @@ fn sources(args: &DecideArgs) -> anyhow::Result<CaseSources> {
         config: input::read_sources(&config)?.pop(),
         extenders: input::read_sources(&extenders)?.pop(),
         feature_gates: args.gates.list.clone(),
-        release: args.gates.kubernetes_version.map(Release::nearest).unwrap_or_default(),
+        release: release(&args.gates),
     })
 }
 

@@ -35,7 +35,12 @@ fn try_read(name: &str, text: &str) -> Result<ScenarioFile, String> {
 
 fn started(file: &ScenarioFile) -> Sandbox {
     let manifests: Vec<&str> = file.manifests.iter().map(|source| source.text.as_str()).collect();
-    let gates = FeatureGates::parse(&file.feature_gates).unwrap();
+    let list = if file.has_sample {
+        schedscope_sandbox::sample::feature_gates(&file.feature_gates, Default::default())
+    } else {
+        file.feature_gates.clone()
+    };
+    let gates = FeatureGates::parse(&list).unwrap();
     let options = SchedulerOptions { gates, ..SchedulerOptions::default() };
     build(&manifests.join("\n---\n"), None, &Calls::default(), options).with_scenario(Arc::clone(&file.plan))
 }

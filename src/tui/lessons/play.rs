@@ -13,7 +13,9 @@ use schedscope_sandbox::controllers::Controllers;
 use schedscope_sandbox::edit::EditError;
 use schedscope_sandbox::run::{PreemptionLoop, RunStep, run_with_observer};
 use schedscope_sandbox::store::SandboxApi;
-use schedscope_scheduler::config::{Diagnostics, FeatureGates, GateErrors, ReadOptions, SchedulerConfig};
+use schedscope_scheduler::config::{
+    Diagnostics, FeatureGates, GateErrors, ReadOptions, Release, SchedulerConfig,
+};
 use schedscope_scheduler::framework::runtime::{ProfileError, Registry, build_profiles};
 use schedscope_scheduler::pod_group_trace::PlacementTrace;
 use schedscope_scheduler::trace::CycleTrace;
@@ -106,7 +108,8 @@ pub struct PlayedQuestion {
 
 /// Builds the sandbox of a lesson.
 fn build_sandbox(setup: &Setup, registry: &Registry) -> Result<Sandbox, SetupError> {
-    let gates = FeatureGates::parse(setup.gates.trim()).map_err(SetupError::Gates)?;
+    let gates =
+        FeatureGates::parse_for(Release::fallback(), setup.gates.trim()).map_err(SetupError::Gates)?;
     let mut config = match &setup.config {
         None => SchedulerConfig::default_for_gates(&gates),
         Some(source) => {

@@ -53,6 +53,8 @@ pub struct ScenarioFile {
     pub config: Option<Source>,
     /// The scheduler's feature gates.
     pub feature_gates: String,
+    /// Whether the cluster includes the sample, which requires [further gates](sample::feature_gates).
+    pub has_sample: bool,
     /// The scheduler's random seed.
     pub seed: u64,
     /// Settings of the simulated controllers, if they are enabled.
@@ -98,11 +100,12 @@ fn read_root(root: &Field<'_>, name: &str, sources: ExternalSources<'_>) -> Opti
     let seed = table.get("seed").and_then(|field| field.number()).unwrap_or(1);
     let lasts = table.get("lasts").and_then(|field| field.duration());
     let attempt = table.get("attempt").and_then(|field| field.duration()).unwrap_or(DEFAULT_CYCLE_TIME);
-    let mut feature_gates = text("featureGates").unwrap_or_default();
+    let feature_gates = text("featureGates").unwrap_or_default();
+    let mut has_sample = false;
     let config = table.get("config").and_then(|field| config(&field, sources));
     let manifests = table.require("cluster", "files, objects, generate or sample");
     let manifests =
-        manifests.map(|field| cluster(&field, seed, &mut feature_gates, sources)).unwrap_or_default();
+        manifests.map(|field| cluster(&field, seed, &mut has_sample, sources)).unwrap_or_default();
     let controllers = table.get("controllers").and_then(|field| controllers(&field));
     let steps = table.get("steps").map(|field| steps::read(&field, sources)).unwrap_or_default();
     let end_of_steps = steps.last().map_or(Duration::ZERO, |step| step.at);
@@ -122,7 +125,15 @@ fn read_root(root: &Field<'_>, name: &str, sources: ExternalSources<'_>) -> Opti
         lasts: lasts.unwrap_or(end_of_steps.max(end_of_arrivals) + DEFAULT_SETTLE_TIME),
         seed,
     };
-    Some(ScenarioFile { manifests, config, feature_gates, seed, controllers, plan: Arc::new(plan) })
+    Some(ScenarioFile {
+        manifests,
+        config,
+        feature_gates,
+        has_sample,
+        seed,
+        controllers,
+        plan: Arc::new(plan),
+    })
 }
 
 /// Reads the scheduler configuration, given as a file name or inline.
@@ -140,18 +151,13 @@ fn read_file(field: &Field<'_>, name: &str, sources: ExternalSources<'_>) -> Opt
     (sources.file)(name).map_err(|error| field.report(error)).ok()
 }
 
-/// Reads the initial cluster, and adds the gates that it requires to `feature_gates`.
-fn cluster(
-    field: &Field<'_>,
-    seed: u64,
-    feature_gates: &mut String,
-    sources: ExternalSources<'_>,
-) -> Vec<Source> {
+/// Reads the initial cluster, and sets `has_sample` if it includes the sample.
+fn cluster(field: &Field<'_>, seed: u64, has_sample: &mut bool, sources: ExternalSources<'_>) -> Vec<Source> {
     let Some(table) = field.table() else { return Vec::new() };
     let mut manifests = Vec::new();
     if table.get("sample").and_then(|field| field.flag()).unwrap_or(false) {
         manifests.push(sample::source());
-        *feature_gates = sample::feature_gates(feature_gates);
+        *has_sample = true;
     }
     for file in table.get("files").map(|field| field.one_or_more()).unwrap_or_default() {
         if let Some(name) = file.text()

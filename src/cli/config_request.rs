@@ -1,0 +1,123 @@
+//! Reads the configuration that the command line names, and validates it once the cluster's version is known.
+
+use std::path::Path;
+
+use anyhow::anyhow;
+
+use crate::api::manifest::Source;
+use crate::api::{ClusterVersion, SelectedVersion, VersionSource};
+use crate::cli::args::GateArgs;
+use crate::cli::config_file::{self, ConfigError};
+use crate::cli::embedded_config::TrustArgs;
+use crate::cli::input::{self, InputError};
+use crate::cli::profiles::{ConfigSelection, ProfileArgs, import};
+use crate::cli::program::Program;
+use crate::config::{FeatureGates, Release};
+use crate::recording::files::BaseDirectory;
+use crate::sandbox::sample;
+
+/// The text of a configuration, and how it is to be read.
+#[derive(Clone, Debug)]
+pub(super) enum ConfigText {
+    /// The program's default configuration.
+    Default,
+    /// A configuration, or a manifest that contains one, in this directory.
+    File(Source, BaseDirectory),
+    /// A configuration that is read exactly as kube-scheduler does.
+    Strict(Source),
+    /// A configuration that is embedded in a scenario or a snapshot in this directory.
+    Embedded(Source, BaseDirectory),
+}
+
+impl ConfigText {
+    /// Reads the file of `--config`, if there is one.
+    pub fn read(file: Option<&Path>) -> Result<Self, InputError> {
+        let Some(file) = file else { return Ok(Self::Default) };
+        Ok(Self::File(input::read_file(file)?, BaseDirectory::containing(file)))
+    }
+}
+
+/// A configuration and feature gates that are not yet validated, because that depends on the release.
+#[derive(Clone, Debug)]
+pub(super) struct ConfigRequest {
+    pub text: ConfigText,
+    pub gates: GateArgs,
+    /// Whether to add the gates that the sample cluster requires.
+    pub has_sample: bool,
+    pub profiles: ProfileArgs,
+    pub trust: TrustArgs,
+}
+
+impl ConfigRequest {
+    /// Creates the request for a cluster other than the sample.
+    pub fn new(text: ConfigText, gates: &GateArgs, profiles: &ProfileArgs, trust: TrustArgs) -> Self {
+        Self { text, gates: gates.clone(), has_sample: false, profiles: profiles.clone(), trust }
+    }
+
+    /// Reads the configuration of a scheduler that writes to a cluster. Nothing is adapted to the cluster.
+    pub fn strict(file: Option<&Path>, gates: &GateArgs) -> Result<Self, InputError> {
+        let text = file.map(input::read_file).transpose()?.map_or(ConfigText::Default, ConfigText::Strict);
+        Ok(Self::new(text, gates, &ProfileArgs::default(), TrustArgs::default()))
+    }
+
+    /// Validates the request for the release of `--kubernetes-version`, or else for the one that was detected.
+    pub fn select(
+        &self,
+        detected: Option<ClusterVersion>,
+        program: &Program,
+    ) -> anyhow::Result<ConfigSelection> {
+        let version = self.gates.select(detected);
+        self.parse(version, program).map_err(|error| {
+            let is_detected = !matches!(version.cluster.source, VersionSource::Flag | VersionSource::Default);
+            if !is_detected || self.select_any(program).is_err() {
+                return error;
+            }
+            anyhow!("{error:#}\nThe cluster has Kubernetes {version}. To select another version, use --kubernetes-version")
+        })
+    }
+
+    /// Validates the request before the cluster's version is known. Fails only if no release accepts it.
+    pub fn select_any(&self, program: &Program) -> anyhow::Result<ConfigSelection> {
+        self.parse(self.gates.select(None), program).or_else(|error| {
+            let assume = |release: Release| ClusterVersion {
+                version: release.version(),
+                source: VersionSource::Default,
+            };
+            let mut others = Release::all().rev().map(|release| self.gates.select(Some(assume(release))));
+            others.find_map(|version| self.parse(version, program).ok()).ok_or(error)
+        })
+    }
+
+    fn parse(&self, version: SelectedVersion, program: &Program) -> anyhow::Result<ConfigSelection> {
+        let (release, list, flags) = (version.into(), &self.gates.list, &self.profiles);
+        let list = if self.has_sample { sample::feature_gates(list, release) } else { list.clone() };
+        let gates = FeatureGates::parse_for(release, &list).map_err(ConfigError::Gates)?;
+        let select = |config| ConfigSelection::new(config, version, flags);
+        Ok(match &self.text {
+            ConfigText::Default => {
+                let mut selection = select(config_file::default(&gates, program)?);
+                selection.is_default = program.configuration.is_none() && flags.preset.is_none();
+                selection
+            }
+            ConfigText::File(source, directory) => {
+                let imported = import(source, &gates, flags.omit.ignore_unknown_plugins, program)?;
+                config_file::check_profiles(&imported.config, &source.name, program)?;
+                let is_embedded = imported.is_embedded;
+                let mut selection = ConfigSelection::imported(imported, source, version, flags);
+                if is_embedded {
+                    // The user named a manifest, and may not have seen the extenders in it.
+                    self.trust.check_extenders(&mut selection.config, &source.name, directory)?;
+                }
+                selection
+            }
+            ConfigText::Strict(source) => select(config_file::parse(source, &gates, program)?),
+            ConfigText::Embedded(source, directory) => {
+                let config = config_file::parse(source, &gates, program)
+                    .map_err(|errors| anyhow!("{errors}\n(use --config to specify another configuration)"))?;
+                let mut selection = select(config);
+                self.trust.check_extenders(&mut selection.config, &source.name, directory)?;
+                selection
+            }
+        })
+    }
+}

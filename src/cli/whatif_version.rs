@@ -1,0 +1,278 @@
+//! `schedscope whatif version`: compares the decisions of the cluster's release with those of another.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+
+use anyhow::Context as _;
+use serde_json::{Value, json};
+
+use crate::analysis::explain::listed;
+use crate::analysis::explain::report::TextFormat;
+use crate::analysis::warnings::VersionDocument;
+use crate::analysis::whatif::upgrade::{
+    Change, Decision, Finding, PodRole, UpgradeQuery, UpgradeReport, UpgradeVerdict,
+};
+use crate::api::summary::counted;
+use crate::api::{ClusterVersion, KubernetesVersion, SelectedVersion, VersionSource};
+use crate::cli::analysis_target::{AnalysisArgs, AnalysisTarget, ReportFormat};
+use crate::cli::program::Program;
+use crate::cli::recording_source::RecordingSource;
+use crate::cli::report::{print_json, print_text};
+use crate::cli::whatif_report::Writer;
+use crate::cli::{exit_code, recorded_release};
+use crate::config::{Difference, Release};
+
+/// The schema identifier of the JSON output.
+const SCHEMA: &str = "schedscope.dev/whatif-version/v1";
+/// Maximum number of nodes or victims that are named for a pod.
+const MAX_NAMES: usize = 3;
+
+/// Runs the rehearsal, prints the report and returns the exit code.
+pub(super) fn run(
+    version: KubernetesVersion,
+    args: &AnalysisArgs,
+    output: ReportFormat,
+    program: &Program,
+) -> anyhow::Result<u8> {
+    let target = Release::select(Some(ClusterVersion { version, source: VersionSource::Flag }));
+    let report = match args.whole_recording().filter(|_| !args.run) {
+        Some(file) => for_recording(file, target, args, program)?,
+        None => for_cluster(target, args, program)?,
+    };
+    let print = |format| print_text(&render(&report, format, args.input.verbose), &report.warnings, format);
+    match output {
+        ReportFormat::Text => print(TextFormat::Text)?,
+        ReportFormat::Markdown => print(TextFormat::Markdown)?,
+        ReportFormat::Json => print_json(&document(&report), &report.warnings)?,
+    }
+    Ok(exit_code::from_answer(report.verdict() == UpgradeVerdict::Safe, &report.warnings))
+}
+
+fn for_cluster(
+    target: SelectedVersion,
+    args: &AnalysisArgs,
+    program: &Program,
+) -> anyhow::Result<UpgradeReport> {
+    let loaded = AnalysisTarget::load(args, program)?;
+    let base = loaded.cluster.fork();
+    // The gates that only the sample requires are not the user's settings.
+    let is_recorded = args.rec.is_some() && args.input.gates.list.is_empty();
+    let query = UpgradeQuery {
+        current: Release::select(base.inventory().version.map(|version| version.cluster)),
+        target,
+        feature_gates: if is_recorded {
+            base.scheduler().gates().to_list()
+        } else {
+            args.input.gates.list.clone()
+        },
+        configuration: loaded.configuration_source.take(),
+        schedulers: std::mem::take(&mut loaded.schedulers),
+    };
+    Ok(query.for_cluster(base)?)
+}
+
+fn for_recording(
+    file: &Path,
+    target: SelectedVersion,
+    args: &AnalysisArgs,
+    program: &Program,
+) -> anyhow::Result<UpgradeReport> {
+    args.check_recording_flags()?;
+    let recorded = RecordingSource::find(file)?;
+    let (header, flags) = (recorded.header()?, &args.input.gates);
+    let current = flags.select(header.version().map(|version| version.cluster));
+    let gates =
+        recorded_release::gates(&header.feature_gates().with_context(|| recorded.name())?, current, flags)?;
+    let feature_gates = if flags.list.is_empty() { gates.to_list() } else { flags.list.clone() };
+    let query = UpgradeQuery { current, target, feature_gates, configuration: None, schedulers: Vec::new() };
+    query.for_recording(&|| recorded.open(), &program.registry).with_context(|| recorded.name())
+}
+
+/// Returns the verdict with its reason.
+fn summary(report: &UpgradeReport) -> String {
+    let count =
+        |is_counted: fn(Change) -> bool| report.findings.iter().filter(|it| is_counted(it.change)).count();
+    let (release, total) = (report.target.release, counted(report.n_compared, "pod"));
+    let n_pending = count(|change| change == Change::BecomesPending);
+    let n_preempting = count(Change::is_harmful) - n_pending;
+    let verb = |n: usize, singular: &str, plural: &str| {
+        format!("{} {}", counted(n, "pod"), if n == 1 { singular } else { plural })
+    };
+    let mut harm = Vec::new();
+    harm.extend((n_pending > 0).then(|| verb(n_pending, "becomes Pending", "become Pending")));
+    harm.extend((n_preempting > 0).then(|| verb(n_preempting, "preempts other pods", "preempt other pods")));
+    let harm = if harm.is_empty() { "no pod becomes Pending".to_owned() } else { harm.join(" and ") };
+    let n_moved = count(|change| !change.is_harmful() && change <= Change::Moves);
+    let pods = format!("{harm} with {release}. {n_moved} of {total} placed differently.");
+    match report.verdict() {
+        UpgradeVerdict::Rejected => {
+            let settings = counted(report.rejected.len(), "setting");
+            let pods =
+                if report.n_compared == 0 { String::new() } else { format!(" Apart from that, {pods}") };
+            format!("REJECTED: kube-scheduler {release} does not start because of {settings}.{pods}")
+        }
+        UpgradeVerdict::Unsafe => format!("UNSAFE: {pods}"),
+        UpgradeVerdict::Unknown => format!("UNKNOWN: {pods}"),
+        UpgradeVerdict::Safe => format!("SAFE: {pods}"),
+    }
+}
+
+/// Formats the report. Changes that may move no pod are only counted, unless it `is_verbose`.
+fn render(report: &UpgradeReport, format: TextFormat, is_verbose: bool) -> String {
+    let mut out = Writer::new(format, is_verbose);
+    out.strong(&summary(report));
+    out.paragraph(&format!("Compared Kubernetes {} with {}.", report.current, report.target));
+    let rejected: Vec<String> =
+        report.rejected.iter().map(|it| format!("{}: {}", it.source, it.message)).collect();
+    out.list("Rejected settings", &rejected);
+    for findings in report.findings.chunk_by(|a, b| a.change == b.change) {
+        let Some(change) = findings.first().map(|finding| finding.change) else { continue };
+        out.heading(&format!("{} ({})", heading(change), findings.len()));
+        let mut by_causes: BTreeMap<&[Difference], Vec<&Finding>> = BTreeMap::new();
+        findings.iter().for_each(|finding| by_causes.entry(&finding.causes).or_default().push(finding));
+        for (causes, findings) in by_causes {
+            if change > Change::Moves && !is_verbose {
+                out.item(
+                    1,
+                    &format!("{}: {} (-v lists them)", cause_text(causes), counted(findings.len(), "pod")),
+                );
+                continue;
+            }
+            out.item(1, &format!("{}:", cause_text(causes)));
+            out.items_at(2, &findings.into_iter().map(pod_line).collect::<Vec<_>>());
+        }
+    }
+    let causes: Vec<String> =
+        causes(report).keys().map(|cause| format!("{}: {}", name(*cause), description(*cause))).collect();
+    out.list("Causes", &causes);
+    if report.n_skipped_replicas > 0 {
+        let replicas = counted(report.n_skipped_replicas, "running pod");
+        out.list(
+            "Notes",
+            &[format!("Not compared: {replicas} of workloads for which another replica is compared.")],
+        );
+    }
+    out.finish()
+}
+
+const fn heading(change: Change) -> &'static str {
+    match change {
+        Change::BecomesPending => "Become Pending",
+        Change::NeedsPreemption => "Need preemption",
+        Change::OtherVictims => "Preempt different pods",
+        Change::BecomesSchedulable => "Become schedulable",
+        Change::AvoidsPreemption => "No longer need preemption",
+        Change::Moves => "Placed on a different node",
+        Change::MayMove => "Different ties, possibly the same node",
+        Change::Message => "Same outcome with a different message",
+    }
+}
+
+fn cause_text(causes: &[Difference]) -> String {
+    let names: Vec<String> = causes.iter().copied().map(name).collect();
+    match names.as_slice() {
+        [] => "Cause not found".to_owned(),
+        [name] => format!("Because of {name}"),
+        _ => format!("Only with the combination of {}", listed(&names, usize::MAX)),
+    }
+}
+
+/// Returns each cause with its number of pods.
+fn causes(report: &UpgradeReport) -> BTreeMap<Difference, usize> {
+    let mut counts = BTreeMap::new();
+    for cause in report.findings.iter().flat_map(|finding| &finding.causes) {
+        *counts.entry(*cause).or_default() += 1;
+    }
+    counts
+}
+
+fn name(difference: Difference) -> String {
+    match difference {
+        Difference::Gate(gate, is_enabled) => format!("{gate}={is_enabled}"),
+        Difference::Behavior(behavior, true) => behavior.to_string(),
+        Difference::Behavior(behavior, false) => format!("{behavior}=false"),
+    }
+}
+
+fn description(difference: Difference) -> String {
+    match difference {
+        Difference::Gate(_, true) => "The target release enables this feature gate.".to_owned(),
+        Difference::Gate(_, false) => {
+            "The target release disables this feature gate, or does not have it.".to_owned()
+        }
+        Difference::Behavior(behavior, true) => behavior.description().to_owned(),
+        Difference::Behavior(behavior, false) => {
+            format!("Only in the current release: {}", behavior.description())
+        }
+    }
+}
+
+fn pod_line(finding: &Finding) -> String {
+    let role = match finding.role {
+        PodRole::Pending => "",
+        PodRole::Recreated => ", when recreated",
+        PodRole::Indirect => ", after other pods are placed differently",
+    };
+    let pod = finding.pod.key();
+    match (&finding.before, &finding.after, finding.change) {
+        (_, Decision::Pending(message) | Decision::Preempts { message, .. }, Change::Message) => {
+            format!("{pod}{role}: {message}")
+        }
+        (before, Decision::Pending(message), _) => {
+            format!("{pod}{role}: {} -> Pending: {message}", decision_text(before))
+        }
+        (before, after, _) => format!("{pod}{role}: {} -> {}", decision_text(before), decision_text(after)),
+    }
+}
+
+fn decision_text(decision: &Decision) -> String {
+    fn first(names: &[impl ToString], separator: &str) -> String {
+        let named: Vec<String> = names.iter().take(MAX_NAMES).map(ToString::to_string).collect();
+        let more = (names.len() > MAX_NAMES).then(|| format!("{} more", names.len() - MAX_NAMES));
+        named.into_iter().chain(more).collect::<Vec<_>>().join(separator)
+    }
+    match decision {
+        Decision::Fits(nodes) => first(nodes, " or "),
+        Decision::Preempts { node, victims, .. } => format!("{node}, preempting {}", first(victims, " and ")),
+        Decision::Pending(_) => "Pending".to_owned(),
+    }
+}
+
+fn document(report: &UpgradeReport) -> Value {
+    let decision = |decision: &Decision| match decision {
+        Decision::Fits(nodes) => {
+            json!({"outcome": "fits", "nodes": nodes.iter().map(|it| &**it).collect::<Vec<_>>()})
+        }
+        Decision::Preempts { node, victims, message } => {
+            let victims: Vec<String> = victims.iter().map(ToString::to_string).collect();
+            json!({"outcome": "preempts", "nodes": [&**node], "victims": victims, "message": message})
+        }
+        Decision::Pending(message) => json!({"outcome": "pending", "nodes": [], "message": message}),
+    };
+    let pods = report.findings.iter().map(|finding| {
+        json!({
+            "pod": finding.pod.key().to_string(),
+            "role": finding.role.code(),
+            "change": finding.change.code(),
+            "before": decision(&finding.before),
+            "after": decision(&finding.after),
+            "causes": finding.causes.iter().copied().map(name).collect::<Vec<_>>(),
+        })
+    });
+    let causes = causes(report).into_iter().map(|(cause, n_pods)| {
+        let kind = if matches!(cause, Difference::Gate(..)) { "featureGate" } else { "behavior" };
+        json!({"name": name(cause), "kind": kind, "description": description(cause), "pods": n_pods})
+    });
+    let rejected = report.rejected.iter().map(|it| json!({"source": it.source, "message": it.message}));
+    json!({
+        "schema": SCHEMA,
+        "verdict": report.verdict().code(),
+        "summary": summary(report),
+        "target": VersionDocument::from(report.target),
+        "rejected": rejected.collect::<Vec<_>>(),
+        "comparedPods": report.n_compared,
+        "skippedReplicas": report.n_skipped_replicas,
+        "pods": pods.collect::<Vec<_>>(),
+        "causes": causes.collect::<Vec<_>>(),
+    })
+}

@@ -1,0 +1,145 @@
+//! Tests how the Kubernetes version is selected, shown and stored. The placements are those of kube-scheduler v1.34.4,
+//! v1.35.12, v1.36.3 and v1.37.3.
+
+use serde_json::{Value, json};
+
+use super::{TestDir, UPGRADE, placements, text};
+
+fn cluster() -> TestDir {
+    TestDir::with(&[
+        ("c.yaml", UPGRADE),
+        ("plain.yaml", &UPGRADE.replace("kubeletVersion", "osImage")),
+        ("old.yaml", &UPGRADE.replace("v1.35.12", "v1.30.2").replace("v1.34.4", "v1.29.0")),
+        (
+            "server.json",
+            r#"{"clientVersion": {"gitVersion": "v1.33.0"}, "serverVersion": {"gitVersion": "v1.37.1-gke.5"}}"#,
+        ),
+    ])
+}
+
+fn node_of_cache(report: &Value) -> &str {
+    placements(report).into_iter().find(|(pod, ..)| *pod == "default/cache").unwrap().2
+}
+
+#[test]
+fn the_most_trusted_source_selects_the_release() {
+    let dir = cluster();
+    for (args, version, source, release, node) in [
+        (&["-f", "plain.yaml"][..], "v1.36.8", "default", "v1.36.8", "node-a"),
+        (&["-f", "c.yaml"], "v1.35.12", "kubelets", "v1.35.12", "node-b"),
+        (&["-f", "c.yaml", "-f", "server.json"], "v1.37.1", "server", "v1.37.1", "node-a"),
+        (
+            &["-f", "c.yaml", "-f", "server.json", "--kubernetes-version", "1.34"],
+            "v1.34",
+            "flag",
+            "v1.34.4",
+            "node-b",
+        ),
+    ] {
+        let report = dir.json(args);
+        assert_eq!(report["kubernetes"], json!({"version": version, "source": source, "release": release}));
+        assert_eq!(node_of_cache(&report), node, "{args:?}");
+    }
+    let done = dir.run(&["run", "-f", "c.yaml"]);
+    assert!(done.stderr.contains("from c.yaml: Kubernetes v1.35.12 (inferred from kubelets)\n"), "{done:?}");
+}
+
+#[test]
+fn an_unsupported_version_is_a_warning_on_every_answer() {
+    let dir = cluster();
+    assert_eq!(dir.run(&["run", "-f", "old.yaml", "--record", "old.rec"]).code, 0);
+    for source in [["-f", "old.yaml"], ["--rec", "old.rec"]] {
+        for command in [
+            &["pending"][..],
+            &["explain", "cache"],
+            &["fix", "report"],
+            &["capacity", "cache"],
+            &["whatif", "cordon", "node-a"],
+            &["compare", "--configs", "default"],
+        ] {
+            let report = dir.json_of(&[command, &source].concat());
+            let warnings = report["warnings"].as_array().unwrap();
+            let warning = warnings.iter().find(|warning| warning["code"] == "VersionUnsupported");
+            assert_eq!(warning.map(|it| text(&it["severity"])), Some("warning"), "{command:?} {source:?}");
+            assert_eq!(report["kubernetes"]["release"], "v1.33.13");
+        }
+    }
+}
+
+#[test]
+fn gates_and_configurations_are_validated_for_the_detected_release() {
+    let dir = cluster();
+    let done = dir.run(&["run", "-f", "c.yaml", "--feature-gates", "DRAListTypeAttributes=false"]);
+    assert_eq!(done.code, 2);
+    assert!(done.stderr.contains("unrecognized feature gate: DRAListTypeAttributes"), "{done:?}");
+    assert!(done.stderr.contains("The cluster has Kubernetes v1.35.12"), "{done:?}");
+    // v1.36 no longer has this gate.
+    assert_eq!(dir.run(&["run", "-f", "c.yaml", "--feature-gates", "CSIMigrationPortworx=true"]).code, 0);
+
+    let head = "apiVersion: kubescheduler.config.k8s.io/v1\nkind: KubeSchedulerConfiguration\n";
+    dir.write("new.yaml", format!("{head}profiles: [{{plugins: {{podGroupPostFilter: {{}}}}}}]"));
+    assert_eq!(dir.run(&["run", "-f", "c.yaml", "--config", "new.yaml"]).code, 2);
+    assert_eq!(dir.run(&["run", "-f", "c.yaml", "-f", "server.json", "--config", "new.yaml"]).code, 1);
+}
+
+#[test]
+fn a_recording_keeps_its_release_unless_the_flag_selects_another() {
+    let dir = cluster();
+    dir.run(&["run", "-f", "c.yaml", "--kubernetes-version", "1.34", "--record", "a.rec"]);
+    let recording = std::fs::read_to_string(dir.path().join("a.rec")).unwrap();
+    // Binaries that know only v1.36 read formats 1 and 2.
+    assert!(recording.starts_with(r#"{"schedscope":"recording","format":3,"#));
+    let check = dir.json_of(&["replay", "--check", "a.rec"]);
+    assert_eq!((text(&check["result"]), text(&check["kubernetes"]["release"])), ("equal", "v1.34.4"));
+    assert_eq!(dir.run(&["replay", "--check", "a.rec", "--kubernetes-version", "1.34"]).code, 0);
+    assert_eq!(dir.run(&["replay", "--check", "a.rec", "--kubernetes-version", "1.37"]).code, 2);
+
+    dir.run(&[
+        "compare",
+        "--configs",
+        "default",
+        "--rec",
+        "a.rec",
+        "--kubernetes-version",
+        "1.37",
+        "--record",
+        "b.rec",
+    ]);
+    assert_eq!(
+        dir.json_of(&["recording", "diff", "a.rec", "b.rec"])["releases"],
+        json!({"a": "v1.34.4", "b": "v1.37.3"})
+    );
+
+    let pending = |flags: &[&str]| {
+        let report = dir.json_of(&[&["compare", "--configs", "default", "--rec"], flags].concat());
+        report["configurations"].as_array().unwrap().last().unwrap()["pending"].as_u64().unwrap()
+    };
+    for location in ["a.rec", "a.rec@40%"] {
+        assert_eq!(pending(&[location]), 0);
+        assert_eq!(pending(&[location, "--kubernetes-version", "1.37"]), 1);
+    }
+}
+
+#[test]
+fn the_sample_and_scenarios_run_with_every_release() {
+    let dir = TestDir::new();
+    dir.write("s.yaml", "cluster: {sample: true}\nlasts: 1s\n");
+    for version in ["v1.33.13", "v1.34.4", "v1.35.12", "v1.36.8", "v1.37.3"] {
+        for source in [&[][..], &["--scenario", "s.yaml"]] {
+            let done = dir.run(&[&["run", "--kubernetes-version", version], source].concat());
+            assert!(done.code < 2 && done.stderr.contains(&format!("Kubernetes {version}")), "{done:?}");
+            assert_eq!(
+                done.stderr.contains("gang scheduling is not simulated"),
+                version != "v1.36.8",
+                "{done:?}"
+            );
+        }
+    }
+}
+
+#[test]
+fn the_next_command_has_the_flag() {
+    let done = TestDir::new().run(&["pending", "-n", "db", "--kubernetes-version", "1.34"]);
+    let next = done.stdout.lines().find(|line| line.starts_with("Next: ")).unwrap();
+    assert!(next.contains("--kubernetes-version") && next.contains("v1.34"), "{next}");
+}
