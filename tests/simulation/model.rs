@@ -420,33 +420,3 @@ proptest! {
         }
     }
 }
-
-#[test]
-fn tmp_reproduce() {
-    let (mut without, mut with) = (0, 0);
-    for seed in 0..300 {
-        let mut model = Model::new((Release::default(), ""));
-        for c in [
-            ModelCommand::Pod { name: 5, seed },
-            ModelCommand::Deliver { n: 90 },
-            ModelCommand::Step,
-            ModelCommand::Delete { name: 5 },
-        ] {
-            model.execute(&c).unwrap();
-        }
-        let (copy, calls, at) = (model.core.clone(), model.plugin_calls.copy(), model.inputs.len());
-        model
-            .execute(&ModelCommand::Complete { index: 0, failure_kind: Some(FailureKind::ResponseLost) })
-            .unwrap();
-        let fails = || {
-            std::panic::catch_unwind(std::panic::AssertUnwindSafe(|| {
-                assert_replay(copy.clone(), &model.inputs[at..])
-            }))
-            .is_err()
-        };
-        without += usize::from(fails());
-        model.plugin_calls.restore(&calls);
-        with += usize::from(fails());
-    }
-    assert_eq!((without, with), (0, 0), "RESULT");
-}
