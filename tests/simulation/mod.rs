@@ -1,11 +1,11 @@
 //! Deterministic simulation tests: seeded random clusters in simulated time, with fault injection.
 //!
-//! A seed generates a plan ([`plan`]). Nodes, pods, volumes, devices and pod groups are created, changed and
-//! deleted. Calls fail, are slow and complete in any order. Watches lag, disconnect and resync. The plan is
-//! run against the scheduler through [`Scheduler::handle`](schedscope::scheduler::Scheduler::handle)
-//! ([`cluster`]), and the invariants are checked at every step ([`checks`]). After the faults end, a new
-//! scheduler on the same cluster must find nothing to do. A failing plan is minimized ([`shrink`]) and
-//! printed as a script for `schedscope conformance run` ([`script`]).
+//! A seed selects a release and generates a plan ([`plan`]). Nodes, pods, volumes, devices and pod groups are
+//! created, changed and deleted. Calls fail, are slow and complete in any order. Watches lag, disconnect and
+//! resync. The plan is run against the scheduler through
+//! [`Scheduler::handle`](schedscope::scheduler::Scheduler::handle) ([`cluster`]), and the invariants are checked
+//! at every step ([`checks`]). After the faults end, a new scheduler on the same cluster must find nothing to do.
+//! A failing plan is minimized ([`shrink`]) and printed as a script for `schedscope conformance run` ([`script`]).
 //!
 //! For a long run, `SIMULATION=1:700 cargo test --release --test integration simulation::soak -- --ignored
 //! --nocapture` runs seeds 1 to 700. The default range simulates 10,000 hours. Use `SIMULATION=17:17` for a
