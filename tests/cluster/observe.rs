@@ -127,5 +127,5 @@ fn device_taint_rules_are_watched_in_the_version_that_the_server_serves() {
     cluster.create_pod_with("p", "default-scheduler", "100m", claims);
     let comparison = live.comparisons(1).remove(0);
     assert_eq!(comparison["agreement"], "same", "{comparison}");
-    assert!(comparison.to_string().contains("cannot allocate all claims"), "{comparison}");
+    assert_eq!(comparison["theirs"], "unschedulable", "{comparison}");
 }

@@ -361,7 +361,11 @@ impl Binder<'_> {
         let assumed = handle.change_state(|devices: &mut DeviceState| {
             devices.claims.assume(handle.objects, Arc::clone(claim))
         });
-        if let Some(change) = assumed.transpose()?.flatten() {
+        // The watch reports a new claim before it can be assumed. kube-scheduler then reports it once more.
+        let repeated = || self.is_extended().then(|| Object::from(Arc::clone(claim)));
+        if let Some(change) =
+            assumed.transpose()?.flatten().or_else(|| repeated().map(|it| (Some(it.clone()), Some(it))))
+        {
             handle.request(HandleRequest::NotifyQueue(change));
         }
         Ok(())

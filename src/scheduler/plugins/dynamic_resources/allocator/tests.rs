@@ -10,7 +10,7 @@ use proptest::sample::Index;
 use proptest::test_runner::FileFailurePersistence;
 
 use super::*;
-use crate::config::FeatureGates;
+use crate::config::{FeatureGates, Release};
 use crate::framework::PluginState;
 use crate::plugins::fixtures::{node, objects, parse};
 use crate::plugins::helper::devices::{AllocatedDevices, DeviceState};
@@ -307,6 +307,21 @@ fn the_result_has_the_configuration_of_the_chosen_alternatives() {
             r#"FromClaim two ["x/a", "w"]"#
         ]
     );
+}
+
+/// According to the API reference, a configuration without `requests` applies to all requests.
+#[test]
+fn v1_37_lists_each_configuration_once_and_omits_a_complete_list_of_requests() {
+    let mut cluster = Cluster::with_devices(&devices(3));
+    cluster.gates = FeatureGates::for_release(Release::nearest("1.37".parse().unwrap()));
+    let exactly = "exactly: {deviceClassName: any, allocationMode: ExactCount, count: 1}";
+    let spec = format!(
+        "requests: [{{name: a, {exactly}}}, {{name: b, {exactly}}}, {{name: c, {exactly}}}], config: [{{requests: \
+         [a, b], opaque: {{driver: two}}}}, {{requests: [c, b, a], opaque: {{driver: all}}}}]"
+    );
+    let config = allocation(&cluster, &spec).devices.config.into_iter();
+    let config = config.map(|c| format!("{} {:?}", c.opaque.unwrap().driver, c.requests));
+    assert_eq!(config.collect::<Vec<_>>(), [r#"two ["a", "b"]"#, "all []"]);
 }
 
 #[test]
