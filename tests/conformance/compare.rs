@@ -8,10 +8,10 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use schedscope::api::NamespacedName;
-use schedscope::api::manifest::Source;
-use schedscope::cli::conformance::{Case, CaseSources, Decision, PluginStatus};
+use schedscope::cli::conformance::{Case, Decision, PluginStatus};
 
 use super::Files;
+use super::runs::sources;
 use super::ties::VictimTies;
 
 /// Minimum number of nodes at which a cycle evaluates only a sample, from a start index that the golden data
@@ -72,21 +72,9 @@ impl fmt::Display for Tally {
     }
 }
 
-fn source(files: &Files, name: &str) -> Option<Source> {
-    Some(Source { name: name.to_owned(), text: files.get(name)?.clone() })
-}
-
 /// Compares every decision of a case.
 pub fn case(name: &str, files: &Files, tally: &mut Tally) {
-    let manifests = ["cluster.yaml", "cluster.json", "pending.yaml", "pending.json"];
-    let sources = CaseSources {
-        manifests: manifests.into_iter().filter_map(|manifest| source(files, manifest)).collect(),
-        config: source(files, "config.yaml"),
-        extenders: source(files, "extenders.yaml"),
-        feature_gates: files.get("gates").cloned().unwrap_or_default(),
-        ..CaseSources::default()
-    };
-    let case = match Case::new(sources) {
+    let case = match Case::new(sources(files)) {
         Ok(case) => case,
         Err(error) => {
             tally.left_out.insert(name.to_owned(), error.to_string());
@@ -121,6 +109,7 @@ pub fn case(name: &str, files: &Files, tally: &mut Tally) {
             ties.canonicalize(&mut golden);
             tally.ties.push(compared.place.clone());
         }
+        name_tied_node(&mut golden, &ours.nominated_node);
         compared.family.pods += 1;
         pod(sorted(golden), &sorted(ours), case.num_nodes(), &mut compared);
     }
@@ -147,6 +136,15 @@ impl Comparison {
             let place = &self.place;
             self.mismatches.push(format!("{place}: {field}\n    ours   {ours:?}\n    golden {golden:?}"));
         }
+    }
+}
+
+/// Replaces the nominated node in the message of `golden` by `node`, if preemption could have selected either.
+/// Tied nodes have the same number of victims.
+fn name_tied_node(golden: &mut Decision, node: &String) {
+    if golden.nominated_tie.contains(node) {
+        let placement = |node: &str| format!("placement for pod on node {node},");
+        golden.message = golden.message.replace(&placement(&golden.nominated_node), &placement(node));
     }
 }
 

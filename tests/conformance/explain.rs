@@ -8,11 +8,14 @@ use schedscope::analysis::explain::report::codes::CODES;
 use schedscope::analysis::explain::report::{
     Explanation, PodStatus, RejectionReport, TextFormat, explain, render,
 };
+use schedscope::analysis::explain::{ResultPhase, plugin_result};
 use schedscope::api::NamespacedName;
-use schedscope::api::manifest::Source;
-use schedscope::cli::conformance::{Case, CaseSources, Decision, PluginStatus};
+use schedscope::cli::conformance::{Case, Decision, PluginStatus};
+use schedscope::config::Release;
+use schedscope::plugins::names;
+use schedscope::scheduler::Scheduler;
 
-use super::archive;
+use super::{archive, releases, runs};
 
 type Files = BTreeMap<String, String>;
 
@@ -27,20 +30,8 @@ pub fn cases() -> BTreeMap<String, Files> {
     }
 }
 
-fn source(files: &Files, name: &str) -> Option<Source> {
-    Some(Source { name: name.to_owned(), text: files.get(name)?.clone() })
-}
-
 pub fn case(files: &Files) -> Case {
-    let manifests = ["cluster.yaml", "cluster.json", "pending.yaml", "pending.json"];
-    Case::new(CaseSources {
-        manifests: manifests.into_iter().filter_map(|manifest| source(files, manifest)).collect(),
-        config: source(files, "config.yaml"),
-        extenders: None,
-        feature_gates: files.get("gates").cloned().unwrap_or_default(),
-        ..CaseSources::default()
-    })
-    .unwrap()
+    Case::new(runs::sources(files)).unwrap()
 }
 
 fn validator() -> jsonschema::Validator {
@@ -161,12 +152,45 @@ fn differences(explanation: &Explanation, golden: &Decision) -> Vec<String> {
     found
 }
 
+/// Returns one line for each score whose formula depends on the release, and whose calculation does not end with
+/// kube-scheduler's raw score. Checks the selected node.
+fn wrong_calculations(scheduler: &Scheduler, key: &NamespacedName, golden: &Decision) -> Vec<String> {
+    let Some(scores) = golden.scores.get(&golden.host).filter(|_| golden.feasible_nodes > 1) else {
+        return Vec::new();
+    };
+    let trace = scheduler.evaluate_fully_with_post_filter(&scheduler.objects().pods[key]).unwrap().trace;
+    let plugins = [names::NODE_RESOURCES_BALANCED_ALLOCATION, names::IMAGE_LOCALITY];
+    let scores = scores.iter().filter(|score| plugins.contains(&score.plugin.as_str()));
+    scores
+        .filter_map(|score| {
+            let lines = plugin_result(&trace, ResultPhase::Score, &golden.host, &score.plugin).arithmetic;
+            let is_right = lines.last().is_some_and(|line| line.ends_with(&format!(" {}", score.raw)));
+            (!is_right).then(|| format!("{} scores {}: {lines:?}", score.plugin, score.raw))
+        })
+        .collect()
+}
+
 #[test]
-#[expect(clippy::print_stdout, reason = "prints statistics for --nocapture")]
 fn explanations_agree_with_every_golden_decision() {
+    check_explanations(cases());
+}
+
+#[test]
+fn explanations_agree_with_the_oldest_and_the_newest_release() {
+    // The other releases have no message or formula of their own.
+    for release in [Release::all().next().unwrap(), Release::all().last().unwrap()] {
+        let mut cases = releases::cases(release);
+        let families = ["images", "preemption", "taints", "podaffinity", "resources"];
+        cases.retain(|name, _| families.iter().any(|family| name.contains(family)));
+        check_explanations(cases);
+    }
+}
+
+#[expect(clippy::print_stdout, reason = "prints statistics for --nocapture")]
+fn check_explanations(cases: BTreeMap<String, Files>) {
     let validator = validator();
     let (mut n_pods, mut n_left_out, mut wrong) = (0, 0, Vec::new());
-    for (name, files) in cases() {
+    for (name, files) in cases {
         let decisions = files.get("decisions.jsonl").filter(|_| !files.contains_key("extenders.yaml"));
         let Some(decisions) = decisions else {
             n_left_out += 1;
@@ -184,11 +208,12 @@ fn explanations_agree_with_every_golden_decision() {
             let scheduler = case.scheduler_for(&key).unwrap();
             let explanation = explain(&scheduler, &key, None).unwrap();
             n_pods += 1;
-            wrong.extend(
-                differences(&explanation, &golden)
-                    .into_iter()
-                    .map(|line| format!("{name} {}: {line}", golden.pod)),
-            );
+            let mut found = differences(&explanation, &golden);
+            // A calculation is shown only for the default arguments.
+            if !files.contains_key("config.yaml") {
+                found.extend(wrong_calculations(&scheduler, &key, &golden));
+            }
+            wrong.extend(found.into_iter().map(|line| format!("{name} {}: {line}", golden.pod)));
             if n_pods % 7 == 0 {
                 let json = serde_json::to_value(&explanation).unwrap();
                 if let Err(error) = validator.validate(&json) {

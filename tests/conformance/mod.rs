@@ -10,6 +10,7 @@ mod dump;
 mod explain;
 mod incomplete;
 mod profiles;
+mod releases;
 pub mod runs;
 mod ties;
 

@@ -7,7 +7,7 @@ use std::sync::{Arc, Mutex};
 use schedscope::api::Time;
 use schedscope::api::manifest::Source;
 use schedscope::cli::conformance::{CaseSources, run};
-use schedscope::config::SchedulerConfig;
+use schedscope::config::{Release, SchedulerConfig};
 use schedscope::plugins::registry::in_tree_registry;
 use schedscope::recording::recorder::{Recorder, RecorderOptions};
 use schedscope::recording::{CheckReport, Header, Masking, check};
@@ -34,7 +34,7 @@ fn script_output_matches_kube_scheduler() {
         let is_case = first.chars().next().is_some_and(|c| c.is_ascii_digit());
         let (n_equal, n) = families.entry(if is_case { "cases" } else { first }).or_default();
         *n += 1;
-        match difference(files) {
+        match difference(files, Scope::AllLines) {
             None => *n_equal += 1,
             Some(difference) => different.push(format!("{name}: {difference}")),
         }
@@ -106,6 +106,7 @@ impl Write for SharedBuffer {
     }
 }
 
+/// Returns the input of a case.
 pub fn sources(files: &Files) -> CaseSources {
     let source = |name: &str| Some(Source { name: name.to_owned(), text: files.get(name)?.clone() });
     let manifests = ["cluster.yaml", "cluster.json", "pending.yaml", "pending.json"];
@@ -114,26 +115,53 @@ pub fn sources(files: &Files) -> CaseSources {
         config: source("config.yaml"),
         extenders: source("extenders.yaml"),
         feature_gates: files.get("gates").cloned().unwrap_or_default(),
-        ..CaseSources::default()
+        release: files
+            .get("release")
+            .map(|version| Release::nearest(version.trim().parse().expect("a version")))
+            .unwrap_or_default(),
     }
 }
 
-/// Runs the script and describes the first line that differs, or returns `None` if the output matches.
-fn difference(files: &Files) -> Option<String> {
-    let sources = sources(files);
+/// The lines of a script's output that must match.
+#[derive(Clone, Copy)]
+pub enum Scope {
+    AllLines,
+    BindsAndEvictions,
+}
+
+impl Scope {
+    fn select<'a>(self, lines: impl Iterator<Item = &'a str>) -> Vec<&'a str> {
+        match self {
+            Self::AllLines => lines.collect(),
+            Self::BindsAndEvictions => lines
+                .map(str::trim_start)
+                .filter(|line| ["bind ", "delete ", "error: "].iter().any(|start| line.starts_with(start)))
+                .collect(),
+        }
+    }
+}
+
+/// Runs the script and returns its output. If it fails, the last line is the error.
+fn output(files: &Files) -> Vec<String> {
     let read_file = |name: &str| files.get(name).cloned().ok_or_else(|| "there is no such file".into());
     let mut lines: Vec<String> = Vec::new();
     let result =
-        run::run(&sources, &files["script.txt"], &read_file, &mut |line| lines.push(line.to_owned()));
+        run::run(&sources(files), &files["script.txt"], &read_file, &mut |line| lines.push(line.to_owned()));
     if let Err(error) = result {
         lines.push(format!("error: {error}"));
     }
-    let golden: Vec<&str> = files["expected.txt"].lines().collect();
+    lines
+}
+
+/// Runs the script and describes the first line that differs, or returns `None` if the output matches.
+pub fn difference(files: &Files, scope: Scope) -> Option<String> {
+    let output = output(files);
+    let lines = scope.select(output.iter().map(String::as_str));
+    let golden = scope.select(files["expected.txt"].lines());
     let at = lines.iter().zip(&golden).take_while(|(ours, golden)| ours == golden).count();
     if at == lines.len() && at == golden.len() {
         return None;
     }
-    let ours = lines.get(at).map_or("(the end)", String::as_str);
-    let golden = golden.get(at).copied().unwrap_or("(the end)");
+    let [ours, golden] = [lines, golden].map(|lines| lines.get(at).copied().unwrap_or("(the end)"));
     Some(format!("line {}\n    ours   {ours}\n    golden {golden}", at + 1))
 }

@@ -130,4 +130,9 @@ def generate(release, seed):
     """Returns a cluster with pending pods that are decided one by one."""
     random = Random(f"{release} decide {seed}")
     cluster = Cluster(release, random, random.randint(2, 6))
-    return cluster.case(DECIDE, [cluster.pods.pending() for _ in range(DECISIONS_PER_CASE)])
+    pending = [cluster.pods.pending() for _ in range(DECISIONS_PER_CASE)]
+    for pod in pending:
+        # kube-scheduler ignores the nomination of a pod that it lists before the pod's claims, which is a race.
+        if "resourceClaims" in pod["spec"]:
+            pod["status"].pop("nominatedNodeName", None)
+    return cluster.case(DECIDE, pending)

@@ -42,6 +42,9 @@ class Script:
     def __init__(self, release, random):
         self.random = random
         self.cluster = cluster = Cluster(release, random, random.randint(1, 4))
+        if cluster.devices:
+            # The claims for extended resources use generateName, which the oracle's in-memory API lacks.
+            cluster.devices.has_extended_resource = False
         self.has_test_plugins = random.chance(0.35)
         self.steps = []
         self.configure()

@@ -2,9 +2,11 @@
 
 mod structure;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
+
+use schedscope::config::{Behavior, Release};
 
 /// The layers of the scheduler crate, each with the layers that it may import. Cargo enforces the order of crates.
 const SCHEDULER_LAYERS: &[(&str, &[&str])] = &[
@@ -348,7 +350,7 @@ fn sources_contain_no_unfinished_work_markers() {
 
 #[test]
 fn intentional_differences_from_kube_scheduler_are_documented() {
-    let page = fs::read_to_string(root().join("docs/differences.md")).expect("docs/differences.md");
+    let page = fs::read_to_string(root().join("docs/conformance.md")).expect("docs/conformance.md");
     let page = page.split_whitespace().collect::<Vec<_>>().join(" ");
     let mut missing = Vec::new();
     for (file, text) in sources() {
@@ -362,22 +364,43 @@ fn intentional_differences_from_kube_scheduler_are_documented() {
             }
         }
     }
-    assert!(missing.is_empty(), "not in docs/differences.md:\n{}", missing.join("\n"));
+    assert!(missing.is_empty(), "not in docs/conformance.md:\n{}", missing.join("\n"));
 }
 
-/// The key table is generated from the keymap. Run `UPDATE_KEYS=1 cargo test tidy` to update it.
-#[test]
-fn documented_key_table_matches_the_keymap() {
-    const BEGIN: &str = "<!-- keys: made from the keymap -->\n";
-    const END: &str = "<!-- end of keys -->";
-    let path = root().join("docs/keys.md");
-    let page = fs::read_to_string(&path).expect("docs/keys.md");
-    let table = schedscope::tui::keymap::load::built_in().markdown();
-    let (before, rest) = page.split_once(BEGIN).expect("where the keys begin");
-    let (now, after) = rest.split_once(END).expect("where the keys end");
-    if std::env::var_os("UPDATE_KEYS").is_some() {
-        fs::write(&path, format!("{before}{BEGIN}\n{}\n\n{END}{after}", table.trim())).expect("keys.md");
+/// Checks the table between two markers of a page, or replaces it if the environment variable `update` is set.
+fn check_generated_table(page: &str, [begin, end]: [&str; 2], table: &str, update: &str) {
+    let path = root().join(page);
+    let text = fs::read_to_string(&path).expect(page);
+    let (before, rest) = text.split_once(begin).expect(begin);
+    let (now, after) = rest.split_once(end).expect(end);
+    if std::env::var_os(update).is_some() {
+        fs::write(&path, format!("{before}{begin}\n\n{}\n\n{end}{after}", table.trim())).expect(page);
         return;
     }
-    assert_eq!(now.trim(), table.trim(), "run UPDATE_KEYS=1 cargo test tidy");
+    assert_eq!(now.trim(), table.trim(), "run {update}=1 cargo test tidy");
+}
+
+#[test]
+fn documented_key_table_matches_the_keymap() {
+    let markers = ["<!-- keys: made from the keymap -->", "<!-- end of keys -->"];
+    let table = schedscope::tui::keymap::load::built_in().markdown();
+    check_generated_table("docs/keys.md", markers, &table, "UPDATE_KEYS");
+}
+
+#[test]
+fn documented_behaviors_match_the_release_table() {
+    let releases: BTreeSet<Release> = Release::all().chain([Release::default()]).collect();
+    let row = |name: &str, cell: &dyn Fn(Release) -> String, description: &str| {
+        let cells: Vec<String> = releases.iter().copied().map(cell).collect();
+        format!("| {name} | {} | {description} |\n", cells.join(" | "))
+    };
+    let mut table = row("Behavior", &|release| release.to_string(), "Description");
+    table += &row("---", &|_| ":-:".to_owned(), "---");
+    for behavior in Behavior::ALL {
+        let cell =
+            |release: Release| if release.behaviors().contains(*behavior) { "yes" } else { "-" }.to_owned();
+        table += &row(&format!("`{behavior}`"), &cell, behavior.description());
+    }
+    let markers = ["<!-- behaviors: generated from the release table -->", "<!-- end of behaviors -->"];
+    check_generated_table("docs/conformance.md", markers, &table, "UPDATE_DOCS");
 }
