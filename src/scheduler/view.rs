@@ -45,7 +45,7 @@ pub struct QueueRow {
     pub nominated_node: Option<Str>,
     /// The message from the pod's last failed attempt.
     pub message: Option<Str>,
-    /// When the leftover flush will move the pod (only for unschedulable pods that are not gated).
+    /// When the leftover flush will move the pod (only in unschedulablePods; some releases skip gated pods).
     pub flush_at: Option<Time>,
 }
 

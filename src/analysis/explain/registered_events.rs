@@ -267,7 +267,12 @@ pub(super) fn hint_reason(plugin: &str, event: ClusterEvent, result: &HintResult
             "the declared or required features changed",
             "the declared and required features are unchanged",
         ),
-        _ if requeues && is(EventResource::Node) && has(ActionType::UPDATE_NODE_TAINT) => {
+        // In-tree plugins that register taint updates themselves are described above.
+        _ if requeues
+            && names::ALL.contains(&plugin)
+            && is(EventResource::Node)
+            && has(ActionType::UPDATE_NODE_TAINT) =>
+        {
             "a plugin registered for Node Add also receives taint updates, and the pod is requeued"
         }
         _ => either("the plugin requeues on every such event", "the event cannot make the pod schedulable"),

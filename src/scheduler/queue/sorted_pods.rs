@@ -14,6 +14,7 @@ use schedscope_api::{NamespacedName, SharedHashMap, Time};
 use super::digest;
 
 /// A pod with its sort key: `at`, then the QueueSort order, then the timestamp, then the name.
+// DIVERGES: the order of pods with equal priority and timestamp depends on the layout of kube-scheduler's heap.
 #[derive(Clone)]
 struct Ranked {
     at: Time,

@@ -1,5 +1,7 @@
 //! Formats the state of all unbound pods after each command.
 
+use std::cmp::Reverse;
+
 use super::api::truncate_to_millis;
 use crate::api::time::go_duration;
 use crate::api::{Duration, Time};
@@ -25,8 +27,13 @@ pub(super) fn lines(scheduler: &Scheduler, now: Time) -> Vec<String> {
 }
 
 fn queues(view: &View, now: Time, gates: &FeatureGates) -> Vec<String> {
+    let mut active: Vec<&QueueRow> = view.active_q.iter().collect();
+    // The reference's clock does not distinguish failures within one microsecond, and it lists ties by name.
+    active.sort_by_cached_key(|row| {
+        (Reverse(row.pod.priority()), (row.since - EPOCH).as_micros(), row.pod.key().to_string())
+    });
     let mut lines: Vec<String> =
-        view.active_q.iter().map(|row| queue_line("activeQ", row, now, gates)).collect();
+        active.into_iter().map(|row| queue_line("activeQ", row, now, gates)).collect();
     let mut backoff: Vec<&QueueRow> = view.backoff_q.iter().collect();
     backoff.sort_by_cached_key(|row| (row.backoff_expiration, row.pod.key().to_string()));
     lines.extend(backoff.into_iter().map(|row| queue_line("backoffQ", row, now, gates)));

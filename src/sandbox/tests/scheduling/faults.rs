@@ -75,10 +75,10 @@ fn bind_is_retried_three_times_within_one_attempt() {
     fault(&mut sandbox, "bind fail count=3");
     sandbox.step_cycle();
     // client-go's default backoff waits 10, 50 and 250 ms.
-    let last_retry = sandbox.now() + Duration::from_millis(310);
-    sandbox.advance_to(last_retry - Duration::from_millis(1), |_| true);
+    let start = sandbox.now();
+    sandbox.advance_to(start + Duration::from_millis(309), |_| true);
     assert_eq!(node_of(&sandbox, "web"), "");
-    sandbox.advance_to(last_retry, |_| true);
+    sandbox.advance_to(start + Duration::from_millis(310), |_| true);
     assert_eq!(events(&sandbox), ["Scheduled default/web: Successfully assigned default/web to a"]);
     assert!(sandbox.faults().is_empty());
 }

@@ -166,7 +166,9 @@ fn assigned_pod_update_emits_an_event_per_change() {
     let old = pod("assigned");
     let mut new = labeled(pod("assigned"), "l", "v");
     new.spec.node_name = "n".into();
-    for event in crate::framework::pod_scheduling_properties_change(&new, &old) {
+    for event in
+        crate::framework::pod_scheduling_properties_change(&new, &old, &QueueOptions::default().gates)
+    {
         harness.event(event, Some(&old.clone().into()), Some(&new.clone().into()));
     }
     assert_eq!(harness.queues(), "|p|");
