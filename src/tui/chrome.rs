@@ -65,9 +65,14 @@ const FULL_RELEASE_WIDTH: u16 = 160;
 /// Draws the status bar. `n_log_dropped` is the number of dropped log lines.
 pub fn status_bar(area: Rect, buf: &mut Buffer, n_log_dropped: u64, cx: &ChromeCx<'_>) {
     buf.set_style(area, cx.theme.style(Role::StatusBar));
-    let mut left = left_segments(area.width, cx);
+    let mut left = left_segments(cx);
     let mut right = right_segments(n_log_dropped, cx);
     let available = usize::from(area.width).saturating_sub(2);
+    // The release must not displace the name of a live cluster, so there it gets only the space that remains.
+    let is_live = cx.view.live.is_some();
+    if !is_live {
+        left.insert(2, release(area.width, cx));
+    }
     while width_of(&left) + GAP + width_of(&right) > available {
         let highest = left.iter().chain(&right).map(|segment| segment.rank).max().unwrap_or(0);
         if highest == 0 {
@@ -75,6 +80,10 @@ pub fn status_bar(area: Rect, buf: &mut Buffer, n_log_dropped: u64, cx: &ChromeC
         }
         left.retain(|segment| segment.rank < highest);
         right.retain(|segment| segment.rank < highest);
+    }
+    let release = release(area.width, cx);
+    if is_live && width_of(&left) + GAP + release.line.width() + GAP + width_of(&right) <= available {
+        left.push(release);
     }
     let mut x = area.x + 1;
     for segment in &left {
@@ -114,7 +123,7 @@ fn release(width: u16, cx: &ChromeCx<'_>) -> Segment {
     Segment { rank: RANK, line: Line::styled(text, cx.theme.style(Role::StatusBarValue)) }
 }
 
-fn left_segments(width: u16, cx: &ChromeCx<'_>) -> Vec<Segment> {
+fn left_segments(cx: &ChromeCx<'_>) -> Vec<Segment> {
     let view = cx.view;
     let style = |role| cx.theme.style(role);
     let (glyph, word, role) = match (&view.failure, view.run_state) {
@@ -178,7 +187,6 @@ fn left_segments(width: u16, cx: &ChromeCx<'_>) -> Vec<Segment> {
             segments.push(labeled(3, "agreement", &rate.to_string(), cx));
         }
     }
-    segments.insert(2, release(width, cx));
     segments.extend(input::controllers(view).map(|controllers| labeled(2, "controllers", &controllers, cx)));
     if let Some(faults) = crate::faults::indicator(&view.faults) {
         segments.push(Segment { rank: 0, line: Line::styled(faults, style(Role::Warning)) });

@@ -153,7 +153,7 @@ fn missing_swapped_or_repeated_lines_are_detected() {
 fn newer_format_and_unrelated_files_are_distinguished_from_corruption() {
     let newer = br#"{"schedscope":"recording","format":4,"seal":"of another kind"}"#;
     let error = RecordingReader::new(&[newer.as_slice(), b"\n"].concat()[..]).unwrap_err();
-    assert_eq!(error.to_string(), "its format version is 3, but this binary supports 1 to 2");
+    assert_eq!(error.to_string(), "its format version is 4, but this binary supports 1 to 3");
     for text in [
         "",
         "\n",

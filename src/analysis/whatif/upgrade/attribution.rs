@@ -3,7 +3,10 @@
 //! An experiment applies some of the differences to the current release, and costs one new scheduler. Adjacent
 //! releases have about 50 differences, so they are bisected, and findings that need the same experiment share it.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// Number of findings whose causes are searched first, and then tried on all others.
+const N_PROBES: usize = 16;
 
 /// Applies some differences, and returns which of the findings with the given indexes appear.
 pub(super) type Experiment<'a, D, E> = &'a mut dyn FnMut(&[D], &[usize]) -> Result<Vec<bool>, E>;
@@ -15,25 +18,59 @@ pub(super) fn attribute<D: Copy, E>(
     n_findings: usize,
     experiment: Experiment<'_, D, E>,
 ) -> Result<Vec<Vec<D>>, E> {
-    let select =
-        |indexes: &[usize]| indexes.iter().filter_map(|at| differences.get(*at)).copied().collect::<Vec<_>>();
     let mut searches = vec![Search::new(differences.len()); n_findings];
+    let stride = n_findings.div_ceil(N_PROBES).max(1);
+    search(differences, &mut searches, stride, experiment)?;
+    // Most findings share a few causes, and trying one takes a single experiment.
+    let single = |search: &Search| search.causes.first().copied().filter(|_| search.causes.len() == 1);
+    for cause in searches.iter().filter_map(single).collect::<BTreeSet<usize>>() {
+        let is_open =
+            |at: &usize| searches.get(*at).is_some_and(|search| !matches!(search.stage, Stage::Done));
+        let open: Vec<usize> = (0..n_findings).filter(is_open).collect();
+        if open.is_empty() {
+            break;
+        }
+        for (finding, appears) in open.iter().zip(experiment(&select(differences, &[cause]), &open)?) {
+            if let Some(search) = searches.get_mut(*finding).filter(|_| appears) {
+                *search = Search { causes: vec![cause], stage: Stage::Done };
+            }
+        }
+    }
+    search(differences, &mut searches, 1, experiment)?;
+    Ok(searches.iter().map(|search| select(differences, &search.causes)).collect())
+}
+
+/// Completes every `stride`th search.
+fn search<D: Copy, E>(
+    differences: &[D],
+    searches: &mut [Search],
+    stride: usize,
+    experiment: Experiment<'_, D, E>,
+) -> Result<(), E> {
     loop {
         let mut requests: BTreeMap<Vec<usize>, Vec<usize>> = BTreeMap::new();
-        for (finding, search) in searches.iter().enumerate() {
+        for (finding, search) in searches.iter().enumerate().step_by(stride) {
             if let Some(applied) = search.next_experiment() {
                 requests.entry(applied).or_default().push(finding);
             }
         }
         if requests.is_empty() {
-            return Ok(searches.iter().map(|search| select(&search.causes)).collect());
+            return Ok(());
         }
         for (applied, findings) in requests {
-            for (finding, appears) in findings.iter().zip(experiment(&select(&applied), &findings)?) {
-                searches.get_mut(*finding).into_iter().for_each(|search| search.advance(appears));
+            for (finding, appears) in
+                findings.iter().zip(experiment(&select(differences, &applied), &findings)?)
+            {
+                if let Some(search) = searches.get_mut(*finding) {
+                    search.advance(appears);
+                }
             }
         }
     }
+}
+
+fn select<D: Copy>(differences: &[D], indexes: &[usize]) -> Vec<D> {
+    indexes.iter().filter_map(|at| differences.get(*at)).copied().collect()
 }
 
 /// The search for the causes of one finding.
@@ -116,20 +153,21 @@ impl Search {
 }
 
 #[cfg(test)]
+#[expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 mod tests {
     use super::*;
 
     type Rule = fn(&[u8]) -> bool;
 
-    /// Returns the causes of each finding among the differences 0 to 49, and the number of experiments.
+    /// Returns the causes of each finding among the differences 0 to 49, and the number of evaluated findings.
     fn causes(rules: &[Rule]) -> (Vec<Vec<u8>>, usize) {
-        let mut n_experiments = 0;
+        let mut n_evaluations = 0;
         let mut experiment = |applied: &[u8], findings: &[usize]| -> Result<Vec<bool>, ()> {
-            n_experiments += 1;
+            n_evaluations += findings.len();
             Ok(findings.iter().map(|finding| rules[*finding](applied)).collect())
         };
         let found = attribute(&(0..50).collect::<Vec<u8>>(), rules.len(), &mut experiment).unwrap();
-        (found, n_experiments)
+        (found, n_evaluations)
     }
 
     #[test]
@@ -145,9 +183,11 @@ mod tests {
     }
 
     #[test]
-    fn findings_with_one_cause_share_their_experiments() {
-        let (found, n_experiments) = causes(&[(|on| on.contains(&20)) as Rule; 100]);
-        assert_eq!(found, vec![vec![20]; 100]);
-        assert!(n_experiments <= 7, "{n_experiments}");
+    fn a_common_cause_is_not_searched_for_each_finding() {
+        let mut rules: [Rule; 1000] = [|on| on.contains(&20); 1000];
+        rules[1] = |on| on.contains(&5);
+        let (found, n_evaluations) = causes(&rules);
+        assert_eq!((&found[..3], &found[999]), (&[vec![20], vec![5], vec![20]][..], &vec![20]));
+        assert!(n_evaluations < 1200, "{n_evaluations}");
     }
 }
