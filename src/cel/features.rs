@@ -1,6 +1,8 @@
 //! The feature gates that affect device selectors.
 
 /// The feature gates for which upstream compiles selectors.
+// DIVERGES: Device selectors are evaluated with the CEL libraries of v1.36 in every release. v1.37 differs in a few corner
+// cases, such as `indexOf` with an offset after the end of a string.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
 pub struct Features {
     /// `DRAConsumableCapacity`. Has no effect: upstream compiles stored expressions with the declarations of

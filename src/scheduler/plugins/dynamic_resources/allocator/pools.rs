@@ -84,6 +84,8 @@ fn is_relevant(slice: &ResourceSlice, node: &Node, features: Features) -> Result
 ///
 /// # Errors
 /// Returns an error if the node selector of a slice or a device cannot be parsed.
+// DIVERGES: kube-scheduler before v1.36 visits resource pools and their slices in random order; here they are sorted by
+// name. The order determines the chosen devices and subrequests, and in v1.34 whether an invalid pool is reached.
 pub(super) fn gather_pools<'a>(
     all: &'a DeviceSlices,
     node: &Node,

@@ -96,8 +96,6 @@ pub(super) fn solve<'a>(
 }
 
 /// An invalid pool that ends the search with an error.
-// DIVERGES: kube-scheduler v1.34 visits resource pools and their slices in random order; here they are sorted by name, as
-// in later releases. The order determines the chosen devices, and whether an invalid pool is reached.
 #[derive(Clone, Copy)]
 struct Barrier<'a> {
     /// The number of candidates before the pool.
