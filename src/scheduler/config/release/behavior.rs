@@ -34,7 +34,7 @@ behaviors! {
     OversizedRequestUnresolvable: "Preemption skips a node whose allocatable resources are less than the pod's requests.",
     ImageVolumeLocality: "ImageLocality scores the images of image volumes.",
     ImageVolumeThreshold: "ImageLocality counts an image volume like a container in the size that scores 100.",
-    GenericDeclaredFeaturesMessage: "NodeDeclaredFeatures does not name the missing features, and requires a node's list to be sorted.",
+    DeclaredFeaturesBeta: "NodeDeclaredFeatures checks the host network in user namespaces, and its message names no feature.",
     CsiDriverOptIn: "VolumeLimitScaling requires a CSI driver on the node only if it sets preventPodSchedulingIfMissing.",
     PortworxAlwaysMigrated: "NodeVolumeLimits counts in-tree Portworx volumes even if the CSINode does not list them as migrated.",
     ResizeByPodTotals: "A pod that is being resized requests the largest of its desired, allocated and actual totals.",
@@ -71,6 +71,7 @@ behaviors! {
     FirstViolatedBudgetOnly: "A victim that violates a PodDisruptionBudget does not count against further budgets.",
 
     // Binding cycles and failure handling
+    VolumeNotFoundMessage: "VolumeBinding reports a volume or claim that is deleted during PreBind in the API server's words.",
     StaleFailureStateFix: "A failure without preemption always clears the nomination, and never affects a recreated pod.",
     StatusPatchFromLatestPod: "Status patches use the latest pod and retry conflicts; a failed binding clears its nomination.",
     ParallelPreBind: "PreBind plugins that allow it run in parallel.",
@@ -93,7 +94,7 @@ behaviors! {
 
     // Configuration
     JsonValuesInErrors: "Configuration errors show values as JSON instead of Go syntax, with shorter messages.",
-    LabelKeyErrorText: "The configuration error for a malformed label key calls it a label key.",
+    LabelKeyErrorText: "Configuration errors about labels use the term label key, and state lengths in bytes.",
     BindingTimeoutArgument: "DynamicResources has the argument bindingTimeout.",
     ScoringStrategyValidation: "NodeResourcesFit accepts requestedToCapacityRatio only with the strategy of that name.",
     PlacementExtensionPoints: "Pod groups have their own scheduling cycle, with PlacementGenerate and PlacementScore.",

@@ -61,6 +61,7 @@ pub(super) const MINOR_RELEASES: &[MinorRelease] = &[
             G::GenericWorkload,
         ],
         added: &[
+            B::VolumeNotFoundMessage,
             B::LabelKeyErrorText,
             B::UnnamedTaintMessage,
             B::BindingTimeoutArgument,
@@ -99,7 +100,7 @@ pub(super) const MINOR_RELEASES: &[MinorRelease] = &[
             B::PreemptionCancelsBinding,
             B::PortworxAlwaysMigrated,
             B::CsiDriverOptIn,
-            B::GenericDeclaredFeaturesMessage,
+            B::DeclaredFeaturesBeta,
             B::ImageVolumeLocality,
             B::AllDevicesSubrequestFix,
             B::AllocationTimeoutError,

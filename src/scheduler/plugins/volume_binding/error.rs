@@ -62,6 +62,8 @@ pub enum VolumeError {
     Translation(TranslationError),
     #[error("{} {:?} not found", .kind.resource(), .key.to_string())]
     NotFound { kind: Kind, key: NamespacedName },
+    #[error("could not find v1.{kind} {:?}", .key.to_string())]
+    NotCached { kind: Kind, key: NamespacedName },
     #[error("{:?} is out of sync (stored: {stored}, assume: {assumed})", .key.to_string())]
     OutOfSync { key: NamespacedName, stored: String, assumed: String },
 }

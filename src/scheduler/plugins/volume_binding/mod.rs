@@ -46,7 +46,7 @@ use self::scoring::{CapacityScorer, Scoring};
 use super::helper::signers;
 use super::names;
 use crate::config::plugin_args::VolumeBindingArgs;
-use crate::config::{FeatureGates, Gate};
+use crate::config::{Behavior, FeatureGates, Gate};
 use crate::framework::{
     ClusterEventWithHint, Code, CycleState, EnqueueExtensions, FilterPlugin, Handle, HandleRequest, NodeInfo,
     NodeList, Plugin, PluginStates, PodDependence, PodInfo, PreBindPlugin, PreBindPreFlightResult,
@@ -64,6 +64,8 @@ pub struct VolumeBinding {
     scorer: Option<CapacityScorer>,
     /// Whether VolumeAttributesClass is enabled.
     has_attributes_classes: bool,
+    /// Whether PreBind reports a missing object in the API server's words.
+    has_api_messages: bool,
 }
 
 impl VolumeBinding {
@@ -74,6 +76,7 @@ impl VolumeBinding {
             bind_timeout: args.bind_timeout,
             scorer: scores.then(|| CapacityScorer::new(&args.shape)),
             has_attributes_classes: gates.is_enabled(Gate::VolumeAttributesClass),
+            has_api_messages: gates.has(Behavior::VolumeNotFoundMessage),
         }
     }
 }
@@ -353,7 +356,8 @@ impl PreBindPlugin for VolumeBinding {
             Ok(Step::Poll) => {
                 let key = pod.pod.key();
                 let poll = handle.state(|state: &VolumeState| {
-                    let checker = Checker { pod: &key, node_name, objects: handle.objects, state };
+                    let (objects, has_api_messages) = (handle.objects, self.has_api_messages);
+                    let checker = Checker { pod: &key, node_name, objects, state, has_api_messages };
                     progress.poll(handle.now, self.bind_timeout, |claims| {
                         checker.check(&volumes.bindings, claims)
                     })

@@ -148,6 +148,8 @@ pub struct Checker<'a> {
     pub objects: &'a ObjectStore,
     /// The volumes with their selectors parsed.
     pub state: &'a VolumeState,
+    /// Whether a missing object is reported in the API server's words.
+    pub has_api_messages: bool,
 }
 
 /// The reason why a PreBind write has not taken effect.
@@ -201,8 +203,7 @@ impl Checker<'_> {
     /// Returns the cached claim of a static binding, if the volume is still reserved and usable on the node.
     fn bound_claim(&self, written: &Binding, node: &Node) -> Result<&PersistentVolumeClaim, Incomplete> {
         let name = written.volume.name();
-        let missing =
-            || VolumeError::NotFound { kind: Kind::PersistentVolume, key: written.volume.metadata.key() };
+        let missing = || self.missing(Kind::PersistentVolume, written.volume.metadata.key());
         let parsed = self.state.index.volume(name).ok_or_else(missing).map_err(BindError::CheckBinding)?;
         let claim = self.cached_claim(&written.claim).map_err(BindError::CheckBinding)?;
         require_current(&parsed.volume.metadata, &written.volume.metadata)?;
@@ -239,7 +240,15 @@ impl Checker<'_> {
     fn cached_claim(&self, written: &PersistentVolumeClaim) -> Result<&PersistentVolumeClaim, VolumeError> {
         let key = written.key();
         let cached = self.objects.persistent_volume_claims.get(&key).map(AsRef::as_ref);
-        cached.ok_or(VolumeError::NotFound { kind: Kind::PersistentVolumeClaim, key })
+        cached.ok_or_else(|| self.missing(Kind::PersistentVolumeClaim, key))
+    }
+
+    fn missing(&self, kind: Kind, key: NamespacedName) -> VolumeError {
+        if self.has_api_messages {
+            VolumeError::NotFound { kind, key }
+        } else {
+            VolumeError::NotCached { kind, key }
+        }
     }
 
     /// Checks the volume's node affinity against the node. `context` wraps a CSI translation error.
