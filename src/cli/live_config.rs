@@ -2,9 +2,9 @@
 
 use kube::Client;
 
-use crate::api::dump::{ClusterDump, SchedulerPod};
+use crate::api::dump::{ObjectList, SchedulerPod};
 use crate::api::inventory::Inventory;
-use crate::api::manifest;
+use crate::api::manifest::{self, Source};
 use crate::cli::config_request::ConfigRequest;
 use crate::cli::profiles::{ClusterSchedulers, ResolvedConfig};
 use crate::cli::program::Program;
@@ -34,9 +34,10 @@ impl LiveSchedulers {
     /// Reads the scheduler names in use, and the flags and configurations of the kube-scheduler pods.
     pub async fn read(client: &Client, namespace: Option<&str>) -> anyhow::Result<Self> {
         let names = Preset::SCHEDULER_NAMES.map(|(name, _)| name);
-        let (names, found): (_, ClusterDump) =
+        let (names, found) =
             tokio::join!(scheduler_names_in_use(client, &names, namespace), read_schedulers(client));
-        let loaded = manifest::load(&dump::files(&found).collect::<Vec<_>>())?;
+        let source = |list: &ObjectList| Source { name: "the API server".to_owned(), text: list.to_json() };
+        let loaded = manifest::load(&found.lists.iter().map(source).collect::<Vec<_>>())?;
         Ok(Self {
             cluster: ClusterSchedulers::of(&loaded).with_names(names),
             pods: found.metadata.schedulers,

@@ -239,9 +239,9 @@ impl MatchFinder {
         }
     }
 
-    /// Returns the result of the running trial, or else of the last one.
+    /// Returns the result of the last trial, which has the larger sample, or else that of the running one.
     pub(crate) fn best(&self) -> Option<BestMatch> {
-        self.result().or_else(|| self.previous.clone())
+        self.previous.clone().or_else(|| self.result())
     }
 
     fn result(&self) -> Option<BestMatch> {

@@ -289,7 +289,7 @@ impl Engine {
         self.analyze_disagreements(now);
     }
 
-    /// Analyzes the disagreements whose wait for subsequent watch events has ended.
+    /// Analyzes the disagreements whose wait for subsequent watch events has ended, or as many as fit in a short time.
     pub fn analyze_disagreements(&mut self, now: Time) {
         self.analyzer.analyze_due(now, &mut self.observer);
     }

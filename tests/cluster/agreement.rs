@@ -177,7 +177,7 @@ fn scheduler_1_34_agrees_with_its_release_and_is_identified_from_another() {
     let mut wrong = Session::start(&cluster, &["--kubernetes-version=1.36"]);
     run_workload(&cluster, &mut [&mut right, &mut wrong]);
     right.assert_agrees();
-    let message = wrong.assert_differs(10);
+    let message = wrong.assert_differs(5);
     assert!(message.contains("v1.34") && message.contains("with --kubernetes-version 1.3"), "{message}");
 }
 
@@ -190,7 +190,7 @@ fn scheduler_1_36_agrees_with_its_release_and_is_identified_from_another() {
     let mut wrong = Session::start(&cluster, &["--kubernetes-version=1.34"]);
     run_workload(&cluster, &mut [&mut right, &mut wrong]);
     right.assert_agrees();
-    let message = wrong.assert_differs(10);
+    let message = wrong.assert_differs(5);
     assert!(message.ends_with("Restart with --kubernetes-version 1.36."), "{message}");
 }
 

@@ -295,10 +295,13 @@ impl fmt::Display for Deviations {
             parts.push(format!("without {} (decided later, bound first)", list(&self.unbound)));
         }
         if let Some(Event { object, old, is_deletion, .. }) = &self.first_change {
+            let starts_deletion = |old: &Object| {
+                old.metadata().deletion_timestamp.is_none() && object.metadata().deletion_timestamp.is_some()
+            };
             let verb = match (old, is_deletion) {
                 (None, _) => "created",
-                (Some(_), false) => "updated",
-                (Some(_), true) => "deleted",
+                (Some(old), false) if !starts_deletion(old) => "updated",
+                (Some(_), _) => "deleted",
             };
             let mut part = format!("before {} {} was {verb}", object.kind(), object.key());
             if self.n_changes > 1 {
