@@ -5,6 +5,7 @@ use schedscope_api::manifest::{Source, load};
 use schedscope_api::objects::{AllocationResult, PersistentVolumeClaim, Pod, PodCondition, ResourceClaim};
 use schedscope_api::watch::WatchEvent;
 use schedscope_api::{Duration, Kind, NamespacedName, Object, Str, Uid};
+use schedscope_scheduler::config::Release;
 use schedscope_scheduler::framework::{ApiWrite, WriteVerb};
 
 use super::resources::ResourceId;
@@ -328,4 +329,26 @@ fn reapplying_manifest_keeps_fields_set_by_controllers() {
     let again = "kind: PersistentVolumeClaim\napiVersion: v1\nmetadata: {name: data}\nspec: {storageClassName: fast}\n";
     assert_eq!(api.apply(objects(again).pop().unwrap(), START), Ok(Applied::Unchanged));
     assert_eq!(claims(&api), stored);
+}
+
+/// With the LimitRange's request written into the container, these are the requests that kube-scheduler v1.36.3 and
+/// v1.37.3 count.
+#[test]
+fn pod_level_requests_are_completed_after_the_limit_range_from_v1_37() {
+    let range = "{apiVersion: v1, kind: LimitRange, metadata: {name: defaults}, \
+                 spec: {limits: [{type: Container, defaultRequest: {cpu: 300m}}]}}";
+    let requests = |version: &str, metadata: &str, resources: &str| {
+        let mut api = api_with(range);
+        api.set_release(Release::nearest(version.parse().unwrap()));
+        let spec = format!("{{resources: {resources}, containers: [{{name: c, image: i}}]}}");
+        api.create(objects(&pod_text(&format!("web{metadata}"), &spec)).remove(0), START).unwrap();
+        let resources = Option::clone(&pod(&api, "web").spec.resources).unwrap();
+        resources.requests.iter().map(|(name, amount)| format!("{name}={amount}")).collect::<Vec<_>>()
+    };
+    let only_memory = "{requests: {memory: 1Gi}}";
+    assert_eq!(requests("1.36", "", only_memory), ["memory=1Gi"]);
+    assert_eq!(requests("1.37", "", only_memory), ["cpu=300m", "memory=1Gi"]);
+    assert_eq!(requests("1.37", "", "{limits: {cpu: 2}}"), ["cpu=300m"]);
+    // A pod that a cluster has stored is not admitted again.
+    assert_eq!(requests("1.37", ", uid: a", only_memory), ["memory=1Gi"]);
 }

@@ -61,7 +61,8 @@ impl DisruptionBudget {
 #[derive(Clone, Debug)]
 pub struct DisruptionBudgets {
     pub(super) budgets: Vec<DisruptionBudget>,
-    /// Whether a pod that violates a budget is not counted against the following ones.
+    /// Whether a pod that violates a budget is not counted against the following ones. They are ordered by name
+    /// here, and at random in kube-scheduler.
     pub(super) stops_at_first_violation: bool,
 }
 

@@ -23,15 +23,18 @@ const HOST_NETWORK_IN_USER_NAMESPACE: &str = "UserNamespacesHostNetworkSupport";
 pub(super) struct FeatureSet([bool; KNOWN.len()]);
 
 impl FeatureSet {
-    /// Returns the features that the pod requires of its node (`InferForPodScheduling`).
-    pub(super) fn needed_by(pod: &Pod) -> Self {
+    /// Returns the features that the pod requires of its node (`InferForPodScheduling`). The feature for the host
+    /// network is required only if `checks_host_network` is set.
+    pub(super) fn needed_by(pod: &Pod, checks_host_network: bool) -> Self {
         let restarts_all = |container: &Container| {
             container.restart_policy_rules.iter().any(|rule| rule.action == "RestartAllContainers")
         };
         let spec = &pod.spec;
         Self(KNOWN.map(|feature| match feature {
             RESTART_ALL_CONTAINERS => spec.containers.iter().chain(&spec.init_containers).any(restarts_all),
-            HOST_NETWORK_IN_USER_NAMESPACE => spec.host_network && spec.host_users == Some(false),
+            HOST_NETWORK_IN_USER_NAMESPACE => {
+                checks_host_network && spec.host_network && spec.host_users == Some(false)
+            }
             _ => false,
         }))
     }

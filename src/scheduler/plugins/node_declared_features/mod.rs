@@ -28,6 +28,8 @@ pub struct NodeDeclaredFeatures {
     is_enabled: bool,
     /// Whether the message names the missing features, which the node may list in any order.
     names_features: bool,
+    /// Whether a pod with the host network in a user namespace requires a feature.
+    checks_host_network: bool,
 }
 
 impl NodeDeclaredFeatures {
@@ -35,7 +37,8 @@ impl NodeDeclaredFeatures {
     pub const fn new(gates: &FeatureGates) -> Self {
         Self {
             is_enabled: gates.is_enabled(Gate::NodeDeclaredFeatures),
-            names_features: !gates.has(Behavior::GenericDeclaredFeaturesMessage),
+            names_features: !gates.has(Behavior::DeclaredFeaturesBeta),
+            checks_host_network: gates.has(Behavior::DeclaredFeaturesBeta),
         }
     }
 }
@@ -66,7 +69,7 @@ impl PreFilterPlugin for NodeDeclaredFeatures {
         pod: &PodInfo,
         _: &[Arc<NodeInfo>],
     ) -> (Option<PreFilterResult>, Status) {
-        let needed = FeatureSet::needed_by(&pod.pod);
+        let needed = FeatureSet::needed_by(&pod.pod, self.checks_host_network);
         if !self.is_enabled || needed.is_empty() {
             return (None, Status::skip());
         }
@@ -121,10 +124,14 @@ impl EnqueueExtensions for NodeDeclaredFeatures {
         if !self.is_enabled {
             return Vec::new();
         }
+        let checks_host_network = self.checks_host_network;
         let nodes = ActionType::ADD | ActionType::UPDATE_NODE_DECLARED_FEATURE;
         vec![
             hinted(EventResource::Node, nodes, after_node_change),
-            hinted(EventResource::Pod, ActionType::UPDATE, after_pod_update).for_target_pod(),
+            hinted(EventResource::Pod, ActionType::UPDATE, move |pod, event| {
+                after_pod_update(checks_host_network, pod, event)
+            })
+            .for_target_pod(),
         ]
     }
 }
@@ -134,9 +141,13 @@ fn after_node_change(_: &Pod, event: Event<'_>) -> Hint {
     queue_if(old.is_none_or(|old| old.status.declared_features != new.status.declared_features))
 }
 
-fn after_pod_update(pod: &Pod, event: Event<'_>) -> Hint {
+fn after_pod_update(checks_host_network: bool, pod: &Pod, event: Event<'_>) -> Hint {
     let (old, (_, new)) = (event.old::<Pod>()?, event.changed::<Pod>()?);
-    queue_if(pod.uid() == new.uid() && FeatureSet::needed_by(old) != FeatureSet::needed_by(new))
+    queue_if(
+        pod.uid() == new.uid()
+            && FeatureSet::needed_by(old, checks_host_network)
+                != FeatureSet::needed_by(new, checks_host_network),
+    )
 }
 
 impl SignPlugin for NodeDeclaredFeatures {
@@ -144,7 +155,7 @@ impl SignPlugin for NodeDeclaredFeatures {
         if !self.is_enabled {
             return Err(Status::error("target version cannot be nil"));
         }
-        let needed = FeatureSet::needed_by(pod).to_string();
+        let needed = FeatureSet::needed_by(pod, self.checks_host_network).to_string();
         Ok(vec![signers::fragment(signers::FEATURES, &needed)?])
     }
 }
@@ -156,7 +167,8 @@ mod tests {
     use crate::plugins::fixtures::{filter, hint, node_object, pod, pod_object};
     use schedscope_api::Object;
 
-    const PLUGIN: NodeDeclaredFeatures = NodeDeclaredFeatures { is_enabled: true, names_features: false };
+    const PLUGIN: NodeDeclaredFeatures =
+        NodeDeclaredFeatures { is_enabled: true, names_features: false, checks_host_network: true };
     const NODES: [&str; 3] = [
         "{metadata: {name: old}}",
         "{metadata: {name: a}, status: {declaredFeatures: [RestartAllContainersOnContainerExits]}}",
