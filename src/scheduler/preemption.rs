@@ -195,9 +195,13 @@ impl Scheduler {
         self.options.gates.has(Behavior::PreemptorGatedUntilEvicted)
     }
 
-    /// Publishes the last victim for the preemptor's gate, once all other victims are evicted.
+    /// Once all other victims are evicted, publishes the last one for the preemptor's gate, or lifts the gate.
     fn publish_last_victim(&mut self, run: &PreemptionRun) {
-        let Some(last) = run.last.as_ref().filter(|_| self.gates_until_evicted()) else { return };
+        let Some(last) = &run.last else { return };
+        if !self.gates_until_evicted() {
+            self.shared.preemption.preempting.remove(&run.preemptor.uid);
+            return;
+        }
         self.shared.preemption.last_victims_pending_preemption.insert(
             run.preemptor.uid.clone(),
             PendingVictim {
@@ -215,10 +219,6 @@ impl Scheduler {
         else {
             return;
         };
-        if run.is_async && run.last.is_none() && !self.gates_until_evicted() {
-            // Upstream lifts the gate concurrently with the event handlers, at the latest here.
-            self.shared.preemption.preempting.remove(&run.preemptor.uid);
-        }
         self.preempt_pod(run, victim);
         // A victim that needs no API call may release its node before the preemptor is ungated.
         let is_in_memory = run.evicting.is_empty();
