@@ -2,12 +2,15 @@
 
 use std::collections::BTreeSet;
 
-use schedscope::config::{Diagnostics, FeatureGates, GateErrors, ReadOptions, SchedulerConfig, Step, view};
+use schedscope::config::{
+    Diagnostics, FeatureGates, GateErrors, ReadOptions, Release, SchedulerConfig, Step, view,
+};
 
 use super::{Files, catalog, documents, packed, unpacked};
 
 /// Checks the golden results for generated configurations and handwritten edge cases. Set
-/// `SCHEDSCOPE_GOLDEN=DIR` to use the results in a directory instead.
+/// `SCHEDSCOPE_GOLDEN=DIR` to use the results in a directory instead, and `SCHEDSCOPE_GOLDEN_RELEASE=1.35` if
+/// they are not from v1.36.3.
 #[test]
 #[expect(clippy::print_stdout, reason = "prints statistics for --nocapture")]
 fn configurations_are_accepted_and_rejected_as_by_kube_scheduler() {
@@ -15,13 +18,16 @@ fn configurations_are_accepted_and_rejected_as_by_kube_scheduler() {
     if let Some(directory) = directory {
         let files = unpacked(directory.as_ref())
             .expect("SCHEDSCOPE_GOLDEN has no configurations with golden results");
-        let tally = compare_all(&files);
+        let version =
+            std::env::var_os("SCHEDSCOPE_GOLDEN_RELEASE").map(|it| it.to_string_lossy().into_owned());
+        let release = version.map(|version| Release::nearest(version.parse().expect("a version")));
+        let tally = compare_all(&files, release.unwrap_or_default());
         println!("{} accepted, {} rejected", tally.accepted, tally.rejected);
         assert!(tally.mismatches.is_empty(), "{}", tally.mismatches.join("\n\n"));
         return;
     }
     for (name, count) in [("generated.tar.zst", 100), ("odd.tar.zst", 292), ("mixed.tar.zst", 200)] {
-        let tally = compare_all(&packed(name));
+        let tally = compare_all(&packed(name), Release::default());
         println!("{name}: {} accepted, {} rejected", tally.accepted, tally.rejected);
         assert!(tally.mismatches.is_empty(), "{}", tally.mismatches.join("\n\n"));
         assert!(tally.accepted + tally.rejected >= count, "{name}: {}", tally.accepted + tally.rejected);
@@ -29,18 +35,18 @@ fn configurations_are_accepted_and_rejected_as_by_kube_scheduler() {
 }
 
 #[derive(Default)]
-struct Tally {
-    accepted: usize,
-    rejected: usize,
-    mismatches: Vec<String>,
+pub(super) struct Tally {
+    pub accepted: usize,
+    pub rejected: usize,
+    pub mismatches: Vec<String>,
 }
 
-fn compare_all(files: &Files) -> Tally {
+pub(super) fn compare_all(files: &Files, release: Release) -> Tally {
     let mut tally = Tally::default();
     for (file, text) in files {
         let Some((name, "yaml" | "json")) = file.rsplit_once('.') else { continue };
         let gates = files.get(&format!("{name}.gates")).map_or("", |gates| gates.trim());
-        let ours = load(file, text, gates);
+        let ours = load(file, text, release, gates);
         let result = match (files.get(&format!("{name}.out")), files.get(&format!("{name}.err"))) {
             (Some(expected), None) => accepted(&ours, expected),
             (None, Some(expected)) => rejected(&ours, expected),
@@ -61,8 +67,8 @@ enum LoadResult {
     Rejected(Diagnostics),
 }
 
-fn load(source: &str, text: &str, gates: &str) -> LoadResult {
-    let gates = match FeatureGates::parse(gates) {
+fn load(source: &str, text: &str, release: Release, gates: &str) -> LoadResult {
+    let gates = match FeatureGates::parse_for(release, gates) {
         Ok(gates) => gates,
         Err(errors) => return LoadResult::Gates(errors),
     };
@@ -91,10 +97,17 @@ fn accepted(ours: &LoadResult, expected: &str) -> Result<(), String> {
 fn rejected(ours: &LoadResult, expected: &str) -> Result<(), String> {
     let expected = expected.trim_start_matches("oracle: ");
     let expected = expected.strip_suffix('\n').unwrap_or(expected);
+    let expected = &without_addresses(expected);
     let diagnostics = match ours {
         LoadResult::Accepted(_) => return Err(format!("accepted; expected: {expected}")),
         LoadResult::Gates(errors) => {
-            let texts = errors.0.iter().map(ToString::to_string).collect();
+            let mut texts: Vec<String> = errors.0.iter().map(ToString::to_string).collect();
+            // kube-scheduler stops at the first unknown gate, in random order.
+            if expected.contains("unrecognized feature gate") {
+                texts.retain(|text| {
+                    expected.split(['[', ']']).any(|part| format!("{part},").contains(&format!("{text},")))
+                });
+            }
             return same_set(texts, expected);
         }
         LoadResult::Rejected(diagnostics) => diagnostics,
@@ -106,12 +119,24 @@ fn rejected(ours: &LoadResult, expected: &str) -> Result<(), String> {
         return Err(format!("without a place: {diagnostics}"));
     }
     match step {
+        // A crash of kube-scheduler is not reproduced. The configuration must be rejected.
+        Some(Step::Build) if expected.starts_with("panic: ") => Ok(()),
         Some(Step::Validate) => same_set(texts, expected),
         // Upstream reports only the first of several errors.
         Some(Step::Build) if texts.iter().any(|text| text == expected) => Ok(()),
         Some(Step::Read | Step::Decode) if names_the_field(&texts, expected) => Ok(()),
         _ => Err(format!("{diagnostics}\n--- expected\n{expected}")),
     }
+}
+
+/// Replaces the memory addresses in an error of v1.33 with 0x0.
+fn without_addresses(text: &str) -> String {
+    const POINTER: &str = "(*field.Path)(0x";
+    let mut parts = text.split(POINTER);
+    let first = parts.next().unwrap_or_default().to_owned();
+    parts.fold(first, |text, part| {
+        text + POINTER + "0" + part.trim_start_matches(|c: char| c.is_ascii_hexdigit())
+    })
 }
 
 /// Checks that `texts` are exactly the messages in `expected` (`[one, two]` or `one`), in any order.

@@ -1,10 +1,11 @@
-//! Tests that configurations give the same results and error messages as in kube-scheduler v1.36.3.
+//! Tests that configurations give the same results and error messages as in kube-scheduler.
 //!
 //! The data and its rules are described in `README.md`.
 
 mod fuzz;
 mod golden;
 mod output;
+mod releases;
 
 use std::collections::BTreeMap;
 use std::fs;

@@ -307,6 +307,8 @@ impl FeatureGates {
             }
         }
         let named = values.into_iter().filter(|(name, _)| *name != ALL_ALPHA && *name != ALL_BETA);
+        // DIVERGES: kube-scheduler checks feature gates in random order and stops at the first unknown one.
+        // Here all errors are reported.
         let errors: Vec<_> = named.filter_map(|(name, on)| gates.set(&specs, name, on).err()).collect();
         if !errors.is_empty() {
             return Err(GateErrors(errors));
@@ -352,6 +354,8 @@ impl FeatureGates {
 
 #[cfg(test)]
 mod tests {
+    #![expect(clippy::unwrap_used, reason = "tests")]
+
     use super::*;
 
     #[test]

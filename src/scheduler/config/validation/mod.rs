@@ -229,11 +229,7 @@ fn validate_extenders(extenders: &[Extender], wording: Wording, errors: &mut Vec
         }
         for (j, ExtenderManagedResource { name, .. }) in extender.managed_resources.iter().enumerate() {
             let path = child(&index(&child(&path, "managedResources"), j), "name");
-            for detail in extended_resource_errors(name) {
-                let mut error = invalid_text(path.as_str(), name, detail);
-                wording.adapt(&mut error);
-                errors.push(error);
-            }
+            errors.extend(extended_resource_errors(name, &path, wording));
             if seen.contains(&name.as_str()) {
                 errors.push(invalid_text(path, name, "duplicate extender managed resource name"));
             }
@@ -248,9 +244,14 @@ fn validate_extenders(extenders: &[Extender], wording: Wording, errors: &mut Vec
 }
 
 /// Returns the validation errors of an extended resource name.
-fn extended_resource_errors(name: &str) -> Vec<String> {
+fn extended_resource_errors(name: &str, path: &str, wording: Wording) -> Vec<FieldError> {
     const QUOTA_PREFIX: &str = "requests.";
-    let errors = label::key_errors(name);
+    let key_error = |detail| {
+        let mut error = FieldError::invalid(path, "", detail);
+        wording.adapt(&mut error);
+        FieldError { value: Some(wording.resource_name(name)), ..error }
+    };
+    let errors: Vec<FieldError> = label::key_errors(name).into_iter().map(key_error).collect();
     if !errors.is_empty() {
         return errors;
     }
@@ -258,5 +259,9 @@ fn extended_resource_errors(name: &str) -> Vec<String> {
     let is_extended = !is_native
         && !name.starts_with(QUOTA_PREFIX)
         && label::key_errors(&format!("{QUOTA_PREFIX}{name}")).is_empty();
-    if is_extended { Vec::new() } else { vec!["is an invalid extended resource name".to_owned()] }
+    if is_extended {
+        Vec::new()
+    } else {
+        vec![invalid_text(path, name, "is an invalid extended resource name")]
+    }
 }

@@ -38,6 +38,10 @@ impl Wording {
         }
     }
 
+    pub(super) fn resource_name(self, name: &str) -> String {
+        if self.is_json { quoted(name) } else { name.escape_debug().to_string() }
+    }
+
     /// Formats the path of another profile's `schedulerName`, which upstream shows without its contents.
     pub(super) const fn scheduler_name_path(self) -> &'static str {
         // DIVERGES: The error of v1.33 for a duplicate `schedulerName` contains a memory address. Here the address
@@ -97,6 +101,9 @@ impl Wording {
     pub(super) fn adapt(self, error: &mut FieldError) {
         if !self.names_label_keys {
             error.detail = error.detail.replace("a valid label key must", "a qualified name must");
+            if let Some(limit) = error.detail.strip_suffix(" bytes") {
+                error.detail = format!("{limit} characters");
+            }
         }
         if self.is_json {
             return;
