@@ -41,7 +41,7 @@ mod tests {
     /// `existing`.
     fn score(resources: &Value, pods: &[&str], existing: &str) -> i64 {
         let args = json!({"scoringStrategy": {"type": "LeastAllocated", "resources": resources}});
-        let args = NodeResourcesFitArgs::from_value(Some(&args), "").unwrap();
+        let args = NodeResourcesFitArgs::from_value(Some(&args), "", &FeatureGates::default()).unwrap();
         let gates = FeatureGates::parse("GenericWorkload=true,TopologyAwareWorkloadScheduling=true").unwrap();
         let allocatable = "cpu: 8, memory: 24Gi, example.com/gpu: 4, pods: 10";
         let node = |name, pods: &[&str]| Arc::new(node_info(&node_with_allocatable(name, allocatable), pods));
