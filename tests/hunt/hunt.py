@@ -245,7 +245,7 @@ def main():
     add("action", choices=["record", "compare"])
     add("releases", nargs="+", metavar="RELEASE", help="a release with its patch number, such as 1.35.12")
     add("--kind", choices=list(GENERATORS), help="use only decisions or only scripts")
-    add("--seeds", type=seed_range, default="0-399", metavar="FIRST-LAST", help="default: %(default)s")
+    add("--seeds", type=seed_range, default="0-419", metavar="FIRST-LAST", help="default: %(default)s")
     add("--directory", type=Path, default=os.environ.get("SCHEDSCOPE_HUNT", ROOT / "target/hunt"),
         help="where answers and differences are stored (default: SCHEDSCOPE_HUNT or target/hunt)")
     add("--oracle", default=os.environ.get("SCHEDSCOPE_ORACLE"),
