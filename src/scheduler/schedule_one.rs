@@ -305,7 +305,7 @@ impl Scheduler {
             && let Some(position) = self.shared.snapshot.position(&nominated).filter(is_in_placement)
         {
             // An error for the nominated node is ignored, because the full search follows.
-            let passed = self.search(cycle, framework, Some(&[position]), 1, &mut evidence);
+            let (_, passed) = self.search(cycle, framework, Some(&[position]), 1, &mut evidence);
             let passed =
                 passed.and_then(|nodes| self.run_extender_filters(cycle, framework, nodes, &mut evidence));
             if self.shared.call_results.borrow().has_missing() {
@@ -343,11 +343,10 @@ impl Scheduler {
         let n_to_find = self.num_feasible_nodes_to_find(framework, positions.map_or(n_nodes, <[usize]>::len));
         evidence.n_to_find = n_to_find;
         let since = framework.metering.stamp();
-        let passed = self.search(cycle, framework, positions, n_to_find, &mut evidence);
+        let (n_feasible, passed) = self.search(cycle, framework, positions, n_to_find, &mut evidence);
         framework.report_filter(&cycle.state, passed.as_ref().err(), since);
         // Upstream counts the processed nodes even if a plugin failed, so that the start index keeps
         // rotating.
-        let n_feasible = passed.as_ref().map_or(0, Vec::len);
         let n_processed = n_feasible + cycle.diagnosis.node_to_status.len();
         self.counts.evaluated += u64::try_from(n_processed).unwrap_or(u64::MAX);
         self.next_start_node_index = (self.next_start_node_index + n_processed) % n_nodes.max(1);
@@ -431,6 +430,7 @@ impl Scheduler {
 
     /// Searches the nodes at `positions`, or all nodes, from where the last cycle stopped. Records the rejections
     /// and returns the feasible nodes.
+    /// Also returns the number of feasible nodes that were found before the search ended or failed.
     fn search(
         &self,
         cycle: &mut Cycle,
@@ -438,7 +438,7 @@ impl Scheduler {
         positions: Option<&[usize]>,
         n_to_find: usize,
         evidence: &mut FilterTrace,
-    ) -> Result<Vec<usize>, Status> {
+    ) -> (usize, Result<Vec<usize>, Status>) {
         let handle = self.shared.handle(framework);
         let search = NodeSearch { handle: &handle, state: &cycle.state, pod: cycle.pod_info(), n_to_find };
         let SearchOutcome { feasible, rejections, error } = search.run(positions, self.next_start_node_index);
@@ -447,7 +447,7 @@ impl Scheduler {
         }
         rejections.counts().for_each(|(status, _)| cycle.diagnosis.add_plugin_status(status));
         cycle.diagnosis.node_to_status.set_all(&self.shared.snapshot, rejections);
-        error.map_or(Ok(feasible), |(_, status)| Err(status))
+        (feasible.len(), error.map_or(Ok(feasible), |(_, status)| Err(status)))
     }
 
     /// Returns the number of feasible nodes after which the search ends (`numFeasibleNodesToFind`).

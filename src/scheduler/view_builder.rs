@@ -194,6 +194,11 @@ impl Scheduler {
         self.n_preemption_runs
     }
 
+    /// Returns when the pod's binding cycle started, or `None` if it has none.
+    pub fn binding_cycle_start(&self, uid: &Uid) -> Option<Time> {
+        self.binding_cycles.get(uid).map(|binding| binding.since)
+    }
+
     /// Returns the number of pending pods, including those in a scheduling or binding cycle.
     pub fn n_pending(&self) -> usize {
         let queued = QueueName::ALL.map(|queue| self.queue.len(queue));

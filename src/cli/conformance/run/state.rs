@@ -90,8 +90,10 @@ fn waiting(scheduler: &Scheduler) -> impl Iterator<Item = String> {
         let pod = waiting.pod_info.pod.key();
         let plugins: Vec<&str> = waiting.pending_plugins.keys().map(AsRef::as_ref).collect();
         let line = format!("waiting {pod} on {} by {}", waiting.node_name, plugins.join(","));
-        match waiting.deadline() {
-            Some((until, _)) => format!("{line} until +{}", since_start(truncate_to_millis(until))),
+        // The deadline is printed by the main clock, which retried and slow calls do not advance.
+        let since = scheduler.binding_cycle_start(waiting.pod_info.uid()).unwrap_or(waiting.since);
+        match waiting.pending_plugins.values().min() {
+            Some(timeout) => format!("{line} until +{}", since_start(truncate_to_millis(since + *timeout))),
             None => line,
         }
     })
