@@ -8,7 +8,7 @@ use clap::Args;
 
 use crate::api::KubernetesVersion;
 use crate::api::dump::{ClusterDump, DumpMetadata, Outcome, SchedulerPod};
-use crate::api::manifest::Source;
+use crate::api::manifest::{Loaded, Source};
 use crate::api::summary::counted;
 use crate::cli::args::{ConnectionArgs, InputArgs};
 use crate::cli::output::{print_notice, visible_json};
@@ -261,10 +261,12 @@ fn failure_notes(metadata: &DumpMetadata) -> impl Iterator<Item = String> {
 }
 
 /// Returns the notices for loading dumps: the causes of failed lists, and scheduler settings that are not in use.
-pub(super) fn load_notes(dumps: &[DumpMetadata], args: &InputArgs, release: Release) -> Vec<String> {
-    dumps
+pub(super) fn load_notes(loaded: &Loaded, args: &InputArgs, release: Release) -> Vec<String> {
+    loaded
+        .dumps
         .iter()
-        .flat_map(|dump| failure_notes(dump).chain(scheduler_notes(&dump.schedulers, args, release)))
+        .flat_map(failure_notes)
+        .chain(scheduler_notes(&loaded.schedulers, args, release))
         .collect()
 }
 
@@ -282,6 +284,12 @@ fn scheduler_notes(schedulers: &[SchedulerPod], args: &InputArgs, release: Relea
         if !gates.is_empty() {
             notes.push(format!(
                 "the scheduler {pod} has other feature gates, so results may differ; use them with --feature-gates={gates}"
+            ));
+        }
+        if let Some(version) = flags.get("emulated-version") {
+            notes.push(format!(
+                "the scheduler {pod} has --emulated-version={version}, which is not simulated, so results may differ; \
+                 set the feature gates of that version with --feature-gates"
             ));
         }
     }

@@ -197,8 +197,8 @@ pub(super) fn assemble(
         notes: configuration_notes,
         ..
     } = selection.resolve(&ClusterSchedulers::of(&loaded), &mut loaded.inventory, program)?;
-    let dump_notes = dump::load_notes(&loaded.dumps, args, configuration.gates.release());
-    let schedulers = loaded.dumps.iter().flat_map(|dump| dump.schedulers.clone()).collect();
+    let dump_notes = dump::load_notes(&loaded, args, configuration.gates.release());
+    let schedulers = std::mem::take(&mut loaded.schedulers);
     let limit = args.limit.max_objects;
     // Otherwise a workload of a dump is only data, and may have any size.
     if settings.is_some() {

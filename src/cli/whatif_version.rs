@@ -145,14 +145,25 @@ fn render(report: &UpgradeReport, format: TextFormat, is_verbose: bool) -> Strin
     let causes: Vec<String> =
         causes(report).keys().map(|cause| format!("{}: {}", name(*cause), description(*cause))).collect();
     out.list("Causes", &causes);
-    if report.n_skipped_replicas > 0 {
-        let replicas = counted(report.n_skipped_replicas, "running pod");
-        out.list(
-            "Notes",
-            &[format!("Not compared: {replicas} of workloads for which another replica is compared.")],
+    out.list("Notes", &notes(report));
+    out.finish()
+}
+
+fn notes(report: &UpgradeReport) -> Vec<String> {
+    let mut notes = Vec::new();
+    if report.current.cluster.source == VersionSource::Default {
+        notes.push(
+            "The input has no Kubernetes version. Set the current one with --kubernetes-version.".to_owned(),
         );
     }
-    out.finish()
+    if report.n_compared == 0 && !report.rejected.is_empty() {
+        notes.push("No pods were compared. Correct the rejected settings first.".to_owned());
+    }
+    if report.n_skipped_replicas > 0 {
+        let replicas = counted(report.n_skipped_replicas, "running pod");
+        notes.push(format!("Not compared: {replicas} of workloads for which another replica is compared."));
+    }
+    notes
 }
 
 const fn heading(change: Change) -> &'static str {
@@ -163,7 +174,7 @@ const fn heading(change: Change) -> &'static str {
         Change::BecomesSchedulable => "Become schedulable",
         Change::AvoidsPreemption => "No longer need preemption",
         Change::Moves => "Placed on a different node",
-        Change::MayMove => "Different ties, possibly the same node",
+        Change::MayMove => "May be placed on a different node",
         Change::Message => "Same outcome with a different message",
     }
 }

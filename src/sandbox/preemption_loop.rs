@@ -43,17 +43,17 @@ impl PreemptionCounter {
         Self { n_seen: scheduler.n_preemptions(), by_pod: BTreeMap::new() }
     }
 
-    /// Attributes a new preemption to the latest cycle. One that follows no eviction, as after a failed call, does
+    /// Counts a new preemption. One that follows no eviction, as after a failed call, does
     /// not count.
     pub fn observe(&mut self, scheduler: &Scheduler) -> Result<(), PreemptionLoop> {
         if std::mem::replace(&mut self.n_seen, scheduler.n_preemptions()) == self.n_seen {
             return Ok(());
         }
-        let Some(cycle) = scheduler.last_attempt_after(0) else { return Ok(()) };
+        let Some(pod) = scheduler.last_preemptor() else { return Ok(()) };
         let (preemptions, n_victims) =
-            (self.by_pod.entry(cycle.pod.clone()).or_default(), scheduler.counts().preempted);
+            (self.by_pod.entry(pod.clone()).or_default(), scheduler.counts().preempted);
         preemptions.count += u32::from(n_victims != preemptions.n_victims);
         preemptions.n_victims = n_victims;
-        if preemptions.count < MAX_PREEMPTIONS { Ok(()) } else { Err(PreemptionLoop { pod: cycle.pod }) }
+        if preemptions.count < MAX_PREEMPTIONS { Ok(()) } else { Err(PreemptionLoop { pod: pod.clone() }) }
     }
 }

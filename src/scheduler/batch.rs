@@ -56,6 +56,25 @@ pub(super) fn randomizer(shared: &SharedState, tie_break: TieBreak) -> u64 {
     }
 }
 
+/// Why a ranking cannot be rescored.
+#[derive(Clone, Copy, Debug)]
+enum RescoreError {
+    NodeMissing,
+    PreScore,
+    Score,
+}
+
+impl RescoreError {
+    /// Returns the label of the metric for flushed batches.
+    const fn flush_reason(self) -> &'static str {
+        match self {
+            Self::NodeMissing => "node_missing",
+            Self::PreScore => "prescore_error",
+            Self::Score => "rescore_error",
+        }
+    }
+}
+
 impl Ranking {
     /// Creates a ranking of the nodes that were scored but not selected, in any order. Returns `None` if there are none.
     pub fn new(signature: Str, nodes: Vec<RankedNode>, scores: Vec<PluginScores>, now: Time) -> Option<Self> {
@@ -70,22 +89,22 @@ impl Ranking {
         shared: &SharedState,
         framework: &Framework,
         cycle: &Cycle,
-    ) -> Result<(), &'static str> {
+    ) -> Result<(), RescoreError> {
         let positions = self.nodes.iter().chain([&node]).map(|node| shared.snapshot.position(&node.name));
-        let positions: Vec<usize> = positions.collect::<Option<_>>().ok_or("node_missing")?;
+        let positions: Vec<usize> = positions.collect::<Option<_>>().ok_or(RescoreError::NodeMissing)?;
         let nodes = NodeList::at(shared.snapshot.list(), &positions);
         let (handle, pod) = (shared.handle(framework), cycle.pod_info());
         let mut state = cycle.state.clone();
         state.skip_evidence = false;
         if !framework.run_pre_score_plugins(&handle, &mut state, pod, nodes).0.is_success() {
-            return Err("prescore_error");
+            return Err(RescoreError::PreScore);
         }
         let cached = |plugin: &str, at: usize| {
             let scores = self.scores.iter().find(|scores| scores.plugin == plugin);
             scores.and_then(|scores| scores.raw.get(self.nodes.get(at)?.index)).copied().unwrap_or(0)
         };
         let outcome =
-            framework.rescore_last_node(&handle, &state, pod, nodes, cached).or(Err("rescore_error"))?;
+            framework.rescore_last_node(&handle, &state, pod, nodes, cached).or(Err(RescoreError::Score))?;
         self.nodes.push(node);
         for (index, (node, total)) in self.nodes.iter_mut().zip(outcome.totals).enumerate() {
             (node.index, node.total) = (index, total);
@@ -146,7 +165,7 @@ impl Batch {
             if let Some(since) = since {
                 framework.metering.take(Measurement::BatchRescored { profile: &cycle.profile_name, since });
             }
-            result?;
+            result.map_err(RescoreError::flush_reason)?;
         } else if !status.is_rejected() {
             return Err(Some(if can_rescore { "filter_error" } else { "node_not_full" }));
         }

@@ -4,6 +4,8 @@
 use std::collections::VecDeque;
 use std::sync::Arc;
 
+use schedscope_api::NamespacedName;
+
 use super::pod_group_trace::GroupTrace;
 use super::pod_log::PodLogs;
 use super::pod_names::PodNames;
@@ -23,6 +25,8 @@ pub(super) struct DiagnosticLog {
     pub last_trace: Option<Arc<CycleTrace>>,
     /// The trace of the most recent finished pod group cycle.
     pub last_group: Option<Arc<GroupTrace>>,
+    /// The pod that started the most recent preemption.
+    pub last_preemptor: Option<NamespacedName>,
     /// The history of each pod.
     pub pods: PodLogs,
     /// The names of all pods.

@@ -13,7 +13,7 @@ use super::view::ObjectEvent;
 
 /// The delays before the retries of a call that kube-scheduler retries (client-go's `retry.DefaultBackoff`). The driver
 /// retries, and reports only the final result.
-// DIVERGES: kube-scheduler lengthens each delay at random, by up to 10%.
+// DIVERGES: kube-scheduler lengthens each delay between the retries of an API call at random, by up to 10%.
 pub const RETRY_DELAYS: [Duration; 3] =
     [Duration::from_millis(10), Duration::from_millis(50), Duration::from_millis(250)];
 

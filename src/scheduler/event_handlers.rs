@@ -45,7 +45,7 @@ impl Scheduler {
                     (true, false) => return self.object_added(new),
                     (false, false) if old_pod.uid() != new_pod.uid() => {
                         // A watch that missed the deletion in between reports a replacement as an update.
-                        // DIVERGES: before v1.35.12 and v1.36.8, kube-scheduler handles it as an update of one pod.
+                        // DIVERGES: kube-scheduler before v1.35.12 and v1.36.8 treats the two pods as one.
                         self.object_deleted(old);
                         return self.object_added(new);
                     }

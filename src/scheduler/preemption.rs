@@ -50,6 +50,7 @@ impl Scheduler {
         let to_clear =
             if is_async { self.lower_nominations(&preemptor, &candidate.node_name) } else { VecDeque::new() };
         self.n_preemption_runs += 1;
+        self.log.last_preemptor = preemptor.pods.first().map(|pod| pod.key());
         self.shared.metering().record_with(|meter| {
             let preemptor = preemptor.pods.first().map(|pod| pod.key().to_string()).unwrap_or_default();
             let (node, n) = (&*candidate.node_name, candidate.victims.pods.len());

@@ -194,6 +194,11 @@ impl Scheduler {
         self.n_preemption_runs
     }
 
+    /// Returns the pod that started the most recent preemption, or the first member of its group.
+    pub const fn last_preemptor(&self) -> Option<&NamespacedName> {
+        self.log.last_preemptor.as_ref()
+    }
+
     /// Returns when the pod's binding cycle started, or `None` if it has none.
     pub fn binding_cycle_start(&self, uid: &Uid) -> Option<Time> {
         self.binding_cycles.get(uid).map(|binding| binding.since)

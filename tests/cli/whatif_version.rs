@@ -191,3 +191,24 @@ fn version_is_not_combined_with_other_changes() {
         assert!(done.code == 2 && done.stderr.contains("Kubernetes version"), "{done:?}");
     }
 }
+
+#[test]
+fn feature_gates_of_a_scheduler_pod_in_kubectl_output_are_checked() {
+    let scheduler = "---
+apiVersion: v1
+kind: Pod
+metadata: {name: kube-scheduler-n1, namespace: kube-system}
+spec:
+  nodeName: n1
+  containers: [{name: c, image: i, command: [kube-scheduler, '--feature-gates=GenericWorkload=true,GangScheduling=true']}]
+status: {phase: Running}
+";
+    let dir = TestDir::with(&[("cluster.yaml", &format!("{MISSING_DRIVER}{scheduler}"))]);
+    let output = dir.run(&["whatif", "version", "1.37", "-f", "cluster.yaml"]);
+    let report = &output.stdout;
+    assert!(
+        report.contains("kube-system/kube-scheduler-n1: unrecognized feature gate: GangScheduling"),
+        "{report}"
+    );
+    assert_eq!(output.code, 1);
+}

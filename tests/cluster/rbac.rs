@@ -182,11 +182,10 @@ fn observe_mode_uses_every_rule_of_its_role_and_reports_missing_rules() {
         all.iter().map(|rule| (rule.group.clone(), rule.resource.clone())).collect();
     let tokens = tokens("without", resources.len());
     // Without WatchList, each watch is preceded by a list request.
-    let options =
-        Options { has_audit: true, tokens: &tokens, gates: "WatchList=false", ..Options::default() };
+    let options = Options { has_audit: true, tokens: &tokens, gates: SERVER_GATES, ..Options::default() };
     let cluster = ControlPlane::start(options);
     apply_all(&cluster);
-    let mut whole = Program::start(&service_account(&cluster, "schedscope-observe"), &[]);
+    let mut whole = Program::start(&service_account(&cluster, "schedscope-observe"), &[ALL_KINDS]);
     let started: Value = serde_json::from_str(&whole.wait_for_line("\"started\"")).unwrap();
     let states = started["informers"].as_object().unwrap();
     assert!(states.len() >= 18 && states.values().all(|state| state == "synced"), "{started}");
@@ -204,7 +203,7 @@ fn observe_mode_uses_every_rule_of_its_role_and_reports_missing_rules() {
                 let is_left = |rule: &&Rule| (&rule.group, &rule.resource) != (group, resource);
                 let left: Vec<Rule> = all.iter().filter(is_left).cloned().collect();
                 allow(&cluster, &user, &left);
-                (resource, Program::start(&cluster.kubeconfig_of(&user), &[]))
+                (resource, Program::start(&cluster.kubeconfig_of(&user), &[ALL_KINDS]))
             })
             .collect();
         for (resource, mut program) in programs {
@@ -376,12 +375,15 @@ fn hasty(scheduler: &str) -> tempfile::NamedTempFile {
     file
 }
 
+/// The roles cover every release, and v1.36 has DeviceTaintRules only with their gate.
+const SERVER_GATES: &str = "WatchList=false,DRADeviceTaintRules=true";
+const ALL_KINDS: &str = "--feature-gates=DRADeviceTaintRules=true";
 const OWNERS: &str = "--enable-admission-plugins=OwnerReferencesPermissionEnforcement";
 
 #[test]
 #[ignore = "needs a real control plane, built with Go"]
 fn operate_mode_works_with_its_role_and_uses_every_rule() {
-    let options = Options { has_audit: true, flags: OWNERS, gates: "WatchList=false", ..Options::default() };
+    let options = Options { has_audit: true, flags: OWNERS, gates: SERVER_GATES, ..Options::default() };
     let cluster = ControlPlane::start(options);
     apply_all(&cluster);
     RequestFixture::common(&cluster);
@@ -389,7 +391,7 @@ fn operate_mode_works_with_its_role_and_uses_every_rule() {
         RequestFixture { cluster: &cluster, id: "all".to_owned(), scheduler: "schedscope".to_owned() };
     fixture.set_up();
     let config = hasty("schedscope");
-    let arguments = ["--operate", "--config", config.path().to_str().unwrap()];
+    let arguments = ["--operate", ALL_KINDS, "--config", config.path().to_str().unwrap()];
     let mut program = Program::start(&service_account(&cluster, "schedscope"), &arguments);
     program.wait_for_line("\"started\"");
     fixture.pods();

@@ -427,6 +427,7 @@ fn a_pod_that_keeps_preempting_ends_the_simulation_with_an_error() {
     );
     let cluster = [node("a"), node("b"), node("c"), web(&["a"]), pod("db", "1", "", &spec)].concat();
     let edits = parse(&["cordon", "c"], &|name| Err(name.into())).unwrap();
-    let error = WhatIfQuery { edits }.run(&sandbox(&cluster), &JobHandle::default()).unwrap_err();
+    let job = JobHandle::with_time_limit(Some(std::time::Duration::from_secs(60)));
+    let error = WhatIfQuery { edits }.run(&sandbox(&cluster), &job).unwrap_err();
     assert!(matches!(&error, AnalysisError::PreemptionLoop(it) if &*it.pod.name == "db"), "{error}");
 }

@@ -4,6 +4,7 @@
 //! manifests, reduced by [`retain_allowed_fields`].
 
 mod allow_list;
+mod scheduler_flags;
 #[cfg(test)]
 mod tests;
 
@@ -16,6 +17,7 @@ use crate::inventory::{Coverage, Inventory};
 use crate::{Str, Time};
 pub(crate) use allow_list::retain_allowed_template;
 pub use allow_list::{retain_allowed_configuration, retain_allowed_fields};
+pub use scheduler_flags::scheduler_flags;
 
 /// The `apiVersion` of the object that describes a dump.
 pub const DUMP_API_VERSION: &str = "schedscope.dev/v1";

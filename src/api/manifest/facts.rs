@@ -12,7 +12,9 @@ use super::parts::split;
 use super::tree::{Anchors, Builder, Node, entries, get, get_path, items, text, text_at};
 use super::yaml::Yaml;
 use crate::conversion::api_group;
+use crate::dump::{SchedulerPod, scheduler_flags};
 use crate::inventory::{FailureEvent, SchedulingEvent, UnreadyContainer};
+use crate::objects::Pod;
 use crate::startup::{STARTUP_EVENT_REASONS, StartupError};
 use crate::url::mask_urls;
 use crate::{NamespacedName, Time};
@@ -69,6 +71,23 @@ pub(super) fn server_version<'t>(nodes: &'t [Node<'_>], root: usize) -> Option<&
         (text_at(nodes, info, &["major"]) == Some("1") && get(nodes, info, "minor").is_some()).then_some(info)
     })?;
     text_at(nodes, info, &["gitVersion"])
+}
+
+/// Returns the feature gates and the emulated version of a running control plane pod of kube-scheduler, if it has any.
+pub(super) fn scheduler_pod(nodes: &[Node<'_>], root: usize, pod: &Pod) -> Option<SchedulerPod> {
+    if !matches!(&*pod.metadata.namespace, "kube-system" | "openshift-kube-scheduler")
+        || pod.status.phase != "Running"
+    {
+        return None;
+    }
+    let mut flags = items(nodes, get_path(nodes, root, &["spec", "containers"])?).find_map(|container| {
+        let lists = ["command", "args"].into_iter().filter_map(|key| get(nodes, container, key));
+        let arguments = lists.flat_map(|list| items(nodes, list)).filter_map(|item| text(nodes, item));
+        scheduler_flags(text_at(nodes, container, &["image"]).unwrap_or_default(), arguments)
+    })?;
+    // Only `schedscope dump` records whether the file of this flag is among the objects.
+    flags.remove("config");
+    (!flags.is_empty()).then(|| SchedulerPod { pod: pod.key().to_string(), flags, config_map: None })
 }
 
 /// Returns the newest time in an object's `status.conditions`.

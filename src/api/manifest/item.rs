@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use super::error::Segment;
 use super::interner::Interner;
 use super::tree::Problem;
-use crate::dump::DumpMetadata;
+use crate::dump::{DumpMetadata, SchedulerPod};
 use crate::inventory::{FailureEvent, PendingPod, SchedulingEvent, UnreadyContainer};
 use crate::objects::ObjectMeta;
 use crate::workloads::ControllerObject;
@@ -132,6 +132,8 @@ pub(super) enum Item {
     Timestamp(Time),
     /// The version of a node's kubelet.
     KubeletVersion(String),
+    /// The flags of a pod that runs kube-scheduler.
+    Scheduler(Box<SchedulerPod>),
     /// The `gitVersion` of the API server.
     ServerVersion(String),
     /// The object that describes a dump of `schedscope dump`.
@@ -166,6 +168,7 @@ impl Item {
                 | Self::FailureEvent(_)
                 | Self::Timestamp(_)
                 | Self::KubeletVersion(_)
+                | Self::Scheduler(_)
         )
     }
 

@@ -9,7 +9,7 @@ use super::error::{ManifestError, ManifestErrors, Segment, path_text, printable_
 use super::item::KindName;
 use super::parts::{field_place, locate};
 use super::schema::FieldSuggestion;
-use crate::dump::DumpMetadata;
+use crate::dump::{DumpMetadata, SchedulerPod};
 use crate::inventory::{Inventory, SkippedObject};
 use crate::names::generate_name;
 use crate::workloads::{ControllerObject, ControllerObjectKind};
@@ -112,6 +112,8 @@ pub struct Loaded {
     pub openshift_profile: Option<String>,
     /// The descriptions of the dumps of `schedscope dump` among the sources. `inventory` includes their facts.
     pub dumps: Vec<DumpMetadata>,
+    /// The schedulers among the pods and in `dumps`, without replicas that have the same settings.
+    pub schedulers: Vec<SchedulerPod>,
     pub(super) generated: Vec<GeneratedName>,
     /// The kind and key of each object that is not in `generated`. Empty if `generated` is.
     pub(super) named: FxHashSet<(KindName, NamespacedName)>,

@@ -21,6 +21,9 @@ use crate::custom_workloads::classify_by_dependents;
 use crate::inventory::SkippedObject;
 use crate::{NamespacedName, Object, Str, Time};
 
+/// Maximum number of scheduler pods with different flags that are collected. A cluster has one or two.
+const MAX_SCHEDULERS: usize = 32;
+
 /// Options for all sources of a [`Loader`].
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct LoadOptions {
@@ -306,7 +309,16 @@ impl Loader {
             Item::KubeletVersion(version) => {
                 inventory.kubelet_versions.insert(version);
             }
-            Item::Dump(metadata) => self.loaded.dumps.push(*metadata),
+            Item::Scheduler(scheduler) => {
+                let known = &mut self.loaded.schedulers;
+                if known.len() < MAX_SCHEDULERS && known.iter().all(|known| known.flags != scheduler.flags) {
+                    known.push(*scheduler);
+                }
+            }
+            Item::Dump(metadata) => {
+                self.loaded.schedulers.extend(metadata.schedulers.iter().cloned());
+                self.loaded.dumps.push(*metadata);
+            }
             Item::ServerVersion(version) => inventory.server_version = Some(version),
             Item::Configuration { location, text } => {
                 let name = match location.as_deref() {

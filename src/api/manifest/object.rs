@@ -355,6 +355,10 @@ impl<'t> ObjectReader<'t, '_> {
         {
             into.items.push(Item::KubeletVersion(version.to_owned()));
         }
+        if let Some(Object::Pod(pod)) = &object {
+            into.items
+                .extend(facts::scheduler_pod(self.nodes, root, pod).map(|it| Item::Scheduler(it.into())));
+        }
         let is_cluster_scoped = scheduler_kind.is_some_and(|kind| !kind.is_namespaced());
         let is_pending = matches!(&object, Some(Object::Pod(pod)) if pod.status.phase == "Pending");
         let unready_container = is_pending.then(|| facts::unready_container(self.nodes, root)).flatten();

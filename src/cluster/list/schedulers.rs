@@ -7,14 +7,12 @@ use kube::Client;
 use serde_json::{Value, json};
 
 use schedscope_api::dump::{
-    ClusterDump, ObjectList, ResourceType, SchedulerPod, retain_allowed_configuration,
+    ClusterDump, ObjectList, ResourceType, SchedulerPod, retain_allowed_configuration, scheduler_flags,
 };
 use schedscope_api::manifest::{Source, unstructured};
 
 use super::requests::{self, Page, RequestError};
 
-/// The flags of kube-scheduler that affect its decisions. Others may hold credentials.
-const FLAGS: &[&str] = &["config", "emulated-version", "feature-gates"];
 /// The namespace in which OpenShift runs kube-scheduler. Its operator copies the ConfigMap `config` to the node.
 const OPENSHIFT_NAMESPACE: &str = "openshift-kube-scheduler";
 /// Maximum time to wait for the schedulers of a cluster that is not read completely.
@@ -82,16 +80,8 @@ impl SchedulerFinder {
         }
         let (namespace, name) = (text(&pod["metadata"]["namespace"]), text(&pod["metadata"]["name"]));
         for container in items(&pod["spec"]["containers"]) {
-            // Splitting also finds the command in a shell script.
-            let arguments = items(&container["command"]).chain(items(&container["args"]));
-            let words: Vec<&str> = arguments.flat_map(|argument| text(argument).split_whitespace()).collect();
-            let image =
-                text(&container["image"]).rsplit('/').next().and_then(|it| it.split([':', '@']).next());
-            let mut programs = words.iter().filter_map(|word| word.rsplit('/').next()).chain(image);
-            if !programs.any(|program| program == "kube-scheduler") {
-                continue;
-            }
-            let flags = flags(&words);
+            let arguments = items(&container["command"]).chain(items(&container["args"])).map(text);
+            let Some(flags) = scheduler_flags(text(&container["image"]), arguments) else { continue };
             let location = match flags.get("config") {
                 Some(_) if namespace == OPENSHIFT_NAMESPACE => Some(("config", "config.yaml")),
                 Some(path) => mounted_config_map(pod, container, path),
@@ -151,21 +141,6 @@ fn text(value: &Value) -> &str {
 
 fn items(value: &Value) -> impl Iterator<Item = &Value> {
     value.as_array().into_iter().flatten()
-}
-
-/// Returns the values of [`FLAGS`], given as `--name=value` or `--name value`. Feature gates accumulate.
-fn flags(words: &[&str]) -> BTreeMap<String, String> {
-    let mut flags = BTreeMap::<String, String>::new();
-    for (index, word) in words.iter().enumerate() {
-        let Some(flag) = word.strip_prefix("--") else { continue };
-        let (name, value) =
-            flag.split_once('=').unwrap_or((flag, words.get(index + 1).copied().unwrap_or_default()));
-        if FLAGS.contains(&name) {
-            let earlier = flags.remove(name).filter(|_| name == "feature-gates").map(|gates| gates + ",");
-            flags.insert(name.to_owned(), earlier.unwrap_or_default() + value.trim_matches(['"', '\'']));
-        }
-    }
-    flags
 }
 
 /// Returns the name and key of the ConfigMap that provides the file at `path` in a container.

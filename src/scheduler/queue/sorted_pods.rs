@@ -14,7 +14,8 @@ use schedscope_api::{NamespacedName, SharedHashMap, Time};
 use super::digest;
 
 /// A pod with its sort key: `at`, then the QueueSort order, then the timestamp, then the name.
-// DIVERGES: the order of pods with equal priority and timestamp depends on the layout of kube-scheduler's heap.
+// DIVERGES: In kube-scheduler, the order of queued pods with equal priority and equal timestamps depends on the
+// layout of a heap.
 #[derive(Clone)]
 struct Ranked {
     at: Time,

@@ -13,22 +13,22 @@ use crate::whatif::reconfigured_replay::ReconfigureError;
 #[derive(Debug, thiserror::Error)]
 pub enum UpgradeError {
     /// The feature gates cannot be used.
-    #[error("feature gates: {0}")]
+    #[error("invalid feature gates")]
     Gates(#[from] GateErrors),
     /// The configuration is invalid for the current release.
     #[error(transparent)]
     Configuration(#[from] Diagnostics),
     /// The profiles cannot be built.
-    #[error("cannot create the scheduler: {0}")]
+    #[error("cannot create the scheduler")]
     Profiles(#[from] ProfileError),
     /// The profiles do not form a scheduler.
-    #[error("cannot create the scheduler: {0}")]
+    #[error("cannot create the scheduler")]
     Scheduler(#[from] SchedulerError),
     /// The recording cannot be read.
     #[error(transparent)]
     Read(#[from] ReadError),
     /// The recording's header does not describe a scheduler of this build.
-    #[error("cannot create the scheduler: {0}")]
+    #[error("cannot create the scheduler")]
     Header(#[from] HeaderError),
     /// The recording cannot be rerun.
     #[error(transparent)]

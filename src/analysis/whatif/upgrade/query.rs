@@ -16,7 +16,7 @@ use schedscope_scheduler::config::{
     FeatureGates, ImportError, ImportedConfig, PortableConfig, PortedGates, ReadOptions, SchedulerConfig,
     UnknownPlugins,
 };
-use schedscope_scheduler::framework::runtime::Registry;
+use schedscope_scheduler::framework::runtime::{Registry, build_profiles};
 use schedscope_scheduler::input::Input;
 use schedscope_scheduler::{Scheduler, SchedulerOptions};
 
@@ -129,10 +129,19 @@ impl UpgradeQuery {
         let target = PortedGates::new(self.target.into(), &self.feature_gates).gates;
         let mut rejected = self.rejected_gates();
         let written = self.rejected_configuration([&current, &target], schedulers.registry);
-        let loaded = schedulers.config(&target).err().map(|errors| RejectedSetting {
-            source: "configuration".to_owned(),
-            message: errors.list.iter().map(|error| error.text.as_str()).collect::<Vec<_>>().join("; "),
-        });
+        let message = match schedulers.config(&target) {
+            Err(errors) => {
+                Some(errors.list.iter().map(|error| error.text.as_str()).collect::<Vec<_>>().join("; "))
+            }
+            // Plugins validate their arguments when they are built.
+            Ok(config) if target.check_supported().is_ok() => {
+                build_profiles(&config.profiles, schedulers.registry, &target)
+                    .err()
+                    .map(|error| error.to_string())
+            }
+            Ok(_) => None,
+        };
+        let loaded = message.map(|message| RejectedSetting { source: "configuration".to_owned(), message });
         let is_loadable = written.is_none() && loaded.is_none();
         rejected.extend(written.or(loaded));
         // That the target does not start is an answer, even if its remaining gates cannot be simulated.

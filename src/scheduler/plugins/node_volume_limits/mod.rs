@@ -150,7 +150,7 @@ impl FilterPlugin for NodeVolumeLimits {
             }
         };
         match incoming.on(usage.migration) {
-            Ok(incoming) => self.check(incoming, &usage, handle.objects),
+            Ok(incoming) => self.check(&pod.pod, incoming, &usage, handle.objects),
             Err(error @ VolumeError::ClaimNotFound { .. }) => Status::unresolvable(error.to_string()),
             Err(error) => Status::error(error),
         }
@@ -185,12 +185,18 @@ impl NodeVolumeLimits {
     }
 
     /// Checks whether the volumes in `incoming` can be added to the node.
-    fn check(&self, incoming: &Volumes, usage: &NodeUsage, objects: &ObjectStore) -> Status {
+    fn check(&self, pod: &Pod, incoming: &Volumes, usage: &NodeUsage, objects: &ObjectStore) -> Status {
         let csi_node = usage.csi_node.as_deref();
+        let is_missing = |driver: &Str| !self.is_driver_available(driver, csi_node, objects);
         if self.needs_driver
-            && let Some(driver) =
-                incoming.values().find(|driver| !self.is_driver_available(driver, csi_node, objects))
+            && let Some(missing) = incoming.values().find(|driver| is_missing(driver))
         {
+            // Of several missing drivers, kube-scheduler names one at random, most often that of the first volume.
+            let lookup = Lookup { objects, migration: usage.migration };
+            let driver = match lookup.first_driver(pod, is_missing) {
+                Ok(first) => first.unwrap_or_else(|| missing.clone()),
+                Err(error) => return Status::error(error),
+            };
             return Status::unschedulable(format!("{driver} CSI driver is not installed on the node"));
         }
         if incoming.is_empty() || usage.limits.is_empty() {

@@ -109,7 +109,32 @@ impl Lookup<'_> {
         self.add(pod, volumes, false)
     }
 
+    /// Returns the driver of the incoming pod's first volume that `is_wanted` accepts.
+    pub(super) fn first_driver(
+        self,
+        pod: &Pod,
+        is_wanted: impl Fn(&Str) -> bool,
+    ) -> Result<Option<Str>, VolumeError> {
+        let mut first = None;
+        self.for_each(pod, true, |driver, _| {
+            if first.is_none() && is_wanted(&driver) {
+                first = Some(driver);
+            }
+        })?;
+        Ok(first)
+    }
+
     fn add(self, pod: &Pod, volumes: &mut Volumes, is_new: bool) -> Result<(), VolumeError> {
+        self.for_each(pod, is_new, |driver, handle| _ = volumes.insert(unique_name(&driver, &handle), driver))
+    }
+
+    /// Calls `visit` with the driver and the handle of each volume that counts, in the pod's order.
+    fn for_each(
+        self,
+        pod: &Pod,
+        is_new: bool,
+        mut visit: impl FnMut(Str, String),
+    ) -> Result<(), VolumeError> {
         for volume in &pod.spec.volumes {
             let found = match CountedVolume::of(volume) {
                 Some(CountedVolume::Inline(plugin)) if self.is_migrated(plugin) => {
@@ -128,7 +153,7 @@ impl Lookup<'_> {
                 }
             };
             if let Some((driver, handle)) = found {
-                volumes.insert(unique_name(&driver, &handle), driver);
+                visit(driver, handle);
             }
         }
         Ok(())
