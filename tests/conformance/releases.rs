@@ -66,7 +66,9 @@ fn compare(release: Release, selection: Selection) {
     let mut n_scripts = 0;
     for (position, (name, files)) in (start..).zip(&cases(release)) {
         if let Some(error) = files.get("error") {
-            if Case::new(runs::sources(files)).is_ok() {
+            // The oracle cannot decode an API version that its release lacks. The loader converts every version.
+            let is_undecodable = error.contains("is registered for version");
+            if !is_undecodable && Case::new(runs::sources(files)).is_ok() {
                 tally.mismatches.push(format!("{name} is accepted, but kube-scheduler fails with: {error}"));
             }
         } else if selection.contains(name, position) {
