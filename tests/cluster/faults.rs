@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use serde_json::{Value, json};
 
-use super::harness::{ControlPlane, Live, Options};
+use super::harness::{ControlPlane, Live, Options, is_version_probe};
 use super::proxy::{Fault, Proxy, binding, binding_to};
 use crate::support::wait::wait_for;
 
@@ -107,7 +107,8 @@ fn streaming_list_that_does_not_complete_falls_back_to_list() {
     fixture.pod("after", "10m");
     fixture.wait_bound("after");
     let streams_and_lists = |path: &str| {
-        let requests = fixture.proxy.exchanges("GET", path);
+        let mut requests = fixture.proxy.exchanges("GET", path);
+        requests.retain(|request| !is_version_probe(&request.path));
         let count = |part: &str| requests.iter().filter(|request| request.path.contains(part)).count();
         (count("sendInitialEvents=true"), requests.len() - count("watch=true"))
     };

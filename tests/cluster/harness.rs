@@ -501,3 +501,9 @@ impl Drop for Live {
         let _ = self.child.kill();
     }
 }
+
+/// Returns whether a request reads the versions of some kubelets. It is made once at the start, because the control
+/// plane is built without a version.
+pub fn is_version_probe(uri: &str) -> bool {
+    uri.starts_with("/api/v1/nodes?") && uri.ends_with("limit=100")
+}

@@ -4,7 +4,9 @@ use std::path::Path;
 
 use serde_json::{Value, json};
 
-use super::harness::{ControlPlane, Live, Options, configuration, is_bound, wait_for_withheld_binding};
+use super::harness::{
+    ControlPlane, Live, Options, configuration, is_bound, is_version_probe, wait_for_withheld_binding,
+};
 use crate::support::pty::{PtyCommand, kill};
 use crate::support::wait::wait_for;
 
@@ -94,7 +96,9 @@ fn delay_cache_until_active_lists_nothing_before_leading() {
     live.notice("standing by: other_1 holds the lease");
     let n_requests = |resource: &str| {
         let is_counted = |line: &&Value| {
-            line["user"]["username"] == "standby" && line["objectRef"]["resource"] == resource
+            line["user"]["username"] == "standby"
+                && line["objectRef"]["resource"] == resource
+                && !line["requestURI"].as_str().is_some_and(is_version_probe)
         };
         cluster.audit().iter().filter(is_counted).count()
     };

@@ -91,7 +91,9 @@ fn waiting(scheduler: &Scheduler) -> impl Iterator<Item = String> {
         let plugins: Vec<&str> = waiting.pending_plugins.keys().map(AsRef::as_ref).collect();
         let line = format!("waiting {pod} on {} by {}", waiting.node_name, plugins.join(","));
         // The deadline is printed by the main clock, which retried and slow calls do not advance.
-        let since = scheduler.binding_cycle_start(waiting.pod_info.uid()).unwrap_or(waiting.since);
+        // A binding cycle that started later belongs to another attempt.
+        let start = scheduler.binding_cycle_start(waiting.pod_info.uid());
+        let since = start.map_or(waiting.since, |start| start.min(waiting.since));
         match waiting.pending_plugins.values().min() {
             Some(timeout) => format!("{line} until +{}", since_start(truncate_to_millis(since + *timeout))),
             None => line,

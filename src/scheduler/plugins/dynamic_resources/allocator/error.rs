@@ -25,6 +25,9 @@ pub enum AllocateError {
     DeviceSelection(#[from] InvalidNodeSelector),
     #[error("claim {claim}: number of requested devices {total} exceeds the claim limit of {}", MAX_DEVICES)]
     TooManyDevices { claim: NamespacedName, total: usize },
+    /// Every alternative needs too many devices, although the claim passed the check of the limit.
+    #[error("allocation max size exceeded")]
+    MaxSizeExceeded,
     #[error(
         "claim {claim}, request {request}: adding {added} devices exceeds the claim limit of {}, with {previous} \
          already accounted for",

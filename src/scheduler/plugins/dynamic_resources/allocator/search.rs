@@ -81,7 +81,11 @@ pub(super) fn solve<'a>(
         }
         let only_hit_limit = state.only_hit_limit;
         *state = RequestState::new(state.id, state.claim);
-        let Some(previous) = n_set.checked_sub(1) else { return Ok(None) };
+        let Some(previous) = n_set.checked_sub(1) else {
+            // The first request can only hit the limit if a subrequest continues with a larger one.
+            let is_error = only_hit_limit && !cx.allocator.features.has(Behavior::AllDevicesSubrequestFix);
+            return if is_error { Err(AllocateError::MaxSizeExceeded) } else { Ok(None) };
+        };
         n_set = previous;
         if only_hit_limit {
             // Other devices for the previous request would not make the claim smaller; only another alternative can.
