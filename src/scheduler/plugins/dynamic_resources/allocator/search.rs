@@ -150,6 +150,11 @@ impl<'a> Search<'a> {
                     return Ok(true);
                 }
                 state.only_hit_limit = false;
+            } else if alternative.demand.size() <= remaining {
+                // The continuation is too large, which only shows after the first device.
+                let start = Cursor { position: 0, n_relaxed: 0 };
+                let has_first_device = self.next_pick(state, alternative, 0, start)?.is_some();
+                state.only_hit_limit &= has_first_device;
             }
             state.next_alternative();
         }
