@@ -18,7 +18,7 @@ use crate::cluster::connect::Target;
 use crate::cluster::exec_auth::Terminal;
 use crate::cluster::list::{ReadOptions, read_cluster};
 use crate::config::view::yaml_documents;
-use crate::config::{FeatureGates, Release};
+use crate::config::{Gate, PortedGates, Release};
 use crate::recording::recorder::{new_file, remove_partial_file};
 use crate::recording::{DUMP_REDACTION_NOTICE, REDACTION_NOTICE, redact_dump};
 
@@ -273,14 +273,19 @@ pub(super) fn load_notes(loaded: &Loaded, args: &InputArgs, release: Release) ->
 fn scheduler_notes(schedulers: &[SchedulerPod], args: &InputArgs, release: Release) -> Vec<String> {
     let mut notes: Vec<String> =
         unread_configuration_notes(schedulers).filter(|_| args.config.is_none()).collect();
-    // Gates that the release does not have, or has locked, cannot be set.
-    let has_effect = |gate: &&str| {
-        let lists = [args.gates.list.clone(), format!("{gate},{}", args.gates.list)];
-        matches!(lists.map(|list| FeatureGates::parse_for(release, &list)), [Ok(without), Ok(with)] if without != with)
-    };
+    let in_use = PortedGates::new(release, &args.gates.list).gates;
     for SchedulerPod { pod, flags, .. } in schedulers {
-        let gates = flags.get("feature-gates").into_iter().flat_map(|gates| gates.split(','));
-        let gates = gates.filter(has_effect).collect::<Vec<_>>().join(",");
+        // The list is applied as a whole, because a gate may depend on another one.
+        let list = flags.get("feature-gates").map_or("", String::as_str);
+        let combined = PortedGates::new(release, &format!("{list},{}", args.gates.list)).gates;
+        let has_effect = |entry: &&str| {
+            let gate = entry.split('=').next().and_then(|name| Gate::from_name(name.trim()));
+            gate.map_or(
+                (entry.starts_with("AllAlpha=") || entry.starts_with("AllBeta=")) && combined != in_use,
+                |gate| combined.is_enabled(gate) != in_use.is_enabled(gate),
+            )
+        };
+        let gates = list.split(',').filter(has_effect).collect::<Vec<_>>().join(",");
         if !gates.is_empty() {
             notes.push(format!(
                 "the scheduler {pod} has other feature gates, so results may differ; use them with --feature-gates={gates}"

@@ -14,9 +14,8 @@ const MAX_PREEMPTIONS: u32 = 50;
 /// The error of a run that was abandoned because a pod keeps preempting.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error(
-    "the simulation does not settle: pod {pod} preempted other pods {MAX_PREEMPTIONS} times and is still Pending, \
-     because their replacements block it again; check its affinity and spread rules, or set its preemptionPolicy \
-     to Never"
+    "the simulation does not end: pod {pod} preempted other pods {MAX_PREEMPTIONS} times and is still Pending; \
+     check whether the replacements of its victims violate its affinity or topology spread rules"
 )]
 pub struct PreemptionLoop {
     /// The preemptor.
