@@ -112,6 +112,27 @@ pub enum Approximation {
     Substitute(Str),
 }
 
+/// A setting of the cluster's control plane that the simulation does not use.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum UnusedSetting {
+    /// A scheduler has feature gates that differ from those in use.
+    FeatureGates {
+        /// The scheduler's pod, as `NAMESPACE/NAME`.
+        pod: String,
+        /// The entries that differ, in the form of `--feature-gates`.
+        gates: String,
+    },
+    /// A component emulates an older version (KEP-4330).
+    EmulatedVersion {
+        /// The scheduler's pod, or `None` for the API server.
+        pod: Option<String>,
+        /// The emulated version, such as `1.34`.
+        version: String,
+    },
+    /// The input has this second version of the API server.
+    ServerVersion(String),
+}
+
 /// The coverage of an input, and the facts that it reports about its cluster.
 ///
 /// The default describes a cluster that is complete by definition, such as a built-in sample.
@@ -159,9 +180,30 @@ pub struct Inventory {
     pub omitted_extenders: Vec<String>,
     /// The profiles that only approximate the cluster's scheduler, by scheduler name.
     pub approximations: BTreeMap<Str, Approximation>,
+    /// The settings of the control plane that the simulation does not use.
+    pub unused_settings: BTreeSet<UnusedSetting>,
+}
+
+/// Returns the version that an API server emulates, given the fields `minor` and `emulationMinor` of `/version`.
+pub fn emulated_version(minor: &str, emulation_minor: Option<&str>) -> Option<String> {
+    // Distributions append a plus sign to the minor version.
+    let number = |text: &str| text.trim_end_matches('+').parse::<u32>().ok();
+    let emulated = number(emulation_minor?)?;
+    (Some(emulated) != number(minor)).then(|| format!("1.{emulated}"))
 }
 
 impl Inventory {
+    /// Stores the API server's `gitVersion` and the version that it emulates. It replaces an earlier version.
+    pub fn set_server_version(&mut self, version: String, emulated: Option<String>) {
+        let number = |text: &str| text.parse::<KubernetesVersion>().ok();
+        let replaced = self.server_version.take().filter(|earlier| number(earlier) != number(&version));
+        self.unused_settings.extend(replaced.map(UnusedSetting::ServerVersion));
+        self.unused_settings.remove(&UnusedSetting::ServerVersion(version.clone()));
+        self.unused_settings
+            .extend(emulated.map(|version| UnusedSetting::EmulatedVersion { pod: None, version }));
+        self.server_version = Some(version);
+    }
+
     /// Returns the version of the API server, or else that of the newest kubelet.
     pub fn detected_version(&self) -> Option<ClusterVersion> {
         // Virtual nodes may report the version of their own software.

@@ -8,6 +8,7 @@ use clap::Args;
 
 use crate::api::KubernetesVersion;
 use crate::api::dump::{ClusterDump, DumpMetadata, Outcome, SchedulerPod};
+use crate::api::inventory::UnusedSetting;
 use crate::api::manifest::{Loaded, Source};
 use crate::api::summary::counted;
 use crate::cli::args::{ConnectionArgs, InputArgs};
@@ -260,24 +261,24 @@ fn failure_notes(metadata: &DumpMetadata) -> impl Iterator<Item = String> {
     })
 }
 
-/// Returns the notices for loading dumps: the causes of failed lists, and scheduler settings that are not in use.
-pub(super) fn load_notes(loaded: &Loaded, args: &InputArgs, release: Release) -> Vec<String> {
-    loaded
-        .dumps
-        .iter()
-        .flat_map(failure_notes)
-        .chain(scheduler_notes(&loaded.schedulers, args, release))
-        .collect()
+/// Returns the notices for loading dumps: the causes of failed lists, and configurations that could not be read.
+pub(super) fn load_notes(loaded: &Loaded, args: &InputArgs) -> Vec<String> {
+    let unread = unread_configuration_notes(&loaded.schedulers).filter(|_| args.config.is_none());
+    loaded.dumps.iter().flat_map(failure_notes).chain(unread).collect()
 }
 
-fn scheduler_notes(schedulers: &[SchedulerPod], args: &InputArgs, release: Release) -> Vec<String> {
-    let mut notes: Vec<String> =
-        unread_configuration_notes(schedulers).filter(|_| args.config.is_none()).collect();
-    let in_use = PortedGates::new(release, &args.gates.list).gates;
+/// Returns the flags of `schedulers` that a simulation of `release` with the feature gates in `list` does not use.
+pub(super) fn unused_settings(
+    schedulers: &[SchedulerPod],
+    release: Release,
+    list: &str,
+) -> Vec<UnusedSetting> {
+    let in_use = PortedGates::new(release, list).gates;
+    let mut settings = Vec::new();
     for SchedulerPod { pod, flags, .. } in schedulers {
         // The list is applied as a whole, because a gate may depend on another one.
-        let list = flags.get("feature-gates").map_or("", String::as_str);
-        let combined = PortedGates::new(release, &format!("{list},{}", args.gates.list)).gates;
+        let own = flags.get("feature-gates").map_or("", String::as_str);
+        let combined = PortedGates::new(release, &format!("{own},{list}")).gates;
         let has_effect = |entry: &&str| {
             let gate = entry.split('=').next().and_then(|name| Gate::from_name(name.trim()));
             gate.map_or(
@@ -285,20 +286,21 @@ fn scheduler_notes(schedulers: &[SchedulerPod], args: &InputArgs, release: Relea
                 |gate| combined.is_enabled(gate) != in_use.is_enabled(gate),
             )
         };
-        let gates = list.split(',').filter(has_effect).collect::<Vec<_>>().join(",");
+        // The entries are printed for use in a shell.
+        let is_plain = |entry: &&str| entry.chars().all(|char| char.is_ascii_alphanumeric() || char == '=');
+        let gates = own.split(',').filter(is_plain).filter(has_effect).collect::<Vec<_>>().join(",");
         if !gates.is_empty() {
-            notes.push(format!(
-                "the scheduler {pod} has other feature gates, so results may differ; use them with --feature-gates={gates}"
-            ));
+            settings.push(UnusedSetting::FeatureGates { pod: pod.clone(), gates });
         }
-        if let Some(version) = flags.get("emulated-version") {
-            notes.push(format!(
-                "the scheduler {pod} has --emulated-version={version}, which is not simulated, so results may differ; \
-                 set the feature gates of that version with --feature-gates"
-            ));
+        let is_other = |version: &&String| {
+            version.trim_start_matches("kube=").parse() != Ok(release.version().without_patch())
+        };
+        if let Some(version) = flags.get("emulated-version").filter(is_other) {
+            settings
+                .push(UnusedSetting::EmulatedVersion { pod: Some(pod.clone()), version: version.clone() });
         }
     }
-    notes
+    settings
 }
 
 /// Returns a notice for each scheduler whose configuration file could not be read.

@@ -71,6 +71,12 @@ impl LiveSchedulers {
             }
         }
         resolved.notes.extend(dump::unread_configuration_notes(&self.pods));
+        let gates = resolved.config.gates;
+        inventory.unused_settings.extend(dump::unused_settings(
+            &self.pods,
+            gates.release(),
+            &gates.to_list(),
+        ));
 
         let current = resolved.config.gates.release().version();
         let expected = versions.detected_version().map_or(current, |detected| detected.version);

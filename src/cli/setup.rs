@@ -15,7 +15,7 @@ use crate::api::{Duration, Kind, Str, Time};
 use crate::cli::args::{InputArgs, RecordArgs};
 use crate::cli::config_request::{ConfigRequest, ConfigText};
 use crate::cli::controllers::{take_input, workload_notes};
-use crate::cli::input::{FileReport, LoadedInput, ReleasedSources};
+use crate::cli::input::{FileReport, LoadedInput};
 use crate::cli::output::{print_notice, print_summary};
 use crate::cli::profiles::{ClusterSchedulers, ResolvedConfig};
 use crate::cli::program::Program;
@@ -143,11 +143,7 @@ pub(super) fn build_prepared(
         (sample, Str::from(args.controllers.name()))
     } else {
         let options = LoadOptions { is_strict: args.strict, seed: args.seed };
-        let mut input = LoadedInput::read(&args.filenames, options)?;
-        if prepare.is_none() {
-            input.released = ReleasedSources::release(&mut input.sources, &args.filenames);
-        }
-        (input, source_name(&args.filenames))
+        (LoadedInput::read(&args.filenames, options, prepare.is_some())?, source_name(&args.filenames))
     };
     let inputs =
         SandboxInputs { input, name, start, controllers: args.controllers.settings()?, is_grouping, prepare };
@@ -197,8 +193,10 @@ pub(super) fn assemble(
         notes: configuration_notes,
         ..
     } = selection.resolve(&ClusterSchedulers::of(&loaded), &mut loaded.inventory, program)?;
-    let dump_notes = dump::load_notes(&loaded, args, configuration.gates.release());
+    let dump_notes = dump::load_notes(&loaded, args);
     let schedulers = std::mem::take(&mut loaded.schedulers);
+    let unused = dump::unused_settings(&schedulers, configuration.gates.release(), &args.gates.list);
+    loaded.inventory.unused_settings.extend(unused);
     let limit = args.limit.max_objects;
     // Otherwise a workload of a dump is only data, and may have any size.
     if settings.is_some() {

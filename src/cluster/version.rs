@@ -6,7 +6,7 @@ use kube::api::{DynamicObject, ListParams};
 use kube::{Api, Client};
 
 use schedscope_api::Kind;
-use schedscope_api::inventory::Inventory;
+use schedscope_api::inventory::{Inventory, emulated_version};
 
 use crate::connect::describe_error;
 use crate::reflector::api_resource;
@@ -20,7 +20,12 @@ const MAX_NODES: u32 = 100;
 pub async fn read_versions(client: &Client) -> Inventory {
     let mut inventory = Inventory::default();
     match client.apiserver_version().await {
-        Ok(version) => inventory.server_version = Some(version.git_version),
+        Ok(info) => {
+            inventory.set_server_version(
+                info.git_version,
+                emulated_version(&info.minor, info.emulation_minor.as_deref()),
+            );
+        }
         Err(error) => {
             tracing::debug!(target: "live", err = describe_error(&error), "Cannot read the server's version")
         }

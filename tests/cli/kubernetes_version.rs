@@ -45,6 +45,30 @@ fn the_most_trusted_source_selects_the_release() {
 }
 
 #[test]
+fn emulation_and_conflicting_versions_are_warnings() {
+    let version = |emulated| {
+        json!({"serverVersion": {"minor": "35+", "emulationMinor": emulated, "gitVersion": "v1.35.2"}})
+            .to_string()
+    };
+    let other = r#"{"serverVersion": {"gitVersion": "v1.34.1"}}"#;
+    let dir = TestDir::with(&[
+        ("c.yaml", UPGRADE),
+        ("own.json", &version("35")),
+        ("emulated.json", &version("34")),
+        ("other.json", other),
+    ]);
+    let warnings = |files: &[&str]| {
+        let args: Vec<&str> = ["c.yaml"].iter().chain(files).flat_map(|file| ["-f", file]).collect();
+        let report = dir.json(&args);
+        let unused = report["warnings"].as_array().unwrap().iter().filter(|it| it["code"] == "SettingUnused");
+        unused.map(|it| it["message"].as_str().unwrap().to_owned()).collect::<String>()
+    };
+    assert_eq!(warnings(&["own.json", "own.json"]), "");
+    assert!(warnings(&["emulated.json"]).starts_with("The API server emulates version 1.34."));
+    assert!(warnings(&["other.json", "own.json"]).contains("v1.34.1 is not used"));
+}
+
+#[test]
 fn an_unsupported_version_is_a_warning_on_every_answer() {
     let dir = cluster();
     assert_eq!(dir.run(&["run", "-f", "old.yaml", "--record", "old.rec"]).code, 0);

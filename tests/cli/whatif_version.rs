@@ -210,7 +210,7 @@ status: {phase: Running}
         report.contains("kube-system/kube-scheduler-n1: unrecognized feature gate: GangScheduling"),
         "{report}"
     );
-    let advice = "use them with --feature-gates=GenericWorkload=true,GangScheduling=true";
+    let advice = "Use them with --feature-gates=GenericWorkload=true,GangScheduling=true";
     assert!(output.stderr.contains(advice), "{}", output.stderr);
     assert_eq!(output.code, 1);
 }

@@ -31,8 +31,10 @@ EQUAL = "equal"
 RANDOM = "random"
 # schedscope matches no answer, but the oracle's answers differ from each other no later than schedscope does.
 UNREPEATABLE = "unrepeatable"
+# Only the message of a decision differs, and the oracle's own scheduling cycle has that of schedscope.
+DRY_RUN = "dry-run"
 DIFFERENT = "different"
-OUTCOMES = [EQUAL, RANDOM, UNREPEATABLE, DIFFERENT]
+OUTCOMES = [EQUAL, RANDOM, UNREPEATABLE, DRY_RUN, DIFFERENT]
 
 
 class Failure(Exception):
@@ -172,7 +174,23 @@ class Comparison:
         position = self.rules.differences(closest, actual)[0].position
         if any(other.position <= position for answer in answers for other in self.rules.differences(closest, answer)):
             return UNREPEATABLE
+        if difference.signature == "message" and self.oracle and self.cycle_agrees(stored.case, pod, first, actual):
+            return DRY_RUN
         return DIFFERENT
+
+    def cycle_agrees(self, case, pod, expected, actual):
+        """Returns whether a real cycle has schedscope's message. `decide` precedes PostFilter with a dry run."""
+        message = json.loads(actual)["message"]
+        if self.rules.differences(json.dumps(json.loads(expected) | {"message": message}), actual):
+            return False
+
+        def is_kept(item):
+            key = f"{item['metadata'].get('namespace', 'default')}/{item['metadata']['name']}"
+            return item["kind"] != "Pod" or "nodeName" in item["spec"] or key == pod
+
+        objects = {name: list(filter(is_kept, getattr(case, name))) for name in ("cluster", "pending")}
+        script = dataclasses.replace(case, kind=RUN, script=[{"command": "cycle"}], **objects)
+        return f"FailedScheduling {pod}: {message}\n" in self.oracle.answer(script)
 
     def report(self, stored, difference):
         self.signatures[difference.signature] += 1

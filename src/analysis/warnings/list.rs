@@ -141,6 +141,9 @@ impl Findings {
     pub fn add_omissions(&mut self, inventory: &Inventory) {
         self.version = inventory.version;
         self.add_unsupported(Severity::Warning, inventory.version);
+        for setting in &inventory.unused_settings {
+            self.add_general(Severity::Warning, Subject::UnusedSetting(setting.clone()));
+        }
         let unreadable = inventory.skipped_objects.iter().filter(|object| object.kind.is_empty());
         let files: BTreeSet<String> = unreadable.map(|object| object.file.clone()).collect();
         if !files.is_empty() {

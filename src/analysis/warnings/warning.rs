@@ -1,6 +1,6 @@
 //! One warning: its subject, its stable code and its text.
 
-use schedscope_api::inventory::{Approximation, WorkloadWithoutPods};
+use schedscope_api::inventory::{Approximation, UnusedSetting, WorkloadWithoutPods};
 use schedscope_api::{Kind, NamespacedName, SelectedVersion, Str};
 use schedscope_scheduler::config::{NotEvaluated, Release};
 
@@ -12,7 +12,7 @@ use crate::explain::{counted, listed};
 const N_NAMES: usize = 3;
 
 /// All codes that [`Warning::code`] returns.
-pub const CODES: [&str; 15] = [
+pub const CODES: [&str; 16] = [
     "VerdictDisagrees",
     "KindMissing",
     "KindForbidden",
@@ -28,6 +28,7 @@ pub const CODES: [&str; 15] = [
     "ProfileApproximate",
     "OwnersInferred",
     "VersionUnsupported",
+    "SettingUnused",
 ];
 
 /// How much a warning matters for an answer.
@@ -99,6 +100,8 @@ pub enum Subject {
     InferredOwners(Vec<String>),
     /// The version is outside the supported range, so the nearest release is simulated.
     UnsupportedVersion(SelectedVersion),
+    /// The cluster's control plane has a setting that the simulation does not use.
+    UnusedSetting(UnusedSetting),
 }
 
 /// A reason why an answer may be wrong.
@@ -135,6 +138,7 @@ impl Warning {
             Subject::Absent(_) => "KindAbsent",
             Subject::InferredOwners(_) => "OwnersInferred",
             Subject::UnsupportedVersion(_) => "VersionUnsupported",
+            Subject::UnusedSetting(_) => "SettingUnused",
         }
     }
 
@@ -189,6 +193,11 @@ impl Warning {
             Subject::Approximate(..) => "approximate profile".to_owned(),
             Subject::Absent(kinds) => format!("{} absent", counted(kinds.len(), "kind")),
             Subject::InferredOwners(_) => "owners inferred".to_owned(),
+            Subject::UnusedSetting(UnusedSetting::FeatureGates { .. }) => "feature gates differ".to_owned(),
+            Subject::UnusedSetting(UnusedSetting::EmulatedVersion { .. }) => {
+                "emulated version not simulated".to_owned()
+            }
+            Subject::UnusedSetting(UnusedSetting::ServerVersion(_)) => "conflicting versions".to_owned(),
             Subject::UnsupportedVersion(SelectedVersion { cluster, release }) => {
                 format!(
                     "Kubernetes {} simulated as {}",
@@ -280,6 +289,16 @@ impl Warning {
                     minor(Release::all().next_back()),
                 )
             }
+            Subject::UnusedSetting(UnusedSetting::FeatureGates { pod, .. }) => {
+                format!("The scheduler {pod} has other feature gates, so its decisions may differ.")
+            }
+            Subject::UnusedSetting(UnusedSetting::EmulatedVersion { pod, version }) => format!(
+                "The {} emulates version {version}. Emulation is not simulated, so the cluster's decisions may differ.",
+                pod.as_ref().map_or_else(|| "API server".to_owned(), |pod| format!("scheduler {pod}"))
+            ),
+            Subject::UnusedSetting(UnusedSetting::ServerVersion(version)) => {
+                format!("The input has more than one server version, and {version} is not used.")
+            }
             Subject::InferredOwners(kinds) => {
                 let kinds: Vec<String> = kinds.iter().map(|kind| plural(kind)).collect();
                 format!(
@@ -314,6 +333,15 @@ impl Warning {
             }
             Subject::UnappliedFiles(_) => {
                 "Correct invalid workloads, and pass the output of helm template or kubectl kustomize instead of its sources.".to_owned()
+            }
+            Subject::UnusedSetting(UnusedSetting::FeatureGates { gates, .. }) => {
+                format!("Use them with --feature-gates={gates}")
+            }
+            Subject::UnusedSetting(UnusedSetting::EmulatedVersion { .. }) => {
+                "Set the feature gates of that version with --feature-gates.".to_owned()
+            }
+            Subject::UnusedSetting(UnusedSetting::ServerVersion(_)) => {
+                "Check that all files are from one cluster, and remove the outdated version.".to_owned()
             }
             Subject::NotSimulated(_) => "Add the pods or workloads that they create to the input.".to_owned(),
             Subject::Disagreement(..) if kinds.is_empty() => {

@@ -84,6 +84,9 @@ impl ObjectList {
 pub struct DumpMetadata {
     /// The API server's `gitVersion`, unless the user may not read it.
     pub server_version: Option<String>,
+    /// The older version that the API server emulates, such as `1.34`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub emulated_version: Option<String>,
     /// When the first list was requested.
     pub captured_at: Option<Time>,
     /// Whether names are replaced by pseudonyms.
@@ -159,8 +162,8 @@ impl DumpMetadata {
     pub fn apply_to(&self, inventory: &mut Inventory) {
         inventory.is_snapshot = true;
         inventory.captured_at = self.captured_at.or(inventory.captured_at);
-        if self.server_version.is_some() {
-            inventory.server_version.clone_from(&self.server_version);
+        if let Some(version) = &self.server_version {
+            inventory.set_server_version(version.clone(), self.emulated_version.clone());
         }
         // An inventory has no API groups, and a custom kind may have the name of a built-in kind.
         let mut seen = BTreeSet::new();

@@ -64,13 +64,16 @@ pub(super) fn is_kubeconfig(nodes: &[Node<'_>], root: usize, kind: &str) -> bool
 
 /// Returns the API server's version from the output of `kubectl version`, from the response of `/version`, or
 /// from the cluster_version.json of a support bundle.
-pub(super) fn server_version<'t>(nodes: &'t [Node<'_>], root: usize) -> Option<&'t str> {
+pub(super) fn server_version(nodes: &[Node<'_>], root: usize) -> Option<Item> {
     let info = get(nodes, root, "serverVersion").or_else(|| {
         // Other programs report their versions in the same format.
         let info = get(nodes, root, "info").unwrap_or(root);
         (text_at(nodes, info, &["major"]) == Some("1") && get(nodes, info, "minor").is_some()).then_some(info)
     })?;
-    text_at(nodes, info, &["gitVersion"])
+    let field = |name| text_at(nodes, info, &[name]);
+    let emulated =
+        crate::inventory::emulated_version(field("minor").unwrap_or_default(), field("emulationMinor"));
+    Some(Item::ServerVersion(Box::new((field("gitVersion")?.to_owned(), emulated))))
 }
 
 /// Returns the feature gates and the emulated version of a running control plane pod of kube-scheduler, if it has any.

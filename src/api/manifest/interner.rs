@@ -77,6 +77,7 @@ impl Interner {
                     *list = shared;
                 }
             }
+            status.images.shrink_to_fit();
             for image in &mut status.images {
                 image.names = intern(&mut self.image_names, &image.names);
             }

@@ -134,8 +134,8 @@ pub(super) enum Item {
     KubeletVersion(String),
     /// The flags of a pod that runs kube-scheduler.
     Scheduler(Box<SchedulerPod>),
-    /// The `gitVersion` of the API server.
-    ServerVersion(String),
+    /// The `gitVersion` of the API server, and the version that it emulates.
+    ServerVersion(Box<(String, Option<String>)>),
     /// The object that describes a dump of `schedscope dump`.
     Dump(Box<DumpMetadata>),
     /// A kubeconfig.

@@ -12,7 +12,7 @@ use super::coverage::CoverageEvidence;
 use super::error::{ManifestError, ManifestErrors, Place, Segment, path_text};
 use super::interner::Interner;
 use super::item::{
-    Autoscaler, DecodedObject, DocumentProblem, Item, Join, ReadOptions, Rules, TypeMeta, Worker,
+    Autoscaler, DecodedObject, Document, DocumentProblem, Item, Join, ReadOptions, Rules, TypeMeta, Worker,
 };
 use super::loaded::{FoundConfiguration, GeneratedName, Loaded, Origin, Source, WarningKind};
 use super::parts::{field_place, unquoted_place};
@@ -141,25 +141,34 @@ impl Context<'_> {
 #[derive(Default)]
 struct Objects {
     list: Vec<(Box<DecodedObject>, Arc<Origin>)>,
-    /// The index in `list` of each object that has a name of its own, with the hash of its kind and key.
-    positions: HashTable<(u64, usize)>,
+    /// The index in `list` of each object that has a name of its own.
+    positions: HashTable<usize>,
 }
 
 impl Objects {
+    fn hash_at(list: &[(Box<DecodedObject>, Arc<Origin>)], index: usize) -> u64 {
+        list.get(index).map_or(0, |(object, _)| FxBuildHasher.hash_one((&*object.kind, &object.key())))
+    }
+
+    /// Makes room for a source's objects at once, because growing in steps raises the peak memory use.
+    fn reserve(&mut self, additional: usize) {
+        self.list.reserve(additional);
+        self.positions.reserve(additional, |index| Self::hash_at(&self.list, *index));
+    }
+
     fn position(&self, kind: &str, key: &NamespacedName) -> Option<usize> {
-        let hash = FxBuildHasher.hash_one((kind, key));
-        let is_match = |(other, index): &(u64, usize)| {
-            *other == hash && self.list.get(*index).is_some_and(|(it, _)| it.kind == kind && it.key() == *key)
-        };
-        self.positions.find(hash, is_match).map(|(_, index)| *index)
+        let is_match =
+            |index: &usize| self.list.get(*index).is_some_and(|(it, _)| it.kind == kind && it.key() == *key);
+        self.positions.find(FxBuildHasher.hash_one((kind, key)), is_match).copied()
     }
 
     fn push(&mut self, object: Box<DecodedObject>, origin: Arc<Origin>) {
-        if !object.has_generated_name {
-            let hash = FxBuildHasher.hash_one((&*object.kind, &object.key()));
-            self.positions.insert_unique(hash, (hash, self.list.len()), |(hash, _)| *hash);
-        }
+        let (index, has_name) = (self.list.len(), !object.has_generated_name);
         self.list.push((object, origin));
+        if has_name {
+            let hash = |index: &usize| Self::hash_at(&self.list, *index);
+            self.positions.insert_unique(hash(&index), index, hash);
+        }
     }
 }
 
@@ -235,6 +244,7 @@ impl Loader {
             return outcome;
         }
         let origin = Origin { file: source.name.as_str().into(), is_lenient, document: 0, offset: 0 };
+        self.objects.reserve(documents.iter().flat_map(Document::objects).count());
         for document in documents {
             self.loaded.report.documents += 1;
             let origin = Arc::new(Origin { document: document.number, ..origin.clone() });
@@ -319,7 +329,7 @@ impl Loader {
                 self.loaded.schedulers.extend(metadata.schedulers.iter().cloned());
                 self.loaded.dumps.push(*metadata);
             }
-            Item::ServerVersion(version) => inventory.server_version = Some(version),
+            Item::ServerVersion(versions) => inventory.set_server_version(versions.0, versions.1),
             Item::Configuration { location, text } => {
                 let name = match location.as_deref() {
                     Some((config_map, key)) => format!("{file}: ConfigMap {config_map}: {key}"),

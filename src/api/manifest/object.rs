@@ -115,7 +115,7 @@ impl<'t> ObjectReader<'t, '_> {
             return;
         }
         if is_untyped && let Some(version) = facts::server_version(self.nodes, root) {
-            into.items.push(Item::ServerVersion(version.to_owned()));
+            into.items.push(version);
             return;
         }
         if facts::is_kubeconfig(self.nodes, root, kind) && !self.is_verbatim() {

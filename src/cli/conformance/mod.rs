@@ -17,7 +17,7 @@ pub mod run;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use crate::api::manifest::{Loader, ManifestErrors, Source};
+use crate::api::manifest::{FileOptions, Loader, ManifestErrors, Source};
 use crate::api::objects::Pod;
 use crate::api::store::sort_by_storage_key;
 use crate::api::{NamespacedName, Object, ObjectStore, Time, Uid};
@@ -266,9 +266,12 @@ fn read_objects(
     manifests: Vec<Source>,
     gates: &FeatureGates,
 ) -> Result<(Vec<Object>, Vec<NamespacedName>), CaseError> {
-    let objects = Loader::verbatim().with_join(input::join).load(&manifests)?.objects;
-    // The text takes as much memory as the objects.
-    drop(manifests);
+    let mut loader = Loader::verbatim().with_join(input::join);
+    // The text takes as much memory as the objects, so each source is freed once it is decoded.
+    for source in manifests {
+        loader.add(&source, &FileOptions::default());
+    }
+    let objects = loader.finish()?.objects;
     let mut classes = BTreeMap::new();
     for object in &objects {
         if let Object::PriorityClass(class) = object {

@@ -66,18 +66,20 @@ impl LoadedInput {
         Ok(Self { loaded: loader.finish()?, sources, released: None, files: None })
     }
 
-    /// Reads and decodes files, directories and archives.
+    /// Reads and decodes files, directories and archives. Unless `keeps_text` is set, the text of the files that can
+    /// be read again is freed.
     ///
     /// # Errors
     /// Returns an error if a limit is exceeded or a file that was named by itself is invalid. With
     /// `options.is_strict`, every invalid or damaged file is an error.
-    pub fn read(paths: &[PathBuf], options: LoadOptions) -> Result<Self, LoadError> {
-        Self::read_from(paths, options, &mut io::stdin().lock(), &InputBudget::default())
+    pub fn read(paths: &[PathBuf], options: LoadOptions, keeps_text: bool) -> Result<Self, LoadError> {
+        Self::read_from(paths, options, keeps_text, &mut io::stdin().lock(), &InputBudget::default())
     }
 
     pub(super) fn read_from(
         paths: &[PathBuf],
         options: LoadOptions,
+        keeps_text: bool,
         stdin: &mut dyn Read,
         budget: &InputBudget,
     ) -> Result<Self, LoadError> {
@@ -95,7 +97,9 @@ impl LoadedInput {
             decoding.add(file, options.is_strict)?;
             progress.set_position(end);
         }
-        decoding.finish(paths, options.is_strict)
+        // Memory use peaks here, so the text is freed before the loader allocates its result.
+        let released = if keeps_text { None } else { ReleasedSources::release(&mut decoding.sources, paths) };
+        Ok(Self { released, ..decoding.finish(paths, options.is_strict)? })
     }
 }
 

@@ -24,7 +24,6 @@ use crate::api::manifest::Source;
 use crate::recording::files::{BaseDirectory, InputBudget};
 pub use cluster::LoadedInput;
 pub use error::InputError;
-pub use released::ReleasedSources;
 pub use report::FileReport;
 pub use threads::join;
 

@@ -76,7 +76,7 @@ fn tree(files: &[(&str, impl AsRef<[u8]>)]) -> tempfile::TempDir {
 /// Loads a path with a budget of 1 MiB.
 fn load(path: PathBuf, mut stdin: &[u8], is_strict: bool) -> Result<LoadedInput, String> {
     let options = LoadOptions { is_strict, seed: 1 };
-    LoadedInput::read_from(&[path], options, &mut stdin, &InputBudget::from_mib(1))
+    LoadedInput::read_from(&[path], options, true, &mut stdin, &InputBudget::from_mib(1))
         .map_err(|error| error.to_string())
 }
 

@@ -17,6 +17,7 @@ use schedscope_api::conversion::api_group;
 use schedscope_api::dump::{
     ClusterDump, ObjectList, Outcome, ResourceOutcome, ResourceType, retain_allowed_fields,
 };
+use schedscope_api::inventory::emulated_version;
 use schedscope_api::template_digest::TemplateDigest;
 
 use crate::clock;
@@ -95,7 +96,11 @@ pub async fn read_cluster(client: &Client, options: &ReadOptions) -> Result<Clus
     };
     reader.dump.metadata.captured_at = Some(clock::now().truncate_to_second());
     // A user may be allowed to list objects but not to read the version.
-    reader.dump.metadata.server_version = client.apiserver_version().await.ok().map(|it| it.git_version);
+    if let Ok(info) = client.apiserver_version().await {
+        reader.dump.metadata.emulated_version =
+            emulated_version(&info.minor, info.emulation_minor.as_deref());
+        reader.dump.metadata.server_version = Some(info.git_version);
+    }
     let mut discovery = Discovery::new(client).await;
     let mut known = BTreeSet::new();
     for resource in built_in_resources() {

@@ -185,12 +185,22 @@ impl Driver {
             self.advance_one_tick();
         }
         // Pods that fail at the same stop get increasing timestamps, as they do with a real clock.
-        let now = self.now.max(self.requeued_at + CALL);
         let n_failed = self.scheduler.counts().failed;
+        let is_tied = self.now <= self.requeued_at && self.trial(&input).counts().failed > n_failed;
+        let now = if is_tied { self.requeued_at + CALL } else { self.now };
         self.handle_at(now, input);
         if self.scheduler.counts().failed > n_failed {
             self.requeued_at = now;
         }
+    }
+
+    /// Returns a copy of the scheduler that has handled `input`.
+    fn trial(&self, input: &Input) -> Scheduler {
+        let before = self.calls.copy();
+        let mut trial = self.scheduler.clone();
+        trial.handle(self.now, input.clone());
+        self.calls.restore(&before);
+        trial
     }
 
     fn handle_at(&mut self, now: Time, input: Input) {
@@ -220,10 +230,7 @@ impl Driver {
 
     /// Returns whether `input` requeues a pod group member.
     pub fn requeues_member(&self, input: &Input) -> bool {
-        let before = self.calls.copy();
-        let mut trial = self.scheduler.clone();
-        trial.handle(self.now, input.clone());
-        self.calls.restore(&before);
+        let trial = self.trial(input);
         let mut moves = trial.moves_after(self.n_moves);
         moves.any(|line| groups::is_member_requeue(&line.entry, self.api.objects()))
     }
