@@ -4,10 +4,14 @@
 //! equal signatures. If the last selected node also fits the next pod, its score is stale. The ranking is then
 //! unusable, unless the release has [`Behavior::BatchRescoring`].
 
+use std::sync::Arc;
+
 use crate::config::Behavior;
 use crate::framework::meter::Measurement;
 use crate::framework::runtime::PluginScores;
+use crate::framework::saved::{RestoreError, Saved, StateReader, StateWriter, Value, saved_struct};
 use crate::framework::{Framework, NodeList, TieBreak};
+use schedscope_api::objects::Pod;
 use schedscope_api::{Digest, Digestible, Duration, Str, Time};
 
 use super::SchedulerOptions;
@@ -27,6 +31,8 @@ pub(super) struct Batch {
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct Ranking {
     signature: Str,
+    /// The pod that has the signature.
+    pod: Arc<Pod>,
     /// The scores of each plugin, if they are needed for rescoring.
     scores: Vec<PluginScores>,
     /// The nodes that were not selected. Sorted on first use, with the best node last.
@@ -77,8 +83,13 @@ impl RescoreError {
 
 impl Ranking {
     /// Creates a ranking of the nodes that were scored but not selected, in any order. Returns `None` if there are none.
-    pub fn new(signature: Str, nodes: Vec<RankedNode>, scores: Vec<PluginScores>, now: Time) -> Option<Self> {
-        (!nodes.is_empty()).then_some(Self { signature, scores, nodes, is_sorted: false, created: now })
+    pub fn new(
+        (signature, pod): (Str, Arc<Pod>),
+        nodes: Vec<RankedNode>,
+        scores: Vec<PluginScores>,
+        now: Time,
+    ) -> Option<Self> {
+        (!nodes.is_empty()).then_some(Self { signature, pod, scores, nodes, is_sorted: false, created: now })
     }
 
     /// Scores `node` for the cycle's pod, adds it, and recomputes all totals, because normalization is relative to
@@ -172,6 +183,13 @@ impl Batch {
         ranking.take_best().ok_or(None)
     }
 
+    /// Computes the signature of a restored ranking. It is not saved, because it contains labels and images.
+    pub fn sign_again(&mut self, framework: &Framework) {
+        let sign =
+            |ranking: Ranking| Some(Ranking { signature: framework.signature_of(&ranking.pod)?, ..ranking });
+        self.ranking = self.ranking.take().and_then(sign);
+    }
+
     /// Stores the result of a cycle (`StoreScheduleResults`). The ranking is kept if the hinted node was selected.
     pub fn store(&mut self, cycle: &Cycle, selected: &Str, ranking: Option<Ranking>) {
         self.last = Some(LastCycle { number: cycle.number, selected: selected.clone() });
@@ -190,5 +208,20 @@ impl Digestible for Batch {
         if let Some(last) = &self.last {
             digest.u64(last.number).str(&last.selected);
         }
+    }
+}
+
+saved_struct!(Batch { ranking, last });
+saved_struct!(Ranking { pod, scores, nodes, is_sorted, created; signature: Str::default() });
+saved_struct!(LastCycle { number, selected });
+
+impl Saved for RankedNode {
+    fn save(&self, writer: &mut StateWriter) -> Value {
+        ((self.total, self.randomizer.cast_signed()), self.name.clone(), self.index).save(writer)
+    }
+
+    fn restore(saved: &Value, reader: &StateReader<'_>) -> Result<Self, RestoreError> {
+        let ((total, randomizer), name, index): ((i64, i64), Str, usize) = Saved::restore(saved, reader)?;
+        Ok(Self { total, randomizer: randomizer.cast_unsigned(), name, index })
     }
 }

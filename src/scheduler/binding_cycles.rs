@@ -5,6 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::framework::saved::{RestoreError, Saved, StateReader, StateWriter, Value, save_all, save_fields};
 use schedscope_api::{Kind, Time, Uid};
 
 use super::cycle::BindingCycle;
@@ -141,5 +142,27 @@ impl BindingCycles {
                 self.ready.insert(*number);
             }
         }
+    }
+}
+
+impl Saved for BindingCycles {
+    fn save(&self, writer: &mut StateWriter) -> Value {
+        let numbers: Vec<BindingNumber> = self.cycles.keys().copied().collect();
+        let mut saved =
+            save_fields!(writer; numbers: numbers, next_number: self.next_number, ready: self.ready);
+        saved["cycles"] = save_all(self.iter(), writer);
+        saved
+    }
+
+    fn restore(saved: &Value, reader: &StateReader<'_>) -> Result<Self, RestoreError> {
+        let (next_number, ready) = (reader.field(saved, "next_number")?, reader.field(saved, "ready")?);
+        let mut all = Self { next_number, ready, ..Self::default() };
+        let numbers: BTreeSet<BindingNumber> = reader.field(saved, "numbers")?;
+        let cycles: Vec<BindingCycle> = reader.field(saved, "cycles")?;
+        if numbers.len() != cycles.len() || numbers.last().is_some_and(|last| *last >= next_number) {
+            return Err(RestoreError::expected("an earlier number for each cycle").within("numbers"));
+        }
+        numbers.into_iter().zip(cycles).for_each(|(number, binding)| all.put_back(number, Box::new(binding)));
+        Ok(all)
     }
 }

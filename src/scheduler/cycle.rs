@@ -4,11 +4,14 @@ use std::sync::Arc;
 
 use crate::framework::meter::Stamp;
 use crate::framework::runtime::ScoreOutcome;
-use crate::framework::{
-    CycleState, Diagnosis, FitError, NodeInfo, NodeList, NominatingInfo, PodInfo, PreFilterResult,
-    QueuedPodInfo, Snapshot, Status,
+use crate::framework::saved::{
+    RestoreError, Saved, StateReader, StateWriter, Value, save_fields, saved_enum, saved_struct,
 };
-use crate::queue::QueueProfile;
+use crate::framework::{
+    CycleState, Diagnosis, FitError, NodeInfo, NodeList, NodeToStatus, NominatingInfo, PodInfo,
+    PreFilterResult, QueuedPodInfo, Snapshot, Status,
+};
+use crate::queue::{PoppedFrom, QueueProfile};
 use schedscope_api::{Kind, Str, Time};
 
 use super::trace::{CycleTrace, Phase};
@@ -18,6 +21,8 @@ use super::trace::{CycleTrace, Phase};
 pub(super) struct Cycle {
     /// The popped pod.
     pub queued: QueuedPodInfo,
+    /// The queue that the pod was popped from.
+    pub popped_from: PoppedFrom,
     /// The `schedulerName` of the pod's profile.
     pub profile_name: Str,
     pub state: CycleState,
@@ -53,6 +58,32 @@ pub(super) struct Cycle {
 }
 
 impl Cycle {
+    /// Creates a cycle that has not run any phase.
+    pub fn new(queued: QueuedPodInfo, number: u64, state: CycleState) -> Self {
+        Self {
+            profile_name: queued.pod().spec.scheduler_name.clone(),
+            popped_from: PoppedFrom::ActiveQ,
+            state,
+            stamp: None,
+            next: Phase::PreFilter,
+            diagnosis: Diagnosis { node_to_status: NodeToStatus::new(), ..Diagnosis::default() },
+            pre_filter_result: None,
+            feasible: FeasibleNodes::InSnapshot(Vec::new()),
+            scores: None,
+            is_nominated_node: false,
+            number,
+            signature: None,
+            node_hint: None,
+            host: None,
+            assumed: None,
+            is_stepped: false,
+            placement: None,
+            node_before: None,
+            trace: None,
+            queued,
+        }
+    }
+
     /// Returns the pod as it was popped.
     pub fn pod_info(&self) -> &Arc<PodInfo> {
         &self.queued.pod_info
@@ -153,7 +184,7 @@ pub(super) struct BindingCycle {
     /// The status of the first PreBind plugin that failed, kept until the plugins running in parallel finish.
     pub pre_bind_failure: Option<Status>,
     /// The result of PreBind, kept until the cycle is resumed.
-    pub pre_bind_outcome: Option<Result<(), Failure>>,
+    pub pre_bind_outcome: Option<Result<(), Status>>,
     /// The reason, if a preemption canceled the pod in PreBind.
     pub cancelled: Option<String>,
     /// The latest time at which pending PreBind plugins must be polled again.
@@ -232,3 +263,41 @@ pub(super) fn framework_of<'a>(
 ) -> Option<&'a crate::framework::Framework> {
     profiles.get(name).map(|profile| &profile.framework)
 }
+
+/// Only a cycle that has not run PreFilter or has passed Permit is saved, so the results of Filter and Score are omitted.
+impl Saved for Cycle {
+    fn save(&self, writer: &mut StateWriter) -> Value {
+        save_fields!(writer;
+            queued: self.queued,
+            number: self.number,
+            state: self.state,
+            popped_from: self.popped_from,
+            host: self.host,
+            assumed: self.assumed,
+            node_before: self.node_before,
+            is_stepped: self.is_stepped,
+        )
+    }
+
+    fn restore(saved: &Value, reader: &StateReader<'_>) -> Result<Self, RestoreError> {
+        Ok(Self {
+            popped_from: reader.field(saved, "popped_from")?,
+            host: reader.field(saved, "host")?,
+            assumed: reader.field(saved, "assumed")?,
+            node_before: reader.field(saved, "node_before")?,
+            is_stepped: reader.field(saved, "is_stepped")?,
+            ..Self::new(
+                reader.field(saved, "queued")?,
+                reader.field(saved, "number")?,
+                reader.field(saved, "state")?,
+            )
+        })
+    }
+}
+
+saved_struct!(BindingCycle {
+    cycle, host, since, stage, next_binder, has_pre_bind_work, ready_since, has_priority, has_waited, waited_in,
+    pre_bind_started, pre_bind_failure, pre_bind_outcome, cancelled => Message, wake_at, watched;
+    stage_stamp: None
+});
+saved_enum!(BindingStage { Begin, NominationCalled, WaitOnPermit, PreBind, Bind, BindCalled, PostBind });

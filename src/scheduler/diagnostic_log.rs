@@ -42,6 +42,15 @@ pub(super) struct DiagnosticLog {
 }
 
 impl DiagnosticLog {
+    /// Returns the approximate size of a copy. The next entry of each kind copies all entries of that kind.
+    pub fn estimated_bytes(&self) -> usize {
+        /// Bytes regardless of the entries.
+        const BASE: usize = 400_000;
+        /// Bytes per entry, with its text, the spare capacity of its list and its share of the pod logs.
+        const ENTRY: usize = 550;
+        BASE + (self.history.len() + self.events.len() + self.moves.len()) * ENTRY
+    }
+
     pub fn add_history(&mut self, entry: CycleSummary) {
         self.n_dropped += push_bounded(&mut self.history, entry);
     }

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use crate::framework::ApiWrite;
 use crate::framework::extender::ExtenderCall;
+use crate::framework::saved::{RestoreError, Saved, StateReader, StateWriter, Value};
 use schedscope_api::objects::{Condition, Pod, PodCondition, PodGroup};
 use schedscope_api::{Duration, NamespacedName, Str, Uid};
 
@@ -79,4 +80,14 @@ pub enum EffectKind {
     Write(ApiWrite),
     /// Record a Kubernetes Event.
     Event(ObjectEvent),
+}
+
+impl Saved for EffectId {
+    fn save(&self, writer: &mut StateWriter) -> Value {
+        self.0.save(writer)
+    }
+
+    fn restore(saved: &Value, reader: &StateReader<'_>) -> Result<Self, RestoreError> {
+        u64::restore(saved, reader).map(Self)
+    }
 }

@@ -59,8 +59,8 @@ impl Scheduler {
                 ExternalCall::Extender(call) => EffectKind::CallExtender(call),
                 ExternalCall::Write(write) => EffectKind::Write(write),
             });
-            self.external_calls.insert(id, None);
-            self.pending_effects.insert(id, PendingEffect::ExternalCall(call));
+            self.external_calls.insert(id, (call, None));
+            self.pending_effects.insert(id, PendingEffect::ExternalCall);
         }
         true
     }
@@ -68,8 +68,8 @@ impl Scheduler {
     /// Handles the response of an extender.
     pub(super) fn handle_extender_response(&mut self, id: EffectId, response: ExtenderResponse) {
         match self.pending_effects.remove(&id) {
-            Some(PendingEffect::ExternalCall(call)) => {
-                self.handle_call_response(id, call, CallResult::Extender(response));
+            Some(PendingEffect::ExternalCall) => {
+                self.handle_call_response(id, CallResult::Extender(response));
             }
             Some(PendingEffect::ExtenderBind { uid, extender }) => {
                 self.handle_extender_bind_result(&uid, extender, &response);
@@ -81,8 +81,8 @@ impl Scheduler {
     /// Handles the result of a write that a plugin requested.
     pub(super) fn handle_write_result(&mut self, id: EffectId, result: WriteResult) {
         match self.pending_effects.remove(&id) {
-            Some(PendingEffect::ExternalCall(call)) => {
-                self.handle_call_response(id, call, CallResult::Write(result));
+            Some(PendingEffect::ExternalCall) => {
+                self.handle_call_response(id, CallResult::Write(result));
             }
             Some(PendingEffect::Write { uid, plugin, write }) => {
                 match (self.binding_cycles.get_mut(&uid), result) {
@@ -105,13 +105,15 @@ impl Scheduler {
     }
 
     /// Stores a response and reruns the phase once all responses have arrived.
-    fn handle_call_response(&mut self, id: EffectId, call: ExternalCall, result: CallResult) {
-        self.external_calls.insert(id, Some((call, result)));
-        if self.external_calls.values().any(Option::is_none) {
+    fn handle_call_response(&mut self, id: EffectId, result: CallResult) {
+        let Some((_, response)) = self.external_calls.get_mut(&id) else { return };
+        *response = Some(result);
+        if self.external_calls.values().any(|(_, response)| response.is_none()) {
             return;
         }
         let calls = std::mem::take(&mut self.external_calls);
-        self.shared.call_results.borrow_mut().add(calls.into_values().flatten());
+        let results = calls.into_values().filter_map(|(call, response)| Some((call, response?)));
+        self.shared.call_results.borrow_mut().add(results);
         let is_stepped = self.cycle.as_ref().is_some_and(|cycle| cycle.is_stepped);
         self.next_phase(is_stepped);
         if self.runs_automatically {

@@ -90,7 +90,7 @@ impl Scheduler {
     }
 
     /// Disables metrics, so that dry runs on a clone are not counted as work of the scheduler.
-    pub(super) fn disable_metrics(&mut self) {
+    pub fn disable_metrics(&mut self) {
         if self.has_metrics() {
             for profile in Arc::make_mut(&mut self.shared.profiles).values_mut() {
                 profile.framework.metering = Metering::default();

@@ -58,6 +58,7 @@ mod reconfigure;
 mod schedule_one;
 mod scheduler;
 mod shared_state;
+pub mod state;
 pub mod tasks;
 pub mod trace;
 pub mod transport;

@@ -2,17 +2,47 @@
 
 use std::sync::Arc;
 
-use crate::framework::{ApiWrite, ExternalCall};
+use crate::framework::ApiWrite;
+use crate::framework::saved::saved_enum;
 use schedscope_api::objects::Pod;
 use schedscope_api::{Str, Uid};
+
+use crate::Scheduler;
+use crate::effect::{ApiFailure, EffectId};
+use crate::framework::ExternalCall;
+use crate::framework::api_write::ApiFailureReason;
+use crate::framework::extender::ExtenderResponse;
+use crate::input::Input;
+
+impl Scheduler {
+    /// Returns, for each effect whose result is pending, the input that reports that it failed with `message`.
+    pub fn pending_effect_failures<'a>(
+        &'a self,
+        message: &'a str,
+    ) -> impl Iterator<Item = (EffectId, Input)> + 'a {
+        self.pending_effects.iter().map(|(&id, effect)| {
+            let failure = ApiFailure { reason: ApiFailureReason::Other, message: message.to_owned() };
+            let input = match (effect, self.external_calls.get(&id)) {
+                (PendingEffect::ExtenderBind { .. }, _) | (_, Some((ExternalCall::Extender(_), _))) => {
+                    Input::ExtenderResponded { id, answer: ExtenderResponse::Failed(failure.message) }
+                }
+                (PendingEffect::Write { .. } | PendingEffect::ExternalCall, _) => {
+                    Input::Written { id, result: Err(failure) }
+                }
+                _ => Input::EffectDone { id, result: Err(failure) },
+            };
+            (id, input)
+        })
+    }
+}
 
 /// The purpose of a pending effect.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) enum PendingEffect {
     /// Binds a pod.
     Bind { uid: Uid, plugin: &'static str },
-    /// An external call that the current cycle is waiting for.
-    ExternalCall(ExternalCall),
+    /// An external call that the current cycle is waiting for. Its request is in `Scheduler::external_calls`.
+    ExternalCall,
     /// Binds a pod through an extender.
     ExtenderBind {
         uid: Uid,
@@ -44,3 +74,15 @@ pub(super) enum PendingEffect {
         context: Str,
     },
 }
+
+saved_enum!(PendingEffect {
+    Bind { uid => Uid, plugin },
+    ExternalCall,
+    ExtenderBind { uid => Uid, extender },
+    Write { uid => Uid, plugin, write },
+    Preemption { run, victim => Uid },
+    ClearNomination { run },
+    Nomination { uid => Uid },
+    RejectionReport { pod },
+    Report { context => Message },
+});

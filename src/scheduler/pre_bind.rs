@@ -31,7 +31,7 @@ impl Scheduler {
         }
         match (outcome, &binding.cancelled) {
             (None, _) => Progress::Blocked,
-            (Some(Err(failure)), _) => Progress::Failed(failure),
+            (Some(Err(status)), _) => Progress::Failed(Failure::Status(status)),
             // The pod was preempted after all plugins succeeded.
             (Some(Ok(())), Some(reason)) => Progress::Failed(Failure::Status(Status::error(reason))),
             (Some(Ok(())), None) => {
@@ -46,7 +46,7 @@ impl Scheduler {
         &mut self,
         binding: &mut BindingCycle,
         framework: &Framework,
-    ) -> Option<Result<(), Failure>> {
+    ) -> Option<Result<(), Status>> {
         binding.wake_at = None;
         binding.watched.clear();
         binding.cycle.update_trace(|trace| _ = trace.pre_bind.get_or_insert_with(Vec::new));
@@ -62,7 +62,7 @@ impl Scheduler {
         if is_pending {
             return None;
         }
-        Some(binding.pre_bind_failure.take().map(Failure::Status).map_or(Ok(()), Err))
+        Some(binding.pre_bind_failure.take().map_or(Ok(()), Err))
     }
 
     /// Polls plugins in order until the next one cannot run in parallel with a pending one, or the

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
 use crate::framework::meter::Stamp;
+use crate::framework::saved::saved_struct;
 use schedscope_api::objects::Pod;
 use schedscope_api::{Str, Time, Uid};
 
@@ -70,3 +71,10 @@ impl PreemptionRun {
             && (!self.queued_victims.is_empty() || self.evicting.is_empty() && self.last.is_some())
     }
 }
+
+saved_struct!(PreemptionRun {
+    number, preemptor, node, plugin => Keyword, is_async, queued_victims, last, evicting => Uid, clearing, to_clear,
+    has_started_clearing, failure, should_activate_preemptor, is_started, ready_since;
+    stamp: None
+});
+saved_struct!(Victim { pod, is_deleting });

@@ -4,8 +4,12 @@
 
 use std::sync::Arc;
 
+use crate::framework::saved::saved_struct;
 use schedscope_api::objects::{Pod, PodGroup};
 use schedscope_api::{NamespacedName, Str, Uid};
+
+/// The values of [`Preemptor::kind`].
+pub(super) const KINDS: [&str; 2] = ["pod", "podgroup"];
 
 /// A pod or a pod group that preempts.
 #[derive(Clone, Debug, PartialEq)]
@@ -51,3 +55,5 @@ impl Preemptor {
         }
     }
 }
+
+saved_struct!(Preemptor { uid => Uid, priority, scheduler_name, kind, pods });

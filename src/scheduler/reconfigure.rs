@@ -7,7 +7,7 @@
 
 use std::sync::Arc;
 
-use super::input::Input;
+use super::input::{Command, Input};
 use super::{Scheduler, SchedulerError, SchedulerOptions};
 use crate::config::v1::KubeSchedulerConfiguration;
 use crate::config::{Diagnostics, ExtensionPoint, LoadOptions, SchedulerConfig};
@@ -76,6 +76,11 @@ impl Scheduler {
         }
         // Rankings based on the old weights are stale.
         self.batches.clear();
+        let commands = Arc::make_mut(&mut self.reconfigurations);
+        commands.retain(
+            |earlier| !matches!(earlier, Command::SetWeight { plugin: other, .. } if other == plugin),
+        );
+        commands.push(Command::SetWeight { plugin: plugin.to_owned(), weight });
     }
 
     /// Restarts with another configuration. On error, records an internal error and keeps the current one.
@@ -112,6 +117,8 @@ impl Scheduler {
         let mut restarted =
             Self::new(profiles.into_values().collect(), options).map_err(ReconfigureError::Scheduler)?;
         restarted.inherit_meter(self);
+        restarted.reconfigurations =
+            Arc::new(vec![Command::Configure { configuration: configuration.to_owned() }]);
         restarted.shared.rng = self.shared.rng.clone();
         restarted.next_effect_id = self.next_effect_id;
         restarted.counts = self.counts;

@@ -22,8 +22,9 @@ use crate::plugins::dynamic_resources::node_allocatable_claim_statuses;
 
 use super::Scheduler;
 use super::batch::{self, RankedNode, Ranking};
-use super::cycle::{Cycle, Failure, FeasibleNodes, Next, Suspended, framework_of};
+use super::cycle::{Cycle, Failure, Next, Suspended, framework_of};
 use super::effect::ApiFailure;
+use super::input::Command;
 use super::trace::{
     CycleOutcome, CycleTrace, FilterTrace, NodeVerdict, Phase, PoppedFrom, PostFilterTrace, ScoreTrace,
     SelectionReason, SelectionTrace,
@@ -39,6 +40,10 @@ impl Scheduler {
     /// Runs one phase of the current cycle, or starts a new cycle. Returns `false` if there is no cycle and
     /// no pod to pop.
     pub(super) fn next_phase(&mut self, is_stepped: bool) -> bool {
+        let is_first = |cycle: &&Cycle| cycle.next == Phase::PreFilter && self.cycle_origin.is_none();
+        if self.cycle.as_ref().filter(is_first).is_some_and(|cycle| is_stepped || self.may_block(cycle)) {
+            self.keep_cycle_origin(if is_stepped { Command::NextPhase } else { Command::ScheduleOne });
+        }
         let Some(mut cycle) = self.cycle.take() else {
             if self.group.is_none() {
                 return self.begin_cycle(is_stepped);
@@ -148,31 +153,12 @@ impl Scheduler {
         let metering = self.shared.metering();
         let mut state = CycleState::sampled(metering.is_sample());
         state.skip_evidence = !self.options.is_tracing;
-        Cycle {
-            profile_name: queued.pod().spec.scheduler_name.clone(),
-            state,
-            stamp: metering.stamp(),
-            next: Phase::PreFilter,
-            diagnosis: Diagnosis { node_to_status: NodeToStatus::new(), ..Diagnosis::default() },
-            pre_filter_result: None,
-            feasible: FeasibleNodes::InSnapshot(Vec::new()),
-            scores: None,
-            is_nominated_node: false,
-            number,
-            signature: None,
-            node_hint: None,
-            host: None,
-            assumed: None,
-            is_stepped: false,
-            placement: None,
-            node_before: None,
-            trace: None,
-            queued,
-        }
+        Cycle { stamp: metering.stamp(), ..Cycle::new(queued, number, state) }
     }
 
     /// Starts the trace of a cycle, if tracing is enabled.
     pub(super) fn add_trace(&self, cycle: &mut Cycle, popped_from: PoppedFrom) {
+        cycle.popped_from = popped_from;
         if !self.options.is_tracing {
             return;
         }
@@ -372,13 +358,17 @@ impl Scheduler {
             return;
         }
         let since = framework.metering.stamp();
-        let is_signed_in_queue = self.options.gates.has(Behavior::SignatureOnEnqueue);
-        let pod = if is_signed_in_queue { &cycle.queued.signed_pod } else { cycle.queued.pod() };
-        cycle.signature = framework.sign_pod(&self.shared.handle(framework), pod);
+        cycle.signature = framework.sign_pod(&self.shared.handle(framework), self.signed_pod(cycle));
         let batch = self.batches.entry(cycle.profile_name.clone()).or_default();
         let hint = batch.node_hint(&self.shared, framework, &self.options, cycle);
         framework.metering.record_node_hint(&cycle.profile_name, &hint, since);
         cycle.node_hint = hint.ok();
+    }
+
+    /// Returns the version of the cycle's pod that is signed.
+    fn signed_pod<'a>(&self, cycle: &'a Cycle) -> &'a Arc<Pod> {
+        let is_signed_in_queue = self.options.gates.has(Behavior::SignatureOnEnqueue);
+        if is_signed_in_queue { &cycle.queued.signed_pod } else { cycle.queued.pod() }
     }
 
     /// Returns whether a later cycle may normalize this cycle's raw scores again.
@@ -401,7 +391,7 @@ impl Scheduler {
             }
             let scores = cycle.scores.as_ref().filter(|_| self.may_rescore(cycle));
             let scores = scores.map(|scores| scores.plugins.clone()).unwrap_or_default();
-            Ranking::new(signature, others, scores, self.shared.now)
+            Ranking::new((signature, Arc::clone(self.signed_pod(cycle))), others, scores, self.shared.now)
         });
         let since = self.shared.metering().stamp();
         let n_others = cycle.feasible.len().saturating_sub(1);

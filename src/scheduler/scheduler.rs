@@ -31,6 +31,7 @@ use super::pod_group_cycle::GroupCycle;
 use super::preemption_run::PreemptionRun;
 use super::preemptor::Preemptor;
 use super::shared_state::SharedState;
+use super::state::CycleOrigin;
 use super::tasks::{BackgroundTask, TaskMode};
 use super::trace::CycleOutcome;
 use super::view::{Counts, CycleSummary, ObjectEvent, QueueMoveRecord};
@@ -61,12 +62,16 @@ pub struct Scheduler {
     pub(crate) evaluates_all_nodes: bool,
     pub(crate) batches: BTreeMap<Str, Batch>,
     pub(crate) cycle: Option<Cycle>,
+    /// How the current cycle came about, if it may outlast an input.
+    pub(crate) cycle_origin: Option<CycleOrigin>,
+    /// The commands that lead from the initial configuration to the current one.
+    pub(crate) reconfigurations: Arc<Vec<Command>>,
     /// The running pod group cycle. While a member is being evaluated, its cycle is in `cycle`.
     pub(crate) group: Option<Box<GroupCycle>>,
     /// The current cycle, if it is waiting for preemption victims to be evicted.
     pub(crate) suspended: Option<Suspended>,
     /// The external calls that the current cycle is waiting for, each with its response once received.
-    pub(crate) external_calls: BTreeMap<EffectId, Option<(ExternalCall, CallResult)>>,
+    pub(crate) external_calls: BTreeMap<EffectId, (ExternalCall, Option<CallResult>)>,
     /// Whether the current cycle resumes automatically when its external calls complete.
     pub(crate) runs_automatically: bool,
     pub(crate) binding_cycles: BindingCycles,
@@ -125,6 +130,8 @@ impl Scheduler {
             evaluates_all_nodes: false,
             batches: BTreeMap::new(),
             cycle: None,
+            cycle_origin: None,
+            reconfigurations: Arc::default(),
             group: None,
             suspended: None,
             external_calls: BTreeMap::new(),
@@ -153,6 +160,9 @@ impl Scheduler {
 
     /// Handles one input. A `now` that precedes an earlier input is clamped to that input's time.
     pub fn handle(&mut self, now: Time, input: Input) {
+        if let Some(origin) = &mut self.cycle_origin {
+            origin.push(now, input.clone());
+        }
         if self.shared.now == Time::ZERO {
             self.queue.set_start(now);
             self.wait_clock = now;
@@ -189,6 +199,9 @@ impl Scheduler {
             }
         }
         self.collect_moves();
+        if !self.is_in_cycle() {
+            self.cycle_origin = None;
+        }
     }
 
     /// Returns the next effect to execute.
@@ -263,6 +276,11 @@ impl Scheduler {
         &self.shared.any_framework().registry
     }
 
+    /// Returns whether cycles are traced.
+    pub const fn is_tracing(&self) -> bool {
+        self.options.is_tracing
+    }
+
     /// Enables or disables the tracing of cycles. Does not affect any decision.
     pub fn set_tracing(&mut self, is_tracing: bool) {
         self.options.is_tracing = is_tracing;
@@ -283,6 +301,14 @@ impl Scheduler {
     }
 
     fn command(&mut self, command: Command) {
+        // A group cycle starts by popping all members, and may wait for the API calls of each.
+        if matches!(command, Command::ScheduleOne | Command::NextPhase | Command::Pop(_))
+            && self.options.is_grouping
+            && !self.shared.pod_groups.is_empty()
+            && !self.is_in_cycle()
+        {
+            self.keep_cycle_origin(command.clone());
+        }
         match command {
             // A cycle that is blocked on an external result resumes when the result arrives.
             Command::ScheduleOne | Command::NextPhase
@@ -347,7 +373,7 @@ impl Scheduler {
             Some(PendingEffect::Preemption { run, victim }) => {
                 self.handle_eviction_result(run, &victim, result);
             }
-            Some(PendingEffect::ExternalCall(_) | PendingEffect::ExtenderBind { .. }) => {
+            Some(PendingEffect::ExternalCall | PendingEffect::ExtenderBind { .. }) => {
                 self.record_internal_error("an external call completed without a response");
             }
             Some(PendingEffect::Write { .. }) => {

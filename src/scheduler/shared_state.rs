@@ -58,7 +58,7 @@ impl SharedState {
     pub fn new(profiles: BTreeMap<Str, QueueProfile>, options: &SchedulerOptions) -> Self {
         let mut states = PluginStates::default();
         for plugin in profiles.values().flat_map(|profile| &profile.framework.all) {
-            plugin.add_states(&mut states);
+            states.add_all(plugin.as_ref());
         }
         Self {
             now: Time::ZERO,

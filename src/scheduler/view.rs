@@ -8,6 +8,7 @@ use std::sync::Arc;
 
 use crate::config::Release;
 use crate::framework::explain::About;
+use crate::framework::saved::saved_struct;
 use crate::framework::{ClusterEvent, NodeInfo};
 use schedscope_api::objects::{Pod, PodDisruptionBudget, PodGroup, ResourceClaim};
 use schedscope_api::{Duration, Kind, NamespacedName, SharedMap, Str, Time};
@@ -274,3 +275,9 @@ pub struct View {
     /// Number of entries dropped from `history`, `events` and `moves` to stay within their limits.
     pub n_dropped: u64,
 }
+
+// The scheduler computes the omitted counts on demand.
+saved_struct!(Counts {
+    bound, cycles, failed, preempted, evaluated;
+    active: 0, backoff: 0, unschedulable: 0, gated: 0, waiting: 0, binding: 0, nodes: 0, assigned: 0
+});

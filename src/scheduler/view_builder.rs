@@ -112,10 +112,8 @@ impl Scheduler {
         const QUEUED: usize = 300;
         /// Bytes per node, in the cache and the snapshot together.
         const NODE: usize = 600;
-        /// Bytes for the diagnostic log.
-        const LOG: usize = 400_000;
         let n_nodes = self.cache.node_count();
-        LOG + self.objects().len() * ENTRY + self.n_pending() * QUEUED + n_nodes * NODE
+        self.log.estimated_bytes() + self.objects().len() * ENTRY + self.n_pending() * QUEUED + n_nodes * NODE
     }
 
     /// Returns the pods in flight, in the order in which they were popped.

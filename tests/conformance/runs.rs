@@ -10,11 +10,12 @@ use schedscope::cli::conformance::{CaseSources, run};
 use schedscope::config::{Release, SchedulerConfig};
 use schedscope::plugins::registry::in_tree_registry;
 use schedscope::recording::recorder::{Recorder, RecorderOptions};
-use schedscope::recording::{CheckReport, Header, Masking, check};
+use schedscope::recording::{CheckReport, Header, Masking, Record, RecordingReader, check};
 use schedscope::scheduler::SchedulerOptions;
 use schedscope::testkit::plugins as test_plugins;
 
 use super::{Files, archive};
+use crate::simulation::restarts::assert_restarts_change_nothing;
 
 /// Compares the checked-in scripts. Set `SCHEDSCOPE_GOLDEN=DIR` to use the scripts in a directory instead.
 #[test]
@@ -47,7 +48,7 @@ fn script_output_matches_kube_scheduler() {
 }
 
 #[test]
-fn recording_of_every_script_replays_identically() {
+fn recording_of_every_script_replays_identically_also_with_restarts() {
     let mut scripts = archive::read_packed("run.tar.zst");
     scripts.retain(|_, files| files.contains_key("script.txt") && files.contains_key("expected.txt"));
     let mut n_inputs = 0;
@@ -78,6 +79,20 @@ fn recording_of_every_script_replays_identically() {
         let outcome = check(&mut || Ok(&*bytes), &registry, &mut report);
         assert!(outcome.is_ok(), "{name}: {} after {report:?}", outcome.unwrap_err());
         n_inputs += report.inputs;
+
+        let mut reader = RecordingReader::new(&*bytes).unwrap();
+        let header = reader.header().clone();
+        let records = std::iter::from_fn(|| reader.next_entry().unwrap());
+        let inputs = records.filter_map(|entry| match entry.record {
+            Record::Input { at, input, .. } => Some((at, *input)),
+            _ => None,
+        });
+        let build = |calls: &test_plugins::Calls| {
+            let mut registry = in_tree_registry();
+            test_plugins::register(&mut registry, calls).unwrap();
+            header.scheduler(&registry, false).unwrap()
+        };
+        assert_restarts_change_nothing(name, build, &inputs.collect::<Vec<_>>(), |_, _| {});
     }
     assert!(n_inputs > 5_000, "{n_inputs}");
 }

@@ -20,6 +20,7 @@ use schedscope::testkit::sandboxes::{START, frameworks_with_test_plugins};
 use super::calls::{Call, Calls, failure, verb_of};
 use super::checks::{Checks, Violation};
 use super::plan::{FailureKind, Plan, StepAction};
+use super::restarts::Restarts;
 use super::watch::Watches;
 
 /// How long pods outlive their deleted node.
@@ -43,6 +44,8 @@ pub struct Stats {
     pub calls: u64,
     pub failed_calls: u64,
     pub faults: u64,
+    pub inputs: u64,
+    pub restarts: u64,
     pub pods: u64,
 }
 
@@ -56,6 +59,8 @@ impl Stats {
         self.calls += other.calls;
         self.failed_calls += other.failed_calls;
         self.faults += other.faults;
+        self.inputs += other.inputs;
+        self.restarts += other.restarts;
         self.pods += other.pods;
     }
 }
@@ -92,6 +97,7 @@ pub fn scheduler(plan: &Plan, plugin_calls: &PluginCalls) -> Scheduler {
 pub struct SimulatedCluster<'a> {
     plan: &'a Plan,
     pub core: Scheduler,
+    restarts: Restarts,
     pub api: SandboxApi,
     controllers: Controllers,
     plugin_calls: PluginCalls,
@@ -126,8 +132,10 @@ impl<'a> SimulatedCluster<'a> {
         plugin_calls: PluginCalls,
         now: Time,
     ) -> Self {
+        let core = scheduler(plan, &plugin_calls);
         Self {
-            core: scheduler(plan, &plugin_calls),
+            restarts: Restarts::new(core.clone(), &plugin_calls),
+            core,
             plan,
             api,
             controllers,
@@ -454,8 +462,13 @@ impl<'a> SimulatedCluster<'a> {
     fn handle(&mut self, input: Input) -> Result<(), Violation> {
         self.checks.before(&self.core, &input);
         let recorded = self.recorded.is_some().then(|| input.clone());
-        self.core.handle(self.now, input);
-        while let Some(effect) = self.core.poll_effect() {
+        let effects = self.restarts.handle(&mut self.core, self.now, input);
+        self.stats.inputs += 1;
+        if self.plan.restart_interval.is_some_and(|interval| self.stats.inputs.is_multiple_of(interval)) {
+            self.restarts.restart(&mut self.core);
+            self.stats.restarts += 1;
+        }
+        for effect in effects {
             if matches!(effect.kind, EffectKind::Event(_)) {
                 continue;
             }

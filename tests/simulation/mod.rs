@@ -2,7 +2,7 @@
 //!
 //! A seed selects a release and generates a plan ([`plan`]). Nodes, pods, volumes, devices and pod groups are
 //! created, changed and deleted. Calls fail, are slow and complete in any order. Watches lag, disconnect and
-//! resync. The plan is run against the scheduler through
+//! resync. The scheduler is restarted from snapshots ([`restarts`]). The plan is run against the scheduler through
 //! [`Scheduler::handle`](schedscope::scheduler::Scheduler::handle) ([`cluster`]), and the invariants are checked
 //! at every step ([`checks`]). After the faults end, a new scheduler on the same cluster must find nothing to do.
 //! A failing plan is minimized ([`shrink`]) and printed as a script for `schedscope conformance run` ([`script`]).
@@ -19,8 +19,10 @@ mod cluster;
 mod model;
 mod objects;
 mod plan;
+pub mod restarts;
 mod script;
 mod shrink;
+mod snapshots;
 mod watch;
 
 use cluster::{SimulatedCluster, Stats};
@@ -63,7 +65,10 @@ fn play(seeds: std::ops::RangeInclusive<u64>) -> Stats {
 fn short_simulation_upholds_the_invariants() {
     let stats = play(1..=4);
     assert!(stats.simulated.as_secs() > 50 * 3600, "{stats:?}");
-    assert!(stats.binds > 80 && stats.evictions > 5 && stats.failed_calls > 10, "{stats:?}");
+    assert!(
+        stats.binds > 80 && stats.evictions > 5 && stats.failed_calls > 10 && stats.restarts > 10,
+        "{stats:?}"
+    );
 }
 
 #[test]

@@ -144,7 +144,15 @@ type Checked = Result<(), Violation>;
 
 impl Model {
     fn new((release, gates): (Release, &'static str)) -> Self {
-        let plan = Plan { seed: 7, release, gates, has_extender: false, has_latency: false, ops: Vec::new() };
+        let plan = Plan {
+            seed: 7,
+            release,
+            gates,
+            has_extender: false,
+            has_latency: false,
+            restart_interval: None,
+            ops: Vec::new(),
+        };
         let plugin_calls = Calls::default();
         let mut model = Self {
             core: scheduler(&plan, &plugin_calls),

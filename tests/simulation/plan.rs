@@ -27,6 +27,8 @@ pub struct Plan {
     pub has_extender: bool,
     /// Whether calls and watches have random latency.
     pub has_latency: bool,
+    /// The number of inputs after which the scheduler is restarted from a snapshot, if it ever is.
+    pub restart_interval: Option<u64>,
     /// The steps, in order.
     pub ops: Vec<Op>,
 }
@@ -176,7 +178,9 @@ impl Plan {
             ops.push(Op { after, action });
         }
         let release = release_for(gates, seed);
-        Self { seed, release, gates, has_extender: one_in(rng, 8), has_latency: !one_in(rng, 4), ops }
+        let (has_extender, has_latency) = (one_in(rng, 8), !one_in(rng, 4));
+        let restart_interval = Some(50 + rng.below(500) as u64);
+        Self { seed, release, gates, has_extender, has_latency, restart_interval, ops }
     }
 }
 

@@ -102,6 +102,7 @@ impl Shrinker<'_> {
     fn settings(&mut self) {
         for plan in [
             Plan { has_latency: false, ..self.plan.clone() },
+            Plan { restart_interval: None, ..self.plan.clone() },
             Plan { has_extender: false, ..self.plan.clone() },
             Plan { gates: "", ..self.plan.clone() },
         ] {

@@ -10,10 +10,11 @@ use std::sync::{Arc, Mutex, PoisonError};
 use schedscope_api::objects::Pod;
 use schedscope_api::{Duration, Object, Str, Time};
 use schedscope_scheduler::framework::runtime::{Registry, RegistryError};
+use schedscope_scheduler::framework::saved::{RestoreError, Saved, StateReader, StateWriter, Value};
 use schedscope_scheduler::framework::{
     ActionType, ClusterEvent, ClusterEventWithHint, Code, CycleState, EnqueueExtensions, EventResource,
     Handle, PermitPlugin, Plugin, PodInfo, PostBindPlugin, PreBindPlugin, PreBindPreFlightResult,
-    PreBindProgress, QueueingHint, ReservePlugin, Status,
+    PreBindProgress, QueueingHint, ReservePlugin, SavePlugin, Status,
 };
 
 const PREFIX: &str = "test.schedscope.dev/";
@@ -233,6 +234,34 @@ impl Plugin for TestPreBind {
     }
     fn as_pre_bind(&self) -> Option<&dyn PreBindPlugin> {
         Some(self)
+    }
+    fn as_save(&self) -> Option<&dyn SavePlugin> {
+        Some(self)
+    }
+}
+
+impl SavePlugin for TestPreBind {
+    fn save(
+        &self,
+        _: &Handle<'_>,
+        state: &CycleState,
+        _: &PodInfo,
+        _: &Str,
+        writer: &mut StateWriter,
+    ) -> Value {
+        state.read::<SlowPreBind>().map(|slow| (slow.until, slow.value.clone())).save(writer)
+    }
+
+    fn restore(
+        &self,
+        state: &mut CycleState,
+        _: &Str,
+        saved: &Value,
+        reader: &StateReader<'_>,
+    ) -> Result<(), RestoreError> {
+        let (until, value) = Saved::restore(saved, reader)?;
+        state.write(Self::NAME, SlowPreBind { until, value });
+        Ok(())
     }
 }
 

@@ -9,6 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use rustc_hash::FxHashMap;
 
 use crate::framework::ImageStateSummary;
+use crate::framework::saved::{RestoreError, StateReader, StateWriter, Value, save_fields};
 use schedscope_api::Str;
 use schedscope_api::objects::Node;
 
@@ -69,6 +70,22 @@ impl ImageStates {
             }
         }
         self.version += u64::from(!names.is_empty());
+    }
+
+    /// Saves the version and the sizes, which depend on the order in which nodes were added.
+    pub(super) fn save(&self, writer: &mut StateWriter) -> Value {
+        let sizes: BTreeMap<Str, i64> =
+            self.by_name.iter().map(|(name, it)| (name.clone(), it.size)).collect();
+        save_fields!(writer; version: self.version, sizes: sizes => Image)
+    }
+
+    /// Restores what [`Self::save`] returned, after the nodes have been added.
+    pub(super) fn restore(&mut self, saved: &Value, reader: &StateReader<'_>) -> Result<(), RestoreError> {
+        self.version = reader.field(saved, "version")?;
+        for (name, size) in reader.field::<Vec<(Str, i64)>>(saved, "sizes")? {
+            self.by_name.get_mut(&name).ok_or(RestoreError::expected("the image of a node"))?.size = size;
+        }
+        Ok(())
     }
 
     /// Returns the images of a node with their current counts.

@@ -56,6 +56,11 @@ impl NodeTree {
         self.zones.retain(|(_, names)| !names.is_empty());
     }
 
+    /// Iterates over the node names zone by zone. Appending the nodes in this order gives the same tree.
+    pub(super) fn by_zone(&self) -> impl Iterator<Item = &Str> {
+        self.zones.iter().flat_map(|(_, names)| names)
+    }
+
     /// Returns all node names in round-robin order across zones.
     pub(super) fn list(&self) -> Vec<&Str> {
         let longest = self.zones.iter().map(|(_, names)| names.len()).max().unwrap_or(0);

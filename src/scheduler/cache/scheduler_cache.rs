@@ -2,9 +2,12 @@
 //!
 //! Mirrors `pkg/scheduler/backend/cache/cache.go`.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, OnceLock};
 
+use crate::framework::saved::{
+    RestoreError, StateReader, StateWriter, Value, save_all, save_fields, saved_struct, with_field,
+};
 use crate::framework::{Evaluation, NodeInfo, PodInfo, Snapshot};
 use schedscope_api::objects::{Node, Pod};
 use schedscope_api::{Digest, Digestible, NamespacedName, SharedHashMap, SharedMap, Str, Uid};
@@ -49,6 +52,8 @@ struct Entry {
     /// The digest of `info`, computed lazily and reset on every change.
     digest: OnceLock<u64>,
 }
+
+saved_struct!(Entry { info, generation, image_version; digest: OnceLock::new() });
 
 impl Entry {
     fn digest(&self) -> u64 {
@@ -308,6 +313,75 @@ impl Cache {
     /// Returns whether a snapshot has been prepared and still awaits its first update.
     pub const fn is_snapshot_only_prepared(&self) -> bool {
         self.has_prepared_stale_nodes.is_some()
+    }
+
+    /// Saves the cache and the snapshot that it updates. The order and the nodes of the snapshot may be out of date.
+    pub(crate) fn save(&self, snapshot: &Snapshot, writer: &mut StateWriter) -> Value {
+        let is_current =
+            |info: &&Arc<NodeInfo>| self.nodes.get(info.name()).is_some_and(|it| Arc::ptr_eq(&it.info, info));
+        let mut saved = save_fields!(writer;
+            generation: self.generation,
+            assumed: self.assumed => Uid,
+            has_prepared_stale_nodes: self.has_prepared_stale_nodes,
+            snapshot_generation: snapshot.generation(),
+            outdated_nodes: snapshot.list().iter().filter(|info| !is_current(info)).cloned().collect::<Vec<_>>(),
+        );
+        saved["entries"] = save_all(self.entries().map(|(_, entry)| entry), writer);
+        saved["tree"] = save_all(self.tree.by_zone(), writer);
+        saved["images"] = self.images.save(writer);
+        saved["snapshot"] = save_all(snapshot.list().iter().map(|info| info.name()), writer);
+        saved
+    }
+
+    /// Fills an empty cache and an empty snapshot with what [`Self::save`] returned.
+    pub(crate) fn restore(
+        &mut self,
+        snapshot: &mut Snapshot,
+        saved: &Value,
+        reader: &StateReader<'_>,
+    ) -> Result<(), RestoreError> {
+        let invalid = |field| RestoreError::expected("each node once").within(field);
+        self.generation = reader.field(saved, "generation")?;
+        self.assumed = reader.field(saved, "assumed")?;
+        self.has_prepared_stale_nodes = reader.field(saved, "has_prepared_stale_nodes")?;
+        for entry in reader.field::<Vec<Entry>>(saved, "entries")? {
+            let name = entry.info.name().clone();
+            for pod in entry.info.pods() {
+                if pod.pod.spec.node_name != name
+                    || self.pods.insert(pod.uid().clone(), Arc::clone(pod)).is_some()
+                {
+                    return Err(RestoreError::expected("each pod once, on its own node").within("entries"));
+                }
+            }
+            let is_new = self.by_generation.insert(entry.generation, name.clone()).is_none();
+            if !is_new
+                || entry.generation > self.generation
+                || !Arc::make_mut(&mut self.names).insert(name.clone())
+            {
+                return Err(invalid("entries"));
+            }
+            self.nodes.insert(name, entry);
+        }
+        let (tree, images) = (Arc::make_mut(&mut self.tree), Arc::make_mut(&mut self.images));
+        for name in reader.field::<Vec<Str>>(saved, "tree")? {
+            let node =
+                self.nodes.get(&name).and_then(|entry| entry.info.node()).filter(|node| !tree.has(node));
+            let node = node.ok_or_else(|| invalid("tree"))?;
+            tree.append(node);
+            images.add_node(node);
+        }
+        with_field(saved, "images", |saved| images.restore(saved, reader))?;
+        if self.tree.len() != self.nodes().filter(|info| info.node().is_some()).count() {
+            return Err(invalid("tree"));
+        }
+        let outdated: Vec<Arc<NodeInfo>> = reader.field(saved, "outdated_nodes")?;
+        let mut infos: BTreeMap<&Str, &Arc<NodeInfo>> =
+            self.nodes().chain(&outdated).map(|info| (info.name(), info)).collect();
+        let take = |name: &Str| infos.remove(name).filter(|info| info.node().is_some()).cloned();
+        let list: Option<Vec<_>> = reader.field::<Vec<Str>>(saved, "snapshot")?.iter().map(take).collect();
+        snapshot.set_nodes(list.ok_or_else(|| invalid("snapshot"))?);
+        snapshot.set_generation(reader.field(saved, "snapshot_generation")?);
+        Ok(())
     }
 
     fn note_node_change(&mut self) {

@@ -3,6 +3,7 @@
 //! Upstream plugins call the client directly, in PreBind and PostFilter. Here a write is an effect of the
 //! core. The driver performs it and passes the result back as an input.
 
+use crate::framework::saved::{saved_enum, saved_struct};
 use schedscope_api::Object;
 
 /// How an object is written.
@@ -64,3 +65,8 @@ pub struct ApiFailure {
 
 /// The result of a write: the object as now stored, or its last state if it was deleted.
 pub type WriteResult = Result<Object, ApiFailure>;
+
+saved_enum!(WriteVerb { Create, Update, UpdateStatus, PatchStatus, Delete });
+saved_struct!(ApiWrite { verb, object });
+saved_enum!(ApiFailureReason { NotFound, Conflict, Other });
+saved_struct!(ApiFailure { reason, message => Message });

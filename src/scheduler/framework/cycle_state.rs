@@ -9,7 +9,12 @@ use std::collections::BTreeSet;
 use std::fmt;
 use std::sync::Arc;
 
+use schedscope_api::Str;
+
 use super::api_write::{ApiWrite, WriteResult};
+use super::saved::{RestoreError, SaveError, StateReader, StateWriter, Value, saved_struct};
+use super::{Framework, Handle, Plugin, PodInfo};
+use crate::config::plugin_names::is_in_tree;
 
 /// Data that a plugin can store in a [`CycleState`]. Its `Debug` output is shown when the user inspects the
 /// cycle.
@@ -114,7 +119,60 @@ impl CycleState {
     pub fn entries(&self) -> impl Iterator<Item = (&'static str, impl fmt::Debug)> {
         self.entries.iter().map(|entry| (entry.plugin, EntryDebug(entry)))
     }
+
+    /// Saves the entries of a pod's binding cycle, by plugin name.
+    pub(crate) fn save_entries(
+        &self,
+        handle: &Handle<'_>,
+        pod: &PodInfo,
+        node_name: &Str,
+        writer: &mut StateWriter,
+    ) -> Result<Value, SaveError> {
+        let mut saved = serde_json::Map::new();
+        let (all, plugins) = (&handle.framework.all, &handle.framework.plugins);
+        for (name, plugin) in all.iter().filter_map(|plugin| Some((plugin.name(), plugin.as_save()?))) {
+            let data = plugin.save(handle, self, pod, node_name, writer);
+            writer.check_plugin_data(name, &data);
+            saved.insert(name.to_owned(), data);
+        }
+        // Any out-of-tree plugin that still runs may read the entry of another one.
+        let is_out_of_tree = |plugin: &Arc<dyn Plugin>| !is_in_tree(plugin.name());
+        let later = [&plugins.reserve, &plugins.pre_bind, &plugins.bind, &plugins.post_bind];
+        let unsaved = self.entries.iter().find(|it| !is_in_tree(it.plugin) && !saved.contains_key(it.plugin));
+        match unsaved.filter(|_| later.into_iter().flatten().any(is_out_of_tree)) {
+            Some(entry) => Err(SaveError::CycleState(entry.plugin)),
+            None => Ok(saved.into()),
+        }
+    }
+
+    /// Restores what [`Self::save_entries`] returned.
+    pub(crate) fn restore_entries(
+        &mut self,
+        framework: &Framework,
+        node_name: &Str,
+        saved: &Value,
+        reader: &StateReader<'_>,
+    ) -> Result<(), RestoreError> {
+        for plugin in framework.all.iter().filter_map(|plugin| plugin.as_save()) {
+            if let Some(data) = saved.get(plugin.name()).filter(|data| !data.is_null()) {
+                plugin.restore(self, node_name, data, reader).map_err(|error| error.within(plugin.name()))?;
+            }
+        }
+        Ok(())
+    }
 }
+
+// The plugins save the entries. The other omitted fields are only read before Reserve.
+saved_struct!(CycleState {
+    parallel_pre_bind_plugins, skip_pre_bind_plugins, pod_group_cycle, write_results;
+    entries: Vec::new(),
+    skip_filter_plugins: BTreeSet::new(),
+    skip_filter_bits: 0,
+    skip_score_plugins: BTreeSet::new(),
+    skip_all_post_filter_plugins: false,
+    skip_evidence: true,
+    is_sample: false
+});
 
 struct EntryDebug<'a>(&'a Entry);
 

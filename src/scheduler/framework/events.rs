@@ -7,6 +7,7 @@ use std::ops::BitOr;
 use std::sync::Arc;
 
 use crate::config::{Behavior, FeatureGates};
+use crate::framework::saved::{RestoreError, Saved, StateReader, StateWriter, Value, save_fields};
 use crate::named_enum::named_enum;
 use schedscope_api::Object;
 use schedscope_api::objects::Pod;
@@ -204,6 +205,13 @@ impl ClusterEvent {
     /// The pod has been unschedulable for too long (`framework.EventUnschedulableTimeout`).
     pub const UNSCHEDULABLE_TIMEOUT: Self =
         Self::named(EventResource::WildCard, ActionType::ALL, "UnschedulableTimeout");
+    /// The events that have a label of their own.
+    pub(crate) const NAMED: [Self; 4] = [
+        Self::BACKOFF_COMPLETE,
+        Self::SCHEDULE_ATTEMPT_FAILURE,
+        Self::FORCE_ACTIVATE,
+        Self::UNSCHEDULABLE_TIMEOUT,
+    ];
 
     /// Creates an event of an unscheduled pod, with the label that it has in the release of `gates`.
     pub const fn unscheduled_pod(gates: &FeatureGates, action_type: ActionType) -> Self {
@@ -317,5 +325,22 @@ impl ClusterEventWithHint {
 impl fmt::Debug for ClusterEventWithHint {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}{}", self.event.label(), if self.queueing_hint_fn.is_some() { " (hinted)" } else { "" })
+    }
+}
+
+impl Saved for ClusterEvent {
+    fn save(&self, writer: &mut StateWriter) -> Value {
+        let resource = self.resource.as_str();
+        save_fields!(writer; resource: resource, actions: self.action_type.0, label: self.custom_label)
+    }
+
+    fn restore(saved: &Value, reader: &StateReader<'_>) -> Result<Self, RestoreError> {
+        let name: String = reader.field(saved, "resource")?;
+        let resource = EventResource::ALL.into_iter().find(|resource| resource.as_str() == name);
+        Ok(Self {
+            resource: resource.ok_or_else(|| RestoreError::expected("a resource").within("resource"))?,
+            action_type: ActionType(reader.field(saved, "actions")?),
+            custom_label: reader.field(saved, "label")?,
+        })
     }
 }

@@ -34,6 +34,7 @@ pub mod preemption;
 mod rejections;
 pub mod resource;
 pub mod runtime;
+pub mod saved;
 mod scheduling_properties;
 mod snapshot;
 mod status;
@@ -60,8 +61,8 @@ pub use plugin::{
     NominatingInfo, PermitPlugin, PlacementGeneratePlugin, PlacementScoreExtensions, PlacementScorePlugin,
     Plugin, PodDependence, PostBindPlugin, PostFilterPlugin, PostFilterResult, PreBindPlugin,
     PreBindPreFlightResult, PreBindProgress, PreEnqueuePlugin, PreFilterExtensions, PreFilterPlugin,
-    PreFilterResult, PreScorePlugin, QueueSortPlugin, ReservePlugin, ScoreExtensions, ScorePlugin,
-    SignFragment, SignPlugin, score_each,
+    PreFilterResult, PreScorePlugin, QueueSortPlugin, ReservePlugin, SavePlugin, ScoreExtensions,
+    ScorePlugin, SignFragment, SignPlugin, score_each,
 };
 pub use plugin_error::PluginError;
 pub use plugin_state::{ObjectChange, PluginState, PluginStates, QueueUpdate};
@@ -73,6 +74,7 @@ pub use pod_summary::PodSummary;
 pub use rejections::Rejections;
 pub use resource::Resource;
 pub use runtime::Framework;
+pub use saved::{RestoreError, SaveError, Saved, StateReader, StateWriter, Text};
 pub use scheduling_properties::{node_scheduling_properties_change, pod_scheduling_properties_change};
 pub use snapshot::Snapshot;
 pub use status::{Code, Status};

@@ -5,6 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use crate::framework::saved::{RestoreError, Saved, StateReader, StateWriter, Value, save_fields};
 use schedscope_api::objects::{Node, Pod};
 use schedscope_api::{NamespacedName, Str};
 
@@ -332,6 +333,31 @@ impl HostPortInfo {
                     || taken.ip.as_ref() == Self::ALL
                     || requested.ip.as_ref() == Self::ALL)
         })
+    }
+}
+
+/// The totals are computed again from the pods.
+impl Saved for Arc<NodeInfo> {
+    fn save(&self, writer: &mut StateWriter) -> Value {
+        let images = self.image_states.iter().map(|(name, it)| (name.clone(), it.size, it.num_nodes));
+        let images: Vec<_> = images.collect();
+        save_fields!(writer; name: self.name, node: self.node, pods: self.pods.list, images: images => Image)
+    }
+
+    fn restore(saved: &Value, reader: &StateReader<'_>) -> Result<Self, RestoreError> {
+        let mut info = NodeInfo::new(reader.field(saved, "name")?);
+        if let Some(node) = reader.field::<Option<Arc<Node>>>(saved, "node")? {
+            if *node.name() != info.name {
+                return Err(RestoreError::expected("the node with this name").within("node"));
+            }
+            info.set_node(node);
+        }
+        reader.field::<Vec<_>>(saved, "pods")?.into_iter().for_each(|pod| info.add_pod(pod));
+        let images = reader.field::<Vec<_>>(saved, "images")?.into_iter();
+        info.set_image_states(
+            images.map(|(name, size, num_nodes)| (name, ImageStateSummary { size, num_nodes })).collect(),
+        );
+        Ok(Self::new(info))
     }
 }
 

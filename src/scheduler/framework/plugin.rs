@@ -48,6 +48,7 @@ use super::pod_group::{Placement, PlacementScore, PodGroupAssignments, PodGroupI
 use super::pod_info::{PodInfo, QueuedPodInfo};
 use super::pod_summary::PodSummary;
 use super::preemption::PreemptionEvidence;
+use super::saved::{RestoreError, StateReader, StateWriter, Value};
 use super::status::Status;
 
 /// The highest score that a plugin may give after normalization.
@@ -104,6 +105,34 @@ accessors! {
     as_sign -> SignPlugin;
     /// Returns the plugin's implementation of user-facing explanations, if any.
     as_explain -> ExplainPlugin;
+    /// Returns the plugin's implementation of saving its cycle state, if any.
+    as_save -> SavePlugin;
+}
+
+/// Saves what a plugin has written to the [`CycleState`] of a pod in its binding cycle, for a
+/// [snapshot](crate::state). Only data that is read after Permit has to be saved.
+pub trait SavePlugin: Plugin {
+    /// Returns the data of a pod that is assumed on a node, or null if there is none.
+    fn save(
+        &self,
+        handle: &Handle<'_>,
+        state: &CycleState,
+        pod: &PodInfo,
+        node_name: &Str,
+        writer: &mut StateWriter,
+    ) -> Value;
+
+    /// Writes the data to `state` again. It is not called for null.
+    ///
+    /// # Errors
+    /// Returns an error if `saved` is not what [`Self::save`] returns.
+    fn restore(
+        &self,
+        state: &mut CycleState,
+        node_name: &Str,
+        saved: &Value,
+        reader: &StateReader<'_>,
+    ) -> Result<(), RestoreError>;
 }
 
 /// Decides whether a pod may enter activeQ.

@@ -11,6 +11,8 @@ use std::sync::Arc;
 
 use schedscope_api::{Digest, Digestible, Kind, Object, ObjectStore};
 
+use super::saved::{RestoreError, SaveError, StateReader, StateWriter, Value, items};
+
 /// An object change from a watch, as the old and the new object. The old one is `None` on add, and the new
 /// one is `None` on delete.
 pub type ObjectChange = (Option<Object>, Option<Object>);
@@ -43,6 +45,20 @@ pub trait PluginState: Any + Clone + Send + Sync + fmt::Debug + Digestible {
     ) -> QueueUpdate {
         QueueUpdate::AsReported
     }
+
+    /// Returns the state for a [snapshot](crate::state): null if it is derived from the objects, and `None` if it
+    /// cannot be saved. Without snapshots, a recording has to start with the session.
+    fn save(&self, _writer: &mut StateWriter) -> Option<Value> {
+        None
+    }
+
+    /// Restores what [`Self::save`] returned. The state has just received every object as an addition.
+    ///
+    /// # Errors
+    /// Returns an error if `saved` has any other form.
+    fn restore(&mut self, saved: &Value, _reader: &StateReader<'_>) -> Result<(), RestoreError> {
+        if saved.is_null() { Ok(()) } else { Err(RestoreError::expected("no data")) }
+    }
 }
 
 /// A dyn-compatible version of [`PluginState`].
@@ -51,6 +67,8 @@ trait AnyState: Any + Send + Sync + fmt::Debug {
     fn listens_to(&self, kind: Kind) -> bool;
     fn changed(&mut self, objects: &ObjectStore, old: Option<&Object>, new: Option<&Object>) -> QueueUpdate;
     fn add_to_digest(&self, digest: &mut Digest);
+    fn saved(&self, writer: &mut StateWriter) -> Option<Value>;
+    fn restore_from(&mut self, saved: &Value, reader: &StateReader<'_>) -> Result<(), RestoreError>;
 }
 
 impl<T: PluginState> AnyState for T {
@@ -66,11 +84,19 @@ impl<T: PluginState> AnyState for T {
     fn add_to_digest(&self, digest: &mut Digest) {
         self.digest(digest);
     }
+    fn saved(&self, writer: &mut StateWriter) -> Option<Value> {
+        self.save(writer)
+    }
+    fn restore_from(&mut self, saved: &Value, reader: &StateReader<'_>) -> Result<(), RestoreError> {
+        self.restore(saved, reader)
+    }
 }
 
 #[derive(Clone, Debug)]
 struct Entry {
     type_id: TypeId,
+    /// The first plugin that added the state.
+    plugin: &'static str,
     state: Arc<dyn AnyState>,
 }
 
@@ -94,8 +120,40 @@ impl PluginStates {
         let entries = self.0.get_mut();
         let type_id = TypeId::of::<T>();
         if entries.iter().all(|entry| entry.type_id != type_id) {
-            entries.push(Entry { type_id, state: Arc::new(state) });
+            entries.push(Entry { type_id, plugin: "", state: Arc::new(state) });
         }
+    }
+
+    /// Adds the states of a plugin.
+    pub(crate) fn add_all(&mut self, plugin: &dyn super::Plugin) {
+        let n_before = self.0.get_mut().len();
+        plugin.add_states(self);
+        self.0.get_mut().iter_mut().skip(n_before).for_each(|entry| entry.plugin = plugin.name());
+    }
+
+    /// Saves all states, in order.
+    pub(crate) fn save(&self, writer: &mut StateWriter) -> Result<Value, SaveError> {
+        let entries = self.0.borrow();
+        let save = |entry: &Entry| {
+            let saved = entry.state.saved(writer).ok_or(SaveError::PluginState(entry.plugin))?;
+            writer.check_plugin_data(entry.plugin, &saved);
+            Ok(saved)
+        };
+        entries.iter().map(save).collect()
+    }
+
+    /// Restores what [`Self::save`] returned for the same plugins.
+    pub(crate) fn restore(&mut self, saved: &Value, reader: &StateReader<'_>) -> Result<(), RestoreError> {
+        let (entries, saved) = (self.0.get_mut(), items(saved)?);
+        if entries.len() != saved.len() {
+            return Err(RestoreError::expected("the states of the enabled plugins"));
+        }
+        for (entry, saved) in entries.iter_mut().zip(saved) {
+            let plugin = entry.plugin;
+            let Some(state) = entry.make_mut() else { continue };
+            state.restore_from(saved, reader).map_err(|error| error.within(plugin))?;
+        }
+        Ok(())
     }
 
     /// Reads a state, or returns `None` if none of this type was added. `read` must not modify any state.

@@ -9,6 +9,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use crate::framework::saved::{saved_enum, saved_struct};
 use schedscope_api::objects::Pod;
 use schedscope_api::{Digest, Digestible, NamespacedName, Str, Uid};
 
@@ -89,6 +90,11 @@ impl PodGroupStates {
     pub fn get(&self, namespace: &Str, name: &Str) -> Result<&PodGroupState, PodGroupNotFound> {
         let key = NamespacedName { namespace: namespace.clone(), name: name.clone() };
         self.groups.get(&key).ok_or(PodGroupNotFound(key))
+    }
+
+    /// Returns whether no group has pods.
+    pub fn is_empty(&self) -> bool {
+        self.groups.is_empty()
     }
 
     /// Returns a snapshot of only this group, for its scheduling cycle to read and modify.
@@ -206,6 +212,10 @@ pub struct PlacementScore {
     /// The score: any value before normalization, 0 to 100 after it.
     pub score: i64,
 }
+
+saved_enum!(PodGroupStage { Unscheduled, Assumed, Assigned });
+saved_struct!(PodGroupState { pods => Uid, arrivals => Uid });
+saved_struct!(PodGroupStates { groups, n_arrived });
 
 #[cfg(test)]
 mod tests {

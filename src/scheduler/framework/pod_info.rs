@@ -5,6 +5,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use crate::framework::saved::saved_struct;
 use schedscope_api::objects::Pod;
 use schedscope_api::{NamespacedName, Str, Time, Uid};
 
@@ -158,3 +159,9 @@ impl QueuedPodInfo {
         self.unschedulable_plugins.union(&self.pending_plugins)
     }
 }
+
+saved_struct!(QueuedPodInfo {
+    pod_info, signed_pod, timestamp, attempts, backoff_expiration, unschedulable_count, consecutive_errors_count,
+    was_flushed_from_unschedulable, flush_timestamp, initial_attempt_timestamp, unschedulable_plugins => Keyword,
+    pending_plugins => Keyword, gating_plugin => Keyword, gating_plugin_events
+});

@@ -5,6 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use crate::framework::saved::saved_struct;
 use schedscope_api::{Str, Uid};
 
 use super::pod_info::PodInfo;
@@ -109,3 +110,6 @@ pub struct PendingVictim {
     /// The victim's UID.
     pub uid: Uid,
 }
+
+saved_struct!(PreemptionState { preempting => Uid, last_victims_pending_preemption => Uid });
+saved_struct!(PendingVictim { namespace, name, uid => Uid });

@@ -4,6 +4,9 @@ use std::borrow::Cow;
 use std::fmt;
 use std::sync::{Arc, LazyLock};
 
+use crate::framework::saved::{
+    RestoreError, Saved, StateReader, StateWriter, Value, save_fields, saved_enum,
+};
 use crate::named_enum::named_enum;
 
 named_enum! {
@@ -161,6 +164,22 @@ impl Status {
         if let Some(inner) = &mut self.0 {
             Arc::make_mut(inner).reasons.push(reason.into());
         }
+    }
+}
+
+saved_enum!(Code { Success, Error, Unschedulable, UnschedulableAndUnresolvable, Wait, Skip, Pending });
+
+impl Saved for Status {
+    fn save(&self, writer: &mut StateWriter) -> Value {
+        let (reasons, plugin) = (self.reasons().to_vec(), self.plugin().to_owned());
+        save_fields!(writer; code: self.code(), reasons: reasons => Message, plugin: plugin => Keyword)
+    }
+
+    fn restore(saved: &Value, reader: &StateReader<'_>) -> Result<Self, RestoreError> {
+        let (code, reasons): (Code, Vec<String>) =
+            (reader.field(saved, "code")?, reader.field(saved, "reasons")?);
+        let status = if reasons.is_empty() { Self::bare(code) } else { Self::with_reasons(code, reasons) };
+        Ok(status.with_plugin(reader.field::<String>(saved, "plugin")?))
     }
 }
 

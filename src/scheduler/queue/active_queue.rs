@@ -5,6 +5,7 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
+use crate::framework::saved::{RestoreError, StateReader, StateWriter, Value, save_fields, saved_struct};
 use crate::framework::{ClusterEvent, Plugin, QueuedPodInfo};
 use schedscope_api::objects::Pod;
 use schedscope_api::{NamespacedName, Object, Time, Uid};
@@ -49,6 +50,22 @@ impl ActiveQueue {
             in_flight_events: Arc::default(),
             sequence: 0,
         }
+    }
+
+    /// Saves the in-flight pods and events.
+    pub(super) fn save_in_flight(&self, writer: &mut StateWriter) -> Value {
+        save_fields!(writer; pods: self.in_flight_pods => Uid, events: *self.in_flight_events, sequence: self.sequence)
+    }
+
+    pub(super) fn restore_in_flight(
+        &mut self,
+        saved: &Value,
+        reader: &StateReader<'_>,
+    ) -> Result<(), RestoreError> {
+        self.in_flight_pods = reader.field(saved, "pods")?;
+        self.in_flight_events = Arc::new(reader.field(saved, "events")?);
+        self.sequence = reader.field(saved, "sequence")?;
+        Ok(())
     }
 
     pub(super) fn pods(&self) -> &SortedPods {
@@ -146,3 +163,6 @@ impl ActiveQueue {
         }
     }
 }
+
+saved_struct!(InFlightEvent { sequence, event, old, new });
+saved_struct!(InFlight { sequence, pod, since });

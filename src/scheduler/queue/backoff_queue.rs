@@ -52,8 +52,18 @@ impl BackoffQueue {
         key: NamespacedName,
         info: Arc<QueuedPodInfo>,
     ) -> Option<Arc<QueuedPodInfo>> {
-        let replaced = self.remove(&key);
         let is_error = !has_rejectors(&info);
+        self.insert_into(is_error, key, info)
+    }
+
+    /// Like [`Self::insert`], given whether the pod belongs in the part for errors.
+    pub(super) fn insert_into(
+        &mut self,
+        is_error: bool,
+        key: NamespacedName,
+        info: Arc<QueuedPodInfo>,
+    ) -> Option<Arc<QueuedPodInfo>> {
+        let replaced = self.remove(&key);
         let queue = if is_error { &mut self.error_pods } else { &mut self.pods };
         let at = info.backoff_expiration;
         Arc::make_mut(queue).insert(key, at, info).or(replaced)

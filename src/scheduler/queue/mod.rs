@@ -34,6 +34,7 @@ use std::collections::BTreeMap;
 
 use crate::config::FeatureGates;
 use crate::framework::runtime::QueueingHintMap;
+use crate::framework::saved::saved_enum;
 use crate::framework::{Framework, Handle, QueuedPodInfo};
 use crate::named_enum::named_enum;
 use schedscope_api::{Duration, NamespacedName, Str};
@@ -156,3 +157,5 @@ const fn description(queue: QueueName) -> &'static str {
         QueueName::Unschedulable => "unschedulable queue",
     }
 }
+
+saved_enum!(PoppedFrom { ActiveQ, BackoffQ });

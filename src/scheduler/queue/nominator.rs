@@ -6,6 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use crate::framework::saved::{RestoreError, Saved, StateReader, StateWriter, Value, save_fields};
 use crate::framework::{NominatingInfo, PodInfo, PodNominator, PodResources, RequestOptions};
 use schedscope_api::objects::Pod;
 use schedscope_api::{Digest, Digestible, ObjectStore, Str, Uid};
@@ -173,5 +174,19 @@ impl Digestible for Nominator {
         for (node, pod) in self.iter() {
             digest.str(node).str(pod.uid());
         }
+    }
+}
+
+impl Saved for Nominator {
+    fn save(&self, writer: &mut StateWriter) -> Value {
+        save_fields!(writer; pods_by_node: self.pods_by_node, in_flight: self.in_flight => Uid)
+    }
+
+    fn restore(saved: &Value, reader: &StateReader<'_>) -> Result<Self, RestoreError> {
+        let (pods_by_node, in_flight) =
+            (reader.field(saved, "pods_by_node")?, reader.field(saved, "in_flight")?);
+        let nominator = Self { pods_by_node, node_by_pod: BTreeMap::new(), in_flight };
+        let node_by_pod = nominator.iter().map(|(node, pod)| (pod.uid().clone(), node.clone())).collect();
+        Ok(Self { node_by_pod, ..nominator })
     }
 }

@@ -7,6 +7,9 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use crate::config::{Behavior, FeatureGates, plugin_names as names};
+use crate::framework::saved::{
+    RestoreError, StateReader, StateWriter, Value, save_all, save_fields, with_field,
+};
 use crate::framework::{
     ActionType, ClusterEvent, Code, EventResource, Handle, Plugin, PodInfo, QueuedPodInfo,
     pod_scheduling_properties_change,
@@ -66,6 +69,37 @@ impl SchedulingQueue {
     pub fn set_start(&mut self, start: Time) {
         self.start = start;
         self.flushed_at = start;
+    }
+
+    /// Saves the queued pods, the in-flight pods and events, and the flush timer.
+    pub(crate) fn save(&self, writer: &mut StateWriter) -> Value {
+        let mut saved = save_fields!(writer; start: self.start, flushed_at: self.flushed_at);
+        saved["active"] = save_all(self.active.pods().iter().map(Arc::as_ref), writer);
+        saved["backoff"] = save_all(self.backoff.pods().iter().map(Arc::as_ref), writer);
+        saved["error_backoff"] = save_all(self.backoff.error_pods().iter().map(Arc::as_ref), writer);
+        saved["unschedulable"] = save_all(self.unschedulable.iter().map(|(_, info)| &**info), writer);
+        saved["in_flight"] = self.active.save_in_flight(writer);
+        saved
+    }
+
+    /// Fills an empty queue with what [`Self::save`] returned.
+    pub(crate) fn restore(&mut self, saved: &Value, reader: &StateReader<'_>) -> Result<(), RestoreError> {
+        (self.start, self.flushed_at) = (reader.field(saved, "start")?, reader.field(saved, "flushed_at")?);
+        for part in ["active", "backoff", "error_backoff", "unschedulable"] {
+            for info in reader.field::<Vec<QueuedPodInfo>>(saved, part)? {
+                let key = info.pod().key();
+                if self.locate(&key).is_some() {
+                    return Err(RestoreError::expected("a pod that is in no other queue").within(part));
+                }
+                self.keys.insert(info.uid().clone(), key.clone());
+                match part {
+                    "active" => self.active.insert(key, Arc::new(info)),
+                    "unschedulable" => self.unschedulable.insert(key, Arc::new(info)),
+                    _ => self.backoff.insert_into(part == "error_backoff", key, Arc::new(info)),
+                };
+            }
+        }
+        with_field(saved, "in_flight", |saved| self.active.restore_in_flight(saved, reader))
     }
 
     /// Sets the verbosity of [`SchedulingQueue::take_moves`]. Does not affect scheduling.

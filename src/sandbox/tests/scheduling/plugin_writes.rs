@@ -177,3 +177,12 @@ fn plugin_state_is_part_of_the_digest() {
     unchanged.handle(START, schedscope_scheduler::input::Input::Timeout);
     assert_ne!(scheduler.digest(), unchanged.digest());
 }
+
+#[test]
+fn a_plugin_whose_state_cannot_be_saved_is_named() {
+    let error = sandbox(&node("a", "4")).scheduler().save().unwrap_err().to_string();
+    assert!(
+        error.starts_with("the plugin NamespaceMaker has state that cannot be saved: implement"),
+        "{error}"
+    );
+}

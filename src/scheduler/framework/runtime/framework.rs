@@ -936,9 +936,11 @@ outcome
         // Under the default configuration no pod is signable, so this check comes before any fragment is built.
         let is_signable =
             |plugin: &Arc<dyn Plugin>| plugin.as_sign().is_some_and(|it| it.is_signable(handle, pod));
-        if !self.filter_and_score_plugins().all(is_signable) {
-            return None;
-        }
+        if self.filter_and_score_plugins().all(is_signable) { self.signature_of(pod) } else { None }
+    }
+
+    /// Returns the signature of a pod that is known to be signable.
+    pub(crate) fn signature_of(&self, pod: &Pod) -> Option<Str> {
         let mut fragments: BTreeMap<&'static str, String> = BTreeMap::new();
         let mut signers: Vec<&'static str> = Vec::new();
         for plugin in self.filter_and_score_plugins() {

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use crate::framework::plugin::PreFilterResult;
+use crate::framework::saved::saved_struct;
 use crate::framework::status::Status;
 use schedscope_api::Str;
 
@@ -68,3 +69,5 @@ pub struct ScoreOutcome {
     /// The weighted total of each node or placement.
     pub totals: Vec<i64>,
 }
+
+saved_struct!(PluginScores { plugin, weight, raw, normalized });

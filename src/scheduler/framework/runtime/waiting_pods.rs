@@ -6,6 +6,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use crate::framework::pod_info::PodInfo;
+use crate::framework::saved::{
+    RestoreError, Saved, StateReader, StateWriter, Value, save_fields, saved_struct,
+};
 use crate::framework::status::{Code, Status};
 use schedscope_api::{Duration, Str, Time, Uid};
 
@@ -141,6 +144,21 @@ impl WaitingPods {
             self.deadlines.insert((at, uid.clone()));
         }
         Some(result)
+    }
+}
+
+saved_struct!(WaitingPod { pod_info, node_name, since, pending_plugins => Keyword, signal });
+
+impl Saved for WaitingPods {
+    fn save(&self, writer: &mut StateWriter) -> Value {
+        let pods: Vec<WaitingPod> = self.iter().cloned().collect();
+        save_fields!(writer; pods: pods, signalled: self.signalled => Uid)
+    }
+
+    fn restore(saved: &Value, reader: &StateReader<'_>) -> Result<Self, RestoreError> {
+        let mut pods = Self { signalled: reader.field(saved, "signalled")?, ..Self::default() };
+        reader.field::<Vec<_>>(saved, "pods")?.into_iter().for_each(|pod| pods.add(pod));
+        Ok(pods)
     }
 }
 

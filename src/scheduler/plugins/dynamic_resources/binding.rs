@@ -15,6 +15,7 @@ use super::state::{StateData, read, read_mut};
 use super::{DynamicResources, node_allocatable};
 use crate::config::Behavior;
 use crate::framework::api_write::{ApiFailure, ApiFailureReason};
+use crate::framework::saved::{saved_enum, saved_struct};
 use crate::framework::{
     ApiWrite, CycleState, Handle, HandleRequest, Plugin, PodInfo, PreBindPlugin, PreBindPreFlightResult,
     PreBindProgress, Status, WriteResult, WriteVerb,
@@ -88,6 +89,20 @@ enum Step {
     /// Waiting for the devices' binding conditions.
     Conditions { until: Time, next: Time },
 }
+
+saved_struct!(Binding { index, uid => Uid, deferred => Uid, step });
+saved_enum!(Step {
+    Claim,
+    Created,
+    Finalized { attempt },
+    Reserved { attempt },
+    Retry { attempt, at },
+    PodPatched { claim },
+    Visible { claim, until, next, error => Message },
+    Claims,
+    NodeAllocatable,
+    Conditions { until, next },
+});
 
 /// The transition that follows a step.
 enum Next {

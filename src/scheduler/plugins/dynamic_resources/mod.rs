@@ -15,6 +15,7 @@ mod hints;
 mod node_allocatable;
 mod pod_claims;
 mod reservation;
+mod saving;
 mod scoring;
 mod state;
 #[cfg(test)]
@@ -27,8 +28,8 @@ use crate::config::plugin_args::DynamicResourcesArgs;
 use crate::config::{Behavior, FeatureGates, Gate};
 use crate::framework::{
     ClusterEventWithHint, EnqueueExtensions, FilterPlugin, Handle, Plugin, PluginStates, PostFilterPlugin,
-    PreBindPlugin, PreEnqueuePlugin, PreFilterPlugin, ReservePlugin, ScorePlugin, SignFragment, SignPlugin,
-    Status,
+    PreBindPlugin, PreEnqueuePlugin, PreFilterPlugin, ReservePlugin, SavePlugin, ScorePlugin, SignFragment,
+    SignPlugin, Status,
 };
 use crate::plugins::helper::devices::{DeviceState, selector_cache};
 pub use node_allocatable::node_allocatable_claim_statuses;
@@ -98,6 +99,7 @@ impl Plugin for DynamicResources {
         as_pre_bind: PreBindPlugin,
         as_enqueue_extensions: EnqueueExtensions,
         as_sign: SignPlugin,
+        as_save: SavePlugin,
     }
 }
 

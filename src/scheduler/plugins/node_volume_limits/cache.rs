@@ -10,6 +10,7 @@ use rustc_hash::FxHashMap;
 
 use super::attachments::Attachments;
 use super::usage::{CountedVolume, Lookup, Migration, VolumeError, Volumes};
+use crate::framework::saved::{StateWriter, Value};
 use crate::framework::{NodeInfo, PluginState, PodInfo, QueueUpdate};
 use crate::plugins::helper::{ephemeral, volumes};
 use schedscope_api::objects::{CSINode, Pod};
@@ -191,6 +192,10 @@ impl Digestible for UsageCache {
 }
 
 impl PluginState for UsageCache {
+    fn save(&self, _: &mut StateWriter) -> Option<Value> {
+        Some(Value::Null)
+    }
+
     fn kinds(&self) -> &'static [Kind] {
         &[
             Kind::CSINode,

@@ -7,6 +7,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use crate::framework::saved::{RestoreError, Saved, StateReader, StateWriter, Value, saved_struct};
 use crate::framework::{PluginState, QueueUpdate};
 use schedscope_api::objects::{ObjectMeta, PersistentVolume, PersistentVolumeClaim};
 use schedscope_api::{Digest, Digestible, Kind, NamespacedName, Object, ObjectStore, Str, TypedObject};
@@ -164,7 +165,31 @@ impl VolumeState {
     }
 }
 
+impl<T> Saved for AssumeCache<T>
+where
+    Arc<T>: Saved,
+{
+    fn save(&self, writer: &mut StateWriter) -> Value {
+        self.0.save(writer)
+    }
+
+    fn restore(saved: &Value, reader: &StateReader<'_>) -> Result<Self, RestoreError> {
+        Saved::restore(saved, reader).map(Self)
+    }
+}
+
+saved_struct!(Assumed { volumes, claims });
+
 impl PluginState for VolumeState {
+    fn save(&self, writer: &mut StateWriter) -> Option<Value> {
+        Some(self.assumed.save(writer))
+    }
+
+    fn restore(&mut self, saved: &Value, reader: &StateReader<'_>) -> Result<(), RestoreError> {
+        self.assumed = Saved::restore(saved, reader)?;
+        Ok(())
+    }
+
     fn kinds(&self) -> &'static [Kind] {
         &[Kind::PersistentVolume, Kind::PersistentVolumeClaim, Kind::CSIStorageCapacity, Kind::CSINode]
     }

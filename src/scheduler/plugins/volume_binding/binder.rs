@@ -6,6 +6,7 @@
 
 use std::sync::Arc;
 
+use crate::framework::saved::saved_struct;
 use schedscope_api::objects::{
     CSIStorageCapacity, Labels, Node, ObjectReference, PersistentVolume, PersistentVolumeClaim,
 };
@@ -239,3 +240,7 @@ impl PodVolumes {
         }
     }
 }
+
+saved_struct!(Binding { volume, claim });
+saved_struct!(Provision { claim, capacity });
+saved_struct!(PodVolumes { bindings, provisions });

@@ -47,11 +47,12 @@ use super::helper::signers;
 use super::names;
 use crate::config::plugin_args::VolumeBindingArgs;
 use crate::config::{Behavior, FeatureGates, Gate};
+use crate::framework::saved::{RestoreError, Saved, StateReader, StateWriter, Value, saved_struct};
 use crate::framework::{
     ClusterEventWithHint, Code, CycleState, EnqueueExtensions, FilterPlugin, Handle, HandleRequest, NodeInfo,
     NodeList, Plugin, PluginStates, PodDependence, PodInfo, PreBindPlugin, PreBindPreFlightResult,
-    PreBindProgress, PreFilterPlugin, PreFilterResult, PreScorePlugin, ReservePlugin, ScorePlugin,
-    SignFragment, SignPlugin, Status,
+    PreBindProgress, PreFilterPlugin, PreFilterResult, PreScorePlugin, ReservePlugin, SavePlugin,
+    ScorePlugin, SignFragment, SignPlugin, Status,
 };
 use schedscope_api::objects::{Node, Pod};
 use schedscope_api::{Duration, Str};
@@ -92,7 +93,11 @@ struct StateData {
     reserved: Option<(Str, PodVolumes)>,
     /// The progress of PreBind.
     progress: Option<Progress>,
+    /// The plan from Filter for the selected node, in a restored state, which has no `claims`.
+    restored_plan: Option<PodVolumes>,
 }
+
+saved_struct!(StateData { all_bound, reserved, progress, restored_plan; claims: None });
 
 /// The claims for which PreFilter rejected the pod, kept for explanations.
 #[derive(Clone, Debug)]
@@ -132,6 +137,9 @@ fn plan_for(
     if let Some((_, volumes)) = data.reserved.as_ref().filter(|(reserved, _)| reserved == node_name) {
         return Ok(Some(volumes.clone()));
     }
+    if data.restored_plan.is_some() {
+        return Ok(data.restored_plan.clone());
+    }
     let Some(node) = handle.snapshot.get(node_name).and_then(|info| info.node()) else { return Ok(None) };
     Ok(filter_result(handle, data, node)?.map(|evaluation| evaluation.volumes))
 }
@@ -152,6 +160,36 @@ impl Plugin for VolumeBinding {
         as_pre_bind: PreBindPlugin,
         as_enqueue_extensions: EnqueueExtensions,
         as_sign: SignPlugin,
+        as_save: SavePlugin,
+    }
+}
+
+impl SavePlugin for VolumeBinding {
+    fn save(
+        &self,
+        handle: &Handle<'_>,
+        state: &CycleState,
+        _: &PodInfo,
+        node_name: &Str,
+        writer: &mut StateWriter,
+    ) -> Value {
+        let with_plan = |data: &StateData| {
+            // PreBind and Unreserve treat an error like a missing plan.
+            let plan = plan_for(handle, data, node_name).ok().flatten();
+            StateData { restored_plan: plan.filter(|_| data.reserved.is_none()), ..data.clone() }
+        };
+        state.read::<StateData>().map(with_plan).save(writer)
+    }
+
+    fn restore(
+        &self,
+        state: &mut CycleState,
+        _: &Str,
+        saved: &Value,
+        reader: &StateReader<'_>,
+    ) -> Result<(), RestoreError> {
+        state.write(self.name(), StateData::restore(saved, reader)?);
+        Ok(())
     }
 }
 

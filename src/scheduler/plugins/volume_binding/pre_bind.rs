@@ -6,6 +6,7 @@
 use std::sync::Arc;
 
 use crate::framework::api_write::ApiFailure;
+use crate::framework::saved::saved_struct;
 use crate::framework::{ApiWrite, WriteResult, WriteVerb};
 use schedscope_api::objects::{Node, ObjectMeta, PersistentVolumeClaim};
 use schedscope_api::{Duration, Kind, NamespacedName, Object, ObjectStore, Str, Time, TypedObject};
@@ -17,7 +18,7 @@ use super::claims::is_fully_bound;
 use super::error::{BindError, VolumeError};
 use super::volumes::ParsedVolume;
 
-/// The polling interval for the bindings.
+/// The polling interval for the bindings. [`Progress::poll`] relies on it being one second.
 const PERIOD: Duration = Duration::from_secs(1);
 
 /// The next action of PreBind.
@@ -128,9 +129,7 @@ impl Progress {
             if check(&self.claims)? {
                 return Ok(None);
             }
-            while schedule.next <= now {
-                schedule.next += PERIOD;
-            }
+            schedule.next += Duration::from_secs((now - schedule.next).as_secs()) + PERIOD;
         }
         if schedule.deadline <= now {
             return Err(BindError::TimedOut);
@@ -271,3 +270,6 @@ impl Checker<'_> {
 fn version(text: &str) -> u64 {
     text.parse().unwrap_or(0)
 }
+
+saved_struct!(Progress { claims, n_written, is_writing, schedule });
+saved_struct!(PollSchedule { next, deadline });

@@ -8,6 +8,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::sync::Arc;
 
+use crate::framework::saved::{
+    RestoreError, Saved, StateReader, StateWriter, Value, save_fields, saved_struct,
+};
 use schedscope_api::objects::{DeviceRequestAllocationResult, ResourceClaim, ResourceSlice};
 use schedscope_api::{Digest, Digestible, Quantity, Str, Uid};
 
@@ -218,5 +221,25 @@ impl AllocatedState {
     /// Returns the allocations in a pool: first those of claims, then those in flight.
     pub fn pool(&self, id: &PoolId) -> [Option<&PoolUse>; 2] {
         [self.by_claims.pool(id), self.in_flight.pool(id)]
+    }
+}
+
+saved_struct!(PoolId { driver => Keyword, pool });
+saved_struct!(AllocatedDevices { pools });
+
+impl Saved for PoolUse {
+    fn save(&self, writer: &mut StateWriter) -> Value {
+        let (shared, consumed): (Vec<Str>, Vec<ConsumedCapacity>) = self.capacity.clone().into_iter().unzip();
+        save_fields!(writer; devices: self.devices, shares: self.shares, shared: shared, consumed: consumed => Keyword)
+    }
+
+    fn restore(saved: &Value, reader: &StateReader<'_>) -> Result<Self, RestoreError> {
+        let shared: Vec<Str> = reader.field(saved, "shared")?;
+        let capacity = shared.into_iter().zip(reader.field::<Vec<_>>(saved, "consumed")?).collect();
+        Ok(Self {
+            devices: reader.field(saved, "devices")?,
+            shares: reader.field(saved, "shares")?,
+            capacity,
+        })
     }
 }

@@ -9,6 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::allocated::{AllocatedDevices, AllocatedState};
+use crate::framework::saved::{RestoreError, StateReader, StateWriter, Value, save_fields, saved_struct};
 use crate::framework::{ObjectChange, QueueUpdate};
 use schedscope_api::objects::{AllocationResult, ResourceClaim};
 use schedscope_api::{Digest, Digestible, NamespacedName, Object, ObjectStore, Uid};
@@ -38,6 +39,8 @@ struct InFlight {
     /// The latest pod group cycle in which the allocation was reserved, if any.
     pod_group_cycle: Option<u64>,
 }
+
+saved_struct!(InFlight { claim, n_sharers, pod_group_cycle });
 
 fn version(claim: &ResourceClaim) -> Option<u64> {
     claim.metadata.resource_version.parse().ok()
@@ -195,6 +198,34 @@ impl Claims {
                 QueueUpdate::Instead(vec![(Some(Object::ResourceClaim(latest)), new)])
             }
         }
+    }
+
+    /// Saves the tracker. The allocated devices depend on the order of events if two claims have had the same device.
+    pub(super) fn save_state(&self, writer: &mut StateWriter) -> Value {
+        save_fields!(writer;
+            assumed: self.assumed,
+            allocated: *self.allocated,
+            in_flight: self.in_flight => Uid,
+            in_flight_devices: *self.in_flight_devices,
+            of_pods: self.of_pods => Uid,
+        )
+    }
+
+    /// Restores what [`Self::save_state`] returned.
+    pub(super) fn restore_state(
+        &mut self,
+        saved: &Value,
+        reader: &StateReader<'_>,
+    ) -> Result<(), RestoreError> {
+        *self = Self {
+            shares: self.shares,
+            assumed: reader.field(saved, "assumed")?,
+            allocated: Arc::new(reader.field(saved, "allocated")?),
+            in_flight: reader.field(saved, "in_flight")?,
+            in_flight_devices: Arc::new(reader.field(saved, "in_flight_devices")?),
+            of_pods: reader.field(saved, "of_pods")?,
+        };
+        Ok(())
     }
 
     /// Updates the allocated devices and the owner index when `new` replaces `old`.

@@ -7,6 +7,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use crate::framework::saved::{RestoreError, Saved, StateReader, StateWriter, Value};
 use schedscope_api::Str;
 use schedscope_api::objects::{DeviceClass, RESOURCE_DEVICE_CLASS_PREFIX};
 
@@ -63,5 +64,25 @@ impl ExtendedResources {
         if let Some(new) = new {
             self.by_resource.extend(resource_names(new).map(|name| (name, Arc::clone(new))));
         }
+    }
+}
+
+/// Each entry is saved as its class, and whether it is for the explicit name of the class.
+impl Saved for ExtendedResources {
+    fn save(&self, writer: &mut StateWriter) -> Value {
+        let entries =
+            self.by_resource.iter().map(|(name, class)| (Arc::clone(class), explicit(class) == Some(name)));
+        entries.collect::<Vec<_>>().save(writer)
+    }
+
+    fn restore(saved: &Value, reader: &StateReader<'_>) -> Result<Self, RestoreError> {
+        let entry = |(class, is_explicit): (Arc<DeviceClass>, bool)| {
+            let name = resource_names(&class).nth(usize::from(is_explicit))?;
+            Some((name, class))
+        };
+        let by_resource: Option<_> = Vec::restore(saved, reader)?.into_iter().map(entry).collect();
+        Ok(Self {
+            by_resource: by_resource.ok_or(RestoreError::expected("a class with an extended resource"))?,
+        })
     }
 }

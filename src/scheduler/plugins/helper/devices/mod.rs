@@ -24,6 +24,7 @@ use std::sync::Arc;
 
 use crate::config::{Behavior, FeatureGates, Gate};
 use crate::framework::resource::is_extended_resource_name;
+use crate::framework::saved::{RestoreError, StateReader, StateWriter, Value, save_fields, with_field};
 use crate::framework::{ObjectChange, PluginState, QueueUpdate};
 use schedscope_api::objects::{DeviceClass, DeviceTaintRule, RESOURCE_DEVICE_CLASS_PREFIX};
 use schedscope_api::{Digest, Digestible, Kind, Object, ObjectStore, TypedObject};
@@ -98,6 +99,17 @@ impl Digestible for DeviceState {
 }
 
 impl PluginState for DeviceState {
+    fn save(&self, writer: &mut StateWriter) -> Option<Value> {
+        let mut saved = save_fields!(writer; extended_resources: *self.extended_resources);
+        saved["claims"] = self.claims.save_state(writer);
+        Some(saved)
+    }
+
+    fn restore(&mut self, saved: &Value, reader: &StateReader<'_>) -> Result<(), RestoreError> {
+        self.extended_resources = Arc::new(reader.field(saved, "extended_resources")?);
+        with_field(saved, "claims", |saved| self.claims.restore_state(saved, reader))
+    }
+
     fn kinds(&self) -> &'static [Kind] {
         &[Kind::ResourceClaim, Kind::ResourceSlice, Kind::DeviceClass, Kind::DeviceTaintRule]
     }
