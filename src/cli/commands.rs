@@ -16,8 +16,9 @@ use crate::cli::conformance::command;
 use crate::cli::program::Program;
 use crate::cli::serve_args::{AttachArgs, ServeArgs};
 use crate::cli::{
-    capacity, compare, completions, config, diff, dump, explain, export, file_argument, fix, generate, help,
-    import, learn, live, man, pending, redact, replaced, replay, run, sandbox, serve, serve_api, whatif,
+    capacity, compare, completions, config, diff, dump, explain, export, file_argument, fix, generate,
+    go_flags, help, import, learn, live, man, pending, redact, replaced, replay, run, sandbox, serve,
+    serve_api, whatif,
 };
 use crate::recording::files::{self, DEFAULT_MAX_INPUT_MIB};
 
@@ -82,7 +83,7 @@ enum Command {
     Generate(generate::GenerateArgs),
     /// Open a recording in the console, or verify it
     Replay(ReplayArgs),
-    /// Diff, redact, export or import recordings
+    /// Save, diff, redact, export or import recordings
     #[command(subcommand)]
     Recording(RecordingCommand),
     /// Learn scheduling in short interactive lessons
@@ -105,7 +106,7 @@ pub(super) fn run<W: Into<OsString> + Clone>(
     program: &Program,
 ) -> anyhow::Result<ExitCode> {
     let mut command = command();
-    let arguments: Vec<OsString> = arguments.into_iter().map(Into::into).collect();
+    let arguments = go_flags::normalize(&command, arguments.into_iter().map(Into::into).collect());
     let mut matches = match command.try_get_matches_from_mut(&arguments) {
         Ok(matches) => matches,
         Err(mut error) if error.use_stderr() => {
@@ -114,6 +115,7 @@ pub(super) fn run<W: Into<OsString> + Clone>(
         }
         Err(help) => help.exit(),
     };
+    let serve_flags = go_flags::values(&command, &matches);
     let cli =
         Cli::from_arg_matches_mut(&mut matches).unwrap_or_else(|error| error.format(&mut command).exit());
     files::set_max_input_mib(cli.max_input_size);
@@ -124,7 +126,7 @@ pub(super) fn run<W: Into<OsString> + Clone>(
         }
         Some(Command::Sandbox(sandbox)) => sandbox::run(&sandbox, program)?,
         Some(Command::Live(live)) => live::run(&live, program)?,
-        Some(Command::Serve(serve)) => serve::run(&serve, program)?,
+        Some(Command::Serve(serve)) => serve::run(&serve, serve_flags, program)?,
         #[cfg(unix)]
         Some(Command::Attach(attach)) => attach::run(&attach)?,
         #[cfg(not(unix))]
@@ -141,6 +143,7 @@ pub(super) fn run<W: Into<OsString> + Clone>(
         Some(Command::Dump(args)) => dump::run(&args, program)?,
         Some(Command::Generate(args)) => generate::run(&args)?,
         Some(Command::Replay(replay)) => replay::run(&replay, program)?,
+        Some(Command::Recording(RecordingCommand::Save(save))) => super::recording_save::run(&save)?,
         Some(Command::Recording(RecordingCommand::Diff(diff))) => diff::run(&diff, program)?,
         Some(Command::Recording(RecordingCommand::Redact(redact))) => redact::run(&redact, program)?,
         Some(Command::Recording(RecordingCommand::Export(export))) => export::run(&export, program)?,

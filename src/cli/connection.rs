@@ -1,15 +1,12 @@
 //! Settings for a session on a live cluster, shared by `live`, `serve` and the analyses with `--live`.
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::time::{SystemTime, UNIX_EPOCH};
-
-use anyhow::Context as _;
 
 use crate::api::shell::ConnectionFlags;
 use crate::api::{Kind, Url};
 use crate::cli::args::ConnectionArgs;
-use crate::cli::directories;
-use crate::cluster::audit::Audit;
+use crate::cli::audit_args::AuditArgs;
 use crate::cluster::connect::{self, Connection, Target};
 use crate::cluster::exec_auth::Terminal;
 use crate::cluster::leader_election::LeaseName;
@@ -30,23 +27,17 @@ pub(super) async fn open(
 
 /// Builds the operator settings, including the audit log.
 pub(super) fn operator_settings(
-    audit: Option<&Path>,
+    audit: &AuditArgs,
     serves_anyway: bool,
     configuration: &SchedulerConfig,
     kubectl: ConnectionFlags,
 ) -> anyhow::Result<OperatorSettings> {
-    let audit = match audit {
-        Some(path) => {
-            Some(Audit::open(path).with_context(|| format!("--audit: opening {}", path.display()))?)
-        }
-        None => None,
-    };
     let operator = ["USER", "LOGNAME", "USERNAME"].into_iter().find_map(std::env::var_os);
     let operator = operator.map(|name| name.to_string_lossy().into_owned()).filter(|name| !name.is_empty());
     let operator = operator.unwrap_or_else(|| "unknown".to_owned());
     Ok(OperatorSettings {
-        audit,
-        default_audit_path: directories::state_file("audit.jsonl", &directories::environment),
+        audit: audit.open()?,
+        default_audit: None,
         serves_anyway,
         is_analysis_only: false,
         delays_caches: configuration.document.delay_cache_until_active,

@@ -1,4 +1,4 @@
-//! Kubernetes-style logging to standard error, in klog's text format or component-base's JSON format.
+//! Kubernetes-style logging, in klog's text format or component-base's JSON format.
 //!
 //! An event's `v` field is its verbosity. The default is 4 for debug, 6 for trace and 0 otherwise. Events
 //! above `-v` are dropped.
@@ -10,7 +10,8 @@ use std::time::{SystemTime, UNIX_EPOCH};
 use k8s_openapi::jiff::{Timestamp, tz::TimeZone};
 use serde_json::{Map, Value, json};
 use tracing::field::{Field, Visit};
-use tracing::{Event, Level, Subscriber};
+use tracing::level_filters::LevelFilter;
+use tracing::{Event, Level, Metadata, Subscriber};
 use tracing_subscriber::Layer;
 use tracing_subscriber::layer::Context;
 
@@ -28,6 +29,17 @@ pub enum LogFormat {
 pub(super) struct Klog {
     pub(super) format: LogFormat,
     pub(super) verbosity: u64,
+    /// Whether everything but errors is written to standard output instead of standard error.
+    pub(super) splits_streams: bool,
+}
+
+/// Returns the verbosity of an event that has no `v` field.
+const fn default_verbosity(level: Level) -> u64 {
+    match level {
+        Level::DEBUG => 4,
+        Level::TRACE => 6,
+        _ => 0,
+    }
 }
 
 #[derive(Debug, Default)]
@@ -99,20 +111,24 @@ impl Visit for Verbosity {
 }
 
 impl<S: Subscriber> Layer<S> for Klog {
+    // The result is cached for each call site, so the many trace events of the HTTP libraries cost nothing.
+    fn enabled(&self, metadata: &Metadata<'_>, _: Context<'_, S>) -> bool {
+        // The TLS target repeats for every connection a message that is already logged once, and h2 logs every frame.
+        let is_noise =
+            ["kube_client::client::tls", "h2::"].iter().any(|it| metadata.target().starts_with(it));
+        !metadata.is_span() && !is_noise && default_verbosity(*metadata.level()) <= self.verbosity
+    }
+
+    fn max_level_hint(&self) -> Option<LevelFilter> {
+        let mut levels = [Level::TRACE, Level::DEBUG, Level::INFO].into_iter();
+        levels.find(|level| default_verbosity(*level) <= self.verbosity).map(LevelFilter::from_level)
+    }
+
     fn on_event(&self, event: &Event<'_>, _: Context<'_, S>) {
         let metadata = event.metadata();
-        // This target repeats for every connection a message that is already logged once.
-        if metadata.target().starts_with("kube_client::client::tls") {
-            return;
-        }
-        let by_level = match *metadata.level() {
-            Level::DEBUG => 4,
-            Level::TRACE => 6,
-            _ => 0,
-        };
         let mut verbosity = Verbosity::default();
         event.record(&mut verbosity);
-        let verbosity = verbosity.0.unwrap_or(by_level);
+        let verbosity = verbosity.0.unwrap_or_else(|| default_verbosity(*metadata.level()));
         if verbosity > self.verbosity {
             return;
         }
@@ -122,12 +138,17 @@ impl<S: Subscriber> Layer<S> for Klog {
         let caller = fields.caller(location);
         #[expect(clippy::disallowed_methods, reason = "log lines have timestamps")]
         let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-        let line = match self.format {
+        let mut line = match self.format {
             LogFormat::Text => text(*metadata.level(), now.as_micros(), &caller, &fields),
             LogFormat::Json => json_line(*metadata.level(), now.as_micros(), &caller, verbosity, fields),
         };
-        // A failure to write to standard error cannot be reported.
-        let _ = writeln!(std::io::stderr().lock(), "{line}");
+        line.push('\n');
+        // A failure to write the log cannot be reported.
+        let _ = if self.splits_streams && *metadata.level() != Level::ERROR {
+            std::io::stdout().write_all(line.as_bytes())
+        } else {
+            std::io::stderr().write_all(line.as_bytes())
+        };
     }
 }
 
@@ -147,11 +168,28 @@ fn text(level: Level, micros: u128, caller: &str, fields: &Fields) -> String {
     );
     for (name, value) in &fields.others {
         let _ = match value {
+            Value::String(text) if text.contains('\n') => write!(line, " {name}=<\n{} >", indented(text)),
             Value::String(text) => write!(line, " {name}={text:?}"),
             other => write!(line, " {name}={other}"),
         };
     }
     line
+}
+
+/// Indents the lines of a value, so that none can pass for a log entry, and escapes control characters.
+fn indented(text: &str) -> String {
+    let mut block = String::with_capacity(text.len());
+    for line in text.split_terminator('\n') {
+        block.push('\t');
+        for character in line.chars() {
+            match character {
+                '"' | '\'' | '\\' => block.push(character),
+                _ => block.extend(character.escape_debug()),
+            }
+        }
+        block.push('\n');
+    }
+    block
 }
 
 fn json_line(level: Level, micros: u128, caller: &str, verbosity: u64, fields: Fields) -> String {
@@ -190,6 +228,13 @@ mod tests {
         assert!(head.starts_with("I1130 17:54:43.123456 "), "{head}");
         assert!(head.ends_with(" meter.rs:12"), "{head}");
         assert_eq!(rest, r#""Successfully bound pod to node" pod="default/a-1" evaluatedNodes=3"#);
+    }
+
+    #[test]
+    fn value_with_several_lines_is_indented_and_escaped() {
+        let fields = Fields { others: vec![("pods", json!("a\n\u{1b}[2Jb\n"))], ..fields() };
+        let line = text(Level::INFO, 0, "", &fields);
+        assert!(line.ends_with(" pods=<\n\ta\n\t\\u{1b}[2Jb\n >"), "{line}");
     }
 
     #[test]

@@ -3,14 +3,15 @@
 //! Follows `cmd/kube-scheduler/app`: leader election is on by default, health and metrics endpoints are
 //! served, and the process exits when it loses the lease.
 
-use std::net::SocketAddr;
+use std::collections::BTreeMap;
+use std::io::Write as _;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use anyhow::{Context as _, bail};
-use kube::{Client, Config};
+use kube::Client;
 use serde_json::json;
 use tokio::runtime::{Builder, Runtime};
 use tokio::sync::{mpsc, watch};
@@ -18,16 +19,18 @@ use tracing_subscriber::layer::SubscriberExt as _;
 use tracing_subscriber::util::SubscriberInitExt as _;
 
 use crate::analysis::warnings::cluster_warnings;
-use crate::api::ObjectStore;
 use crate::api::inventory::Inventory;
-use crate::apiserver::listener;
+use crate::api::{KubernetesVersion, ObjectStore};
+use crate::cli::args::GateArgs;
 use crate::cli::config_request::ConfigRequest;
-use crate::cli::klog::Klog;
+use crate::cli::klog::{Klog, LogFormat};
+use crate::cli::output::print;
 use crate::cli::program::Program;
-use crate::cli::serve_args::{ServeArgs, ServerArgs};
-use crate::cli::setup::{Recording, RunMode};
+use crate::cli::serve_args::{LogArgs, ServeArgs};
+use crate::cli::serve_https::listen;
+use crate::cli::setup::RunMode;
 use crate::cli::signals::StopSignals;
-use crate::cli::{connection, exit_code, setup};
+use crate::cli::{connection, exit_code, history, setup};
 use crate::cluster::clock::now;
 use crate::cluster::connect;
 use crate::cluster::connect::{Connection, Target};
@@ -40,19 +43,17 @@ use crate::cluster::lease::ElectionOptions;
 use crate::cluster::metrics::families::Metric;
 use crate::cluster::metrics::meter::SchedulerMeter;
 use crate::cluster::metrics::registry::Registry;
-use crate::cluster::metrics::work_queue::WorkQueue;
-use crate::cluster::tls::certs::{CertError, CertOptions, ServingCert, server_config};
-use crate::cluster::tls::reload::watch_files;
 use crate::cluster::version::read_versions;
+use crate::config::view::yaml_documents;
 use crate::config::{FeatureGates, SchedulerConfig};
 use crate::framework::RequestOptions;
 use crate::framework::extender::Extender;
 use crate::recording::Header;
+use crate::recording::secret_file;
 use crate::session::live::{HeadlessHooks, LiveSetup, SessionThread, spawn};
-use crate::session::serving::auth::{Guard, GuardOptions};
-use crate::session::serving::authorities::{Authorities, AuthorityOptions, ProxyHeaders};
 use crate::session::serving::health::{Health, ProcessState};
-use crate::session::serving::http::{Endpoints, serve};
+use crate::session::serving::http::Endpoints;
+use crate::session::serving::zpages::ZPages;
 use crate::session::{Command, RunCommand, SessionHandle};
 #[cfg(unix)]
 use crate::tui::remote;
@@ -62,17 +63,32 @@ const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(5);
 /// The factor by which `renewDeadline` must exceed `retryPeriod` (`JitterFactor`).
 const JITTER: f64 = 1.2;
 
-/// Runs until a stop signal arrives or the lease is lost, and returns the exit code.
-pub(super) fn run(args: &ServeArgs, program: &Program) -> anyhow::Result<u8> {
-    let request = ConfigRequest::strict(args.config.as_deref(), &args.gates)?;
+/// Runs until a stop signal arrives or the lease is lost, and returns the exit code. `flags` has the value of each flag.
+pub(super) fn run(
+    args: &ServeArgs,
+    flags: BTreeMap<String, String>,
+    program: &Program,
+) -> anyhow::Result<u8> {
+    if matches!(args.version.as_str(), "true" | "raw") {
+        print(concat!("schedscope ", env!("CARGO_PKG_VERSION"), "\n"))?;
+        return Ok(exit_code::OK);
+    }
+    args.history.validate(&args.record)?;
+    let started = now();
+    let request = ConfigRequest::strict(args.config.as_deref(), &gates(args)?)?;
     // The configuration names the cluster, whose version determines the configuration's defaults.
     let provisional = with_flags(request.select_any(program)?.config, args);
     let election = election(&provisional)?;
     let lease_name = election.as_ref().map(|(lease, _)| lease.name.clone()).unwrap_or_default();
-    tracing_subscriber::registry()
-        .with(Klog { format: args.logging_format, verbosity: args.verbosity })
-        .try_init()
-        .context("starting the log")?;
+    start_log(&args.log)?;
+    for (flag, reason) in args.without_effect() {
+        tracing::info!(flag, reason, "Flag has no effect");
+    }
+    if let Some(path) = &args.write_config_to {
+        write_config(path, &provisional).with_context(|| format!("--write-config-to: {}", path.display()))?;
+        return Ok(exit_code::OK);
+    }
+    let metric_filter = args.metrics.filter()?;
     let serving = runtime("serve")?;
     let network = runtime("network")?;
     let mut cluster = network.block_on(Cluster::connect(args, &provisional))?;
@@ -90,7 +106,7 @@ pub(super) fn run(args: &ServeArgs, program: &Program) -> anyhow::Result<u8> {
         tracing::warn!("{}", warning.message());
     }
 
-    let registry = Arc::new(Registry::default());
+    let registry = Arc::new(Registry::new(metric_filter));
     set_static_metrics(&registry, &configuration.gates);
     let state = Arc::new(ProcessState::default());
     let (inspection_sender, inspections) = mpsc::unbounded_channel();
@@ -110,7 +126,8 @@ pub(super) fn run(args: &ServeArgs, program: &Program) -> anyhow::Result<u8> {
         registry.set(Metric::LeaderElectionMasterStatus, &[&lease_name], 0.0);
     }
     let prepared = prepare(args, (&configuration, program), cluster, &registry, election, hooks);
-    let (setup, client, recorder) = network.block_on(prepared)?;
+    let (setup, client) = network.block_on(prepared)?;
+    let flight = setup.flight.clone();
     let target = setup.target.clone();
     if target.is_insecure {
         tracing::warn!(server = target.server, "The API server certificate is not verified");
@@ -120,6 +137,8 @@ pub(super) fn run(args: &ServeArgs, program: &Program) -> anyhow::Result<u8> {
         state,
         registry,
         configz: configz(&configuration),
+        zpages: ZPages { started, gates: configuration.gates, flags: with_defaults(flags, &configuration) },
+        flight: flight.clone(),
         inspections: inspection_sender,
         requests: RequestOptions::from_gates(&configuration.gates),
     });
@@ -132,7 +151,7 @@ pub(super) fn run(args: &ServeArgs, program: &Program) -> anyhow::Result<u8> {
         Some(path) => {
             let path = crate::cli::attach::socket(path.as_ref())?;
             let _context = serving.enter();
-            let server = remote::server::open(&path, Arc::clone(&session))
+            let server = remote::server::open(&path, Arc::clone(&session), flight.clone())
                 .with_context(|| format!("--console-socket: {}", path.display()))?;
             tracing::info!(socket = %path.display(), "Consoles may attach");
             Some(server)
@@ -142,8 +161,66 @@ pub(super) fn run(args: &ServeArgs, program: &Program) -> anyhow::Result<u8> {
     serving.spawn(async move { watching.watch_for_sync().await });
     let end = serving.block_on(wait_for_shutdown(leadership, &endpoints, &lease_name));
     let code = finish(&serving, end?, &session, thread, &endpoints);
-    recorder.map(Recording::finish).transpose()?;
+    history::finish(flight.as_ref())?;
     code
+}
+
+fn start_log(args: &LogArgs) -> anyhow::Result<()> {
+    let splits_streams = match args.logging_format {
+        LogFormat::Text => args.log_text_split_stream,
+        LogFormat::Json => args.log_json_split_stream,
+    };
+    let klog = Klog { format: args.logging_format, verbosity: args.verbosity, splits_streams };
+    tracing_subscriber::registry().with(klog).try_init().context("starting the log")
+}
+
+/// Returns the flags that select the release and its gates, with `--emulated-version` applied.
+fn gates(args: &ServeArgs) -> anyhow::Result<GateArgs> {
+    let mut gates = args.gates.clone();
+    for entry in &args.emulated_version {
+        let text = entry.trim();
+        let version: KubernetesVersion = (text.strip_prefix("kube=").unwrap_or(text).parse())
+            .with_context(|| format!("--emulated-version {entry:?}"))?;
+        if gates.kubernetes_version.get_or_insert(version).without_patch() != version.without_patch() {
+            bail!("--emulated-version {entry:?} conflicts with another version on the command line");
+        }
+    }
+    Ok(gates)
+}
+
+fn write_config(path: &Path, configuration: &SchedulerConfig) -> anyhow::Result<()> {
+    let text = yaml_documents([configuration.document.to_document()])?;
+    secret_file::options().create(true).write(true).truncate(true).open(path)?.write_all(text.as_bytes())?;
+    tracing::info!(file = %path.display(), "Wrote configuration");
+    Ok(())
+}
+
+/// Gives each flag that is not set and has a field in the configuration the value of that field.
+fn with_defaults(
+    mut flags: BTreeMap<String, String>,
+    configuration: &SchedulerConfig,
+) -> BTreeMap<String, String> {
+    let document = &configuration.document;
+    let (client, leader) = (&document.client_connection, &document.leader_election);
+    for (flag, field) in [
+        ("contention-profiling", document.enable_contention_profiling.unwrap_or_default().to_string()),
+        ("kube-api-burst", client.burst.to_string()),
+        ("kube-api-content-type", client.content_type.clone()),
+        ("kube-api-qps", client.qps.to_string()),
+        ("leader-elect", leader.leader_elect.unwrap_or_default().to_string()),
+        ("leader-elect-lease-duration", leader.lease_duration.to_string()),
+        ("leader-elect-renew-deadline", leader.renew_deadline.to_string()),
+        ("leader-elect-resource-lock", leader.resource_lock.clone()),
+        ("leader-elect-resource-name", leader.resource_name.clone()),
+        ("leader-elect-resource-namespace", leader.resource_namespace.clone()),
+        ("leader-elect-retry-period", leader.retry_period.to_string()),
+        ("profiling", document.enable_profiling.unwrap_or_default().to_string()),
+    ] {
+        if let Some(value) = flags.get_mut(flag).filter(|value| value.is_empty()) {
+            *value = field;
+        }
+    }
+    flags
 }
 
 fn runtime(name: &str) -> anyhow::Result<Runtime> {
@@ -174,9 +251,22 @@ fn with_flags(mut configuration: SchedulerConfig, args: &ServeArgs) -> Scheduler
             field.0 = i64::try_from(value.as_nanos()).unwrap_or(i64::MAX);
         }
     }
-    let client = &mut configuration.document.client_connection;
-    if let Some(path) = &args.kubeconfig {
+    let (document, flags) = (&mut configuration.document, &args.client);
+    let client = &mut document.client_connection;
+    // DIVERGES: kube-scheduler ignores `--kubeconfig` if `--config` is set; here it applies if the configuration names no
+    // kubeconfig.
+    if let Some(path) = flags.kubeconfig.as_ref().filter(|_| client.kubeconfig.is_empty()) {
         client.kubeconfig = path.display().to_string();
+    }
+    if args.config.is_none() {
+        client.qps = flags.kube_api_qps.unwrap_or(client.qps);
+        client.burst = flags.kube_api_burst.unwrap_or(client.burst);
+        if let Some(content_type) = &flags.kube_api_content_type {
+            client.content_type.clone_from(content_type);
+        }
+        document.enable_profiling = flags.profiling.or(document.enable_profiling);
+        document.enable_contention_profiling =
+            flags.contention_profiling.or(document.enable_contention_profiling);
     }
     configuration
 }
@@ -234,10 +324,7 @@ impl Cluster {
     async fn connect(args: &ServeArgs, configuration: &SchedulerConfig) -> anyhow::Result<Self> {
         let configured = PathBuf::from(&configuration.document.client_connection.kubeconfig);
         let connection = Connection {
-            kubeconfig: args
-                .kubeconfig
-                .clone()
-                .or(Some(configured).filter(|path| !path.as_os_str().is_empty())),
+            kubeconfig: Some(configured).filter(|path| !path.as_os_str().is_empty()),
             server: args.master.clone(),
             ..Connection::default()
         };
@@ -254,17 +341,16 @@ async fn prepare(
     registry: &Arc<Registry>,
     election: Option<(LeaseName, ElectionOptions)>,
     hooks: HeadlessHooks,
-) -> anyhow::Result<(LiveSetup, Client, Option<Recording>)> {
+) -> anyhow::Result<(LiveSetup, Client)> {
     let configured = &configuration.document.client_connection;
     let extenders = Extender::all_from_config(&configuration.extenders);
     let transport = Arc::new(HttpTransport::new(&extenders)?);
     // Tracing starts disabled and is enabled only while a console is attached.
-    let options = setup::options(configuration, connection::random_seed(), RunMode::Headless);
+    let mut options = setup::options(configuration, connection::random_seed(), RunMode::Headless);
+    options.queue.pod_max_in_unschedulable_pods_duration = args.client.pod_max_in_unschedulable_pods_duration;
     let kinds = connection::watched_kinds(configuration);
     let header = Header::new(configuration, &options, now(), &target.context)
         .map(|it| it.with_version(inventory.version));
-    let (recorder, input_log) =
-        setup::start_recording(&args.record, &header, RunMode::Console, program)?.unzip();
     let meter = Arc::new(SchedulerMeter::new(Arc::clone(registry)));
     let mut profiles = Vec::new();
     for profile in setup::profiles(configuration, program)? {
@@ -274,119 +360,27 @@ async fn prepare(
     let engine =
         Engine::new(profiles, setup::profiles(configuration, program)?, options, &kinds, Mode::Observe)
             .context("building the scheduler")?
-            .recorded(input_log)
             .with_inventory(inventory);
-    let recording_file = args.record.file.as_ref().map(|file| file.display().to_string()).unwrap_or_default();
+    let flight = args.history.start(&args.record, header, &engine, program)?;
     let kubectl = connection::kubectl_flags(&connection, &target);
     let setup = LiveSetup {
         engine,
         kinds,
         fallback_namespace: None,
         target,
-        qps: args.kube_api_qps.unwrap_or_else(|| f64::from(configured.qps)),
-        burst: args.kube_api_burst.unwrap_or_else(|| u32::try_from(configured.burst).unwrap_or(100)),
+        qps: f64::from(configured.qps),
+        burst: u32::try_from(configured.burst).unwrap_or(100),
         host: connect::host_name(),
         transport,
         is_running: true,
         election,
         is_armed: true,
-        recording_file: recording_file.into(),
-        operator: connection::operator_settings(
-            args.audit.as_deref(),
-            args.serve_anyway,
-            configuration,
-            kubectl,
-        )?,
+        flight,
+        has_console: false,
+        operator: connection::operator_settings(&args.audit, args.serve_anyway, configuration, kubectl)?,
         headless: Some(hooks),
     };
-    Ok((setup, client, recorder))
-}
-
-/// Returns a client for TokenReviews or SubjectAccessReviews, from `kubeconfig` or else the pod's service
-/// account. Returns `None` if neither is available.
-async fn review_client(kubeconfig: Option<&Path>, flag: &str) -> anyhow::Result<Option<Client>> {
-    let connection = Connection { kubeconfig: kubeconfig.map(Path::to_owned), ..Connection::default() };
-    let config = match kubeconfig {
-        Some(_) => connect::configure(&connection).await.with_context(|| format!("--{flag}"))?.0,
-        None => match Config::incluster() {
-            Ok(config) => config,
-            Err(_) => return Ok(None),
-        },
-    };
-    Ok(Some(connect::client(config, &connection, &Terminal::default()).await?))
-}
-
-/// Starts the HTTPS server, unless `--secure-port` is 0.
-async fn listen(args: &ServerArgs, endpoints: &Arc<Endpoints>) -> anyhow::Result<()> {
-    if args.secure_port == 0 {
-        tracing::info!("HTTPS serving is disabled: --secure-port is 0");
-        return Ok(());
-    }
-    let options = CertOptions {
-        cert_file: args.tls_cert_file.clone(),
-        key_file: args.tls_private_key_file.clone(),
-        dir: args.cert_dir.clone(),
-    };
-    let cert = Arc::new(ServingCert::new(&options)?);
-    let proxy = &args.proxy;
-    let proxy_ca = proxy.requestheader_client_ca_file.clone().map(|path| {
-        let headers = ProxyHeaders {
-            allowed_names: proxy.requestheader_allowed_names.clone(),
-            user: proxy.requestheader_username_headers.clone(),
-            uid: proxy.requestheader_uid_headers.clone(),
-            group: proxy.requestheader_group_headers.clone(),
-            extra_prefix: proxy.requestheader_extra_headers_prefix.clone(),
-        };
-        (path, headers)
-    });
-    let authorities = Authorities::new(AuthorityOptions {
-        client_ca: args.client_ca_file.clone(),
-        proxy_ca,
-        lookup_in_cluster: !args.authentication_skip_lookup,
-    });
-    let authorities = Arc::new(authorities?);
-    let authentication = args.authentication_kubeconfig.as_deref();
-    let authorization = args.authorization_kubeconfig.as_deref();
-    let token_review_client = review_client(authentication, "authentication-kubeconfig").await?;
-    let access_review_client = review_client(authorization, "authorization-kubeconfig").await?;
-    if token_review_client.is_none() {
-        tracing::warn!("No authentication-kubeconfig provided, so bearer tokens won't work");
-    }
-    if access_review_client.is_none() {
-        tracing::warn!(
-            "No authorization-kubeconfig provided, so SubjectAccessReview of authorization tokens won't work"
-        );
-    }
-    let client = token_review_client.clone();
-    let guard = Arc::new(Guard::new(GuardOptions {
-        token_review_client,
-        access_review_client,
-        authorities: Arc::clone(&authorities),
-        always_allow_paths: args.authorization_always_allow_paths.clone(),
-    }));
-    let address = SocketAddr::new(args.bind_address, args.secure_port);
-    let listener =
-        listener::bind(address).with_context(|| format!("--secure-port: listening on {address}"))?;
-    tracing::info!(address = %address, "Serving securely");
-    let registry = Arc::clone(&endpoints.registry);
-    tokio::spawn(async move { authorities.run(client, &registry).await });
-    tokio::spawn(reload_certificate(Arc::clone(&cert), Arc::clone(&endpoints.registry)));
-    tokio::spawn(serve(listener, server_config(cert)?, guard, Arc::clone(endpoints)));
-    Ok(())
-}
-
-/// Reloads the serving certificate when its files change.
-async fn reload_certificate(cert: Arc<ServingCert>, registry: Arc<Registry>) {
-    // The work queue of the controller that applies the certificate. A reloaded certificate takes effect
-    // immediately.
-    let apply_queue = WorkQueue::new(&registry, "DynamicServingCertificateController");
-    let apply = || apply_queue.run(|| Ok::<_, CertError>(true));
-    let files = cert.files();
-    if apply().is_err() || files.is_empty() {
-        return;
-    }
-    let queue = WorkQueue::new(&registry, "DynamicCABundle-serving-cert");
-    watch_files("serving-cert", files, queue, || if cert.reload()? { apply() } else { Ok(false) }).await;
+    Ok((setup, client))
 }
 
 /// The reason for shutting down.

@@ -4,63 +4,173 @@ use std::net::IpAddr;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use clap::Args;
+use clap::{Args, value_parser};
 
 use crate::cli::args::{ConsoleArgs, GateArgs, RecordArgs};
+use crate::cli::audit_args::AuditArgs;
+use crate::cli::go_flags::{parse_duration, with_optional_bool};
+use crate::cli::history::HistoryArgs;
 use crate::cli::klog::LogFormat;
-use crate::tui::commands::parse_duration;
+use crate::cli::metric_flags::MetricArgs;
+use crate::cluster::tls::policy::TlsVersion;
+use crate::cluster::tls::sni::NamedCertKey;
 
 /// Arguments of `schedscope serve`.
 #[derive(Clone, Debug, Args)]
 #[command(
+    args_override_self = true,
+    mut_args = with_optional_bool,
     after_help = "Exit codes: 0 stopped by SIGTERM or SIGINT; 1 the lease was lost, or a second signal was received; 2 invalid input or usage."
 )]
 pub struct ServeArgs {
     /// Use this KubeSchedulerConfiguration instead of the default
     #[arg(long, value_name = "FILE")]
     pub config: Option<PathBuf>,
-    /// Path to the kubeconfig file; defaults to clientConnection.kubeconfig, then KUBECONFIG, ~/.kube/config,
-    /// or the service account when running in a pod
+    /// Write the configuration with all defaults to this file and exit; secrets in it are redacted
     #[arg(long, value_name = "FILE")]
-    pub kubeconfig: Option<PathBuf>,
+    pub write_config_to: Option<PathBuf>,
     /// Address of the API server; overrides the kubeconfig
     #[arg(long, value_name = "URL")]
     pub master: Option<String>,
     /// Feature gate flags.
     #[command(flatten)]
     pub gates: GateArgs,
-    /// Maximum requests per second to the API server; defaults to clientConnection.qps
-    #[arg(long, value_name = "N")]
-    pub kube_api_qps: Option<f64>,
-    /// Maximum burst of requests to the API server; defaults to clientConnection.burst
-    #[arg(long, value_name = "N")]
-    pub kube_api_burst: Option<u32>,
+    /// Same as --kubernetes-version, in the form 1.35 or kube=1.35
+    #[arg(long, value_name = "VERSION", value_delimiter = ',')]
+    pub emulated_version: Vec<String>,
+    /// No effect
+    #[arg(long, value_name = "VERSION", value_delimiter = ',')]
+    pub min_compatibility_version: Vec<String>,
+    /// Print the version and exit; a value other than true or raw has no effect
+    #[arg(long, value_name = "VALUE", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
+    #[arg(default_value = "false", hide_default_value = true)]
+    pub version: String,
+    /// Serve a schedulerName even if another scheduler holds the lease for it
+    #[arg(long)]
+    pub serve_anyway: bool,
+    /// Listen on a Unix socket for `schedscope attach`; PATH defaults to schedscope/console.sock in
+    /// XDG_RUNTIME_DIR
+    #[arg(long, value_name = "PATH", num_args = 0..=1)]
+    #[cfg(unix)]
+    pub console_socket: Option<Option<PathBuf>>,
+    /// Recording flags.
+    #[command(flatten)]
+    pub record: RecordArgs,
+    /// Audit flags.
+    #[command(flatten)]
+    pub audit: AuditArgs,
+    /// Flags for fields of the configuration.
+    #[command(flatten)]
+    pub client: ConfigFieldArgs,
     /// Leader election flags.
     #[command(flatten)]
     pub election: ElectionArgs,
     /// Secure serving flags.
     #[command(flatten)]
     pub server: ServerArgs,
-    /// Recording flags.
+    /// Metrics flags.
     #[command(flatten)]
-    pub record: RecordArgs,
-    /// Listen on a Unix socket for `schedscope attach`; PATH defaults to schedscope/console.sock in
-    /// XDG_RUNTIME_DIR
-    #[arg(long, value_name = "PATH", num_args = 0..=1)]
-    #[cfg(unix)]
-    pub console_socket: Option<Option<PathBuf>>,
-    /// Serve a schedulerName even if another scheduler holds the lease for it
-    #[arg(long)]
-    pub serve_anyway: bool,
-    /// Also log every cluster write to this file as JSON Lines
+    pub metrics: MetricArgs,
+    /// Logging flags.
+    #[command(flatten)]
+    pub log: LogArgs,
+    /// Flight recorder flags.
+    #[command(flatten)]
+    pub history: HistoryArgs,
+}
+
+impl ServeArgs {
+    /// Returns the flags that are set although they have no effect, each with the reason.
+    pub(super) fn without_effect(&self) -> Vec<(&'static str, &'static str)> {
+        const NO_PROFILER: &str = "/debug/pprof is never served";
+        const UNBUFFERED: &str = "the log is not buffered";
+        let (client, log) = (&self.client, &self.log);
+        let content_type = client.kube_api_content_type.as_deref();
+        #[rustfmt::skip]
+        let flags = [
+            (client.profiling == Some(true), "--profiling", NO_PROFILER),
+            (client.contention_profiling == Some(true), "--contention-profiling", NO_PROFILER),
+            (content_type.is_some_and(|it| it != "application/json"), "--kube-api-content-type", "requests use JSON"),
+            (self.server.permit_address_sharing, "--permit-address-sharing", "SO_REUSEADDR is always set on Unix"),
+            (self.metrics.show_hidden_metrics_for_version.is_some(), "--show-hidden-metrics-for-version", "no metric is hidden"),
+            (!self.min_compatibility_version.is_empty(), "--min-compatibility-version", "the defaults of the release apply"),
+            (self.version != "false", "--version", "the reported version cannot be changed"),
+            (!log.vmodule.is_empty(), "--vmodule", "it names kube-scheduler's source files; use -v"),
+            (log.log_flush_frequency != Duration::from_secs(5), "--log-flush-frequency", UNBUFFERED),
+            (log.log_text_info_buffer_size != "0", "--log-text-info-buffer-size", UNBUFFERED),
+            (log.log_json_info_buffer_size != "0", "--log-json-info-buffer-size", UNBUFFERED),
+        ];
+        let mut found: Vec<_> =
+            flags.into_iter().filter(|it| it.0).map(|(_, flag, reason)| (flag, reason)).collect();
+        if self.config.is_some() {
+            let fields = [
+                ("--kube-api-qps", client.kube_api_qps.is_some()),
+                ("--kube-api-burst", client.kube_api_burst.is_some()),
+            ];
+            found.extend(
+                fields.into_iter().filter(|it| it.1).map(|(flag, _)| (flag, "--config takes precedence")),
+            );
+        }
+        found
+    }
+}
+
+/// The flags that kube-scheduler has deprecated, mostly in favor of the configuration file.
+#[derive(Clone, Debug, Args)]
+#[command(next_help_heading = "Client and queue")]
+pub struct ConfigFieldArgs {
+    /// Path to the kubeconfig file, unless --config sets clientConnection.kubeconfig; defaults to KUBECONFIG,
+    /// ~/.kube/config, or the service account when running in a pod
     #[arg(long, value_name = "FILE")]
-    pub audit: Option<PathBuf>,
+    pub kubeconfig: Option<PathBuf>,
+    /// Maximum requests per second to the API server, unless --config is set; defaults to 50
+    #[arg(long, value_name = "N", allow_negative_numbers = true)]
+    pub kube_api_qps: Option<f32>,
+    /// Maximum burst of requests to the API server, unless --config is set; defaults to 100
+    #[arg(long, value_name = "N", value_parser = value_parser!(i32).range(0..))]
+    pub kube_api_burst: Option<i32>,
+    /// No effect: requests use JSON
+    #[arg(long, value_name = "TYPE")]
+    pub kube_api_content_type: Option<String>,
+    /// Maximum time that a pod stays in unschedulablePods without an event
+    #[arg(long, value_name = "DURATION", value_parser = parse_duration, default_value = "5m0s")]
+    pub pod_max_in_unschedulable_pods_duration: Duration,
+    /// No effect: /debug/pprof is never served
+    #[arg(long)]
+    pub profiling: Option<bool>,
+    /// No effect: /debug/pprof is never served
+    #[arg(long)]
+    pub contention_profiling: Option<bool>,
+}
+
+/// Logging flags.
+#[derive(Clone, Debug, Args)]
+#[command(next_help_heading = "Logs")]
+pub struct LogArgs {
     /// Log verbosity; 2 and above logs pods and their nodes
     #[arg(short = 'v', long = "v", value_name = "N", default_value_t = 0)]
     pub verbosity: u64,
     /// Log format
     #[arg(long, value_enum, value_name = "FORMAT", default_value_t = LogFormat::Text)]
     pub logging_format: LogFormat,
+    /// In text format, write errors to standard error and other messages to standard output
+    #[arg(long)]
+    pub log_text_split_stream: bool,
+    /// In JSON format, write errors to standard error and other messages to standard output
+    #[arg(long)]
+    pub log_json_split_stream: bool,
+    /// No effect: the log is not buffered
+    #[arg(long, value_name = "DURATION", value_parser = parse_duration, default_value = "5s")]
+    pub log_flush_frequency: Duration,
+    /// No effect: the log is not buffered
+    #[arg(long, value_name = "QUANTITY", default_value = "0")]
+    pub log_text_info_buffer_size: String,
+    /// No effect: the log is not buffered
+    #[arg(long, value_name = "QUANTITY", default_value = "0")]
+    pub log_json_info_buffer_size: String,
+    /// No effect: use -v
+    #[arg(long, value_name = "PATTERNS", default_value = "", hide_default_value = true)]
+    pub vmodule: String,
 }
 
 /// Leader election flags. An unset flag falls back to the configuration.
@@ -68,7 +178,7 @@ pub struct ServeArgs {
 #[command(next_help_heading = "Leader election")]
 pub struct ElectionArgs {
     /// Acquire a lease before scheduling; defaults to true
-    #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
+    #[arg(long)]
     pub leader_elect: Option<bool>,
     /// Time that other candidates wait before taking over an unrenewed lease; defaults to 15s
     #[arg(long, value_name = "DURATION", value_parser = parse_duration)]
@@ -100,6 +210,30 @@ pub struct ServerArgs {
     /// HTTPS port; 0 disables serving
     #[arg(long, value_name = "PORT", default_value_t = 10259)]
     pub secure_port: u16,
+    /// Let other processes listen on the same port (SO_REUSEPORT)
+    #[arg(long)]
+    pub permit_port_sharing: bool,
+    /// No effect: SO_REUSEADDR is always set on Unix
+    #[arg(long)]
+    pub permit_address_sharing: bool,
+    /// Serve only HTTP/1.1
+    #[arg(long)]
+    pub disable_http2_serving: bool,
+    /// Maximum number of concurrent requests on an HTTP/2 connection; 0 means 16
+    #[arg(long, value_name = "N", default_value_t = 0)]
+    pub http2_max_streams_per_connection: u32,
+    /// Minimum TLS version: VersionTLS12 (the default) or VersionTLS13; older versions are never served
+    #[arg(long, value_name = "VERSION")]
+    pub tls_min_version: Option<TlsVersion>,
+    /// Cipher suites to allow, such as TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256
+    #[arg(long, value_name = "NAMES", value_delimiter = ',')]
+    pub tls_cipher_suites: Vec<String>,
+    /// Key exchange groups to allow: 23 (P-256), 24 (P-384), 29 (X25519)
+    #[arg(long, value_name = "IDS", value_delimiter = ',')]
+    pub tls_curve_preferences: Vec<u16>,
+    /// Certificate and key for the given server names, or for those in the certificate; may be repeated
+    #[arg(long, value_name = "CERT,KEY[:NAMES]")]
+    pub tls_sni_cert_key: Vec<NamedCertKey>,
     /// Serving certificate, followed by any intermediate CA certificates
     #[arg(long, value_name = "FILE")]
     pub tls_cert_file: Option<PathBuf>,
@@ -119,14 +253,26 @@ pub struct ServerArgs {
     #[arg(long, value_name = "FILE")]
     pub authentication_kubeconfig: Option<PathBuf>,
     /// Do not look up CA bundles in kube-system/extension-apiserver-authentication
-    #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true", default_value_t = false)]
+    #[arg(long)]
     pub authentication_skip_lookup: bool,
+    /// Start even if the lookup fails; client certificates then do not authenticate until it succeeds
+    #[arg(long, default_value_t = true)]
+    pub authentication_tolerate_lookup_failure: bool,
+    /// Time to cache the result of a TokenReview
+    #[arg(long, value_name = "DURATION", value_parser = parse_duration, default_value = "10s")]
+    pub authentication_token_webhook_cache_ttl: Duration,
     /// Kubeconfig for SubjectAccessReviews; defaults to the service account when running in a pod
     #[arg(long, value_name = "FILE")]
     pub authorization_kubeconfig: Option<PathBuf>,
     /// HTTP paths that are served without authorization
     #[arg(long, value_name = "PATHS", value_delimiter = ',', default_value = "/healthz,/readyz,/livez")]
     pub authorization_always_allow_paths: Vec<String>,
+    /// Time to cache a SubjectAccessReview that allows a request
+    #[arg(long, value_name = "DURATION", value_parser = parse_duration, default_value = "10s")]
+    pub authorization_webhook_cache_authorized_ttl: Duration,
+    /// Time to cache a SubjectAccessReview that denies a request
+    #[arg(long, value_name = "DURATION", value_parser = parse_duration, default_value = "10s")]
+    pub authorization_webhook_cache_unauthorized_ttl: Duration,
 }
 
 /// Flags for request-header (front proxy) authentication.

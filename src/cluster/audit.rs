@@ -2,9 +2,9 @@
 //!
 //! The file is append-only, has one JSON object per line, and is readable only by its owner. It contains
 //! names, conditions and messages, but never credentials, which are not available to this code.
-//! `docs/live.md` describes the fields.
+//! It is rotated by size. `docs/live.md` describes the fields.
 
-use std::fs::File;
+use std::fs::{self, File};
 use std::io;
 use std::io::Write as _;
 use std::path::{Path, PathBuf};
@@ -27,10 +27,26 @@ pub struct AuditContext {
     pub user: String,
 }
 
+/// The limits of an audit file and its backups.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Rotation {
+    /// The size above which the file becomes the backup `FILE.1`.
+    pub max_bytes: u64,
+    /// The number of backups. The oldest one is deleted.
+    pub max_backups: u16,
+}
+
+impl Default for Rotation {
+    fn default() -> Self {
+        Self { max_bytes: 32 << 20, max_backups: 3 }
+    }
+}
+
 /// An open audit file.
 #[derive(Debug)]
 pub struct Audit {
     path: PathBuf,
+    rotation: Rotation,
     file: File,
     /// The error of the last write, if it failed.
     failure: Option<String>,
@@ -41,14 +57,11 @@ impl Audit {
     ///
     /// # Errors
     /// Returns an error if the file cannot be opened or its permissions cannot be restricted to the owner.
-    pub fn open(path: &Path) -> io::Result<Self> {
+    pub fn open(path: &Path, rotation: Rotation) -> io::Result<Self> {
         if let Some(directory) = path.parent().filter(|directory| !directory.as_os_str().is_empty()) {
-            std::fs::create_dir_all(directory)?;
+            fs::create_dir_all(directory)?;
         }
-        let file = secret_file::options().create(true).append(true).open(path)?;
-        #[cfg(unix)]
-        secret_file::restrict(&file)?;
-        Ok(Self { path: path.to_owned(), file, failure: None })
+        Ok(Self { path: path.to_owned(), rotation, file: open_file(path)?, failure: None })
     }
 
     /// Returns the file's path.
@@ -107,7 +120,54 @@ impl Audit {
     fn write(&mut self, line: &Value) {
         // One system call per line, so that lines from two processes do not interleave.
         let text = format!("{line}\n");
-        self.failure = self.file.write_all(text.as_bytes()).err().map(|error| error.to_string());
+        let result = self.rotate_for(text.len() as u64).and_then(|()| self.file.write_all(text.as_bytes()));
+        let failure = result.err().map(|error| error.to_string());
+        if let Some(error) = failure.as_ref().filter(|_| failure != self.failure) {
+            tracing::error!(target: "live", "the audit file {} cannot be written: {error}", self.path.display());
+        }
+        self.failure = failure;
+    }
+
+    /// Starts a new file if `n_bytes` more would exceed the limit.
+    fn rotate_for(&mut self, n_bytes: u64) -> io::Result<()> {
+        let is_full = |size: u64| size > 0 && size.saturating_add(n_bytes) > self.rotation.max_bytes;
+        if !is_full(self.file.metadata()?.len()) {
+            return Ok(());
+        }
+        match ignore_not_found(fs::symlink_metadata(&self.path))? {
+            // A link such as /dev/stdout must not be replaced.
+            Some(current) if !current.is_file() => return Ok(()),
+            Some(current) if is_full(current.len()) => {
+                let last = self.rotation.max_backups;
+                ignore_not_found(fs::remove_file(self.backup(last)))?;
+                for number in (0..last).rev() {
+                    ignore_not_found(fs::rename(self.backup(number), self.backup(number + 1)))?;
+                }
+            }
+            // Another process has rotated the file.
+            _ => {}
+        }
+        self.file = open_file(&self.path)?;
+        Ok(())
+    }
+
+    /// Returns the path of a backup. Number 0 is the file itself.
+    fn backup(&self, number: u16) -> PathBuf {
+        if number == 0 { self.path.clone() } else { self.path.with_added_extension(number.to_string()) }
+    }
+}
+
+fn open_file(path: &Path) -> io::Result<File> {
+    let file = secret_file::options().create(true).append(true).open(path)?;
+    #[cfg(unix)]
+    secret_file::restrict(&file)?;
+    Ok(file)
+}
+
+fn ignore_not_found<T>(result: io::Result<T>) -> io::Result<Option<T>> {
+    match result {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
+        result => result.map(Some),
     }
 }
 
@@ -132,6 +192,34 @@ mod tests {
     use schedscope_scheduler::effect::EffectKind;
 
     #[test]
+    fn rotation_keeps_the_newest_lines_within_the_limits_also_with_two_writers() {
+        let directory = tempfile::tempdir().unwrap();
+        let path = directory.path().join("audit.jsonl");
+        let rotation = Rotation { max_bytes: 1_000, max_backups: 2 };
+        let mut writers = [(); 2].map(|()| Audit::open(&path, rotation).unwrap());
+        for i in 100..200 {
+            let writer = &mut writers[i % 2];
+            writer.session(&AuditContext::default(), Time::ZERO, "arm", "ann", "done", &i.to_string());
+            assert_eq!(writer.failure(), None);
+        }
+        assert_eq!(fs::read_dir(directory.path()).unwrap().count(), 3);
+        let mut details = Vec::new();
+        for name in ["audit.jsonl.2", "audit.jsonl.1", "audit.jsonl"] {
+            let path = directory.path().join(name);
+            let metadata = fs::metadata(&path).unwrap();
+            assert!(
+                metadata.len() <= 1_000 && metadata.permissions().mode() & 0o777 == 0o600,
+                "{metadata:?}"
+            );
+            for line in fs::read_to_string(path).unwrap().lines() {
+                details.push(serde_json::from_str::<Value>(line).unwrap()["detail"].clone());
+            }
+        }
+        assert!(details.len() > 10, "{details:?}");
+        assert_eq!(details, (200 - details.len()..200).map(|i| i.to_string()).collect::<Vec<_>>());
+    }
+
+    #[test]
     fn appends_user_write_and_outcome_to_an_owner_only_file() {
         let directory = tempfile::tempdir().unwrap();
         let path = directory.path().join("new/audit.jsonl");
@@ -142,16 +230,16 @@ mod tests {
             node: "n1".into(),
         };
         let mutation = Mutation::from_effect(&bind, &ObjectStore::default(), &Default::default()).unwrap();
-        let mut audit = Audit::open(&path).unwrap();
+        let mut audit = Audit::open(&path, Rotation::default()).unwrap();
         audit.mutation(&common, Time::from_secs(0), &mutation, &Outcome::Done, Some("ann"));
         drop(audit);
-        std::fs::set_permissions(&path, Permissions::from_mode(0o644)).unwrap();
-        let mut audit = Audit::open(&path).unwrap();
+        fs::set_permissions(&path, Permissions::from_mode(0o644)).unwrap();
+        let mut audit = Audit::open(&path, Rotation::default()).unwrap();
         audit.mutation(&common, Time::from_secs(1), &mutation, &Outcome::Failed("gone".into()), None);
         audit.session(&common, Time::from_secs(2), "disarm", "ann", "done", "");
         assert_eq!(audit.failure(), None);
-        assert_eq!(std::fs::metadata(&path).unwrap().permissions().mode() & 0o777, 0o600);
-        let text = std::fs::read_to_string(&path).unwrap();
+        assert_eq!(fs::metadata(&path).unwrap().permissions().mode() & 0o777, 0o600);
+        let text = fs::read_to_string(&path).unwrap();
         let lines: Vec<Value> = text.lines().map(|line| serde_json::from_str(line).unwrap()).collect();
         assert_eq!(lines.len(), 3);
         assert_eq!(lines[0]["time"], "1970-01-01T00:00:00.000000Z");

@@ -17,6 +17,8 @@ use crate::requests::ApiRequest;
 const FINISH_TIME: Duration = Duration::from_secs(6 * 60);
 /// Interval at which active series are rewritten (`refreshTime`).
 const REFRESH_TIME: Duration = Duration::from_secs(30 * 60);
+/// Maximum number of tracked Events. A repetition of one that is not tracked becomes a new Event.
+const MAX_RECORDED: usize = 16_384;
 
 /// The fields that identify repetitions of an Event.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -34,8 +36,10 @@ struct EventKey {
 #[derive(Clone, Debug)]
 struct RecordedEvent {
     name: String,
-    /// The request that created the Event.
-    create: ApiRequest,
+    /// The path of the Event's collection.
+    path: String,
+    /// The Event as it was created. As JSON text, it takes a fraction of the memory of a `Value`.
+    body: Box<str>,
     last: Time,
     count: u64,
 }
@@ -44,9 +48,10 @@ impl RecordedEvent {
     /// Returns the write that updates the Event's series.
     fn series(&self) -> EventWrite {
         let series = json!({"count": self.count, "lastObservedTime": self.last.to_rfc3339_micros()});
-        let mut recreate = self.create.clone();
+        let body = serde_json::from_str(&self.body).unwrap_or_default();
+        let mut recreate = ApiRequest::json("POST", self.path.clone(), body);
         recreate.body["series"] = series.clone();
-        let path = format!("{}/{}", self.create.path, self.name);
+        let path = format!("{}/{}", self.path, self.name);
         let request = ApiRequest::strategic_merge(path, json!({"series": series}));
         EventWrite { request, if_missing: Some(recreate) }
     }
@@ -124,9 +129,12 @@ impl EventRecorder {
             body["related"] = reference(&related.key(), Some(related));
         }
         let path = format!("/apis/events.k8s.io/v1/namespaces/{namespace}/events");
-        let create = ApiRequest::json("POST", path, body);
-        self.recorded.insert(key, RecordedEvent { name, create: create.clone(), last: now, count: 1 });
-        Some(EventWrite { request: create, if_missing: None })
+        // A pod is bound only once.
+        if event.reason != "Scheduled" && self.recorded.len() < MAX_RECORDED {
+            let (path, body) = (path.clone(), body.to_string().into());
+            self.recorded.insert(key, RecordedEvent { name, path, body, last: now, count: 1 });
+        }
+        Some(EventWrite { request: ApiRequest::json("POST", path, body), if_missing: None })
     }
 
     /// Returns the writes for series that have ended or are due for a refresh, and drops expired entries.
@@ -180,6 +188,16 @@ mod tests {
             related: None,
             note: note.to_owned(),
         }
+    }
+
+    #[test]
+    fn events_beyond_the_limit_are_written_but_not_tracked() {
+        let mut recorder = EventRecorder::new("host");
+        for i in 0..MAX_RECORDED + 10 {
+            let event = ObjectEvent { regarding: NamespacedName::new("ns", format!("p{i}")), ..event("") };
+            assert!(recorder.record(&event, &Str::from("s"), None, None, Time::ZERO).is_some());
+        }
+        assert_eq!(recorder.recorded.len(), MAX_RECORDED);
     }
 
     #[test]

@@ -8,9 +8,11 @@
 
 pub mod alternatives;
 pub mod audit;
+pub mod cache_dump;
 pub mod clock;
 pub mod connect;
 mod disagreement;
+pub mod download;
 pub mod engine;
 pub mod events;
 pub mod exec_auth;
@@ -34,8 +36,10 @@ mod rotating_client;
 pub mod scheduler_names;
 pub mod tls;
 mod transform;
+mod transport;
 pub mod version;
 pub mod view;
+mod watched_object;
 pub mod writer;
 
 pub use transform::STRIPPED_FIELDS_NOTICE;

@@ -12,7 +12,7 @@ use schedscope_api::{ObjectStore, Time};
 use schedscope_scheduler::effect::{Effect, EffectId, EffectKind};
 use schedscope_scheduler::input::Input;
 
-use crate::audit::{Audit, AuditContext};
+use crate::audit::{Audit, AuditContext, Rotation};
 use crate::connect::Target;
 use crate::leadership::Leadership;
 use crate::mutation::{Mutation, MutationRow, Outcome};
@@ -21,13 +21,22 @@ use crate::preflight::{PreflightCheck, UserIdentity};
 /// Maximum number of writes retained for display.
 const MAX_MUTATIONS: usize = 200;
 
+/// The audit file of a session whose user named none.
+#[derive(Debug)]
+pub struct DefaultAudit {
+    /// The path. `None` if the user has no state directory.
+    pub path: Option<PathBuf>,
+    /// The size limits.
+    pub rotation: Rotation,
+}
+
 /// A session's settings for arming and auditing.
 #[derive(Debug, Default)]
 pub struct OperatorSettings {
-    /// The audit file named by the user. If `None`, [`OperatorSettings::default_audit_path`] is opened when writing starts.
+    /// The audit file named by the user.
     pub audit: Option<Audit>,
-    /// The default path of the audit file.
-    pub default_audit_path: Option<PathBuf>,
+    /// The audit file to open when writing starts, if the user named none. If `None`, no file is required.
+    pub default_audit: Option<DefaultAudit>,
     /// Whether to serve scheduler names that the holder of another Lease already serves.
     pub serves_anyway: bool,
     /// Whether arming is refused, because the configuration was adapted for analysis. It may then have profiles
@@ -116,15 +125,16 @@ impl MutationLog {
         self.preflight = Some(preflight);
     }
 
-    /// Opens the audit file before writing starts. Returns a warning if there is none.
+    /// Opens the audit file before writing starts. Returns a warning if one is required and there is none.
     pub fn open_audit(&mut self) -> Option<String> {
         if self.settings.audit.is_some() {
             return None;
         }
-        let Some(path) = &self.settings.default_audit_path else {
+        let default = self.settings.default_audit.as_ref()?;
+        let Some(path) = &default.path else {
             return Some("no audit file: specify one with --audit".to_owned());
         };
-        match Audit::open(path) {
+        match Audit::open(path, default.rotation) {
             Ok(audit) => self.settings.audit = Some(audit),
             Err(error) => return Some(format!("no audit file: {}: {error}", path.display())),
         }
@@ -140,10 +150,15 @@ impl MutationLog {
 
     /// Registers a write. Call it just before the write is sent.
     pub fn record_sent(&mut self, effect: &Effect, objects: &ObjectStore, now: Time) {
+        let is_event = matches!(effect.kind, EffectKind::Event(_));
+        // Only the audit file lists Events.
+        if is_event && self.settings.audit.is_none() {
+            return;
+        }
         let Some(mutation) = Mutation::from_effect(&effect.kind, objects, &self.settings.kubectl) else {
             return;
         };
-        if matches!(effect.kind, EffectKind::Event(_)) {
+        if is_event {
             self.append(mutation, Outcome::Sent, None, now);
         } else {
             self.in_flight.insert(effect.id, mutation);
@@ -174,7 +189,7 @@ impl MutationLog {
                     |command| format!("to revert: {command}"),
                 );
                 let description = format!("done: {}; {undo_hint}", mutation.summary);
-                tracing::info!(target: "live", "{description}");
+                tracing::info!(target: "live", v = 3, "{description}");
                 Some(description)
             }
             (None, None) => None,
@@ -224,9 +239,6 @@ impl MutationLog {
     fn append(&mut self, mutation: Mutation, outcome: Outcome, confirmed_by: Option<&str>, now: Time) {
         if let Some(audit) = &mut self.settings.audit {
             audit.mutation(&self.context, now, &mutation, &outcome, confirmed_by);
-            if let Some(failure) = audit.failure() {
-                tracing::error!(target: "live", "the audit file cannot be written: {failure}");
-            }
         }
         // Events and conditions have no undo and would crowd the important writes out of the list.
         if mutation.undo.is_none() && !matches!(outcome, Outcome::Failed(_) | Outcome::Declined) {

@@ -12,8 +12,9 @@ use tokio::sync::oneshot::error::TryRecvError;
 use schedscope_api::NamespacedName;
 use schedscope_scheduler::effect::EffectKind;
 
-/// Number of tracked pods at which those with no outstanding write are removed.
-const PRUNE_THRESHOLD: usize = 1_024;
+/// Number of tracked pods at which those with no outstanding write are removed. Well above the number of writes that a
+/// session leaves outstanding, so that pruning is rare.
+const PRUNE_THRESHOLD: usize = 4_096;
 
 /// Tracks the last write to each pod.
 #[derive(Debug, Default)]

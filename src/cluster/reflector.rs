@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use futures::StreamExt as _;
-use kube::api::{ApiResource, DynamicObject, GroupVersionKind};
+use kube::api::{ApiResource, GroupVersionKind};
 use kube::runtime::utils::Backoff as _;
 use kube::runtime::watcher::{self, DefaultBackoff, Event};
 use kube::{Api, Client};
@@ -24,6 +24,7 @@ use crate::informers::Report;
 use crate::interner::Interner;
 use crate::list::served_version;
 use crate::transform::{strip_unused_fields, strip_unused_pod_fields};
+use crate::watched_object::WatchedObject;
 
 /// The field selector for the pods that the scheduler watches.
 pub(crate) const NON_TERMINAL_PODS: &str = "status.phase!=Succeeded,status.phase!=Failed";
@@ -107,14 +108,14 @@ impl StreamingList {
     ///
     /// # Errors
     /// Returns an error if the event shows that the list will not complete.
-    fn observe(&mut self, event: &watcher::Result<Event<DynamicObject>>) -> Result<(), StreamingFailure> {
+    fn observe(&mut self, event: &watcher::Result<Event<WatchedObject>>) -> Result<(), StreamingFailure> {
         match event {
             // The watcher starts again without an error when the stream ends.
             Ok(Event::Init) if self.keys.is_some() => return Err(StreamingFailure::Closed),
             Ok(Event::Init) => *self = Self { keys: Some(BTreeSet::new()), is_complete: false },
             Ok(Event::InitApply(object)) => {
                 // A server that ignores `sendInitialEvents` is never silent if its objects keep changing.
-                if !self.keys.get_or_insert_default().insert(key_of(object)) {
+                if !self.keys.get_or_insert_default().insert(object.key()) {
                     return Err(StreamingFailure::Unmarked);
                 }
             }
@@ -197,7 +198,7 @@ impl Reflector {
         }
     }
 
-    fn api(&self) -> Api<DynamicObject> {
+    fn api(&self) -> Api<WatchedObject> {
         let (client, resource) = (self.client.clone(), api_resource_in(self.kind, self.version));
         match &self.namespace {
             Some(namespace) => Api::namespaced_with(client, namespace, &resource),
@@ -214,7 +215,7 @@ impl Reflector {
     }
 
     /// Returns the namespace to continue in, if the event denies the first cluster-wide request.
-    fn take_fallback(&mut self, event: &watcher::Result<Event<DynamicObject>>) -> Option<Str> {
+    fn take_fallback(&mut self, event: &watcher::Result<Event<WatchedObject>>) -> Option<Str> {
         match event.as_ref().map_err(|error| status_of(error).map(|status| status.code)) {
             Err(Some(403)) => return self.fallback_namespace.take(),
             Ok(Event::InitDone) | Err(Some(404)) => self.fallback_namespace = None,
@@ -224,13 +225,13 @@ impl Reflector {
     }
 
     /// Returns the API version to continue in, if the event shows that the server does not serve the watched one.
-    async fn other_version(&self, event: &watcher::Result<Event<DynamicObject>>) -> Option<&'static str> {
+    async fn other_version(&self, event: &watcher::Result<Event<WatchedObject>>) -> Option<&'static str> {
         status_of(event.as_ref().err()?).filter(|status| status.code == 404)?;
         let served = timeout(SILENCE, served_version(&self.client, self.kind)).await.ok()?;
         served.filter(|version| *version != self.version)
     }
 
-    fn report_of(&mut self, event: watcher::Result<Event<DynamicObject>>) -> Report {
+    fn report_of(&mut self, event: watcher::Result<Event<WatchedObject>>) -> Report {
         let mut report_object =
             |object, report: fn(Object) -> Report| match decode(self.kind, self.version, object) {
                 Ok(mut object) => {
@@ -244,7 +245,7 @@ impl Reflector {
             Ok(Event::InitApply(object)) => report_object(object, Report::Listed),
             Ok(Event::InitDone) => Report::ListDone,
             Ok(Event::Apply(object)) => report_object(object, Report::Applied),
-            Ok(Event::Delete(object)) => Report::Deleted(key_of(&object)),
+            Ok(Event::Delete(object)) => Report::Deleted(object.key()),
             Err(error) => match status_of(&error).map(|status| status.code) {
                 Some(401 | 403) => Report::Forbidden { message: message_of(&error) },
                 Some(404) => Report::Absent,
@@ -273,39 +274,19 @@ fn api_resource_in(kind: Kind, api_version: &str) -> ApiResource {
     ApiResource::from_gvk_with_plural(&gvk, kind.resource())
 }
 
-fn key_of(object: &DynamicObject) -> NamespacedName {
-    let name = object.metadata.name.clone().unwrap_or_default();
-    match &object.metadata.namespace {
-        Some(namespace) => NamespacedName::new(namespace.as_str(), name),
-        None => NamespacedName::cluster(name),
-    }
-}
-
 /// Decodes the fields that the scheduler reads from an object in the given API version.
-pub(crate) fn decode(
-    kind: Kind,
-    version: &str,
-    mut object: DynamicObject,
-) -> Result<Object, (NamespacedName, String)> {
-    let key = key_of(&object);
+fn decode(kind: Kind, version: &str, object: WatchedObject) -> Result<Object, (NamespacedName, String)> {
+    let key = object.key();
+    let mut value = Value::Object(object.fields);
     Conversion::find(version, kind.as_str())
-        .and_then(|conversion| conversion.map_or(Ok(()), |it| it.apply(&mut object.data)))
+        .and_then(|conversion| conversion.map_or(Ok(()), |it| it.apply(&mut value)))
         .map_err(|error| (key.clone(), error.to_string()))?;
-    let mut metadata = object.metadata;
-    metadata.managed_fields = None;
-    let result = serde_json::to_value(metadata).and_then(|metadata| {
-        let mut fields = match object.data {
-            Value::Object(fields) => fields,
-            _ => serde_json::Map::new(),
-        };
-        fields.insert("metadata".to_owned(), metadata);
-        match kind {
-            Kind::Pod => strip_unused_pod_fields(&mut fields),
-            _ => strip_unused_fields(&mut fields),
-        }
-        Object::deserialize_kind(kind, Value::Object(fields))
-    });
-    result.map_err(|error| (key, error.to_string()))
+    match (value.as_object_mut(), kind) {
+        (Some(fields), Kind::Pod) => strip_unused_pod_fields(fields),
+        (Some(fields), _) => strip_unused_fields(fields),
+        (None, _) => {}
+    }
+    Object::deserialize_kind(kind, value).map_err(|error| (key, error.to_string()))
 }
 
 fn status_of(error: &watcher::Error) -> Option<&kube::core::Status> {
@@ -327,10 +308,10 @@ fn message_of(error: &watcher::Error) -> String {
 mod tests {
     use super::*;
 
-    type Item = watcher::Result<Event<DynamicObject>>;
+    type Item = watcher::Result<Event<WatchedObject>>;
 
-    fn listed(name: &str) -> Event<DynamicObject> {
-        Event::InitApply(DynamicObject::new(name, &api_resource(Kind::Node)))
+    fn listed(name: &str) -> Event<WatchedObject> {
+        Event::InitApply(serde_json::from_value(serde_json::json!({"metadata": {"name": name}})).unwrap())
     }
 
     fn status(code: u16) -> Box<kube::core::Status> {

@@ -14,24 +14,24 @@ use std::sync::Arc;
 use std::task::{Context, Poll};
 use std::time::{Duration, Instant};
 
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
 use http::header::AUTHORIZATION;
 use http::{HeaderValue, Request, Response, StatusCode};
 use jiff::Timestamp;
-use k8s_openapi::ByteString;
 use kube::client::{Body, ClientBuilder};
 use kube::config::AuthInfo;
 use kube::{Client, Config};
 use tokio::sync::Mutex;
-use tower_service::Service;
+use tower::{BoxError, Service};
 
 use crate::connect::describe_error;
 use crate::exec_auth::{Credential, CredentialError, CredentialPlugin, Terminal};
 use crate::tls::reload::fingerprint;
+use crate::transport;
 
 /// Minimum interval between checks of the certificate files. Checks are triggered by requests.
 const POLL_INTERVAL: Duration = Duration::from_secs(10);
-
-type BoxError = Box<dyn std::error::Error + Send + Sync>;
 
 /// Creates a client. `call_timeout` is the timeout of all requests except watches.
 ///
@@ -48,7 +48,7 @@ pub async fn client(
     // Credentials in the kubeconfig itself take precedence over a plugin.
     let plugin = auth.exec.take().filter(|_| !has_credential(auth));
     if files.is_empty() && plugin.is_none() && call_timeout.is_none() {
-        return Ok(Client::try_from(config)?);
+        return transport::client(&config);
     }
     let plugin = plugin.map(|exec| CredentialPlugin::new(exec, terminal.clone()));
     let namespace = config.default_namespace.clone();
@@ -96,18 +96,14 @@ async fn run_plugin(plugin: &CredentialPlugin) -> Result<Arc<Credential>, Creden
 }
 
 /// Creates an inner client for the configuration and the current credential.
-fn build_client(config: &Config, credential: Option<&Credential>) -> Result<Client, kube::Error> {
+fn build_client(config: &Config, credential: Option<&Credential>) -> Result<Client, BoxError> {
     let mut config = config.clone();
     if let Some((cert, key)) = credential.and_then(|credential| credential.pair.clone()) {
         // Base64-encode, as in a kubeconfig.
-        let encode = |text: String| {
-            let value = serde_json::to_value(ByteString(text.into_bytes())).unwrap_or_default();
-            value.as_str().unwrap_or_default().to_owned()
-        };
-        config.auth_info.client_certificate_data = Some(encode(cert));
-        config.auth_info.client_key_data = Some(encode(key).into());
+        config.auth_info.client_certificate_data = Some(STANDARD.encode(cert));
+        config.auth_info.client_key_data = Some(STANDARD.encode(key).into());
     }
-    Client::try_from(config)
+    transport::client(&config)
 }
 
 impl Shared {
@@ -127,7 +123,7 @@ impl Shared {
                     }
                     // For example, the certificate has been replaced but its key has not yet.
                     Err(error) => {
-                        tracing::warn!(target: "live", "the client certificate has changed and cannot be used: {}", describe_error(&error));
+                        tracing::warn!(target: "live", "the client certificate has changed and cannot be used: {}", describe_error(&*error));
                     }
                 }
             }

@@ -1,20 +1,23 @@
 //! Executes the scheduler's writes against the cluster.
 //!
-//! Requests pass through a rate limiter (`clientConnection.qps` and `burst`); Events use a separate one.
+//! Requests pass through a limiter of their rate (`clientConnection.qps` and `burst`) and their concurrency; Events use a
+//! separate one.
 //! Requests honor `Retry-After` after a 429 and are retried where kube-scheduler retries them. Nothing here
 //! is called in observe mode.
 
 use std::io::ErrorKind;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use http::StatusCode;
 use http::header::{CONTENT_TYPE, RETRY_AFTER};
+use hyper::body::Bytes;
 use kube::Client;
 use kube::client::Body;
 use serde_json::Value;
-use tokio::time::{Instant, sleep, sleep_until};
+use tokio::sync::{Semaphore, SemaphorePermit};
+use tokio::time::{Instant, sleep, sleep_until, timeout};
 
 use schedscope_api::objects::Pod;
 use schedscope_api::{Object, Str, Time};
@@ -29,42 +32,83 @@ use crate::metrics::families::Metric;
 use crate::metrics::registry::Registry;
 use crate::requests;
 use crate::requests::ApiRequest;
+use crate::transport::TransportError;
 
 /// Maximum number of retries in response to `Retry-After` (client-go's `maxRetries`).
 const MAX_RETRIES: usize = 10;
 /// Maximum number of times that an Event is sent, `EVENT_RETRY_DELAY` apart.
 const MAX_EVENT_ATTEMPTS: usize = 12;
 const EVENT_RETRY_DELAY: Duration = Duration::from_secs(10);
+/// Maximum number of writes in flight, other than Events. Together with the Events, the watches and the Lease, they fit
+/// in one connection of kube-apiserver, which allows 100 streams.
+const MAX_CONCURRENT_WRITES: usize = 48;
+/// Maximum number of Events in flight.
+const MAX_CONCURRENT_EVENTS: usize = 24;
+/// Maximum number of Events that are in flight or waiting. Further ones are dropped.
+const MAX_PENDING_EVENTS: usize = 16_384;
+/// Frees the place of a request that never gets a response. Twice the default timeout of kube-apiserver.
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// The error message of a write that is dropped because writing was disabled.
 pub const DISARMED_MESSAGE: &str = "the session is disarmed";
 /// The pseudo HTTP status of a request that was not sent because writing is disabled.
 const NOT_SENT: u16 = 1;
 
-/// A token bucket rate limiter with capacity `burst`, refilled at `qps` tokens per second.
+/// A token bucket with capacity `burst`, refilled at `qps` tokens per second, and a limit on the requests in flight.
 #[derive(Debug)]
 struct Limiter {
     interval: Duration,
     burst: u32,
     /// When the bucket would be full again.
     full_at: Mutex<Instant>,
+    in_flight: Semaphore,
 }
 
 impl Limiter {
-    fn new(qps: f64, burst: u32) -> Self {
-        let interval = if qps > 0.0 { Duration::from_secs_f64(1.0 / qps) } else { Duration::ZERO };
-        Self { interval, burst: burst.max(1), full_at: Mutex::new(Instant::now()) }
+    fn new(qps: f64, burst: u32, concurrency: usize) -> Self {
+        // A rate of zero or less is unlimited. The lower bound prevents overflows.
+        let interval = if qps > 0.0 { Duration::from_secs_f64(1.0 / qps.max(0.001)) } else { Duration::ZERO };
+        let (full_at, in_flight) = (Mutex::new(Instant::now()), Semaphore::new(concurrency));
+        Self { interval, burst: burst.max(1), full_at, in_flight }
     }
 
-    async fn wait(&self) {
+    /// Waits until a request may be sent. It counts as in flight until the result is dropped.
+    async fn wait(&self) -> Option<SemaphorePermit<'_>> {
+        // The token is taken last, so that requests that were held up do not exceed the burst. The semaphore is never
+        // closed.
+        let permit = self.in_flight.acquire().await.ok();
+        let now = Instant::now();
         let at = {
             let mut full_at = self.full_at.lock().unwrap_or_else(PoisonError::into_inner);
-            let now = Instant::now();
             *full_at = (*full_at).max(now) + self.interval;
             // The bucket is `burst` tokens deep.
             full_at.checked_sub(self.interval * self.burst).unwrap_or(now)
         };
-        sleep_until(at).await;
+        if at > now {
+            sleep_until(at).await;
+        }
+        permit
+    }
+}
+
+/// Limits the number of Events that wait to be written.
+#[derive(Debug)]
+struct EventQueue {
+    places: Semaphore,
+    n_dropped: AtomicU64,
+}
+
+impl EventQueue {
+    /// Reserves a place until the result is dropped. Returns `None` if the queue is full.
+    fn enter(&self) -> Option<SemaphorePermit<'_>> {
+        let place = self.places.try_acquire().ok();
+        if place.is_none() {
+            let n_dropped = self.n_dropped.fetch_add(1, Ordering::Relaxed) + 1;
+            if n_dropped % 1_000 == 1 {
+                tracing::warn!(target: "live", dropped = n_dropped, "Dropping Events: too many are waiting to be written");
+            }
+        }
+        place
     }
 }
 
@@ -76,6 +120,7 @@ pub struct Writer {
     /// A separate limiter with the same rate, because Events have their own client upstream
     /// (`createClients`).
     event_limiter: Arc<Limiter>,
+    event_queue: Arc<EventQueue>,
     events: Arc<Mutex<EventRecorder>>,
     /// The metrics registry for requests, and the value of the `host` label.
     metrics: Option<(Arc<Registry>, String)>,
@@ -175,8 +220,12 @@ impl Writer {
     pub fn new(client: Client, qps: f64, burst: u32, host: &str) -> Self {
         Self {
             client: OpaqueClient(client),
-            limiter: Arc::new(Limiter::new(qps, burst)),
-            event_limiter: Arc::new(Limiter::new(qps, burst)),
+            limiter: Arc::new(Limiter::new(qps, burst, MAX_CONCURRENT_WRITES)),
+            event_limiter: Arc::new(Limiter::new(qps, burst, MAX_CONCURRENT_EVENTS)),
+            event_queue: Arc::new(EventQueue {
+                places: Semaphore::new(MAX_PENDING_EVENTS),
+                n_dropped: AtomicU64::new(0),
+            }),
             events: Arc::new(Mutex::new(EventRecorder::new(host))),
             is_enabled: Arc::new(AtomicBool::new(false)),
             metrics: None,
@@ -239,7 +288,7 @@ impl Writer {
                 let node = nominated_node_name.as_ref();
                 match requests::patch_pod_status(&pod, &base, condition.as_ref(), node, now) {
                     Some(request) => self.send_with_retry(&request).await,
-                    None => Ok(Value::Null),
+                    None => Ok(Bytes::new()),
                 }
             }
             EffectKind::PatchPodGroupStatus { pod_group, condition, base } => {
@@ -263,6 +312,7 @@ impl Writer {
     }
 
     async fn send_event(&self, write: EventWrite) {
+        let Some(_place) = self.event_queue.enter() else { return };
         for _ in 0..MAX_EVENT_ATTEMPTS {
             let mut result = self.send_limited(&self.event_limiter, &write.request).await;
             if let (Err(error), Some(recreate)) = (&result, &write.if_missing)
@@ -296,7 +346,7 @@ impl Writer {
             WriteVerb::Update | WriteVerb::UpdateStatus => {
                 let path = requests::path_of(kind, &write.object.key(), "");
                 let get = ApiRequest { method: "GET", path, content_type: "", body: Value::Null };
-                let server = self.send(&get).await?;
+                let server = parse_json(&self.send(&get).await?)?;
                 let current = parse(kind, &server)?;
                 let expected = &write.object.metadata().resource_version;
                 if !expected.is_empty() && *expected != current.metadata().resource_version {
@@ -311,11 +361,11 @@ impl Writer {
                 self.send(&requests::update(write.verb, server, &current, &write.object)).await?
             }
         };
-        parse(kind, &response)
+        parse(kind, &parse_json(&response)?)
     }
 
     /// Sends a request and retries retriable errors with kube-scheduler's backoff.
-    async fn send_with_retry(&self, request: &ApiRequest) -> Result<Value, RequestError> {
+    async fn send_with_retry(&self, request: &ApiRequest) -> Result<Bytes, RequestError> {
         let retries_conflicts = self.gates.has(Behavior::StatusPatchFromLatestPod);
         self.send_retrying_if(request, |error| error.is_transient() || retries_conflicts && error.code == 409)
             .await
@@ -325,7 +375,7 @@ impl Writer {
         &self,
         request: &ApiRequest,
         is_retried: impl Fn(&RequestError) -> bool,
-    ) -> Result<Value, RequestError> {
+    ) -> Result<Bytes, RequestError> {
         for delay in RETRY_DELAYS {
             match self.send(request).await {
                 Err(error) if is_retried(&error) => sleep(delay).await,
@@ -335,15 +385,15 @@ impl Writer {
         self.send(request).await
     }
 
-    async fn send(&self, request: &ApiRequest) -> Result<Value, RequestError> {
+    async fn send(&self, request: &ApiRequest) -> Result<Bytes, RequestError> {
         self.send_limited(&self.limiter, request).await
     }
 
-    async fn send_limited(&self, limiter: &Limiter, request: &ApiRequest) -> Result<Value, RequestError> {
+    async fn send_limited(&self, limiter: &Limiter, request: &ApiRequest) -> Result<Bytes, RequestError> {
         let mut n_retries = 0;
         loop {
             let start = Instant::now();
-            limiter.wait().await;
+            let permit = limiter.wait().await;
             if let Some((registry, host)) = &self.metrics {
                 let waited = start.elapsed().as_secs_f64();
                 let labels = [host, request.method];
@@ -352,7 +402,9 @@ impl Writer {
             if !self.is_enabled.load(Ordering::SeqCst) {
                 return Err(RequestError::new(NOT_SENT, DISARMED_MESSAGE.to_owned()));
             }
-            let result = self.send_once(request).await;
+            // Boxed, so that a waiting write takes little memory.
+            let result = Box::pin(self.send_once(request)).await;
+            drop(permit);
             match result.as_ref().err().and_then(|error| error.retry_delay(request.method)) {
                 Some(delay) if n_retries < MAX_RETRIES => {
                     n_retries += 1;
@@ -368,9 +420,11 @@ impl Writer {
         }
     }
 
-    async fn send_once(&self, request: &ApiRequest) -> Result<Value, RequestError> {
+    async fn send_once(&self, request: &ApiRequest) -> Result<Bytes, RequestError> {
         let start = Instant::now();
-        let result = self.round_trip(request).await;
+        let result = timeout(REQUEST_TIMEOUT, self.round_trip(request)).await;
+        let result =
+            result.unwrap_or_else(|_| Err(RequestError::local("the API server did not respond in time")));
         if let Some((registry, host)) = &self.metrics {
             let code = match &result {
                 Ok(_) if request.method == "POST" => "201".to_owned(),
@@ -391,7 +445,7 @@ impl Writer {
         }
     }
 
-    async fn round_trip(&self, request: &ApiRequest) -> Result<Value, RequestError> {
+    async fn round_trip(&self, request: &ApiRequest) -> Result<Bytes, RequestError> {
         let body = if request.body.is_null() {
             Vec::new()
         } else {
@@ -408,7 +462,7 @@ impl Writer {
         let body = body.collect_bytes().await.map_err(|error| connection_error(&error))?;
         self.count_bytes(Metric::RestClientResponseSizeBytes, request.method, body.len());
         if parts.status.is_success() {
-            return serde_json::from_slice(&body).map_err(RequestError::local);
+            return Ok(body);
         }
         // A proxy may respond without a `Status` body.
         let status = serde_json::from_slice::<Value>(&body).ok();
@@ -431,24 +485,20 @@ impl Writer {
 
 /// Classifies an error for which there was no response.
 fn connection_error(error: &kube::Error) -> RequestError {
-    let message = describe_error(error);
-    let connection = match io_error_kind(error) {
-        Some(ErrorKind::ConnectionRefused) => ConnectionFailure::Refused,
-        Some(ErrorKind::ConnectionReset | ErrorKind::BrokenPipe | ErrorKind::UnexpectedEof) => {
-            ConnectionFailure::Broken
-        }
-        _ if message.contains("connection closed before message completed") => ConnectionFailure::Broken,
+    let causes =
+        || std::iter::successors(Some::<&(dyn std::error::Error + 'static)>(error), |&error| error.source());
+    let io_kind = causes().find_map(|cause| cause.downcast_ref().map(std::io::Error::kind));
+    let connection = match causes().find_map(|cause| cause.downcast_ref()) {
+        Some(TransportError::NotProcessed(_)) => ConnectionFailure::Refused,
+        Some(TransportError::Broken(_)) => ConnectionFailure::Broken,
+        _ if io_kind == Some(ErrorKind::ConnectionRefused) => ConnectionFailure::Refused,
         _ => ConnectionFailure::None,
     };
-    RequestError { connection, ..RequestError::new(0, message) }
+    RequestError { connection, ..RequestError::new(0, describe_error(error)) }
 }
 
-/// Returns the kind of the first I/O error in the chain of causes, if any.
-fn io_error_kind(error: &(dyn std::error::Error + 'static)) -> Option<ErrorKind> {
-    if let Some(io) = error.downcast_ref::<std::io::Error>() {
-        return Some(io.kind());
-    }
-    io_error_kind(error.source()?)
+fn parse_json(body: &[u8]) -> Result<Value, RequestError> {
+    serde_json::from_slice(body).map_err(RequestError::local)
 }
 
 fn parse(kind: schedscope_api::Kind, value: &Value) -> Result<Object, RequestError> {
@@ -485,7 +535,8 @@ mod tests {
         let config = kube::Config::new(format!("http://{}", listener.local_addr().unwrap()).parse().unwrap());
         let release = schedscope_scheduler::config::Release::nearest(version.parse().unwrap());
         let gates = FeatureGates::parse_for(release, "").unwrap();
-        let writer = Writer::new(Client::try_from(config).unwrap(), 0.0, 1, "host").with_gates(gates);
+        let writer =
+            Writer::new(crate::transport::client(&config).unwrap(), 0.0, 1, "host").with_gates(gates);
         writer.set_enabled(true);
         let mut n_requests = 0;
         let server = async {
@@ -515,9 +566,42 @@ mod tests {
     }
 
     #[tokio::test]
+    async fn refused_connection_is_a_transient_error() {
+        let config = kube::Config::new("http://127.0.0.1:1".parse().unwrap());
+        let error = crate::transport::client(&config).unwrap().apiserver_version().await.unwrap_err();
+        assert!(connection_error(&error).is_transient(), "{error:?}");
+    }
+
+    #[tokio::test]
+    async fn writes_in_flight_are_limited_and_do_not_delay_other_requests() {
+        use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+
+        // An HTTP/1.1 server that responds to no write.
+        let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let config = kube::Config::new(format!("http://{}", listener.local_addr().unwrap()).parse().unwrap());
+        let client = crate::transport::client(&config).unwrap();
+        let writer = Writer::new(client.clone(), 0.0, 1, "host");
+        writer.set_enabled(true);
+        for _ in 0..4 * MAX_CONCURRENT_WRITES {
+            let writer = writer.clone();
+            tokio::spawn(async move { error_of(&writer).await });
+        }
+        let mut writes = Vec::new();
+        while writes.len() < MAX_CONCURRENT_WRITES {
+            writes.push(listener.accept().await.unwrap());
+        }
+        let lease = http::Request::get("/lease").body(Vec::new()).unwrap();
+        let lease = tokio::spawn(async move { client.request_text(lease).await });
+        let (mut next, _) = listener.accept().await.unwrap();
+        assert_eq!(next.read_u8().await.unwrap(), b'G', "the next connection has another write");
+        next.write_all(b"HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok").await.unwrap();
+        assert_eq!(lease.await.unwrap().unwrap(), "ok");
+    }
+
+    #[tokio::test]
     async fn queued_request_is_not_sent_after_writing_is_disabled() {
         let config = kube::Config::new("http://127.0.0.1:1".parse().unwrap());
-        let writer = Writer::new(Client::try_from(config).unwrap(), 5.0, 1, "host");
+        let writer = Writer::new(crate::transport::client(&config).unwrap(), 5.0, 1, "host");
         assert_eq!(error_of(&writer).await, DISARMED_MESSAGE);
         writer.set_enabled(true);
         // The bucket's only token has been used, so this request waits.

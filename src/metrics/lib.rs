@@ -4,6 +4,7 @@
 //! in builds that do not optimize the cluster client.
 
 pub mod families;
+pub mod filter;
 pub mod meter;
 pub mod plugin_latency;
 pub mod registry;

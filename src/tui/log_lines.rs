@@ -115,7 +115,8 @@ impl LogRing {
     }
 }
 
-/// Pushes every event into the ring, formatted as the message followed by the other fields.
+/// Pushes every event into the ring, formatted as the message followed by the other fields. Each line of the text
+/// becomes a log line.
 impl<S: Subscriber> Layer<S> for LogRing {
     fn on_event(&self, event: &Event<'_>, _context: Context<'_, S>) {
         let mut line = LineText::default();
@@ -130,7 +131,9 @@ impl<S: Subscriber> Layer<S> for LogRing {
         };
         let target = metadata.target().to_owned();
         let text = line.message + &line.fields;
-        self.push(LogLine { at: SystemTime::now(), seen: line.at, level, target, text });
+        for text in text.trim_end_matches('\n').split('\n').map(str::to_owned) {
+            self.push(LogLine { at: SystemTime::now(), seen: line.at, level, target: target.clone(), text });
+        }
     }
 }
 
@@ -147,6 +150,8 @@ impl Visit for LineText {
         // Writing to a String fails only if the value's `Debug` impl does; the value is then omitted.
         let _ = match field.name() {
             "message" => write!(self.message, "{value:?}"),
+            // The verbosity applies only to the log of `serve`.
+            "v" => Ok(()),
             name => write!(self.fields, " {name}={value:?}"),
         };
     }

@@ -1,7 +1,7 @@
 //! Tests against a real kube-apiserver, etcd and kube-scheduler.
 //!
-//! These tests are ignored by default. `cargo test --test integration cluster:: -- --ignored` builds the control plane
-//! with Go and runs them; they fail if it cannot be built.
+//! These tests are ignored by default. They build the control plane with Go, and fail if it cannot be built.
+//! docs/testing.md has the commands.
 
 #![allow(
     clippy::disallowed_methods,
@@ -16,8 +16,11 @@ mod agreement;
 mod certificates;
 mod console;
 mod credentials;
+mod drop_in;
 mod dump;
+mod e2e;
 mod faults;
+mod flight;
 mod harness;
 mod history;
 mod manifests;
@@ -36,4 +39,4 @@ mod serve_process;
 mod shutdown;
 mod whatif;
 
-pub use harness::{controlplane, kubectl};
+pub use harness::{ControlPlane, Options, controlplane, kubectl};

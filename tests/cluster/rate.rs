@@ -1,21 +1,35 @@
-//! Compares binding throughput with kube-scheduler on the same machine in the same run.
+//! Compares the throughput and the resource use of `serve` with those of kube-scheduler.
 //!
-//! Each scheduler gets its own control plane with the same nodes and pods, created before the scheduler
-//! starts. The result is pods per second between the first and the last binding. The benchmark measures a
-//! dist build (see `tests/measure`); the test only requires that every pod is bound.
+//! The schedulers take turns on one API server, with the same flags and the rate limit lifted. Each starts with the same
+//! backlog of pods, and is measured until it has written the `Scheduled` Event of every pod. The rate is taken from the
+//! times of these Events, so that no watch of the test loads the server.
+//!
+//! ```console
+//! $ cargo test --test integration benchmark_serve -- --ignored --nocapture
+//! ```
+//!
+//! The benchmark measures a dist build, or the binary that `SCHEDSCOPE_PROGRAM` names. The control plane's kube-scheduler
+//! is linked with an API server, which adds to its memory. If `SCHEDSCOPE_SCHEDULER_1_34` is set, that one runs too.
+#![cfg(target_os = "linux")]
 
-use std::collections::BTreeSet;
+use std::fs;
 use std::path::Path;
-use std::process::{Child, Command, Stdio};
 use std::time::Instant;
 
-use futures::{StreamExt as _, TryStreamExt as _, stream};
-use kube::api::{Api, ApiResource, DynamicObject, GroupVersionKind, PostParams, WatchEvent, WatchParams};
+use futures::{StreamExt as _, stream};
+use k8s_openapi::jiff::Timestamp;
+use kube::api::{Api, ApiResource, DeleteParams, DynamicObject, GroupVersionKind, ListParams, PostParams};
 use serde_json::{Value, json};
 
-use super::harness::{ControlPlane, Options, controlplane};
+use super::harness::{ControlPlane, Options, controlplane, kube_scheduler_1_34};
+use super::serve_process::ServeProcess;
 use crate::support::dist_build;
-use crate::support::wait::DEADLINE;
+use crate::support::wait::wait_for_with;
+
+/// Number of turns of each scheduler in the benchmark.
+const ROUNDS: usize = 3;
+/// `serve` must stay below this number of file descriptors.
+const MAX_DESCRIPTORS: usize = 32;
 
 /// The size of a cluster.
 #[derive(Clone, Copy)]
@@ -32,7 +46,7 @@ const SMALL: Size = Size { nodes: 50, pods: 200 };
 fn api(cluster: &ControlPlane, kind: &str, plural: &str) -> Api<DynamicObject> {
     let resource = ApiResource::from_gvk_with_plural(&GroupVersionKind::gvk("", "v1", kind), plural);
     match kind {
-        "Pod" => Api::namespaced_with(cluster.client(), "default", &resource),
+        "Pod" | "Event" => Api::namespaced_with(cluster.client(), "default", &resource),
         _ => Api::all_with(cluster.client(), &resource),
     }
 }
@@ -54,7 +68,7 @@ fn create_all(cluster: &ControlPlane, kind: &str, plural: &str, objects: impl It
     });
 }
 
-fn fill(cluster: &ControlPlane, size: Size) {
+fn create_nodes(cluster: &ControlPlane, size: Size) {
     let room = json!({"cpu": "8", "memory": "32Gi", "pods": "110"});
     let nodes = (0..size.nodes).map(|i| {
         let name = format!("n{i}");
@@ -68,6 +82,9 @@ fn fill(cluster: &ControlPlane, size: Size) {
         })
     });
     create_all(cluster, "Node", "nodes", nodes);
+}
+
+fn create_pods(cluster: &ControlPlane, size: Size) {
     let pods = (0..size.pods).map(|i| {
         json!({
             "apiVersion": "v1", "kind": "Pod",
@@ -80,86 +97,139 @@ fn fill(cluster: &ControlPlane, size: Size) {
     create_all(cluster, "Pod", "pods", pods);
 }
 
-/// A scheduler process that is killed on drop, even if the test panics.
-struct Running(Child);
+/// The result of one turn.
+#[derive(Clone, Copy, Debug)]
+struct Measurement {
+    /// Pods per second between the first and the last binding.
+    rate: f64,
+    /// From the start of the process to the last Event.
+    seconds: f64,
+    cpu_seconds: f64,
+    peak_mib: f64,
+    peak_descriptors: usize,
+}
 
-impl Drop for Running {
-    fn drop(&mut self) {
-        let _ = self.0.kill();
-        let _ = self.0.wait();
+/// Returns the CPU time in seconds and the peak memory in MiB.
+fn resource_use(pid: u32) -> (f64, f64) {
+    const TICKS_PER_SECOND: f64 = 100.0;
+    let number = |text: &str| text.trim().parse::<f64>().unwrap();
+    let stat = fs::read_to_string(format!("/proc/{pid}/stat")).unwrap();
+    // `utime` and `stime` are the fields 14 and 15, and the command is field 2.
+    let ticks: f64 = stat.rsplit_once(") ").unwrap().1.split(' ').skip(11).take(2).map(number).sum();
+    let status = fs::read_to_string(format!("/proc/{pid}/status")).unwrap();
+    let peak = status.lines().find_map(|line| line.strip_prefix("VmHWM:")?.strip_suffix("kB")).unwrap();
+    (ticks / TICKS_PER_SECOND, number(peak) / 1024.0)
+}
+
+/// Runs a scheduler until it has bound the pods of the cluster. Returns the measurement and the log.
+fn measure(cluster: &ControlPlane, size: Size, program: &Path, subcommand: &[&str]) -> (Measurement, String) {
+    let events = api(cluster, "Event", "events");
+    let n_events = || {
+        let page = cluster.runtime().block_on(events.list(&ListParams::default().limit(1))).unwrap();
+        page.items.len() + usize::try_from(page.metadata.remaining_item_count.unwrap_or(0)).unwrap()
+    };
+    let n_before = n_events();
+    // Real time: the benchmark compares it.
+    let start = Instant::now();
+    let flags = ["--kube-api-qps=5000", "--kube-api-burst=5000"];
+    let mut scheduler = ServeProcess::spawn(program, subcommand, &cluster.kubeconfig(), &flags);
+    let mut peak_descriptors = 0;
+    let is_done = || {
+        let descriptors = fs::read_dir(format!("/proc/{}/fd", scheduler.pid())).unwrap().count();
+        peak_descriptors = peak_descriptors.max(descriptors);
+        n_events() >= n_before + size.pods
+    };
+    wait_for_with("every pod has an Event", is_done, || scheduler.log());
+    let seconds = start.elapsed().as_secs_f64();
+    let (cpu_seconds, peak_mib) = resource_use(scheduler.pid());
+    scheduler.end();
+
+    let events = cluster.list("v1", "Event", "events", Some("default"));
+    let scheduled = events.iter().filter(|event| event["reason"] == "Scheduled");
+    let mut times: Vec<Timestamp> =
+        scheduled.map(|it| it["eventTime"].as_str().unwrap().parse().unwrap()).collect();
+    times.sort();
+    assert_eq!(times.len(), size.pods, "{}", scheduler.log());
+    assert!(cluster.pods().iter().all(|pod| pod["spec"]["nodeName"].is_string()));
+    let rate = (size.pods - 1) as f64 / times[size.pods - 1].duration_since(times[0]).as_secs_f64();
+    (Measurement { rate, seconds, cpu_seconds, peak_mib, peak_descriptors }, scheduler.log())
+}
+
+fn delete_pods_and_events(cluster: &ControlPlane) {
+    for api in [api(cluster, "Pod", "pods"), api(cluster, "Event", "events")] {
+        let (at_once, page) = (DeleteParams::default().grace_period(0), ListParams::default().limit(500));
+        while !cluster.runtime().block_on(api.list(&page)).unwrap().items.is_empty() {
+            cluster.runtime().block_on(api.delete_collection(&at_once, &page)).unwrap();
+        }
     }
-}
-
-/// Returns the pods bound per second between the first and the last binding.
-fn measure(size: Size, start: impl FnOnce(&ControlPlane, &Path) -> Child) -> f64 {
-    let cluster = ControlPlane::start(Options::default());
-    fill(&cluster, size);
-    let config = tempfile::NamedTempFile::new().unwrap();
-    let text = json!({
-        "apiVersion": "kubescheduler.config.k8s.io/v1", "kind": "KubeSchedulerConfiguration",
-        "clientConnection": {"kubeconfig": cluster.kubeconfig(), "qps": 5_000, "burst": 5_000},
-        "leaderElection": {"leaderElect": false},
-    });
-    std::fs::write(config.path(), text.to_string()).unwrap();
-    let _scheduler = Running(start(&cluster, config.path()));
-    let pods = api(&cluster, "Pod", "pods");
-    cluster.runtime().block_on(async {
-        let watched = WatchParams::default().fields("spec.nodeName!=");
-        let (mut bound, mut first) = (BTreeSet::new(), None);
-        let all_bound = async {
-            // The API server closes a watch that falls behind. A new watch lists all bound pods again.
-            loop {
-                let mut events = pods.watch(&watched, "0").await.unwrap().boxed();
-                while let Ok(Some(event)) = events.try_next().await {
-                    let (WatchEvent::Added(pod) | WatchEvent::Modified(pod)) = event else { continue };
-                    bound.insert(pod.metadata.name.unwrap());
-                    // Real time: the rate is what the benchmark compares.
-                    let first = first.get_or_insert_with(Instant::now);
-                    if bound.len() == size.pods {
-                        return (size.pods - 1) as f64 / first.elapsed().as_secs_f64();
-                    }
-                }
-            }
-        };
-        let rate = tokio::time::timeout(DEADLINE, all_bound).await;
-        rate.unwrap_or_else(|_| panic!("{} of {} pods are bound", bound.len(), size.pods))
-    })
-}
-
-fn measure_schedscope(program: &Path, size: Size) -> f64 {
-    measure(size, |cluster, config| {
-        Command::new(program)
-            .args(["live", "-o", "json", "--log", "error", "--operate", "--kubeconfig"])
-            .arg(cluster.kubeconfig())
-            .arg("--config")
-            .arg(config)
-            .stdout(Stdio::null())
-            .spawn()
-            .unwrap()
-    })
 }
 
 #[test]
 #[ignore = "needs a real control plane, built with Go"]
-fn a_backlog_of_200_pods_is_bound_to_50_nodes() {
-    // Fails unless every pod is bound.
-    measure_schedscope(Path::new(env!("CARGO_BIN_EXE_schedscope")), SMALL);
+fn serve_binds_a_backlog_with_few_descriptors_and_logs_no_pod() {
+    let cluster = ControlPlane::start(Options::default());
+    create_nodes(&cluster, SMALL);
+    create_pods(&cluster, SMALL);
+    let (measured, log) = measure(&cluster, SMALL, Path::new(env!("CARGO_BIN_EXE_schedscope")), &["serve"]);
+    assert!(measured.peak_descriptors < MAX_DESCRIPTORS, "{measured:?}");
+    assert!(!log.contains("default/p"), "{log}");
 }
 
 #[test]
 #[ignore = "benchmark: needs a dist build and a real control plane"]
-fn benchmark_binding_rate_against_kube_scheduler() {
-    let ours = measure_schedscope(&dist_build(), WHOLE);
-    let theirs = measure(WHOLE, |_, config| {
-        Command::new(controlplane())
-            .args(["kube-scheduler", "--bind-address=127.0.0.1", "--secure-port=0", "--config"])
-            .arg(config)
-            .stderr(Stdio::null())
-            .spawn()
-            .unwrap()
-    });
-    let ratio = ours / theirs;
-    eprintln!("{ours:.0} pods/s, kube-scheduler {theirs:.0} pods/s: {ratio:.2}");
-    assert!(ratio > 0.5, "{ratio:.2}");
-    assert!(ours < 100_000.0, "the bindings arrived in one batch, so no rate was measured");
+fn benchmark_serve_against_kube_scheduler() {
+    let mut schedulers: Vec<(&str, _, &[&str])> = vec![
+        ("schedscope serve", dist_build(), &["serve"]),
+        ("kube-scheduler", controlplane().to_owned(), &["kube-scheduler"]),
+    ];
+    if std::env::var_os("SCHEDSCOPE_SCHEDULER_1_34").is_some() {
+        schedulers.push(("kube-scheduler v1.34", kube_scheduler_1_34(), &[]));
+    }
+    let cluster = ControlPlane::start(Options::default());
+    create_nodes(&cluster, WHOLE);
+    let print = |name: &str, turn: &str, it: &Measurement| {
+        let Measurement { rate, seconds, cpu_seconds, peak_mib, peak_descriptors } = it;
+        eprintln!(
+            "{name:22}{turn:8}{rate:6.0}{seconds:9.1}{cpu_seconds:13.2}{peak_mib:10.0}{peak_descriptors:13}"
+        );
+    };
+    eprintln!("SCHEDULER             TURN    PODS/S  SECONDS  CPU SECONDS  PEAK MIB  DESCRIPTORS");
+    let mut results = vec![Vec::new(); schedulers.len()];
+    for round in 0..ROUNDS {
+        // Each round starts with another scheduler.
+        for index in (0..schedulers.len()).map(|i| (i + round) % schedulers.len()) {
+            let (name, program, subcommand) = &schedulers[index];
+            delete_pods_and_events(&cluster);
+            create_pods(&cluster, WHOLE);
+            let (measured, _) = measure(&cluster, WHOLE, program, subcommand);
+            print(name, &(round + 1).to_string(), &measured);
+            results[index].push(measured);
+        }
+    }
+    let medians: Vec<Measurement> = results.iter().map(|turns| summarize(turns)).collect();
+    for ((name, ..), median) in schedulers.iter().zip(&medians) {
+        print(name, "median", median);
+    }
+    let (ours, others) = medians.split_first().unwrap();
+    assert!(ours.peak_descriptors < MAX_DESCRIPTORS);
+    for theirs in others {
+        assert!(ours.rate >= theirs.rate && ours.cpu_seconds <= theirs.cpu_seconds / 2.0);
+        assert!(ours.peak_mib < theirs.peak_mib);
+    }
+}
+
+/// Returns the median of each value, but the maximum of the descriptors.
+fn summarize(turns: &[Measurement]) -> Measurement {
+    let median = |field: fn(&Measurement) -> f64| {
+        let mut values: Vec<f64> = turns.iter().map(field).collect();
+        values.sort_by(f64::total_cmp);
+        values[values.len() / 2]
+    };
+    Measurement {
+        rate: median(|it| it.rate),
+        seconds: median(|it| it.seconds),
+        cpu_seconds: median(|it| it.cpu_seconds),
+        peak_mib: median(|it| it.peak_mib),
+        peak_descriptors: turns.iter().map(|it| it.peak_descriptors).max().unwrap(),
+    }
 }

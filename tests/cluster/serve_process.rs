@@ -34,6 +34,33 @@ impl ServeProcess {
         Self::launch(cluster, &cluster.kubeconfig(), Some(socket), more)
     }
 
+    /// Starts `serve` or kube-scheduler with only the flags that both have, and does not wait for it.
+    pub fn spawn(program: &Path, subcommand: &[&str], kubeconfig: &Path, flags: &[&str]) -> Self {
+        let (dir, port) = (TempDir::new().unwrap(), free_port());
+        let log = std::fs::File::create(dir.path().join("log")).unwrap();
+        let child = Command::new(program)
+            .args(subcommand)
+            .args(["--bind-address", "127.0.0.1", "--secure-port", &port.to_string()])
+            .args(
+                ["kubeconfig", "authentication-kubeconfig", "authorization-kubeconfig"]
+                    .map(|flag| format!("--{flag}={}", kubeconfig.display())),
+            )
+            .args(flags)
+            .env("HOME", dir.path())
+            .env("XDG_STATE_HOME", dir.path())
+            .stdout(Stdio::null())
+            .stderr(log)
+            .spawn()
+            .unwrap();
+        Self { child, port, socket: PathBuf::new(), dir }
+    }
+
+    /// Returns the names in the home directory of a process from [`Self::spawn`].
+    pub fn files(&self) -> Vec<String> {
+        let entries = std::fs::read_dir(self.dir.path()).unwrap();
+        entries.map(|entry| entry.unwrap().file_name().into_string().unwrap()).collect()
+    }
+
     fn launch(cluster: &ControlPlane, kubeconfig: &Path, socket: Option<&Path>, more: &[&str]) -> Self {
         let dir = TempDir::new().unwrap();
         let port = free_port();

@@ -74,7 +74,25 @@ impl RequestContext {
 /// # Errors
 /// Returns an error if the address is in use or not available.
 pub fn bind(address: SocketAddr) -> io::Result<TcpListener> {
-    let socket = if address.is_ipv4() { TcpSocket::new_v4() } else { TcpSocket::new_v6() }?;
+    listen(new_socket(address)?, address)
+}
+
+/// Like [`bind`], but other processes of the same user can listen on the same port (`SO_REUSEPORT`).
+///
+/// # Errors
+/// Also returns an error if the platform does not support that.
+pub fn bind_shared(address: SocketAddr) -> io::Result<TcpListener> {
+    let socket = new_socket(address)?;
+    #[cfg(unix)]
+    socket.set_reuseport(true)?;
+    if cfg!(unix) { listen(socket, address) } else { Err(io::ErrorKind::Unsupported.into()) }
+}
+
+fn new_socket(address: SocketAddr) -> io::Result<TcpSocket> {
+    if address.is_ipv4() { TcpSocket::new_v4() } else { TcpSocket::new_v6() }
+}
+
+fn listen(socket: TcpSocket, address: SocketAddr) -> io::Result<TcpListener> {
     // Allows a restart while old connections are in TIME_WAIT. On Windows it would allow hijacking the port.
     socket.set_reuseaddr(cfg!(unix))?;
     socket.bind(address)?;
@@ -133,6 +151,10 @@ where
     });
 
     let mut builder = auto::Builder::new(TokioExecutor::new());
+    // A client can start HTTP/2 without negotiating it.
+    if !acceptor.config().alpn_protocols.iter().any(|protocol| protocol == b"h2") {
+        builder = builder.http1_only();
+    }
     // hyper's own header timeout covers neither HTTP/2 nor protocol detection; `Activity` replaces it.
     builder.http1().header_read_timeout(None).max_buf_size(HTTP1_BUFFER_BYTES);
     builder

@@ -20,7 +20,7 @@ mod table;
 use std::time::Duration;
 
 pub use body::RequestBody;
-pub use https::{RequestContext, bind, serve};
+pub use https::{RequestContext, bind, bind_shared, serve};
 pub use table::{ConnectionTable, Peer, Slot};
 
 /// Maximum number of connections of a server, however many file descriptors are available.

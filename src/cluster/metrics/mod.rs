@@ -6,4 +6,4 @@
 pub mod scrape;
 pub mod work_queue;
 
-pub use schedscope_metrics::{families, meter, plugin_latency, registry};
+pub use schedscope_metrics::{families, filter, meter, plugin_latency, registry};

@@ -17,8 +17,11 @@ use rustls::server::danger::{ClientCertVerified, ClientCertVerifier};
 use rustls::server::{ClientHello, ResolvesServerCert, VerifierBuilderError, WebPkiClientVerifier};
 use rustls::sign::CertifiedKey;
 use rustls::{DigitallySignedStruct, DistinguishedName, Error, RootCertStore, ServerConfig, SignatureScheme};
+use x509_parser::prelude::{FromDer as _, GeneralName, X509Certificate};
 
 use schedscope_recording::files;
+
+use super::policy::{PolicyError, TlsPolicy};
 
 /// Base name of the files in `--cert-dir`.
 const PAIR_NAME: &str = "kube-scheduler";
@@ -54,6 +57,9 @@ pub enum CertError {
     /// The key does not match the certificate, or the pair is otherwise unusable.
     #[error("the server's certificate: {0}")]
     Unusable(String),
+    /// The TLS flags are invalid.
+    #[error(transparent)]
+    Policy(#[from] PolicyError),
 }
 
 /// An error in a PEM bundle of certificates.
@@ -119,6 +125,22 @@ impl ServingCert {
         self.files.iter().flatten().cloned().collect()
     }
 
+    /// Returns the common name and the DNS names of the current certificate.
+    pub(super) fn names(&self) -> Vec<String> {
+        let current = Arc::clone(&self.current.read().unwrap_or_else(PoisonError::into_inner));
+        let Some(Ok((_, cert))) = current.cert.first().map(|der| X509Certificate::from_der(der)) else {
+            return Vec::new();
+        };
+        let common = cert.subject().iter_common_name().filter_map(|name| name.as_str().ok());
+        let extension = cert.subject_alternative_name().ok().flatten();
+        let alternative =
+            extension.iter().flat_map(|it| &it.value.general_names).filter_map(|name| match name {
+                GeneralName::DNSName(name) => Some(*name),
+                _ => None,
+            });
+        common.chain(alternative).map(str::to_owned).collect()
+    }
+
     /// Reloads the files. Returns whether the certificate changed.
     ///
     /// # Errors
@@ -161,21 +183,27 @@ pub fn self_signed(address: &str) -> Result<(ServerConfig, String), CertError> {
     let (cert, key) = generate_pair(address)?;
     let pair = certified_key(parse_pair(&cert, &key)?)?;
     let serving = ServingCert { files: None, current: RwLock::new(Arc::new(pair)) };
-    Ok((server_config(Arc::new(serving))?, cert))
+    Ok((server_config(Arc::new(serving), &TlsPolicy::default())?, cert))
 }
 
 /// Builds the TLS server configuration.
 ///
 /// # Errors
 /// Returns an error if TLS cannot be set up.
-pub fn server_config(cert: Arc<ServingCert>) -> Result<ServerConfig, CertError> {
+pub fn server_config(
+    cert: Arc<dyn ResolvesServerCert>,
+    policy: &TlsPolicy,
+) -> Result<ServerConfig, CertError> {
     let unusable = |error: Error| CertError::Unusable(error.to_string());
-    let mut config = ServerConfig::builder_with_provider(provider())
-        .with_safe_default_protocol_versions()
+    let allowed = policy.provider()?;
+    let versions: Vec<_> = allowed.cipher_suites.iter().map(|suite| suite.version()).collect();
+    let mut config = ServerConfig::builder_with_provider(Arc::new(allowed))
+        .with_protocol_versions(&versions)
         .map_err(unusable)?
         .with_client_cert_verifier(Arc::new(AnyCertificate(provider())))
         .with_cert_resolver(cert);
-    config.alpn_protocols = vec![b"h2".to_vec(), b"http/1.1".to_vec()];
+    let http2 = (!policy.disables_http2).then(|| b"h2".to_vec());
+    config.alpn_protocols = http2.into_iter().chain([b"http/1.1".to_vec()]).collect();
     Ok(config)
 }
 

@@ -25,6 +25,8 @@ use crate::reply::Reply;
 pub(super) const EVENT_REFRESH: Duration = Duration::from_secs(60);
 /// Maximum time that an ending session waits for the results of in-flight writes.
 const WRITE_DRAIN_TIMEOUT: Duration = Duration::from_secs(3);
+/// Number of writes without a result at which no new scheduling cycle starts.
+const MAX_PENDING_WRITES: usize = 1_024;
 
 /// Executes effects on the runtime and collects their results.
 pub(super) struct EffectExecutor {
@@ -49,6 +51,14 @@ impl EffectExecutor {
         let (result_sender, results) = unbounded_channel();
         let (write_order, last_event_refresh) = (PodWriteOrder::default(), Instant::now());
         Self { log, writer, write_order, transport, runtime, result_sender, results, last_event_refresh }
+    }
+
+    /// Returns whether scheduling must wait for writes to complete. Pods that fail again and again could otherwise queue
+    /// status updates faster than the rate limit drains them.
+    // DIVERGES: kube-scheduler waits for each status update of a pod and leaves any number of bindings pending; here
+    // scheduling waits only while 1,024 writes are pending.
+    pub fn is_saturated(&self) -> bool {
+        self.log.n_in_flight() >= MAX_PENDING_WRITES
     }
 
     /// Starts the pending effects, logs the withheld ones and periodically refreshes Event series.
@@ -134,6 +144,11 @@ impl EffectExecutor {
             self.log.record_session_event("disarm", "done", reason, now());
         }
         engine.set_mode(Mode::Observe, now());
+    }
+
+    /// Stops all writes without touching the engine.
+    pub fn abort(self) {
+        self.writer.set_enabled(false);
     }
 
     /// Waits for the results of in-flight writes, so that their outcomes are logged, and disables the writer.

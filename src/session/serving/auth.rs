@@ -3,9 +3,9 @@
 //! Authenticators are tried in order: front proxy headers with a certificate from the request-header CA, a
 //! client certificate, a bearer token through a TokenReview, and finally `system:anonymous`. A request with
 //! only invalid credentials is rejected. Always-allowed paths and members of `system:masters` are authorized
-//! directly; everything else requires a SubjectAccessReview. Review results are cached for ten seconds.
+//! directly; everything else requires a SubjectAccessReview. Review results are cached.
 //!
-//! Any client can trigger a review, and each review in flight holds a connection to the API server, so their number is
+//! Any client can trigger a review, and each review is a request to the API server, so their number is
 //! limited. A request without a token for an always-allowed path, such as a health probe, needs no review and never waits.
 
 use std::collections::BTreeMap;
@@ -26,9 +26,10 @@ use tokio::sync::Semaphore;
 use schedscope_cluster::connect::describe_error;
 
 use super::authorities::{AuthResult, Authorities, User};
+use super::recording::RECORDING_PATH;
 
-/// How long a review result is cached.
-const CACHE_TTL: Duration = Duration::from_secs(10);
+/// Maximum size of a token, or of a user and path, whose result is cached. Any client can choose them.
+const MAX_CACHE_KEY_BYTES: usize = 4 << 10;
 /// Maximum number of cached results. Expired entries are evicted when it is reached.
 const CACHE_SIZE: usize = 4096;
 /// Timeout of a review, including its time in the queue.
@@ -102,6 +103,19 @@ pub struct GuardOptions {
     pub authorities: Arc<Authorities>,
     /// `--authorization-always-allow-paths`.
     pub always_allow_paths: Vec<String>,
+    /// How long review results are cached.
+    pub cache_ttls: CacheTtls,
+}
+
+/// How long review results are cached. Zero disables caching.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct CacheTtls {
+    /// For TokenReviews.
+    pub token: Duration,
+    /// For SubjectAccessReviews that allow the request.
+    pub authorized: Duration,
+    /// For SubjectAccessReviews that deny the request.
+    pub unauthorized: Duration,
 }
 
 type Cache<T> = Mutex<BTreeMap<String, (Instant, T)>>;
@@ -125,14 +139,17 @@ fn cached<T: Clone>(cache: &Cache<T>, key: &str) -> Option<T> {
     cache.get(key).filter(|(until, _)| *until > Instant::now()).map(|(_, value)| value.clone())
 }
 
-fn store<T>(cache: &Cache<T>, key: String, value: T) {
+fn store<T>(cache: &Cache<T>, key: String, value: T, ttl: Duration) {
+    if ttl.is_zero() || key.len() > MAX_CACHE_KEY_BYTES {
+        return;
+    }
     let mut cache = cache.lock().unwrap_or_else(PoisonError::into_inner);
     let now = Instant::now();
     if cache.len() >= CACHE_SIZE {
         cache.retain(|_, (until, _)| *until > now);
     }
     if cache.len() < CACHE_SIZE {
-        cache.insert(key, (now + CACHE_TTL, value));
+        cache.insert(key, (now + ttl, value));
     }
 }
 
@@ -165,7 +182,9 @@ impl Guard {
             );
             return Verdict::Unauthorized;
         };
-        if self.is_always_allowed(path) || user.groups.iter().any(|group| group == "system:masters") {
+        if (self.is_always_allowed(path) && path != RECORDING_PATH)
+            || user.groups.iter().any(|group| group == "system:masters")
+        {
             return Verdict::Allowed;
         }
         let verb = method.to_ascii_lowercase();
@@ -215,7 +234,7 @@ impl Guard {
             return Ok(user);
         }
         let user = self.reviews.run(review_token(client, token)).await?.map(User::authenticated);
-        store(&self.users, token.to_owned(), user.clone());
+        store(&self.users, token.to_owned(), user.clone(), self.options.cache_ttls.token);
         Ok(user)
     }
 
@@ -246,7 +265,8 @@ impl Guard {
         let params = PostParams::default();
         let status = self.reviews.run(reviews.create(&params, &review)).await?.status.unwrap_or_default();
         let verdict = (status.allowed, status.reason.unwrap_or_default());
-        store(&self.verdicts, key, verdict.clone());
+        let CacheTtls { authorized, unauthorized, .. } = self.options.cache_ttls;
+        store(&self.verdicts, key, verdict.clone(), if status.allowed { authorized } else { unauthorized });
         Ok(verdict)
     }
 }
@@ -300,6 +320,7 @@ mod tests {
             access_review_client: None,
             authorities: Arc::new(authorities),
             always_allow_paths: vec!["/healthz".to_owned(), "/livez/*".to_owned()],
+            cache_ttls: CacheTtls::default(),
         };
         let guard = Guard::new(options);
         let allows = |path| guard.is_always_allowed(path);

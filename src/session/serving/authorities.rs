@@ -80,6 +80,9 @@ pub enum AuthorityError {
     /// The ConfigMap's value for this key is not a JSON list.
     #[error("{0}: {1}")]
     InvalidList(&'static str, serde_json::Error),
+    /// The ConfigMap cannot be read.
+    #[error("unable to load configmap/{CONFIG_MAP} in kube-system: {0}")]
+    Lookup(String),
 }
 
 /// The identity of a client.
@@ -222,6 +225,23 @@ impl Authorities {
         user_from_headers(&proxies.settings, headers).map_or(AuthResult::NoOpinion, AuthResult::Authenticated)
     }
 
+    const fn needs_config_map(&self) -> bool {
+        let options = &self.options;
+        options.lookup_in_cluster && (options.client_ca.is_none() || options.proxy_ca.is_none())
+    }
+
+    /// Checks that the configuration in the cluster can be read, if any is looked up there.
+    ///
+    /// # Errors
+    /// Returns an error if the request fails. A ConfigMap that does not exist is not an error.
+    pub async fn check_lookup(&self, client: &Client) -> Result<(), AuthorityError> {
+        if self.needs_config_map() {
+            let maps: Api<ConfigMap> = Api::namespaced(client.clone(), "kube-system");
+            maps.get_opt(CONFIG_MAP).await.map_err(|error| AuthorityError::Lookup(describe_error(&error)))?;
+        }
+        Ok(())
+    }
+
     /// Keeps the authorities up to date until the future is dropped.
     pub async fn run(self: &Arc<Self>, client: Option<Client>, registry: &Arc<Registry>) {
         let options = &self.options;
@@ -238,8 +258,7 @@ impl Authorities {
             })
             .await;
         };
-        let needs_config_map =
-            options.lookup_in_cluster && (options.client_ca.is_none() || options.proxy_ca.is_none());
+        let needs_config_map = self.needs_config_map();
         let cluster = async {
             match client.filter(|_| needs_config_map) {
                 Some(client) => self.watch_config_map(client, registry).await,

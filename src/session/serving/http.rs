@@ -1,12 +1,14 @@
 //! The HTTPS endpoints of `serve`: health, metrics and the configuration.
 
+use std::convert::Infallible;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use http::header::{CACHE_CONTROL, CONTENT_TYPE, RETRY_AFTER};
+use http::header::{ACCEPT, CACHE_CONTROL, CONTENT_TYPE, RETRY_AFTER};
 use http::{HeaderValue, Method, Request, Response, StatusCode};
-use http_body_util::Full;
+use http_body_util::combinators::UnsyncBoxBody;
+use http_body_util::{BodyExt as _, Full};
 use hyper::body::Bytes;
 use rustls::ServerConfig;
 use serde_json::json;
@@ -17,6 +19,7 @@ use tokio::time::timeout;
 
 use schedscope_apiserver::listener;
 use schedscope_apiserver::listener::{Limits, RequestBody, RequestContext};
+use schedscope_cluster::clock::now;
 use schedscope_cluster::engine::{Engine, Mode};
 use schedscope_cluster::metrics::families::Metric;
 use schedscope_cluster::metrics::registry::{Family, Registry};
@@ -25,6 +28,9 @@ use schedscope_scheduler::framework::RequestOptions;
 
 use super::auth::{Guard, Verdict};
 use super::health::{Health, ProcessState};
+use super::recording::{self, RECORDING_PATH};
+use super::zpages::{Page, PageError, ZPages};
+use crate::flight::FlightRecorder;
 use crate::live::Inspection;
 
 /// Timeout for a query to the scheduler.
@@ -41,27 +47,37 @@ pub struct Endpoints {
     pub registry: Arc<Registry>,
     /// The response body of `/configz`.
     pub configz: String,
+    /// The pages `/statusz` and `/flagz`.
+    pub zpages: ZPages,
+    /// The flight recorder. `None` if no history is kept.
+    pub flight: Option<FlightRecorder>,
     /// Channel for queries to the scheduler.
     pub inspections: UnboundedSender<Inspection>,
     /// Options for computing pod resource requests.
     pub requests: RequestOptions,
 }
 
-/// Serves the endpoints with the default [`Limits`]. Runs until it is dropped.
-pub async fn serve(listener: TcpListener, tls: ServerConfig, guard: Arc<Guard>, endpoints: Arc<Endpoints>) {
+/// Serves the endpoints. Runs until it is dropped.
+pub async fn serve(
+    listener: TcpListener,
+    tls: ServerConfig,
+    limits: Limits,
+    guard: Arc<Guard>,
+    endpoints: Arc<Endpoints>,
+) {
     let handler = move |request: Request<RequestBody>, context: RequestContext| {
         let (guard, endpoints) = (Arc::clone(&guard), Arc::clone(&endpoints));
         // No endpoint reads a body.
         let request = request.map(drop);
         async move { handle(&context, &guard, &endpoints, &request).await }
     };
-    listener::serve(listener, tls, Limits::default(), handler).await;
+    listener::serve(listener, tls, limits, handler).await;
 }
 
-type HttpResponse = Response<Full<Bytes>>;
+type HttpResponse = Response<UnsyncBoxBody<Bytes, Infallible>>;
 
 fn respond(status: u16, content_type: &'static str, text: String) -> HttpResponse {
-    let mut response = Response::new(Full::new(Bytes::from(text)));
+    let mut response = Response::new(Full::new(Bytes::from(text)).boxed_unsync());
     *response.status_mut() = StatusCode::from_u16(status).unwrap_or(StatusCode::INTERNAL_SERVER_ERROR);
     let headers = response.headers_mut();
     headers.insert(CACHE_CONTROL, HeaderValue::from_static("no-cache, private"));
@@ -121,7 +137,8 @@ async fn handle(
     match path {
         "/metrics" => {
             endpoints.update_gauges().await;
-            respond(200, PROMETHEUS, endpoints.registry.text(|family| !has_own_endpoint(family)))
+            let history = endpoints.flight.as_ref().map(FlightRecorder::metrics).unwrap_or_default();
+            respond(200, PROMETHEUS, endpoints.registry.text(|family| !has_own_endpoint(family)) + &history)
         }
         "/metrics/slis" => {
             let text = endpoints.registry.text(|family| family.name.starts_with("kubernetes_healthcheck"));
@@ -131,8 +148,28 @@ async fn handle(
             Some(text) => respond(200, PROMETHEUS, text),
             None => respond(503, PLAIN, "the scheduler is not responding\n".to_owned()),
         },
+        RECORDING_PATH => match recording::body(endpoints.flight.as_ref(), query) {
+            Ok(body) => respond(200, "application/zstd", String::new()).map(|_| body),
+            Err(error) => respond(error.status().as_u16(), PLAIN, format!("{error}\n")),
+        },
         "/configz" => respond(200, "application/json", endpoints.configz.clone()),
-        _ => respond(404, PLAIN, "404 page not found\n".to_owned()),
+        _ => zpage(&endpoints.zpages, request),
+    }
+}
+
+fn zpage(pages: &ZPages, request: &Request<()>) -> HttpResponse {
+    let accept = request.headers().get(ACCEPT).and_then(|value| value.to_str().ok()).unwrap_or_default();
+    match pages.render(request.uri().path(), accept, now()) {
+        None => respond(404, PLAIN, "404 page not found\n".to_owned()),
+        Some(Ok(Page { content_type, body })) => {
+            let mut response = respond(200, PLAIN, body);
+            response.headers_mut().extend(HeaderValue::try_from(content_type).map(|it| (CONTENT_TYPE, it)));
+            response
+        }
+        Some(Err(error @ PageError::NotAcceptable)) => {
+            failure(406, "NotAcceptable", &error.to_string(), false)
+        }
+        Some(Err(error)) => failure(500, "InternalError", &error.to_string(), true),
     }
 }
 

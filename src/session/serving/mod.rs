@@ -1,9 +1,10 @@
 //! The HTTPS server of the headless scheduler: health, metrics and configuration.
 //!
-//! Follows `cmd/kube-scheduler/app/server.go`. Profiling (`/debug/pprof`) and the unstable pages `/flagz` and
-//! `/statusz` are not implemented.
+//! Follows `cmd/kube-scheduler/app/server.go`. Profiling (`/debug/pprof`) is not implemented.
 
 pub mod auth;
 pub mod authorities;
 pub mod health;
 pub mod http;
+pub mod recording;
+pub mod zpages;
