@@ -92,7 +92,8 @@ fn recording_of_every_script_replays_identically_also_with_restarts() {
             test_plugins::register(&mut registry, calls).unwrap();
             header.scheduler(&registry, false).unwrap()
         };
-        assert_restarts_change_nothing(name, build, &inputs.collect::<Vec<_>>(), |_, _| {});
+        // A restart takes time in proportion to the cluster, and the long scripts have large clusters.
+        assert_restarts_change_nothing(name, build, &inputs.take(100).collect::<Vec<_>>(), |_, _| {});
     }
     assert!(n_inputs > 5_000, "{n_inputs}");
 }

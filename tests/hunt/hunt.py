@@ -184,12 +184,16 @@ class Comparison:
         if self.rules.differences(json.dumps(json.loads(expected) | {"message": message}), actual):
             return False
 
-        def is_kept(item):
-            key = f"{item['metadata'].get('namespace', 'default')}/{item['metadata']['name']}"
-            return item["kind"] != "Pod" or "nodeName" in item["spec"] or key == pod
+        def is_other_pod(item):
+            return item["kind"] == "Pod" and f"{item['metadata']['namespace']}/{item['metadata']['name']}" != pod
 
-        objects = {name: list(filter(is_kept, getattr(case, name))) for name in ("cluster", "pending")}
-        script = dataclasses.replace(case, kind=RUN, script=[{"command": "cycle"}], **objects)
+        pending = [item for item in case.pending if not is_other_pod(item)]
+        priority = next(item["spec"].get("priority", 0) for item in pending if item["kind"] == "Pod")
+        for item in filter(is_other_pod, case.pending):
+            if item.get("status", {}).get("nominatedNodeName") and item["spec"].get("priority", 0) >= priority:
+                # With equal priority, a nominated pod still reserves capacity, but is not popped first.
+                pending.append(item | {"spec": item["spec"] | {"priority": priority}})
+        script = dataclasses.replace(case, kind=RUN, pending=pending, script=[{"command": "cycle"}])
         return f"FailedScheduling {pod}: {message}\n" in self.oracle.answer(script)
 
     def report(self, stored, difference):
