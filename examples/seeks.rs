@@ -2,7 +2,8 @@
 //!
 //!     cargo run --profile dist --example seeks -- a.rec.zst [SEEKS]
 //!
-//! Scans the recording as the console does, then seeks to random positions. Prints the timings, the number of
+//! Seeks to five positions just after opening, which starts from snapshots. Then scans the recording as the console
+//! does, and seeks to random positions. Prints the timings, the number of
 //! checkpoints, their estimated size and the memory usage of the process.
 
 #![allow(clippy::print_stdout, clippy::disallowed_methods, reason = "it measures and prints")]
@@ -38,13 +39,20 @@ fn main() -> Result<(), Box<dyn Error>> {
     let mut debugger = Debugger::of_recording(&recorded, &registry, HistoryLimits::default())?;
     println!("opened after {:?}, {} MiB", started.elapsed(), memory("VmRSS:") >> 10);
 
+    for percent in [100, 30, 90, 50, 70] {
+        let started = Instant::now();
+        debugger.seek(&SeekTo::Percent(percent));
+        println!("seek to {percent} % before the scan: {:?}", started.elapsed());
+    }
+
+    let started = Instant::now();
     let scan = Scan::start(&recorded, &registry)?;
     let mut n_diverged = 0;
     while let Some(result) = scan.recv() {
         n_diverged += usize::from(matches!(result, ScanResult::Diverged { .. }));
         debugger.apply_scan_result(result);
     }
-    println!("indexed after {:?}, {} MiB", started.elapsed(), memory("VmRSS:") >> 10);
+    println!("indexed in {:?}, {} MiB", started.elapsed(), memory("VmRSS:") >> 10);
     let (checkpoints, bytes) = (debugger.history().n_checkpoints(), debugger.history().checkpoint_bytes());
     println!("{checkpoints} checkpoints, estimated at {} MiB; {n_diverged} differences", bytes >> 20);
     let last = debugger.position().end;

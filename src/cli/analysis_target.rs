@@ -3,7 +3,7 @@
 
 use std::path::{Path, PathBuf};
 
-use anyhow::{Context as _, bail};
+use anyhow::bail;
 use clap::{Args, ValueEnum};
 
 use crate::api::Str;
@@ -16,16 +16,11 @@ use crate::cli::config_request::ConfigRequest;
 use crate::cli::input::LoadedInput;
 use crate::cli::output::print_summary;
 use crate::cli::program::Program;
-use crate::cli::recording_source::RecordingSource;
 use crate::cli::setup::{RunMode, SandboxInputs, Setup};
 use crate::cli::subject::{self, ResolvedPod};
-use crate::cli::{connection, dump, recorded_release, setup};
-use crate::debugger::history::HistoryLimits;
-use crate::debugger::recorded::RecordedSession;
-use crate::debugger::search::{SeekResult, SeekTo};
-use crate::debugger::{Debugger, Step, Target};
+use crate::cli::{connection, dump, recorded_release, recorded_state, setup};
+use crate::debugger::{Debugger, Target};
 use crate::sandbox::run::run_until_idle;
-use crate::tui::commands::parse_duration;
 
 /// Flags that select the cluster to analyze.
 #[derive(Clone, Debug, Args)]
@@ -36,8 +31,8 @@ pub struct AnalysisArgs {
     /// Read the kubeconfig's cluster once, without writing to it
     #[arg(long, conflicts_with_all = ["filenames", "rec"])]
     pub live: bool,
-    /// Load the state of a recording at position T: a time since its start, a percentage or a marker; FILE
-    /// without @T loads its end
+    /// Load the state of a recording at position T: a time since its start, an RFC 3339 time, a percentage or a
+    /// marker; FILE without @T loads its end
     #[arg(long, value_name = "FILE@T", conflicts_with = "filenames")]
     pub rec: Option<String>,
     /// Namespace of the pod or workload, and of added objects that have none
@@ -149,6 +144,8 @@ pub(super) struct AnalysisTarget {
     pub configuration_source: Option<Source>,
     /// The cluster's scheduler pods, if the input lists them.
     pub schedulers: Vec<SchedulerPod>,
+    /// The recording of `--rec`, at the selected position.
+    pub recording: Option<Debugger>,
 }
 
 impl AnalysisTarget {
@@ -160,6 +157,7 @@ impl AnalysisTarget {
             kubectl,
             configuration_source,
             schedulers,
+            recording: None,
         }
     }
 
@@ -171,12 +169,14 @@ impl AnalysisTarget {
             load_live(args, program)?
         } else if let Some(location) = &args.rec {
             args.check_recording_flags()?;
-            let cluster = load_recording(location, &args.input.gates, program)?;
+            let recording = recorded_state::open(location, program)?;
+            let cluster = load_recording(recording.target().clone(), location, &args.input.gates, program)?;
             Self {
                 cluster,
                 kubectl: ConnectionFlags::default(),
                 configuration_source: None,
                 schedulers: Vec::new(),
+                recording: Some(recording),
             }
         } else {
             let setup = setup::build(&args.input, &RecordArgs::default(), RunMode::Headless, program)?;
@@ -249,41 +249,13 @@ pub(super) fn assemble_live(
     setup::assemble(configuration, inputs, &args.input, &record, RunMode::Headless, program)
 }
 
-/// Loads the state of a recording at the position given as `FILE` or `FILE@T`.
-fn load_recording(location: &str, gates: &GateArgs, program: &Program) -> anyhow::Result<Target> {
-    // The file name itself may contain an `@`.
-    let (file, at) = match location.rsplit_once('@') {
-        Some((file, at)) if !Path::new(location).exists() => (file, Some(at)),
-        _ => (location, None),
-    };
-    let recorded = RecordingSource::find(Path::new(file))?;
-    let session = recorded.open().and_then(RecordedSession::read).with_context(|| recorded.name())?;
-    let mut debugger = Debugger::of_recording(&session, &program.registry, HistoryLimits::default())
-        .with_context(|| recorded.name())?;
-    match at {
-        None => _ = debugger.go_to_end(),
-        Some(at) => {
-            let percent = at.strip_suffix('%').and_then(|number| number.parse::<u8>().ok());
-            match (percent, parse_duration(at)) {
-                (Some(percent), _) => _ = debugger.seek(&SeekTo::Percent(percent)),
-                (None, Ok(elapsed)) => {
-                    // The time of a position is known only after replaying up to it.
-                    let to = debugger.target().start() + elapsed;
-                    while debugger.next_entry().is_some_and(|next| next.summary.at <= to)
-                        && debugger.step_unchecked(Step::Operation)
-                    {}
-                }
-                (None, Err(_)) => {
-                    if debugger.seek(&SeekTo::Marker(at.to_owned())) == SeekResult::NotFound {
-                        bail!(
-                            "{at:?} is not a position in {file}: expected a time offset such as 2m14s, a percentage such as 50%, or a marker"
-                        );
-                    }
-                }
-            }
-        }
-    }
-    let mut target = debugger.target().clone();
+/// Applies the flags that select another release to the state of a recording, and prints its summary.
+fn load_recording(
+    mut target: Target,
+    location: &str,
+    gates: &GateArgs,
+    program: &Program,
+) -> anyhow::Result<Target> {
     if gates.is_set() {
         target = recorded_release::restart(target, gates, program)?;
     }

@@ -50,7 +50,7 @@ pub(super) fn from_replay(error: &ReplayError) -> u8 {
     match error {
         ReplayError::Read(ReadError::Truncated { .. }) => TRUNCATED,
         ReplayError::Diverged(_) | ReplayError::RewindAhead { .. } => DIVERGED,
-        ReplayError::Read(ReadError::Corrupt { .. }) => CORRUPT,
+        ReplayError::Read(ReadError::Corrupt { .. }) | ReplayError::Invalid(_) => CORRUPT,
         ReplayError::Header(_) | ReplayError::Read(_) => INVALID_INPUT,
     }
 }

@@ -8,13 +8,14 @@ use clap::Args;
 
 use crate::analysis::causes::{ClusterState, MissingPods, diagnose, missing_pods};
 use crate::analysis::explain::report::{
-    EXTENDERS_NOTE, Explanation, PodStatus, SCHEMA, Summary, TextFormat, explain, render, render_comparison,
-    render_summary,
+    EXTENDERS_NOTE, Explanation, PodStatus, SCHEMA, Summary, TextFormat, explain, render, render_choice,
+    render_comparison, render_summary,
 };
 use crate::analysis::warnings::{Answer, Outcome};
 use crate::api::objects::Pod;
 use crate::api::shell::{ConnectionFlags, ShellCommand};
 use crate::cli::analysis_target::{AnalysisArgs, AnalysisTarget, ReportFormat};
+use crate::cli::explain_decision::{self, ExplainedDecision};
 use crate::cli::output::{print, visible_lines};
 use crate::cli::program::Program;
 use crate::cli::subject::{PodDenied, ResolvedPod};
@@ -23,6 +24,7 @@ use crate::cli::{exit_code, report};
 /// Arguments of `schedscope explain`.
 #[derive(Clone, Debug, Args)]
 #[command(after_help = "Without -f, --live or --rec, the built-in sample cluster is used. \
+                  With --rec FILE, a pod is explained at the scheduling cycle that decided about it, even if it was deleted later. \
                   -v adds the queue, every plugin's results and the scores. \
                   See docs/explain.md for the causes and the JSON format.\n\n\
                   Exit codes: 0 the pod is scheduled or schedulable; 1 it is not; 2 invalid input; 3 inconclusive: the input is incomplete, or something relevant is not simulated.")]
@@ -54,6 +56,15 @@ pub(super) fn run(args: &ExplainArgs, program: &Program) -> anyhow::Result<u8> {
         ReportFormat::Markdown => Some(TextFormat::Markdown),
         ReportFormat::Json => None,
     };
+    let is_as_recorded = !args.target.run && !args.target.input.gates.is_set();
+    if let (Some(recording), Some(pod)) = (&target.recording, &args.pod)
+        && is_as_recorded
+        && args.target.whole_recording().is_some()
+        && let Some(decision) =
+            explain_decision::find(recording, pod, args.target.namespace.as_deref(), args.against.as_deref())?
+    {
+        return print_decision(decision, args, format);
+    }
     let ResolvedPod { key, is_hypothetical } =
         match target.resolve_pod(args.pod.as_deref(), args.pod_file.as_deref(), &args.target) {
             Ok(resolved) => resolved,
@@ -121,6 +132,37 @@ pub(super) fn run(args: &ExplainArgs, program: &Program) -> anyhow::Result<u8> {
     let cause = explanation.diagnosis.cause.as_ref();
     print_next(
         cause.and_then(|cause| next_command(args, &target.kubectl, pod, cause.code, is_hypothetical)),
+        format,
+    )?;
+    Ok(code)
+}
+
+/// Prints the report on a recorded scheduling cycle, and returns the exit code.
+fn print_decision(
+    decision: ExplainedDecision,
+    args: &ExplainArgs,
+    format: Option<TextFormat>,
+) -> anyhow::Result<u8> {
+    let ExplainedDecision { explanation, warnings, pending } = decision;
+    let code = if explanation.diagnosis.is_placed { exit_code::OK } else { exit_code::PENDING };
+    let Some(format) = format else {
+        report::print_json(&explanation, &warnings)?;
+        return Ok(code);
+    };
+    let text = if args.target.input.verbose {
+        render(&explanation, format)
+    } else {
+        let choice = explanation.choice.as_ref().map(|choice| render_choice(choice, format));
+        let comparison = explanation.against.as_ref().map(|against| render_comparison(against, format));
+        render_summary(&explanation.diagnosis, format)
+            + &choice.unwrap_or_default()
+            + &comparison.unwrap_or_default()
+    };
+    report::print_text(&visible_lines(&text), &warnings, format)?;
+    let blocked = pending.zip(explanation.diagnosis.cause);
+    let kubectl = ConnectionFlags::default();
+    print_next(
+        blocked.and_then(|(pod, cause)| next_command(args, &kubectl, &pod, cause.code, false)),
         format,
     )?;
     Ok(code)

@@ -6,6 +6,7 @@ use std::path::Path;
 use anyhow::{Context as _, bail};
 use serde::Serialize;
 
+use crate::analysis::explain::counted;
 use crate::analysis::warnings::VersionDocument;
 use crate::analysis::whatif::reconfigured_replay::replay_with_config;
 use crate::api::{SelectedVersion, Str};
@@ -16,7 +17,7 @@ use crate::cli::recording_source::RecordingSource;
 use crate::cli::{console, exit_code, recorded_release};
 use crate::debugger::recorded::RecordedSession;
 use crate::debugger::recorded::bundled::BUNDLED;
-use crate::recording::{CheckReport, Compression, Divergence, ReplayError, check};
+use crate::recording::{CheckReport, Compression, Divergence, Gap, ReplayError, check};
 use crate::session::spawn_replay;
 use crate::tui;
 use crate::tui::TuiError;
@@ -147,7 +148,7 @@ fn verify(args: &ReplayArgs, recorded: &RecordingSource, program: &Program) -> a
     Ok(code)
 }
 
-/// Formats a one-line summary of the check.
+/// Formats a one-line summary of the check, and a line for each gap.
 fn line(report: &CheckReport, result: &str) -> String {
     let mut text = format!("{result}: {} inputs", report.inputs);
     if report.compares_digests {
@@ -155,9 +156,21 @@ fn line(report: &CheckReport, result: &str) -> String {
     } else if report.lines > 0 {
         text.push_str(", only decisions compared because this version uses a different state digest");
     }
+    if report.snapshots > 0 {
+        text.push_str(&format!(
+            ", {} restored",
+            counted(usize::try_from(report.snapshots).unwrap_or(usize::MAX), "snapshot")
+        ));
+    }
+    if !report.gaps.is_empty() {
+        text.push_str(&format!(", {}", counted(report.gaps.len(), "gap")));
+    }
     match &report.end {
         Some(reason) => text.push_str(&format!("; the recording ends: {reason}")),
         None => text.push_str("; the recording has no end marker"),
+    }
+    for (at, gap) in &report.gaps {
+        text.push_str(&format!("\ngap before {}: {gap}", at.to_rfc3339()));
     }
     text
 }
@@ -172,6 +185,8 @@ struct Report<'a> {
     lines: u64,
     inputs: u64,
     state_comparisons: u64,
+    snapshots: u64,
+    gaps: Vec<GapReport>,
     rewinds: u64,
     marks: u64,
     last_time: String,
@@ -181,6 +196,15 @@ struct Report<'a> {
     error: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     divergence: Option<DivergenceReport>,
+}
+
+#[derive(Serialize)]
+#[serde(rename_all = "camelCase")]
+struct GapReport {
+    /// The time at which the recording resumes.
+    until: String,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    lost_inputs: Option<u64>,
 }
 
 #[derive(Serialize)]
@@ -196,9 +220,13 @@ struct DivergenceReport {
 impl<'a> Report<'a> {
     fn new(report: &'a CheckReport, result: &'static str, error: Option<&ReplayError>) -> Self {
         let divergence = match error {
-            Some(ReplayError::Diverged(divergence)) => Some(divergence.into()),
+            Some(ReplayError::Diverged(divergence)) => DivergenceReport::new(divergence),
             _ => None,
         };
+        let gaps = report.gaps.iter().map(|(at, gap)| GapReport {
+            until: at.to_rfc3339_nanos(),
+            lost_inputs: if let Gap::Lost(count) = gap { Some(*count) } else { None },
+        });
         Self {
             schema: SCHEMA,
             result,
@@ -206,6 +234,8 @@ impl<'a> Report<'a> {
             lines: report.lines,
             inputs: report.inputs,
             state_comparisons: report.digests,
+            snapshots: report.snapshots,
+            gaps: gaps.collect(),
             rewinds: report.rewinds,
             marks: report.marks,
             last_time: report.last.to_rfc3339_nanos(),
@@ -216,9 +246,9 @@ impl<'a> Report<'a> {
     }
 }
 
-impl From<&Divergence> for DivergenceReport {
-    fn from(divergence: &Divergence) -> Self {
-        match divergence {
+impl DivergenceReport {
+    fn new(divergence: &Divergence) -> Option<Self> {
+        Some(match divergence {
             Divergence::Decision { input, recorded, found_checksum, .. } => {
                 let text =
                     |check: &Option<u32>| check.map(|check| format!("{check:08x}")).unwrap_or_default();
@@ -237,6 +267,14 @@ impl From<&Divergence> for DivergenceReport {
                 found: format!("{found:016x}"),
                 equal_after_input: *since,
             },
+            Divergence::Snapshot { input, component, recorded, found, .. } => Self {
+                input: *input,
+                component: format!("snapshot {component}"),
+                recorded: format!("{recorded:016x}"),
+                found: format!("{found:016x}"),
+                equal_after_input: *input,
+            },
+            Divergence::Invalid { .. } => return None,
             Divergence::Count { recorded, found } => Self {
                 input: *found,
                 component: "inputs".to_owned(),
@@ -244,6 +282,6 @@ impl From<&Divergence> for DivergenceReport {
                 found: found.to_string(),
                 equal_after_input: *found,
             },
-        }
+        })
     }
 }

@@ -257,7 +257,7 @@ pub(super) fn assemble(
     let (input_log, recording_control) = match (mode, header) {
         (RunMode::Console, Ok(header)) => {
             let control = RecordingControl::new(header, masking(record, program), record.file.as_deref());
-            let input_log = input_log.map_or_else(InputLog::in_memory, InputLog::with_memory);
+            let input_log = input_log.unwrap_or_default();
             (Some(input_log), Some(control.with_redaction(record.redact)))
         }
         (RunMode::Console | RunMode::Headless, _) => (input_log, None),

@@ -131,6 +131,19 @@ pub(super) fn from_name(cluster: &mut Target, text: &str, flag: Option<&str>) ->
     Ok(existing(pod.key()))
 }
 
+/// Returns the namespace and name if `text` can be `[NAMESPACE/][pod/]NAME`. `flag` is the value of `--namespace`.
+pub(super) fn pod_name<'a>(text: &'a str, flag: Option<&'a str>) -> Option<(Option<&'a str>, &'a str)> {
+    let parts: Vec<&str> = text.split('/').collect();
+    let (prefix, name) = match parts[..] {
+        [name] => (None, name),
+        [kind, name] if is_pod_kind(kind) => (None, name),
+        [namespace, name] => (Some(namespace), name),
+        [namespace, kind, name] | [kind, namespace, name] if is_pod_kind(kind) => (Some(namespace), name),
+        _ => return None,
+    };
+    prefix.zip(flag).is_none_or(|(prefix, flag)| prefix == flag).then_some((prefix.or(flag), name))
+}
+
 /// Returns the pod of a workload that most needs an explanation.
 fn representative<'p>(pods: &[&'p Arc<Pod>]) -> Option<&'p Arc<Pod>> {
     // Among equals, the newest pod has the newest template.
@@ -188,7 +201,11 @@ fn is_kind(cluster: &Target, kind: &str) -> bool {
 }
 
 /// Finds a pod. Without a namespace, the name also matches a unique pod in another namespace than `default`.
-fn find_pod(objects: &ObjectStore, namespace: Option<&str>, name: &str) -> anyhow::Result<NamespacedName> {
+pub(super) fn find_pod(
+    objects: &ObjectStore,
+    namespace: Option<&str>,
+    name: &str,
+) -> anyhow::Result<NamespacedName> {
     let key = NamespacedName::new(namespace.unwrap_or("default"), name);
     if objects.pods.contains_key(&key) {
         return Ok(key);

@@ -141,7 +141,6 @@ fn change_text(op: &Operation) -> String {
     match op {
         Operation::Recorded(_) => "continued as recorded".to_owned(),
         Operation::Fork(_) => "forked the recording".to_owned(),
-        Operation::Restart(_) => "restarted the scheduler".to_owned(),
         Operation::StepPhase => "stepped by phases".to_owned(),
         Operation::StepCycle => "ran a scheduling cycle".to_owned(),
         Operation::Pop(pod) => format!("scheduled {pod} ahead of the queue"),

@@ -121,7 +121,7 @@ impl Cursor {
             return;
         };
         let diverged = self.history.find_back(self.history.position(), |entry| {
-            entry.op.segment().is_some_and(|segment| segment.number <= number)
+            entry.op.input_group().is_some_and(|group| group.number <= number)
         });
         if let Some(at) = diverged {
             self.history.truncate(self.history.branch(), at + 1);
@@ -260,7 +260,18 @@ impl Cursor {
     /// Rewinds to before the cycle with this number.
     pub fn back_to_cycle(&mut self, number: u64) -> bool {
         self.mid_cycle = None;
-        let before = self.history.find_back(self.history.position(), |entry| entry.summary.cycles < number);
+        let mut before = self.history.position();
+        let before = loop {
+            let found = self.history.find_back(before, |entry| entry.summary.cycles < number);
+            let is_skipped =
+                |at: &usize| self.history.entry(*at).is_some_and(|entry| !entry.summary.is_executed);
+            // A seek that starts from a snapshot skips the operations before it, and executing them summarizes them.
+            let Some(skipped) = found.filter(is_skipped) else { break found };
+            if !self.history.seek(skipped) || !self.history.seek(skipped + 1) {
+                return false;
+            }
+            before = skipped + 1;
+        };
         // Start after the last operation before that cycle; only the clock may have advanced since.
         let from = before.map_or(self.history.start(), |position| position + 1);
         let to =
@@ -271,7 +282,10 @@ impl Cursor {
     pub fn back_to_change(&mut self, kind: Kind, key: &NamespacedName) -> Option<Operation> {
         let object = (kind, key.clone());
         let from = self.search_back_from();
-        let to = self.history.find_back(from, |entry| entry.summary.changed.contains(&object))?;
+        let to = self.history.find_back(from, |entry| match entry.op.input_group() {
+            Some(group) if !entry.summary.is_executed => group.changed().contains(&object),
+            _ => entry.summary.changed.contains(&object),
+        })?;
         let op = self.history.entry(to)?.op.clone();
         self.seek_in(self.history.branch(), to + 1).then_some(op)
     }
@@ -341,6 +355,8 @@ impl Cursor {
         let mut end = current;
         while end > history.start() {
             let (from, mut copy) = history.copy_before(branch, end - 1)?;
+            // The checkpoint may be from the lean part of a seek, and conditions are evaluated on traces.
+            copy.scheduler_mut().set_lean(false);
             let mut last = None;
             for position in from..end {
                 history.job().report(current - end + position - from, current - history.start()).ok()?;

@@ -2,14 +2,12 @@
 
 use std::sync::Arc;
 
-use schedscope_api::inventory::Inventory;
 use schedscope_api::{Duration, Kind, NamespacedName, Time};
-use schedscope_recording::recorder::{InputLog, RecorderStatus, SharedInputLog};
-use schedscope_recording::{DIGEST_VERSION, Divergence, Header, HeaderError, MarkKind};
+use schedscope_recording::recorder::{InputLog, SharedInputLog};
+use schedscope_recording::{Divergence, Header, HeaderError, MarkKind};
 use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::edit::{Edit, EditError};
 use schedscope_sandbox::job::JobHandle;
-use schedscope_scheduler::Scheduler;
 use schedscope_scheduler::framework::runtime::Registry;
 
 use crate::branches::{self, BranchComparison, BranchView};
@@ -18,7 +16,7 @@ use crate::breakpoints::{
 };
 use crate::cursor::{Cursor, Position, Step};
 use crate::history::{BranchId, Entry, History, HistoryLimits};
-use crate::live::{LIVE, LiveBranch, LiveUpdate};
+use crate::live::{LIVE, LiveBranch, LiveCheckpoint, LiveUpdate};
 use crate::marks::{Mark, Marks};
 use crate::operation::{Operation, OperationResult};
 use crate::pod_step::{self, CannotStep, Readiness};
@@ -67,9 +65,7 @@ pub struct Debugger {
     /// Set if the history was loaded from a recording.
     scan: Option<ScanProgress>,
     /// Set if this is the history of a live session.
-    pub(crate) live: Option<LiveBranch>,
-    /// The header for recordings of forks, if forks can be recorded.
-    fork_header: Option<Header>,
+    live: Option<LiveBranch>,
 }
 
 impl Debugger {
@@ -94,16 +90,10 @@ impl Debugger {
         Ok(debugger)
     }
 
-    /// Creates the history of a live session from a clone of its scheduler, which has received no input yet.
-    /// `bytes_max` limits the estimated size of the retained inputs.
-    pub fn of_live(
-        scheduler: Scheduler,
-        inventory: Arc<Inventory>,
-        header: &Header,
-        bytes_max: usize,
-    ) -> Self {
-        let live = LiveBranch::new(bytes_max, inventory);
-        let history = live.history(scheduler, header);
+    /// Creates the history of a live session, which starts at `start`. `limits` apply to the debugger's own
+    /// checkpoints and to forks.
+    pub fn of_live(start: &LiveCheckpoint, header: &Header, limits: HistoryLimits) -> Self {
+        let (live, history) = LiveBranch::new(start, header, limits);
         Self { live: Some(live), ..Self::with_history(history) }
     }
 
@@ -119,7 +109,6 @@ impl Debugger {
             pending_seek: None,
             scan: None,
             live: None,
-            fork_header: None,
         }
     }
 
@@ -133,12 +122,6 @@ impl Debugger {
     /// Sets the handle through which long moves report progress and are canceled.
     pub fn set_job(&mut self, job: JobHandle) {
         self.cursor.history.set_job(job);
-    }
-
-    /// Makes forks of a recorded branch recordable, with a header based on `header`.
-    pub fn enable_fork_recording(&mut self, header: &Header) {
-        let app = env!("CARGO_PKG_VERSION").to_owned();
-        self.fork_header = Some(Header { app, digest_version: DIGEST_VERSION, ..header.clone() });
     }
 
     /// Returns the target at the current position. In the middle of a stored cycle, this is a copy.
@@ -290,7 +273,8 @@ impl Debugger {
     /// Applies an operation, ignoring breakpoints. Starts a new branch if it differs from the next stored one.
     pub fn apply(&mut self, op: Operation) -> OperationResult {
         if self.history().is_recorded() {
-            let result = self.cursor.history.apply(Operation::Fork(self.fork_log().map(SharedInputLog::new)));
+            let result =
+                self.cursor.history.apply(Operation::Fork(Some(SharedInputLog::new(InputLog::default()))));
             if matches!(op, Operation::Fork(_)) && !self.is_mid_cycle() {
                 return result;
             }
@@ -344,29 +328,6 @@ impl Debugger {
     /// Forks the current position into a sandbox on a new branch.
     pub fn fork(&mut self) {
         self.apply(Operation::Fork(None));
-    }
-
-    /// Returns an input log with the recorded inputs and marks up to the current position.
-    fn fork_log(&self) -> Option<InputLog> {
-        let header = self.fork_header.clone()?;
-        let history = self.history();
-        if history.start() > 0 {
-            return Some(InputLog::truncated().with_header(header));
-        }
-        let mut log = InputLog::in_memory().with_header(header);
-        let mut marks: Vec<&Mark> = self.marks().collect();
-        marks.sort_by_key(|mark| mark.position);
-        let mut marks = marks.into_iter().peekable();
-        for position in 0..=history.position() {
-            while let Some(mark) = marks.next_if(|mark| mark.position <= position) {
-                log.append_mark(mark.at, mark.kind, &mark.text);
-            }
-            let entry = history.entry(position).filter(|_| position < history.position());
-            if let Some(segment) = entry.and_then(|entry| entry.op.segment()) {
-                log.append_segment(segment);
-            }
-        }
-        Some(log)
     }
 
     /// Rewinds by one phase. Returns false at the start of the history.
@@ -426,6 +387,13 @@ impl Debugger {
         self.cursor.go_to_time(at);
     }
 
+    /// Returns the times after the first and the last operation of the current branch.
+    pub fn time_span(&self) -> (Time, Time) {
+        let history = self.history();
+        let time = |position| history.entry(position).map_or(self.target().now(), |entry| entry.summary.at);
+        (time(history.start()), time(history.end().saturating_sub(1)))
+    }
+
     /// Seeks to the end of a branch. Returns false if the branch does not exist or the job is canceled.
     pub fn go_to_branch(&mut self, branch: usize) -> bool {
         self.cursor.seek_in(BranchId(branch), self.history().end_of(BranchId(branch)))
@@ -440,12 +408,18 @@ impl Debugger {
         }
         self.pending_seek = None;
         let scanned_to = self.scanned_to();
-        if let Some(position) = search::find(&self.cursor, &self.marks, scanned_to, to) {
-            return search::go_to(&mut self.cursor, position);
-        }
-        let is_scanned = scanned_to.max(self.history().position()) >= self.history().end();
-        if is_scanned || !matches!(to, SeekTo::Next(query) if *query != SearchQuery::Mark) {
-            return SeekResult::NotFound;
+        let found = search::find(&self.cursor, &self.marks, scanned_to, to);
+        let must_wait = match to {
+            SeekTo::Next(query) if *query != SearchQuery::Mark => {
+                found.is_none() && scanned_to.max(self.history().position()) < self.history().end()
+            }
+            SeekTo::Previous(query) if *query != SearchQuery::Mark => {
+                scanned_to < self.history().position() && search::has_passed_unscanned(&self.cursor, found)
+            }
+            _ => false,
+        };
+        if !must_wait {
+            return found.map_or(SeekResult::NotFound, |position| search::go_to(&mut self.cursor, position));
         }
         self.pending_seek = Some((to.clone(), self.branch_and_position()));
         SeekResult::Pending(self.percent_scanned())
@@ -476,7 +450,7 @@ impl Debugger {
             return;
         }
         let at = self.target().now();
-        self.marks.push(Mark { branch: branch.0, position, at, text: text.into(), kind });
+        self.marks.push(Mark { branch: branch.0, position, at, text: text.into(), kind, is_gap: false });
         match (self.sandbox_mut(), kind) {
             (Some(sandbox), MarkKind::Marker) => sandbox.mark(text),
             (Some(sandbox), MarkKind::Note) => sandbox.note(text),
@@ -598,19 +572,7 @@ impl Debugger {
 
     /// Extends the live branch without changing the current position. Returns true if that position was
     /// discarded to make room, in which case it moves to the oldest retained one.
-    pub fn update_live(&mut self, update: LiveUpdate) -> bool {
+    pub fn update_live(&mut self, update: LiveUpdate<'_>) -> bool {
         self.live.as_mut().is_some_and(|live| live.update(update, &mut self.cursor, &mut self.marks))
-    }
-
-    /// Returns the state of the recording that a [`Restart`](crate::restart::Restart) of the live session writes.
-    pub fn shadow_status(&self) -> Option<RecorderStatus> {
-        self.live.as_ref()?.shadow.as_ref()?.status()
-    }
-
-    /// Ends that recording, if there is one.
-    pub fn stop_shadow(&mut self, reason: &str) {
-        if let Some(shadow) = self.live.as_mut().and_then(|live| live.shadow.take()) {
-            shadow.finish(reason);
-        }
     }
 }

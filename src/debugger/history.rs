@@ -4,7 +4,8 @@
 //! periodic clones of the machine (checkpoints). A seek restores the nearest earlier checkpoint and
 //! re-executes the operations after it. Applying an operation that differs from the next stored one starts a
 //! branch and preserves the original. A branch can also be supplied in advance, as from a recording; such a
-//! recorded branch is never modified by new operations.
+//! recorded branch is never modified by new operations. Its operations may contain snapshots, from which a seek
+//! starts if that is faster than starting from a checkpoint.
 //!
 //! Checkpoints are spaced by the cost of re-executing the operations between them. Their total size, as
 //! estimated by the machine, is limited. Above the limit the least useful checkpoint is dropped, which thins
@@ -39,6 +40,16 @@ pub trait Machine: Clone {
 
     /// Returns the approximate number of bytes that a clone retains exclusively once the machine has changed.
     fn estimated_bytes(&self) -> usize;
+
+    /// If `op` contains a snapshot, returns the number of operations that take as long as restoring it.
+    fn restore_cost(_op: &Self::Op) -> Option<usize> {
+        None
+    }
+
+    /// Returns the state after `op` by restoring its snapshot, or `None` if that fails. `self` is any earlier state.
+    fn restore(self, _op: &Self::Op) -> Option<Self> {
+        None
+    }
 
     /// Sets whether subsequent operations skip collecting data for display, which makes them faster. Does not
     /// affect their results.
@@ -107,6 +118,8 @@ struct Checkpoint<M> {
     bytes: usize,
     /// The execution time from the previous checkpoint to this one.
     cost: Duration,
+    /// Whether the checkpoint is exempt from the limits.
+    is_pinned: bool,
 }
 
 /// Retention limits of a history.
@@ -116,9 +129,11 @@ pub struct HistoryLimits {
     pub checkpoints_max: usize,
     /// Maximum estimated size of all checkpoints, in bytes. Two checkpoints are always allowed.
     pub checkpoint_bytes_max: usize,
-    /// Maximum number of operations in all branches. Inactive branches are discarded first, then the oldest
-    /// operations.
+    /// Maximum number of operations in all branches that are not recorded. Inactive branches are discarded first,
+    /// then the oldest operations.
     pub entries_max: usize,
+    /// Whether the recorded branch grows. If so, checkpoints are densest near its end and the current position.
+    pub is_live: bool,
 }
 
 /// Default memory limit for checkpoints: 256 MiB.
@@ -129,7 +144,12 @@ const BRANCHES_MAX: usize = 256;
 
 impl Default for HistoryLimits {
     fn default() -> Self {
-        Self { checkpoints_max: 512, checkpoint_bytes_max: CHECKPOINT_BYTES_MAX, entries_max: 1_000_000 }
+        Self {
+            checkpoints_max: 512,
+            checkpoint_bytes_max: CHECKPOINT_BYTES_MAX,
+            entries_max: 1_000_000,
+            is_live: false,
+        }
     }
 }
 
@@ -405,7 +425,17 @@ impl<M: Machine> History<M> {
         let is_ahead = branch == self.branch && (from..=position).contains(&self.position);
         let origin =
             self.job.is_running().then(|| (self.machine.clone(), self.position, self.branch, self.cost));
-        if !is_ahead {
+        let earlier = if is_ahead { self.position } else { from };
+        if let Some((at, machine)) = self.restore_snapshot(branch, (owner, from), earlier..tracing_start) {
+            self.store_checkpoint(
+                self.owner(branch, at - 1).unwrap_or(branch),
+                at,
+                machine.clone(),
+                Duration::ZERO,
+            );
+            (self.machine, self.position, self.cost) = (machine, at, Duration::ZERO);
+            self.n_restores += 1;
+        } else if !is_ahead {
             let Some(checkpoint) = self.checkpoints.get(&(owner, from)) else { return false };
             self.machine = checkpoint.machine.clone();
             self.n_restores += 1;
@@ -437,6 +467,25 @@ impl<M: Machine> History<M> {
         self.position == position
     }
 
+    /// Restores the last snapshot in the operations at `positions`, if that is faster than executing them. Returns the
+    /// position after its operation and the machine there. `checkpoint` is any checkpoint before those operations.
+    fn restore_snapshot(
+        &self,
+        branch: BranchId,
+        checkpoint: (BranchId, usize),
+        positions: Range<usize>,
+    ) -> Option<(usize, M)> {
+        let first = positions.start;
+        let (at, op, cost) = positions.rev().find_map(|at| {
+            let op = &self.entry_of(branch, at)?.op;
+            Some((at, op, M::restore_cost(op)?))
+        })?;
+        if at - first <= cost {
+            return None;
+        }
+        Some((at + 1, self.checkpoints.get(&checkpoint)?.machine.clone().restore(op)?))
+    }
+
     /// Returns the position from which operations must collect display data for the view at `position` to be
     /// complete.
     fn tracing_start(&self, branch: BranchId, position: usize) -> usize {
@@ -459,9 +508,17 @@ impl<M: Machine> History<M> {
     /// previous checkpoint.
     pub fn insert_checkpoint(&mut self, branch: BranchId, position: usize, machine: M, cost: Duration) {
         let is_retained = self.branches.get(branch.0).is_some_and(|branch| !branch.is_discarded);
-        if is_retained && position >= self.start_of(branch) {
+        let is_pinned = self.checkpoints.get(&(branch, position)).is_some_and(|it| it.is_pinned);
+        if is_retained && !is_pinned && position >= self.start_of(branch) {
             self.store_checkpoint(branch, position, machine, cost);
         }
+    }
+
+    /// Stores a checkpoint that stays until its position is trimmed. The caller accounts for its memory.
+    pub fn pin_checkpoint(&mut self, branch: BranchId, position: usize, machine: M) {
+        self.drop_checkpoint((branch, position));
+        let checkpoint = Checkpoint { machine, bytes: 0, cost: Duration::ZERO, is_pinned: true };
+        self.checkpoints.insert((branch, position), checkpoint);
     }
 
     /// Truncates a recorded branch at `position`, discarding later entries and checkpoints.
@@ -488,13 +545,14 @@ impl<M: Machine> History<M> {
         }
     }
 
-    /// Returns the position and a clone of the last checkpoint at or before `position` on a branch.
+    /// Returns the position and a clone of the last checkpoint or snapshot at or before `position` on a branch.
     pub fn copy_before(&self, branch: BranchId, position: usize) -> Option<(usize, M)> {
         if position < self.start_of(branch) || position > self.branches.get(branch.0)?.end() {
             return None;
         }
         let (owner, from) = self.nearest_checkpoint(branch, position)?;
-        Some((from, self.checkpoints.get(&(owner, from))?.machine.clone()))
+        let restored = self.restore_snapshot(branch, (owner, from), from..position);
+        restored.or_else(|| Some((from, self.checkpoints.get(&(owner, from))?.machine.clone())))
     }
 
     /// Returns a clone of the machine at a position of a branch.
@@ -558,15 +616,15 @@ impl<M: Machine> History<M> {
         for (id, at) in forks {
             self.store_initial_checkpoint(recorded, id, at);
         }
-        let has_moved = self.branch == recorded && self.position < new_first;
-        if has_moved {
-            self.seek_uncancelable(new_first);
-        }
         if let Some(branch) = self.branches.get_mut(recorded.0) {
             branch.entries.drain(..(new_first - first).min(branch.entries.len()));
             branch.first = new_first;
         }
         self.drop_checkpoints(recorded, 0..new_first);
+        let has_moved = self.branch == recorded && self.position < new_first;
+        if has_moved {
+            self.seek_uncancelable(new_first);
+        }
         has_moved
     }
 
@@ -619,7 +677,7 @@ impl<M: Machine> History<M> {
         let bytes = machine.estimated_bytes();
         self.drop_checkpoint((branch, position));
         self.checkpoint_bytes += bytes;
-        self.checkpoints.insert((branch, position), Checkpoint { machine, bytes, cost });
+        self.checkpoints.insert((branch, position), Checkpoint { machine, bytes, cost, is_pinned: false });
         while self.checkpoints.len() > 2
             && (self.checkpoints.len() > self.limits.checkpoints_max
                 || self.checkpoint_bytes > self.limits.checkpoint_bytes_max)
@@ -659,14 +717,22 @@ impl<M: Machine> History<M> {
             if self.is_recorded_branch(branch) {
                 // Count operations rather than time, so that load on the host does not cause large gaps.
                 let before = i.checked_sub(1).and_then(neighbor).map_or(0, |before| before.1);
-                return (next.map_or(at * 2 - before, |next| next.1) - before) as u128;
+                let gap = (next.map_or(at * 2 - before, |next| next.1) - before) as u128;
+                let distance = self.position.abs_diff(at).min(self.end_of(branch).saturating_sub(at));
+                return if self.limits.is_live {
+                    gap * u128::from(u32::MAX) / (distance + 1) as u128
+                } else {
+                    gap
+                };
             }
             // Nothing was measured after the last checkpoint, so use its own cost as an estimate.
             let cost = cost + next.map_or(cost, |next| next.2);
             cost.as_nanos() * u128::from(u32::MAX) / (self.position.abs_diff(at) + 1) as u128
         };
-        let candidates =
-            keys.iter().enumerate().filter(|(_, (id, at, _))| !self.is_root_checkpoint(*id, *at));
+        let is_pinned = |key| self.checkpoints.get(&key).is_some_and(|it| it.is_pinned);
+        let candidates = keys.iter().enumerate();
+        let candidates = candidates
+            .filter(|(_, (id, at, _))| !self.is_root_checkpoint(*id, *at) && !is_pinned((*id, *at)));
         let gaps = candidates.map(|(i, key)| (gap(i, *key), (key.0, key.1)));
         let Some((_, least)) = gaps.min() else { return false };
         self.drop_checkpoint(least);
@@ -676,8 +742,8 @@ impl<M: Machine> History<M> {
     /// Enforces the retention limits. Discards inactive branches first, oldest first, then the start of the
     /// current lineage up to a checkpoint. Recorded branches are kept.
     fn enforce_retention(&mut self) {
-        let total: usize = self.branches.iter().map(|branch| branch.entries.len()).sum();
-        let is_recorded = self.branches.iter().any(|branch| branch.is_recorded);
+        let applied = self.branches.iter().filter(|branch| !branch.is_recorded);
+        let total: usize = applied.map(|branch| branch.entries.len()).sum();
         let n_retained = self.branches.iter().filter(|branch| !branch.is_discarded).count();
         if total <= self.limits.entries_max && n_retained <= BRANCHES_MAX {
             return;
@@ -689,7 +755,7 @@ impl<M: Machine> History<M> {
         });
         if let Some(inactive) = inactive {
             self.discard_branch(inactive);
-        } else if !is_recorded && total > self.limits.entries_max {
+        } else if total > self.limits.entries_max {
             self.trim_start();
         }
     }
@@ -713,10 +779,11 @@ impl<M: Machine> History<M> {
     }
 
     /// Discards at least a tenth of `entries_max` operations from the start of the current lineage, up to a
-    /// checkpoint, along with the ancestor branches before it.
+    /// checkpoint, along with the ancestor branches before it. Recorded ancestors are only detached.
     fn trim_start(&mut self) {
-        let target = self.start() + self.limits.entries_max / 10;
-        let lineage = self.lineage();
+        let mut lineage = self.lineage();
+        lineage.retain(|id| !self.is_recorded_branch(*id));
+        let target = lineage.last().map_or(0, |root| self.first_of(*root)) + self.limits.entries_max / 10;
         let is_on_lineage = |(id, at): &(BranchId, usize)| {
             // Positions of an ancestor after the fork are not on the lineage.
             lineage.contains(id) && self.owner(self.branch, at.saturating_sub(1)) == Some(*id)
@@ -736,10 +803,7 @@ impl<M: Machine> History<M> {
             branch.first = first;
             branch.parent = None;
         }
-        let before: Vec<_> = self.checkpoints.keys().filter(|(_, at)| *at < first).copied().collect();
-        for key in before {
-            self.drop_checkpoint(key);
-        }
+        self.drop_checkpoints(root, 0..first);
     }
 
     /// Discards a branch but not its descendants.

@@ -1,224 +1,244 @@
 //! The history of a live session: a recorded branch that grows at its end and is trimmed at its start.
 //!
-//! [`LiveCapture`] splits the live scheduler's inputs into segments and sends them, with periodic checkpoints, to
-//! the thread of a [`Debugger`](crate::Debugger). Rewinding works on clones, so it never blocks the live scheduler
-//! and does not repeat its effects. A fork is an independent sandbox.
+//! [`LiveCapture`] turns the live scheduler's inputs into [`LiveEntry`]s and [`LiveCheckpoint`]s. The flight recorder
+//! stores them, and a [`Debugger`](crate::Debugger) on another thread shares them through [`LiveUpdate`]s. Rewinding
+//! works on clones, so it never blocks the live scheduler and does not repeat its effects. A fork is an independent
+//! sandbox.
 
-#![expect(
-    clippy::disallowed_methods,
-    reason = "measures execution time, which only affects the spacing of checkpoints"
-)]
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex, PoisonError};
 
-use std::sync::Arc;
-use std::time::{Duration, Instant};
-
-use schedscope_api::Time;
 use schedscope_api::inventory::Inventory;
-use schedscope_recording::segment::Segment;
-use schedscope_recording::{Header, InputSink, MarkKind, decisions_checksum};
+use schedscope_api::{Duration, Time};
+use schedscope_recording::input_group::InputGroup;
+use schedscope_recording::{Header, MarkKind, decisions_checksum};
 use schedscope_scheduler::Scheduler;
 use schedscope_scheduler::effect::Effect;
 use schedscope_scheduler::input::Input;
 
 use crate::cursor::Cursor;
-use crate::history::{BranchId, Entry, History, HistoryLimits, is_checkpoint_due};
+use crate::history::{BranchId, Entry, History, HistoryLimits};
 use crate::marks::{Mark, Marks};
 use crate::operation::{ExternalInput, Operation, OperationSummary};
 use crate::replay::{PendingEffects, Replay};
-use crate::shadow_scheduler::ShadowScheduler;
 use crate::target::Target;
-
-/// Memory limit for the retained inputs, by estimated size: 128 MiB.
-pub const HISTORY_BYTES_MAX: usize = 128 << 20;
-/// Memory limit for checkpoints, by estimated size. Lower than in a sandbox, because a live cluster may be
-/// large.
-const CHECKPOINT_BYTES_MAX: usize = 96 << 20;
-/// Estimated size of an input that carries an object, in bytes.
-const OBJECT_BYTES: usize = 4_000;
-/// Estimated size of any other input, in bytes.
-const INPUT_BYTES: usize = 250;
 
 /// The branch of the live cluster.
 pub(crate) const LIVE: BranchId = BranchId(0);
 
-/// An addition to the end of the live branch.
+/// A part of the history of a live scheduler.
 #[derive(Debug)]
-pub enum LiveUpdate {
-    /// A segment of the live scheduler's inputs, with its summary.
-    Segment(Arc<Segment>, OperationSummary),
-    /// A clone of the live scheduler, with the execution time since the previous one.
-    Checkpoint(Box<Target>, Duration),
+pub enum LiveEntry {
+    /// A group of inputs.
+    Inputs {
+        /// The inputs.
+        group: Arc<InputGroup>,
+        /// What the inputs resulted in.
+        summary: OperationSummary,
+        /// The coverage of the informers.
+        inventory: Arc<Inventory>,
+    },
     /// A marker or a note, with its time and text.
     Mark(Time, MarkKind, String),
-    /// The coverage of the informers from now on.
-    Inventory(Arc<Inventory>),
 }
 
-/// Captures the inputs of a live scheduler as [`LiveUpdate`]s.
+/// The state of a live scheduler between two entries. It shares all unchanged data with the scheduler.
+#[derive(Debug)]
+pub struct LiveCheckpoint {
+    /// The time of the checkpoint.
+    pub at: Time,
+    /// Number of inputs since the start of the session.
+    pub n_inputs: u64,
+    /// A scheduler is not `Sync`.
+    scheduler: Mutex<Scheduler>,
+    pending: PendingEffects,
+    inventory: Arc<Inventory>,
+}
+
+impl LiveCheckpoint {
+    /// Returns a clone of the scheduler, whose work is not counted in the metrics of the live one.
+    pub fn scheduler(&self) -> Scheduler {
+        let mut scheduler = self.scheduler.lock().unwrap_or_else(PoisonError::into_inner).clone();
+        scheduler.disable_metrics();
+        scheduler
+    }
+
+    /// Returns the number of objects in the cluster.
+    pub fn n_objects(&self) -> usize {
+        self.scheduler.lock().unwrap_or_else(PoisonError::into_inner).objects().len()
+    }
+
+    fn target(&self, header: &Header) -> Target {
+        let mut scheduler = self.scheduler();
+        // A headless scheduler does not trace its cycles.
+        scheduler.set_lean(false);
+        scheduler.set_tracing(true);
+        let mut replay = Replay::new(scheduler, header);
+        replay.now = self.at;
+        replay.pending = self.pending.clone();
+        replay.inventory = Arc::clone(&self.inventory);
+        Target::Replay(replay)
+    }
+}
+
+/// Groups the inputs of a live scheduler into entries.
+#[derive(Debug)]
 pub struct LiveCapture {
-    send: Box<dyn FnMut(LiveUpdate) + Send>,
-    header: Header,
-    /// The segment being captured, and the number of cycles that had ended before it.
-    open: Option<(Segment, u64)>,
+    /// The group being captured, and the number of cycles that had ended before it.
+    open: Option<(InputGroup, u64)>,
+    /// The input that the scheduler is handling.
+    current: Option<(Time, Box<Input>)>,
     n_inputs: u64,
     pending: PendingEffects,
-    input_start: Instant,
-    /// Execution time since the last checkpoint. `copy_cost` is the time that it took to clone that checkpoint.
-    cost: Duration,
-    copy_cost: Duration,
+    inventory: Arc<Inventory>,
 }
 
 impl LiveCapture {
-    /// Creates a capture for a scheduler that has received no input yet. `send` must deliver the updates in order
-    /// to [`Debugger::update_live`](crate::Debugger::update_live).
-    pub fn new(header: Header, send: impl FnMut(LiveUpdate) + Send + 'static) -> Self {
-        Self {
-            send: Box::new(send),
-            header,
-            open: None,
-            n_inputs: 0,
-            pending: PendingEffects::default(),
-            input_start: Instant::now(),
-            cost: Duration::ZERO,
-            copy_cost: Duration::ZERO,
-        }
+    /// Creates a capture for a scheduler that has received no input yet.
+    pub fn new(inventory: Arc<Inventory>) -> Self {
+        Self { open: None, current: None, n_inputs: 0, pending: PendingEffects::default(), inventory }
     }
-}
 
-impl std::fmt::Debug for LiveCapture {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("LiveCapture").field("n_inputs", &self.n_inputs).finish_non_exhaustive()
+    /// Sets the coverage of the open entry and of all later ones.
+    pub fn set_inventory(&mut self, inventory: Arc<Inventory>) {
+        self.inventory = inventory;
     }
-}
 
-impl InputSink for LiveCapture {
-    fn before_input(&mut self, at: Time, input: &Input, scheduler: &Scheduler) {
+    /// Captures an input that `scheduler` is about to handle. Returns the previous entry if the input starts a new one.
+    pub fn begin_input(&mut self, at: Time, input: &Input, scheduler: &Scheduler) -> Option<LiveEntry> {
+        let continues = self.open.as_ref().is_some_and(|(group, _)| group.continues_with(at, input));
+        let closed = if continues { None } else { self.close(scheduler) };
         self.n_inputs += 1;
-        if !self.open.as_ref().is_some_and(|(segment, _)| segment.continues_with(at, input)) {
-            self.flush(scheduler);
-            self.open = Some((Segment::starting_with(self.n_inputs, at, input), scheduler.n_outcomes()));
-        }
-        self.input_start = Instant::now();
+        let number = self.n_inputs;
+        self.open
+            .get_or_insert_with(|| (InputGroup::starting_with(number, at, input), scheduler.n_outcomes()));
+        self.current = Some((at, Box::new(input.clone())));
+        closed
     }
 
-    fn record(&mut self, at: Time, input: &Input, effects: &[Effect], _: &Scheduler) {
-        self.cost += self.input_start.elapsed();
-        self.pending.update(input, effects);
-        if let Some((segment, _)) = &mut self.open {
-            segment.push_input(at, Box::new(input.clone()), decisions_checksum(effects));
+    /// Completes the current input with its effects.
+    pub fn end_input(&mut self, effects: &[Effect]) {
+        if let (Some((at, input)), Some((group, _))) = (self.current.take(), &mut self.open) {
+            self.pending.update(&input, effects);
+            group.push_input(at, input, decisions_checksum(effects));
         }
     }
 
-    fn mark(&mut self, at: Time, kind: MarkKind, text: &str, scheduler: &Scheduler) {
-        self.flush(scheduler);
-        (self.send)(LiveUpdate::Mark(at, kind, text.to_owned()));
+    /// Returns the open entry, if there is one. After a panic, it ends with the input that caused the panic.
+    pub fn close(&mut self, scheduler: &Scheduler) -> Option<LiveEntry> {
+        self.end_input(&[]);
+        let (mut group, n_outcomes) = self.open.take()?;
+        group.records.shrink_to_fit();
+        let summary = OperationSummary::new(scheduler, group.at, n_outcomes, group.changed());
+        Some(LiveEntry::Inputs { group: Arc::new(group), summary, inventory: Arc::clone(&self.inventory) })
     }
 
-    fn flush(&mut self, scheduler: &Scheduler) {
-        let Some((segment, n_outcomes)) = self.open.take() else { return };
-        let now = segment.at;
-        let summary = OperationSummary::new(scheduler, now, n_outcomes, segment.changed());
-        (self.send)(LiveUpdate::Segment(Arc::new(segment), summary));
-        if is_checkpoint_due(self.cost, self.copy_cost) {
-            let started = Instant::now();
-            let mut replay = Replay::new(scheduler.clone(), &self.header);
-            self.copy_cost = started.elapsed();
-            (replay.now, replay.pending) = (now, self.pending.clone());
-            let cost = std::mem::take(&mut self.cost);
-            (self.send)(LiveUpdate::Checkpoint(Box::new(Target::Replay(replay)), cost));
+    /// Returns a checkpoint of `scheduler`. No entry may be open.
+    pub fn checkpoint(&self, at: Time, scheduler: &Scheduler) -> LiveCheckpoint {
+        LiveCheckpoint {
+            at,
+            n_inputs: self.n_inputs,
+            scheduler: Mutex::new(scheduler.clone()),
+            pending: self.pending.clone(),
+            inventory: Arc::clone(&self.inventory),
         }
     }
+}
+
+/// A change to the live branch.
+#[derive(Clone, Copy, Debug)]
+pub enum LiveUpdate<'a> {
+    /// Appends an entry.
+    Entry(&'a LiveEntry),
+    /// Starts a segment, which can later become the start of the branch.
+    Segment {
+        /// The number of the segment. Numbers increase.
+        number: u64,
+        /// The state at the start of the segment.
+        checkpoint: &'a LiveCheckpoint,
+        /// Whether inputs are missing before the segment. If so, all earlier segments are discarded.
+        is_after_gap: bool,
+    },
+    /// Adds a checkpoint at the end, which only shortens seeks.
+    Checkpoint(&'a LiveCheckpoint),
+    /// Discards the segments before the one with this number.
+    Trim(u64),
 }
 
 /// Maintains the live branch of a history.
 #[derive(Debug)]
 pub(crate) struct LiveBranch {
-    /// Estimated size of the retained inputs.
-    bytes: usize,
-    bytes_max: usize,
-    /// The current coverage of the informers.
-    inventory: Arc<Inventory>,
-    /// A restarted scheduler that receives the same inputs, for a recording.
-    pub shadow: Option<ShadowScheduler>,
+    header: Header,
+    /// The position of each retained segment, by number.
+    segments: BTreeMap<u64, usize>,
 }
 
 impl LiveBranch {
-    pub const fn new(bytes_max: usize, inventory: Arc<Inventory>) -> Self {
-        Self { bytes: 0, bytes_max, inventory, shadow: None }
-    }
-
-    /// Creates a history with an empty live branch.
-    pub fn history(&self, scheduler: Scheduler, header: &Header) -> History<Target> {
-        let limits = HistoryLimits { checkpoint_bytes_max: CHECKPOINT_BYTES_MAX, ..HistoryLimits::default() };
-        let mut replay = Replay::new(scheduler, header);
-        replay.inventory = Arc::clone(&self.inventory);
-        let mut history = History::new(Target::Replay(replay), limits);
+    /// Creates an empty live branch that starts at `start`, and its history.
+    pub fn new(start: &LiveCheckpoint, header: &Header, limits: HistoryLimits) -> (Self, History<Target>) {
+        let mut history = History::new(start.target(header), HistoryLimits { is_live: true, ..limits });
         history.add_recorded_branch(None, []);
-        history
+        (Self { header: header.clone(), segments: BTreeMap::new() }, history)
     }
 
     /// Applies an update. Returns whether the cursor's position was trimmed.
-    pub fn update(&mut self, update: LiveUpdate, cursor: &mut Cursor, marks: &mut Marks) -> bool {
-        let position = cursor.history.end_of(LIVE);
+    pub fn update(&mut self, update: LiveUpdate<'_>, cursor: &mut Cursor, marks: &mut Marks) -> bool {
+        let history = &mut cursor.history;
+        let position = history.end_of(LIVE);
         match update {
-            LiveUpdate::Segment(segment, summary) => {
-                if let Some(shadow) = &mut self.shadow {
-                    shadow.play(&segment);
+            LiveUpdate::Entry(LiveEntry::Inputs { group, summary, inventory }) => {
+                let external =
+                    ExternalInput { inventory: Some(Arc::clone(inventory)), ..ExternalInput::default() };
+                let op = Operation::Recorded(Arc::clone(group));
+                history.append(LIVE, Entry { op, external, summary: summary.clone() });
+            }
+            LiveUpdate::Entry(LiveEntry::Mark(at, kind, text)) => {
+                marks.push(Mark {
+                    branch: LIVE.0,
+                    position,
+                    at: *at,
+                    text: text.as_str().into(),
+                    kind: *kind,
+                    is_gap: false,
+                });
+            }
+            LiveUpdate::Segment { number, checkpoint, is_after_gap } => {
+                if is_after_gap {
+                    // The states before and after the gap need different positions. The entry is trimmed at once.
+                    let op = Operation::Recorded(Arc::new(InputGroup::starting_with(
+                        1,
+                        checkpoint.at,
+                        &Input::Timeout,
+                    )));
+                    let (external, summary) = (ExternalInput::default(), OperationSummary::default());
+                    history.append(LIVE, Entry { op, external, summary });
                 }
-                self.bytes += estimated_bytes(&segment);
-                let op = Operation::Recorded(segment);
-                let external = ExternalInput {
-                    inventory: Some(Arc::clone(&self.inventory)),
-                    ..ExternalInput::default()
-                };
-                cursor.history.append(LIVE, Entry { op, external, summary });
-                return self.bytes > self.bytes_max && self.trim(cursor, marks);
+                let position = history.end_of(LIVE);
+                history.pin_checkpoint(LIVE, position, checkpoint.target(&self.header));
+                self.segments.insert(number, position);
+                return is_after_gap && self.trim(number, cursor, marks);
             }
-            LiveUpdate::Checkpoint(mut target, cost) => {
-                if let Target::Replay(replay) = &mut *target {
-                    replay.inventory = Arc::clone(&self.inventory);
-                }
-                cursor.history.insert_checkpoint(LIVE, position, *target, cost)
+            LiveUpdate::Checkpoint(checkpoint) => {
+                history.insert_checkpoint(LIVE, position, checkpoint.target(&self.header), Duration::ZERO);
             }
-            LiveUpdate::Inventory(inventory) => self.inventory = inventory,
-            LiveUpdate::Mark(at, kind, text) => {
-                marks.push(Mark { branch: LIVE.0, position, at, text: text.into(), kind })
-            }
+            LiveUpdate::Trim(number) => return self.trim(number, cursor, marks),
         }
         false
     }
 
-    /// Trims the oldest entries until a tenth of the size limit is free.
-    fn trim(&mut self, cursor: &mut Cursor, marks: &mut Marks) -> bool {
-        let history = &mut cursor.history;
-        let old_first = history.first_of(LIVE);
-        let sizes: Vec<usize> = segments_from(history, old_first).map(estimated_bytes).collect();
-        let mut excess = self.bytes.saturating_sub(self.bytes_max - self.bytes_max / 10);
-        let oldest = sizes.iter().take_while(|size| {
-            let has_excess = excess > 0;
-            excess = excess.saturating_sub(**size);
-            has_excess
-        });
-        let has_moved = history.trim_before(LIVE, old_first + oldest.count());
-        let first = history.first_of(LIVE);
-        self.bytes = self.bytes.saturating_sub(sizes.iter().take(first - old_first).sum());
+    fn trim(&mut self, number: u64, cursor: &mut Cursor, marks: &mut Marks) -> bool {
+        let Some(first) = self.segments.get(&number).copied() else { return false };
+        self.segments = self.segments.split_off(&number);
+        if first == cursor.history.first_of(LIVE) {
+            return false;
+        }
+        let has_moved = cursor.history.trim_before(LIVE, first);
         marks.all.retain(|mark| mark.branch != LIVE.0 || mark.position >= first);
+        // The timeline shows marks relative to the start.
+        marks.version += 1;
         if has_moved {
             cursor.mid_cycle = None;
         }
         has_moved
     }
-}
-
-/// Returns the segments of the live branch, starting at position `from`.
-pub(crate) fn segments_from(history: &History<Target>, from: usize) -> impl Iterator<Item = &Segment> {
-    (from..history.end_of(LIVE)).filter_map(|position| history.entry_of(LIVE, position)?.op.segment())
-}
-
-fn estimated_bytes(segment: &Segment) -> usize {
-    let size = |input: &Input| match input {
-        Input::Added(_) | Input::Updated { .. } => OBJECT_BYTES,
-        _ => INPUT_BYTES,
-    };
-    segment.inputs().map(size).sum()
 }

@@ -18,6 +18,8 @@ pub struct Mark {
     pub text: Str,
     /// Whether this is a marker or a note.
     pub kind: MarkKind,
+    /// Whether the marker stands for a gap in a recording.
+    pub is_gap: bool,
 }
 
 /// The marks of all branches, in order of creation.

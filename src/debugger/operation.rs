@@ -1,17 +1,17 @@
 //! The operations that a history stores, with their summaries and results.
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
 use schedscope_api::inventory::Inventory;
 use schedscope_api::{Kind, NamespacedName, Time};
-use schedscope_recording::recorder::{InputLog, SharedInputLog};
-use schedscope_recording::segment::{Segment, SegmentKind};
+use schedscope_recording::input_group::{InputGroup, InputGroupKind};
+use schedscope_recording::recorder::SharedInputLog;
 use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::edit::{Edit, EditError, EditOutcome};
-use schedscope_sandbox::extender::StoredResponse;
 use schedscope_sandbox::run::RunStep;
 use schedscope_sandbox::store::requests::{ClientRequest, RequestResult};
 use schedscope_scheduler::Scheduler;
+use schedscope_scheduler::framework::extender::ExtenderResponse;
 use schedscope_scheduler::view::CycleSummary;
 
 /// An operation on a [`Target`](crate::Target). Every operation except `Recorded` forks a replay first.
@@ -31,34 +31,11 @@ pub enum Operation {
     Edit(Edit),
     /// Executes a write request from a client of the served API.
     Request(Arc<ClientRequest>),
-    /// Replays a recorded segment.
-    Recorded(Arc<Segment>),
-    /// Forks a replay into a sandbox, which continues the given input log, if any.
+    /// Replays a recorded input group.
+    Recorded(Arc<InputGroup>),
+    /// Forks a replay into a sandbox, whose inputs go to the given log, if any.
     Fork(Option<SharedInputLog>),
-    /// Restarts the scheduler on the current cluster and records from that point.
-    Restart(NewScheduler),
 }
-
-/// A scheduler that has received no input, and the input log that records it.
-#[derive(Clone, Debug)]
-pub struct NewScheduler {
-    scheduler: Arc<Mutex<Scheduler>>,
-    log: SharedInputLog,
-}
-
-impl NewScheduler {
-    pub(crate) fn new(scheduler: Scheduler, log: InputLog) -> Self {
-        Self { scheduler: Arc::new(Mutex::new(scheduler)), log: SharedInputLog::new(log) }
-    }
-}
-
-impl PartialEq for NewScheduler {
-    fn eq(&self, other: &Self) -> bool {
-        self.log == other.log
-    }
-}
-
-impl Eq for NewScheduler {}
 
 impl From<RunStep> for Operation {
     fn from(step: RunStep) -> Self {
@@ -74,37 +51,42 @@ impl Operation {
     /// Whether the operation runs a scheduling cycle or a phase.
     pub fn is_step(&self) -> bool {
         matches!(self, Self::StepPhase | Self::StepCycle | Self::Pop(_))
-            || self.segment().is_some_and(Segment::is_step)
+            || self.input_group().is_some_and(InputGroup::is_step)
     }
 
     /// Whether the operation runs a whole scheduling cycle, or the rest of one.
     pub(crate) fn is_cycle(&self) -> bool {
         matches!(self, Self::StepCycle)
-            || self.segment().is_some_and(|segment| segment.kind == SegmentKind::Cycle)
+            || self.input_group().is_some_and(|group| group.kind == InputGroupKind::Cycle)
     }
 
     /// Whether the operation only advances the clock.
     pub(crate) fn is_clock_only(&self) -> bool {
         let is_timeout =
-            |segment: &Segment| segment.kind == SegmentKind::Timeout && segment.inputs().count() == 1;
-        matches!(self, Self::TimeTo(_)) || self.segment().is_some_and(is_timeout)
+            |group: &InputGroup| group.kind == InputGroupKind::Timeout && group.inputs().count() == 1;
+        matches!(self, Self::TimeTo(_)) || self.input_group().is_some_and(is_timeout)
     }
 
-    /// Returns the segment of a recorded operation.
-    pub(crate) fn segment(&self) -> Option<&Segment> {
+    /// Whether the operation replaces the state by a snapshot, so that the totals before it are unrelated.
+    pub(crate) fn is_restore(&self) -> bool {
+        self.input_group().is_some_and(|group| group.kind == InputGroupKind::Restore)
+    }
+
+    /// Returns the input group of a recorded operation.
+    pub(crate) fn input_group(&self) -> Option<&InputGroup> {
         match self {
-            Self::Recorded(segment) => Some(segment),
+            Self::Recorded(group) => Some(group),
             _ => None,
         }
     }
 
     /// Applies the operation to a sandbox that has no history.
     pub fn apply_to(&self, sandbox: &mut Sandbox) -> OperationResult {
-        sandbox.capture_events(|sandbox| self.execute(sandbox, true))
+        sandbox.capture_events(|sandbox| self.execute(sandbox))
     }
 
-    /// Executes the operation. `is_new` is false if it is re-executed, and therefore already recorded.
-    pub(crate) fn execute(&self, sandbox: &mut Sandbox, is_new: bool) -> OperationResult {
+    /// Executes the operation.
+    pub(crate) fn execute(&self, sandbox: &mut Sandbox) -> OperationResult {
         match self {
             Self::StepPhase => return OperationResult::Moved(sandbox.step_phase()),
             Self::StepCycle => return OperationResult::Moved(sandbox.step_cycle()),
@@ -113,12 +95,6 @@ impl Operation {
             Self::Edit(edit) => return OperationResult::Edited(sandbox.edit(edit)),
             Self::Request(request) => return OperationResult::Responded(sandbox.execute_request(request)),
             Self::TimeTo(to) => sandbox.advance_time_to(*to),
-            Self::Restart(NewScheduler { scheduler, log }) => {
-                let scheduler = scheduler.lock().unwrap_or_else(PoisonError::into_inner).clone();
-                let mut log = log.clone();
-                log.is_active = is_new;
-                sandbox.restart_scheduler(scheduler, log);
-            }
             // These operations apply to a replay.
             Self::Recorded(_) | Self::Fork(_) => {}
         }
@@ -140,16 +116,18 @@ pub enum OperationResult {
 /// The external input that an operation received.
 #[derive(Clone, Debug, PartialEq, Eq, Default)]
 pub struct ExternalInput {
-    pub(crate) responses: Box<[StoredResponse]>,
+    pub(crate) responses: Box<[ExtenderResponse]>,
     /// The position in the input log after the operation, if there is a log.
     pub(crate) log_position: Option<u64>,
-    /// The coverage of the informers during a segment of a live session.
+    /// The coverage of the informers during an input group of a live session.
     pub(crate) inventory: Option<Arc<Inventory>>,
 }
 
 /// A summary of an operation, used to search the history.
 #[derive(Clone, Debug, Default)]
 pub struct OperationSummary {
+    /// Whether the operation has been executed. If not, only `at` is set.
+    pub is_executed: bool,
     /// Time after the operation.
     pub at: Time,
     /// Total scheduling cycles so far.
@@ -177,6 +155,7 @@ impl OperationSummary {
     ) -> Self {
         let counts = scheduler.counts();
         Self {
+            is_executed: true,
             at,
             cycles: counts.cycles,
             bound: counts.bound,

@@ -15,8 +15,8 @@ use crate::target::Target;
 /// Returns a copy in which the next cycle can be stepped phase by phase, or `None` if there is no cycle to
 /// run. `entry` is the next history entry; its extender responses are reused.
 pub fn stepping_copy(target: &Target, entry: &Entry<Target>) -> Option<Sandbox> {
-    let recorded = entry.op.segment().into_iter().flat_map(|segment| segment.extender_responses());
-    let responses = recorded.chain(entry.external.responses.iter().map(|stored| &stored.response)).cloned();
+    let recorded = entry.op.input_group().into_iter().flat_map(|group| group.extender_responses());
+    let responses = recorded.chain(&entry.external.responses).cloned();
     let sandbox = match target {
         Target::Replay(replay) => replay.fork(false, |sandbox| sandbox.begin_capture(responses)),
         Target::Sandbox(sandbox) => {

@@ -7,9 +7,10 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use schedscope_api::Time;
 use schedscope_api::inventory::Inventory;
-use schedscope_api::{Kind, NamespacedName, Time};
-use schedscope_recording::segment::{Segment, changed_object};
+use schedscope_recording::input_group::{InputGroup, InputGroupKind};
+use schedscope_recording::lazy::LazyRecord;
 use schedscope_recording::{Divergence, Header, Record, Replayer};
 use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::controllers::{ClusterInput, Controllers};
@@ -17,6 +18,12 @@ use schedscope_sandbox::store::object_limit::ObjectLimit;
 use schedscope_scheduler::Scheduler;
 use schedscope_scheduler::effect::{Effect, EffectId, EffectKind};
 use schedscope_scheduler::input::Input;
+
+use crate::operation::ExternalInput;
+
+/// The error of a call that a fork cannot repeat.
+const UNKNOWN_CALL: &str =
+    "the call was made before the last snapshot of the recording, and is not repeated in a fork";
 
 /// The effects whose results have not arrived yet.
 #[derive(Clone, Debug, Default)]
@@ -67,22 +74,58 @@ impl Replay {
         }
     }
 
-    /// Replays a segment up to the first divergence. Returns the objects that it changed.
-    pub(crate) fn play(&mut self, segment: &Segment) -> Vec<(Kind, NamespacedName)> {
-        let mut changed = Vec::new();
-        self.replayer.skip_to(segment.number);
-        for record in &segment.records {
+    /// Adopts the coverage of the informers during an operation of a live session.
+    pub(crate) fn use_inventory(&mut self, external: &ExternalInput) {
+        if let Some(inventory) = &external.inventory {
+            self.inventory = Arc::clone(inventory);
+        }
+    }
+
+    /// Replays an input group up to the first divergence, and calls `observe` after each record.
+    pub(crate) fn play(&mut self, group: &InputGroup, observe: impl FnMut(&Record, &Replayer)) {
+        self.replayer.skip_to(group.number + u64::from(group.kind == InputGroupKind::Restore));
+        self.play_records(&group.records, observe);
+    }
+
+    /// Moves to the state after an input group by restoring its snapshot, whatever the current state is. Returns false
+    /// if that fails.
+    pub(crate) fn restore(&mut self, group: &InputGroup) -> bool {
+        let Some((snapshot, rest)) = group.split_at_snapshot() else { return false };
+        if self.divergence.is_some() || self.replayer.restore(snapshot).is_err() {
+            return false;
+        }
+        (self.now, self.pending) = (snapshot.at, PendingEffects::default());
+        self.play_records(rest, |_, _| {});
+        true
+    }
+
+    fn play_records(&mut self, records: &[LazyRecord], mut observe: impl FnMut(&Record, &Replayer)) {
+        for record in records {
             if self.divergence.is_some() {
                 break;
             }
+            let record = match record.get() {
+                Ok(record) => record,
+                Err(error) => {
+                    self.divergence =
+                        Some(Arc::new(Divergence::Invalid { input: self.replayer.inputs() + 1, error }));
+                    break;
+                }
+            };
             self.divergence = self.replayer.apply(record.clone()).err().map(Arc::new);
-            if let Record::Input { at, input, .. } = record {
-                self.now = self.now.max(*at);
-                self.pending.update(input, self.replayer.effects());
-                changed.extend(changed_object(input));
+            match record {
+                Record::Input { at, input, .. } => {
+                    self.now = self.now.max(*at);
+                    self.pending.update(input, self.replayer.effects());
+                }
+                // A snapshot has no effects, and a fork must not depend on whether a seek has restored it.
+                Record::Snapshot(snapshot) => {
+                    (self.now, self.pending) = (snapshot.at, PendingEffects::default())
+                }
+                _ => {}
             }
+            observe(record, &self.replayer);
         }
-        changed
     }
 
     /// Returns a sandbox that continues from this state. Calls `prepare` before anything runs in it.
@@ -93,6 +136,11 @@ impl Replay {
             .with_inventory(Inventory { captured_at, ..Inventory::clone(&self.inventory) });
         sandbox.set_object_limit(self.object_limit);
         prepare(&mut sandbox);
+        for (id, failure) in self.replayer.scheduler().pending_effect_failures(UNKNOWN_CALL) {
+            if !self.pending.0.contains_key(&id) {
+                sandbox.input(failure);
+            }
+        }
         if with_controllers {
             let input = ClusterInput::resumed(sandbox.api().objects());
             return sandbox.with_controllers(Controllers::new(self.seed).with_input(input));

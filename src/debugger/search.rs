@@ -86,6 +86,14 @@ pub(crate) fn find(cursor: &Cursor, marks: &Marks, scanned_to: usize, to: &SeekT
     }
 }
 
+/// Returns whether a backward search that ended at `found` has passed operations that have no summary yet.
+pub(crate) fn has_passed_unscanned(cursor: &Cursor, found: Option<usize>) -> bool {
+    let history = &cursor.history;
+    // A match may depend on the summary of the operation before it.
+    let from = found.map_or(0, |position| position.saturating_sub(2)).max(history.start());
+    (from..history.position()).any(|at| history.entry(at).is_some_and(|entry| !entry.summary.is_executed))
+}
+
 /// Seeks to a position that `find` returned.
 pub(crate) fn go_to(cursor: &mut Cursor, position: usize) -> SeekResult {
     if cursor.history.job().check().is_err() || !cursor.go_to_position(position) {
@@ -102,7 +110,8 @@ fn summary_before(history: &History<Target>, position: usize) -> Option<&Operati
 /// Whether the operation that follows `position` matches.
 fn operation_matches(history: &History<Target>, query: &SearchQuery, position: usize) -> bool {
     let Some(summary) = summary_before(history, position + 1) else { return false };
-    let before = || summary_before(history, position);
+    let is_restore = history.entry(position).is_some_and(|entry| entry.op.is_restore());
+    let before = || if is_restore { Some(summary) } else { summary_before(history, position) };
     match query {
         SearchQuery::Mark => false,
         SearchQuery::CycleOf(pod) => summary.attempt.as_ref().is_some_and(|attempt| attempt.pod == *pod),

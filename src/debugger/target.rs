@@ -5,7 +5,8 @@ use std::sync::Arc;
 use schedscope_api::inventory::Inventory;
 use schedscope_api::watch::WatchEvent;
 use schedscope_api::{Duration, Str, Time};
-use schedscope_recording::Divergence;
+use schedscope_recording::input_group::changed_object;
+use schedscope_recording::{Divergence, Record};
 use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::store::object_limit::ObjectLimit;
 use schedscope_scheduler::Scheduler;
@@ -13,6 +14,9 @@ use schedscope_scheduler::Scheduler;
 use crate::history::{Applied, Machine};
 use crate::operation::{ExternalInput, Operation, OperationResult, OperationSummary};
 use crate::replay::Replay;
+
+/// Number of lines of a snapshot that take about as long to restore as an operation takes to replay.
+const SNAPSHOT_LINES_PER_OPERATION: u64 = 8;
 
 /// A scheduler with the source of its inputs.
 #[derive(Clone, Debug)]
@@ -165,14 +169,19 @@ impl Machine for Target {
                 log.is_active = external.is_none();
             }
             let stored = external.into_iter().flat_map(|external| &external.responses);
-            sandbox.begin_capture(stored.map(|stored| stored.response.clone()));
+            sandbox.begin_capture(stored.cloned());
         };
         match (&mut *self, op) {
-            (Self::Replay(replay), Operation::Recorded(segment)) => {
-                if let Some(inventory) = external.and_then(|external| external.inventory.clone()) {
-                    replay.inventory = inventory;
+            (Self::Replay(replay), Operation::Recorded(group)) => {
+                if let Some(external) = external {
+                    replay.use_inventory(external);
                 }
-                let changed = replay.play(segment);
+                let mut changed = Vec::new();
+                replay.play(group, |record, _| {
+                    if let Record::Input { input, .. } = record {
+                        changed.extend(changed_object(input));
+                    }
+                });
                 let summary = OperationSummary::new(self.scheduler(), self.now(), n_outcomes, changed);
                 let (external, output) = (ExternalInput::default(), OperationResult::Moved(true));
                 return Applied { external, summary, output };
@@ -181,7 +190,7 @@ impl Machine for Target {
             (Self::Sandbox(sandbox), _) => prepare(sandbox),
         }
         let sandbox = self.fork();
-        let output = op.execute(sandbox, external.is_none());
+        let output = op.execute(sandbox);
         let responses = sandbox.end_capture().into();
         let log_position = sandbox.input_log_handle().as_mut().map(|log| {
             log.position = external.and_then(|external| external.log_position).unwrap_or(log.position);
@@ -191,6 +200,18 @@ impl Machine for Target {
         let changed = objects.map(|object| (object.kind(), object.key())).collect();
         let summary = OperationSummary::new(sandbox.scheduler(), sandbox.now(), n_outcomes, changed);
         Applied { external: ExternalInput { responses, log_position, inventory: None }, summary, output }
+    }
+
+    fn restore_cost(op: &Operation) -> Option<usize> {
+        let (snapshot, _) = op.input_group()?.split_at_snapshot()?;
+        // Replaying up to a snapshot that no input leads to would restore it anyway.
+        let n_lines = if snapshot.is_continuous() { snapshot.n_lines } else { 0 };
+        Some(usize::try_from(n_lines / SNAPSHOT_LINES_PER_OPERATION).unwrap_or(usize::MAX))
+    }
+
+    fn restore(mut self, op: &Operation) -> Option<Self> {
+        let Self::Replay(replay) = &mut self else { return None };
+        replay.restore(op.input_group()?).then_some(self)
     }
 
     fn set_lean(&mut self, is_lean: bool) {

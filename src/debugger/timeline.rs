@@ -100,6 +100,9 @@ impl TimelineCache {
             (self.counter, self.counted, has_changed) = (Counter::default(), Some((branch, start)), true);
         }
         for entry in (start + self.counter.n..scanned_to).map_while(|position| history.entry(position)) {
+            if entry.op.is_restore() {
+                self.counter.totals = totals(&entry.summary);
+            }
             self.counter.add(&entry.summary);
             has_changed = true;
         }
@@ -158,7 +161,7 @@ impl Default for Counter {
 impl Counter {
     /// Counts the next operation.
     fn add(&mut self, summary: &OperationSummary) {
-        let totals = (summary.cycles, summary.failed, summary.preempted, summary.bound);
+        let totals = totals(summary);
         let increase = |now: u64, before: u64| u32::try_from(now.saturating_sub(before)).unwrap_or(u32::MAX);
         // One operation starts at most one cycle, so a higher first total belongs to discarded history.
         let before = if self.n == 0 && summary.cycles > 1 { totals } else { self.totals };
@@ -208,6 +211,10 @@ impl Counter {
             marks,
         }
     }
+}
+
+const fn totals(summary: &OperationSummary) -> (u64, u64, u64, u64) {
+    (summary.cycles, summary.failed, summary.preempted, summary.bound)
 }
 
 fn add_at(bins: &mut Vec<Bin>, index: usize, bin: Bin) {

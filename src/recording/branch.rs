@@ -4,11 +4,8 @@ use std::collections::BTreeMap;
 use std::io::BufRead;
 use std::ops::RangeInclusive;
 
-use schedscope_api::Time;
-use schedscope_scheduler::input::Input;
-
 use super::header::Header;
-use super::reader::{Open, ReadError, RecordingReader};
+use super::reader::{Entry, Open, ReadError, RecordingReader};
 use super::record::Record;
 
 /// The tree of a recording's inputs, by number.
@@ -66,22 +63,26 @@ impl InputTree {
 pub fn final_branch<R: BufRead>(reader: R) -> Result<Vec<RangeInclusive<u64>>, ReadError> {
     let mut reader = RecordingReader::new(reader)?;
     let mut tree = InputTree::default();
-    while let Some(record) = reader.next_record()? {
-        match record {
-            Record::Input { .. } => tree.push(),
-            Record::Rewind { input } => tree.rewind(input.min(tree.inputs)),
-            _ => {}
+    while let Some(entry) = reader.skim()? {
+        match entry {
+            Entry::Input(()) => tree.push(),
+            Entry::Other(Record::Rewind { input }) => tree.rewind(input.min(tree.inputs)),
+            Entry::Other(_) => {}
         }
     }
     Ok(tree.current_branch())
 }
 
-/// Reads the inputs on one branch of a recording.
+/// Reads the inputs, snapshots and digests on one branch of a recording.
 #[derive(Debug)]
 pub struct BranchReader<R: BufRead> {
     reader: RecordingReader<R>,
     branch: Vec<RangeInclusive<u64>>,
     inputs_read: u64,
+    /// Whether the records returned so far lead to the state at the reader's position.
+    is_on_branch: bool,
+    /// An input that was read ahead to find out that the snapshot before it is on the branch.
+    next_input: Option<Record>,
 }
 
 impl<R: BufRead> BranchReader<R> {
@@ -94,8 +95,13 @@ impl<R: BufRead> BranchReader<R> {
         Self::new(open()?, branch)
     }
 
-    pub(super) fn new(reader: R, branch: Vec<RangeInclusive<u64>>) -> Result<Self, ReadError> {
-        Ok(Self { reader: RecordingReader::new(reader)?, branch, inputs_read: 0 })
+    /// Opens the branch that consists of these ranges of inputs.
+    ///
+    /// # Errors
+    /// Returns an error if the header cannot be read.
+    pub fn new(reader: R, branch: Vec<RangeInclusive<u64>>) -> Result<Self, ReadError> {
+        let reader = RecordingReader::new(reader)?;
+        Ok(Self { reader, branch, inputs_read: 0, is_on_branch: true, next_input: None })
     }
 
     /// Returns the header.
@@ -109,22 +115,44 @@ impl<R: BufRead> BranchReader<R> {
     }
 
     /// Returns the number of inputs read, including those of other branches.
-    pub(super) const fn inputs_read(&self) -> u64 {
+    pub const fn inputs_read(&self) -> u64 {
         self.inputs_read
     }
 
-    /// Returns the next input on the branch with its time, or `None` at the end or the truncation of the file.
+    /// Returns the next input, snapshot or digest on the branch, or `None` at the end or the truncation of the file.
+    /// Of consecutive snapshots that are not [continuous](crate::RecordedSnapshot::is_continuous), only the last is
+    /// returned.
     ///
     /// # Errors
     /// Returns an error if the recording cannot be read or is corrupt.
-    pub fn next_input(&mut self) -> Result<Option<(Time, Input)>, ReadError> {
-        while let Some(record) = self.reader.next_record()? {
-            let Record::Input { at, input, .. } = record else { continue };
-            self.inputs_read += 1;
-            if self.branch.iter().any(|range| range.contains(&self.inputs_read)) {
-                return Ok(Some((at, *input)));
+    pub fn next_record(&mut self) -> Result<Option<Record>, ReadError> {
+        // A snapshot that no input leads to belongs to the branch of the input after it.
+        let mut snapshot = None;
+        while let Some(record) =
+            self.next_input.take().map_or_else(|| self.reader.next_record(), |it| Ok(Some(it)))?
+        {
+            match &record {
+                Record::Input { .. } => {
+                    self.is_on_branch =
+                        self.branch.iter().any(|range| range.contains(&(self.inputs_read + 1)));
+                    if let Some(snapshot) = snapshot.take().filter(|_| self.is_on_branch) {
+                        self.next_input = Some(record);
+                        return Ok(Some(snapshot));
+                    }
+                    self.inputs_read += 1;
+                }
+                Record::Snapshot(it) if !it.is_continuous() => {
+                    (snapshot, self.is_on_branch) = (Some(record), false);
+                    continue;
+                }
+                Record::Rewind { .. } => (snapshot, self.is_on_branch) = (None, false),
+                Record::Snapshot(_) | Record::Digest { .. } => {}
+                Record::Marker { .. } | Record::Note { .. } | Record::End { .. } => continue,
+            }
+            if self.is_on_branch {
+                return Ok(Some(record));
             }
         }
-        Ok(None)
+        Ok(snapshot)
     }
 }

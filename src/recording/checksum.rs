@@ -67,9 +67,9 @@ impl Chain {
 
     fn seal_bytes(self) -> [u8; SEAL_LEN] {
         let mut seal = [0; SEAL_LEN];
-        let parts =
-            CHECKSUM_PREFIX.iter().chain(&self.digits()).chain(CHECKSUM_SUFFIX).copied().collect::<Vec<u8>>();
-        seal.copy_from_slice(parts.get(..SEAL_LEN).unwrap_or(&[0; SEAL_LEN]));
+        let digits = self.digits();
+        let parts = CHECKSUM_PREFIX.iter().chain(&digits).chain(CHECKSUM_SUFFIX);
+        seal.iter_mut().zip(parts).for_each(|(byte, part)| *byte = *part);
         seal
     }
 
@@ -117,6 +117,11 @@ impl Chain {
             from = at + 1;
         }
     }
+}
+
+/// Returns a verified line without its checksum suffix, so that it can be sealed again.
+pub(super) fn unsealed(line: &[u8]) -> &[u8] {
+    split(line).map_or(line, |(text, _)| text)
 }
 
 /// Splits a line into its text and its checksum suffix.

@@ -1,15 +1,17 @@
 //! Compares two recordings: pods that were placed differently and why, node load, and scheduling latency.
 //!
-//! Placements are read from the inputs alone. If any differ, both recordings are replayed with tracing to
+//! Placements are read from the inputs, and from the snapshots that the inputs do not lead to.
+//! If any differ, both recordings are replayed with tracing to
 //! collect the scores of those pods on the two nodes. Pods are matched by namespace and name, so recordings
 //! of different sessions on the same cluster can be compared.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::BufRead;
 
-use super::reader::{Open, ReadError, RecordingReader, read_rewind_targets};
+use super::branch::BranchReader;
+use super::reader::Open;
 use super::record::Record;
-use super::replay::{ReplayError, Replayer};
+use super::replay::{ReplayError, Replayer, object_changes};
 use schedscope_api::{Duration, Kind, NamespacedName, Object, ObjectStore, Str, Time};
 use schedscope_scheduler::effect::EffectKind;
 use schedscope_scheduler::framework::runtime::Registry;
@@ -148,7 +150,7 @@ pub fn compare<R: BufRead>(
     open_b: Open<'_, R>,
     registry: &Registry,
 ) -> Result<Comparison, ReplayError> {
-    let (a, b) = (ClusterHistory::read(open_a)?, ClusterHistory::read(open_b)?);
+    let (a, b) = (ClusterHistory::read(open_a, registry)?, ClusterHistory::read(open_b, registry)?);
     let mut comparison = Comparison { waits: (a.waits(), b.waits()), ..Comparison::default() };
     let pods: BTreeSet<&NamespacedName> = a.pods.keys().chain(b.pods.keys()).collect();
     for pod in pods {
@@ -220,30 +222,26 @@ struct ClusterHistory {
 }
 
 impl ClusterHistory {
-    /// Reads a recording, discarding the inputs that a rewind undoes.
-    fn read<R: BufRead>(open: Open<'_, R>) -> Result<Self, ReadError> {
-        let rewind_targets = read_rewind_targets(open()?)?;
-        let mut reader = RecordingReader::new(open()?)?;
+    /// Reads the final branch of a recording. What changed in a gap counts as changed at its end.
+    fn read<R: BufRead>(open: Open<'_, R>, registry: &Registry) -> Result<Self, ReplayError> {
+        let mut branch = BranchReader::open(open)?;
         // A header with unknown gates does not prevent the comparison of what was recorded.
-        let gates = reader.header().feature_gates().unwrap_or_default();
-        let empty = Self { request_options: RequestOptions::from_gates(&gates), ..Self::default() };
-        let mut cluster = empty.clone();
-        let mut checkpoints = BTreeMap::new();
-        let mut number = 0;
-        loop {
-            if rewind_targets.contains(&number) {
-                checkpoints.entry(number).or_insert_with(|| cluster.clone());
-            }
-            match reader.next_record()? {
-                Some(Record::Input { at, input, .. }) => {
-                    number += 1;
-                    cluster.input(at, *input);
+        let gates = branch.header().feature_gates().unwrap_or_default();
+        let mut cluster = Self { request_options: RequestOptions::from_gates(&gates), ..Self::default() };
+        while let Some(record) = branch.next_record()? {
+            match record {
+                Record::Input { at, input, .. } => cluster.input(at, *input),
+                Record::Snapshot(snapshot) if !snapshot.is_continuous() => {
+                    let mut replayer = Replayer::new(branch.header(), registry, false)?;
+                    replayer.restore(&snapshot)?;
+                    for change in object_changes(&cluster.objects, replayer.scheduler().objects()) {
+                        cluster.input(snapshot.at, change);
+                    }
                 }
-                Some(Record::Rewind { input }) => cluster = checkpoints.get(&input).unwrap_or(&empty).clone(),
-                Some(_) => {}
-                None => return Ok(cluster),
+                _ => {}
             }
         }
+        Ok(cluster)
     }
 
     fn input(&mut self, at: Time, input: Input) {
@@ -324,29 +322,16 @@ fn cycle_results<R: BufRead>(
     registry: &Registry,
     pods: &BTreeMap<NamespacedName, (Option<Str>, Option<Str>)>,
 ) -> Result<BTreeMap<NamespacedName, CycleResult>, ReplayError> {
-    let rewind_targets = read_rewind_targets(open()?)?;
-    let mut reader = RecordingReader::new(open()?)?;
-    let mut replayer = Replayer::new(reader.header(), registry, true)?;
+    let mut branch = BranchReader::open(open)?;
+    let mut replayer = Replayer::new(branch.header(), registry, true)?;
     let mut results = BTreeMap::new();
-    let mut checkpoints = BTreeMap::new();
-    let mut number = 0;
     loop {
-        if rewind_targets.contains(&number) {
-            checkpoints.entry(number).or_insert_with(|| (replayer.clone(), results.clone()));
-        }
-        let (at, input) = match reader.next_record()? {
-            Some(Record::Input { at, input, .. }) => (at, input),
-            Some(Record::Rewind { input }) => {
-                if let Some(checkpoint) = checkpoints.get(&input) {
-                    (replayer, results) = checkpoint.clone();
-                }
-                continue;
-            }
+        match branch.next_record()? {
+            Some(Record::Input { at, input, .. }) => replayer.input(at, *input),
+            Some(Record::Snapshot(snapshot)) if !snapshot.is_continuous() => replayer.restore(&snapshot)?,
             Some(_) => continue,
             None => return Ok(results),
-        };
-        number += 1;
-        replayer.input(at, *input);
+        }
         let decided = replayer.effects().iter().filter_map(|effect| match &effect.kind {
             EffectKind::Bind { pod, .. } | EffectKind::PatchPodStatus { pod, .. } => Some(pod),
             _ => None,

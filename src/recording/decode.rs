@@ -12,10 +12,13 @@ use schedscope_scheduler::effect::EffectId;
 use schedscope_scheduler::framework::api_write::{ApiFailure, ApiFailureReason};
 use schedscope_scheduler::framework::extender::ExtenderResponse;
 use schedscope_scheduler::input::{Command, Input};
+use schedscope_scheduler::state::{StateSnapshot, Text};
 use schedscope_scheduler::tasks::BackgroundTask;
 
 use super::header::time_text;
+use super::input_group::InputGroupKind;
 use super::record::Record;
+use super::snapshot::{Gap, RecordedSnapshot};
 
 /// A line with a valid checksum that is not a valid record.
 #[derive(Debug, thiserror::Error)]
@@ -32,6 +35,8 @@ pub(super) enum DecodeError {
     NotAPod(Kind),
     #[error("unknown line type")]
     UnknownLineType,
+    #[error("a gap must be followed by a snapshot")]
+    GapWithoutSnapshot,
 }
 
 /// All fields that a line may have.
@@ -66,6 +71,41 @@ struct Fields<'a> {
     note: Option<String>,
     rewind: Option<u64>,
     end: Option<String>,
+    gap: Option<GapFields>,
+    snapshot: Option<u64>,
+}
+
+#[derive(Deserialize)]
+struct GapFields {
+    lost: Option<u64>,
+}
+
+/// All fields that a line inside a snapshot may have.
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase")]
+struct SnapshotFields<'a> {
+    #[serde(borrow)]
+    object: Option<&'a RawValue>,
+    #[serde(borrow)]
+    command: Option<Fields<'a>>,
+    #[serde(borrow)]
+    input: Option<Fields<'a>>,
+    name: Option<String>,
+    uid: Option<String>,
+    image: Option<String>,
+    message: Option<String>,
+    state: Option<String>,
+    plugin_data: Option<bool>,
+}
+
+/// A line outside a snapshot.
+pub(super) enum Line {
+    /// An input, with its time and the kind of input group that it would start. The rest is not decoded.
+    Input(Time, InputGroupKind),
+    Gap(Gap),
+    /// The first line of a snapshot.
+    Snapshot(RecordedSnapshot),
+    Other(Record),
 }
 
 #[derive(Deserialize)]
@@ -74,20 +114,92 @@ struct TypeMeta<'a> {
     kind: Cow<'a, str>,
 }
 
-/// Decodes a line whose checksum was verified. `store` holds the last recorded version of each object and is
-/// updated by inputs.
-pub(super) fn record(line: &[u8], store: &mut ObjectStore) -> Result<Record, DecodeError> {
-    let fields: Fields<'_> = serde_json::from_slice(line)?;
-    let inputs = || required(fields.inputs, "inputs");
-    if fields.input.is_some() {
-        let at = fields.time()?;
-        let decided = fields.decided.as_deref().map(parse_checksum).transpose()?;
-        let input = Box::new(fields.into_input(store)?);
-        return Ok(Record::Input { at, input, decided });
+/// Decodes a line whose checksum was verified, except for the content of an input.
+pub(super) fn line(line: &[u8]) -> Result<Line, DecodeError> {
+    if let Some((at, name)) = input_prefix(line) {
+        return Ok(Line::Input(at, group_kind(name)));
     }
-    if let Some(digest) = &fields.digest {
-        let parts = digest.iter().map(|(name, text)| Ok((name.clone(), parse_digest(text)?)));
-        return Ok(Record::Digest { inputs: inputs()?, parts: parts.collect::<Result<_, DecodeError>>()? });
+    let fields: Fields<'_> = serde_json::from_slice(line)?;
+    if let Some(name) = &fields.input {
+        return Ok(Line::Input(fields.time()?, group_kind(name.as_bytes())));
+    }
+    if let Some(gap) = &fields.gap {
+        return Ok(Line::Gap(gap.lost.map_or(Gap::Unknown, Gap::Lost)));
+    }
+    let Some(n_lines) = fields.snapshot else { return other_record(&fields).map(Line::Other) };
+    Ok(Line::Snapshot(RecordedSnapshot {
+        at: fields.time()?,
+        inputs: required(fields.inputs, "inputs")?,
+        digest: fields.digest()?,
+        gap: None,
+        is_first: false,
+        line: 0,
+        n_lines,
+        body: Vec::new(),
+    }))
+}
+
+/// Returns the time and the type of an input without parsing its objects, if the line starts as the writer's do.
+fn input_prefix(line: &[u8]) -> Option<(Time, &[u8])> {
+    let until_quote = |text: &'_ [u8]| text.iter().position(|byte| matches!(byte, b'"' | b'\\'));
+    let rest = line.strip_prefix(br#"{"t":""#)?;
+    let (time, rest) = rest.split_at_checked(until_quote(rest)?)?;
+    let rest = rest.strip_prefix(br#"","in":""#)?;
+    let (name, rest) = rest.split_at_checked(until_quote(rest)?)?;
+    rest.starts_with(b"\"").then_some((time_text::parse(std::str::from_utf8(time).ok()?)?, name))
+}
+
+const fn group_kind(input: &[u8]) -> InputGroupKind {
+    match input {
+        b"added" => InputGroupKind::Load,
+        b"scheduleOne" => InputGroupKind::Cycle,
+        b"nextPhase" | b"pop" => InputGroupKind::Phase,
+        b"timeout" => InputGroupKind::Timeout,
+        _ => InputGroupKind::Other,
+    }
+}
+
+/// Decodes the line of an input. `store` holds the last recorded version of each object and is updated.
+pub(super) fn input(line: &[u8], store: &mut ObjectStore) -> Result<Record, DecodeError> {
+    let fields: Fields<'_> = serde_json::from_slice(line)?;
+    let at = fields.time()?;
+    let decided = fields.decided.as_deref().map(parse_checksum).transpose()?;
+    Ok(Record::Input { at, input: Box::new(fields.into_input(store)?), decided })
+}
+
+/// Adds a line inside a snapshot to `snapshot`, or to the JSON text of its state.
+pub(super) fn snapshot_line(
+    line: &[u8],
+    snapshot: &mut StateSnapshot,
+    state: &mut String,
+) -> Result<(), DecodeError> {
+    match serde_json::from_slice(line)? {
+        SnapshotFields { object: Some(raw), .. } => snapshot.objects.push(object(raw)?),
+        SnapshotFields { name: Some(text), .. } => snapshot.texts.push(Text::Name(text.into())),
+        SnapshotFields { uid: Some(text), .. } => snapshot.texts.push(Text::Uid(text.into())),
+        SnapshotFields { image: Some(text), .. } => snapshot.texts.push(Text::Image(text.into())),
+        SnapshotFields { message: Some(text), .. } => snapshot.texts.push(Text::Message(text.into())),
+        SnapshotFields { state: Some(part), .. } => state.push_str(&part),
+        SnapshotFields { plugin_data: Some(has_data), .. } => snapshot.has_plugin_data = has_data,
+        SnapshotFields { input: Some(fields), .. } => {
+            snapshot.inputs.push((fields.time()?, fields.into_input(&mut ObjectStore::default())?));
+        }
+        SnapshotFields { command: Some(fields), .. } => {
+            let error = invalid(fields.input.as_deref().unwrap_or_default(), "a command");
+            let Input::Command(command) = fields.into_input(&mut ObjectStore::default())? else {
+                return Err(error);
+            };
+            snapshot.commands.push(command);
+        }
+        SnapshotFields { .. } => return Err(DecodeError::UnknownLineType),
+    }
+    Ok(())
+}
+
+fn other_record(fields: &Fields<'_>) -> Result<Record, DecodeError> {
+    let inputs = || required(fields.inputs, "inputs");
+    if fields.digest.is_some() {
+        return Ok(Record::Digest { inputs: inputs()?, parts: fields.digest()? });
     }
     if let Some(name) = &fields.marker {
         return Ok(Record::Marker { at: fields.time()?, name: name.clone() });
@@ -96,7 +208,6 @@ pub(super) fn record(line: &[u8], store: &mut ObjectStore) -> Result<Record, Dec
         return Ok(Record::Note { at: fields.time()?, text: text.clone() });
     }
     if let Some(input) = fields.rewind {
-        *store = ObjectStore::default();
         return Ok(Record::Rewind { input });
     }
     match &fields.end {
@@ -141,6 +252,11 @@ impl Fields<'_> {
     fn time(&self) -> Result<Time, DecodeError> {
         let text = required(self.t.as_deref(), "t")?;
         time_text::parse(text).ok_or_else(|| invalid(text, "a time"))
+    }
+
+    fn digest(&self) -> Result<IndexMap<String, u64>, DecodeError> {
+        let parts = required(self.digest.as_ref(), "digest")?;
+        parts.iter().map(|(name, text)| Ok((name.clone(), parse_digest(text)?))).collect()
     }
 
     fn object(&self) -> Result<Object, DecodeError> {

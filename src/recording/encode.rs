@@ -9,11 +9,13 @@ use schedscope_api::{Object, ObjectStore, Time};
 use schedscope_scheduler::framework::api_write::{ApiFailure, ApiFailureReason};
 use schedscope_scheduler::framework::extender::ExtenderResponse;
 use schedscope_scheduler::input::{Command, Input};
+use schedscope_scheduler::state::Text;
 use schedscope_scheduler::tasks::BackgroundTask;
 
 use super::header::time_text;
 use super::lossless_json::Exact;
 use super::mask::Masking;
+use super::snapshot::Gap;
 
 /// A line under construction: a JSON object without its closing brace.
 #[derive(Debug, Default)]
@@ -193,10 +195,69 @@ impl Line {
         }
     }
 
-    pub(super) fn digest(&mut self, inputs: u64, parts: &[(&'static str, u64)]) -> &mut Self {
+    pub(super) fn digest(&mut self, inputs: u64, parts: &[(&str, u64)]) -> &mut Self {
+        self.begin().digest_fields(inputs, parts)
+    }
+
+    fn digest_fields(&mut self, inputs: u64, parts: &[(&str, u64)]) -> &mut Self {
         let parts: IndexMap<&str, String> =
             parts.iter().map(|(name, digest)| (*name, format!("{digest:016x}"))).collect();
-        self.begin().field("digest", &parts).field("inputs", &inputs)
+        self.field("digest", &parts).field("inputs", &inputs)
+    }
+
+    pub(super) fn gap(&mut self, at: Time, gap: Gap) -> &mut Self {
+        let fields = match gap {
+            Gap::Lost(count) => Some(("lost", count)),
+            Gap::Unknown => None,
+        };
+        self.begin().time(at).field("gap", &fields.into_iter().collect::<IndexMap<_, _>>())
+    }
+
+    /// Encodes the first line of a snapshot, which `n_lines` more lines follow.
+    pub(super) fn snapshot(
+        &mut self,
+        at: Time,
+        n_lines: u64,
+        inputs: u64,
+        parts: &[(&str, u64)],
+    ) -> &mut Self {
+        self.begin().time(at).field("snapshot", &n_lines).digest_fields(inputs, parts)
+    }
+
+    pub(super) fn snapshot_object(&mut self, object: &Object, masking: &Masking) -> &mut Self {
+        self.begin().key("object").object(object, masking)
+    }
+
+    pub(super) fn snapshot_text(&mut self, text: &Text) -> &mut Self {
+        let (key, text) = match text {
+            Text::Name(text) => ("name", text),
+            Text::Uid(text) => ("uid", text),
+            Text::Image(text) => ("image", text),
+            Text::Message(text) => ("message", text),
+        };
+        self.begin().field(key, &**text)
+    }
+
+    /// Encodes an input as the value of `key`, so that it is not mistaken for an input of the recording.
+    pub(super) fn snapshot_input(
+        &mut self,
+        key: &str,
+        at: Time,
+        input: &Input,
+        masking: &Masking,
+    ) -> &mut Self {
+        let mut nested = Self::default();
+        nested.input(at, input, None, &mut ObjectStore::default(), masking);
+        self.begin().key(key).bytes.extend(nested.bytes.into_iter().chain(*b"}"));
+        self
+    }
+
+    pub(super) fn snapshot_state(&mut self, part: &str) -> &mut Self {
+        self.begin().field("state", part)
+    }
+
+    pub(super) fn snapshot_plugin_data(&mut self) -> &mut Self {
+        self.begin().field("pluginData", &true)
     }
 
     pub(super) fn marker(&mut self, at: Time, name: &str) -> &mut Self {

@@ -12,7 +12,7 @@ use schedscope_scheduler::tasks::TaskMode;
 use schedscope_scheduler::{QueueOptions, Scheduler, SchedulerOptions, TieBreak};
 
 /// The version of the format that is written. Each version only adds to the previous one.
-pub const FORMAT_VERSION: u64 = 3;
+pub const FORMAT_VERSION: u64 = 4;
 /// The version of the component digests. Digests of a different version are not compared.
 pub const DIGEST_VERSION: u64 = 1;
 /// The prefix of the first line of every recording.

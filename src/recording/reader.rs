@@ -1,19 +1,23 @@
 //! Reads recordings, including truncated and corrupt ones.
 //!
-//! The reader streams: it holds one line, that line's objects and the cluster's objects in memory. No file
-//! content can make it panic.
+//! The reader streams: it holds one line, that line's objects, the cluster's objects and the text of one snapshot
+//! in memory. No file content can make it panic.
 
 use std::collections::BTreeSet;
 use std::io::{self, BufRead};
 use std::ops::Range;
+use std::sync::Arc;
 
-use schedscope_api::ObjectStore;
+use schedscope_api::{ObjectStore, Time};
 
 use super::checksum::{Chain, Mismatch};
-use super::decode;
+use super::decode::{self, DecodeError, Line};
+use super::files::InputBudget;
 use super::frames::{FrameError, FrameReader, ZSTD_MAGIC};
 use super::header::{FORMAT_VERSION, Header, MAGIC};
+use super::input_group::InputGroupKind;
 use super::record::Record;
+use super::snapshot::{Gap, RecordedSnapshot};
 
 /// Maximum length of a line in bytes.
 const LINE_BYTES_MAX: usize = 64 << 20;
@@ -79,10 +83,16 @@ impl std::fmt::Display for Location {
 /// A record with its line number.
 #[derive(Clone, Debug, PartialEq)]
 pub struct RecordLine {
-    /// The line number, starting at 1 for the header.
+    /// The number of the record's last line, starting at 1 for the header.
     pub line: u64,
     /// The record.
     pub record: Record,
+}
+
+/// A record whose input, if it is one, has the representation `I`.
+pub(super) enum Entry<I> {
+    Input(I),
+    Other(Record),
 }
 
 enum Source<R: BufRead> {
@@ -118,7 +128,7 @@ impl<R: BufRead> Lines<R> {
         let mut searched = self.at;
         loop {
             let unread = self.buffer.get(searched..).unwrap_or_default();
-            if let Some(found) = unread.iter().position(|byte| *byte == b'\n') {
+            if let Some(found) = find_line_feed(unread) {
                 return Ok(RawLine::Terminated(self.at..searched + found));
             }
             searched = self.buffer.len();
@@ -200,6 +210,8 @@ pub struct RecordingReader<R: BufRead> {
     header: Header,
     objects: ObjectStore,
     state: State,
+    /// Whether no input or snapshot leads to the current position.
+    is_at_origin: bool,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -236,7 +248,7 @@ impl<R: BufRead> RecordingReader<R> {
         let mut lines =
             Lines { source, buffer: Vec::new(), at: 0, offset: 0, count: 0, chain: Chain::default() };
         let header = read_header(&mut lines)?;
-        Ok(Self { lines, header, objects: ObjectStore::default(), state: State::Reading })
+        Ok(Self { lines, header, objects: ObjectStore::default(), state: State::Reading, is_at_origin: true })
     }
 
     /// Returns the header.
@@ -249,19 +261,39 @@ impl<R: BufRead> RecordingReader<R> {
         self.lines.offset
     }
 
+    /// Returns the number of lines read, including the header.
+    pub const fn lines_read(&self) -> u64 {
+        self.lines.count
+    }
+
     /// Returns the next record, or `None` after the end record.
     ///
     /// # Errors
     /// Returns an error if the recording is truncated or corrupt at this point. Later calls return `None`.
     pub fn next_entry(&mut self) -> Result<Option<RecordLine>, ReadError> {
-        if self.state == State::Done {
-            return Ok(None);
+        let entry = self.next_with(|text, _, objects| decode::input(text, objects))?;
+        let line = self.lines.count;
+        Ok(entry.map(|(Entry::Input(record) | Entry::Other(record))| RecordLine { line, record }))
+    }
+
+    /// Like `next_entry`, but appends the line of an input to `text` instead of decoding it, and returns its time and
+    /// the kind of input group that it would start. A reader cannot use both methods.
+    pub(super) fn next_encoded(
+        &mut self,
+        text: &mut Vec<u8>,
+    ) -> Result<Option<Entry<(Time, InputGroupKind)>>, ReadError> {
+        self.next_with(|line, summary, _| {
+            text.extend_from_slice(line);
+            Ok(summary)
+        })
+    }
+
+    /// Like `next_record`, but skips the content of inputs. A reader cannot use both methods.
+    pub(super) fn skim(&mut self) -> Result<Option<Entry<()>>, ReadError> {
+        match self.next_with(|_, _, _| Ok(())) {
+            Err(ReadError::Truncated { .. }) => Ok(None),
+            result => result,
         }
-        let entry = self.read_entry();
-        if !matches!(entry, Ok(Some(_))) {
-            self.state = State::Done;
-        }
-        entry
     }
 
     /// Like `next_entry`, but treats a truncation as the end of the recording.
@@ -275,7 +307,84 @@ impl<R: BufRead> RecordingReader<R> {
         }
     }
 
-    fn read_entry(&mut self) -> Result<Option<RecordLine>, ReadError> {
+    fn next_with<I>(
+        &mut self,
+        read_input: impl FnOnce(&[u8], (Time, InputGroupKind), &mut ObjectStore) -> Result<I, DecodeError>,
+    ) -> Result<Option<Entry<I>>, ReadError> {
+        if self.state == State::Done {
+            return Ok(None);
+        }
+        let entry = self.read_entry(read_input);
+        match &entry {
+            Ok(Some(Entry::Input(_))) => self.is_at_origin = false,
+            Ok(Some(Entry::Other(Record::Snapshot(_)))) => {
+                (self.objects, self.is_at_origin) = (ObjectStore::default(), false);
+            }
+            Ok(Some(Entry::Other(Record::Rewind { input }))) => {
+                (self.objects, self.is_at_origin) = (ObjectStore::default(), *input == 0);
+            }
+            Ok(Some(Entry::Other(_))) => {}
+            Ok(None) | Err(_) => self.state = State::Done,
+        }
+        entry
+    }
+
+    fn read_entry<I>(
+        &mut self,
+        read_input: impl FnOnce(&[u8], (Time, InputGroupKind), &mut ObjectStore) -> Result<I, DecodeError>,
+    ) -> Result<Option<Entry<I>>, ReadError> {
+        let mut input = None;
+        let line = self.read_line(|text, objects| {
+            let line = decode::line(text)?;
+            if let Line::Input(at, kind) = line {
+                input = Some(read_input(text, (at, kind), objects)?);
+            }
+            Ok(line)
+        })?;
+        let record = match line {
+            None => return Ok(None),
+            Some((Line::Input(..), _)) => return Ok(input.map(Entry::Input)),
+            Some((Line::Snapshot(first_line), _)) => self.read_snapshot(first_line, None)?,
+            Some((Line::Gap(gap), _)) => {
+                let next = self.read_line(|text, _| match decode::line(text)? {
+                    Line::Snapshot(first_line) => Ok(first_line),
+                    _ => Err(DecodeError::GapWithoutSnapshot),
+                })?;
+                let Some((first_line, _)) = next else { return Ok(None) };
+                self.read_snapshot(first_line, Some(gap))?
+            }
+            Some((Line::Other(record), is_terminated)) => {
+                if is_terminated && matches!(record, Record::End { .. }) {
+                    self.state = State::Ended;
+                }
+                record
+            }
+        };
+        Ok(Some(Entry::Other(record)))
+    }
+
+    /// Reads the lines that follow the first line of a snapshot.
+    fn read_snapshot(&mut self, first_line: RecordedSnapshot, gap: Option<Gap>) -> Result<Record, ReadError> {
+        let (line, budget, mut body) = (self.lines.count, InputBudget::default(), Vec::new());
+        for _ in 0..first_line.n_lines {
+            self.read_line(|text, _| {
+                body.extend_from_slice(text);
+                body.push(b'\n');
+                Ok(())
+            })?;
+            budget.check(body.len() as u64).map_err(io::Error::from)?;
+        }
+        body.shrink_to_fit();
+        let is_first = self.is_at_origin;
+        Ok(Record::Snapshot(Arc::new(RecordedSnapshot { gap, is_first, line, body, ..first_line })))
+    }
+
+    /// Verifies the next line and passes it to `parse`. Returns the result and whether the line has its line feed,
+    /// or `None` after the end record.
+    fn read_line<T>(
+        &mut self,
+        parse: impl FnOnce(&[u8], &mut ObjectStore) -> Result<T, DecodeError>,
+    ) -> Result<Option<(T, bool)>, ReadError> {
         let (line, is_terminated) = match self.lines.next()? {
             RawLine::Terminated(line) => (line, true),
             RawLine::Unterminated(line) => (line, false),
@@ -299,16 +408,19 @@ impl<R: BufRead> RecordingReader<R> {
             }
             Err(_) => return Err(self.lines.truncated(text.len())),
         };
-        let record = decode::record(text, &mut self.objects)
+        let parsed = parse(text, &mut self.objects)
             .map_err(|error| self.lines.corrupt_at_unknown_offset(text.len(), error.to_string()))?;
         self.lines.chain = chain;
         // Accept a line that lacks only its line feed. The next call reports the truncation.
         self.lines.advance(if is_terminated { line.end + 1 } else { line.end });
-        if is_terminated && matches!(record, Record::End { .. }) {
-            self.state = State::Ended;
-        }
-        Ok(Some(RecordLine { line: self.lines.count, record }))
+        Ok(Some((parsed, is_terminated)))
     }
+}
+
+/// Returns the offset of the first line feed. `BufRead` searches many bytes at a time, unlike an iterator.
+fn find_line_feed(bytes: &[u8]) -> Option<usize> {
+    let last = { bytes }.skip_until(b'\n').ok()?.checked_sub(1)?;
+    (bytes.get(last) == Some(&b'\n')).then_some(last)
 }
 
 fn read_header<R: BufRead>(lines: &mut Lines<R>) -> Result<Header, ReadError> {
@@ -389,8 +501,8 @@ fn parse_format_version(line: &[u8]) -> Option<u64> {
 pub(super) fn read_rewind_targets<R: BufRead>(reader: R) -> Result<BTreeSet<u64>, ReadError> {
     let mut reader = RecordingReader::new(reader)?;
     let mut targets = BTreeSet::new();
-    while let Some(record) = reader.next_record()? {
-        if let Record::Rewind { input } = record {
+    while let Some(entry) = reader.skim()? {
+        if let Entry::Other(Record::Rewind { input }) = entry {
             targets.insert(input);
         }
     }

@@ -1,11 +1,15 @@
 //! The record types of a recording.
 
+use std::sync::Arc;
+
 use indexmap::IndexMap;
 
 use schedscope_api::Time;
 use schedscope_scheduler::input::Input;
 
-/// One line of a recording after the first.
+use super::snapshot::RecordedSnapshot;
+
+/// One line of a recording after the first, or the lines of a snapshot.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Record {
     /// An input to the scheduler.
@@ -25,6 +29,8 @@ pub enum Record {
         /// The digest of each component.
         parts: IndexMap<String, u64>,
     },
+    /// The whole state of the scheduler. It starts a segment.
+    Snapshot(Arc<RecordedSnapshot>),
     /// A named bookmark.
     Marker {
         /// Time of the marker.
@@ -41,7 +47,7 @@ pub enum Record {
     },
     /// The session was rewound to its state after an earlier input. Later records continue from that state.
     Rewind {
-        /// The number of that input in the file, starting at 1. 0 is the initial state.
+        /// The number of that input in the file, starting at 1. 0 is a scheduler that has no state yet.
         input: u64,
     },
     /// The recording is complete.

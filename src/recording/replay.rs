@@ -1,20 +1,23 @@
 //! Replays a recording and verifies the scheduler's decisions and state against the recorded ones.
 
 use std::io::BufRead;
+use std::sync::Arc;
 
 use indexmap::IndexMap;
 
-use schedscope_api::{SelectedVersion, Time};
+use schedscope_api::{Object, ObjectStore, SelectedVersion, Time};
 use schedscope_scheduler::Scheduler;
 use schedscope_scheduler::effect::Effect;
 use schedscope_scheduler::framework::runtime::Registry;
 use schedscope_scheduler::input::Input;
+use schedscope_scheduler::state::{RestoreError, StateSnapshot};
 
 use super::branch::{BranchReader, InputTree};
 use super::decisions::{decisions_checksum, describe_all};
 use super::header::{DIGEST_VERSION, Header, HeaderError};
 use super::reader::{Open, ReadError, RecordingReader};
 use super::record::Record;
+use super::snapshot::{Gap, InvalidRecord, RecordedSnapshot};
 
 /// The first difference between a replay and its recording.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -55,6 +58,30 @@ pub enum Divergence {
         /// The last input after which the digests matched.
         since: u64,
     },
+    /// A snapshot restores to another state than the one that it was taken from.
+    #[error(
+        "input {input}: the snapshot in line {line} restores to another state: {component} differs ({found:016x}, recorded {recorded:016x})"
+    )]
+    Snapshot {
+        /// The last input before the snapshot.
+        input: u64,
+        /// The first line of the snapshot.
+        line: u64,
+        /// The component.
+        component: String,
+        /// The recorded digest.
+        recorded: u64,
+        /// The digest of the restored scheduler.
+        found: u64,
+    },
+    /// A record that is decoded on first use is invalid.
+    #[error("{error}")]
+    Invalid {
+        /// The number of the input, or of the last input before the snapshot.
+        input: u64,
+        /// The cause.
+        error: InvalidRecord,
+    },
     /// The number of inputs differs from the recorded count.
     #[error("the recording counts {recorded} inputs here, but contains {found}")]
     Count {
@@ -69,7 +96,10 @@ impl Divergence {
     /// Returns the number of the last input before the difference was detected.
     pub const fn input(&self) -> u64 {
         match self {
-            Self::Decision { input, .. } | Self::Component { input, .. } => *input,
+            Self::Decision { input, .. }
+            | Self::Component { input, .. }
+            | Self::Snapshot { input, .. }
+            | Self::Invalid { input, .. } => *input,
             Self::Count { found, .. } => *found,
         }
     }
@@ -90,7 +120,10 @@ pub enum ReplayError {
     Read(#[from] ReadError),
     /// The replay differs from the recording.
     #[error("the replay differs: {0}")]
-    Diverged(#[from] Divergence),
+    Diverged(Divergence),
+    /// A snapshot is corrupt.
+    #[error(transparent)]
+    Invalid(InvalidRecord),
     /// A rewind record refers to an input that has not occurred yet.
     #[error("the recording rewinds to input {to}, but has only {inputs}")]
     RewindAhead {
@@ -99,6 +132,15 @@ pub enum ReplayError {
         /// The number of inputs read so far.
         inputs: u64,
     },
+}
+
+impl From<Divergence> for ReplayError {
+    fn from(divergence: Divergence) -> Self {
+        match divergence {
+            Divergence::Invalid { error, .. } => Self::Invalid(error),
+            other => Self::Diverged(other),
+        }
+    }
 }
 
 /// A scheduler that is driven by the inputs of a recording and verified against it, record by record.
@@ -110,7 +152,7 @@ pub struct Replayer {
     now: Time,
     /// The input after which the digests last matched.
     last_match: u64,
-    compares_digests: bool,
+    header: Arc<Header>,
 }
 
 impl Replayer {
@@ -124,8 +166,12 @@ impl Replayer {
 
     /// Wraps an existing scheduler of the session that `header` describes.
     pub fn with_scheduler(scheduler: Scheduler, header: &Header) -> Self {
-        let compares_digests = header.digest_version == DIGEST_VERSION;
-        Self { scheduler, effects: Vec::new(), inputs: 0, now: header.start, last_match: 0, compares_digests }
+        let (now, header) = (header.start, Arc::new(header.clone()));
+        Self { scheduler, effects: Vec::new(), inputs: 0, now, last_match: 0, header }
+    }
+
+    fn compares_digests(&self) -> bool {
+        self.header.digest_version == DIGEST_VERSION
     }
 
     /// Returns the scheduler.
@@ -169,7 +215,50 @@ impl Replayer {
         self.now = at;
     }
 
-    /// Applies a record: replays and verifies an input, or verifies a digest or the final input count.
+    /// Replaces the state with that of a snapshot, and verifies it against the snapshot's digests.
+    ///
+    /// # Errors
+    /// Returns an error, and keeps the state, if the snapshot is corrupt or restores to another state.
+    pub fn restore(&mut self, snapshot: &RecordedSnapshot) -> Result<(), Divergence> {
+        let (input, line) = (snapshot.inputs, snapshot.line);
+        let invalid = |error| Divergence::Invalid { input, error };
+        let state = snapshot.decode().map_err(invalid)?;
+        let scheduler = self.restored(&state).map_err(|error| invalid(snapshot.invalid(&error)))?;
+        if self.compares_digests()
+            && let Some((component, recorded, found)) = first_difference(&scheduler, &snapshot.digest)
+        {
+            return Err(Divergence::Snapshot { input, line, component, recorded, found });
+        }
+        self.replace_scheduler(scheduler, snapshot.at);
+        (self.inputs, self.last_match) = (input, input);
+        Ok(())
+    }
+
+    /// Like `restore`, but also returns watch events that lead from the earlier objects to those of the snapshot.
+    /// Pending pods come last.
+    ///
+    /// # Errors
+    /// See [`Self::restore`].
+    pub fn restore_with_changes(&mut self, snapshot: &RecordedSnapshot) -> Result<Vec<Input>, Divergence> {
+        let before = self.scheduler.objects().clone();
+        self.restore(snapshot)?;
+        Ok(object_changes(&before, self.scheduler.objects()))
+    }
+
+    /// Builds a scheduler of this session with the given state.
+    pub(crate) fn restored(&self, state: &StateSnapshot) -> Result<Scheduler, RestoreFailure> {
+        let initial = self.header.scheduler(self.scheduler.registry(), self.scheduler.is_tracing())?;
+        Ok(initial.restore(state)?)
+    }
+
+    /// Continues at time `at` with another scheduler.
+    pub(crate) fn replace_scheduler(&mut self, scheduler: Scheduler, at: Time) {
+        (self.scheduler, self.now) = (scheduler, at);
+        self.effects.clear();
+    }
+
+    /// Applies a record: replays and verifies an input, or verifies a digest or the final input count. A snapshot is
+    /// restored if the inputs do not lead to it, and otherwise only its digests are verified.
     /// Markers, notes and rewinds are ignored.
     ///
     /// # Errors
@@ -188,6 +277,14 @@ impl Replayer {
             Record::Digest { inputs, parts } => {
                 self.verify_count(inputs).and_then(|()| self.verify_digests(&parts))
             }
+            Record::Snapshot(snapshot) => {
+                self.verify_count(snapshot.inputs)?;
+                if snapshot.is_continuous() {
+                    self.verify_digests(&snapshot.digest)
+                } else {
+                    self.restore(&snapshot)
+                }
+            }
             Record::End { inputs, .. } => self.verify_count(inputs),
             Record::Marker { .. } | Record::Note { .. } | Record::Rewind { .. } => Ok(()),
         }
@@ -199,20 +296,53 @@ impl Replayer {
     }
 
     fn verify_digests(&mut self, parts: &IndexMap<String, u64>) -> Result<(), Divergence> {
-        if !self.compares_digests {
+        if !self.compares_digests() {
             return Ok(());
         }
-        for (component, found) in self.scheduler.digest_parts() {
-            let recorded = parts.get(component).copied().unwrap_or_default();
-            if recorded != found {
-                let (input, at, since) = (self.inputs, self.now, self.last_match);
-                let component = component.to_owned();
-                return Err(Divergence::Component { input, at, component, recorded, found, since });
-            }
+        if let Some((component, recorded, found)) = first_difference(&self.scheduler, parts) {
+            let (input, at, since) = (self.inputs, self.now, self.last_match);
+            return Err(Divergence::Component { input, at, component, recorded, found, since });
         }
         self.last_match = self.inputs;
         Ok(())
     }
+}
+
+/// The reason that a decoded snapshot yields no scheduler.
+#[derive(Debug, thiserror::Error)]
+pub enum RestoreFailure {
+    /// No scheduler can be built from the header.
+    #[error(transparent)]
+    Header(#[from] HeaderError),
+    /// The state is invalid.
+    #[error(transparent)]
+    State(#[from] RestoreError),
+}
+
+/// Returns the first component whose digest differs, with the recorded and the actual digest.
+fn first_difference(scheduler: &Scheduler, recorded: &IndexMap<String, u64>) -> Option<(String, u64, u64)> {
+    scheduler.digest_parts().into_iter().find_map(|(component, found)| {
+        let recorded = recorded.get(component).copied().unwrap_or_default();
+        (recorded != found).then(|| (component.to_owned(), recorded, found))
+    })
+}
+
+/// Returns the watch events that lead from one set of objects to another. Pending pods come last.
+pub(crate) fn object_changes(before: &ObjectStore, after: &ObjectStore) -> Vec<Input> {
+    let counterpart = |store: &ObjectStore, object: &Object| {
+        store.get(object.kind(), &object.key()).filter(|other| other.metadata().uid == object.metadata().uid)
+    };
+    let deleted = before.iter().filter(|object| counterpart(after, object).is_none()).map(Input::Deleted);
+    let mut current: Vec<Object> = after.iter().collect();
+    current.sort_by_key(|object| match object {
+        Object::Pod(pod) => Some(!pod.is_assigned()),
+        _ => None,
+    });
+    let changed = current.into_iter().filter_map(|new| match counterpart(before, &new) {
+        None => Some(Input::Added(new)),
+        Some(old) => (old != new).then_some(Input::Updated { old, new }),
+    });
+    deleted.chain(changed).collect()
 }
 
 /// The result of verifying a recording.
@@ -228,6 +358,10 @@ pub struct CheckReport {
     pub digests: u64,
     /// Whether digests were compared. Digests of a different version are skipped.
     pub compares_digests: bool,
+    /// Number of snapshots.
+    pub snapshots: u64,
+    /// The gaps, each with the time at which the recording resumes.
+    pub gaps: Vec<(Time, Gap)>,
     /// Number of rewinds.
     pub rewinds: u64,
     /// Number of markers and notes.
@@ -238,7 +372,8 @@ pub struct CheckReport {
     pub end: Option<String>,
 }
 
-/// Replays and verifies a whole recording.
+/// Replays and verifies a whole recording. Every snapshot is compared with the replayed state and then restored, which
+/// also verifies that each segment can be replayed alone.
 ///
 /// `open` reopens the recording at each rewind, to replay the inputs that lead to the rewind target. `report`
 /// is updated as the replay proceeds, so it is also valid after an error.
@@ -254,13 +389,17 @@ pub fn check<R: BufRead>(
     let mut replayer = Replayer::new(reader.header(), registry, false)?;
     report.lines = 1;
     report.version = reader.header().version();
-    report.compares_digests = replayer.compares_digests;
+    report.compares_digests = replayer.compares_digests();
     let mut tree = InputTree::default();
     while let Some(entry) = reader.next_entry()? {
         report.lines = entry.line;
         match &entry.record {
             Record::Input { .. } => tree.push(),
             Record::Digest { .. } => report.digests += 1,
+            Record::Snapshot(snapshot) => {
+                report.snapshots += 1;
+                report.gaps.extend(snapshot.gap.map(|gap| (snapshot.at, gap)));
+            }
             Record::Marker { .. } | Record::Note { .. } => report.marks += 1,
             Record::Rewind { input } => {
                 if *input > replayer.inputs() {
@@ -272,7 +411,12 @@ pub fn check<R: BufRead>(
             }
             Record::End { reason, .. } => report.end = Some(reason.clone()),
         }
-        let outcome = replayer.apply(entry.record);
+        let outcome = match entry.record {
+            Record::Snapshot(snapshot) if snapshot.is_continuous() => replayer
+                .apply(Record::Snapshot(Arc::clone(&snapshot)))
+                .and_then(|()| replayer.restore(&snapshot)),
+            record => replayer.apply(record),
+        };
         report.inputs = replayer.inputs();
         report.last = replayer.now();
         outcome?;
@@ -289,8 +433,12 @@ fn replay_branch<R: BufRead>(
     let mut reader = BranchReader::new(reader, tree.current_branch())?;
     let mut replayer = Replayer::new(reader.header(), registry, false)?;
     while reader.inputs_read() < tree.position() {
-        let Some((at, input)) = reader.next_input()? else { break };
-        replayer.input(at, input);
+        match reader.next_record()? {
+            Some(Record::Input { at, input, .. }) => replayer.input(at, *input),
+            Some(Record::Snapshot(snapshot)) if !snapshot.is_continuous() => replayer.restore(&snapshot)?,
+            Some(_) => {}
+            None => break,
+        }
     }
     (replayer.last_match, replayer.inputs) = (tree.position(), tree.inputs());
     Ok(replayer)

@@ -26,9 +26,6 @@ pub trait InputSink: Debug + Send {
 
     /// Adds a marker or a note after the last input.
     fn mark(&mut self, at: Time, kind: MarkKind, text: &str, scheduler: &Scheduler);
-
-    /// Delivers any buffered inputs.
-    fn flush(&mut self, _scheduler: &Scheduler) {}
 }
 
 /// Passes an input to the scheduler, reports it to the sinks, and returns the resulting effects.

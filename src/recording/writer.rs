@@ -2,14 +2,34 @@
 
 use std::io::{self, Write};
 
-use schedscope_api::{ObjectStore, Time};
-use schedscope_scheduler::input::Input;
+use indexmap::IndexMap;
 
-use super::checksum::Chain;
+use schedscope_api::{ObjectStore, Time};
+use schedscope_scheduler::Scheduler;
+use schedscope_scheduler::input::Input;
+use schedscope_scheduler::state::{SaveError, StateSnapshot};
+
+use super::checksum::{Chain, unsealed};
 use super::encode::Line;
 use super::frames::FrameWriter;
 use super::header::Header;
 use super::mask::Masking;
+use super::record::Record;
+use super::snapshot::{Gap, RecordedSnapshot};
+
+/// Maximum length of the part of a snapshot's state that one line holds, in bytes.
+const STATE_PART_BYTES: usize = 1 << 16;
+
+/// An error from writing a snapshot.
+#[derive(Debug, thiserror::Error)]
+pub enum SnapshotError {
+    /// The scheduler's state cannot be saved. Nothing was written, and the recording can continue.
+    #[error(transparent)]
+    Save(#[from] SaveError),
+    /// Writing to the sink failed.
+    #[error(transparent)]
+    Io(#[from] io::Error),
+}
 
 /// The compression of a recording.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Default)]
@@ -101,8 +121,109 @@ impl<W: Write> RecordingWriter<W> {
     ///
     /// # Errors
     /// Returns an error if writing to the sink fails.
-    pub fn digest(&mut self, parts: &[(&'static str, u64)]) -> io::Result<()> {
+    pub fn digest(&mut self, parts: &[(&str, u64)]) -> io::Result<()> {
         self.line.digest(self.inputs, parts);
+        self.write_line()
+    }
+
+    /// Starts a segment with a snapshot of `scheduler`. `gap` is set if inputs were lost since the last record.
+    ///
+    /// This takes time in proportion to the cluster.
+    ///
+    /// # Errors
+    /// Returns an error if the state cannot be saved or writing to the sink fails.
+    pub fn snapshot(
+        &mut self,
+        at: Time,
+        scheduler: &Scheduler,
+        gap: Option<Gap>,
+    ) -> Result<(), SnapshotError> {
+        let StateSnapshot { commands, objects, texts, state, inputs, has_plugin_data } = scheduler.save()?;
+        let state_text = state.to_string();
+        drop(state);
+        let parts = split_text(&state_text);
+        let n_lines = commands.len()
+            + objects.len()
+            + texts.len()
+            + parts.len()
+            + inputs.len()
+            + usize::from(has_plugin_data);
+        self.begin_snapshot(at, gap, n_lines as u64, &scheduler.digest_parts())?;
+        for command in commands {
+            self.line.snapshot_input("command", at, &Input::Command(command), &self.masking);
+            self.write_line()?;
+        }
+        for object in &objects {
+            self.line.snapshot_object(object, &self.masking);
+            self.write_line()?;
+        }
+        for text in &texts {
+            self.line.snapshot_text(text);
+            self.write_line()?;
+        }
+        for part in parts {
+            self.line.snapshot_state(part);
+            self.write_line()?;
+        }
+        for (at, input) in &inputs {
+            self.line.snapshot_input("input", *at, input, &self.masking);
+            self.write_line()?;
+        }
+        if has_plugin_data {
+            self.line.snapshot_plugin_data();
+            self.write_line()?;
+        }
+        Ok(())
+    }
+
+    fn begin_snapshot(
+        &mut self,
+        at: Time,
+        gap: Option<Gap>,
+        n_lines: u64,
+        digest: &[(&str, u64)],
+    ) -> io::Result<()> {
+        if let Some(gap) = gap {
+            self.line.gap(at, gap);
+            self.write_line()?;
+        }
+        // A segment must not refer to the objects of earlier ones.
+        self.objects = ObjectStore::default();
+        self.line.snapshot(at, n_lines, self.inputs, digest);
+        self.write_line()
+    }
+
+    /// Writes a record that was read from a recording. Counts of inputs become those of this recording.
+    ///
+    /// # Errors
+    /// Returns an error if writing to the sink fails.
+    pub fn record(&mut self, record: &Record) -> io::Result<()> {
+        match record {
+            Record::Input { at, input, decided } => self.input(*at, input, *decided),
+            Record::Digest { parts, .. } => self.digest(&borrowed(parts)),
+            Record::Snapshot(snapshot) => self.copy_snapshot(snapshot, snapshot.gap),
+            Record::Marker { at, name } => self.marker(*at, name),
+            Record::Note { at, text } => self.note(*at, text),
+            Record::Rewind { input } => self.rewind(*input),
+            Record::End { reason, .. } => self.end(reason),
+        }
+    }
+
+    /// Writes the lines of a snapshot from another recording, after `gap`.
+    pub(super) fn copy_snapshot(&mut self, snapshot: &RecordedSnapshot, gap: Option<Gap>) -> io::Result<()> {
+        self.begin_snapshot(snapshot.at, gap, snapshot.n_lines, &borrowed(&snapshot.digest))?;
+        snapshot.lines().try_for_each(|line| self.copy_line(line))
+    }
+
+    /// Writes the line of an input from another recording. All inputs of its segment must be written this way.
+    pub(super) fn copy_input(&mut self, line: &[u8]) -> io::Result<()> {
+        self.inputs += 1;
+        self.copy_line(line)
+    }
+
+    fn copy_line(&mut self, line: &[u8]) -> io::Result<()> {
+        self.line.bytes.clear();
+        self.line.bytes.extend_from_slice(unsealed(line));
         self.write_line()
     }
 
@@ -167,4 +288,18 @@ impl<W: Write> RecordingWriter<W> {
             Sink::Zstd(frames) => frames.write_line(&self.line.bytes),
         }
     }
+}
+
+fn borrowed(digest: &IndexMap<String, u64>) -> Vec<(&str, u64)> {
+    digest.iter().map(|(name, digest)| (name.as_str(), *digest)).collect()
+}
+
+/// Splits a text into parts of at most [`STATE_PART_BYTES`].
+fn split_text(mut text: &str) -> Vec<&str> {
+    let mut parts = Vec::new();
+    while let Some((part, rest)) = (1..=STATE_PART_BYTES).rev().find_map(|at| text.split_at_checked(at)) {
+        parts.push(part);
+        text = rest;
+    }
+    parts
 }

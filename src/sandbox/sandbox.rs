@@ -26,7 +26,6 @@ use crate::change_feed::{ChangeFeed, FeedEntry};
 use crate::controllers::manager::{ControllersView, workloads};
 use crate::controllers::{ControllerEventLog, Controllers, RunningControllers, workload_status};
 use crate::edit::{self, ApplySummary, Edit, EditError, EditOutcome, EditTarget, EditableManifest};
-use crate::extender::{RequestKey, StoredResponse};
 use crate::faults::{FaultsView, Injector};
 use crate::scenario::plan::Plan;
 use crate::scenario::{self, Scenario};
@@ -67,8 +66,6 @@ pub struct Sandbox {
     /// Watch events of the last capture.
     last_events: Vec<WatchEvent>,
     input_log: Option<SharedInputLog>,
-    /// The configuration of the scheduler's latest restart, if any.
-    pub(crate) configuration: Option<Arc<str>>,
     change_feed: ChangeFeed,
     inventory: Arc<Inventory>,
     /// The namespace of applied objects that have none, if it is not `default`.
@@ -91,7 +88,7 @@ pub struct LoadedState {
 struct Capture {
     /// Responses to use instead of calling the extenders.
     queued_responses: VecDeque<ExtenderResponse>,
-    responses: Vec<StoredResponse>,
+    responses: Vec<ExtenderResponse>,
     events: Vec<WatchEvent>,
 }
 
@@ -167,7 +164,6 @@ impl Sandbox {
             capture: None,
             last_events: Vec::new(),
             input_log: None,
-            configuration: None,
             change_feed: ChangeFeed::default(),
             inventory: Arc::default(),
             manifest_namespace: None,
@@ -222,62 +218,6 @@ impl Sandbox {
     /// Returns the inventory mutably, to record what a change approximates or omits.
     pub fn inventory_mut(&mut self) -> &mut Inventory {
         Arc::make_mut(&mut self.inventory)
-    }
-
-    /// Replaces the scheduler with one that has received no input, and records it to `log`.
-    ///
-    /// Pending pods are added in an order that reproduces the queues: unschedulable pods are tried and rejected
-    /// again first, then the pods from activeQ and backoffQ are added. Other in-memory state is lost: backoffs,
-    /// attempt counts, pods waiting at Permit, and the random number generator.
-    pub fn restart_scheduler(&mut self, scheduler: Scheduler, log: SharedInputLog) {
-        let previous = std::mem::replace(&mut self.scheduler, scheduler);
-        self.input_log = Some(log);
-        self.effects.clear();
-        // The cycles that rebuild the queues must not use up any faults.
-        let faults = std::mem::take(&mut self.faults).restarted();
-        self.api.take_events();
-        let view = previous.view();
-        let rows = view.unschedulable_pods.iter().chain(&view.active_q).chain(&view.backoff_q);
-        let queued: Vec<NamespacedName> = rows.map(|row| row.pod.key()).collect();
-        let n_rejected = view.unschedulable_pods.len();
-        let objects = self.api.objects().clone();
-        for object in objects.iter() {
-            if object.kind() != Kind::Pod || !queued.contains(&object.key()) {
-                self.handle(Input::Added(object));
-            }
-        }
-        if let Some(configuration) = &self.configuration {
-            let configuration = configuration.to_string();
-            self.handle(Input::Command(Command::Configure { configuration }));
-        }
-        for input in edit::scheduler::copy_weights(&self.scheduler, &previous) {
-            self.input(input);
-        }
-        for (n, key) in queued.iter().enumerate() {
-            if n == n_rejected {
-                self.settle();
-                for _ in 0..2 * n_rejected {
-                    if !self.step_cycle() {
-                        break;
-                    }
-                }
-            }
-            self.now += TICK;
-            if let Some(pod) = objects.pods.get(key) {
-                self.handle(Input::Added(Arc::clone(pod).into()));
-            }
-        }
-        self.settle();
-        self.faults = faults;
-    }
-
-    /// Whether nothing is in flight: no cycle, binding, eviction or pod waiting at Permit.
-    pub fn is_quiescent(&self) -> bool {
-        !self.scheduler.is_in_cycle()
-            && !self.scheduler.has_background_work()
-            && self.effects.is_empty()
-            && self.api.next_timeout().is_none()
-            && self.faults.next_timeout().is_none()
     }
 
     /// Returns the injected faults and what they hold back.
@@ -566,7 +506,7 @@ impl Sandbox {
     }
 
     /// Stops capturing. Returns the extender responses; the watch events become [`Self::last_events`].
-    pub fn end_capture(&mut self) -> Vec<StoredResponse> {
+    pub fn end_capture(&mut self) -> Vec<ExtenderResponse> {
         let capture = self.capture.take().unwrap_or_default();
         self.last_events = capture.events;
         capture.responses
@@ -638,7 +578,7 @@ impl Sandbox {
     /// Returns the error status if the request is rejected. The cluster is unchanged in that case.
     pub fn execute_request(&mut self, request: &ClientRequest) -> RequestResult {
         self.now += TICK;
-        let result = workload_status::validate(&self.controllers, &self.api, request)
+        let result = workload_status::validate(&self.controllers, &self.api, self.now, request)
             .and_then(|()| requests::execute(&mut self.api, request, self.now));
         if result.is_ok() {
             workload_status::notify(&mut self.controllers, &mut self.api, self.now, request);
@@ -788,7 +728,7 @@ impl Sandbox {
     fn call_extender(&mut self, call: &ExtenderCall) -> ExtenderResponse {
         let Some(capture) = &mut self.capture else { return self.transport.call(call) };
         let response = capture.queued_responses.pop_front().unwrap_or_else(|| self.transport.call(call));
-        capture.responses.push(StoredResponse { request: RequestKey::new(call), response: response.clone() });
+        capture.responses.push(response.clone());
         response
     }
 

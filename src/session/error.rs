@@ -5,11 +5,11 @@ use schedscope_api::{NamespacedName, Str};
 use schedscope_cluster::informers::PartialView;
 use schedscope_debugger::CannotStep;
 use schedscope_debugger::breakpoints::BreakpointError;
-use schedscope_debugger::restart::RestartError;
-use schedscope_recording::recorder::{LogTruncated, RecorderError};
+use schedscope_recording::recorder::RecorderError;
 use schedscope_sandbox::edit::EditError;
 use schedscope_sandbox::edit::parse::ParseError;
 
+use crate::flight::FlightError;
 use crate::view::NoticeLevel;
 
 /// The reason why a command was not executed. Its text is the notice that the user sees.
@@ -55,7 +55,7 @@ pub enum CommandError {
     #[error("the what-if analysis has not finished")]
     WhatIfUnfinished,
 
-    #[error("this session cannot be recorded")]
+    #[error("recording is not available in a lesson, or with a configuration that cannot be serialized")]
     NotRecordable,
     #[error("a replay cannot be recorded again; fork it first with :fork or a change")]
     ReplayNotRecordable,
@@ -63,10 +63,6 @@ pub enum CommandError {
     AlreadyRecording,
     #[error("this session is not being recorded")]
     NotRecording,
-    #[error(transparent)]
-    LogTruncated(#[from] LogTruncated),
-    #[error(transparent)]
-    Restart(#[from] RestartError),
     #[error(transparent)]
     CreateRecording(#[from] RecorderError),
     #[error("{file}: {source}")]
@@ -78,6 +74,8 @@ pub enum CommandError {
     NotLive,
     #[error("this session has no history")]
     NoHistory,
+    #[error(transparent)]
+    Flight(#[from] FlightError),
     #[error("a live cluster cannot be edited here: fork it (:fork) and edit the fork, or use kubectl")]
     LiveEdit,
     #[error("time cannot be controlled in a live cluster")]

@@ -2,14 +2,14 @@
 
 use std::path::{Path, PathBuf};
 
-use schedscope_api::Str;
+use schedscope_api::{Str, Time};
 use schedscope_debugger::Debugger;
-use schedscope_debugger::restart::{Restart, RestartError, RestartOutcome};
+use schedscope_debugger::save::SavedHistory;
 use schedscope_recording::recorder::{
-    InputLog, LogTruncated, Recorder, RecorderError, RecorderOptions, RecorderStatus, remove_partial_file,
+    InputLog, Recorder, RecorderError, RecorderOptions, RecorderStatus, remove_partial_file,
 };
-use schedscope_recording::{Compression, Header, Masking};
-use schedscope_sandbox::job::JobHandle;
+use schedscope_recording::{Compression, DIGEST_VERSION, Header, Masking};
+use schedscope_sandbox::job::{Canceled, JobHandle};
 use schedscope_scheduler::Scheduler;
 
 use crate::command::RecordTo;
@@ -26,11 +26,11 @@ pub(crate) const RECORDING_STOPPED: &str = "recording was stopped";
 #[derive(Debug, Default)]
 pub struct RecordingControl {
     /// The header of new recordings.
-    pub(crate) header: Option<Header>,
+    header: Option<Header>,
     masking: Masking,
     is_redacted: bool,
     /// The name of the latest recording.
-    pub(crate) file: Str,
+    file: Str,
     /// Set only if the recording was started from within the session.
     recorder: Option<Recorder>,
 }
@@ -38,29 +38,24 @@ pub struct RecordingControl {
 impl RecordingControl {
     /// Creates the recording control. `file` is set if the session is recorded from the start.
     pub fn new(header: Header, masking: Masking, file: Option<&Path>) -> Self {
+        // The header of a replay describes the program that recorded it.
+        let app = env!("CARGO_PKG_VERSION").to_owned();
         Self {
-            header: Some(header),
+            header: Some(Header { app, digest_version: DIGEST_VERSION, ..header }),
             masking,
             file: file.map(file_name).unwrap_or_default(),
             ..Self::default()
         }
     }
 
-    /// Sets whether names must be redacted. If so, recordings cannot be started mid-session, because they
-    /// would contain the names.
+    /// Sets whether names must be redacted.
     #[must_use]
     pub const fn with_redaction(mut self, is_redacted: bool) -> Self {
         self.is_redacted = is_redacted;
         self
     }
 
-    /// Returns a recording control with the same settings and no recording.
-    pub(crate) fn clone_settings(&self) -> Self {
-        let (header, masking) = (self.header.clone(), self.masking.clone());
-        Self { header, masking, is_redacted: self.is_redacted, ..Self::default() }
-    }
-
-    pub(crate) fn header(&self) -> Result<&Header, CommandError> {
+    fn header(&self) -> Result<&Header, CommandError> {
         self.header.as_ref().ok_or(CommandError::NotRecordable)
     }
 
@@ -68,24 +63,27 @@ impl RecordingControl {
         RecorderView { file: self.file.clone(), stats: status.stats, failure: status.failure.map(Str::from) }
     }
 
-    /// Starts a recording that includes the inputs in `log`.
-    pub(crate) fn start(&mut self, log: &mut InputLog, to: &RecordTo) -> Result<Reply, CommandError> {
-        let (path, recorder, output) = self.create_for(log, to)?;
-        log.begin(output)?;
-        Ok(Reply::Recording { file: self.activate(&path, recorder) })
+    /// Continues `log` in a new recording, which starts with the state of `scheduler` at time `at`.
+    pub(crate) fn start(
+        &mut self,
+        log: &mut InputLog,
+        at: Time,
+        scheduler: &Scheduler,
+        to: &RecordTo,
+    ) -> Result<Reply, CommandError> {
+        let path = self.path(to)?;
+        let (recorder, started) = self.create(&path, at, scheduler)?;
+        log.attach(started);
+        (self.recorder, self.file) = (Some(recorder), file_name(&path));
+        Ok(Reply::Recording { file: self.file.clone() })
     }
 
-    /// Stops the recording of `log`.
+    /// Ends the recording of `log`, and waits until it is completely written.
     pub(crate) fn stop(&mut self, log: &mut InputLog, scheduler: &Scheduler) -> Result<Reply, CommandError> {
         if !log.is_writing() {
             return Err(CommandError::NotRecording);
         }
-        log.stop(scheduler, RECORDING_STOPPED);
-        self.finish()
-    }
-
-    /// Waits until the recording, whose log has been stopped, is completely written.
-    pub(crate) fn finish(&mut self) -> Result<Reply, CommandError> {
+        log.detach().finish(scheduler, RECORDING_STOPPED);
         let file = self.file.clone();
         match self.recorder.take().map(Recorder::finish).transpose() {
             Ok(stats) => Ok(Reply::RecordingStopped { file, n_inputs: stats.map(|stats| stats.inputs) }),
@@ -93,85 +91,49 @@ impl RecordingControl {
         }
     }
 
-    /// Saves the inputs in `log` as a recording. Removes the file if the job is canceled.
+    /// Saves the history up to the current position as a recording. Removes the file unless it is complete.
     pub(crate) fn save(
         &self,
-        log: &InputLog,
-        scheduler: &Scheduler,
+        debugger: &Debugger,
         to: &RecordTo,
         job: &JobHandle,
     ) -> Result<Reply, CommandError> {
-        let (path, recorder, output) = self.create_for(log, to)?;
-        log.save(output, scheduler, "saved from the session")?;
-        let count = |n: u64| usize::try_from(n).unwrap_or(usize::MAX);
-        let (file, total) = (file_name(&path), count(log.inputs()));
-        match recorder.finish_while(|done| job.report(count(done), total).is_ok()) {
+        let (path, history) = (self.path(to)?, SavedHistory::new(debugger).ok_or(CommandError::NoHistory)?);
+        let (recorder, log) = self.create(&path, history.start().now(), history.start().scheduler())?;
+        let written = history.write(log);
+        let stats = recorder.finish_while(|| written != Err(Canceled) && job.check().is_ok());
+        let file = file_name(&path);
+        match stats.inspect_err(|_| remove_partial_file(&path)) {
             Ok(stats) => Ok(Reply::Saved { file, n_inputs: stats.inputs }),
-            Err(RecorderError::Canceled) => Err(discard(&path)),
+            Err(RecorderError::Canceled) => Err(CommandError::SaveCanceled { file }),
             Err(source) => Err(CommandError::WriteRecording { file, source }),
         }
     }
 
-    /// Records the run of a restarted scheduler, for a session whose inputs are no longer fully retained.
-    /// `started` creates the reply if the recording continues.
-    pub(crate) fn record_restart(
-        &mut self,
-        restart: Restart,
-        debugger: &mut Debugger,
-        to: &RecordTo,
-        started: impl FnOnce(Str) -> Reply,
-    ) -> Result<Reply, CommandError> {
-        let (path, recorder, output) = self.create(restart.header(), to)?;
-        let file = file_name(&path);
-        match restart.run(debugger, output) {
-            Ok(RestartOutcome::Recording) => Ok(started(self.activate(&path, recorder))),
-            Ok(RestartOutcome::Saved(run)) => match recorder.finish() {
-                Ok(stats) => Ok(Reply::SavedLastMinutes { file, n_inputs: stats.inputs, run }),
-                Err(source) => Err(CommandError::WriteRecording { file, source }),
-            },
-            Err(RestartError::Canceled) => {
-                // A write error is irrelevant, because the file is removed.
-                let _ = recorder.finish();
-                Err(discard(&path))
-            }
-            Err(error) => Err(error.into()),
-        }
-    }
-
-    fn activate(&mut self, path: &Path, recorder: Recorder) -> Str {
-        self.recorder = Some(recorder);
-        self.file = file_name(path);
-        self.file.clone()
-    }
-
-    fn create_for(&self, log: &InputLog, to: &RecordTo) -> Result<NewRecording, CommandError> {
-        let session_header = self.header()?;
-        if !log.is_complete() {
-            return Err(LogTruncated.into());
-        }
-        self.create(log.header().unwrap_or(session_header), to)
-    }
-
-    fn create(&self, header: &Header, to: &RecordTo) -> Result<NewRecording, CommandError> {
-        if self.is_redacted {
-            return Err(RecorderError::RedactionRequired.into());
-        }
-        let path = match to {
+    /// Returns the path of a new recording.
+    pub(crate) fn path(&self, to: &RecordTo) -> Result<PathBuf, CommandError> {
+        Ok(match to {
             RecordTo::File(path) => path.clone(),
+            RecordTo::AnyFile if self.is_redacted => unused_path("redacted"),
             RecordTo::AnyFile => unused_path(&self.header()?.source),
-        };
+        })
+    }
+
+    fn create(
+        &self,
+        path: &Path,
+        at: Time,
+        scheduler: &Scheduler,
+    ) -> Result<(Recorder, InputLog), CommandError> {
         let options = RecorderOptions {
             compression: Compression::from_file_name(&path.to_string_lossy()),
             masking: self.masking.clone(),
+            redact_with: self.is_redacted.then(|| scheduler.registry().clone()),
             ..RecorderOptions::default()
         };
-        let (recorder, output) = Recorder::create(&path, header, options)?;
-        Ok((path, recorder, output))
+        Ok(Recorder::create_from(path, self.header()?, options, at, scheduler)?)
     }
 }
-
-/// A new file, its writer, and the log that feeds the writer.
-type NewRecording = (PathBuf, Recorder, InputLog);
 
 /// Derives an unused file name from the name of the cluster.
 fn unused_path(source: &str) -> PathBuf {
@@ -183,10 +145,4 @@ fn unused_path(source: &str) -> PathBuf {
 
 fn file_name(path: &Path) -> Str {
     Str::from(path.to_string_lossy().as_ref())
-}
-
-/// Removes the file of a canceled save.
-fn discard(path: &Path) -> CommandError {
-    remove_partial_file(path);
-    CommandError::SaveCanceled { file: file_name(path) }
 }

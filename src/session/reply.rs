@@ -11,10 +11,9 @@ use schedscope_api::{Duration, Kind, NamespacedName, Str};
 use schedscope_debugger::breakpoints::{BreakpointChange, Condition, Stop};
 use schedscope_debugger::marks::Mark;
 use schedscope_debugger::recorded::Ending;
-use schedscope_debugger::restart::SavedRun;
 use schedscope_debugger::search::{SearchQuery, SeekTo};
 use schedscope_debugger::{CannotStep, Operation};
-use schedscope_recording::segment::SegmentKind;
+use schedscope_recording::input_group::InputGroupKind;
 use schedscope_recording::{Divergence, MarkKind};
 use schedscope_sandbox::edit::EditOutcome;
 
@@ -61,11 +60,8 @@ pub enum Reply {
     Marked(MarkKind, String),
     IncompleteRecording { reason: String },
     Recording { file: Str },
-    RecordingAfterRestart { file: Str },
-    RecordingShadow { file: Str },
     RecordingStopped { file: Str, n_inputs: Option<u64> },
     Saved { file: Str, n_inputs: u64 },
-    SavedLastMinutes { file: Str, n_inputs: u64, run: SavedRun },
 
     LiveQueueEmpty,
     LiveStopped(Stop),
@@ -100,9 +96,6 @@ impl Reply {
             Self::Done => return None,
             Self::Diverged(_) | Self::NotArmed { .. } | Self::LeaseLost { .. } => NoticeLevel::Error,
             Self::IncompleteRecording { .. }
-            | Self::RecordingAfterRestart { .. }
-            | Self::RecordingShadow { .. }
-            | Self::SavedLastMinutes { run: SavedRun { comparison: None, .. }, .. }
             | Self::PositionDiscarded
             | Self::Armed { .. }
             | Self::NoEarlierChange(..)
@@ -213,30 +206,10 @@ impl fmt::Display for Reply {
             Self::Marked(MarkKind::Marker, name) => write!(f, "marked as {name:?}"),
             Self::Marked(MarkKind::Note, _) => f.write_str("noted"),
             Self::IncompleteRecording { reason } => write!(f, "the recording is incomplete: {reason}"),
-            Self::Recording { file } => write!(f, "recording to {file}, from the start of the session"),
-            Self::RecordingAfterRestart { file } => write!(
-                f,
-                "recording to {file} from here on: the history limit was exceeded, so the scheduler was restarted \
-                 on the current cluster state (backoffs and attempt counts are reset; step back to undo this)"
-            ),
-            Self::RecordingShadow { file } => write!(
-                f,
-                "recording to {file} from here on: the history limit was exceeded, so it records a new scheduler \
-                 that runs beside the live one with the same inputs"
-            ),
+            Self::Recording { file } => write!(f, "recording to {file}"),
             Self::RecordingStopped { file, n_inputs: Some(n) } => write!(f, "recorded {n} inputs to {file}"),
             Self::RecordingStopped { file, n_inputs: None } => write!(f, "the recording {file} is complete"),
             Self::Saved { file, n_inputs } => write!(f, "saved {n_inputs} inputs to {file}"),
-            Self::SavedLastMinutes { file, n_inputs, run: SavedRun { span, n_cycles, comparison } } => {
-                write!(f, "saved the last {} as a ", human_duration(*span))?;
-                match comparison {
-                    Some(comparison) => write!(f, "separate run, {n_inputs} inputs, to {file}: {comparison}"),
-                    None => write!(
-                        f,
-                        "run of a restarted scheduler, {n_cycles} attempts, {n_inputs} inputs, to {file}"
-                    ),
-                }
-            }
 
             Self::LiveQueueEmpty => f.write_str(NO_POD),
             Self::LiveStopped(stop) => write!(f, "stopped: {stop}; no pods are bound until you continue"),
@@ -301,13 +274,12 @@ fn cause_text(cause: &Operation, cycle: u64) -> String {
         Operation::StepPhase | Operation::StepCycle | Operation::Pop(_) => {
             return format!("in cycle {cycle}");
         }
-        Operation::Recorded(segment) if segment.is_step() => return format!("in cycle {cycle}"),
-        Operation::Recorded(segment) if segment.kind == SegmentKind::Load => "when the recording began",
+        Operation::Recorded(group) if group.is_step() => return format!("in cycle {cycle}"),
+        Operation::Recorded(group) if group.kind == InputGroupKind::Load => "when the recording began",
         Operation::Recorded(_) => "externally",
         Operation::NextTimeout | Operation::TimeTo(_) => "by a timer",
         Operation::Edit(_) | Operation::Fork(_) => "manually",
         Operation::Request(_) => "by an API client",
-        Operation::Restart(_) => "when the scheduler was restarted",
     };
     text.to_owned()
 }

@@ -52,6 +52,8 @@ fn explain_json_matches_the_published_schema() {
         &["explain", "web-5", "-o", "json", "--run", "--against", "a-4"],
         &["explain", "release-1", "-o", "json"],
         &["explain", "critical-0", "-o", "json", "--rec", "preemption-pdb@three full nodes"],
+        &["explain", "critical-0", "-o", "json", "--rec", "preemption-pdb"],
+        &["explain", "late-1", "-o", "json", "--rec", "gang-permit"],
     ] {
         let document = json(&dir.run(args).stdout);
         let errors: Vec<String> = validator

@@ -249,3 +249,75 @@ fn replay_rejects_the_record_flag_and_explains_how_to_record() {
     assert_eq!((done.code, done.stdout.as_str()), (2, ""), "{done:?}");
     assert!(done.stderr.contains(":record in the console after :fork"), "{done:?}");
 }
+
+/// A recording that starts with a snapshot, has a gap, and in which `train-1` is rejected and later bound.
+const WITH_SNAPSHOTS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/recordings/format-4.rec.zst");
+
+#[test]
+fn every_command_reads_a_recording_with_snapshots_and_a_gap() {
+    let dir = TestDir::new();
+    for (args, expected) in [
+        (&["replay", "--check", WITH_SNAPSHOTS] as &[&str], "gap before 2026-01-01T00:00:05Z: 1 input lost"),
+        (&["replay", "--check", WITH_SNAPSHOTS, "-o", "json"], "\"lostInputs\":1"),
+        (&["recording", "diff", WITH_SNAPSHOTS, WITH_SNAPSHOTS], ""),
+        (&["recording", "export", WITH_SNAPSHOTS, "--markdown"], "gap: 1 input lost"),
+        (&["recording", "export", WITH_SNAPSHOTS, "--cast"], "job-5"),
+        (&["recording", "export", WITH_SNAPSHOTS, "--svg", "--at", "start"], "train-1"),
+        (&["recording", "redact", WITH_SNAPSHOTS, "redacted.rec"], ""),
+        (&["replay", "--check", "redacted.rec"], "1 gap"),
+        (&["compare", "--configs", "default", "--rec", WITH_SNAPSHOTS], ""),
+        (&["whatif", "version", "1.36", "--rec", WITH_SNAPSHOTS], ""),
+    ] {
+        let done = dir.run(args);
+        assert!(done.code < 2 && done.stdout.contains(expected), "{args:?}: {done:?}");
+    }
+}
+
+#[test]
+fn explain_reports_the_recorded_cycle_and_a_time_selects_the_state() {
+    let dir = TestDir::new();
+    let explain = |pod: &str, location: &str| dir.run(&["explain", pod, "--rec", location]);
+    let bound = explain("job-3", WITH_SNAPSHOTS);
+    assert_eq!(bound.code, 0, "{bound:?}");
+    assert!(bound.stdout.contains("Pod default/job-3 was bound to "), "{bound:?}");
+    assert!(
+        bound.stdout.contains(" at 2026-01-01T00:01:05Z.") && bound.stdout.contains("Total scores: "),
+        "{bound:?}"
+    );
+
+    let pending = explain("train-1", &format!("{WITH_SNAPSHOTS}@2026-01-01T00:00:02Z"));
+    assert!(pending.code == 1 && pending.stdout.contains("train-1 is Pending"), "{pending:?}");
+    let outside = explain("train-1", &format!("{WITH_SNAPSHOTS}@2026-01-01T03:10:00+01:00"));
+    assert!(
+        outside.code == 2 && outside.stderr.contains("which covers 2026-01-01T00:00:00Z to "),
+        "{outside:?}"
+    );
+
+    let rejected = explain("late-0", "gang-permit");
+    assert_eq!(rejected.code, 1, "{rejected:?}");
+    assert!(rejected.stdout.contains("Pod default/late-0 was rejected in cycle 7 at "), "{rejected:?}");
+}
+
+#[test]
+fn explain_finds_a_pod_that_was_deleted() {
+    let cluster = "apiVersion: v1\nkind: Node\nmetadata: {name: n1}\nstatus: {allocatable: {cpu: '2', pods: '9'}}\n---\n";
+    let pod = |name: &str, priority: u32| {
+        format!(
+            "apiVersion: v1\nkind: Pod\nmetadata: {{name: {name}}}\nspec: {{priority: {priority}, containers: \
+             [{{name: c, image: i, resources: {{requests: {{cpu: '2'}}}}}}]}}\n"
+        )
+    };
+    let mut sandbox = schedscope::testkit::sandboxes::sandbox(&(cluster.to_owned() + &pod("low", 0)));
+    let bytes = crate::recordings::record_with(&mut sandbox, |sandbox| {
+        sandbox.step_cycle();
+        schedscope::testkit::sandboxes::apply(sandbox, &pod("high", 10));
+        schedscope::sandbox::run::run_until_idle(sandbox);
+    });
+    let dir = TestDir::new();
+    dir.write("a.rec", &bytes);
+    let done = dir.run(&["explain", "low", "--rec", "a.rec"]);
+    assert_eq!(done.code, 0, "{done:?}");
+    assert!(done.stdout.contains("Pod default/low was bound to n1 in cycle 1 at "), "{done:?}");
+    assert!(done.stdout.contains("It was deleted at "), "{done:?}");
+    assert_eq!(dir.run(&["explain", "other", "--rec", "a.rec"]).code, 2);
+}

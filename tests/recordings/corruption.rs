@@ -151,9 +151,9 @@ fn missing_swapped_or_repeated_lines_are_detected() {
 
 #[test]
 fn newer_format_and_unrelated_files_are_distinguished_from_corruption() {
-    let newer = br#"{"schedscope":"recording","format":4,"seal":"of another kind"}"#;
+    let newer = br#"{"schedscope":"recording","format":5,"seal":"of another kind"}"#;
     let error = RecordingReader::new(&[newer.as_slice(), b"\n"].concat()[..]).unwrap_err();
-    assert_eq!(error.to_string(), "its format version is 4, but this binary supports 1 to 3");
+    assert_eq!(error.to_string(), "its format version is 5, but this binary supports 1 to 4");
     for text in [
         "",
         "\n",

@@ -1,9 +1,12 @@
 //! Tests that a recording made with a custom plugin replays only in a binary that has the plugin.
 
+use schedscope::api::digest::{Digest, Digestible};
 use schedscope::api::manifest::{Source, load};
 use schedscope::config::{FeatureGates, ReadOptions, SchedulerConfig};
 use schedscope::framework::runtime::{PluginDefinition, Registry, build_profiles};
-use schedscope::framework::{CycleState, FilterPlugin, Handle, NodeInfo, Plugin, PodInfo, Status};
+use schedscope::framework::{
+    CycleState, FilterPlugin, Handle, NodeInfo, Plugin, PluginState, PluginStates, PodInfo, Status,
+};
 use schedscope::plugins::registry::in_tree_registry;
 use schedscope::recording::recorder::{Recorder, RecorderOptions};
 use schedscope::recording::{CheckReport, Masking, check};
@@ -43,9 +46,22 @@ spec: {containers: [{name: main, image: app}]}
 #[derive(Debug)]
 struct Rooms;
 
+/// A state that cannot be saved.
+#[derive(Clone, Debug)]
+struct Guests;
+
+impl Digestible for Guests {
+    fn digest(&self, _: &mut Digest) {}
+}
+
+impl PluginState for Guests {}
+
 impl Plugin for Rooms {
     fn name(&self) -> &'static str {
         "Rooms"
+    }
+    fn add_states(&self, states: &mut PluginStates) {
+        states.add(Guests);
     }
     fn as_filter(&self) -> Option<&dyn FilterPlugin> {
         Some(self)
@@ -80,7 +96,7 @@ fn recorded() -> Vec<u8> {
     let config = configuration(&registry);
     let memory = MemoryWriter::default();
     let masking = Masking { preserved_annotations: registry.annotations().map(str::to_owned).collect() };
-    let options = RecorderOptions { masking, ..RecorderOptions::default() };
+    let options = RecorderOptions { masking, snapshot_interval_min: 1, ..RecorderOptions::default() };
     let (recorder, log) = Recorder::start(Box::new(memory.clone()), &header_of(&config), options).unwrap();
     let sources = [Source { name: "test".to_owned(), text: CLUSTER.to_owned() }];
     let (api, _) = SandboxApi::from_manifests(load(&sources).unwrap(), &sources, START).unwrap();
@@ -93,6 +109,25 @@ fn recorded() -> Vec<u8> {
     sandbox.edit(&reconfigure).unwrap();
     let summary = run_until_idle(&mut sandbox);
     assert_eq!(summary.pods[0].node.as_deref(), Some("b"));
+    // A snapshot is due several times.
+    for n in 0..40 {
+        sandbox.edit(&Edit::Label { node: "a".into(), label: format!("n={n}") }).unwrap();
+    }
+    let directory = tempfile::tempdir().unwrap();
+    let path = directory.path().join("late.rec");
+    let late = Recorder::create_from(
+        &path,
+        &header_of(&config),
+        RecorderOptions::default(),
+        sandbox.now(),
+        sandbox.scheduler(),
+    );
+    assert_eq!(
+        late.unwrap_err().to_string(),
+        "the plugin Rooms has state that cannot be saved: implement PluginState::save and PluginState::restore; \
+         record from the start of the session with --record"
+    );
+    assert!(!path.exists());
     sandbox.finish_recording("at rest");
     recorder.finish().unwrap();
     memory.bytes()
@@ -103,7 +138,7 @@ fn binary_with_the_plugin_replays_the_recording() {
     let bytes = recorded();
     let mut report = CheckReport::default();
     check(&mut || Ok(&*bytes), &registry(), &mut report).unwrap();
-    assert!(report.digests > 0);
+    assert!(report.digests > 1 && report.snapshots == 0, "{report:?}");
 }
 
 #[test]

@@ -55,7 +55,7 @@ fn saving_recent_history_reuses_recorded_extender_responses() {
     let profiles = build_profiles(&config.profiles, &registry, &config.gates).unwrap();
     let sources = [Source { name: "test".to_owned(), text: node("a", "64") + &node("b", "64") }];
     let (api, _) = SandboxApi::from_manifests(load(&sources).unwrap(), &sources, START).unwrap();
-    let log = InputLog::with_memory_limit(20_000);
+    let log = InputLog::default();
     let transport = Arc::new(OnlyB::default());
     let sandbox =
         Sandbox::recorded(profiles.into_values().collect(), options, api, START, Some(log)).unwrap();
@@ -78,14 +78,14 @@ fn saving_recent_history_reuses_recorded_extender_responses() {
     let path = directory.path().join("last.rec");
     backend.command(RecordCommand::Save(RecordTo::File(path.clone())));
     let notice = backend.notice().map(|notice| notice.text.clone()).unwrap_or_default();
-    assert!(notice.contains("extenders were not called again"), "{notice}");
-    assert!(notice.contains("attempts match the original run"), "{notice}");
+    assert!(notice.starts_with("saved "), "{notice}");
     assert_eq!(transport.0.load(Ordering::Relaxed), n_calls, "no extender was called");
     let bytes = std::fs::read(path).unwrap();
     let (report, outcome) = checked(&bytes);
     assert!(outcome.is_ok() && report.end.is_some(), "{outcome:?} {report:?}");
     let mut replay = open_replay(&bytes, true);
     replay.command(NavigateCommand::ToEnd);
+    assert_eq!(replay.target().scheduler().digest(), backend.target().scheduler().digest());
     let pods = replay.target().scheduler().objects().pods.values();
     assert_eq!(pods.filter(|pod| &*pod.spec.node_name == "a").count(), 0);
 }

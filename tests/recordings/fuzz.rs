@@ -4,7 +4,11 @@
 use std::io::Write as _;
 
 use proptest::prelude::*;
-use schedscope::recording::{Compression, ReadError, ReplayError};
+use schedscope::debugger::Debugger;
+use schedscope::debugger::history::HistoryLimits;
+use schedscope::debugger::recorded::RecordedSession;
+use schedscope::plugins::registry::in_tree_registry;
+use schedscope::recording::{Compression, ReadError, ReplayError, redact};
 
 use super::session::Session;
 use super::{checked, read};
@@ -20,12 +24,12 @@ fn varied_recording() -> &'static str {
 }
 
 /// Returns the lines of a recording without their checksums.
-fn bodies(text: &str) -> Vec<Vec<u8>> {
+pub fn bodies(text: &str) -> Vec<Vec<u8>> {
     text.lines().map(|line| line.rsplit_once(",\"crc\"").unwrap().0.as_bytes().to_vec()).collect()
 }
 
 /// Joins the lines into a recording with valid checksums.
-fn with_checksums(bodies: &[Vec<u8>]) -> Vec<u8> {
+pub fn with_checksums(bodies: &[Vec<u8>]) -> Vec<u8> {
     let mut out = Vec::new();
     let mut sum = 0;
     for body in bodies {
@@ -73,6 +77,8 @@ const FRAGMENTS: &[&str] = &[
     "\"maxSkew\":0",
     "\"weight\":-2147483648",
     "\"rewind\":0",
+    "\"gap\":{}",
+    "\"snapshot\":18446744073709551615",
 ];
 
 #[derive(Clone, Debug)]
@@ -162,11 +168,82 @@ proptest! {
     }
 }
 
+/// The lines of the golden recording whose snapshots have waiting pods, a backoff and an assumed volume.
+fn snapshot_recording() -> Vec<Vec<u8>> {
+    let text = zstd::stream::decode_all(
+        &std::fs::read(super::golden::directory().join("format-4.rec.zst")).unwrap()[..],
+    )
+    .unwrap();
+    bodies(&String::from_utf8(text).unwrap())
+}
+
+/// Replacements for a number or an index in the state of a snapshot.
+const NUMBERS: &[&str] = &[
+    "0",
+    "1",
+    "2",
+    "7",
+    "-1",
+    "4294967296",
+    "9223372036854775807",
+    "18446744073709551615",
+    "null",
+    "[]",
+    "1.5",
+];
+
+/// Checks a recording, and also seeks in it, forks it and redacts it, which all restore its snapshots.
+fn use_everywhere(bytes: &[u8]) {
+    let registry = in_tree_registry();
+    let (report, outcome) = checked(bytes);
+    assert!(outcome.is_err() || report.end.is_some());
+    let session = RecordedSession::read(bytes).unwrap();
+    let mut debugger = Debugger::of_recording(&session, &registry, HistoryLimits::default()).unwrap();
+    debugger.target().scheduler().view();
+    debugger.target().to_sandbox().step_cycle();
+    debugger.go_to_end();
+    // An error is as good as a result.
+    let _ = redact(&mut || Ok(bytes), &mut || Ok(std::io::sink()), Compression::None, &registry);
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig { cases: 48, ..ProptestConfig::default() })]
+    #[test]
+    fn snapshot_with_corrupted_lines_is_rejected_or_replayed(
+        mutations in proptest::collection::vec(any_mutation(), 1..4)
+    ) {
+        let mut bodies = snapshot_recording();
+        let end = bodies.iter().position(|body| body.starts_with(b"{\"state\"")).unwrap();
+        let rest = bodies.split_off(end + 1);
+        for mutation in &mutations {
+            mutate(&mut bodies, mutation);
+        }
+        use_everywhere(&with_checksums(&[bodies, rest].concat()));
+    }
+
+    /// Without comparable digests, a changed state is used instead of being rejected.
+    #[test]
+    fn snapshot_with_corrupted_numbers_is_rejected_or_replayed(
+        changes in proptest::collection::vec((any::<prop::sample::Index>(), prop::sample::select(NUMBERS)), 1..4)
+    ) {
+        let mut bodies = snapshot_recording();
+        bodies[0] = String::from_utf8_lossy(&bodies[0]).replace("\"digestVersion\":1", "\"digestVersion\":0").into();
+        let state = bodies.iter_mut().find(|body| body.starts_with(b"{\"state\"")).unwrap();
+        for (index, number) in changes {
+            let is_start = |at: &usize| state[*at].is_ascii_digit() && b":,[".contains(&state[at - 1]);
+            let start = *index.get(&(1..state.len()).filter(is_start).collect::<Vec<_>>());
+            let length = state[start..].iter().take_while(|byte| byte.is_ascii_digit()).count();
+            state.splice(start..start + length, number.bytes());
+        }
+        use_everywhere(&with_checksums(&bodies));
+    }
+}
+
 #[test]
 fn check_of_a_truncated_recording_runs_to_the_truncation_and_reports_it() {
     let intact = varied_recording().as_bytes();
     let ends: Vec<usize> = (0..intact.len()).filter(|at| intact[*at] == b'\n').collect();
-    let is_input = |line: &&str| line.contains("\"in\":\"");
+    let is_input = |line: &&str| line.starts_with("{\"t\"") && line.contains("\"in\":\"");
     // Truncate around line ends and at intervals in between.
     let offsets =
         ends.iter().flat_map(|end| [end - 1, *end, end + 1]).chain((ends[0]..intact.len()).step_by(397));
@@ -175,7 +252,8 @@ fn check_of_a_truncated_recording_runs_to_the_truncation_and_reports_it() {
         match outcome {
             Err(ReplayError::Read(ReadError::Truncated { at, lines })) => {
                 assert_eq!(at, length as u64);
-                assert_eq!(report.lines, lines);
+                // The lines of an incomplete snapshot are not reported.
+                assert!(report.lines <= lines);
             }
             other => panic!("truncated at {length}: {other:?}"),
         }

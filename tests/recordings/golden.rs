@@ -3,15 +3,22 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use schedscope::api::Time;
+use schedscope::api::{Duration, Time};
+use schedscope::config::{FeatureGates, LoadOptions, SchedulerConfig};
+use schedscope::framework::runtime::build_profiles;
+use schedscope::plugins::registry::in_tree_registry;
 use schedscope::recording::recorder::RecorderOptions;
-use schedscope::recording::{Compression, ReadError, RecordingReader, ReplayError};
-use schedscope::sandbox::sample;
+use schedscope::recording::{Compression, Gap, Header, ReadError, RecordingReader, ReplayError, Replayer};
+use schedscope::sandbox::edit::Edit;
+use schedscope::sandbox::faults::FaultChange;
+use schedscope::sandbox::{Sandbox, sample};
+use schedscope::scheduler::SchedulerOptions;
+use schedscope::testkit::sandboxes::{START, api_of, apply, drain, node, pod};
 
-use super::session::recorded;
+use super::session::{record_from_now, recorded};
 use super::{checked, records};
 
-fn directory() -> PathBuf {
+pub fn directory() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/recordings")
 }
 
@@ -52,6 +59,100 @@ fn recordings_of_every_version_are_replayed() {
         assert!(report.inputs > 100 && report.last > Time::ZERO);
         assert!(records(&bytes).len() > 100);
     }
+}
+
+const GANG_AND_VOLUME: &str = "
+apiVersion: scheduling.k8s.io/v1alpha2
+kind: PodGroup
+metadata: {name: train}
+spec: {schedulingPolicy: {gang: {minCount: 2}}}
+---
+apiVersion: storage.k8s.io/v1
+kind: StorageClass
+metadata: {name: local}
+provisioner: kubernetes.io/no-provisioner
+volumeBindingMode: WaitForFirstConsumer
+---
+apiVersion: v1
+kind: PersistentVolume
+metadata: {name: disk}
+spec: {capacity: {storage: 10Gi}, accessModes: [ReadWriteOnce], storageClassName: local}
+status: {phase: Available}
+---
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata: {name: data}
+spec: {accessModes: [ReadWriteOnce], storageClassName: local, resources: {requests: {storage: 1Gi}}}
+---
+";
+
+/// Records a session from a point at which one pod waits at Permit, one waits for its volume, two are in backoff and
+/// one is unschedulable. The recording has a gap and further segments.
+fn recording_with_snapshots() -> Vec<u8> {
+    let (registry, gates) =
+        (in_tree_registry(), FeatureGates::parse("GenericWorkload=true,GangScheduling=true").unwrap());
+    let config = SchedulerConfig::with_defaults(LoadOptions {
+        gates: &gates,
+        has_plugin: &|it| registry.contains(it),
+    });
+    let profiles = build_profiles(&config.profiles, &registry, &gates).unwrap().into_values().collect();
+    let options = SchedulerOptions { gates, is_grouping: false, ..SchedulerOptions::default() };
+    let header = Header::new(&config, &options, START, "test").unwrap();
+    let member = |name: &str, cpu: &str| pod(name, cpu, "", ", schedulingGroup: {podGroupName: train}");
+    let volume = ", volumes: [{name: data, persistentVolumeClaim: {claimName: data}}]";
+    let manifest =
+        [node("a", "4"), node("b", "4"), GANG_AND_VOLUME.to_owned(), pod("db", "1", "", volume)].concat();
+    let manifest = manifest
+        + &member("train-0", "2")
+        + &member("train-1", "8")
+        + &pod("picky", "1", "", ", nodeSelector: {a: b}");
+    let mut sandbox = Sandbox::new(profiles, options, api_of(&manifest), START).unwrap();
+    drain(&mut sandbox);
+    sandbox.edit(&Edit::Fault(FaultChange::parse(&["bind", "fail"]).unwrap())).unwrap();
+    apply(&mut sandbox, &pod("web", "1", "", ""));
+    sandbox.step_cycle();
+    let options =
+        RecorderOptions { compression: Compression::Zstd, snapshot_interval_min: 1, ..Default::default() };
+    record_from_now(&mut sandbox, &header, options, |sandbox| {
+        let wait = |sandbox: &mut Sandbox, seconds| {
+            sandbox.advance_to(sandbox.now() + Duration::from_secs(seconds), |sandbox| {
+                drain(sandbox);
+                true
+            });
+        };
+        wait(sandbox, 5);
+        sandbox.input_log_handle().as_mut().unwrap().is_active = false;
+        apply(sandbox, &node("c", "16"));
+        sandbox.input_log_handle().as_mut().unwrap().is_active = true;
+        sandbox.input_log().unwrap().resume(sandbox.now(), sandbox.scheduler(), Some(Gap::Lost(1)));
+        for i in 0..6 {
+            apply(sandbox, &pod(&format!("job-{i}"), "100m", "", ""));
+            drain(sandbox);
+            wait(sandbox, 20);
+        }
+    })
+}
+
+#[test]
+fn recording_that_starts_with_a_snapshot_is_replayed() {
+    let path = directory().join("format-4.rec.zst");
+    if !path.exists() && std::env::var_os("UPDATE_RECORDINGS").is_some() {
+        fs::write(&path, recording_with_snapshots()).unwrap();
+    }
+    let bytes = fs::read(&path).unwrap();
+    let (report, outcome) = checked(&bytes);
+    assert!(outcome.is_ok(), "{}", outcome.unwrap_err());
+    assert!(report.snapshots > 2 && matches!(report.gaps[..], [(_, Gap::Lost(1))]), "{report:?}");
+    let header = RecordingReader::new(&bytes[..]).unwrap().header().clone();
+    let mut replayer = Replayer::new(&header, &in_tree_registry(), false).unwrap();
+    replayer.apply(records(&bytes).remove(0)).unwrap();
+    let (scheduler, view) = (replayer.scheduler(), replayer.scheduler().view());
+    let assumed: Vec<&str> = scheduler.assumed_pods().map(|pod| &*pod.metadata.name).collect();
+    assert!(assumed.contains(&"db") && assumed.contains(&"train-0"), "{assumed:?}");
+    assert_eq!(
+        (scheduler.waiting_pods().len(), view.backoff_q.len(), view.unschedulable_pods.len()),
+        (1, 2, 1)
+    );
 }
 
 #[test]

@@ -6,12 +6,14 @@
 use std::collections::BTreeSet;
 
 use schedscope::plugins::registry::in_tree_registry;
-use schedscope::recording::recorder::RecorderOptions;
+use schedscope::recording::recorder::{InputLog, RecorderOptions};
+use schedscope::sandbox::edit::Edit;
+use schedscope::sandbox::faults::FaultChange;
 use schedscope::sandbox::run::run_until_idle;
 
 use super::redaction::redacted;
-use super::session::recorded;
-use super::{checked, records};
+use super::session::{record_from_now, recorded, with_input_log};
+use super::{checked, header};
 
 fn manifest() -> String {
     let mut text = String::new();
@@ -145,9 +147,40 @@ fn redacted_recording_contains_no_user_chosen_names() {
     }
 }
 
+/// Records the cluster from a point with bound, assumed, rejected and gated pods, inside a scheduling cycle.
+fn record_mid_session(redact: bool) -> Vec<u8> {
+    let mut sandbox = with_input_log(&manifest(), InputLog::default());
+    for (fault, n_cycles) in [(&["bind", "fail", "count=2"] as &[&str], 100), (&["bind", "hang"], 3)] {
+        sandbox.edit(&Edit::Fault(FaultChange::parse(fault).unwrap())).unwrap();
+        (0..n_cycles).for_each(|_| _ = sandbox.step_cycle());
+    }
+    (0..3).for_each(|_| _ = sandbox.step_phase());
+    let options =
+        RecorderOptions { redact_with: redact.then(in_tree_registry), ..RecorderOptions::default() };
+    record_from_now(&mut sandbox, &header(), options, |sandbox| {
+        (0..40).for_each(|_| _ = sandbox.step_cycle())
+    })
+}
+
+#[test]
+fn redacted_snapshot_contains_no_user_chosen_names() {
+    let original = record_mid_session(false);
+    assert!(leaked_names(std::str::from_utf8(&original).unwrap()).len() > 50);
+    for (mode, result) in
+        [("afterwards", redacted(&original).0), ("while recording", record_mid_session(true))]
+    {
+        let (report, outcome) = checked(&result);
+        assert!(
+            outcome.is_ok() && report.snapshots > 0 && report.inputs > 20,
+            "{mode}: {outcome:?} {report:?}"
+        );
+        assert_eq!(leaked_names(&String::from_utf8(result).unwrap()), Vec::<String>::new(), "{mode}");
+    }
+}
+
 #[test]
 fn unrecorded_fields_are_missing_even_without_redaction() {
-    let text = String::from_utf8(record(false)).unwrap();
+    let text = String::from_utf8([record(false), record_mid_session(false)].concat()).unwrap();
     for word in [
         "zqenvname",
         "zqcommand",
@@ -163,5 +196,4 @@ fn unrecorded_fields_are_missing_even_without_redaction() {
     ] {
         assert!(!text.contains(word), "{word} is in the recording");
     }
-    assert!(!records(text.as_bytes()).is_empty());
 }

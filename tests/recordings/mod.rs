@@ -6,10 +6,12 @@ mod custom_plugin;
 mod diff;
 mod export;
 mod extender_responses;
+mod flight;
 mod fuzz;
 mod golden;
 mod import;
 mod leaks;
+mod live_cluster;
 mod live_history;
 mod player;
 mod privacy;
@@ -18,6 +20,7 @@ mod redaction;
 mod replay;
 mod round_trip;
 mod session;
+mod snapshots;
 mod what_if;
 
 use std::io::{self, Write};
@@ -26,10 +29,12 @@ use std::sync::{Arc, Mutex};
 use schedscope::api::Time;
 use schedscope::config::{FeatureGates, LoadOptions, SchedulerConfig};
 use schedscope::plugins::registry::in_tree_registry;
+use schedscope::recording::recorder::RecorderOptions;
 use schedscope::recording::{
     CheckReport, Compression, Header, Masking, ReadError, Record, RecordingReader, RecordingWriter,
     ReplayError, check,
 };
+use schedscope::sandbox::Sandbox;
 use schedscope::scheduler::SchedulerOptions;
 use schedscope::scheduler::input::Input;
 use schedscope::testkit::sandboxes::START;
@@ -113,18 +118,7 @@ fn rewritten(bytes: &[u8], change: impl FnOnce(&mut Vec<Record>)) -> Vec<u8> {
     let mut writer =
         RecordingWriter::new(memory.clone(), Compression::None, &header, Masking::default()).unwrap();
     for record in list {
-        match record {
-            Record::Input { at, input, decided } => writer.input(at, &input, decided).unwrap(),
-            Record::Digest { parts, .. } => {
-                let parts: Vec<(&'static str, u64)> =
-                    parts.into_iter().map(|(name, digest)| (&*name.leak(), digest)).collect();
-                writer.digest(&parts).unwrap();
-            }
-            Record::Marker { at, name } => writer.marker(at, &name).unwrap(),
-            Record::Note { at, text } => writer.note(at, &text).unwrap(),
-            Record::Rewind { input } => writer.rewind(input).unwrap(),
-            Record::End { reason, .. } => writer.end(&reason).unwrap(),
-        }
+        writer.record(&record).unwrap();
     }
     memory.bytes()
 }
@@ -134,4 +128,9 @@ fn checked(bytes: &[u8]) -> (CheckReport, Result<(), ReplayError>) {
     let mut report = CheckReport::default();
     let outcome = check(&mut || Ok(bytes), &in_tree_registry(), &mut report);
     (report, outcome)
+}
+
+/// Records a sandbox with the default configuration during `run`.
+pub fn record_with(sandbox: &mut Sandbox, run: impl FnOnce(&mut Sandbox)) -> Vec<u8> {
+    session::record_from_now(sandbox, &header(), RecorderOptions::default(), run)
 }

@@ -348,15 +348,15 @@ fn timeline_counts_cycles_and_lists_markers() {
     assert!(Arc::ptr_eq(&timeline, &backend.timeline()), "it is rebuilt only after a change");
 }
 
-/// Returns a sandbox that captures its inputs in memory and can be recorded.
+/// Returns a sandbox that can be recorded.
 fn session_with_recording_control(manifest: &str) -> SandboxBackend {
-    let mut backend = SandboxBackend::new(super::session::with_input_log(manifest, InputLog::in_memory()));
+    let mut backend = SandboxBackend::new(super::session::with_input_log(manifest, InputLog::default()));
     backend.set_recording_control(RecordingControl::new(header(), Masking::default(), None));
     backend
 }
 
 #[test]
-fn recording_started_mid_session_includes_the_session_from_its_start() {
+fn recording_started_mid_session_is_exact() {
     let directory = tempfile::tempdir().unwrap();
     let path = |name: &str| directory.path().join(name);
     let manifest =
@@ -400,60 +400,52 @@ fn recording_started_mid_session_includes_the_session_from_its_start() {
     assert_eq!(digest(&replay), expected);
 }
 
-/// Covers both a complete input log and one that has exceeded its size limit.
 #[test]
 fn canceled_save_leaves_no_file() {
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join("none.rec");
     let manifest = node("a", "2") + &pod("one", "1", "", "");
-    for log in [InputLog::in_memory(), InputLog::with_memory_limit(2)] {
-        let mut backend = SandboxBackend::new(super::session::with_input_log(&manifest, log));
-        backend.set_recording_control(RecordingControl::new(header(), Masking::default(), None));
-        backend.command(RunCommand::StepCycle);
-        backend.command(RunCommand::Advance(Advance::By(Duration::from_secs(60))));
-        let job = JobHandle::default();
-        job.cancel(1);
-        backend.set_job(&job);
-        backend.command(RecordCommand::Save(RecordTo::File(path.clone())));
-        assert!(notice(&backend).starts_with("canceled: nothing was saved"), "{}", notice(&backend));
-        assert!(!path.exists());
-        backend.set_job(&JobHandle::default());
-        backend.command(RecordCommand::Save(RecordTo::File(path.clone())));
-        assert!(path.exists(), "{:?}", backend.notice());
-        std::fs::remove_file(&path).unwrap();
-    }
+    let mut backend = session_with_recording_control(&manifest);
+    backend.command(RunCommand::StepCycle);
+    backend.command(RunCommand::Advance(Advance::By(Duration::from_secs(60))));
+    let job = JobHandle::default();
+    job.cancel(1);
+    backend.set_job(&job);
+    backend.command(RecordCommand::Save(RecordTo::File(path.clone())));
+    assert!(notice(&backend).starts_with("canceled: nothing was saved"), "{}", notice(&backend));
+    assert!(!path.exists());
+    backend.set_job(&JobHandle::default());
+    backend.command(RecordCommand::Save(RecordTo::File(path.clone())));
+    assert!(path.exists(), "{:?}", backend.notice());
 }
 
 #[test]
-fn recent_history_of_a_long_session_is_saved_as_a_separate_run() {
+fn saved_history_starts_at_the_oldest_retained_position_and_ends_at_the_current_one() {
     let directory = tempfile::tempdir().unwrap();
-    let file = |name: &str| RecordTo::File(directory.path().join(name));
-    let manifest = node("a", "2") + &node("b", "1") + &pod("big", "9", "", "");
-    let log = InputLog::with_memory_limit(40_000);
-    let mut backend = SandboxBackend::new(super::session::with_input_log(&manifest, log));
-    backend.set_recording_control(RecordingControl::new(header(), Masking::default(), None));
+    let path = directory.path().join("last.rec");
+    let mut backend =
+        session_with_recording_control(&(node("a", "2") + &node("b", "1") + &pod("big", "9", "", "")));
+    let start = digest(&backend);
     for i in 0..30 {
         let name = format!("pod-{i}");
-        let text = pod(&name, "1", "", "");
-        backend.command(Edit::Apply { source: "test".to_owned(), text });
+        backend.command(Edit::Apply { source: "test".to_owned(), text: pod(&name, "1", "", "") });
         backend.command(RunCommand::StepCycle);
+        backend.command(RecordCommand::Mark(name.clone()));
         backend.command(RunCommand::Advance(Advance::By(Duration::from_secs(60))));
         backend.command(Edit::DeletePod(NamespacedName::new("default", &*name)));
-        backend.command(RunCommand::Advance(Advance::By(Duration::from_secs(31))));
     }
+    backend.command(NavigateCommand::Back(BackTo::Cycle));
     let before = digest(&backend);
-    backend.command(RecordCommand::Save(file("last.rec")));
-    assert!(notice(&backend).starts_with("saved the last "), "{}", notice(&backend));
-    assert!(notice(&backend).contains("attempts match the original run"), "{}", notice(&backend));
+    backend.command(RecordCommand::Save(RecordTo::File(path.clone())));
+    assert!(notice(&backend).starts_with("saved "), "{}", notice(&backend));
     assert_eq!(digest(&backend), before, "the session is unchanged");
-    let bytes = std::fs::read(directory.path().join("last.rec")).unwrap();
+    let bytes = std::fs::read(path).unwrap();
     let (report, outcome) = checked(&bytes);
-    assert!(outcome.is_ok() && report.end.is_some(), "{outcome:?} {report:?}");
+    assert!(outcome.is_ok() && report.end.is_some() && report.marks == 29, "{outcome:?} {report:?}");
     let mut replay = open_replay(&bytes, true);
-    let notes = replay.timeline().marks.iter().filter(|mark| mark.is_note).count();
-    assert_eq!(notes, 2);
+    assert_eq!(digest(&replay), start);
     replay.command(NavigateCommand::ToEnd);
-    assert!(replay.target().scheduler().counts().bound > 0);
+    assert_eq!(digest(&replay), before);
 }
 
 fn parse_condition(text: &str) -> Condition {
@@ -505,17 +497,14 @@ fn recording_without_an_input_log_or_during_replay_is_an_error() {
     let file = RecordTo::File(directory.path().join("a.rec"));
     let mut backend = SandboxBackend::new(sandbox(&node("a", "2")));
     backend.command(RecordCommand::Start(file.clone()));
-    assert!(
-        notice(&backend).contains("cannot be recorded again")
-            || notice(&backend).contains("cannot be recorded")
-    );
+    assert!(notice(&backend).starts_with("recording is not available"), "{}", notice(&backend));
     let mut replay = open_replay(&three_pod_recording(), false);
     replay.command(RecordCommand::Start(file));
     assert!(notice(&replay).starts_with("a replay cannot be recorded again"), "{}", notice(&replay));
 }
 
 #[test]
-fn fork_of_a_replay_is_recorded_with_the_history_leading_to_it() {
+fn fork_of_a_replay_is_recorded_and_is_saved_with_the_history_leading_to_it() {
     let directory = tempfile::tempdir().unwrap();
     let file = |name: &str| RecordTo::File(directory.path().join(name));
     let mut backend = open_replay(&three_pod_recording(), true);
@@ -543,7 +532,7 @@ fn fork_of_a_replay_is_recorded_with_the_history_leading_to_it() {
         assert!(outcome.is_ok() && report.end.is_some(), "{name}: {outcome:?} {report:?}");
         let mut replay = open_replay(&bytes, true);
         let marks: Vec<String> = replay.timeline().marks.iter().map(|mark| mark.text.to_string()).collect();
-        assert!(marks.contains(&"first pod bound".to_owned()), "{marks:?}");
+        assert_eq!(marks.contains(&"first pod bound".to_owned()), name == "saved.rec", "{marks:?}");
         replay.command(NavigateCommand::ToEnd);
         assert_eq!(digest(&replay), expected, "{name}");
     }
@@ -566,67 +555,49 @@ fn edited_replay_is_saved_without_an_explicit_fork() {
     assert_eq!(digest(&replay), digest(&backend));
 }
 
-/// Adds pods until the input log exceeds its limit. Starting a recording then restarts the scheduler.
+/// Each variant rewinds to before the start of the recording, to which no recorded input leads.
 #[test]
-fn long_session_is_recorded_from_its_current_state() {
+fn recording_follows_a_rewind_past_its_start_also_with_redaction() {
     let directory = tempfile::tempdir().unwrap();
-    let path = directory.path().join("restarted.rec");
-    let manifest = node("a", "2") + &node("b", "1") + &pod("big", "9", "", "");
-    let log = InputLog::with_memory_limit(10_000);
-    let mut backend = SandboxBackend::new(super::session::with_input_log(&manifest, log));
-    backend.set_recording_control(RecordingControl::new(header(), Masking::default(), None));
-    for i in 0..10 {
-        let text = pod(&format!("pod-{i}"), "100m", "", "");
-        backend.command(Edit::Apply { source: "test".to_owned(), text });
-        backend.command(RunCommand::StepCycle);
-        backend.command(RunCommand::Advance(Advance::By(Duration::from_secs(60))));
-    }
-    let (before, elapsed) = (digest(&backend), backend.target().elapsed());
-    backend.command(RecordCommand::Start(RecordTo::File(path.clone())));
-    assert!(notice(&backend).contains("the scheduler was restarted"), "{}", notice(&backend));
-    assert!(backend.recorder_view().is_some());
-    assert!(backend.target().elapsed() >= elapsed, "the clock is not reset");
-    let count_pods =
-        |backend: &SandboxBackend| backend.target().sandbox().unwrap().api().objects().pods.len();
-    let n_pods = count_pods(&backend);
-    backend.command(Edit::Apply { source: "test".to_owned(), text: pod("last", "100m", "", "") });
-    backend.command(RunCommand::StepCycle);
-    backend.command(RunCommand::StepCycle);
-    assert_eq!(count_pods(&backend), n_pods + 1);
-    // Rewinding past the restart and seeking forward again reproduces the same state.
-    let expected = digest(&backend);
-    backend.command(NavigateCommand::Back(BackTo::Start));
-    assert!(backend.recorder_view().is_none(), "positions before the restart are not recorded");
-    backend.command(NavigateCommand::ToEnd);
-    assert_eq!(digest(&backend), expected);
-    backend.command(RecordCommand::Stop);
-    let bytes = std::fs::read(path).unwrap();
-    let (report, outcome) = checked(&bytes);
-    assert!(outcome.is_ok() && report.end.is_some(), "{outcome:?} {report:?}");
-    let replay_session = RecordedSession::read(&*bytes).unwrap();
-    assert!(replay_session.header.source.ends_with("(restarted)"), "{}", replay_session.header.source);
-    let mut replay = open_replay(&bytes, true);
-    replay.command(NavigateCommand::ToEnd);
-    assert_eq!(digest(&replay), expected);
-    // Stepping back undoes the restart.
-    while backend.position().index > 0 && digest(&backend) != before {
-        backend.command(NavigateCommand::Back(BackTo::Phase));
-    }
-    assert_eq!(digest(&backend), before);
-}
-
-#[test]
-fn redacted_session_is_not_saved_with_real_names() {
-    let directory = tempfile::tempdir().unwrap();
-    let mut backend =
-        SandboxBackend::new(super::session::with_input_log(&node("a", "2"), InputLog::in_memory()));
-    backend.set_recording_control(
-        RecordingControl::new(header(), Masking::default(), None).with_redaction(true),
-    );
-    for command in [RecordCommand::Save, RecordCommand::Start] {
-        backend.command(command(RecordTo::File(directory.path().join("a.rec"))));
-        assert!(notice(&backend).contains("--redact"), "{}", notice(&backend));
-        assert_eq!(std::fs::read_dir(directory.path()).unwrap().count(), 0);
+    let pods: String = (0..6).map(|i| pod(&format!("secret-{i}"), "1", "", "")).collect();
+    for is_redacted in [false, true] {
+        let path = |name: &str| directory.path().join(format!("{name}-{is_redacted}.rec"));
+        let mut backend = session_with_recording_control(&(node("a", "2") + &node("b", "2") + &pods));
+        let control = RecordingControl::new(header(), Masking::default(), None);
+        backend.set_recording_control(control.with_redaction(is_redacted));
+        let cycles =
+            |backend: &mut SandboxBackend, n| (0..n).for_each(|_| _ = backend.command(RunCommand::StepCycle));
+        cycles(&mut backend, 4);
+        backend.command(NavigateCommand::Back(BackTo::Cycle));
+        backend.command(RecordCommand::Start(RecordTo::File(path("record"))));
+        cycles(&mut backend, 2);
+        backend.command(NavigateCommand::Back(BackTo::Start));
+        backend.command(Edit::Cordon("a".into()));
+        cycles(&mut backend, 3);
+        backend.command(NavigateCommand::Back(BackTo::Cycle));
+        backend.command(Edit::Uncordon("a".into()));
+        cycles(&mut backend, 1);
+        backend.command(RecordCommand::Stop);
+        assert!(notice(&backend).starts_with("recorded "), "{}", notice(&backend));
+        backend.command(RecordCommand::Save(RecordTo::File(path("save"))));
+        for name in ["record", "save"] {
+            let bytes = std::fs::read(path(name)).unwrap();
+            let (report, outcome) = checked(&bytes);
+            assert!(outcome.is_ok() && report.end.is_some(), "{name}: {outcome:?} {report:?}");
+            assert_eq!(String::from_utf8_lossy(&bytes).contains("secret"), !is_redacted, "{name}");
+            let mut replay = open_replay(&bytes, true);
+            replay.command(NavigateCommand::ToEnd);
+            assert_eq!(replay.target().scheduler().counts(), backend.target().scheduler().counts(), "{name}");
+            assert_eq!(digest(&replay) == digest(&backend), !is_redacted, "{name}");
+            if name == "record" {
+                replay.command(NavigateCommand::ToBranch(0));
+                assert_eq!(
+                    replay.target().scheduler().counts().cycles,
+                    5,
+                    "the cycles before the first rewind"
+                );
+            }
+        }
     }
 }
 

@@ -3,10 +3,10 @@
 use schedscope::recording::recorder::RecorderOptions;
 use schedscope::recording::{Compression, Masking, Record};
 use schedscope::sandbox::edit::Edit;
-use schedscope::testkit::sandboxes::{apply, node};
+use schedscope::testkit::sandboxes::{apply, node, sandbox};
 
-use super::session::recorded;
-use super::{checked, records};
+use super::session::{record_from_now, recorded};
+use super::{checked, header, records};
 
 /// The value of every sensitive field in the manifest.
 const SECRET: &str = "hunter2-s3cr3t";
@@ -83,6 +83,25 @@ fn fields_the_scheduler_does_not_read_are_not_recorded() {
         text.contains("vault.example.com/token\":\"hidden:"),
         "the key is recorded, and a digest replaces the value"
     );
+    assert!(checked(&bytes).1.is_ok());
+}
+
+#[test]
+fn snapshot_has_neither_unread_fields_nor_passwords_of_a_later_configuration() {
+    let mut sandbox = sandbox(&manifest());
+    let text = format!(
+        "apiVersion: kubescheduler.config.k8s.io/v1\nkind: KubeSchedulerConfiguration\n\
+         clientConnection: {{kubeconfig: /home/{SECRET}/config}}\npercentageOfNodesToScore: 77\n"
+    );
+    sandbox.edit(&Edit::Configure { source: "test".to_owned(), text }).unwrap();
+    // The snapshot of an unfinished cycle has the inputs since its start.
+    sandbox.step_phase();
+    sandbox.step_phase();
+    apply(&mut sandbox, &manifest().replace("name: web", "name: other"));
+    let bytes = record_from_now(&mut sandbox, &header(), RecorderOptions::default(), |_| {});
+    let text = String::from_utf8(bytes.clone()).unwrap();
+    assert!(text.contains("{\"command\":") && text.contains("vault.example.com/token\":\"hidden:"), "{text}");
+    assert!(!text.contains(SECRET));
     assert!(checked(&bytes).1.is_ok());
 }
 

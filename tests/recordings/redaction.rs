@@ -4,10 +4,10 @@ use schedscope::plugins::registry::in_tree_registry;
 use schedscope::recording::recorder::RecorderOptions;
 use schedscope::recording::{Compression, REDACTION_NOTICE, RecordingReader, RedactReport, Replayer, redact};
 use schedscope::scheduler::view::Counts;
-use schedscope::testkit::sandboxes::{node, pod, pod_of};
+use schedscope::testkit::sandboxes::{apply, drain, node, pod, pod_of, sandbox};
 
-use super::session::{Session, recorded};
-use super::{MemoryWriter, checked, records};
+use super::session::{Session, record_from_now, recorded};
+use super::{MemoryWriter, checked, header, records};
 use crate::conformance::archive::read_packed;
 
 pub fn redacted(bytes: &[u8]) -> (Vec<u8>, RedactReport) {
@@ -120,6 +120,22 @@ fn condition_with_a_scheduler_message_still_matches_after_redaction() {
     );
     let (_, bytes) = run(&status);
     assert!(checked(&redacted(&bytes).0).1.is_ok());
+}
+
+/// A retry that fails with the message in the pod's condition patches nothing, also with pseudonyms.
+#[test]
+fn pod_that_was_rejected_before_the_snapshot_is_retried_in_a_redacted_recording() {
+    let manifest = node("n1", "4") + &pod("web", "1", "", ", nodeSelector: {pool: secret}");
+    let mut sandbox = sandbox(&manifest);
+    drain(&mut sandbox);
+    let options = RecorderOptions { redact_with: Some(in_tree_registry()), ..RecorderOptions::default() };
+    let bytes = record_from_now(&mut sandbox, &header(), options, |sandbox| {
+        assert!(sandbox.pop(&schedscope::api::NamespacedName::new("default", "web")));
+        sandbox.step_cycle();
+        apply(sandbox, &node("n2", "4"));
+    });
+    assert_eq!(counts(&bytes).failed, 2);
+    assert!(!String::from_utf8(bytes).unwrap().contains("secret"));
 }
 
 #[test]

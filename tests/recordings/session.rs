@@ -4,8 +4,8 @@ use schedscope::api::manifest::{Source, load};
 use schedscope::api::{Duration, NamespacedName, Rng, Str};
 use schedscope::framework::runtime::build_profiles;
 use schedscope::plugins::registry::in_tree_registry;
-use schedscope::recording::Compression;
-use schedscope::recording::recorder::{InputLog, Recorder, RecorderOptions};
+use schedscope::recording::recorder::{InputLog, Recorder, RecorderOptions, SharedInputLog};
+use schedscope::recording::{Compression, Header};
 use schedscope::sandbox::Sandbox;
 use schedscope::sandbox::edit::Edit;
 use schedscope::sandbox::run::run_until_idle;
@@ -28,6 +28,23 @@ pub fn record_until_idle(manifest: &str, prepare: impl FnOnce(&mut Sandbox)) -> 
     let (mut sandbox, recorder, memory) = recorded(manifest, RecorderOptions::default());
     prepare(&mut sandbox);
     run_until_idle(&mut sandbox);
+    sandbox.finish_recording("at rest");
+    recorder.finish().unwrap();
+    memory.bytes()
+}
+
+/// Records a running sandbox during `run`. The recording starts with a snapshot.
+pub fn record_from_now(
+    sandbox: &mut Sandbox,
+    header: &Header,
+    options: RecorderOptions,
+    run: impl FnOnce(&mut Sandbox),
+) -> Vec<u8> {
+    let memory = MemoryWriter::default();
+    let (recorder, mut log) = Recorder::start(Box::new(memory.clone()), header, options).unwrap();
+    log.resume(sandbox.now(), sandbox.scheduler(), None);
+    *sandbox.input_log_handle() = Some(SharedInputLog::new(log));
+    run(sandbox);
     sandbox.finish_recording("at rest");
     recorder.finish().unwrap();
     memory.bytes()
@@ -62,7 +79,12 @@ impl Session {
         let extra = "apiVersion: policy/v1\nkind: PodDisruptionBudget\nmetadata: {name: a}\n\
                      spec: {selector: {matchLabels: {app: a}}, minAvailable: 1}\nstatus: {disruptionsAllowed: 1}\n---\n\
                      apiVersion: v1\nkind: Service\nmetadata: {name: b}\nspec: {selector: {app: b}}\n---\n";
-        let options = RecorderOptions { compression, digest_interval_min: 20, ..RecorderOptions::default() };
+        let options = RecorderOptions {
+            compression,
+            digest_interval_min: 20,
+            snapshot_interval_min: 20,
+            ..RecorderOptions::default()
+        };
         let (sandbox, recorder, memory) = recorded(&(nodes + &pods + extra), options);
         Self { rng, sandbox, recorder, memory, n_pods: 20, n_nodes: 12 }
     }

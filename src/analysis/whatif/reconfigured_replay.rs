@@ -10,8 +10,8 @@
 //! number of scheduling cycles; pods that were manually activated, allowed or rejected. Omitted: the recorded
 //! scheduler's bindings, nominations, conditions, evictions and writes, with the changes that they caused;
 //! changes to claims and volumes after the first cycle (the sandbox's controllers make their own); extender
-//! responses. Whenever the recorded scheduler is idle, the other one runs until it is idle too. The result is
-//! another recording.
+//! responses. Whenever the recorded scheduler is idle, the other one runs until it is idle too. A snapshot at the
+//! start or after a gap is carried over as the changes to its objects. The result is another recording.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{BufRead, Write};
@@ -20,7 +20,10 @@ use std::sync::{Arc, Mutex, PoisonError};
 use schedscope_api::objects::{Pod, PodCondition};
 use schedscope_api::{Kind, NamespacedName, Object, SelectedVersion, Time, Uid};
 use schedscope_recording::recorder::{InputLog, Recorder, RecorderError, RecorderOptions};
-use schedscope_recording::{BranchReader, Compression, Header, HeaderError, Open, ReadError, Replayer};
+use schedscope_recording::{
+    BranchReader, Compression, Divergence, Header, HeaderError, Open, ReadError, Record, RecordedSnapshot,
+    Replayer,
+};
 use schedscope_sandbox::controllers::Controllers;
 use schedscope_sandbox::store::SandboxApi;
 use schedscope_sandbox::{Sandbox, TICK};
@@ -40,6 +43,9 @@ pub enum ReconfigureError {
     /// The recording cannot be read.
     #[error(transparent)]
     Read(#[from] ReadError),
+    /// A snapshot of the recording cannot be restored.
+    #[error(transparent)]
+    Snapshot(#[from] Divergence),
     /// The recording's header does not describe a scheduler of this build.
     #[error("cannot create the scheduler: {0}")]
     Header(HeaderError),
@@ -199,10 +205,48 @@ impl Lockstep {
             omitted.insert("extenders of the other configuration, whose calls all fail", n);
         }
         let mut lockstep = Self { recorded, writes, sandbox, has_started: false, omitted };
-        while let Some((at, input)) = branch.next_input()? {
-            lockstep.input(at, input);
+        while let Some(record) = branch.next_record()? {
+            match record {
+                Record::Input { at, input, .. } => lockstep.input(at, *input),
+                Record::Snapshot(snapshot) if !snapshot.is_continuous() => lockstep.restore(&snapshot)?,
+                _ => {}
+            }
         }
         Ok(lockstep)
+    }
+
+    fn restore(&mut self, snapshot: &RecordedSnapshot) -> Result<(), Divergence> {
+        let changes = self.recorded.restore_with_changes(snapshot)?;
+        if snapshot.gap.is_some() {
+            self.record_omitted("gaps in the recording");
+        }
+        self.sandbox.advance_clock_to(snapshot.at);
+        for change in changes {
+            match change {
+                Input::Added(object) => self.apply(object),
+                Input::Updated { old, new } => {
+                    // The other scheduler's own placement of a pod stands.
+                    if let Object::Pod(pod) = &old
+                        && self
+                            .sandbox
+                            .api()
+                            .objects()
+                            .pods
+                            .get(&pod.key())
+                            .is_some_and(|it| it.is_assigned())
+                        && !pod.is_assigned()
+                    {
+                        self.writes.bound.insert(pod.uid().clone());
+                    }
+                    self.updated(&old, new);
+                }
+                Input::Deleted(object) => self.deleted(&object),
+                _ => {}
+            }
+        }
+        // These bindings were requested before the snapshot.
+        self.writes.bound.extend(self.recorded.scheduler().assumed_pods().map(|pod| pod.uid().clone()));
+        Ok(())
     }
 
     fn input(&mut self, at: Time, input: Input) {

@@ -5,14 +5,15 @@ use std::io::BufRead;
 
 use schedscope_api::{Duration, Object, Time, Uid};
 use schedscope_recording::files::InputBudget;
-use schedscope_recording::{BranchReader, Open, ReadError, ReplayError, Replayer};
+use schedscope_recording::{BranchReader, Open, ReadError, Record, ReplayError, Replayer};
 use schedscope_sandbox::controllers::pod_replacement::recreated_pod;
 use schedscope_scheduler::framework::runtime::Registry;
 use schedscope_scheduler::input::Input;
 
 use super::measures::{Placements, RunSummary, Totals, Waits, measure};
 
-/// Replays a recording to its end, without checking for divergence, and returns its totals and placements.
+/// Replays a recording to its end, without checking for divergence, and returns its totals and placements. Cycles
+/// before the recording or in a gap are not counted.
 ///
 /// # Errors
 /// Returns an error if the recording cannot be read or this build cannot create a scheduler from its header.
@@ -27,22 +28,37 @@ pub fn recorded_summary<R: BufRead>(
     let mut waiting: BTreeMap<Uid, Time> = BTreeMap::new();
     let mut waits: Vec<Duration> = Vec::new();
     let mut placements = Placements::new();
-    while let Some((at, input)) = branch.next_input()? {
-        last = last.max(at);
-        track_pod(&input, at, &mut waiting, &mut waits, &mut placements);
-        replay.input(at, input);
+    let (mut cycles, mut failed, mut preempted) = (0, 0, 0);
+    while let Some(record) = branch.next_record()? {
+        match record {
+            Record::Input { at, input, .. } => {
+                track_pod(&input, at, &mut waiting, &mut waits, &mut placements);
+                let before = replay.scheduler().counts();
+                replay.input(at, *input);
+                let after = replay.scheduler().counts();
+                cycles += after.cycles.saturating_sub(before.cycles);
+                failed += after.failed.saturating_sub(before.failed);
+                preempted += after.preempted.saturating_sub(before.preempted);
+            }
+            Record::Snapshot(snapshot) if !snapshot.is_continuous() => {
+                for change in replay.restore_with_changes(&snapshot)? {
+                    track_pod(&change, snapshot.at, &mut waiting, &mut waits, &mut placements);
+                }
+            }
+            _ => {}
+        }
+        last = last.max(replay.now());
     }
     let scheduler = replay.scheduler();
     let pods = scheduler.objects().pods.values().filter(|pod| !pod.is_terminal());
     let (placed, pending): (Vec<_>, Vec<_>) = pods.partition(|pod| pod.is_assigned());
     let not_evaluated = pending.iter().filter(|pod| !scheduler.has_profile(&pod.spec.scheduler_name)).count();
-    let counts = scheduler.counts();
     let totals = Totals {
         placed: placed.len(),
         pending: pending.len() - not_evaluated,
         not_evaluated,
-        preempted: usize::try_from(counts.preempted).unwrap_or(usize::MAX),
-        attempts: (counts.cycles, counts.failed),
+        preempted: usize::try_from(preempted).unwrap_or(usize::MAX),
+        attempts: (cycles, failed),
         waits: Waits::new(waits),
         measures: measure(&scheduler.view().nodes),
         simulated: last - start,
@@ -74,7 +90,7 @@ fn track_pod(
 }
 
 /// Returns the pods created during a recording, in their initial state and with their offset from the start,
-/// for use as scenario arrivals. Pods that existed at the start are excluded.
+/// for use as scenario arrivals. Pods that existed at the start or were created in a gap are excluded.
 ///
 /// # Errors
 /// Returns an error if the recording cannot be read.
@@ -84,9 +100,11 @@ pub fn recorded_arrivals<R: BufRead>(open: Open<'_, R>) -> Result<Vec<(Duration,
     let mut pods = Vec::new();
     let mut has_started = false;
     let budget = InputBudget::default();
-    while let Some((at, input)) = branch.next_input()? {
+    while let Some(record) = branch.next_record()? {
         budget.check(branch.bytes_read()).map_err(|error| ReadError::Io(error.into()))?;
-        match input {
+        has_started |= matches!(record, Record::Snapshot(_));
+        let Record::Input { at, input, .. } = record else { continue };
+        match *input {
             Input::Added(Object::Pod(pod)) if has_started && !pod.is_assigned() => {
                 pods.push((at - start, recreated_pod(&pod, pod.metadata.name.clone()).into()));
             }

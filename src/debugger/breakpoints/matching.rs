@@ -81,7 +81,7 @@ impl Match {
 
 /// Returns every location since `before` at which any of the conditions matched, in order. `events` holds the
 /// watch events received since then.
-pub(crate) fn find_matches(
+pub fn find_matches(
     conditions: &[&Condition],
     before: &Progress,
     scheduler: &Scheduler,

@@ -20,5 +20,5 @@ pub use eval::Hit;
 pub use list::{
     BreakpointChange, BreakpointError, BreakpointView, Breakpoints, DebugCommand, DebugView, Stop, WatchView,
 };
-pub use matching::{Match, Progress};
+pub use matching::{Match, Progress, find_matches};
 pub use parse::ParseError;

@@ -1,7 +1,8 @@
-//! A recording loaded into memory for the console, split into segments that form a history.
+//! A recording loaded into memory for the console, split into input groups that form a history.
 //!
-//! A segment's result is only known after executing it. A background thread ([`scan`]) executes all segments
-//! ahead of the user, compares them with the recording, and creates checkpoints so that seeking is fast.
+//! An input group's result is only known after executing it. A background thread ([`scan`]) executes all groups
+//! ahead of the user, compares them with the recording, and creates checkpoints. Until it has, a seek starts from the
+//! nearest snapshot, and decodes only the inputs of that segment.
 
 pub mod bundled;
 pub mod scan;
@@ -11,8 +12,8 @@ use std::io::BufRead;
 use std::sync::Arc;
 
 use schedscope_api::{Str, Time};
-use schedscope_recording::files::InputBudget;
-use schedscope_recording::segment::{Segment, SegmentKind};
+use schedscope_recording::input_group::{InputGroup, InputGroupKind};
+use schedscope_recording::lazy::{LazyRecord, read_lazily};
 use schedscope_recording::{Header, HeaderError, MarkKind, ReadError, Record, RecordingReader};
 use schedscope_scheduler::framework::runtime::Registry;
 
@@ -36,15 +37,15 @@ pub enum Ending {
 /// A branch of a recording: the initial one, or one that starts where the session rewound to.
 #[derive(Clone, Debug)]
 pub struct RecordedBranch {
-    /// The parent branch and the position, in segments, of the fork.
+    /// The parent branch and the position, in input groups, of the fork.
     pub parent: Option<(usize, usize)>,
-    /// The branch's segments.
-    pub segments: Vec<Arc<Segment>>,
+    /// The branch's input groups.
+    pub groups: Vec<Arc<InputGroup>>,
 }
 
 impl RecordedBranch {
     fn end(&self) -> usize {
-        self.parent.map_or(0, |(_, at)| at) + self.segments.len()
+        self.parent.map_or(0, |(_, at)| at) + self.groups.len()
     }
 }
 
@@ -70,32 +71,27 @@ impl RecordedSession {
     /// Returns an error if the input is not a recording, has an unsupported version, or cannot be read.
     pub fn read(reader: impl BufRead) -> Result<Self, ReadError> {
         let mut reader = RecordingReader::new(reader)?;
-        let mut records = Vec::new();
-        let budget = InputBudget::default();
-        let ending = loop {
-            budget.check(reader.bytes_read()).map_err(|error| ReadError::Io(error.into()))?;
-            match reader.next_entry() {
-                Ok(Some(entry)) => records.push(entry.record),
-                Ok(None) => break Ending::Complete(String::new()),
-                Err(error @ ReadError::Truncated { .. }) => break Ending::Truncated(error.to_string()),
-                Err(error @ ReadError::Io(_)) => return Err(error),
-                Err(error) => break Ending::Corrupt(error.to_string()),
-            }
+        let (records, result) = read_lazily(&mut reader);
+        let ending = match result {
+            Ok(()) => Ending::Complete(String::new()),
+            Err(error @ ReadError::Truncated { .. }) => Ending::Truncated(error.to_string()),
+            Err(error @ ReadError::Io(_)) => return Err(error),
+            Err(error) => Ending::Corrupt(error.to_string()),
         };
         let rewind_targets = records.iter().filter_map(|record| match record {
-            Record::Rewind { input } => Some(*input),
+            LazyRecord::Decoded(Record::Rewind { input }) => Some(*input),
             _ => None,
         });
-        let mut segmenter = Segmenter::new(rewind_targets.collect());
+        let mut grouper = InputGrouper::new(rewind_targets.collect());
         let mut session_end = None;
         for record in records {
-            if let Record::End { reason, .. } = &record {
+            if let LazyRecord::Decoded(Record::End { reason, .. }) = &record {
                 session_end = Some(reason.clone());
             }
-            segmenter.push(record);
+            grouper.push(record);
         }
-        segmenter.close();
-        let Segmenter { branches, marks, number: n_inputs, .. } = segmenter;
+        grouper.close();
+        let InputGrouper { branches, marks, number: n_inputs, .. } = grouper;
         let ending = match (ending, session_end) {
             (Ending::Complete(_), Some(reason)) => Ending::Complete(reason),
             (ending, _) => ending,
@@ -108,7 +104,7 @@ impl RecordedSession {
         Ok(Target::Replay(Replay::new(self.header.scheduler(registry, true)?, &self.header)))
     }
 
-    /// Builds a history that contains all segments. It is positioned on the final branch, just after the initial
+    /// Builds a history that contains all input groups. It is positioned on the final branch, just after the initial
     /// cluster is loaded.
     pub(crate) fn history(
         &self,
@@ -118,58 +114,56 @@ impl RecordedSession {
         let mut history = History::new(self.initial_target(registry)?, limits);
         for branch in &self.branches {
             let parent = branch.parent.map(|(branch, at)| (BranchId(branch), at));
-            let entries = branch.segments.iter().map(|segment| Entry {
-                op: Operation::Recorded(Arc::clone(segment)),
+            let entries = branch.groups.iter().map(|group| Entry {
+                op: Operation::Recorded(Arc::clone(group)),
                 external: ExternalInput::default(),
-                // The other fields are set when the segment is executed.
-                summary: OperationSummary {
-                    at: segment.at,
-                    changed: segment.changed().into(),
-                    ..OperationSummary::default()
-                },
+                // The other fields are set when the input group is executed.
+                summary: OperationSummary { at: group.at, ..OperationSummary::default() },
             });
             history.add_recorded_branch(parent, entries);
         }
-        let first = self.branches.first().and_then(|branch| branch.segments.first());
-        let position = usize::from(first.is_some_and(|segment| segment.kind == SegmentKind::Load));
-        history.seek_in(BranchId(self.branches.len().saturating_sub(1)), position);
+        let last = BranchId(self.branches.len().saturating_sub(1));
+        let first = history.entry_of(last, 0).and_then(|entry| entry.op.input_group());
+        let is_loading =
+            first.is_some_and(|group| matches!(group.kind, InputGroupKind::Load | InputGroupKind::Restore));
+        history.seek_in(last, usize::from(is_loading));
         Ok(history)
     }
 }
 
-/// Splits records into segments and branches.
+/// Splits records into input groups and branches.
 #[derive(Default)]
-struct Segmenter {
+struct InputGrouper {
     rewind_targets: BTreeSet<u64>,
     /// Branch and position of each input that is the target of a rewind.
     positions: BTreeMap<u64, (usize, usize)>,
     branches: Vec<RecordedBranch>,
     marks: Vec<Mark>,
-    open: Option<Segment>,
-    /// Whether the next input starts a new segment.
+    open: Option<InputGroup>,
+    /// Whether the next input starts a new input group.
     must_split: bool,
     /// Target of the latest rewind, until the next input.
     pending_rewind: Option<(usize, usize)>,
     number: u64,
 }
 
-impl Segmenter {
+impl InputGrouper {
     fn new(rewind_targets: BTreeSet<u64>) -> Self {
         Self {
             rewind_targets,
             positions: BTreeMap::from([(0, (0, 0))]),
-            branches: vec![RecordedBranch { parent: None, segments: Vec::new() }],
+            branches: vec![RecordedBranch { parent: None, groups: Vec::new() }],
             ..Self::default()
         }
     }
 
     fn close(&mut self) {
         self.must_split = false;
-        let (Some(segment), Some(branch)) = (self.open.take(), self.branches.last_mut()) else { return };
-        branch.segments.push(Arc::new(segment));
+        let (Some(group), Some(branch)) = (self.open.take(), self.branches.last_mut()) else { return };
+        branch.groups.push(Arc::new(group));
     }
 
-    /// Returns the current branch and position, counting the open segment.
+    /// Returns the current branch and position, counting the open input group.
     fn position(&self) -> (usize, usize) {
         self.pending_rewind.unwrap_or_else(|| {
             let end = self.branches.last().map_or(0, RecordedBranch::end);
@@ -177,44 +171,63 @@ impl Segmenter {
         })
     }
 
-    fn push(&mut self, record: Record) {
-        match record {
-            Record::Input { at, input, decided } => {
-                let is_open = !self.must_split && self.pending_rewind.is_none();
-                if !(is_open && self.open.as_ref().is_some_and(|open| open.continues_with(at, &input))) {
-                    self.close();
-                }
-                if let Some(parent) = self.pending_rewind.take() {
-                    self.branches.push(RecordedBranch { parent: Some(parent), segments: Vec::new() });
-                }
+    /// Closes the open group and starts an empty one, on a new branch if a rewind precedes it.
+    fn begin(&mut self, at: Time, kind: InputGroupKind) {
+        self.close();
+        if let Some(parent) = self.pending_rewind.take() {
+            self.branches.push(RecordedBranch { parent: Some(parent), groups: Vec::new() });
+        }
+        let kind = if self.position().1 == 0 { kind } else { kind.after_start() };
+        self.open = Some(InputGroup { number: self.number, at, kind, records: Vec::new() });
+    }
+
+    fn push(&mut self, record: LazyRecord) {
+        let mut gap = None;
+        match &record {
+            LazyRecord::Encoded(input) => {
                 self.number += 1;
-                let number = self.number;
-                let segment = self.open.get_or_insert_with(|| Segment::starting_with(number, at, &input));
-                segment.push_input(at, input, decided);
-                if self.rewind_targets.contains(&number) {
+                let open = self.open.as_mut().filter(|_| !self.must_split && self.pending_rewind.is_none());
+                match open.filter(|open| open.continues_with_kind(input.at, input.kind)) {
+                    Some(open) => open.at = input.at,
+                    None => self.begin(input.at, input.kind),
+                }
+                if self.rewind_targets.contains(&self.number) {
                     let position = self.position();
-                    self.positions.insert(number, position);
+                    self.positions.insert(self.number, position);
                     self.must_split = true;
                 }
             }
-            Record::Digest { .. } => {
-                if let (Some(open), None) = (&mut self.open, self.pending_rewind) {
-                    open.records.push(record);
-                }
+            LazyRecord::Decoded(Record::Snapshot(snapshot)) if !snapshot.is_continuous() => {
+                self.begin(snapshot.at, InputGroupKind::Restore);
+                gap = snapshot.gap_marker().map(|text| (snapshot.at, text));
             }
-            Record::Marker { at, name } => self.mark(at, &name, MarkKind::Marker),
-            Record::Note { at, text } => self.mark(at, &text, MarkKind::Note),
-            Record::Rewind { input } => {
-                self.pending_rewind = self.positions.get(&input).copied().filter(|_| input != self.number);
+            LazyRecord::Decoded(Record::Digest { .. } | Record::Snapshot(_)) => {}
+            LazyRecord::Decoded(Record::Marker { at, name }) => {
+                return self.mark(*at, name, MarkKind::Marker, false);
+            }
+            LazyRecord::Decoded(Record::Note { at, text }) => {
+                return self.mark(*at, text, MarkKind::Note, false);
+            }
+            LazyRecord::Decoded(Record::Rewind { input }) => {
+                self.pending_rewind = None;
+                self.pending_rewind = self.positions.get(input).copied().filter(|to| *to != self.position());
                 self.must_split = true;
+                return;
             }
-            Record::End { .. } => {}
+            // `read_lazily` decodes no input.
+            LazyRecord::Decoded(Record::End { .. } | Record::Input { .. }) => return,
+        }
+        if let (Some(open), None) = (&mut self.open, self.pending_rewind) {
+            open.records.push(record);
+        }
+        if let Some((at, text)) = gap {
+            self.mark(at, &text, MarkKind::Marker, true);
         }
     }
 
-    fn mark(&mut self, at: Time, text: &str, kind: MarkKind) {
+    fn mark(&mut self, at: Time, text: &str, kind: MarkKind, is_gap: bool) {
         let (branch, position) = self.position();
         self.must_split = true;
-        self.marks.push(Mark { branch, position, at, text: Str::from(text), kind });
+        self.marks.push(Mark { branch, position, at, text: Str::from(text), kind, is_gap });
     }
 }

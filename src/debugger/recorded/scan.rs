@@ -1,4 +1,4 @@
-//! Replays a recording ahead of the user on a background thread, to summarize each segment, detect divergence
+//! Replays a recording ahead of the user on a background thread, to summarize each input group, detect divergence
 //! and create checkpoints.
 
 #![expect(
@@ -77,7 +77,7 @@ pub(crate) struct ScanProgress {
     /// The position up to which each branch has been scanned; initially the branch's start.
     scanned_to: Vec<usize>,
     n_scanned: usize,
-    n_segments: usize,
+    n_groups: usize,
 }
 
 impl ScanProgress {
@@ -90,7 +90,7 @@ impl ScanProgress {
                 .map(|branch| branch.parent.map_or(0, |(_, at)| at))
                 .collect(),
             n_scanned: 0,
-            n_segments: recorded.branches.iter().map(|recorded_branch| recorded_branch.segments.len()).sum(),
+            n_groups: recorded.branches.iter().map(|recorded_branch| recorded_branch.groups.len()).sum(),
         }
     }
 
@@ -100,7 +100,7 @@ impl ScanProgress {
     }
 
     pub fn percent(&self) -> u8 {
-        u8::try_from(self.n_scanned * 100 / self.n_segments.max(1)).unwrap_or(100)
+        u8::try_from(self.n_scanned * 100 / self.n_groups.max(1)).unwrap_or(100)
     }
 
     /// Merges a result into the history.
@@ -185,12 +185,12 @@ impl Scanner {
         let branch = BranchId(index);
         let (mut cost, mut copy_cost) = (Duration::ZERO, Duration::ZERO);
         let (mut summaries, mut from, mut last_report) = (Vec::new(), begin, Instant::now());
-        // Lean mode suffices: a seek re-executes the last operations with full traces.
-        target.scheduler_mut().set_lean(true);
-        for (i, segment) in recorded_branch.segments.iter().enumerate() {
+        for (i, group) in recorded_branch.groups.iter().enumerate() {
             let position = begin + i + 1;
             let started = Instant::now();
-            let applied = target.apply(&Operation::Recorded(Arc::clone(segment)), None);
+            // Lean mode suffices: a seek re-executes the last operations with full traces.
+            target.set_lean(true);
+            let applied = target.apply(&Operation::Recorded(Arc::clone(group)), None);
             // Discard internal errors; the displayed replay reports its own.
             target.scheduler_mut().take_internal_errors();
             cost += started.elapsed();

@@ -3,16 +3,18 @@
 #![expect(clippy::disallowed_methods, reason = "measures how long the session blocks on the writer")]
 
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Arc, LazyLock, OnceLock};
+use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
 use schedscope_api::Time;
+use schedscope_scheduler::Scheduler;
 use schedscope_scheduler::effect::Effect;
 use schedscope_scheduler::framework::extender::ExtenderResponse;
 use schedscope_scheduler::input::Input;
 
 use crate::batch_channel::{BatchSender, Sent};
 use crate::sink::MarkKind;
+use crate::snapshot::Gap;
 
 /// Maximum bytes of extender responses in the queue. A single response may exceed the limit.
 const QUEUE_BYTES: u64 = 64 << 20;
@@ -64,27 +66,31 @@ impl Shared {
     }
 }
 
-/// The digest of each scheduler component, by name.
-type DigestParts = Vec<(&'static str, u64)>;
-
-/// A digest that the writer thread computes from a clone of the scheduler, which is then released.
-pub(super) type LazyDigest = LazyLock<DigestParts, Box<dyn FnOnce() -> DigestParts + Send>>;
+/// Computes the digest of each component from a clone of the scheduler.
+type DeferredDigest = Box<dyn FnOnce() -> Vec<(&'static str, u64)> + Send>;
 
 /// A message from the session to the writer thread. See [`Record`](crate::Record) for the fields.
-#[derive(Clone, Debug)]
 pub(super) enum Message {
     /// An input. `effects` is empty unless the recording is redacted.
     Input { at: Time, input: Input, decided: Option<u32>, effects: Vec<Effect> },
-    /// The digest of the scheduler's state. The backlog shares it with the writer thread.
-    Digest(Arc<LazyDigest>),
+    /// The digest of the scheduler's state.
+    Digest(DeferredDigest),
+    /// A clone of the scheduler, whose state the inputs lead to.
+    Snapshot { at: Time, scheduler: Box<Scheduler> },
+    /// A clone of the scheduler, whose state the inputs do not lead to.
+    Resume { at: Time, scheduler: Box<Scheduler>, gap: Option<Gap> },
     /// A marker or a note.
     Mark { at: Time, kind: MarkKind, text: String },
     /// A return to the state after an earlier input.
     Rewind { input: u64 },
     /// The end of the recording.
     End { reason: String },
-    /// Messages from before the recording started.
-    Backlog(Vec<Self>),
+}
+
+impl std::fmt::Debug for Message {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        std::mem::discriminant(self).fmt(f)
+    }
 }
 
 impl Message {
@@ -107,6 +113,8 @@ pub(super) struct Channel {
     pub shared: Arc<Shared>,
     /// Minimum number of inputs between two digests.
     pub digest_interval_min: u64,
+    /// Minimum number of inputs between two snapshots.
+    pub snapshot_interval_min: u64,
     pub is_redacting: bool,
 }
 

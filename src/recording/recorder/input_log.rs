@@ -1,9 +1,4 @@
-//! The input log: sends a session's inputs to the recorder and stores them in memory, so that recording can
-//! start later.
-//!
-//! A scheduler's state can only be serialized as the inputs that produced it. A recording that starts later
-//! therefore also begins at the start of the session. The inputs are stored, with their objects shared, up to a
-//! memory limit.
+//! The input log: numbers a session's inputs, and sends them to the recorder while there is one.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
@@ -12,67 +7,16 @@ use schedscope_scheduler::Scheduler;
 use schedscope_scheduler::effect::Effect;
 use schedscope_scheduler::input::Input;
 
-use super::channel::{Channel, LazyDigest, Message, RecorderStatus};
+use super::channel::{Channel, Message, RecorderStatus};
 use crate::decisions::decisions_checksum;
-use crate::header::Header;
-use crate::segment::Segment;
 use crate::sink::{InputSink, MarkKind};
+use crate::snapshot::Gap;
 
-/// Limit on the estimated size of the backlog: 256 MiB, or about 100,000 object changes.
-const BACKLOG_BYTES_MAX: usize = 256 << 20;
-/// Estimated size of an input that carries an object.
-const OBJECT_BYTES: usize = 2_500;
-/// Estimated size of any other message.
-const MESSAGE_BYTES: usize = 200;
+/// Number of inputs between two snapshots for each object of the cluster. A snapshot has every object and about half
+/// of the inputs have one, so this keeps snapshots to a third of a recording's size and of the time to write it.
+const SNAPSHOT_INPUTS_PER_OBJECT: u64 = 4;
 
-/// The inputs since the start of the session are no longer in memory.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error(
-    "the history since the start was discarded: it exceeded {} MiB. :save-last saves the last minutes, and \
-     --record has no such limit",
-    BACKLOG_BYTES_MAX >> 20
-)]
-pub struct LogTruncated;
-
-/// All messages since the start of the session.
-#[derive(Debug, Default)]
-enum Backlog {
-    #[default]
-    Disabled,
-    Complete {
-        messages: Vec<Message>,
-        bytes_left: usize,
-    },
-    /// The memory limit was exceeded.
-    Discarded,
-}
-
-impl Backlog {
-    fn push(&mut self, message: &Message) {
-        let Self::Complete { messages, bytes_left } = self else { return };
-        let base = match message {
-            Message::Input { input: Input::Added(_) | Input::Updated { .. }, .. } => OBJECT_BYTES,
-            _ => MESSAGE_BYTES,
-        };
-        let bytes = usize::try_from(message.owned_bytes()).unwrap_or(usize::MAX).saturating_add(base);
-        match bytes_left.checked_sub(bytes) {
-            Some(left) => {
-                *bytes_left = left;
-                messages.push(message.clone());
-            }
-            None => *self = Self::Discarded,
-        }
-    }
-
-    fn to_message(&self) -> Result<Message, LogTruncated> {
-        match self {
-            Self::Complete { messages, .. } => Ok(Message::Backlog(messages.clone())),
-            Self::Disabled | Self::Discarded => Err(LogTruncated),
-        }
-    }
-}
-
-/// Captures a session's inputs for recording. Dropping it ends the recording.
+/// Captures a session's inputs for recording. The default only counts them. Dropping it ends the recording.
 ///
 /// Inputs are numbered from 1 in the order in which they are logged. A position is the number of the last
 /// input that the scheduler has handled.
@@ -80,54 +24,20 @@ impl Backlog {
 pub struct InputLog {
     /// Set while a recording is being written.
     channel: Option<Channel>,
-    backlog: Backlog,
     inputs: u64,
+    /// Number of inputs that were logged before the recording started.
+    unrecorded: u64,
     /// The scheduler's position.
     position: u64,
-    /// The position that the logged messages lead to. If it differs from `position`, a rewind is logged next.
+    /// The position that the written messages lead to. If it differs from `position`, a rewind is written next.
     logged_position: u64,
     inputs_since_digest: u64,
-    header: Option<Box<Header>>,
+    inputs_since_snapshot: u64,
 }
 
 impl InputLog {
     pub(super) fn writing_to(channel: Channel) -> Self {
         Self { channel: Some(channel), ..Self::default() }
-    }
-
-    /// Creates a log that stores inputs in memory and writes nothing yet.
-    pub fn in_memory() -> Self {
-        Self::with_memory_limit(BACKLOG_BYTES_MAX)
-    }
-
-    /// Like `in_memory`, but limits the estimated size of the stored inputs to `bytes`.
-    pub fn with_memory_limit(bytes: usize) -> Self {
-        Self { backlog: Backlog::Complete { messages: Vec::new(), bytes_left: bytes }, ..Self::default() }
-    }
-
-    /// Creates a log for a session whose first inputs are no longer available.
-    pub fn truncated() -> Self {
-        Self { backlog: Backlog::Discarded, ..Self::default() }
-    }
-
-    /// Also stores the inputs in memory.
-    #[must_use]
-    pub fn with_memory(self) -> Self {
-        match self.backlog {
-            Backlog::Disabled => Self { backlog: Self::in_memory().backlog, ..self },
-            Backlog::Complete { .. } | Backlog::Discarded => self,
-        }
-    }
-
-    /// Sets the header for recordings of the stored inputs.
-    #[must_use]
-    pub fn with_header(self, header: Header) -> Self {
-        Self { header: Some(Box::new(header)), ..self }
-    }
-
-    /// Returns the header for recordings of the stored inputs, if it differs from the session's header.
-    pub fn header(&self) -> Option<&Header> {
-        self.header.as_deref()
     }
 
     /// Returns the number of inputs logged.
@@ -140,130 +50,102 @@ impl InputLog {
         self.channel.is_some()
     }
 
-    /// Returns whether all inputs since the start of the session are in memory.
-    pub const fn is_complete(&self) -> bool {
-        matches!(self.backlog, Backlog::Complete { .. })
-    }
-
     /// Returns the state of the recording, if one is being written.
     pub fn status(&self) -> Option<RecorderStatus> {
         let shared = &self.channel.as_ref()?.shared;
         Some(RecorderStatus { stats: shared.stats(), failure: shared.failure.get().cloned() })
     }
 
-    /// Appends the inputs of a segment from another recording, with their recorded checksums.
-    pub fn append_segment(&mut self, segment: &Segment) {
-        for (at, input, decided) in segment.timed_inputs() {
-            self.append(Message::Input { at, input: input.clone(), decided, effects: Vec::new() });
-        }
+    /// Takes over the recording of `started`, which begins at this log's position and has no input yet.
+    pub fn attach(&mut self, started: Self) {
+        let Self { inputs, position, .. } = *self;
+        *self = Self { inputs, unrecorded: inputs, position, logged_position: position, ..started };
     }
 
-    /// Appends a marker or a note, without the digest that [`InputSink::mark`] writes before a marker.
-    pub fn append_mark(&mut self, at: Time, kind: MarkKind, text: &str) {
-        self.append(Message::Mark { at, kind, text: text.to_owned() });
+    /// Returns a log that continues the recording. This one then only counts inputs.
+    #[must_use]
+    pub fn detach(&mut self) -> Self {
+        Self { channel: self.channel.take(), ..*self }
     }
 
-    /// Writes the stored inputs to the recorder of `destination` and continues recording there.
-    ///
-    /// # Errors
-    /// Returns an error if the log is not [complete](Self::is_complete).
-    pub fn begin(&mut self, destination: Self) -> Result<(), LogTruncated> {
-        let backlog = self.backlog.to_message()?;
-        self.channel = destination.channel;
-        // No digest was taken for the stored inputs, so make one due now.
-        self.inputs_since_digest = u64::MAX / 2;
-        self.write(backlog);
-        Ok(())
-    }
-
-    /// Writes the stored inputs to the recorder of `destination` and ends that recording.
-    ///
-    /// # Errors
-    /// Returns an error if the log is not [complete](Self::is_complete).
-    pub fn save(
-        &self,
-        mut destination: Self,
-        scheduler: &Scheduler,
-        reason: &str,
-    ) -> Result<(), LogTruncated> {
-        destination.write(self.backlog.to_message()?);
-        (destination.position, destination.logged_position) = (self.position, self.logged_position);
-        destination.finish(scheduler, reason);
-        Ok(())
-    }
-
-    /// Ends the recording, if one is being written. Inputs are still stored in memory.
-    pub fn stop(&mut self, scheduler: &Scheduler, reason: &str) {
-        if self.is_writing() {
-            self.finish(scheduler, reason);
-            self.channel = None;
+    /// Continues the recording from a state that its inputs do not lead to, by writing a snapshot. A scheduler that
+    /// has handled no input requires none.
+    pub fn resume(&mut self, at: Time, scheduler: &Scheduler, gap: Option<Gap>) {
+        (self.inputs_since_digest, self.inputs_since_snapshot) = (0, 0);
+        if scheduler.now() != Time::ZERO || gap.is_some() {
+            self.write(|| Message::Resume { at, scheduler: Box::new(scheduler.clone()), gap });
         }
     }
 
     /// Ends the recording with a final digest. Later messages are not written.
     pub fn finish(&mut self, scheduler: &Scheduler, reason: &str) {
-        self.log_rewind();
+        self.log_rewind(scheduler);
         self.log_digest(scheduler);
-        self.write(Message::End { reason: reason.to_owned() });
+        self.write(|| Message::End { reason: reason.to_owned() });
     }
 
-    /// Logs a rewind if the scheduler has moved to another position.
-    fn log_rewind(&mut self) {
-        if self.logged_position != self.position {
-            self.logged_position = self.position;
-            self.inputs_since_digest = 0;
-            self.append(Message::Rewind { input: self.position });
+    /// Writes a rewind if the scheduler has moved to another position.
+    fn log_rewind(&mut self, scheduler: &Scheduler) {
+        if std::mem::replace(&mut self.logged_position, self.position) == self.position {
+            return;
+        }
+        self.inputs_since_digest = 0;
+        let input = self.position.saturating_sub(self.unrecorded);
+        self.write(|| Message::Rewind { input });
+        // No input of the recording leads to a position at or before its start.
+        if input == 0 {
+            self.resume(scheduler.now(), scheduler, None);
         }
     }
 
-    /// Logs a digest of the scheduler's state if a recording is being written.
     fn log_digest(&mut self, scheduler: &Scheduler) {
         self.inputs_since_digest = 0;
-        // A writer that has failed computes no digests, so the backlog would retain each clone of the scheduler.
-        if self.channel.as_ref().is_some_and(|channel| channel.shared.failure.get().is_none()) {
-            let digest = LazyDigest::new(Box::new(scheduler.deferred_digest_parts()));
-            self.append(Message::Digest(Arc::new(digest)));
-        }
+        self.write(|| Message::Digest(Box::new(scheduler.deferred_digest_parts())));
     }
 
-    /// Stores a message and writes it.
-    fn append(&mut self, message: Message) {
-        if matches!(message, Message::Input { .. }) {
-            self.inputs += 1;
-            self.inputs_since_digest += 1;
-            (self.position, self.logged_position) = (self.inputs, self.inputs);
-        }
-        self.backlog.push(&message);
-        self.write(message);
-    }
-
-    fn write(&self, message: Message) {
-        if let Some(channel) = &self.channel {
-            channel.send(message);
+    /// Sends a message to the writer. It is not created if there is no writer, or the writer has failed.
+    fn write(&self, message: impl FnOnce() -> Message) {
+        if let Some(channel) = self.channel.as_ref().filter(|channel| channel.shared.failure.get().is_none())
+        {
+            channel.send(message());
         }
     }
 }
 
 impl InputSink for InputLog {
+    fn before_input(&mut self, _: Time, _: &Input, scheduler: &Scheduler) {
+        self.log_rewind(scheduler);
+    }
+
     fn record(&mut self, at: Time, input: &Input, effects: &[Effect], scheduler: &Scheduler) {
-        self.log_rewind();
-        let decided = decisions_checksum(effects);
-        let is_redacting = self.channel.as_ref().is_some_and(|channel| channel.is_redacting);
-        let effects = if is_redacting { effects.to_vec() } else { Vec::new() };
-        self.append(Message::Input { at, input: input.clone(), decided, effects });
-        // A digest visits every object, so this spacing amortizes the writer's work to one object per input.
-        let interval = |channel: &Channel| channel.digest_interval_min.max(scheduler.objects().len() as u64);
-        if self.channel.as_ref().is_some_and(|channel| self.inputs_since_digest >= interval(channel)) {
+        self.inputs += 1;
+        (self.position, self.logged_position) = (self.inputs, self.inputs);
+        let Some(channel) = &self.channel else { return };
+        self.write(|| {
+            let decided = decisions_checksum(effects);
+            let effects = if channel.is_redacting { effects.to_vec() } else { Vec::new() };
+            Message::Input { at, input: input.clone(), decided, effects }
+        });
+        self.inputs_since_digest += 1;
+        self.inputs_since_snapshot += 1;
+        let n_objects = scheduler.objects().len() as u64;
+        if self.inputs_since_snapshot
+            >= channel.snapshot_interval_min.max(n_objects * SNAPSHOT_INPUTS_PER_OBJECT)
+        {
+            (self.inputs_since_digest, self.inputs_since_snapshot) = (0, 0);
+            self.write(|| Message::Snapshot { at, scheduler: Box::new(scheduler.clone()) });
+        } else if self.inputs_since_digest >= channel.digest_interval_min.max(n_objects) {
+            // A digest visits every object, so this spacing amortizes the writer's work to one object per input.
             self.log_digest(scheduler);
         }
     }
 
     fn mark(&mut self, at: Time, kind: MarkKind, text: &str, scheduler: &Scheduler) {
-        self.log_rewind();
+        self.log_rewind(scheduler);
         if kind == MarkKind::Marker {
             self.log_digest(scheduler);
         }
-        self.append_mark(at, kind, text);
+        self.write(|| Message::Mark { at, kind, text: text.to_owned() });
     }
 }
 
@@ -283,6 +165,13 @@ impl SharedInputLog {
     /// Creates an active handle at the end of `log`.
     pub fn new(log: InputLog) -> Self {
         Self { position: log.inputs, log: Arc::new(Mutex::new(log)), is_active: true }
+    }
+
+    /// Returns an active handle at the end of the same log.
+    #[must_use]
+    pub fn at_end(&self) -> Self {
+        let position = self.log.lock().unwrap_or_else(PoisonError::into_inner).inputs;
+        Self { log: Arc::clone(&self.log), position, is_active: true }
     }
 
     /// Locks the log and moves it to this handle's position.
@@ -309,6 +198,10 @@ impl PartialEq for SharedInputLog {
 impl Eq for SharedInputLog {}
 
 impl InputSink for SharedInputLog {
+    fn before_input(&mut self, at: Time, input: &Input, scheduler: &Scheduler) {
+        self.lock().before_input(at, input, scheduler);
+    }
+
     fn record(&mut self, at: Time, input: &Input, effects: &[Effect], scheduler: &Scheduler) {
         let mut log = self.lock();
         log.record(at, input, effects, scheduler);

@@ -1,7 +1,7 @@
 //! Records a running session to a file.
 //!
 //! The session thread sends each input unchanged, with its objects shared, through a bounded queue to a
-//! writer thread, which drains the queue in batches and also computes the digests.
+//! writer thread, which drains the queue in batches and also computes the digests and serializes the snapshots.
 //! If the writer cannot keep up, the session blocks: nothing is dropped, and the number and duration of the
 //! waits are counted. Output is flushed at least once per second.
 
@@ -20,17 +20,20 @@ use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 use std::{io, thread};
 
+use schedscope_api::Time;
+use schedscope_scheduler::Scheduler;
 use schedscope_scheduler::framework::runtime::Registry;
+use schedscope_scheduler::state::SaveError;
 
 use crate::batch_channel::{BatchReceiver, batch_channel};
 use crate::header::{Header, HeaderError};
 use crate::mask::Masking;
 use crate::redact::live::LiveRedaction;
 use crate::sink::MarkKind;
-use crate::writer::{Compression, RecordingWriter};
-use channel::{Channel, LazyDigest, Message, Shared};
+use crate::writer::{Compression, RecordingWriter, SnapshotError};
+use channel::{Channel, Message, Shared};
 pub use channel::{RecorderStats, RecorderStatus};
-pub use input_log::{InputLog, LogTruncated, SharedInputLog};
+pub use input_log::{InputLog, SharedInputLog};
 
 /// Maximum number of queued inputs. The writer thread may hold as many again in its current batch.
 const QUEUE_LEN: usize = 4096;
@@ -69,11 +72,9 @@ pub enum RecorderError {
     /// The writer thread or the signal handlers cannot be set up.
     #[error("starting the recorder: {0}")]
     Start(io::Error),
-    /// Redaction is required, but is only possible when recording from the start of a session.
-    #[error(
-        "this session was started with --redact, and a recording saved from the console would not be redacted: nothing was saved"
-    )]
-    RedactionRequired,
+    /// The scheduler has handled inputs, and its state cannot be saved.
+    #[error("{0}; record from the start of the session with --record")]
+    Save(#[from] SaveError),
     /// A write failed. The recording ends before the failed write.
     #[error("writing the recording: {0}")]
     Write(String),
@@ -95,6 +96,8 @@ pub struct RecorderOptions {
     /// Minimum number of inputs between digests. The interval grows with the cluster, so that the cost per
     /// input does not.
     pub digest_interval_min: u64,
+    /// Minimum number of inputs between snapshots. This interval also grows with the cluster.
+    pub snapshot_interval_min: u64,
     /// Whether the recorder exits the process on SIGINT, SIGTERM or SIGHUP after writing everything. For
     /// programs that do not handle these signals themselves.
     pub exits_on_signal: bool,
@@ -109,6 +112,7 @@ impl Default for RecorderOptions {
             compression: Compression::None,
             masking: Masking::default(),
             digest_interval_min: 256,
+            snapshot_interval_min: 4096,
             exits_on_signal: false,
             redact_with: None,
         }
@@ -140,6 +144,25 @@ impl Recorder {
         Self::start(Box::new(BufWriter::with_capacity(1 << 16, file)), header, options)
     }
 
+    /// Like [`Self::create`], for a scheduler that is already running. The recording starts with a snapshot.
+    ///
+    /// # Errors
+    /// Returns an error if the scheduler's state cannot be saved, or the file already exists or cannot be created.
+    pub fn create_from(
+        path: &Path,
+        header: &Header,
+        options: RecorderOptions,
+        at: Time,
+        scheduler: &Scheduler,
+    ) -> Result<(Self, InputLog), RecorderError> {
+        if scheduler.now() != Time::ZERO {
+            scheduler.check_savable()?;
+        }
+        let (recorder, mut log) = Self::create(path, header, options)?;
+        log.resume(at, scheduler, None);
+        Ok((recorder, log))
+    }
+
     /// Starts recording to `sink`.
     ///
     /// # Errors
@@ -168,8 +191,14 @@ impl Recorder {
             let _ = end_sender.send(());
         });
         let thread = thread.map_err(RecorderError::Start)?;
-        let digest_interval_min = options.digest_interval_min;
-        let channel = Channel { sender, shared: Arc::clone(&shared), digest_interval_min, is_redacting };
+        let RecorderOptions { digest_interval_min, snapshot_interval_min, .. } = options;
+        let channel = Channel {
+            sender,
+            shared: Arc::clone(&shared),
+            digest_interval_min,
+            snapshot_interval_min,
+            is_redacting,
+        };
         Ok((Self { shared, thread, ended }, InputLog::writing_to(channel)))
     }
 
@@ -183,17 +212,17 @@ impl Recorder {
         self.shared.failure.get().cloned()
     }
 
-    /// Like `finish`, but cancelable: `should_continue` is called periodically with the number of inputs written and
-    /// returns false to cancel.
+    /// Like `finish`, but cancelable: `should_continue` is called periodically and returns
+    /// false to cancel.
     ///
     /// # Errors
     /// Returns an error if a write failed or the wait was canceled.
     pub fn finish_while(
         self,
-        mut should_continue: impl FnMut(u64) -> bool,
+        mut should_continue: impl FnMut() -> bool,
     ) -> Result<RecorderStats, RecorderError> {
         loop {
-            if !should_continue(self.shared.stats().inputs) {
+            if !should_continue() {
                 self.shared.is_canceled.store(true, Ordering::Relaxed);
                 // The result is irrelevant after cancellation.
                 let _ = self.finish();
@@ -300,9 +329,7 @@ impl WriterThread {
         if self.shared.is_canceled.load(Ordering::Relaxed) {
             return Err(io::Error::other("canceled"));
         }
-        // Messages inside `Backlog` were not counted in the queue individually.
-        let bytes = message.owned_bytes().min(self.shared.queued_bytes.load(Ordering::Acquire));
-        self.shared.queued_bytes.fetch_sub(bytes, Ordering::AcqRel);
+        self.shared.queued_bytes.fetch_sub(message.owned_bytes(), Ordering::AcqRel);
         match message {
             Message::Input { at, input, decided, effects } => {
                 let (input, decided) = match &mut self.redaction {
@@ -311,13 +338,24 @@ impl WriterThread {
                 };
                 self.writer.input(at, &input, decided)?;
             }
-            Message::Digest(digest) => {
-                // Computed even if redaction replaces it, so that the backlog does not retain a scheduler.
-                let parts = LazyDigest::force(&digest);
-                match &self.redaction {
-                    None => self.writer.digest(parts)?,
-                    Some(redaction) => self.writer.digest(&redaction.verifier.digest_parts())?,
+            Message::Digest(digest) => match &self.redaction {
+                None => self.writer.digest(&digest())?,
+                Some(redaction) => self.writer.digest(&redaction.verifier.scheduler().digest_parts())?,
+            },
+            Message::Snapshot { at, scheduler } => {
+                let scheduler = self.redaction.as_ref().map_or(&*scheduler, |it| it.verifier.scheduler());
+                match self.writer.snapshot(at, scheduler, None) {
+                    // The inputs lead to this state, so the recording is complete without the snapshot.
+                    Err(SnapshotError::Save(_)) => self.writer.digest(&scheduler.digest_parts())?,
+                    result => result.map_err(io::Error::other)?,
                 }
+            }
+            Message::Resume { at, scheduler, gap } => {
+                if let Some(redaction) = &mut self.redaction {
+                    redaction.restore(at, &scheduler).map_err(io::Error::other)?;
+                }
+                let scheduler = self.redaction.as_ref().map_or(&*scheduler, |it| it.verifier.scheduler());
+                self.writer.snapshot(at, scheduler, gap).map_err(io::Error::other)?;
             }
             Message::Mark { at, kind: MarkKind::Marker, text } => match &mut self.redaction {
                 None => self.writer.marker(at, &text)?,
@@ -334,11 +372,6 @@ impl WriterThread {
                     redaction.rewind(input);
                 }
                 self.writer.rewind(input)?;
-            }
-            Message::Backlog(backlog) => {
-                for message in backlog {
-                    self.write(message)?;
-                }
             }
             Message::End { reason } => {
                 self.writer.end(&reason)?;

@@ -2,7 +2,7 @@
 //! all scheduling decisions.
 //!
 //! The decisions are verified. A second scheduler receives the redacted inputs, and its effects are compared
-//! with the original scheduler's after each input. Its effects and digests are recorded, so the
+//! with the original scheduler's after each input. Its effects, digests and snapshots are recorded, so the
 //! result replays like any other recording.
 
 mod dump;
@@ -24,8 +24,7 @@ use super::replay::Replayer;
 use super::writer::{Compression, RecordingWriter};
 pub use dump::{DUMP_REDACTION_NOTICE, redact_dump};
 use names::Names;
-pub use redactor::RedactError;
-use redactor::RedactionVerifier;
+pub use redactor::{RedactError, RedactionVerifier};
 
 /// The information that redaction preserves, shown to users before they share a recording.
 pub const REDACTION_NOTICE: &[&str] = &[
@@ -121,7 +120,14 @@ fn redact_once<R: BufRead, W: Write>(
                 writer.input(at, &redacted, decided)?;
                 report.inputs += 1;
             }
-            Record::Digest { .. } => writer.digest(&verifier.digest_parts())?,
+            Record::Digest { .. } => writer.digest(&verifier.scheduler().digest_parts())?,
+            Record::Snapshot(snapshot) => {
+                if !snapshot.is_continuous() {
+                    original.restore(&snapshot)?;
+                    verifier.restore(snapshot.at, original.scheduler())?;
+                }
+                writer.snapshot(snapshot.at, verifier.scheduler(), snapshot.gap)?;
+            }
             Record::Marker { at, .. } => {
                 writer.marker(at, &verifier.next_marker_name())?;
             }
@@ -137,7 +143,7 @@ fn redact_once<R: BufRead, W: Write>(
         }
     };
     if !ends_with_digest {
-        writer.digest(&verifier.digest_parts())?;
+        writer.digest(&verifier.scheduler().digest_parts())?;
     }
     writer.end(&reason)?;
     (report.words, report.uids) = verifier.names().count();

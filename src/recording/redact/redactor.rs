@@ -1,24 +1,29 @@
 //! Redacts headers and inputs, and verifies on a second scheduler that the decisions stay the same.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use serde_json::Value;
 
-use schedscope_api::objects::Condition;
+use schedscope_api::objects::{Condition, Pod};
 use schedscope_api::{NamespacedName, Object, Str, Time};
+use schedscope_scheduler::Scheduler;
 use schedscope_scheduler::effect::{Effect, EffectKind};
 use schedscope_scheduler::framework::api_write::ApiFailure;
 use schedscope_scheduler::framework::extender::ExtenderResponse;
 use schedscope_scheduler::framework::runtime::Registry;
 use schedscope_scheduler::input::{Command, Input};
+use schedscope_scheduler::state::{SaveError, StateSnapshot, Text};
 use schedscope_scheduler::tasks::BackgroundTask;
+use schedscope_scheduler::trace::CycleOutcome;
 
 use super::fields;
 use super::names::Names;
 use crate::decisions::{decisions_checksum, describe_all};
 use crate::header::{Header, HeaderError};
 use crate::reader::ReadError;
-use crate::replay::Replayer;
+use crate::replay::{Divergence, Replayer, RestoreFailure};
+use crate::writer::SnapshotError;
 
 /// An error from redacting a recording.
 #[derive(Debug, thiserror::Error)]
@@ -45,9 +50,32 @@ pub enum RedactError {
         /// A description of the effects of the redacted input.
         effects: String,
     },
+    /// A snapshot of the original cannot be restored.
+    #[error(transparent)]
+    Snapshot(#[from] Divergence),
+    /// The state of a scheduler cannot be saved.
+    #[error(transparent)]
+    Save(#[from] SaveError),
+    /// A snapshot has data whose names cannot be found.
+    #[error(
+        "a snapshot has data of an out-of-tree plugin, which cannot be redacted: record from the start of the session with --record"
+    )]
+    PluginData,
+    /// The redacted snapshot is not a valid state.
+    #[error("with pseudonyms a snapshot cannot be restored: {0}")]
+    Restore(#[from] RestoreFailure),
     /// The result cannot be written.
     #[error("writing the result: {0}")]
     Write(#[from] std::io::Error),
+}
+
+impl From<SnapshotError> for RedactError {
+    fn from(error: SnapshotError) -> Self {
+        match error {
+            SnapshotError::Save(error) => error.into(),
+            SnapshotError::Io(error) => error.into(),
+        }
+    }
 }
 
 /// Replaces names with pseudonyms.
@@ -95,6 +123,55 @@ impl Redactor {
             Input::Timeout => Input::Timeout,
             Input::Command(command) => Input::Command(self.command(command)?),
         })
+    }
+
+    fn snapshot(&mut self, snapshot: &StateSnapshot) -> serde_json::Result<StateSnapshot> {
+        let StateSnapshot { commands, objects, texts, state, inputs, has_plugin_data } = snapshot;
+        let commands = commands.iter().map(|command| self.command(command)).collect::<Result<_, _>>()?;
+        let objects = objects.iter().map(|object| self.object(object)).collect::<Result<_, _>>()?;
+        let texts = texts.iter().map(|text| self.text(text)).collect();
+        let inputs = inputs.iter().map(|(at, input)| Ok((*at, self.input(input)?)));
+        let inputs = inputs.collect::<serde_json::Result<_>>()?;
+        Ok(StateSnapshot {
+            commands,
+            objects,
+            texts,
+            state: state.clone(),
+            inputs,
+            has_plugin_data: *has_plugin_data,
+        })
+    }
+
+    fn text(&mut self, text: &Text) -> Text {
+        match text {
+            Text::Name(name) => Text::Name(self.names.scheduler(name).into()),
+            Text::Uid(uid) => Text::Uid(self.names.uid(uid).into()),
+            Text::Image(image) => Text::Image(self.names.image(image).into()),
+            Text::Message(message) => Text::Message(self.names.message(message).into()),
+        }
+    }
+
+    /// Maps the messages in the conditions of unschedulable pods to those that the redacted scheduler generates. A
+    /// scheduler patches a condition only if the message has changed, so both must find their own.
+    fn map_condition_messages(&mut self, original: &Scheduler, redacted: &Scheduler) {
+        let message =
+            |scheduler: &Scheduler, pod: &Arc<Pod>| match scheduler.evaluate_with_post_filter(pod)?.outcome {
+                CycleOutcome::Unschedulable { message, .. } => Some(message),
+                _ => None,
+            };
+        let mut seen = BTreeSet::new();
+        for pod in original.objects().pods.values().filter(|pod| !pod.is_assigned()) {
+            if pod.condition("PodScheduled").is_some_and(|condition| seen.insert(&condition.message)) {
+                let key = NamespacedName::new(
+                    self.names.name(&pod.metadata.namespace),
+                    self.names.name(&pod.metadata.name),
+                );
+                let replacement = redacted.objects().pods.get(&key).and_then(|pod| message(redacted, pod));
+                if let Some((message, replacement)) = message(original, pod).zip(replacement) {
+                    self.names.map_message(&message, &replacement);
+                }
+            }
+        }
     }
 
     fn object(&mut self, object: &Object) -> serde_json::Result<Object> {
@@ -226,13 +303,26 @@ fn failure(failure: &ApiFailure) -> ApiFailure {
 
 /// A scheduler that receives the redacted inputs, in step with the scheduler that receives the original ones.
 #[derive(Debug)]
-pub(crate) struct RedactionVerifier {
+pub struct RedactionVerifier {
     redactor: Redactor,
-    pub replayer: Replayer,
+    pub(crate) replayer: Replayer,
     n_markers: usize,
 }
 
 impl RedactionVerifier {
+    /// Creates the verifier for a running session and returns it with the redacted header.
+    ///
+    /// # Errors
+    /// Returns an error if a scheduler cannot be built from the header.
+    pub fn for_session(header: &Header, registry: &Registry) -> Result<(Self, Header), HeaderError> {
+        Self::new(Names::default(), header, registry)
+    }
+
+    /// Returns the scheduler that receives the redacted inputs.
+    pub fn scheduler(&self) -> &Scheduler {
+        self.replayer.scheduler()
+    }
+
     /// Creates the verifier and returns it with the redacted header. `names` may already have message mappings.
     pub(super) fn new(
         names: Names,
@@ -273,15 +363,36 @@ impl RedactionVerifier {
         Ok((redacted, decisions_checksum(found)))
     }
 
+    /// Continues with the redacted state of `original`, for a snapshot that the inputs do not lead to.
+    ///
+    /// # Errors
+    /// Returns an error if the state cannot be saved or redacted.
+    pub fn restore(&mut self, at: Time, original: &Scheduler) -> Result<(), RedactError> {
+        let state = original.save()?;
+        if state.has_plugin_data {
+            return Err(RedactError::PluginData);
+        }
+        let n_messages = self.redactor.names.n_messages();
+        let mut scheduler = self.redacted_scheduler(&state)?;
+        self.redactor.map_condition_messages(original, &scheduler);
+        if self.redactor.names.n_messages() > n_messages {
+            scheduler = self.redacted_scheduler(&state)?;
+        }
+        self.replayer.replace_scheduler(scheduler, at);
+        Ok(())
+    }
+
+    fn redacted_scheduler(&mut self, state: &StateSnapshot) -> Result<Scheduler, RedactError> {
+        let input = self.replayer.inputs();
+        let redacted =
+            self.redactor.snapshot(state).map_err(|reason| RedactError::Object { input, reason })?;
+        Ok(self.replayer.restored(&redacted)?)
+    }
+
     /// Returns the name for the next marker. The original name is free text and may be sensitive.
     pub fn next_marker_name(&mut self) -> String {
         self.n_markers += 1;
         format!("marker {}", self.n_markers)
-    }
-
-    /// Returns the component digests of the redacted scheduler.
-    pub fn digest_parts(&self) -> Vec<(&'static str, u64)> {
-        self.replayer.scheduler().digest_parts()
     }
 
     /// Returns the pseudonyms assigned so far.

@@ -81,7 +81,6 @@ fn restart(sandbox: &mut Sandbox, mut config: SchedulerConfig) -> Result<(), Edi
         return Err(EditError::LossyConfiguration);
     }
     sandbox.inventory_mut().approximations = approximations;
-    sandbox.configuration = Some(configuration.as_str().into());
     sandbox.faults.cancel_calls();
     sandbox.input(Input::Command(Command::Configure { configuration }));
     Ok(())

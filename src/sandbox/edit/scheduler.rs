@@ -3,7 +3,7 @@
 //! Each function validates an edit and returns the core inputs that implement it, which are recorded and
 //! replayed like any other input.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use schedscope_api::{NamespacedName, Str, Uid};
@@ -67,14 +67,6 @@ pub(super) fn set_weight(scheduler: &Scheduler, plugin: &Str, weight: i64) -> Pl
         return Ok((Vec::new(), EditOutcome::WeightUnchanged(plugin.clone(), weight)));
     }
     Ok((vec![weight_input(plugin, weight)], EditOutcome::WeightChanged(plugin.clone(), *first, weight)))
-}
-
-/// Returns the inputs that give `scheduler` the Score plugin weights of `source`.
-pub(crate) fn copy_weights(scheduler: &Scheduler, source: &Scheduler) -> Vec<Input> {
-    let current: BTreeSet<(&Str, &str, i64)> = scheduler.weights().collect();
-    let changed = source.weights().filter(|entry| !current.contains(entry));
-    let changed: BTreeMap<&str, i64> = changed.map(|(_, plugin, weight)| (plugin, weight)).collect();
-    changed.into_iter().map(|(plugin, weight)| weight_input(plugin, weight)).collect()
 }
 
 fn weight_input(plugin: &str, weight: i64) -> Input {

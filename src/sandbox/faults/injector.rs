@@ -145,11 +145,6 @@ impl Injector {
         self.retries.clear();
     }
 
-    /// Returns the same faults with nothing held back, for a scheduler that lists the cluster again.
-    pub(crate) fn restarted(self) -> Self {
-        Self { call_faults: self.call_faults, watch_delay: self.watch_delay, ..Self::default() }
-    }
-
     /// Returns the effect if it is to be executed now, and otherwise holds it back.
     pub(crate) fn pass_call(&mut self, effect: Effect, now: Time) -> Option<Effect> {
         if self.call_faults.is_empty() && self.calls.is_empty() {

@@ -19,7 +19,6 @@ use schedscope_debugger::breakpoints::{DebugCommand, DebugView};
 use schedscope_debugger::inspect::{Inspected, Inspector};
 use schedscope_debugger::recorded::Ending;
 use schedscope_debugger::recorded::scan::Scan;
-use schedscope_debugger::restart::{Restart, RestartPoint};
 use schedscope_debugger::timeline::Timeline;
 use schedscope_debugger::{Debugger, Operation, OperationResult, Position, Target};
 use schedscope_recording::MarkKind;
@@ -35,7 +34,7 @@ use self::playback::Playback;
 use self::what_if::WhatIf;
 use crate::backend::{Backend, Notices, Refresh};
 use crate::causes::Diagnosers;
-use crate::command::{AnalysisCommand, Command, Preset, RecordCommand, RecordTo, RunCommand, Speed};
+use crate::command::{AnalysisCommand, Command, Preset, RecordCommand, RunCommand, Speed};
 use crate::error::CommandError;
 use crate::input::{InputView, LoadMessages};
 use crate::recording::RecordingControl;
@@ -141,9 +140,6 @@ impl SandboxBackend {
 
     /// Enables starting and saving recordings.
     pub fn set_recording_control(&mut self, recording: RecordingControl) {
-        if let Some(header) = &recording.header {
-            self.debugger.enable_fork_recording(header);
-        }
         self.recording = recording;
     }
 
@@ -375,34 +371,36 @@ impl SandboxBackend {
     }
 
     fn record(&mut self, command: RecordCommand) -> Result<Reply, CommandError> {
-        let sandbox = self.debugger.sandbox();
-        let is_truncated = sandbox.and_then(Sandbox::input_log).is_some_and(|log| !log.is_complete());
-        let lock_log = || sandbox.and_then(|sandbox| Some((sandbox.input_log()?, sandbox.scheduler())));
         match command {
             RecordCommand::Start(_) if self.recorder_view().is_some() => Err(CommandError::AlreadyRecording),
-            RecordCommand::Start(to) if is_truncated => self.record_restart(RestartPoint::Now, &to),
-            RecordCommand::Save(to) if is_truncated => self.record_restart(RestartPoint::LastMinutes, &to),
             RecordCommand::Start(to) => {
-                let (mut log, _) = lock_log().ok_or(CommandError::ReplayNotRecordable)?;
-                self.recording.start(&mut log, &to)
+                self.check_recordable()?;
+                // Only new operations are recorded, so the stored ones after this position must not be followed.
+                if self.debugger.is_past() {
+                    self.debugger.fork();
+                }
+                let sandbox = self.debugger.sandbox().ok_or(CommandError::ReplayNotRecordable)?;
+                let mut log = sandbox.input_log().ok_or(CommandError::NotRecordable)?;
+                self.recording.start(&mut log, sandbox.now(), sandbox.scheduler(), &to)
             }
             RecordCommand::Save(to) => {
-                let (log, scheduler) = lock_log().ok_or(CommandError::ReplayNotRecordable)?;
-                self.recording.save(&log, scheduler, &to, &self.job)
+                self.check_recordable()?;
+                self.recording.save(&self.debugger, &to, &self.job)
             }
             RecordCommand::Stop => {
-                let (mut log, scheduler) = lock_log().ok_or(CommandError::NotRecording)?;
-                self.recording.stop(&mut log, scheduler)
+                let sandbox = self.debugger.sandbox().ok_or(CommandError::NotRecording)?;
+                let mut log = sandbox.input_log().ok_or(CommandError::NotRecording)?;
+                self.recording.stop(&mut log, sandbox.scheduler())
             }
             RecordCommand::Mark(name) => Ok(self.mark(MarkKind::Marker, name)),
             RecordCommand::Note(text) => Ok(self.mark(MarkKind::Note, text)),
         }
     }
 
-    fn record_restart(&mut self, point: RestartPoint, to: &RecordTo) -> Result<Reply, CommandError> {
-        let restart = Restart::of_sandbox(&self.debugger, point, self.recording.header()?)?;
-        let started = |file| Reply::RecordingAfterRestart { file };
-        self.recording.record_restart(restart, &mut self.debugger, to, started)
+    /// Fails in a replay, and in the sandbox of a lesson, which the session's header does not describe.
+    fn check_recordable(&self) -> Result<(), CommandError> {
+        let sandbox = self.debugger.sandbox().ok_or(CommandError::ReplayNotRecordable)?;
+        sandbox.input_log().map(drop).ok_or(CommandError::NotRecordable)
     }
 
     fn mark(&mut self, kind: MarkKind, text: String) -> Reply {

@@ -162,7 +162,7 @@ fn what_if_on_copies_is_not_recorded_in_the_session() {
     let manifest = manifest + &pod("new", "1", "", "") + &pod("newer", "1", "", "");
     let profiles = frameworks(None, &Calls::default(), &FeatureGates::default());
     let options = SchedulerOptions::default();
-    let log = Some(InputLog::in_memory());
+    let log = Some(InputLog::default());
     let mut cluster = Sandbox::recorded(profiles, options, api_of(&manifest), START, log).unwrap();
     cluster.step_cycle();
     let n = cluster.input_log().unwrap().inputs();

@@ -13,7 +13,7 @@ use std::ops::{ControlFlow, RangeInclusive};
 use std::sync::Arc;
 
 use schedscope_api::{Duration, Str, Time};
-use schedscope_recording::{Divergence, Record, RecordingReader, Replayer, decisions_checksum};
+use schedscope_recording::{BranchReader, Record, RecordingReader, Replayer};
 use schedscope_scheduler::Scheduler;
 use schedscope_scheduler::framework::runtime::Registry;
 use schedscope_scheduler::input::Input;
@@ -97,6 +97,12 @@ impl Outline {
                 Record::Marker { name, .. } => outline.mark(previous, Mark::Marker(name)),
                 Record::Note { text, .. } => outline.mark(previous, Mark::Note(text)),
                 Record::End { reason, .. } => outline.end = Some(reason),
+                Record::Snapshot(snapshot) => {
+                    // The marker belongs to the state after the gap, which the next input continues.
+                    if let Some(name) = snapshot.gap_marker() {
+                        outline.mark(outline.inputs + 1, Mark::Marker(name));
+                    }
+                }
                 Record::Digest { .. } => {}
             }
         }
@@ -118,11 +124,6 @@ impl Outline {
     fn is_on_final_branch(&self, input: u64) -> bool {
         let range = self.final_branch.partition_point(|range| *range.end() < input);
         self.final_branch.get(range).is_some_and(|range| range.contains(&input))
-    }
-
-    /// Whether every input in the file is on the final branch.
-    fn is_linear(&self) -> bool {
-        self.inputs == 0 || self.final_branch == [1..=self.inputs]
     }
 
     /// Returns the names of the markers on the final branch, in order.
@@ -147,44 +148,32 @@ impl Outline {
         registry: &Registry,
         observer: &mut dyn FnMut(&PlaybackPoint<'_>) -> ControlFlow<()>,
     ) -> Result<(), ReplayError> {
-        let mut reader = RecordingReader::new(reader)?;
+        let mut reader = BranchReader::new(reader, self.final_branch.clone())?;
         let mut replay = Replayer::new(reader.header(), registry, true)?;
         let mut player = Player { outline: self, at: 0, last_observed: None, has_started: false };
-        let mut number = 0;
         while let Some(record) = reader.next_record()? {
-            match record {
-                Record::Input { at, input, decided } => {
-                    number += 1;
-                    if !self.is_on_final_branch(number) {
-                        continue;
-                    }
-                    let is_command = matches!(*input, Input::Command(_));
-                    if (is_command || at != replay.now())
-                        && player.observe(&replay, Some((at, is_command)), observer).is_break()
-                    {
-                        return Ok(());
-                    }
-                    player.at = number;
-                    apply(&mut replay, number, Record::Input { at, input, decided })?;
+            let (next, next_number) = match &record {
+                Record::Input { at, input, .. } => {
+                    let is_command = matches!(**input, Input::Command(_));
+                    ((is_command || *at != replay.now()).then_some((*at, is_command)), reader.inputs_read())
                 }
-                digest @ Record::Digest { .. } if self.is_linear() => replay.apply(digest)?,
-                _ => {}
+                Record::Snapshot(snapshot) if !snapshot.is_continuous() => {
+                    ((!snapshot.is_first).then_some((snapshot.at, false)), reader.inputs_read() + 1)
+                }
+                _ => (None, reader.inputs_read() + 1),
+            };
+            if next.is_some() && player.observe(&replay, next, observer).is_break() {
+                return Ok(());
             }
+            if matches!(record, Record::Input { .. }) {
+                player.at = next_number;
+            }
+            replay.skip_to(next_number);
+            replay.apply(record)?;
         }
         let _ = player.observe(&replay, None, observer);
         Ok(())
     }
-}
-
-/// Passes an input to the scheduler. A divergence is reported with the input's number in the file.
-fn apply(replay: &mut Replayer, number: u64, record: Record) -> Result<(), Divergence> {
-    replay.apply(record).map_err(|divergence| match divergence {
-        Divergence::Decision { at, recorded, found, .. } => {
-            let found_checksum = decisions_checksum(replay.effects());
-            Divergence::Decision { input: number, at, recorded, found_checksum, found }
-        }
-        other => other,
-    })
 }
 
 /// The playback cursor.
@@ -207,7 +196,7 @@ impl Player<'_> {
     ) -> ControlFlow<()> {
         let from = self.last_observed.map_or(0, |input| input + 1);
         let marks: Vec<&Mark> =
-            self.outline.marks.range(from..=self.at).flat_map(|(_, marks)| marks).collect();
+            self.outline.marks.range(from..self.at + 1).flat_map(|(_, marks)| marks).collect();
         let is_first_step = !self.has_started && next.is_none_or(|(_, is_command)| is_command);
         let point = PlaybackPoint {
             outline: self.outline,

@@ -49,7 +49,17 @@ pub fn explain<'a>(
     pod: &NamespacedName,
     node: Option<&Str>,
 ) -> Result<Explanation, AnalysisError> {
-    let cluster = cluster.into();
+    explain_with_trace(cluster.into(), pod, node, None)
+}
+
+/// Like [`explain`]. If `recorded` is given, reports the results of that cycle instead of those of a dry run, which
+/// evaluates every node and calls no extender.
+pub(super) fn explain_with_trace(
+    cluster: ClusterState<'_>,
+    pod: &NamespacedName,
+    node: Option<&Str>,
+    recorded: Option<&CycleTrace>,
+) -> Result<Explanation, AnalysisError> {
     let scheduler = cluster.scheduler;
     let object = scheduler.objects().pods.get(pod).ok_or_else(|| AnalysisError::PodNotFound(pod.clone()))?;
     if let Some(node) = node.filter(|node| !scheduler.is_node_cached(node)) {
@@ -58,7 +68,7 @@ pub fn explain<'a>(
     let view = scheduler.view();
     let evaluation = scheduler.evaluate_fully_with_post_filter(object);
     let diagnosis = Summary::new(object, &diagnose_evaluated(cluster, object, evaluation.as_ref()));
-    let Some(evaluation) = evaluation else {
+    let Some(mut evaluation) = evaluation else {
         return Ok(Explanation {
             diagnosis,
             headline: other_scheduler(object, scheduler),
@@ -69,6 +79,11 @@ pub fn explain<'a>(
             ..empty_report(object)
         });
     };
+    if let Some(recorded) = recorded {
+        // The full evaluation has the state of every plugin, including those that the cycle did not reach.
+        let CycleTrace { filter_state, cycle_state, .. } = evaluation.trace;
+        evaluation.trace = CycleTrace { filter_state, cycle_state, ..recorded.clone() };
+    }
     let on_node = node.and_then(|node| scheduler.evaluate_fully(object, Some(node)));
     let location = locate_pod(&view, pod);
     let status = status(location.as_ref(), &evaluation);
@@ -81,7 +96,7 @@ pub fn explain<'a>(
              now; the original decision may have had different reasons."
         ));
     }
-    notes.extend(scheduler.has_extenders().then(|| EXTENDERS_NOTE.to_owned()));
+    notes.extend((scheduler.has_extenders() && recorded.is_none()).then(|| EXTENDERS_NOTE.to_owned()));
     Ok(Explanation {
         requests: requests(&evaluation.trace.pod_info),
         status,

@@ -8,11 +8,13 @@
 mod build;
 pub mod codes;
 mod comparison;
+mod decision;
 mod model;
 mod render;
 mod summary;
 
 pub use build::{EXTENDERS_NOTE, explain, reasons};
+pub use decision::{PodFate, explain_decision};
 pub use model::*;
-pub use render::{TextFormat, escape_markdown, render, render_comparison, render_summary};
+pub use render::{TextFormat, escape_markdown, render, render_choice, render_comparison, render_summary};
 pub use summary::{CauseReport, FunnelReport, Summary};

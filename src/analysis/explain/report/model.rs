@@ -50,6 +50,26 @@ impl PodStatus {
     }
 }
 
+/// A scheduling cycle of a recording.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct DecisionReport {
+    /// The cycle number.
+    pub cycle: u64,
+    /// The start of the cycle, in RFC 3339 format.
+    pub time: String,
+    /// The pod's attempt count, including this attempt.
+    pub attempt: u32,
+    /// `bound`, `assigned`, `waitingAtPermit`, `unschedulable` or `error`.
+    pub outcome: &'static str,
+    /// The selected node.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub node: Option<String>,
+    /// The time at which the pod was deleted, in RFC 3339 format.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub deleted_at: Option<String>,
+}
+
 /// The complete report for a pod.
 #[derive(Clone, Debug, Default, PartialEq, Serialize)]
 #[serde(rename_all = "camelCase")]
@@ -74,10 +94,13 @@ pub struct Explanation {
     pub next: String,
     /// Whether the pod is hypothetical and does not exist in the cluster.
     pub is_hypothetical: bool,
-    /// The pod's node, if it has one. The remaining fields then treat the pod as if it had to be scheduled
-    /// now, which may differ from the original decision.
+    /// The pod's node, if it has one. Without `decision`, the remaining fields then treat the pod as if it had to be
+    /// scheduled now, which may differ from the original decision.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub assigned_to: Option<String>,
+    /// The recorded scheduling cycle that the report is about, if any. The remaining fields then describe that cycle.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub decision: Option<DecisionReport>,
     /// The pod's state in the scheduling queue, if it is queued.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub queue: Option<QueueReport>,

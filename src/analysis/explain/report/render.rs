@@ -88,6 +88,13 @@ fn render_funnel(page: &mut Page, funnel: &[FunnelReport]) {
     }
 }
 
+/// Renders why a node was selected. The text is not sanitized.
+pub fn render_choice(choice: &ChoiceReport, format: TextFormat) -> String {
+    let mut page = Page { format, text: String::new() };
+    render_selection(&mut page, choice);
+    page.text
+}
+
 /// Renders the comparison with one node. The text is not sanitized.
 pub fn render_comparison(against: &NodeComparisonReport, format: TextFormat) -> String {
     let mut page = Page { format, text: String::new() };
@@ -100,7 +107,7 @@ pub fn render(explanation: &Explanation, format: TextFormat) -> String {
     let mut page = Page { format, text: render_summary(&explanation.diagnosis, format) };
     page.heading("Details");
     // For a Pending pod, the headline is the scheduler's message.
-    if explanation.diagnosis.message.is_none() {
+    if explanation.diagnosis.message.is_none() && explanation.decision.is_none() {
         page.line(&explanation.headline);
     }
     if !explanation.requests.is_empty() {

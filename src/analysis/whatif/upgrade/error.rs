@@ -1,6 +1,6 @@
 //! The errors that end an upgrade rehearsal.
 
-use schedscope_recording::{HeaderError, ReadError};
+use schedscope_recording::{Divergence, HeaderError, ReadError};
 use schedscope_sandbox::run::PreemptionLoop;
 use schedscope_sandbox::store::object_limit::TooManyObjects;
 use schedscope_scheduler::SchedulerError;
@@ -27,6 +27,9 @@ pub enum UpgradeError {
     /// The recording cannot be read.
     #[error(transparent)]
     Read(#[from] ReadError),
+    /// A snapshot of the recording cannot be restored.
+    #[error(transparent)]
+    Snapshot(#[from] Divergence),
     /// The recording's header does not describe a scheduler of this build.
     #[error("cannot create the scheduler")]
     Header(#[from] HeaderError),

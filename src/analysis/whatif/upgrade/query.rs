@@ -9,7 +9,7 @@ use schedscope_api::manifest::Source;
 use schedscope_api::watch::WatchEvent;
 use schedscope_api::{Duration, SelectedVersion};
 use schedscope_recording::files::InputBudget;
-use schedscope_recording::{BranchReader, ReadError, Replayer};
+use schedscope_recording::{BranchReader, ReadError, Record, Replayer};
 use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::run::run_with_observer;
 use schedscope_scheduler::config::{
@@ -95,8 +95,19 @@ impl UpgradeQuery {
             ..Inventory::default()
         };
         let (mut timeline, budget) = (Timeline::default(), InputBudget::default());
-        while let Some((at, input)) = branch.next_input()? {
+        while let Some(record) = branch.next_record()? {
             budget.check(branch.bytes_read()).map_err(|error| ReadError::Io(error.into()))?;
+            let (at, input) = match record {
+                Record::Input { at, input, .. } => (at, *input),
+                Record::Snapshot(snapshot) if !snapshot.is_continuous() => {
+                    for change in replay.restore_with_changes(&snapshot)? {
+                        timeline.push_input(snapshot.at, &change);
+                    }
+                    timeline.skip_to(replay.scheduler());
+                    continue;
+                }
+                _ => continue,
+            };
             if matches!(input, Input::Command(_)) {
                 timeline.push_running_pods(replay.scheduler().objects());
             }

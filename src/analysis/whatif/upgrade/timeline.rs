@@ -71,6 +71,12 @@ impl Timeline {
         self.assumed = scheduler.assumed_pods().cloned().collect();
     }
 
+    /// Continues with a scheduler whose earlier cycles are not part of the session.
+    pub fn skip_to(&mut self, scheduler: &Scheduler) {
+        (self.n_cycles, self.assumed) =
+            (scheduler.counts().cycles, scheduler.assumed_pods().cloned().collect());
+    }
+
     /// Appends the running pods that a scheduler could place again. Only the first call has an effect.
     pub fn push_running_pods(&mut self, objects: &ObjectStore) {
         if std::mem::replace(&mut self.has_running_pods, true) {

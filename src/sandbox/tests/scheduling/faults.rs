@@ -232,7 +232,10 @@ fn runs_end_under_any_faults_and_the_scheduler_recovers_once_they_are_cleared() 
         run_until_idle(&mut sandbox);
         assert_eq!(node_of(&sandbox, "web"), "a", "seed {seed}");
         assert_eq!(sandbox.scheduler().view().counts.assigned, 1, "seed {seed}");
-        assert!(sandbox.is_quiescent(), "seed {seed}");
+        assert!(
+            !sandbox.scheduler().is_in_cycle() && !sandbox.scheduler().has_background_work(),
+            "seed {seed}"
+        );
     }
 }
 

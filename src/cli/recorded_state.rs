@@ -1,0 +1,66 @@
+//! Opens the value of `--rec`: a recording at a position.
+
+use std::path::Path;
+
+use anyhow::{Context as _, bail};
+
+use crate::api::Time;
+use crate::cli::output::print_notice;
+use crate::cli::program::Program;
+use crate::cli::recording_source::RecordingSource;
+use crate::debugger::Debugger;
+use crate::debugger::history::HistoryLimits;
+use crate::debugger::recorded::{Ending, RecordedSession};
+use crate::debugger::search::{SeekResult, SeekTo};
+use crate::recording::Divergence;
+use crate::tui::commands::parse_duration;
+
+/// Opens a recording at the position given as `FILE@T`, or at its end for `FILE`.
+pub(super) fn open(location: &str, program: &Program) -> anyhow::Result<Debugger> {
+    // The file name itself may contain an `@`.
+    let (file, at) = match location.rsplit_once('@') {
+        Some((file, at)) if !Path::new(location).exists() => (file, Some(at)),
+        _ => (location, None),
+    };
+    let recorded = RecordingSource::find(Path::new(file))?;
+    let session = recorded.open().and_then(RecordedSession::read).with_context(|| recorded.name())?;
+    if let Ending::Corrupt(reason) = &session.ending {
+        print_notice(&format!("{}: {reason}; the rest is ignored", recorded.name()));
+    }
+    let mut debugger = Debugger::of_recording(&session, &program.registry, HistoryLimits::default())
+        .with_context(|| recorded.name())?;
+    match at {
+        None => _ = debugger.go_to_end(),
+        Some(at) => seek(&mut debugger, at, file)?,
+    }
+    match debugger.divergence().map(AsRef::as_ref) {
+        Some(error @ (Divergence::Invalid { .. } | Divergence::Snapshot { .. })) => {
+            bail!("{}: {error}", recorded.name())
+        }
+        Some(divergence) => {
+            print_notice(&format!("{}: the replay differs and ends at {divergence}", recorded.name()));
+        }
+        None => {}
+    }
+    Ok(debugger)
+}
+
+fn seek(debugger: &mut Debugger, at: &str, file: &str) -> anyhow::Result<()> {
+    if let Some(percent) = at.strip_suffix('%').and_then(|number| number.parse().ok()) {
+        debugger.seek(&SeekTo::Percent(percent));
+    } else if let Ok(elapsed) = parse_duration(at) {
+        debugger.go_to_time(debugger.target().start() + elapsed);
+    } else if let Some(time) = Time::parse_rfc3339(at) {
+        let (first, last) = debugger.time_span();
+        if !(first.truncate_to_second()..=last).contains(&time) {
+            bail!("{at} is not in {file}, which covers {} to {}", first.to_rfc3339(), last.to_rfc3339());
+        }
+        debugger.go_to_time(time.max(first));
+    } else if debugger.seek(&SeekTo::Marker(at.to_owned())) == SeekResult::NotFound {
+        bail!(
+            "{at:?} is not a position in {file}: expected a time offset such as 2m14s, a time such as \
+             2026-01-01T03:10:00Z, a percentage such as 50%, or a marker"
+        );
+    }
+    Ok(())
+}

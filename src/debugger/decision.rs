@@ -1,0 +1,161 @@
+//! Finds the scheduling cycle of a recording that decided about a pod.
+
+use std::sync::Arc;
+
+use schedscope_api::objects::Pod;
+use schedscope_api::{Object, Time};
+use schedscope_scheduler::input::Input;
+use schedscope_scheduler::trace::{CycleOutcome, CycleTrace};
+
+use crate::debugger::Debugger;
+use crate::history::{History, Machine as _};
+use crate::target::Target;
+
+/// The last scheduling cycle of a pod.
+#[derive(Debug)]
+pub struct RecordedDecision {
+    /// The state just before the cycle.
+    pub before: Target,
+    /// The trace of the cycle.
+    pub trace: CycleTrace,
+}
+
+/// A pod that was deleted in a recording.
+#[derive(Clone, Debug)]
+pub struct DeletedPod {
+    /// The last version of the pod.
+    pub pod: Arc<Pod>,
+    /// The time of the deletion.
+    pub at: Time,
+}
+
+/// Returns the pod with this name that was deleted last before the current position. Without `namespace`, it may be in
+/// any namespace.
+pub fn find_deleted_pod(debugger: &Debugger, namespace: Option<&str>, name: &str) -> Option<DeletedPod> {
+    inputs_backward(debugger.history()).find_map(|(at, input)| match input {
+        Input::Deleted(Object::Pod(pod))
+            if *pod.metadata.name == *name && namespace.is_none_or(|it| *pod.metadata.namespace == *it) =>
+        {
+            Some(DeletedPod { pod: Arc::clone(pod), at })
+        }
+        _ => None,
+    })
+}
+
+/// Returns the last scheduling cycle of `pod` before the current position of a replay, or `None` if the recording has
+/// none. `pod` is the last version of the pod.
+///
+/// Only the segments in which the pod was pending are replayed, latest first.
+pub fn find_decision(debugger: &Debugger, pod: &Pod) -> Option<RecordedDecision> {
+    let history = debugger.history();
+    let mut end = end_of_pending(debugger, pod)?;
+    while end > history.start() {
+        let (from, start) = history.copy_before(history.branch(), end - 1)?;
+        if let Some((position, trace)) = last_cycle(history, start.clone(), from..end, pod) {
+            let mut before = start;
+            before.set_lean(true);
+            for position in from..position {
+                history.reexecute(&mut before, history.branch(), position)?;
+            }
+            before.set_lean(false);
+            return Some(RecordedDecision { before, trace });
+        }
+        if !is_pending(&start, pod) {
+            return None;
+        }
+        end = from;
+    }
+    None
+}
+
+/// Returns the inputs before the current position, latest first, each with the time of its operation.
+fn inputs_backward(history: &History<Target>) -> impl Iterator<Item = (Time, &Input)> {
+    let groups =
+        (history.start()..history.position()).rev().filter_map(|at| history.entry(at)?.op.input_group());
+    groups.flat_map(|group| group.inputs().rev().map(|input| (group.at, input)))
+}
+
+/// Returns the position after the last operation before which the pod may have been pending.
+fn end_of_pending(debugger: &Debugger, pod: &Pod) -> Option<usize> {
+    let history = debugger.history();
+    if is_pending(history.machine(), pod) {
+        return Some(history.position());
+    }
+    let mut gap = None;
+    for position in (history.start()..history.position()).rev() {
+        let group = history.entry(position)?.op.input_group()?;
+        if group.split_at_snapshot().is_some_and(|(snapshot, _)| snapshot.gap.is_some()) {
+            gap = Some(position);
+        }
+        for input in group.inputs().rev() {
+            let (Input::Added(Object::Pod(version))
+            | Input::Updated { old: Object::Pod(version), .. }
+            | Input::Deleted(Object::Pod(version))) = input
+            else {
+                continue;
+            };
+            if version.uid() != pod.uid() {
+                continue;
+            }
+            if !version.is_assigned() {
+                // If no input assigned or deleted the pod, that happened in a gap.
+                let has_ended = match input {
+                    Input::Updated { new: Object::Pod(new), .. } => new.is_assigned(),
+                    other => matches!(other, Input::Deleted(_)),
+                };
+                return gap.filter(|_| !has_ended).or(Some(position + 1));
+            }
+            if matches!(input, Input::Added(_)) {
+                return None;
+            }
+        }
+    }
+    gap
+}
+
+fn is_pending(target: &Target, pod: &Pod) -> bool {
+    let current = target.scheduler().objects().pods.get(&pod.key());
+    current.is_some_and(|current| current.uid() == pod.uid() && !current.is_assigned())
+}
+
+/// Replays the operations at `positions` on `copy`. Returns the last cycle of the pod that starts in them, and the
+/// position before it.
+fn last_cycle(
+    history: &History<Target>,
+    mut copy: Target,
+    positions: std::ops::Range<usize>,
+    pod: &Pod,
+) -> Option<(usize, CycleTrace)> {
+    let (key, mut last) = (pod.key(), None::<(usize, CycleTrace)>);
+    // The position before the latest cycle of any pod. A cycle that started earlier is found with earlier operations.
+    let (mut cycle_start, n_earlier) = (positions.start, copy.scheduler().counts().cycles);
+    // A cycle that is running at the end is followed until it has a result.
+    for position in positions.start..history.position() {
+        if position >= positions.end && !copy.scheduler().is_in_cycle() {
+            break;
+        }
+        let is_traced = is_pending(&copy, pod);
+        copy.set_lean(!is_traced);
+        if !copy.scheduler().is_in_cycle() {
+            cycle_start = position;
+        }
+        let Target::Replay(replay) = &mut copy else { break };
+        replay.play(history.entry(position)?.op.input_group()?, |_, replayer| {
+            let trace = replayer.scheduler().trace_of(&key).filter(|trace| {
+                trace.uid() == pod.uid()
+                    && trace.number > n_earlier
+                    && !matches!(trace.outcome, CycleOutcome::Skipped { .. })
+            });
+            match (trace, &mut last) {
+                (None, _) => {}
+                (Some(trace), Some((_, known))) if known.number == trace.number => {
+                    if (known.phase, &known.outcome) != (trace.phase, &trace.outcome) {
+                        known.clone_from(trace);
+                    }
+                }
+                (Some(trace), last) => *last = Some((cycle_start, trace.clone())),
+            }
+        });
+    }
+    last.filter(|(_, trace)| trace.outcome != CycleOutcome::InProgress)
+}
