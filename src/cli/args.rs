@@ -5,7 +5,10 @@ use std::path::PathBuf;
 
 use clap::{ArgGroup, Args, Subcommand, ValueEnum};
 
+use crate::cli::history::HistoryArgs;
+use crate::cli::recording_save::SaveArgs;
 use crate::api::{ClusterVersion, KubernetesVersion, SelectedVersion, VersionSource};
+use crate::cli::audit_args::AuditArgs;
 use crate::cli::controllers::{ControllerArgs, Sample};
 use crate::cli::embedded_config::TrustArgs;
 use crate::cli::profiles::ProfileArgs;
@@ -167,10 +170,9 @@ pub struct LiveArgs {
     /// Serve a schedulerName even if another scheduler holds the lease for it
     #[arg(long)]
     pub serve_anyway: bool,
-    /// Log performed, withheld, rejected and confirmed cluster writes to this file as JSON Lines; defaults to
-    /// schedscope/audit.jsonl under XDG_STATE_HOME, starting with the first write
-    #[arg(long, value_name = "FILE")]
-    pub audit: Option<PathBuf>,
+    /// Audit flags.
+    #[command(flatten)]
+    pub audit: AuditArgs,
     /// Start with scheduling paused
     #[arg(long)]
     pub paused: bool,
@@ -181,6 +183,9 @@ pub struct LiveArgs {
     /// Console flags.
     #[command(flatten)]
     pub console: ConsoleArgs,
+    /// Flight recorder flags.
+    #[command(flatten)]
+    pub history: HistoryArgs,
 }
 
 /// kubectl's flags for selecting a cluster and a user.
@@ -290,7 +295,7 @@ pub struct RecordArgs {
     #[arg(long = "record", value_name = "FILE")]
     pub file: Option<PathBuf>,
     /// Also record the value of this annotation, for out-of-tree plugins; can be repeated
-    #[arg(long = "record-annotation", value_name = "KEY", requires = "file")]
+    #[arg(long = "record-annotation", value_name = "KEY")]
     pub annotations: Vec<String>,
     /// Record pseudonyms instead of names, namespaces, labels, images and UIDs
     #[arg(long, requires = "file")]
@@ -300,6 +305,8 @@ pub struct RecordArgs {
 /// Subcommands of `schedscope recording`.
 #[derive(Clone, Debug, Subcommand)]
 pub enum RecordingCommand {
+    /// Save the recent history of a running or crashed instance
+    Save(Box<SaveArgs>),
     /// List the pods that two recordings place differently, and why
     Diff(DiffArgs),
     /// Replace the names in a recording with pseudonyms, and verify that no decision changes

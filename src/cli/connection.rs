@@ -38,6 +38,7 @@ pub(super) fn operator_settings(
     Ok(OperatorSettings {
         audit: audit.open()?,
         default_audit: None,
+        write_verbosity: None,
         serves_anyway,
         is_analysis_only: false,
         delays_caches: configuration.document.delay_cache_until_active,

@@ -15,9 +15,9 @@ use crate::cli::args::{LiveArgs, OutputFormat};
 use crate::cli::config_request::{ConfigRequest, ConfigText};
 use crate::cli::live_config::{LiveConfig, LiveSchedulers};
 use crate::cli::program::Program;
-use crate::cli::setup::{Recording, RunMode};
+use crate::cli::setup::RunMode;
 use crate::cli::signals::StopSignals;
-use crate::cli::{connection, console, exit_code, setup};
+use crate::cli::{connection, console, directories, exit_code, history, setup};
 
 use crate::cluster::clock::now as live_now;
 use crate::cluster::connect;
@@ -25,14 +25,14 @@ use crate::cluster::connect::Connection;
 use crate::cluster::engine::{Engine, Mode};
 use crate::cluster::exec_auth::Terminal;
 use crate::cluster::extender::HttpTransport;
-use crate::cluster::mutation_log::OperatorSettings;
+use crate::cluster::mutation_log::{DefaultAudit, OperatorSettings};
 use crate::cluster::version::read_versions;
 
 use crate::framework::extender::Extender;
 
 use crate::recording::Header;
-use crate::session::RecordingControl;
-use crate::session::live::{LiveSetup, SessionThread, spawn, spawn_with_history};
+use crate::session::flight::FlightRecorder;
+use crate::session::live::{LiveSetup, SessionThread, spawn};
 use crate::session::{Command, SessionHandle, SessionView};
 use crate::tui;
 use crate::tui::widgets::text::clean;
@@ -41,6 +41,7 @@ use crate::tui::widgets::text::clean;
 pub(super) fn run(args: &LiveArgs, program: &Program) -> anyhow::Result<u8> {
     // Validate everything before the terminal is initialized.
     let options = console::options(&args.console)?;
+    args.history.validate(&args.record)?;
     if let Some(namespace) = &args.namespace
         && let Some(error) = Format::DNS_1123_LABEL.errors(namespace).next()
     {
@@ -60,32 +61,32 @@ pub(super) fn run(args: &LiveArgs, program: &Program) -> anyhow::Result<u8> {
         .context("starting the network threads")?;
     let connection = connection::from_args(&args.connection);
     let terminal = Terminal::default();
-    let setup = runtime.block_on(prepare(args, &connection, &request, program, &terminal))?;
+    let (setup, client) = runtime.block_on(prepare(args, &connection, &request, program, &terminal))?;
+    let flight = setup.flight.clone();
     if let Some(output) = args.output {
         console::start_plain_log(&args.console)?;
-        let (setup, client, recorder, _) = setup;
         let (session, thread) = spawn(setup, &client, runtime).context("starting the session")?;
         let code = print(session, output);
-        wait_for(thread)?;
-        let code = code?;
-        recorder.map(Recording::finish).transpose()?;
-        return Ok(code);
+        wait_for(thread, flight.as_ref())?;
+        return code;
     }
     tui::check(options.is_plain).map_err(|error| console::with_hint(&error))?;
     console::start_log(&args.console, &options.log)?;
-    let (setup, client, recorder, recording_control) = setup;
     terminal.take();
-    let (session, thread) =
-        spawn_with_history(setup, &client, runtime, recording_control).context("starting the session")?;
+    let (session, thread) = spawn(setup, &client, runtime).context("starting the session")?;
     let reason = tui::run(session, options).map_err(|error| console::with_hint(&error));
-    wait_for(thread)?;
-    recorder.map(Recording::finish).transpose()?;
+    wait_for(thread, flight.as_ref())?;
     Ok(exit_code::from_console(reason?))
 }
 
-/// Waits until the session thread has released its resources and exited.
-fn wait_for(session: SessionThread) -> anyhow::Result<()> {
-    if session.wait() { Ok(()) } else { Err(anyhow::anyhow!("the session has ended with a panic")) }
+/// Waits until the session thread has released its resources and exited, and its recordings are written.
+fn wait_for(session: SessionThread, flight: Option<&FlightRecorder>) -> anyhow::Result<()> {
+    let has_panicked = !session.wait();
+    // The console no longer shows where the panic's recording is.
+    let saved = flight.and_then(FlightRecorder::take_event).map(|event| format!("; {event}"));
+    history::finish(flight)?;
+    anyhow::ensure!(!has_panicked, "the session has ended with a panic{}", saved.unwrap_or_default());
+    Ok(())
 }
 
 /// Prints session updates until a stop signal arrives, and returns the exit code.
@@ -218,7 +219,7 @@ async fn prepare(
     request: &ConfigRequest,
     program: &Program,
     terminal: &Terminal,
-) -> anyhow::Result<(LiveSetup, kube::Client, Option<Recording>, RecordingControl)> {
+) -> anyhow::Result<(LiveSetup, kube::Client)> {
     let (client, target) = connection::open(connection, terminal).await?;
     // With a configuration of its own, the session may be armed, and must serve no other scheduler names.
     let schedulers = if args.operate || args.config.is_some() || program.configuration.is_some() {
@@ -236,23 +237,18 @@ async fn prepare(
     let kinds = connection::watched_kinds(configuration);
     let header = Header::new(configuration, &options, live_now(), &target.context)
         .map(|it| it.with_version(inventory.version));
-    let (recorder, input_log) =
-        setup::start_recording(&args.record, &header, RunMode::Console, program)?.unzip();
     let engine = {
         let profiles = || setup::profiles(configuration, program);
         Engine::new(profiles()?, profiles()?, options, &kinds, Mode::Observe)
     }
     .context("building the scheduler")?
-    .recorded(input_log)
     .with_alternatives(alternatives)
     .with_inventory(inventory);
-    let header = header.context("cannot store the session history")?;
-    let recording_control =
-        RecordingControl::new(header, setup::masking(&args.record, program), args.record.file.as_deref());
-    let recording_file = args.record.file.as_ref().map(|file| file.display().to_string()).unwrap_or_default();
+    let flight = args.history.start(&args.record, header, &engine, program)?;
     let kubectl = connection::kubectl_flags(connection, &target);
-    let operator =
-        connection::operator_settings(args.audit.as_deref(), args.serve_anyway, configuration, kubectl)?;
+    let operator = connection::operator_settings(&args.audit, args.serve_anyway, configuration, kubectl)?;
+    let path = directories::state_file("audit.jsonl", &directories::environment);
+    let default_audit = Some(DefaultAudit { path, rotation: args.audit.rotation() });
     let setup = LiveSetup {
         engine,
         kinds,
@@ -266,8 +262,9 @@ async fn prepare(
         election: connection::election(args.leader_elect, configuration),
         is_armed: args.operate,
         headless: None,
-        recording_file: recording_file.into(),
-        operator: OperatorSettings { is_analysis_only: !resolved.is_verbatim, ..operator },
+        flight,
+        has_console: args.output.is_none(),
+        operator: OperatorSettings { is_analysis_only: !resolved.is_verbatim, default_audit, ..operator },
     };
-    Ok((setup, client, recorder, recording_control.with_redaction(args.record.redact)))
+    Ok((setup, client))
 }

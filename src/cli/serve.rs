@@ -43,6 +43,7 @@ use crate::cluster::lease::ElectionOptions;
 use crate::cluster::metrics::families::Metric;
 use crate::cluster::metrics::meter::SchedulerMeter;
 use crate::cluster::metrics::registry::Registry;
+use crate::cluster::mutation_log::OperatorSettings;
 use crate::cluster::version::read_versions;
 use crate::config::view::yaml_documents;
 use crate::config::{FeatureGates, SchedulerConfig};
@@ -377,7 +378,10 @@ async fn prepare(
         is_armed: true,
         flight,
         has_console: false,
-        operator: connection::operator_settings(&args.audit, args.serve_anyway, configuration, kubectl)?,
+        operator: OperatorSettings {
+            write_verbosity: Some(3),
+            ..connection::operator_settings(&args.audit, args.serve_anyway, configuration, kubectl)?
+        },
         headless: Some(hooks),
     };
     Ok((setup, client))

@@ -37,6 +37,8 @@ pub struct OperatorSettings {
     pub audit: Option<Audit>,
     /// The audit file to open when writing starts, if the user named none. If `None`, no file is required.
     pub default_audit: Option<DefaultAudit>,
+    /// The verbosity (`-v`) from which successful writes are logged. `None` if the log has no verbosity.
+    pub write_verbosity: Option<u64>,
     /// Whether to serve scheduler names that the holder of another Lease already serves.
     pub serves_anyway: bool,
     /// Whether arming is refused, because the configuration was adapted for analysis. It may then have profiles
@@ -189,7 +191,7 @@ impl MutationLog {
                     |command| format!("to revert: {command}"),
                 );
                 let description = format!("done: {}; {undo_hint}", mutation.summary);
-                tracing::info!(target: "live", v = 3, "{description}");
+                tracing::info!(target: "live", v = self.settings.write_verbosity, "{description}");
                 Some(description)
             }
             (None, None) => None,

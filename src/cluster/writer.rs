@@ -41,9 +41,9 @@ const MAX_EVENT_ATTEMPTS: usize = 12;
 const EVENT_RETRY_DELAY: Duration = Duration::from_secs(10);
 /// Maximum number of writes in flight, other than Events. Together with the Events, the watches and the Lease, they fit
 /// in one connection of kube-apiserver, which allows 100 streams.
-const MAX_CONCURRENT_WRITES: usize = 48;
-/// Maximum number of Events in flight.
-const MAX_CONCURRENT_EVENTS: usize = 24;
+const MAX_CONCURRENT_WRITES: usize = 64;
+/// Maximum number of Events in flight. It is low, so that a busy server spends its time on bindings first.
+const MAX_CONCURRENT_EVENTS: usize = 8;
 /// Maximum number of Events that are in flight or waiting. Further ones are dropped.
 const MAX_PENDING_EVENTS: usize = 16_384;
 /// Frees the place of a request that never gets a response. Twice the default timeout of kube-apiserver.
@@ -469,8 +469,10 @@ impl Writer {
         let message = status.as_ref().and_then(|status| status.get("message")?.as_str());
         let message =
             message.map_or_else(|| String::from_utf8_lossy(&body).trim().to_owned(), ToOwned::to_owned);
+        let cause = status.as_ref().and_then(|status| status.pointer("/details/causes/0/reason")?.as_str());
         match parts.status {
-            StatusCode::FORBIDDEN => {
+            // Admission, not RBAC, rejects the Events of pods whose namespace is being deleted.
+            StatusCode::FORBIDDEN if cause != Some("NamespaceTerminating") => {
                 tracing::warn!(target: "live", "{message}; missing RBAC rule: {}", requests::rule(request));
             }
             StatusCode::UNPROCESSABLE_ENTITY => tracing::warn!(target: "live", "{message}"),

@@ -150,8 +150,6 @@ impl Visit for LineText {
         // Writing to a String fails only if the value's `Debug` impl does; the value is then omitted.
         let _ = match field.name() {
             "message" => write!(self.message, "{value:?}"),
-            // The verbosity applies only to the log of `serve`.
-            "v" => Ok(()),
             name => write!(self.fields, " {name}={value:?}"),
         };
     }
