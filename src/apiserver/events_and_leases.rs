@@ -9,8 +9,7 @@ use std::sync::Arc;
 use serde_json::{Map, Value, json};
 
 use schedscope_api::{NamespacedName, Time};
-use schedscope_sandbox::store::requests::patch::patched;
-use schedscope_sandbox::store::requests::{ClientVerb, StatusError};
+use schedscope_sandbox::store::requests::{ClientRequest, ClientVerb, StatusError};
 use schedscope_sandbox::store::resources::ResourceId;
 
 use crate::status::check_version;
@@ -129,38 +128,30 @@ pub(super) fn remove_all_in(changes: &mut Changes<'_>, namespace: &str) {
 /// fails, or the verb is not supported.
 pub(super) fn write(
     cache: &WatchCache,
-    id: ResourceId,
-    key: &NamespacedName,
-    verb: &ClientVerb,
+    request: &ClientRequest,
     now: Time,
 ) -> Result<Arc<CachedObject>, StatusError> {
+    let (id, key) = (request.resource, &request.key);
     cache.change(|changes| {
         let old = changes.get(id, key);
         let not_found = || StatusError::not_found(id, &key.name);
-        let new = match verb {
-            ClientVerb::Create(_) if old.is_some() => {
+        let new = match (&request.verb, old) {
+            (ClientVerb::Create(_), Some(_)) => {
                 let message = format!("{} {:?} already exists", id.get().qualified(), key.name);
                 return Err(StatusError::new(409, "AlreadyExists", message));
             }
-            ClientVerb::Create(object) => {
-                let mut object = Value::clone(object);
-                let uid = format!("{}/{key}#{}", id.get().kind.to_lowercase(), now.as_nanos());
-                let created = now.truncate_to_second().to_rfc3339();
-                set_server_fields(&mut object, id, key, uid.into(), created.into());
-                object
-            }
-            ClientVerb::Update(value, _) => updated(id, &*old.ok_or_else(not_found)?, Value::clone(value))?,
-            ClientVerb::Patch { kind, patch, .. } => {
-                let old = old.ok_or_else(not_found)?;
-                updated(id, &old, patched(&old.to_value(), *kind, patch)?)?
-            }
-            ClientVerb::Delete(_) => {
+            (ClientVerb::Delete(_), old) => {
                 let old = old.ok_or_else(not_found)?;
                 remove(changes, id, key);
                 return Ok(old);
             }
-            ClientVerb::DeleteMany(..) | ClientVerb::Bind { .. } | ClientVerb::Evict(_) => {
-                return Err(StatusError::bad_request("this operation is not supported for this kind"));
+            (_, Some(old)) => updated(id, &old, request.written_object(Some(&old.to_value()), now)?)?,
+            (_, None) => {
+                let mut object = request.written_object(None, now)?;
+                let uid = format!("{}/{key}#{}", id.get().kind.to_lowercase(), now.as_nanos());
+                let created = now.truncate_to_second().to_rfc3339();
+                set_server_fields(&mut object, id, key, uid.into(), created.into());
+                object
             }
         };
         put(changes, id, &new);
@@ -186,17 +177,27 @@ fn set_server_fields(object: &mut Value, id: ResourceId, key: &NamespacedName, u
     metadata.insert("namespace".to_owned(), key.namespace.to_string().into());
     metadata.insert("uid".to_owned(), uid);
     metadata.insert("creationTimestamp".to_owned(), created);
-    metadata.shift_remove("managedFields");
 }
 
 #[cfg(test)]
 #[expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 mod tests {
+    use schedscope_sandbox::store::field_manager::FieldManager;
     use schedscope_sandbox::store::requests::DeleteOptions;
     use schedscope_sandbox::store::requests::patch::PatchKind;
     use schedscope_sandbox::store::unstructured::UpdateScope;
 
     use super::*;
+
+    fn send(
+        cache: &WatchCache,
+        resource: ResourceId,
+        key: &NamespacedName,
+        verb: ClientVerb,
+    ) -> Result<Arc<CachedObject>, StatusError> {
+        let request = ClientRequest { resource, key: key.clone(), verb, manager: FieldManager::default() };
+        write(cache, &request, Time::ZERO)
+    }
 
     #[test]
     fn event_is_visible_through_both_api_groups() {
@@ -210,7 +211,7 @@ mod tests {
             "regarding": {"kind": "Pod", "name": "web"}, "note": "0/1", "reason": "FailedScheduling",
             "reportingController": "default-scheduler",
         });
-        write(&cache, new, &key, &ClientVerb::Create(Arc::new(event)), Time::ZERO).unwrap();
+        send(&cache, new, &key, ClientVerb::Create(Arc::new(event))).unwrap();
         let stored = cache.get(core, &key).unwrap().to_value();
         assert_eq!((&stored["message"], &stored["involvedObject"]["name"]), (&"0/1".into(), &"web".into()));
         assert_eq!(stored["reportingComponent"], "default-scheduler");
@@ -224,10 +225,10 @@ mod tests {
             patch: Arc::new(patch),
             scope: UpdateScope::Main,
         };
-        write(&cache, new, &key, &verb, Time::ZERO).unwrap();
+        send(&cache, new, &key, verb).unwrap();
         let stored = cache.get(core, &key).unwrap().to_value();
         assert_eq!((&stored["count"], stored["apiVersion"].as_str()), (&3.into(), Some("v1")));
-        write(&cache, core, &key, &ClientVerb::Delete(DeleteOptions::default()), Time::ZERO).unwrap();
+        send(&cache, core, &key, ClientVerb::Delete(DeleteOptions::default())).unwrap();
         assert!(cache.get(new, &key).is_none());
     }
 
@@ -236,7 +237,7 @@ mod tests {
         let cache = WatchCache::new(0, Time::ZERO);
         let leases = ResourceId::of("coordination.k8s.io", "leases").unwrap();
         let key = NamespacedName::new("kube-system", "kube-scheduler");
-        let write = |verb| write(&cache, leases, &key, &verb, Time::ZERO);
+        let write = |verb| send(&cache, leases, &key, verb);
         let lease = json!({"spec": {"holderIdentity": "a"}});
         let created = write(ClientVerb::Create(Arc::new(lease))).unwrap().to_value();
         let scope = UpdateScope::Main;

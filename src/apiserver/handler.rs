@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use http::header::{ACCEPT, AUTHORIZATION, CONTENT_TYPE};
+use http::header::{ACCEPT, AUTHORIZATION, CONTENT_TYPE, USER_AGENT};
 use http::{HeaderName, Method, Request, StatusCode};
 use hyper::body::Bytes;
 use serde_json::json;
@@ -13,6 +13,7 @@ use schedscope_sandbox::store::resources::ResourceId;
 
 use crate::body::{self, ApiResponse, ApiResult, json_response, response};
 use crate::discovery;
+use crate::field_manager::manager_of;
 use crate::filter::Filter;
 use crate::listener::{RequestBody, RequestContext};
 use crate::publish::Writer;
@@ -93,8 +94,10 @@ async fn objects(state: &HandlerState, request: Request<RequestBody>, target: Ta
         return Err(unsupported_subresource(target.id, subresource));
     }
     let (method, content_type) = (request.method().clone(), header(&request, CONTENT_TYPE).to_owned());
+    let manager = manager_of(&target, query, header(&request, USER_AGENT))?;
     let body = body::read(request.into_body(), &content_type).await?;
-    let handler = WriteHandler { cache: &state.cache, writer: &state.writer, target, query, representation };
+    let handler =
+        WriteHandler { cache: &state.cache, writer: &state.writer, target, query, manager, representation };
     handler.handle(&method, &content_type, body).await
 }
 

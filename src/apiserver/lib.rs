@@ -3,14 +3,15 @@
 //! Clients read from a watch cache ([`watch_cache::WatchCache`]) that the session updates after every change. Client
 //! writes become session operations, so that they can be undone. Events and Leases are stored only in the
 //! watch cache, because they do not affect the sandbox. Paths, responses, watches and tables follow
-//! kube-apiserver v1.36 for the resources of [`schedscope_sandbox::store::resources`]. Admission webhooks, field
-//! management, API aggregation and custom resources are not supported.
+//! kube-apiserver v1.36 for the resources of [`schedscope_sandbox::store::resources`]. Admission webhooks,
+//! API aggregation and custom resources are not supported.
 
 mod body;
 mod credentials;
 mod discovery;
 mod events;
 mod events_and_leases;
+mod field_manager;
 mod filter;
 mod handler;
 pub mod listener;

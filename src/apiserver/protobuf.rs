@@ -2,8 +2,8 @@
 //!
 //! client-go's typed clients, including kube-scheduler and `kubectl create`, send protobuf by default. Field
 //! numbers come from `protobuf.schema`, which is generated from the `generated.proto` files of Kubernetes
-//! v1.36. Responses are always JSON, which these clients also accept. Encoded zeros and `false` values are
-//! preserved, because the message does not show whether they were set explicitly; empty strings are dropped.
+//! v1.36. Responses are always JSON, which these clients also accept. Empty strings are dropped, and so are
+//! zeros and `false` in the fields that Go always encodes but omits from JSON, which the client must not come to own.
 //! `prost` could decode the wire format too, but would need a type and a JSON serializer for each of the
 //! hundreds of messages. A table and one generic decoder are less code.
 
@@ -43,6 +43,8 @@ enum Type {
 #[derive(Clone, Copy, Debug, PartialEq)]
 enum Cardinality {
     One,
+    /// One value, which is unset if it is zero or `false`.
+    NonZero,
     List,
     /// A map with string keys.
     Map,
@@ -95,6 +97,7 @@ fn parse_field(text: &'static str) -> Option<Field> {
     let mut tokens = text.trim().split(' ');
     let (number, name, type_) = (tokens.next()?.parse().ok()?, tokens.next()?, tokens.next()?);
     let (cardinality, type_) = match type_.split_at_checked(1)? {
+        ("?", rest) => (Cardinality::NonZero, rest),
         ("*", rest) => (Cardinality::List, rest),
         ("%", rest) => (Cardinality::Map, rest),
         ("^", rest) => (Cardinality::Inline, rest),
@@ -233,6 +236,7 @@ fn message(
         let (number, wire) = entry?;
         let Some(field) = fields.iter().find(|field| field.number == number) else { continue };
         match (field.cardinality, field.type_, wire) {
+            (Cardinality::NonZero, _, Wire::Number(0)) => {}
             (Cardinality::Inline, Type::Message(number), Wire::Bytes(bytes)) => {
                 message(schema, number, bytes, depth + 1, into)?;
             }

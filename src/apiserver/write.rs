@@ -10,13 +10,15 @@ use serde_json::{Value, json};
 
 use schedscope_api::names::random_suffix;
 use schedscope_api::{NamespacedName, Rng, Str};
+use schedscope_sandbox::store::field_manager::FieldManager;
 use schedscope_sandbox::store::requests::patch::{PatchKind, patched};
 use schedscope_sandbox::store::requests::{ClientRequest, ClientVerb, DeleteOptions, StatusError};
 use schedscope_sandbox::store::resources::ResourceId;
 use schedscope_sandbox::store::unstructured::{UpdateScope, array_at, set_metadata, string_at};
 
-use crate::body::{ApiResponse, ApiResult, json_response, media_type, raw_json};
+use crate::body::{ApiResponse, ApiResult, json_response, media_type, raw_json, to_bytes};
 use crate::events_and_leases::{self, is_ephemeral};
+use crate::field_manager::{check_apply, check_patch, is_apply};
 use crate::filter::Filter;
 use crate::publish::{Reply, Writer, Written};
 use crate::read::Representation;
@@ -24,12 +26,16 @@ use crate::route::{Query, Target};
 use crate::status::{StatusDetails, check_version, method_not_allowed, stale_version, success};
 use crate::watch_cache::{CachedObject, WatchCache};
 
+/// JSON pointer to the resourceVersion.
+const VERSION: &str = "/metadata/resourceVersion";
+
 /// Handles one write request.
 pub(super) struct WriteHandler<'a> {
     pub(super) cache: &'a WatchCache,
     pub(super) writer: &'a Writer,
     pub(super) target: Target,
     pub(super) query: &'a Query,
+    pub(super) manager: FieldManager,
     pub(super) representation: Representation,
 }
 
@@ -54,12 +60,19 @@ impl WriteHandler<'_> {
             ("PUT", true, Some("scale")) => {
                 self.scale(PatchKind::Merge, &json!({"spec": {"replicas": replicas_of(&body?)}})).await
             }
-            ("PATCH", true, Some("scale")) => self.scale(patch_kind(content_type)?, &body?).await,
+            ("PATCH", true, Some("scale")) if is_apply(content_type) => self.apply_scale(&body?).await,
+            ("PATCH", true, Some("scale")) => self.scale(self.patch_kind(content_type)?, &body?).await,
             ("PUT", true, None | Some("status" | "finalize")) => {
                 self.store(ClientVerb::Update(self.with_store_version(body?)?, scope)).await
             }
+            ("PATCH", true, None | Some("status")) if is_apply(content_type) => {
+                let (config, resource) = (body?, self.target.id.get());
+                check_apply(self.query, &config, &resource.api_version(), resource.kind)?;
+                let (config, is_forced) = (self.with_store_version(config)?, self.query.is_set("force"));
+                self.store(ClientVerb::Apply { config, scope, is_forced }).await
+            }
             ("PATCH", true, None | Some("status")) => {
-                let kind = patch_kind(content_type)?;
+                let kind = self.patch_kind(content_type)?;
                 self.store(ClientVerb::Patch { kind, patch: self.with_store_version(body?)?, scope }).await
             }
             ("DELETE", true, None) => self.delete(&body.unwrap_or_default()).await,
@@ -77,10 +90,28 @@ impl WriteHandler<'_> {
         self.query.is_dry_run() || !array_at(options, "/dryRun").is_empty()
     }
 
+    fn request(&self, verb: ClientVerb) -> ClientRequest {
+        ClientRequest {
+            resource: self.target.id,
+            key: self.target.key(),
+            verb,
+            manager: self.manager.clone(),
+        }
+    }
+
     /// Sends a write to the session and waits for its result.
     async fn submit(&self, verb: ClientVerb, options: &Value) -> Reply {
-        let request = ClientRequest { resource: self.target.id, key: self.target.key(), verb };
-        self.writer.write(request, self.is_dry_run(options)).await
+        let is_dry_run = self.is_dry_run(options);
+        let mut written = self.writer.write(self.request(verb), is_dry_run).await?;
+        // The result of a dry run has not passed through the watch cache. `kubectl diff` compares it with what has.
+        if is_dry_run
+            && let Some(cached) = self.cached()
+            && let Some(Ok(mut object)) = written.object.as_deref().map(serde_json::from_slice::<Value>)
+        {
+            set_metadata(&mut object, "resourceVersion", cached.version.to_string());
+            written.object = Some(to_bytes(&object));
+        }
+        Ok(written)
     }
 
     fn respond(&self, code: StatusCode, written: Written) -> ApiResponse {
@@ -93,12 +124,18 @@ impl WriteHandler<'_> {
     /// Translates the client's resourceVersion, if set, from the watch cache's version to the sandbox's.
     fn with_store_version(&self, mut value: Value) -> Result<Arc<Value>, StatusError> {
         // A missing object is reported by the write itself.
-        if !is_ephemeral(self.target.id)
-            && !string_at(&value, "/metadata/resourceVersion").is_empty()
-            && let Some(cached) = self.cached()
-        {
+        let Some(cached) = self.cached().filter(|_| !is_ephemeral(self.target.id)) else {
+            return Ok(Arc::new(value));
+        };
+        if !string_at(&value, VERSION).is_empty() {
             check_version(self.target.id, &cached, &value)?;
             set_metadata(&mut value, "resourceVersion", cached.store_version.as_str());
+        }
+        // In a JSON Patch, any other version fails in the sandbox.
+        for operation in value.as_array_mut().into_iter().flatten() {
+            if operation["path"] == VERSION && operation["value"] == cached.version.to_string() {
+                operation["value"] = cached.store_version.as_str().into();
+            }
         }
         Ok(Arc::new(value))
     }
@@ -160,6 +197,8 @@ impl WriteHandler<'_> {
     /// Applies a create, update or patch and responds with the resulting object.
     async fn store(&self, verb: ClientVerb) -> ApiResult {
         let (id, key) = (self.target.id, self.target.key());
+        let creates = matches!(verb, ClientVerb::Apply { .. }) && self.cached().is_none();
+        let code = if creates { StatusCode::CREATED } else { StatusCode::OK };
         if is_ephemeral(id) {
             if key.name.is_empty() {
                 let (field, reason) = ("metadata.name", "Required value: name or generateName is required");
@@ -169,14 +208,12 @@ impl WriteHandler<'_> {
             let object = if self.query.is_dry_run() {
                 self.cache.require(id, &key)?
             } else {
-                events_and_leases::write(self.cache, id, &key, &verb, now)?
+                events_and_leases::write(self.cache, &self.request(verb), now)?
             };
-            return Ok(self.representation.respond(StatusCode::OK, id, &object, now));
+            return Ok(self.representation.respond(code, id, &object, now));
         }
-        let creates =
-            matches!(verb, ClientVerb::Patch { kind: PatchKind::Apply, .. }) && self.cached().is_none();
         let written = self.submit(verb, &Value::Null).await?;
-        Ok(self.respond(if creates { StatusCode::CREATED } else { StatusCode::OK }, written))
+        Ok(self.respond(code, written))
     }
 
     async fn bind(&self, binding: &Value) -> ApiResult {
@@ -225,7 +262,7 @@ impl WriteHandler<'_> {
                 return Ok(self.respond(StatusCode::OK, written));
             }
         } else if !self.is_dry_run(options) {
-            events_and_leases::write(self.cache, id, &key, &verb, self.cache.now())?;
+            events_and_leases::write(self.cache, &self.request(verb), self.cache.now())?;
         }
         Ok(success(StatusCode::OK, &StatusDetails { name: key.name.to_string(), resource: Some(id) }, &uid))
     }
@@ -249,45 +286,62 @@ impl WriteHandler<'_> {
 
     /// Sets the replica count by applying a patch to the `Scale` subresource.
     async fn scale(&self, kind: PatchKind, patch: &Value) -> ApiResult {
-        let (id, key) = (self.target.id, self.target.key());
-        let cached = self.cache.require(id, &key)?;
+        let cached = self.cache.require(self.target.id, &self.target.key())?;
         let scale = patched(&scale_of(&cached.to_value()), kind, patch)?;
-        check_version(id, &cached, &scale)?;
-        let replicas = replicas_of(&scale);
+        self.check_scale(&cached, &scale)?;
+        let patch = Arc::new(json!({"spec": {"replicas": replicas_of(&scale)}}));
+        self.store_scale(ClientVerb::Patch { kind: PatchKind::Merge, patch, scope: UpdateScope::Main }).await
+    }
+
+    /// Sets or releases the replica count with a server-side apply to the `Scale` subresource.
+    async fn apply_scale(&self, scale: &Value) -> ApiResult {
+        check_apply(self.query, scale, "autoscaling/v1", "Scale")?;
+        self.check_scale(&*self.cache.require(self.target.id, &self.target.key())?, scale)?;
+        let replicas = scale.pointer("/spec/replicas");
+        let config = Arc::new(replicas.map_or_else(|| json!({}), |it| json!({"spec": {"replicas": it}})));
+        let is_forced = self.query.is_set("force");
+        self.store_scale(ClientVerb::Apply { config, scope: UpdateScope::Main, is_forced }).await
+    }
+
+    fn check_scale(&self, cached: &CachedObject, scale: &Value) -> Result<(), StatusError> {
+        check_version(self.target.id, cached, scale)?;
+        let replicas = replicas_of(scale);
         if replicas.as_i64().is_none_or(|replicas| replicas < 0) {
             let message =
-                format!("Scale {:?} is invalid: spec.replicas: Invalid value: {replicas}", key.name);
+                format!("Scale {:?} is invalid: spec.replicas: Invalid value: {replicas}", cached.key.name);
             return Err(StatusError::new(422, "Invalid", message));
         }
-        let patch = Arc::new(json!({"spec": {"replicas": replicas}}));
-        let verb = ClientVerb::Patch { kind: PatchKind::Merge, patch, scope: UpdateScope::Main };
+        Ok(())
+    }
+
+    async fn store_scale(&self, verb: ClientVerb) -> ApiResult {
         let written = self.submit(verb, &Value::Null).await?;
         let value = written.object.and_then(|object| serde_json::from_slice::<Value>(&object).ok());
-        let value = value.ok_or_else(|| StatusError::not_found(id, &key.name))?;
+        let value = value.ok_or_else(|| StatusError::not_found(self.target.id, &self.target.key().name))?;
         Ok(json_response(StatusCode::OK, &scale_of(&value)))
+    }
+
+    fn patch_kind(&self, content_type: &str) -> Result<PatchKind, StatusError> {
+        check_patch(self.query)?;
+        match media_type(content_type) {
+            "application/json-patch+json" => Ok(PatchKind::Json),
+            "application/merge-patch+json" => Ok(PatchKind::Merge),
+            "application/strategic-merge-patch+json" => Ok(PatchKind::Strategic),
+            other => Err(StatusError::new(
+                415,
+                "UnsupportedMediaType",
+                format!(
+                    "unsupported patch type {other:?}: use application/json-patch+json, \
+                     application/merge-patch+json, application/strategic-merge-patch+json or \
+                     application/apply-patch+yaml"
+                ),
+            )),
+        }
     }
 }
 
 fn replicas_of(value: &Value) -> Value {
     value.pointer("/spec/replicas").cloned().unwrap_or_else(|| json!(0))
-}
-
-fn patch_kind(content_type: &str) -> Result<PatchKind, StatusError> {
-    match media_type(content_type) {
-        "application/json-patch+json" => Ok(PatchKind::Json),
-        "application/merge-patch+json" => Ok(PatchKind::Merge),
-        "application/strategic-merge-patch+json" => Ok(PatchKind::Strategic),
-        "application/apply-patch+yaml" | "application/apply-patch+json" => Ok(PatchKind::Apply),
-        other => Err(StatusError::new(
-            415,
-            "UnsupportedMediaType",
-            format!(
-                "unsupported patch type {other:?}: use application/json-patch+json, \
-                 application/merge-patch+json, application/strategic-merge-patch+json or \
-                 application/apply-patch+yaml"
-            ),
-        )),
-    }
 }
 
 /// Returns the pseudorandom `generateName` suffix for a seed.

@@ -2,6 +2,7 @@
 //!
 //! The tests with kubectl and kube-scheduler are ignored by default; `tests/cluster` builds both programs with Go.
 
+mod apply;
 mod harness;
 #[cfg(unix)]
 mod k9s;

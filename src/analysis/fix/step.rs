@@ -74,7 +74,7 @@ impl Step {
                     let command = match patch.kind {
                         PatchKind::Json => command.flag("--type", "json"),
                         PatchKind::Merge => command.flag("--type", "merge"),
-                        PatchKind::Strategic | PatchKind::Apply => command,
+                        PatchKind::Strategic => command,
                     };
                     command.flag("-p", &patch.document.to_string())
                 };

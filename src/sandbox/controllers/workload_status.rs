@@ -5,8 +5,6 @@
 //! includes workloads loaded from files or created by a controller. These objects exist only in a sandbox
 //! whose API is served.
 
-use std::sync::Arc;
-
 use serde_json::{Map, Value, json};
 
 use schedscope_api::workloads::{
@@ -20,7 +18,6 @@ use super::manager::workloads::status::{self, WorkloadState};
 use super::manager::workloads::templates::default_template;
 use super::manager::workloads::{self, resource_of, unstructured_template};
 use crate::store::SandboxApi;
-use crate::store::requests::patch::patched;
 use crate::store::requests::{ClientRequest, ClientVerb, StatusError};
 use crate::store::resources::ResourceId;
 use crate::store::unstructured::{self, UpdateScope, apply_defaults};
@@ -34,30 +31,25 @@ fn read(kind: WorkloadKind, document: &Value) -> Result<ControllerObject, serde_
     ControllerObject::deserialize_kind(ControllerObjectKind::Workload(kind), document)
 }
 
+fn writes_spec(request: &ClientRequest) -> bool {
+    request.verb.scope().is_some_and(|scope| scope != UpdateScope::Status)
+}
+
 /// Validates the workload that would result from a request.
 pub(crate) fn validate(
     controllers: &Controllers,
     api: &SandboxApi,
+    now: Time,
     request: &ClientRequest,
 ) -> Result<(), StatusError> {
     let Some(kind) = workload_kind(request.resource).filter(|_| controllers.is_running()) else {
         return Ok(());
     };
-    let document = match &request.verb {
-        ClientVerb::Create(document)
-        | ClientVerb::Update(document, UpdateScope::Main | UpdateScope::Whole) => Arc::clone(document),
-        ClientVerb::Patch { kind, patch, scope: UpdateScope::Main | UpdateScope::Whole } => {
-            match unstructured::get(api, request.resource, &request.key) {
-                None => Arc::clone(patch),
-                Some(old) => match patched(&old, *kind, patch) {
-                    Ok(new) => Arc::new(new),
-                    // Let the API report the patch error.
-                    Err(_) => return Ok(()),
-                },
-            }
-        }
-        _ => return Ok(()),
-    };
+    if !writes_spec(request) {
+        return Ok(());
+    }
+    let live = unstructured::get(api, request.resource, &request.key);
+    let document = request.written_object(live.as_deref(), now)?;
     let object = read(kind, &document)
         .map_err(|error| StatusError::bad_request(format!("{kind} {:?}: {error}", &*request.key.name)))?;
     object.check().map_err(|problem| {
@@ -78,9 +70,7 @@ pub(crate) fn notify(
 ) {
     let kind = workload_kind(request.resource);
     match &request.verb {
-        ClientVerb::Create(_)
-        | ClientVerb::Update(_, UpdateScope::Main | UpdateScope::Whole)
-        | ClientVerb::Patch { scope: UpdateScope::Main | UpdateScope::Whole, .. } => {
+        _ if writes_spec(request) => {
             let Some(kind) = kind.filter(|_| controllers.is_running()) else { return };
             let Some(document) = unstructured::get(api, request.resource, &request.key) else { return };
             if let Ok(object) = read(kind, &document) {

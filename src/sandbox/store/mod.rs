@@ -1,8 +1,10 @@
 //! The sandbox's API: an in-memory object store with API server write semantics.
 //!
 //! [`SandboxApi`] stores the objects and emits watch events. The other modules are functions over it:
-//! [`writes`] for the scheduler's plugins, [`requests`] for HTTP clients, [`eviction`] for the eviction
-//! subresource, and [`unstructured`] for objects as JSON. Responses and errors follow kube-apiserver v1.36,
+//! [`writes`] for the scheduler's plugins, [`requests`] for HTTP clients, [`field_manager`] for server-side apply,
+//! [`eviction`] for the eviction subresource, and [`unstructured`] for objects as JSON.
+//!
+//! Responses and errors follow kube-apiserver v1.36,
 //! verbatim where the scheduler passes them on. The store reads no clock and does not depend on the
 //! controllers or the sandbox.
 
@@ -11,6 +13,7 @@ mod api;
 pub mod denial;
 mod error;
 pub mod eviction;
+pub mod field_manager;
 mod namespaced;
 pub mod object_limit;
 mod preserved_fields;

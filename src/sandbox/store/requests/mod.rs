@@ -1,9 +1,9 @@
 //! Executes write requests from clients of the sandbox's API, with kube-apiserver semantics.
 //!
 //! A request is a value, so it can be stored as a sandbox operation, rewound and re-executed. Besides plain
-//! writes this module supports patches, bindings, evictions that respect PodDisruptionBudgets, namespace
-//! deletion and cascading deletion. Any propagation policy other than orphaning is treated as background
-//! deletion.
+//! writes this module supports patches, server-side apply, bindings, evictions that respect
+//! PodDisruptionBudgets, namespace deletion and cascading deletion. Any propagation policy other than orphaning
+//! is treated as background deletion.
 
 pub mod patch;
 mod pod_validation;
@@ -18,10 +18,11 @@ use schedscope_api::{Kind, NamespacedName, Object, Str, Time, Uid};
 use super::api::SandboxApi;
 use super::error::{ApiError, deletion_conflict};
 use super::eviction::evict;
+use super::field_manager::{FieldManager, ManagedWrite};
 use super::resources::ResourceId;
 use super::unstructured::fields::{set_field, strip_server_metadata};
 use super::unstructured::{self, UpdateScope, array_at, is_owned_by, require, set_metadata, string_at};
-use patch::{PatchKind, patched};
+use patch::{MAX_DEPTH, PatchKind, depth, patched};
 pub(crate) use pod_validation::is_valid_pod_update;
 pub use status::StatusError;
 
@@ -34,15 +35,48 @@ pub struct ClientRequest {
     pub key: NamespacedName,
     /// The operation to perform.
     pub verb: ClientVerb,
+    /// The owner of the fields that the request writes.
+    pub manager: FieldManager,
 }
 
 impl ClientRequest {
+    /// Returns the object that a create, update, patch or apply makes of `live`, with its `managedFields` but before
+    /// validation and defaulting.
+    ///
+    /// # Errors
+    /// Returns an error if `live` is required and missing, a patch fails, fields conflict, or the verb is another one.
+    pub fn written_object(&self, live: Option<&Value>, now: Time) -> Result<Value, StatusError> {
+        let (resource, key, manager) = (self.resource, &self.key, &self.manager);
+        let scope = self.verb.scope().ok_or_else(|| StatusError::bad_request("the request has no object"))?;
+        let write = ManagedWrite { resource, manager, scope, live, now };
+        let is_main = manager.subresource.is_empty();
+        let object = match (&self.verb, live) {
+            (ClientVerb::Create(object), _) => {
+                ManagedWrite { live: None, ..write }.update(Value::clone(object))
+            }
+            (ClientVerb::Update(object, _), Some(_)) => write.update(Value::clone(object)),
+            (ClientVerb::Patch { kind, patch, .. }, Some(live)) => write.update(patched(live, *kind, patch)?),
+            (ClientVerb::Apply { config, is_forced, .. }, _) if live.is_some() || is_main => {
+                write.apply(config, *is_forced)?
+            }
+            _ => return Err(StatusError::not_found(resource, &key.name)),
+        };
+        // The entries of `managedFields` repeat the nesting of the object five levels further down.
+        if depth(&object) > MAX_DEPTH + 5 {
+            return Err(StatusError::bad_request(format!(
+                "the object is nested more than {MAX_DEPTH} levels deep"
+            )));
+        }
+        Ok(object)
+    }
+
     /// Returns a short description of the request.
     pub fn text(&self) -> String {
         let object = format!("{} {}", self.resource.get().kind.to_lowercase(), self.key);
         match &self.verb {
             ClientVerb::Create(_) => format!("created {object}"),
             ClientVerb::Update(..) | ClientVerb::Patch { .. } => format!("changed {object}"),
+            ClientVerb::Apply { .. } => format!("applied {object}"),
             ClientVerb::Delete(_) => format!("deleted {object}"),
             ClientVerb::DeleteMany(keys, _) => {
                 format!("deleted {} {}", keys.len(), self.resource.get().plural)
@@ -69,6 +103,15 @@ pub enum ClientVerb {
         /// The part of the object to patch.
         scope: UpdateScope,
     },
+    /// PATCH with server-side apply. A missing object is created.
+    Apply {
+        /// The fields that the manager specifies.
+        config: Arc<Value>,
+        /// The part of the object to apply them to.
+        scope: UpdateScope,
+        /// Whether conflicting fields are taken over from their managers.
+        is_forced: bool,
+    },
     /// DELETE.
     Delete(DeleteOptions),
     /// DELETE of several objects of the resource in one namespace, or in the cluster.
@@ -82,6 +125,17 @@ pub enum ClientVerb {
     },
     /// POST of an Eviction.
     Evict(DeleteOptions),
+}
+
+impl ClientVerb {
+    /// Returns the part of the object that the request sends, or `None` if it sends no object.
+    pub const fn scope(&self) -> Option<UpdateScope> {
+        match self {
+            Self::Create(_) => Some(UpdateScope::Main),
+            Self::Update(_, scope) | Self::Patch { scope, .. } | Self::Apply { scope, .. } => Some(*scope),
+            Self::Delete(_) | Self::DeleteMany(..) | Self::Bind { .. } | Self::Evict(_) => None,
+        }
+    }
 }
 
 /// Options for a deletion.
@@ -107,19 +161,15 @@ pub type RequestResult = Result<Option<Arc<Value>>, StatusError>;
 pub fn execute(api: &mut SandboxApi, request: &ClientRequest, now: Time) -> RequestResult {
     let (id, key) = (request.resource, &request.key);
     match &request.verb {
-        ClientVerb::Create(value) => create(api, id, key, value, now).map(Some),
-        ClientVerb::Update(value, scope) => {
-            let old = require(api, id, key)?;
-            update(api, request, &old, Value::clone(value), *scope, now).map(Some)
-        }
-        ClientVerb::Patch { kind: PatchKind::Apply, patch, scope: UpdateScope::Main }
-            if !unstructured::exists(api, id, key) =>
-        {
-            create(api, id, key, patch, now).map(Some)
-        }
-        ClientVerb::Patch { kind, patch, scope } => {
-            let old = require(api, id, key)?;
-            update(api, request, &old, patched(&old, *kind, patch)?, *scope, now).map(Some)
+        ClientVerb::Create(_) => create(api, id, key, request.written_object(None, now)?, now).map(Some),
+        ClientVerb::Update(_, scope) | ClientVerb::Patch { scope, .. } | ClientVerb::Apply { scope, .. } => {
+            let old = unstructured::get(api, id, key);
+            let new = request.written_object(old.as_deref(), now)?;
+            let new = with_key(id, key, new)?;
+            match old {
+                Some(old) => update(api, request, &old, new, *scope, now).map(Some),
+                None => create(api, id, key, new, now).map(Some),
+            }
         }
         ClientVerb::Delete(options) => delete(api, id, key, options, now).map(Some),
         ClientVerb::DeleteMany(keys, options) => {
@@ -148,10 +198,9 @@ fn create(
     api: &mut SandboxApi,
     id: ResourceId,
     key: &NamespacedName,
-    value: &Value,
+    mut value: Value,
     now: Time,
 ) -> Result<Arc<Value>, StatusError> {
-    let mut value = value.clone();
     // Only a Node, registered by its kubelet, keeps its status on creation.
     if id.get().has_status && id.get().projection != Some(Kind::Node) {
         set_field(&mut value, "status", None);
@@ -191,7 +240,14 @@ fn update(
     scope: UpdateScope,
     now: Time,
 ) -> Result<Arc<Value>, StatusError> {
-    let (id, key) = (request.resource, &request.key);
+    if request.resource == ResourceId::PODS && scope == UpdateScope::Main {
+        pod_validation::check_update(&request.key.name, old, &mut new)?;
+    }
+    Ok(unstructured::update(api, request.resource, new, scope, now)?)
+}
+
+/// Gives an object the name and namespace of the request, unless it has others.
+fn with_key(id: ResourceId, key: &NamespacedName, mut new: Value) -> Result<Value, StatusError> {
     let name = new.pointer("/metadata/name").and_then(Value::as_str).unwrap_or(&key.name);
     if name != &*key.name {
         return Err(StatusError::bad_request(format!(
@@ -209,10 +265,7 @@ fn update(
         }
         set_metadata(&mut new, "namespace", &*key.namespace);
     }
-    if id == ResourceId::PODS && scope == UpdateScope::Main {
-        pod_validation::check_update(&key.name, old, &mut new)?;
-    }
-    Ok(unstructured::update(api, id, new, scope, now)?)
+    Ok(new)
 }
 
 /// Returns an object if it meets the preconditions of a deletion.
@@ -328,8 +381,9 @@ fn delete_namespace(
     {
         namespace.metadata_mut().deletion_timestamp = Some(now.truncate_to_second());
         api.write(namespace);
-        let status = json!({"status": {"phase": "Terminating"}, "metadata": {"name": &*key.name}});
-        unstructured::update(api, id, status, UpdateScope::Status, now)?;
+        let mut value = Arc::unwrap_or_clone(require(api, id, key)?);
+        set_field(&mut value, "status", Some(json!({"phase": "Terminating"})));
+        unstructured::update(api, id, value, UpdateScope::Status, now)?;
         api.terminating_namespaces.insert(key.name.clone());
     }
     Ok(())

@@ -13,8 +13,8 @@ const MAX_OPERATIONS: usize = 10_000;
 /// Maximum total size of the values that a JSON Patch copies, in bytes of JSON, as in kube-apiserver. Each `copy` can
 /// double the size of the object.
 const MAX_COPIED_BYTES: usize = 3 << 20;
-/// Maximum nesting depth that a JSON Patch can create. Cloning, serializing and dropping a value are recursive.
-const MAX_DEPTH: usize = 100;
+/// Maximum nesting depth of an object. Cloning, serializing and dropping a value are recursive.
+pub(super) const MAX_DEPTH: usize = 100;
 
 /// The format of a patch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -25,8 +25,6 @@ pub enum PatchKind {
     Merge,
     /// `application/strategic-merge-patch+json`.
     Strategic,
-    /// `application/apply-patch+yaml`: merged like a strategic merge patch. A missing object is created.
-    Apply,
 }
 
 /// The reason why a patch was rejected.
@@ -52,7 +50,7 @@ pub enum PatchError {
     /// The `copy` operations of a JSON Patch exceed the size limit.
     #[error("the copy operations exceed the limit of {MAX_COPIED_BYTES} bytes")]
     CopyLimit,
-    /// A JSON Patch nests values too deeply.
+    /// The result is nested too deeply.
     #[error("the result is nested more than {MAX_DEPTH} levels deep")]
     TooDeep,
     /// A strategic merge patch has an unknown `$patch` directive.
@@ -78,7 +76,7 @@ pub fn patched(document: &Value, kind: PatchKind, patch: &Value) -> Result<Value
         PatchKind::Json => apply_json_patch(&mut result, patch)?,
         _ if !patch.is_object() => return Err(PatchError::WrongType("an object")),
         PatchKind::Merge => json_patch::merge(&mut result, patch),
-        PatchKind::Strategic | PatchKind::Apply => strategic_merge(&mut result, patch)?,
+        PatchKind::Strategic => strategic_merge(&mut result, patch)?,
     }
     Ok(result)
 }
@@ -136,7 +134,7 @@ fn written_value<'a>(document: &'a Value, operation: &'a PatchOperation) -> Opti
 }
 
 /// Returns the number of nested arrays and objects; 0 for a scalar.
-fn depth(value: &Value) -> usize {
+pub(super) fn depth(value: &Value) -> usize {
     match value {
         Value::Array(items) => 1 + items.iter().map(depth).max().unwrap_or(0),
         Value::Object(fields) => 1 + fields.values().map(depth).max().unwrap_or(0),

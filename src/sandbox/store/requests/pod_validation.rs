@@ -7,8 +7,9 @@ use serde_json::{Map, Value, json};
 use schedscope_api::Str;
 use schedscope_api::objects::Pod;
 
+use crate::store::admission::{DEFAULT_TOLERATION_SECONDS, NOT_READY_TAINT, UNREACHABLE_TAINT};
 use crate::store::error::ApiError;
-use crate::store::unstructured::{array_at, string_at};
+use crate::store::unstructured::{array_at, default_pod, string_at};
 
 /// Pod spec fields that the server fills in if a client omits them.
 const DEFAULTED_FIELDS: [&str; 12] = [
@@ -58,6 +59,7 @@ pub(super) fn check_update(name: &Str, old: &Value, new: &mut Value) -> Result<(
             new_spec.entry(field).or_insert_with(|| value.clone());
         }
     }
+    keep_default_tolerations(old, new_spec);
     let old_gates = array_at(old, "/spec/schedulingGates");
     let is_gated = !old_gates.is_empty();
     let is_unchanged = immutable_fields(old_spec, is_gated) == immutable_fields(new_spec, is_gated);
@@ -72,6 +74,21 @@ pub(super) fn check_update(name: &Str, old: &Value, new: &mut Value) -> Result<(
     if is_unchanged && keeps_tolerations { Ok(()) } else { Err(forbidden()) }
 }
 
+/// Restores the tolerations that admission added, which is repeated on every update in kube-apiserver.
+fn keep_default_tolerations(old: &Value, spec: &mut Map<String, Value>) {
+    for key in [NOT_READY_TAINT, UNREACHABLE_TAINT] {
+        let default = json!({
+            "key": key, "operator": "Exists", "effect": "NoExecute", "tolerationSeconds": DEFAULT_TOLERATION_SECONDS,
+        });
+        if array_at(old, "/spec/tolerations").contains(&default)
+            && let Value::Array(tolerations) = spec.entry("tolerations").or_insert_with(|| json!([]))
+            && !tolerations.iter().any(|toleration| toleration["key"] == key)
+        {
+            tolerations.push(default);
+        }
+    }
+}
+
 /// Whether an update may change the spec of `old` to that of `new`. Both must have their defaults.
 pub(crate) fn is_valid_pod_update(old: &Pod, new: &Pod) -> bool {
     let written = json!({"spec": new.spec});
@@ -83,6 +100,7 @@ pub(crate) fn is_valid_pod_update(old: &Pod, new: &Pod) -> bool {
 /// Returns a pod spec without the fields that an update may change.
 fn immutable_fields(spec: &Map<String, Value>, is_gated: bool) -> Map<String, Value> {
     let mut spec = spec.clone();
+    default_pod(&mut spec);
     spec.retain(|field, _| match field.as_str() {
         "tolerations" | "schedulingGates" | "activeDeadlineSeconds" => false,
         // Scheduling directives may be narrowed while a pod is gated. The narrowing is not validated.

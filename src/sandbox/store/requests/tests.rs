@@ -19,12 +19,13 @@ fn pod(name: &str) -> Value {
 
 fn send(api: &mut SandboxApi, resource: ResourceId, name: &str, verb: ClientVerb) -> RequestResult {
     let namespace = if resource.get().is_namespaced { "shop" } else { "" };
-    execute(api, &ClientRequest { resource, key: NamespacedName::new(namespace, name), verb }, NOW)
+    let key = NamespacedName::new(namespace, name);
+    execute(api, &ClientRequest { resource, key, verb, manager: FieldManager::default() }, NOW)
 }
 
 fn create(api: &mut SandboxApi, resource: ResourceId, value: Value) -> RequestResult {
-    let key = key_of(&value);
-    execute(api, &ClientRequest { resource, key, verb: ClientVerb::Create(Arc::new(value)) }, NOW)
+    let (key, manager) = (key_of(&value), FieldManager::default());
+    execute(api, &ClientRequest { resource, key, verb: ClientVerb::Create(Arc::new(value)), manager }, NOW)
 }
 
 fn patch(patch: Value, kind: PatchKind) -> ClientVerb {
@@ -142,13 +143,17 @@ fn dependents_are_deleted_with_their_owner_or_orphaned() {
 }
 
 #[test]
-fn server_side_apply_creates_missing_object() {
+fn server_side_apply_creates_an_object_and_removes_omitted_fields() {
     let mut api = api_with_namespace();
     let maps = id("", "configmaps");
-    let apply = |data: Value| patch(json!({"data": data}), PatchKind::Apply);
+    let apply = |data: Value| ClientVerb::Apply {
+        config: Arc::new(json!({"data": data})),
+        scope: UpdateScope::Main,
+        is_forced: false,
+    };
     send(&mut api, maps, "m", apply(json!({"a": "1"}))).unwrap();
     let map = send(&mut api, maps, "m", apply(json!({"b": "2"}))).unwrap().unwrap();
-    assert_eq!(map["data"], json!({"a": "1", "b": "2"}));
+    assert_eq!(map["data"], json!({"b": "2"}));
     let error = send(&mut api, maps, "missing", patch(json!({}), PatchKind::Merge)).unwrap_err();
     assert_eq!(error.message, "configmaps \"missing\" not found");
 }
@@ -162,4 +167,45 @@ fn failed_precondition_blocks_deletion() {
     assert_eq!(send(&mut api, pods, "a", ClientVerb::Delete(options)).unwrap_err().code, 409);
     send(&mut api, pods, "a", ClientVerb::Delete(DeleteOptions::default())).unwrap();
     assert!(unstructured::list(&api, pods).is_empty());
+}
+
+#[test]
+fn repeated_apply_keeps_default_tolerations_and_writes_nothing() {
+    let mut api = api_with_namespace();
+    api.set_node_controllers(true, true);
+    let mut config = pod("a");
+    config["spec"]["tolerations"] = json!([{"key": "a", "operator": "Exists"}]);
+    let verb = ClientVerb::Apply { config: Arc::new(config), scope: UpdateScope::Main, is_forced: false };
+    let key = NamespacedName::new("shop", "a");
+    let request = ClientRequest { resource: ResourceId::PODS, key, verb, manager: FieldManager::default() };
+    let created = execute(&mut api, &request, NOW).unwrap().unwrap();
+    assert_eq!(array_at(&created, "/spec/tolerations").len(), 3);
+    let later = NOW + schedscope_api::Duration::from_secs(60);
+    assert_eq!(execute(&mut api, &request, later).unwrap().unwrap(), created);
+}
+
+#[test]
+fn apply_keeps_fields_without_an_owner() {
+    let mut api = api_with_namespace();
+    let (maps, key) = (id("", "configmaps"), NamespacedName::new("shop", "m"));
+    let apply =
+        |config| ClientVerb::Apply { config: Arc::new(config), scope: UpdateScope::Main, is_forced: false };
+    send(&mut api, maps, "m", apply(json!({"data": {"applied": "1"}}))).unwrap();
+    let mut map = Arc::unwrap_or_clone(require(&api, maps, &key).unwrap());
+    map["data"]["controller"] = "2".into();
+    unstructured::update(&mut api, maps, map, UpdateScope::Whole, NOW).unwrap();
+    let map = send(&mut api, maps, "m", apply(json!({}))).unwrap().unwrap();
+    assert_eq!(map["data"], json!({"controller": "2"}));
+}
+
+#[test]
+fn object_whose_managed_fields_could_not_be_parsed_again_is_rejected() {
+    let mut api = api_with_namespace();
+    let nested = |levels| (0..levels).fold(json!(1), |inner, _| json!({"a": inner}));
+    let mut create = |name, levels| {
+        send(&mut api, id("", "configmaps"), name, ClientVerb::Create(Arc::new(nested(levels))))
+    };
+    let deepest = create("m", 100).unwrap().unwrap();
+    assert_eq!(serde_json::from_str::<Value>(&deepest.to_string()).unwrap(), *deepest);
+    assert_eq!(create("n", 101).unwrap_err().code, 400);
 }

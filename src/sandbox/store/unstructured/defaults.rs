@@ -13,14 +13,7 @@ pub(crate) fn apply_defaults(resource: &Resource, object: &mut Value) {
         ("", "Pod") => default_pod,
         ("apps", "Deployment") => |spec| {
             set_default(spec, "replicas", json!(1));
-            let strategy = spec.entry("strategy").or_insert_with(|| json!({}));
-            if let Some(strategy) = strategy.as_object_mut() {
-                set_default(strategy, "type", json!("RollingUpdate"));
-                if strategy.get("type").and_then(Value::as_str) == Some("RollingUpdate") {
-                    let limits = json!({"maxUnavailable": "25%", "maxSurge": "25%"});
-                    set_default(strategy, "rollingUpdate", limits);
-                }
-            }
+            default_rolling_update(spec, "strategy", json!("25%"), json!("25%"));
             set_default(spec, "revisionHistoryLimit", json!(10));
             set_default(spec, "progressDeadlineSeconds", json!(600));
         },
@@ -35,9 +28,7 @@ pub(crate) fn apply_defaults(resource: &Resource, object: &mut Value) {
             set_default(spec, "revisionHistoryLimit", json!(10));
         },
         ("apps", "DaemonSet") => |spec| {
-            let rolling =
-                json!({"type": "RollingUpdate", "rollingUpdate": {"maxUnavailable": 1, "maxSurge": 0}});
-            set_default(spec, "updateStrategy", rolling);
+            default_rolling_update(spec, "updateStrategy", json!(1), json!(0));
             set_default(spec, "revisionHistoryLimit", json!(10));
         },
         ("batch", "Job") => |spec| {
@@ -74,7 +65,28 @@ fn set_default(fields: &mut Map<String, Value>, field: &str, value: Value) {
     }
 }
 
-fn default_pod(spec: &mut Map<String, Value>) {
+/// Completes an update strategy field by field, because an apply can remove any one of them.
+fn default_rolling_update(
+    spec: &mut Map<String, Value>,
+    field: &str,
+    max_unavailable: Value,
+    max_surge: Value,
+) {
+    set_default(spec, field, json!({}));
+    let Some(strategy) = spec.get_mut(field).and_then(Value::as_object_mut) else { return };
+    set_default(strategy, "type", json!("RollingUpdate"));
+    if strategy.get("type").and_then(Value::as_str) != Some("RollingUpdate") {
+        return;
+    }
+    set_default(strategy, "rollingUpdate", json!({}));
+    if let Some(limits) = strategy.get_mut("rollingUpdate").and_then(Value::as_object_mut) {
+        set_default(limits, "maxUnavailable", max_unavailable);
+        set_default(limits, "maxSurge", max_surge);
+    }
+}
+
+/// Applies the defaults of a pod spec.
+pub(in crate::store) fn default_pod(spec: &mut Map<String, Value>) {
     set_default(spec, "restartPolicy", json!("Always"));
     set_default(spec, "dnsPolicy", json!("ClusterFirst"));
     set_default(spec, "terminationGracePeriodSeconds", json!(30));

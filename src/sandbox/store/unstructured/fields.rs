@@ -5,15 +5,8 @@ use serde_json::{Value, json};
 use schedscope_api::NamespacedName;
 
 /// Metadata fields that the server sets, regardless of what the client sends.
-const SERVER_METADATA: [&str; 7] = [
-    "uid",
-    "resourceVersion",
-    "generation",
-    "creationTimestamp",
-    "deletionTimestamp",
-    "managedFields",
-    "selfLink",
-];
+pub(in crate::store) const SERVER_METADATA: [&str; 6] =
+    ["uid", "resourceVersion", "generation", "creationTimestamp", "deletionTimestamp", "selfLink"];
 
 /// Returns the namespace and name of an unstructured object.
 pub fn key_of(object: &Value) -> NamespacedName {
@@ -48,6 +41,15 @@ pub(in crate::store) fn set_field(object: &mut Value, field: &str, value: Option
 pub fn set_metadata(object: &mut Value, field: &str, value: impl Into<Value>) {
     if let Some(fields) = object.as_object_mut() {
         set_field(fields.entry("metadata").or_insert_with(|| json!({})), field, Some(value.into()));
+    }
+}
+
+/// Sets `metadata.managedFields`, or removes it if `entries` is `None`.
+pub(in crate::store) fn set_managed_fields(object: &mut Value, entries: Option<Value>) {
+    if let Some(entries) = entries {
+        set_metadata(object, "managedFields", entries);
+    } else if let Some(metadata) = object.get_mut("metadata") {
+        set_field(metadata, "managedFields", None);
     }
 }
 

@@ -22,11 +22,13 @@ use schedscope_api::{Duration, Kind, NamespacedName, Object, Time};
 use super::admission::{PodLevelDefaulting, PriorityClasses, admit, validate_names};
 use super::api::{SandboxApi, keep_identity};
 use super::error::{ApiError, DecodeError, check_preconditions};
+use super::field_manager::is_equal_except_times;
 use super::resources::ResourceId;
 pub(crate) use defaults::apply_defaults;
+pub(super) use defaults::default_pod;
 pub(crate) use fields::is_owned_by;
 pub use fields::{array_at, key_of, set_metadata, string_at};
-use fields::{set_field, strip_server_metadata};
+use fields::{set_field, set_managed_fields, strip_server_metadata};
 pub use storage::UnstructuredChange;
 
 /// The part of an object that a write updates.
@@ -160,7 +162,7 @@ pub fn update(
     check_preconditions(id.get().qualified(), &key.name, uids, versions)?;
     let mut new = merged(id, &old, value, scope);
     apply_defaults(id.get(), &mut new);
-    if new == *old {
+    if is_equal_except_times(&new, &old) {
         return Ok(old);
     }
     let Some(kind) = api.unstructured.projection_kind(id, &key) else {
@@ -247,6 +249,8 @@ pub fn serve_manifests(
         let id = ResourceId::of_kind(string_at(&value, "/apiVersion"), string_at(&value, "/kind"));
         // The server manages Events and Leases itself.
         let Some(id) = id.filter(|id| !matches!(id.get().kind, "Event" | "Lease")) else { continue };
+        // In a dump, these entries are often as large as the rest of the object.
+        set_managed_fields(&mut value, None);
         let Some(kind) = id.get().projection else {
             errors.extend(create(api, id, value, now).err());
             continue;
@@ -272,6 +276,7 @@ pub(crate) fn store_pod_from_template(api: &mut SandboxApi, pod: &NamespacedName
     let mut value =
         json!({"apiVersion": "v1", "kind": "Pod", "metadata": field("metadata"), "spec": field("spec")});
     strip_server_metadata(&mut value);
+    set_managed_fields(&mut value, None);
     apply_defaults(ResourceId::PODS.get(), &mut value);
     if api.objects().pods.contains_key(pod) {
         api.unstructured.insert(ResourceId::PODS, pod.clone(), value.into());
@@ -315,6 +320,7 @@ fn merged(id: ResourceId, old: &Value, mut new: Value, scope: UpdateScope) -> Va
     if scope == UpdateScope::Status {
         let written = std::mem::replace(&mut new, old.clone());
         set_field(&mut new, "status", written.get("status").cloned());
+        set_managed_fields(&mut new, written.pointer("/metadata/managedFields").cloned());
     } else if scope == UpdateScope::Main && has_status {
         set_field(&mut new, "status", old.get("status").cloned());
     }

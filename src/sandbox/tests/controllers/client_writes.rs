@@ -6,6 +6,7 @@ use serde_json::{Value, json};
 
 use schedscope_api::NamespacedName;
 use schedscope_sandbox::Sandbox;
+use schedscope_sandbox::store::field_manager::FieldManager;
 use schedscope_sandbox::store::requests::{ClientRequest, ClientVerb, DeleteOptions};
 use schedscope_sandbox::store::resources::ResourceId;
 use schedscope_sandbox::store::unstructured::{self, UpdateScope};
@@ -18,7 +19,8 @@ const NAMESPACE: &str = "{apiVersion: v1, kind: Namespace, metadata: {name: defa
 fn request(sandbox: &mut Sandbox, verb: ClientVerb) {
     let resource = ResourceId::of("apps", "deployments").unwrap();
     let key = NamespacedName::new("default", "web");
-    let result = sandbox.execute_request(&ClientRequest { resource, key, verb });
+    let result =
+        sandbox.execute_request(&ClientRequest { resource, key, verb, manager: FieldManager::default() });
     drain(sandbox);
     result.unwrap_or_else(|status| panic!("{status:?}"));
 }
