@@ -19,28 +19,44 @@ use tokio::runtime::Runtime;
 use crate::support::pty::kill;
 use crate::support::wait::{DEADLINE, wait_for};
 
+/// The Go command that builds a program.
+const BUILD: &[&str] = &["build"];
+
 /// Returns the path of the binary that contains etcd, kube-apiserver and kube-scheduler.
 pub fn controlplane() -> &'static Path {
     static BUILT: OnceLock<Result<PathBuf, String>> = OnceLock::new();
-    let built = BUILT.get_or_init(|| go_program("SCHEDSCOPE_CONTROLPLANE", "./controlplane"));
+    let built = BUILT.get_or_init(|| go_program("SCHEDSCOPE_CONTROLPLANE", BUILD, "./controlplane"));
     built.as_deref().unwrap_or_else(|error| panic!("{error}"))
+}
+
+/// Returns the path of a build of [`controlplane`] that reports its version.
+fn versioned_controlplane() -> PathBuf {
+    let build = ["build", "-ldflags=-X k8s.io/component-base/version.gitVersion=v1.36.3"];
+    go_program("SCHEDSCOPE_VERSIONED_CONTROLPLANE", &build, "./controlplane")
+        .unwrap_or_else(|error| panic!("{error}"))
 }
 
 /// Returns the path of a kubectl from the same Kubernetes release as the control plane.
 pub fn kubectl() -> PathBuf {
-    go_program("SCHEDSCOPE_KUBECTL", "k8s.io/kubernetes/cmd/kubectl")
+    go_program("SCHEDSCOPE_KUBECTL", BUILD, "k8s.io/kubernetes/cmd/kubectl")
         .unwrap_or_else(|error| panic!("{error}"))
 }
 
 /// Returns the path of a kube-controller-manager from the same Kubernetes release as the control plane.
 pub fn controller_manager() -> PathBuf {
-    go_program("SCHEDSCOPE_CONTROLLER_MANAGER", "k8s.io/kubernetes/cmd/kube-controller-manager")
+    go_program("SCHEDSCOPE_CONTROLLER_MANAGER", BUILD, "k8s.io/kubernetes/cmd/kube-controller-manager")
         .unwrap_or_else(|error| panic!("{error}"))
 }
 
 /// Returns the path of the simulated kubelets, which report bound pods as Running and remove terminating pods.
 pub fn kubelets() -> PathBuf {
-    go_program("SCHEDSCOPE_KUBELETS", "./kubelets").unwrap_or_else(|error| panic!("{error}"))
+    go_program("SCHEDSCOPE_KUBELETS", BUILD, "./kubelets").unwrap_or_else(|error| panic!("{error}"))
+}
+
+/// Returns the path of the program that runs the scheduling end-to-end specs of Kubernetes.
+pub fn e2e_specs() -> PathBuf {
+    go_program("SCHEDSCOPE_E2E", &["test", "-c", "-vet=off"], "./e2e")
+        .unwrap_or_else(|error| panic!("{error}"))
 }
 
 /// Returns the path of a kube-scheduler v1.34. One Go module cannot build two releases, so it must be installed.
@@ -56,17 +72,19 @@ pub fn kube_scheduler_1_34() -> PathBuf {
 }
 
 /// Returns the binary that the environment variable names, or builds `package` in the module `peer/`.
-fn go_program(variable: &str, package: &str) -> Result<PathBuf, String> {
+fn go_program(variable: &str, build: &[&str], package: &str) -> Result<PathBuf, String> {
     if let Some(path) = std::env::var_os(variable).map(PathBuf::from) {
         if !path.is_file() {
             return Err(format!("{variable}: {} is not a file", path.display()));
         }
         return Ok(path);
     }
+    // One package can have several builds. The file name stays, because programs derive their user agent from it.
     let name = Path::new(package).file_name().unwrap();
-    let target = Path::new(env!("CARGO_TARGET_TMPDIR")).join(name);
+    let target = Path::new(env!("CARGO_TARGET_TMPDIR")).join(variable.to_lowercase()).join(name);
     let output = Command::new("go")
-        .args(["build", "-o"])
+        .args(build)
+        .arg("-o")
         .arg(&target)
         .arg(package)
         .current_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/cluster/peer"))
@@ -80,6 +98,16 @@ fn go_program(variable: &str, package: &str) -> Result<PathBuf, String> {
     Ok(target)
 }
 
+/// A process that is killed on drop.
+pub struct Daemon(pub Child);
+
+impl Drop for Daemon {
+    fn drop(&mut self) {
+        let _ = self.0.kill();
+        let _ = self.0.wait();
+    }
+}
+
 /// Startup options for a control plane.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Options<'a> {
@@ -87,6 +115,8 @@ pub struct Options<'a> {
     pub has_scheduler: bool,
     /// Whether to record every request in an audit log.
     pub has_audit: bool,
+    /// Whether `/version` reports the release. This requires another build.
+    pub has_version: bool,
     /// Feature gates.
     pub gates: &'a str,
     /// Additional tokens, in the format of `--token-auth-file`.
@@ -352,7 +382,8 @@ impl Drop for ControlPlane {
 }
 
 fn spawn(dir: &Path, port: u16, options: Options<'_>) -> Child {
-    let mut command = Command::new(controlplane());
+    let program = if options.has_version { versioned_controlplane() } else { controlplane().to_owned() };
+    let mut command = Command::new(program);
     command.arg("--dir").arg(dir).arg(format!("--port={port}"));
     if options.has_scheduler {
         command.arg("--scheduler");

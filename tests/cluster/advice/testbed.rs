@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::path::Path;
-use std::process::{Child, Command, Stdio};
+use std::process::{Command, Stdio};
 
 use anyhow::{Context as _, Result, anyhow, ensure};
 use serde::Deserialize;
@@ -11,7 +11,7 @@ use serde_json::{Map, Value, json};
 
 use super::shell::{CASE_DEADLINE, Shell};
 use super::state::{State, text};
-use crate::cluster::harness::{ControlPlane, Options, controller_manager, kubelets};
+use crate::cluster::harness::{ControlPlane, Daemon, Options, controller_manager, kubelets};
 use crate::support::wait::{holds_within, wait_for_with};
 
 const CONTROLLER_MANAGER_FLAGS: &[&str] = &[
@@ -76,16 +76,6 @@ pub struct NewObject {
     pod: Option<Value>,
     requests: Option<Value>,
     with: Option<Value>,
-}
-
-/// A process that is killed on drop.
-struct Daemon(Child);
-
-impl Drop for Daemon {
-    fn drop(&mut self) {
-        let _ = self.0.kill();
-        let _ = self.0.wait();
-    }
 }
 
 /// A running cluster, stopped on drop.
