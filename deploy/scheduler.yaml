@@ -1,4 +1,5 @@
-# Two replicas with leader election. The container has no shell, runs as non-root, and can write only to an in-memory volume.
+# Two replicas with leader election. The container has no shell, runs as non-root, and can write only to its
+# volumes for the console socket and the history.
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -51,6 +52,12 @@ spec:
             - serve
             - --config=/etc/schedscope/config.yaml
             - --secure-port=10259
+            # For `schedscope attach` and `schedscope recording save` through `kubectl exec`.
+            - --console-socket
+            # Outlives a crash of the container.
+            - --history-dir=/var/lib/schedscope/history
+          env:
+            - {name: XDG_RUNTIME_DIR, value: /run}
           ports:
             - {name: https, containerPort: 10259, protocol: TCP}
           startupProbe:
@@ -66,9 +73,9 @@ spec:
             periodSeconds: 5
             timeoutSeconds: 5
           resources:
-            # Sized for 5,000 nodes and 100,000 pods. Smaller clusters need less.
-            requests: {cpu: 100m, memory: 256Mi}
-            limits: {memory: 1536Mi}
+            # Sized for 5,000 nodes and 100,000 pods. Smaller clusters need less. Includes --history-memory (256Mi).
+            requests: {cpu: 100m, memory: 512Mi}
+            limits: {memory: 1792Mi}
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
@@ -76,11 +83,15 @@ spec:
           volumeMounts:
             - {name: config, mountPath: /etc/schedscope, readOnly: true}
             - {name: run, mountPath: /run/schedscope}
+            - {name: history, mountPath: /var/lib/schedscope}
       volumes:
         - name: config
           configMap: {name: schedscope}
         - name: run
           emptyDir: {medium: Memory, sizeLimit: 16Mi}
+        # --history-disk (1Gi) and --autosave-files bound its size. A sizeLimit would evict the scheduler instead.
+        - name: history
+          emptyDir: {}
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget

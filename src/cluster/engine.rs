@@ -11,7 +11,6 @@ use schedscope_api::inventory::Inventory;
 use schedscope_api::objects::Pod;
 use schedscope_api::watch::WatchEvent;
 use schedscope_api::{Kind, NamespacedName, Object, Str, Time, Uid};
-use schedscope_recording::recorder::InputLog;
 use schedscope_recording::{InputSink, MarkKind, handle_input};
 use schedscope_scheduler::effect::{ApiFailure, ApiFailureReason, Effect, EffectId, EffectKind};
 use schedscope_scheduler::framework::Framework;
@@ -89,9 +88,7 @@ pub struct Engine {
     effects: VecDeque<Effect>,
     /// Effects to execute against the cluster.
     cluster_effects: VecDeque<Effect>,
-    /// The input log for recording, if any.
-    input_log: Option<InputLog>,
-    /// Captures the scheduler's inputs for the history, if enabled.
+    /// Captures the scheduler's inputs for the flight recorder, if enabled.
     capture: Option<Box<dyn InputSink>>,
     /// The collected watch events, if collection is enabled.
     events: Option<Vec<WatchEvent>>,
@@ -129,7 +126,6 @@ impl Engine {
             observer: Observer::default(),
             effects: VecDeque::new(),
             cluster_effects: VecDeque::new(),
-            input_log: None,
             capture: None,
             events: None,
             now: Time::ZERO,
@@ -306,13 +302,6 @@ impl Engine {
         self.dispatch_effects();
     }
 
-    /// Sets the input log that records every input from the start.
-    #[must_use]
-    pub fn recorded(mut self, input_log: Option<InputLog>) -> Self {
-        self.input_log = input_log;
-        self
-    }
-
     /// Sets what the configuration approximates or omits. The informers add what they know about the cluster.
     #[must_use]
     pub fn with_inventory(mut self, inventory: Inventory) -> Self {
@@ -320,47 +309,22 @@ impl Engine {
         self
     }
 
-    /// Returns the input log, if there is one.
-    pub fn input_log(&self) -> Option<&InputLog> {
-        self.input_log.as_ref()
-    }
-
-    /// Returns the input log together with the scheduler whose inputs it holds.
-    pub fn input_log_mut(&mut self) -> Option<(&mut InputLog, &Scheduler)> {
-        Some((self.input_log.as_mut()?, &self.scheduler))
-    }
-
-    /// Adds a marker or a note at the current position to the history and the recording.
+    /// Adds a marker or a note at the current position to the captured inputs.
     pub fn mark(&mut self, kind: MarkKind, text: &str) {
-        for sink in sinks(&mut self.capture, &mut self.input_log) {
-            sink.mark(self.now, kind, text, &self.scheduler);
-        }
-    }
-
-    /// Finishes the recording, if there is one.
-    pub fn finish_recording(&mut self, reason: &str) {
-        if let Some(mut log) = self.input_log.take() {
-            log.finish(&self.scheduler, reason);
+        if let Some(capture) = &mut self.capture {
+            capture.mark(self.now, kind, text, &self.scheduler);
         }
     }
 
     fn handle(&mut self, input: Input) {
-        let mut sinks = sinks(&mut self.capture, &mut self.input_log);
-        self.effects.extend(handle_input(&mut self.scheduler, self.now, input, &mut sinks));
+        let mut capture = self.capture.as_deref_mut();
+        self.effects.extend(handle_input(&mut self.scheduler, self.now, input, capture.as_mut_slice()));
     }
 
-    /// Sets the input capture that feeds the session's history.
+    /// Sets the sink that receives every input of the scheduler.
     #[must_use]
     pub fn with_capture(mut self, capture: impl InputSink + 'static) -> Self {
         self.capture = Some(Box::new(capture));
-        self
-    }
-
-    /// Retains inputs in memory, so that they can be recorded later.
-    #[must_use]
-    pub fn with_input_history(mut self) -> Self {
-        let log = self.input_log.take();
-        self.input_log = Some(log.map_or_else(InputLog::in_memory, InputLog::with_memory));
         self
     }
 
@@ -372,13 +336,6 @@ impl Engine {
     /// Returns the watch events since collection was last restarted.
     pub fn events(&self) -> &[WatchEvent] {
         self.events.as_deref().unwrap_or_default()
-    }
-
-    /// Flushes the captured inputs to the history.
-    pub fn flush_capture(&mut self) {
-        if let Some(capture) = &mut self.capture {
-            capture.flush(&self.scheduler);
-        }
     }
 
     /// Returns whether a pod is ready to be scheduled.
@@ -518,16 +475,8 @@ impl Engine {
     }
 }
 
-/// Returns the sinks in the order in which they receive an input.
-fn sinks<'a>(
-    capture: &'a mut Option<Box<dyn InputSink>>,
-    log: &'a mut Option<InputLog>,
-) -> Vec<&'a mut (dyn InputSink + 'static)> {
-    capture.as_deref_mut().into_iter().chain(log.as_mut().map(|log| log as &mut dyn InputSink)).collect()
-}
-
 /// Returns the watch event of an input, if it has one.
-fn event_of(input: &Input) -> Option<WatchEvent> {
+pub fn event_of(input: &Input) -> Option<WatchEvent> {
     match input {
         Input::Added(object) => Some(WatchEvent::Added(object.clone())),
         Input::Updated { old, new } => Some(WatchEvent::Modified { old: old.clone(), new: new.clone() }),

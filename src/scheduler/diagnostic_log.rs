@@ -68,10 +68,11 @@ impl DiagnosticLog {
 /// Appends an entry and returns the number of old entries dropped.
 fn push_bounded<T: Clone>(entries: &mut Arc<VecDeque<T>>, entry: T) -> u64 {
     let entries = Arc::make_mut(entries);
-    entries.push_back(entry);
-    if entries.len() > ENTRIES_MAX {
+    // A copy has no spare capacity, so pushing first would double it.
+    let is_full = entries.len() == ENTRIES_MAX;
+    if is_full {
         entries.pop_front();
-        return 1;
     }
-    0
+    entries.push_back(entry);
+    is_full.into()
 }

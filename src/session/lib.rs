@@ -13,6 +13,7 @@ mod causes;
 mod command;
 mod editor;
 mod error;
+pub mod flight;
 mod handle;
 mod input;
 pub mod live;

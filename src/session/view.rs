@@ -25,6 +25,7 @@ use schedscope_scheduler::view::View;
 
 use crate::causes::Diagnoser;
 use crate::command::Speed;
+use crate::flight::OutputStatus;
 use crate::input::{InputView, LoadMessages};
 
 /// A result with its sequence number, starting at 1, by which the UI recognizes a new result.
@@ -71,6 +72,8 @@ pub struct SessionView {
     pub replay: Option<Arc<ReplayView>>,
     /// Set while the session is being recorded.
     pub recorder: Option<RecorderView>,
+    /// The states of a live session's outputs to disk.
+    pub outputs: Vec<OutputStatus>,
     /// Set if simulated controllers are running.
     pub controllers: Option<Arc<ControllersView>>,
     /// The injected faults of a sandbox.
@@ -116,6 +119,7 @@ impl SessionView {
             fork_view: None,
             replay: None,
             recorder: None,
+            outputs: Vec::new(),
             controllers: None,
             faults: FaultsView::default(),
             latency: None,

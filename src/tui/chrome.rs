@@ -198,6 +198,7 @@ fn left_segments(cx: &ChromeCx<'_>) -> Vec<Segment> {
     }
     segments.extend(position(cx));
     segments.extend(recorder(cx));
+    segments.extend(output_loss(cx));
     if cx.is_redraw_pending {
         segments.push(Segment { rank: 1, line: Line::styled("updating", style(Role::Warning)) });
     }
@@ -250,6 +251,22 @@ fn recorder(cx: &ChromeCx<'_>) -> Option<Segment> {
         }
     };
     Some(Segment { rank: 1, line: Line::styled(text, cx.theme.style(role)) })
+}
+
+/// Returns a warning if a live session cannot write to disk, or has lost inputs for that reason.
+fn output_loss(cx: &ChromeCx<'_>) -> Option<Segment> {
+    let outputs = &cx.view.outputs;
+    let text = match outputs.iter().map(|output| output.loss.inputs).max()? {
+        // The indicator of a recording shows its failure.
+        0 if outputs.iter().any(|output| output.failure.is_some())
+            && cx.view.recorder.as_ref().is_none_or(|recorder| recorder.failure.is_none()) =>
+        {
+            "history not written".to_owned()
+        }
+        0 => return None,
+        n_lost => format!("{n_lost} inputs lost"),
+    };
+    Some(Segment { rank: 1, line: Line::styled(text, cx.theme.style(Role::Error)) })
 }
 
 /// Returns where in the history the screen is. Empty at the end of the only branch.

@@ -1,6 +1,7 @@
 //! Tests that rewinding, forking and disarming a live session leave the real cluster unchanged.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use serde_json::Value;
 
@@ -19,10 +20,11 @@ use schedscope::plugins::registry::in_tree_registry;
 use schedscope::recording::{Header, Masking};
 use schedscope::sandbox::edit::Edit;
 use schedscope::scheduler::SchedulerOptions;
-use schedscope::session::live::{LiveSetup, SessionThread, spawn_with_history};
+use schedscope::session::flight::{AutosaveSettings, FlightRecorder, FlightSettings, RecordingFormat};
+use schedscope::session::live::{HeadlessHooks, LiveSetup, SessionThread, spawn};
 use schedscope::session::{
-    BackTo, Command, ForkView, LiveCommand, NavigateCommand, RecordCommand, RecordTo, RecordingControl,
-    RunCommand, RunState, SessionHandle, SessionView,
+    BackTo, Command, ForkView, LiveCommand, NavigateCommand, RecordCommand, RecordTo, RunCommand, RunState,
+    SessionHandle, SessionView,
 };
 
 use super::harness::{ControlPlane, Options};
@@ -30,6 +32,14 @@ use crate::support::wait::wait_for;
 
 /// Starts a live session for the profile `ours`, without a UI.
 fn session(cluster: &ControlPlane) -> (SessionHandle, SessionThread) {
+    session_with(cluster, None, AutosaveSettings::default())
+}
+
+fn session_with(
+    cluster: &ControlPlane,
+    headless: Option<HeadlessHooks>,
+    autosave: AutosaveSettings,
+) -> (SessionHandle, SessionThread) {
     let registry = in_tree_registry();
     let gates = FeatureGates::default();
     let has_plugin = |name: &str| registry.contains(name);
@@ -50,8 +60,13 @@ fn session(cluster: &ControlPlane) -> (SessionHandle, SessionThread) {
         let (config, target) = connect::configure(&connection).await.unwrap();
         (connect::client(config, &connection, &Terminal::default()).await.unwrap(), target)
     });
+    let format = RecordingFormat { header, masking: Masking::default(), redact_with: None };
+    let settings =
+        FlightSettings { format, memory: 64 << 20, duration: Duration::from_secs(900), disk: None, autosave };
     let setup = LiveSetup {
-        headless: None,
+        flight: Some(FlightRecorder::start(settings, &engine).unwrap()),
+        has_console: headless.is_none(),
+        headless,
         operator: OperatorSettings::default(),
         engine,
         kinds: kinds.to_vec(),
@@ -63,11 +78,9 @@ fn session(cluster: &ControlPlane) -> (SessionHandle, SessionThread) {
         transport: Arc::new(HttpTransport::new(&[]).unwrap()),
         is_running: true,
         election: None,
-        recording_file: "".into(),
         is_armed: false,
     };
-    let recording_control = RecordingControl::new(header, Masking::default(), None);
-    spawn_with_history(setup, &client, runtime, recording_control).unwrap()
+    spawn(setup, &client, runtime).unwrap()
 }
 
 fn until(session: &SessionHandle, what: &str, holds: impl Fn(&SessionView) -> bool) -> Arc<SessionView> {
@@ -217,4 +230,26 @@ fn disarming_cancels_a_request_to_arm_whose_preflight_check_is_running() {
     assert_eq!(view.live.as_ref().unwrap().mode, Mode::Observe);
     drop(session);
     assert!(thread.wait());
+}
+
+#[test]
+#[ignore = "needs a real control plane, built with Go"]
+fn a_panic_of_the_scheduler_thread_saves_the_history() {
+    let cluster = ControlPlane::start(Options::default());
+    cluster.create_node("n0", "z0");
+    cluster.create_pod("one", "ours", "1");
+    let directory = tempfile::tempdir().unwrap();
+    let (inspect, inspections) = tokio::sync::mpsc::unbounded_channel();
+    let leadership = tokio::sync::watch::Sender::new(schedscope::cluster::leadership::Leadership::None);
+    let hooks = HeadlessHooks { registry: Arc::default(), inspections, leadership, watchdog: Arc::default() };
+    let autosave =
+        AutosaveSettings { directory: Some(directory.path().to_owned()), files_max: 1, ..Default::default() };
+    let (_session, thread) = session_with(&cluster, Some(hooks), autosave);
+    wait_for("the session has panicked", || {
+        inspect.send(Box::new(|engine: &Engine| assert_eq!(engine.scheduler().counts().cycles, 0))).is_err()
+    });
+    assert!(!thread.wait());
+    let saved = std::fs::read_dir(directory.path()).unwrap().next().unwrap().unwrap().path();
+    let replayed = super::flight::replay(&std::fs::read(saved).unwrap());
+    assert_eq!(replayed.bindings.into_keys().collect::<Vec<_>>(), ["one"]);
 }

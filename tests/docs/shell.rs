@@ -197,7 +197,8 @@ fn obstacle(matches: &ArgMatches) -> Option<&'static str> {
         arguments.ids().any(|other| other == id)
             && arguments.value_source(id) == Some(clap::parser::ValueSource::CommandLine)
     };
-    if matches!(name, "serve" | "attach") || has("operate") {
+    let is_save = name == "recording" && arguments.subcommand_name() == Some("save");
+    if matches!(name, "serve" | "attach") || is_save || has("operate") {
         Some("requires a control plane")
     } else if has("context") {
         Some("requires another kubeconfig context")

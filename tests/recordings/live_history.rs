@@ -1,124 +1,24 @@
 //! Tests the history of a live session without a cluster, by feeding watch events directly to the engine.
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use schedscope::api::inventory::Coverage;
 use schedscope::api::objects::Pod;
-use schedscope::api::{Kind, NamespacedName, Object, Time};
-use schedscope::cluster::engine::{Engine, Mode};
+use schedscope::api::{Kind, NamespacedName, Object};
 use schedscope::cluster::informers::Report;
-use schedscope::debugger::restart::RestartPoint;
 use schedscope::debugger::search::SeekTo;
-use schedscope::framework::runtime::build_profiles;
-use schedscope::plugins::registry::in_tree_registry;
-use schedscope::recording::{Header, MarkKind, Masking};
+use schedscope::recording::MarkKind;
 use schedscope::sandbox::edit::{Edit, EditTarget};
-use schedscope::sandbox::job::JobHandle;
-use schedscope::sandbox::store::SandboxApi;
-use schedscope::scheduler::SchedulerOptions;
-use schedscope::scheduler::input;
 use schedscope::scheduler::view::View;
-use schedscope::session::live::history::{HistoryCommand, HistoryHandle, HistoryView};
+use schedscope::session::live::history::{HistoryCommand, HistoryView};
 use schedscope::session::{
-    AnalysisCommand, BackTo, Command, EditorCommand, NavigateCommand, RecordCommand, RecordTo,
-    RecordingControl, Responder, RunCommand,
+    AnalysisCommand, BackTo, EditorCommand, NavigateCommand, RecordCommand, RecordTo, Responder, RunCommand,
 };
-use schedscope::testkit::sandboxes::{START, api_of, node, pod};
+use schedscope::testkit::sandboxes::{node, pod};
 
-use super::{checked, default_configuration, header_of};
+use super::checked;
+use super::live_cluster::Cluster;
 use crate::support::timing::time;
-use crate::support::wait::wait_for;
-
-const KINDS: [Kind; 2] = [Kind::Node, Kind::Pod];
-
-/// A live session driven by simulated watch events, one per second.
-struct Cluster {
-    engine: Engine,
-    history: HistoryHandle,
-    now: Time,
-}
-
-impl Cluster {
-    fn new(manifest: &str, bytes_max: usize) -> Self {
-        let header = Header { start: START, ..header_of(&default_configuration()) };
-        let config = default_configuration();
-        let profiles = || {
-            let built = build_profiles(&config.profiles, &in_tree_registry(), &config.gates).unwrap();
-            built.into_values().collect::<Vec<_>>()
-        };
-        let options = SchedulerOptions::default();
-        let engine = Engine::new(profiles(), profiles(), options, &KINDS, Mode::Observe).unwrap();
-        let recording_control = RecordingControl::new(header.clone(), Masking::default(), None);
-        let (history, capture) = HistoryHandle::start(
-            &engine,
-            &header,
-            "test".into(),
-            &recording_control,
-            bytes_max,
-            &JobHandle::default(),
-        )
-        .unwrap();
-        let mut cluster =
-            Self { engine: engine.with_capture(capture).with_input_history(), history, now: START };
-        let api = api_of(manifest);
-        for kind in KINDS {
-            cluster.report(kind, Report::Listing);
-            for object in api.objects().iter().filter(|object| object.kind() == kind) {
-                cluster.report(kind, Report::Listed(object));
-            }
-            cluster.report(kind, Report::ListDone);
-        }
-        cluster
-    }
-
-    fn report(&mut self, kind: Kind, report: Report) {
-        self.now += Duration::from_secs(1);
-        self.engine.report(kind, report, self.now);
-        self.history.set_inventory(Arc::new(self.engine.informers().inventory()));
-        self.engine.flush_capture();
-    }
-
-    fn create(&mut self, manifest: &str) {
-        let api: SandboxApi = api_of(manifest);
-        for object in api.objects().iter().filter(|object| KINDS.contains(&object.kind())) {
-            let kind = object.kind();
-            self.report(kind, Report::Applied(object));
-        }
-    }
-
-    fn step(&mut self) {
-        self.now += Duration::from_secs(1);
-        assert!(self.engine.step(input::Command::ScheduleOne, self.now), "no pod is ready for scheduling");
-        self.engine.flush_capture();
-    }
-
-    /// Simulates a binding by the cluster's own scheduler.
-    fn bind(&mut self, name: &str, node: &str) {
-        let key = NamespacedName::new("default", name);
-        let cached = self.engine.informers().objects().pods.get(&key).unwrap();
-        let mut bound = Pod::clone(cached);
-        bound.spec.node_name = node.into();
-        bound.metadata.resource_version = "later".into();
-        self.report(Kind::Pod, Report::Applied(bound.into()));
-    }
-
-    /// Sends a command, waits until it is processed, and returns the resulting view.
-    fn send(&mut self, command: impl Into<Command>) -> Arc<HistoryView> {
-        self.send_to_history(HistoryCommand::Session(command.into()))
-    }
-
-    fn send_to_history(&mut self, command: HistoryCommand) -> Arc<HistoryView> {
-        assert!(self.history.send(command));
-        self.current_view()
-    }
-
-    fn current_view(&self) -> Arc<HistoryView> {
-        let view = || self.history.view().unwrap();
-        wait_for("all commands are processed", || self.history.is_current(&view()));
-        view()
-    }
-}
 
 fn counts_of(view: &View) -> (u64, usize, usize) {
     (
@@ -135,7 +35,7 @@ fn notice(view: &HistoryView) -> String {
 fn two_pods() -> Cluster {
     Cluster::new(
         &(node("a", "2") + &node("b", "2") + &pod("one", "2", "", "") + &pod("two", "2", "", "")),
-        1 << 20,
+        64 << 20,
     )
 }
 
@@ -242,7 +142,7 @@ fn a_fork_is_a_paused_sandbox_with_its_own_cluster() {
 
 #[test]
 fn editing_a_live_pod_as_text_forks_only_when_the_text_is_applied() {
-    let mut cluster = Cluster::new(&(node("a", "2") + &pod("one", "64", "", "")), 1 << 20);
+    let mut cluster = Cluster::new(&(node("a", "2") + &pod("one", "64", "", "")), 64 << 20);
     cluster.step();
     let live = cluster.engine.scheduler().digest();
     let target = EditTarget::Pod(NamespacedName::new("default", "one"));
@@ -264,7 +164,7 @@ fn editing_a_live_pod_as_text_forks_only_when_the_text_is_applied() {
 
 #[test]
 fn a_fork_and_the_live_cluster_are_compared_pod_by_pod() {
-    let mut cluster = Cluster::new(&(node("a", "2") + &pod("one", "1", "", "")), 1 << 20);
+    let mut cluster = Cluster::new(&(node("a", "2") + &pod("one", "1", "", "")), 64 << 20);
     cluster.send(NavigateCommand::Fork);
     cluster.send(Edit::Cordon("a".into()));
     cluster.step();
@@ -287,7 +187,7 @@ fn edit_in_the_past_starts_a_fork_at_that_position() {
 
 #[test]
 fn old_history_is_dropped_but_its_fork_is_kept() {
-    let mut cluster = Cluster::new(&(node("a", "2") + &pod("one", "1", "", "")), 100_000);
+    let mut cluster = Cluster::new(&(node("a", "2") + &pod("one", "1", "", "")), 2 << 20);
     cluster.send(NavigateCommand::Fork);
     cluster.send(Edit::Cordon("a".into()));
     cluster.send_to_history(HistoryCommand::ShowLive);
@@ -300,7 +200,7 @@ fn old_history_is_dropped_but_its_fork_is_kept() {
     let position = view.shown.as_ref().unwrap().position.clone();
     assert!(position.end < 300, "{position:?}");
     let (_, bytes) = view.checkpoints;
-    assert!(bytes <= 256 << 20, "{bytes}");
+    assert!(bytes <= 2 << 20, "{bytes}");
     let view = cluster.send(NavigateCommand::ToBranch(1));
     let shown = view.shown.as_ref().unwrap();
     assert_eq!((view.is_fork, shown.scheduler.counts.nodes), (true, 1));
@@ -331,17 +231,13 @@ fn history_is_saved_from_memory() {
     cluster.step();
     cluster.engine.mark(MarkKind::Marker, "here");
     let path = directory.path().join("last.rec");
-    let header = Header { start: START, ..header_of(&default_configuration()) };
-    let options = schedscope::recording::recorder::RecorderOptions::default();
-    let (recorder, to) = schedscope::recording::recorder::Recorder::create(&path, &header, options).unwrap();
-    let (log, scheduler) = cluster.engine.input_log_mut().unwrap();
-    let n_inputs = log.inputs();
-    log.save(to, scheduler, "saved").unwrap();
-    recorder.finish().unwrap();
+    let view = cluster.send_to_history(HistoryCommand::Save(RecordTo::File(path.clone())));
+    assert!(notice(&view).starts_with("saved 5 inputs"), "{}", notice(&view));
     let (report, outcome) = checked(&std::fs::read(path).unwrap());
     assert!(outcome.is_ok(), "{outcome:?}");
-    assert_eq!((report.inputs, report.marks), (n_inputs, 1));
-    assert!(cluster.engine.input_log().unwrap().status().is_none(), "nothing is written unless requested");
+    // Two nodes, two pods and one cycle.
+    assert_eq!((report.inputs, report.marks, report.digests), (5, 1, 1));
+    assert!(cluster.flight.recording().is_none(), "nothing is written unless requested");
 }
 
 #[test]
@@ -359,47 +255,53 @@ fn live_session_rewinds_to_the_last_change_of_an_object() {
 }
 
 #[test]
-fn long_live_session_is_recorded_through_a_shadow_scheduler() {
+fn long_live_session_is_recorded_exactly() {
     let directory = tempfile::tempdir().unwrap();
-    let mut cluster = Cluster::new(&(node("a", "4") + &node("b", "4") + &pod("big", "64", "", "")), 100_000);
-    for i in 0..60 {
-        let name = format!("pod-{i}");
-        cluster.create(&pod(&name, "1", "", ""));
-        cluster.step();
-        cluster.bind(&name, if i % 2 == 0 { "a" } else { "b" });
-        cluster.report(Kind::Pod, Report::Deleted(NamespacedName::new("default", &*name)));
-    }
+    let mut cluster = Cluster::new(&(node("a", "4") + &node("b", "4") + &pod("big", "64", "", "")), 2 << 20);
+    cluster.churn(0..100);
     let path = |name: &str| directory.path().join(name);
-    let view = cluster.send_to_history(HistoryCommand::RecordShadow(
-        RestartPoint::LastMinutes,
-        RecordTo::File(path("last.rec")),
-    ));
-    assert!(notice(&view).starts_with("saved the last "), "{}", notice(&view));
-    assert!(view.shown.is_none() && view.recorder.is_none());
-    let view = cluster
-        .send_to_history(HistoryCommand::RecordShadow(RestartPoint::Now, RecordTo::File(path("on.rec"))));
-    assert!(notice(&view).contains("beside the live one"), "{}", notice(&view));
-    assert!(view.recorder.is_some());
-    let live = cluster.engine.scheduler().digest();
-    cluster.create(&pod("late", "1", "", ""));
-    cluster.step();
-    cluster.bind("late", "b");
-    assert_ne!(cluster.engine.scheduler().digest(), live);
-    let view = cluster.send_to_history(HistoryCommand::StopShadow);
+    let view = cluster.send_to_history(HistoryCommand::Save(RecordTo::File(path("last.rec"))));
+    assert!(notice(&view).starts_with("saved ") && view.shown.is_none(), "{}", notice(&view));
+    cluster.assert_replays_to_its_state(&std::fs::read(path("last.rec")).unwrap());
+    assert!(
+        !std::fs::read_to_string(path("last.rec")).unwrap().contains("\"pod-0\""),
+        "the start was evicted"
+    );
+
+    cluster.flight.start_segment(cluster.now, cluster.engine.scheduler());
+    let view = cluster.send_to_history(HistoryCommand::StartRecording(RecordTo::File(path("on.rec"))));
+    assert!(notice(&view).starts_with("recording to "), "{}", notice(&view));
+    cluster.churn(100..102);
+    let view = cluster.send_to_history(HistoryCommand::StopRecording);
     assert!(notice(&view).starts_with("recorded "), "{}", notice(&view));
-    for name in ["last.rec", "on.rec"] {
-        let (report, outcome) = checked(&std::fs::read(path(name)).unwrap());
-        assert!(outcome.is_ok() && report.end.is_some(), "{name}: {outcome:?} {report:?}");
-    }
-    let text = std::fs::read_to_string(path("on.rec")).unwrap();
-    assert!(text.contains("late") && text.contains("beside the live one"), "later inputs are recorded");
+    cluster.assert_replays_to_its_state(&std::fs::read(path("on.rec")).unwrap());
+}
+
+#[test]
+fn a_fork_that_keeps_running_stays_within_its_share_of_the_memory() {
+    let mut cluster = Cluster::new(&(node("a", "2") + &pod("one", "1", "", "")), 1 << 20);
+    cluster.send(NavigateCommand::Fork);
+    let mut n_sent = 0;
+    // Operations are discarded up to a checkpoint, and checkpoints are spaced by execution time.
+    let is_trimmed = std::iter::repeat_n((), 500).any(|()| {
+        for _ in 0..100 {
+            n_sent += 2;
+            cluster.history.send(HistoryCommand::Session(Edit::Cordon("a".into()).into()));
+            cluster.history.send(HistoryCommand::Session(Edit::Uncordon("a".into()).into()));
+        }
+        cluster.current_view().shown.as_ref().unwrap().position.end < n_sent
+    });
+    assert!(is_trimmed, "all {n_sent} operations are retained");
+    cluster.send_to_history(HistoryCommand::ShowLive);
+    let view = cluster.send(NavigateCommand::Back(BackTo::Start));
+    assert!(!view.is_fork && view.shown.is_some(), "the live branch is intact");
 }
 
 const LONG_SESSION_PODS: usize = 600;
 
 fn long_session() -> Cluster {
     let nodes: String = (0..50).map(|i| node(&format!("n{i}"), "64")).collect();
-    let mut cluster = Cluster::new(&nodes, 64 << 20);
+    let mut cluster = Cluster::new(&nodes, 1 << 30);
     for i in 0..LONG_SESSION_PODS {
         let name = format!("p{i}");
         cluster.create(&pod(&name, "100m", "", ""));

@@ -12,6 +12,7 @@ use tokio::runtime::Handle;
 use tokio::sync::mpsc::{self, UnboundedReceiver};
 
 use schedscope_api::{Kind, NamespacedName, Str, Time};
+use schedscope_cluster::cache_dump::{self, DumpSignal};
 use schedscope_cluster::clock::now;
 use schedscope_cluster::connect::Target;
 use schedscope_cluster::engine::{Engine, Mode};
@@ -24,8 +25,6 @@ use schedscope_cluster::view::LiveView;
 use schedscope_cluster::writer::Writer;
 use schedscope_debugger::breakpoints::{Breakpoints, DebugCommand};
 use schedscope_debugger::inspect::Inspector;
-use schedscope_debugger::live::HISTORY_BYTES_MAX;
-use schedscope_debugger::restart::RestartPoint;
 use schedscope_recording::MarkKind;
 use schedscope_sandbox::edit::{self, Edit};
 use schedscope_sandbox::job::JobHandle;
@@ -43,7 +42,7 @@ use crate::backend::{Backend, Notices, Refresh};
 use crate::causes::Diagnosers;
 use crate::command::{AnalysisCommand, BackTo, Command, LiveCommand, NavigateCommand, RecordCommand};
 use crate::error::CommandError;
-use crate::recording::{RecordingControl, SESSION_CLOSED};
+use crate::flight::FlightRecorder;
 use crate::reply::Reply;
 use crate::sandbox::{attach_meter, log_internal_errors};
 use crate::view::{NoticeLevel, RecorderView, RunState, SessionView};
@@ -60,7 +59,9 @@ pub(super) enum LiveEvent {
     EffectResult(Input),
     Arming(ArmingEvent),
     HistoryChanged,
+    PollRequested,
     Inspection(Inspection),
+    Dump,
     Report(Kind, Report),
 }
 
@@ -80,18 +81,20 @@ pub(super) struct LiveBackend {
     stepping: Stepping,
     arming: Arming,
     effects: EffectExecutor,
+    dump_signal: DumpSignal,
     /// Starts the reflectors. `None` once they are running.
     start_reflectors: Option<Box<dyn FnOnce() + Send>>,
     reports: mpsc::Receiver<(Kind, Report)>,
     /// Whether a reflector may fall back to one namespace, which is known only after the initial lists.
     may_be_partial: bool,
+    flight: Option<FlightRecorder>,
+    /// Set while there is a console and a flight recorder.
     history: Option<HistoryHandle>,
     /// The number of the last notice taken over from the history thread.
     last_history_notice: u64,
     /// The number of forwarded commands whose results have been taken over from the history thread.
     n_history_replies: u64,
     review: Review,
-    recording: RecordingControl,
     notices: Notices,
     inspector: Inspector,
     diagnosers: Diagnosers,
@@ -108,25 +111,17 @@ struct Headless {
 }
 
 impl LiveBackend {
-    /// Starts the reflectors, the history if `recording` has a header, and arming if requested.
+    /// Starts the reflectors, the history if there is a console, and arming if requested.
     pub fn start(
         setup: LiveSetup,
         client: &Client,
         runtime: &Handle,
-        mut recording: RecordingControl,
         job: JobHandle,
     ) -> std::io::Result<Self> {
-        let LiveSetup { mut engine, target, kinds, fallback_namespace, .. } = setup;
-        let (mut history, mut started) = (None, now());
-        if let Some(header) = &recording.header {
-            let source = target.context.as_str().into();
-            let (handle, capture) =
-                HistoryHandle::start(&engine, header, source, &recording, HISTORY_BYTES_MAX, &job)?;
-            engine = engine.with_capture(capture).with_input_history();
-            (history, started) = (Some(handle), header.start);
-        }
-        if recording.file.is_empty() {
-            recording.file = setup.recording_file;
+        let LiveSetup { mut engine, target, kinds, fallback_namespace, flight, .. } = setup;
+        let started = flight.as_ref().map_or_else(now, |flight| flight.format().header.start);
+        if let Some(flight) = &flight {
+            engine = engine.with_capture(flight.sink());
         }
         let latencies = (!engine.scheduler().has_metrics()).then(Latencies::new);
         if let Some(latencies) = &latencies {
@@ -176,14 +171,15 @@ impl LiveBackend {
             stepping: Stepping { run_state, breakpoints: Breakpoints::default(), stop: None },
             arming: Arming::new(client.clone(), runtime.clone(), setup.election, monitor),
             effects: EffectExecutor::new(log, writer, setup.transport, runtime.clone()),
+            dump_signal: DumpSignal::listen(runtime)?,
             start_reflectors,
             reports,
             may_be_partial,
-            history,
+            flight,
+            history: None,
             last_history_notice: 0,
             n_history_replies: 0,
             review,
-            recording,
             notices: Notices::default(),
             inspector: Inspector::default(),
             diagnosers: Diagnosers::default(),
@@ -191,23 +187,44 @@ impl LiveBackend {
             latencies,
             headless,
         };
+        if setup.has_console {
+            backend.start_history()?;
+        }
         if setup.is_armed {
             backend.command(LiveCommand::Arm);
         }
         Ok(backend)
     }
 
-    /// Waits for in-flight writes, finishes the recordings and releases the Lease.
+    /// Waits for in-flight writes, closes the flight recorder and releases the Lease.
     pub fn shut_down(mut self, runtime: &Handle) {
         runtime.block_on(self.effects.drain(self.engine.mode()));
-        self.engine.finish_recording(SESSION_CLOSED);
+        if let Some(flight) = &self.flight {
+            flight.close(now(), self.engine.scheduler());
+        }
+        runtime.block_on(self.arming.resign());
         if let Some(history) = self.history {
             history.shut_down();
         }
-        if let Err(error) = self.recording.finish() {
-            tracing::error!(target: "live", "the recording {error}");
+    }
+
+    /// Stops all writes, and saves the inputs that led to the panic.
+    pub fn shut_down_after_panic(self) {
+        // Dropping `arming` releases the Lease, so that another instance takes over during the save.
+        let Self { engine, flight, effects, arming, .. } = self;
+        effects.abort();
+        drop(arming);
+        if let Some(flight) = flight {
+            flight.close_after_panic(now(), engine.scheduler());
         }
-        runtime.block_on(self.arming.resign());
+    }
+
+    fn start_history(&mut self) -> std::io::Result<()> {
+        let Some(flight) = &self.flight else { return Ok(()) };
+        let (source, breakpoints) = (self.target.context.as_str().into(), self.stepping.breakpoints.clone());
+        self.history = Some(HistoryHandle::start(flight, source, breakpoints, &self.job)?);
+        (self.last_history_notice, self.n_history_replies) = (0, 0);
+        Ok(())
     }
 
     fn history_view(&self) -> Option<Arc<HistoryView>> {
@@ -217,9 +234,7 @@ impl LiveBackend {
     fn displayed(&self) -> Displayed {
         match (&self.history, self.history_view()) {
             (_, Some(view)) if view.is_fork => Displayed::Fork,
-            (Some(history), Some(view)) if view.shown.is_some() || !history.is_current(&view) => {
-                Displayed::Past
-            }
+            (Some(history), Some(view)) if view.shown.is_some() || history.may_move(&view) => Displayed::Past,
             _ => Displayed::Cluster,
         }
     }
@@ -295,32 +310,18 @@ impl LiveBackend {
     }
 
     fn record(&mut self, command: RecordCommand) -> Result<Reply, CommandError> {
-        let history = self.history_view();
-        let needs_shadow = history.is_some() && self.engine.input_log().is_some_and(|log| !log.is_complete());
+        // Files are accessed on the history thread, because a disk may block.
         match command {
             RecordCommand::Start(_) if self.recorder_view().is_some() => Err(CommandError::AlreadyRecording),
-            RecordCommand::Start(to) if needs_shadow => {
-                self.forward(HistoryCommand::RecordShadow(RestartPoint::Now, to))
-            }
-            RecordCommand::Save(to) if needs_shadow => {
-                self.forward(HistoryCommand::RecordShadow(RestartPoint::LastMinutes, to))
-            }
-            RecordCommand::Stop if history.is_some_and(|history| history.recorder.is_some()) => {
-                self.forward(HistoryCommand::StopShadow)
-            }
             RecordCommand::Start(to) => {
-                let (log, _) = self.engine.input_log_mut().ok_or(CommandError::NotRecordable)?;
-                self.recording.start(log, &to)
+                self.flight
+                    .as_ref()
+                    .ok_or(CommandError::NoHistory)?
+                    .start_segment(now(), self.engine.scheduler());
+                self.forward(HistoryCommand::StartRecording(to))
             }
-            RecordCommand::Save(to) => {
-                let log = self.engine.input_log().ok_or(CommandError::NotRecordable)?;
-                let _job = self.job.begin("saving");
-                self.recording.save(log, self.engine.scheduler(), &to, &self.job)
-            }
-            RecordCommand::Stop => {
-                let (log, scheduler) = self.engine.input_log_mut().ok_or(CommandError::NotRecording)?;
-                self.recording.stop(log, scheduler)
-            }
+            RecordCommand::Save(to) => self.forward(HistoryCommand::Save(to)),
+            RecordCommand::Stop => self.forward(HistoryCommand::StopRecording),
             RecordCommand::Mark(name) => Ok(self.mark(MarkKind::Marker, name)),
             RecordCommand::Note(text) => Ok(self.mark(MarkKind::Note, text)),
         }
@@ -332,8 +333,8 @@ impl LiveBackend {
     }
 
     fn recorder_view(&self) -> Option<RecorderView> {
-        let shadow = self.history_view().and_then(|history| history.recorder.clone());
-        shadow.or_else(|| Some(self.recording.view(self.engine.input_log()?.status()?)))
+        let status = self.flight.as_ref()?.recording()?;
+        Some(RecorderView { file: status.name, stats: status.stats, failure: status.failure })
     }
 
     fn handle_report(&mut self, kind: Kind, report: Report) {
@@ -350,6 +351,10 @@ impl LiveBackend {
         let before = self.stepping.begin_move(&mut self.engine);
         self.engine.report(kind, report, now());
         self.notices.reply(&self.stepping.check_breakpoints(&mut self.engine, before));
+    }
+
+    fn can_run(&self) -> bool {
+        self.stepping.can_run(&self.engine) && !self.effects.is_saturated()
     }
 
     /// Returns whether views are built, without which the review is not needed.
@@ -479,9 +484,11 @@ impl Backend for LiveBackend {
             Some(result) = self.effects.results.recv() => Some(LiveEvent::EffectResult(result)),
             Some(event) = self.arming.next_event() => Some(LiveEvent::Arming(event)),
             Some(()) = async { self.history.as_mut()?.views.changed().await.ok() } => Some(LiveEvent::HistoryChanged),
+            Some(()) = async { self.flight.as_ref()?.poll_requested().await; Some(()) } => Some(LiveEvent::PollRequested),
             Some(inspection) = async { self.headless.as_mut()?.inspections.recv().await } => {
                 Some(LiveEvent::Inspection(inspection))
             }
+            Some(()) = self.dump_signal.next() => Some(LiveEvent::Dump),
             report = self.reports.recv() => report.map(|(kind, report)| LiveEvent::Report(kind, report)),
         }
     }
@@ -514,8 +521,14 @@ impl Backend for LiveBackend {
                 }
                 Refresh::Now
             }
+            // Every event is followed by a poll.
+            LiveEvent::PollRequested => Refresh::Never,
             LiveEvent::Inspection(inspect) => {
                 inspect(&self.engine);
+                Refresh::Never
+            }
+            LiveEvent::Dump => {
+                cache_dump::log(&self.engine.scheduler().view());
                 Refresh::Never
             }
             LiveEvent::Report(kind, report) => {
@@ -530,8 +543,8 @@ impl Backend for LiveBackend {
                 if self.review.invalidate(&self.engine) {
                     // A copy from before the initial lists would present an empty cluster as complete.
                     self.diagnosers = Diagnosers::default();
-                    if let Some(history) = &self.history {
-                        history.set_inventory(Arc::clone(&self.review.inventory));
+                    if let Some(flight) = &self.flight {
+                        flight.set_inventory(Arc::clone(&self.review.inventory));
                     }
                 }
                 CHANGED
@@ -554,7 +567,7 @@ impl Backend for LiveBackend {
             self.engine.analyze_disagreements(now());
             refresh = CHANGED;
         }
-        if self.stepping.can_run(&self.engine) {
+        if self.can_run() {
             self.notices.reply(&self.stepping.run(&mut self.engine));
             refresh = CHANGED;
         }
@@ -564,14 +577,19 @@ impl Backend for LiveBackend {
         if self.diagnosers.expire() {
             refresh = CHANGED;
         }
-        self.engine.flush_capture();
         self.effects.dispatch(&mut self.engine);
+        if let Some(event) =
+            self.flight.as_ref().and_then(|flight| flight.poll(now(), self.engine.scheduler()))
+        {
+            self.notices.push(event.level(), event.to_string());
+            refresh = refresh.min(CHANGED);
+        }
         log_internal_errors(self.engine.scheduler_mut());
         refresh
     }
 
     fn next_poll(&self) -> Option<Duration> {
-        if self.stepping.can_run(&self.engine) {
+        if self.can_run() {
             return Some(Duration::ZERO);
         }
         let timers = self.engine.scheduler().poll_timeout().into_iter().chain(self.engine.next_analysis_at());
@@ -580,6 +598,7 @@ impl Backend for LiveBackend {
             .map(|at| at.saturating_since(now()))
             .chain(review)
             .chain(self.diagnosers.due_in())
+            .chain(self.flight.as_ref().map(|flight| flight.next_poll(now())))
             .chain([EVENT_REFRESH])
             .min()
     }
@@ -588,8 +607,17 @@ impl Backend for LiveBackend {
         let Some(headless) = &mut self.headless else { return true };
         // The session handle holds one receiver.
         let has_console = n_receivers > 1;
-        if std::mem::replace(&mut headless.has_console, has_console) != has_console {
-            self.engine.scheduler_mut().set_tracing(has_console);
+        if std::mem::replace(&mut headless.has_console, has_console) == has_console {
+            return has_console;
+        }
+        let is_tracing = has_console || self.flight.as_ref().is_some_and(FlightRecorder::has_triggers);
+        // The history is searched by the cycle summaries that lean mode keeps.
+        self.engine.scheduler_mut().set_lean(!is_tracing && self.flight.is_some());
+        self.engine.scheduler_mut().set_tracing(is_tracing);
+        // Dropping the handle ends the thread and frees its forks.
+        self.history = None;
+        if has_console && let Err(error) = self.start_history() {
+            tracing::error!(target: "live", "the console has no history: starting a thread: {error}");
         }
         has_console
     }
@@ -618,6 +646,12 @@ impl Backend for LiveBackend {
                 self.arming.view(&self.effects.log),
             ))),
             recorder: self.recorder_view(),
+            outputs: self
+                .flight
+                .iter()
+                .flat_map(|flight| [flight.recording(), flight.disk()])
+                .flatten()
+                .collect(),
             latency: self.latencies.as_ref().map(|latencies| Arc::new(latencies.view())),
             inspected,
             diagnoser,

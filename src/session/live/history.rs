@@ -1,36 +1,37 @@
 //! The history thread of a live session, which also runs its forks.
 //!
-//! The thread receives and stores the live scheduler's inputs. Rewinding replays them on clones of the
+//! The thread shares the inputs in the flight recorder's ring. Rewinding replays them on clones of the
 //! scheduler. Nothing here reaches the cluster: a clone's effects are completed with the recorded results,
 //! and a fork is a sandbox with its own API. The live session keeps running, however long a seek takes.
 
 use std::sync::Arc;
 use std::thread::JoinHandle;
+use std::time::Instant;
 
 use tokio::sync::watch;
 
-use schedscope_api::inventory::Inventory;
 use schedscope_api::{Duration, Str};
-use schedscope_cluster::engine::Engine;
 use schedscope_debugger::branches::{BranchComparison, BranchView};
-use schedscope_debugger::breakpoints::DebugCommand;
-use schedscope_debugger::live::{LiveCapture, LiveUpdate};
-use schedscope_debugger::restart::{Restart, RestartPoint};
+use schedscope_debugger::breakpoints::{Breakpoints, DebugCommand};
+use schedscope_debugger::live::LiveUpdate;
 use schedscope_debugger::timeline::Timeline;
 use schedscope_debugger::{Debugger, Position};
-use schedscope_recording::Header;
 use schedscope_sandbox::job::JobHandle;
 
 use crate::backend::{Backend, Message, Notices, Refresh, Sender, SessionLoop};
 use crate::command::{Command, RecordTo, RunCommand};
 use crate::error::CommandError;
-use crate::recording::{RECORDING_STOPPED, RecordingControl, SESSION_CLOSED};
+use crate::flight::{self, FlightRecorder, Reader};
+use crate::recording::{RecordingControl, SESSION_CLOSED};
 use crate::reply::Reply;
 use crate::sandbox::{SandboxBackend, VIEW_INTERVAL};
-use crate::view::{AnalysisResult, ForkView, Notice, Numbered, RecorderView, SessionView};
+use crate::view::{AnalysisResult, ForkView, Notice, Numbered, SessionView};
 
-/// Interval at which new live inputs are published when nothing else triggers a view.
-const LIVE_UPDATE_INTERVAL: Duration = Duration::from_millis(500);
+/// Interval at which the ring is read. Each read that finds new inputs adds a checkpoint, so a seek near the live
+/// cluster replays at most this much.
+const READ_INTERVAL: Duration = Duration::from_millis(500);
+/// Maximum time to wait for that checkpoint.
+const CHECKPOINT_TIMEOUT: Duration = Duration::from_millis(50);
 
 /// A command for the history thread.
 #[derive(Debug)]
@@ -39,10 +40,12 @@ pub enum HistoryCommand {
     Session(Command),
     /// Returns the display to the live cluster.
     ShowLive,
-    /// Records a live session that is too long to record from its start, by means of a shadow scheduler.
-    RecordShadow(RestartPoint, RecordTo),
-    /// Stops the recording started by `RecordShadow`.
-    StopShadow,
+    /// Starts recording the live scheduler, from the start of the current segment.
+    StartRecording(RecordTo),
+    /// Stops that recording.
+    StopRecording,
+    /// Saves the retained history of the live scheduler.
+    Save(RecordTo),
 }
 
 /// The state that the history thread publishes.
@@ -64,8 +67,6 @@ pub struct HistoryView {
     pub analysis: Option<Numbered<AnalysisResult>>,
     /// The latest notice.
     pub notice: Option<Notice>,
-    /// The status of the shadow scheduler's recording, if there is one.
-    pub recorder: Option<RecorderView>,
     /// The number of checkpoints and their estimated size in bytes.
     pub checkpoints: (usize, usize),
 }
@@ -80,7 +81,7 @@ impl HistoryView {
                 } else {
                     (ForkView::Past { ahead: live.elapsed.saturating_sub(shown.elapsed) }, live.recorder)
                 };
-                let SessionView { live, loaded, notice, n_processed, .. } = live;
+                let SessionView { live, loaded, notice, n_processed, outputs, .. } = live;
                 SessionView {
                     live,
                     loaded,
@@ -88,6 +89,7 @@ impl HistoryView {
                     n_processed,
                     fork_view: Some(fork_view),
                     recorder,
+                    outputs,
                     ..shown
                 }
             }
@@ -101,64 +103,75 @@ impl HistoryView {
     }
 }
 
-/// A handle to the history thread. Only `shut_down` waits for the thread.
+/// A handle to the history thread. Dropping it ends the thread, and only `shut_down` waits for that.
 #[derive(Debug)]
 pub struct HistoryHandle {
     /// Sending fails only if the thread has panicked, which it has logged.
     sender: Sender<HistoryBackend>,
     pub(super) views: watch::Receiver<Arc<HistoryView>>,
     n_sent: u64,
+    /// The number of the last command that may change what is shown.
+    last_move: u64,
     thread: JoinHandle<()>,
 }
 
 impl HistoryHandle {
-    /// Starts the thread for a live scheduler that has received no input yet. `max_bytes` limits the estimated
-    /// size of the retained inputs. Returns the handle and the sink for the scheduler's inputs.
+    /// Starts the thread, at the oldest segment of `flight`.
     ///
     /// # Errors
     /// Returns an error if the thread cannot be spawned.
     pub fn start(
-        engine: &Engine,
-        header: &Header,
+        flight: &FlightRecorder,
         source: Str,
-        recording: &RecordingControl,
-        max_bytes: usize,
+        breakpoints: Breakpoints,
         job: &JobHandle,
-    ) -> std::io::Result<(Self, LiveCapture)> {
-        let (scheduler, inventory) = (engine.scheduler().clone(), Arc::new(engine.informers().inventory()));
-        let mut sandbox =
-            SandboxBackend::with_debugger(Debugger::of_live(scheduler, inventory, header, max_bytes));
+    ) -> std::io::Result<Self> {
+        let format = flight.format();
+        let recording = || {
+            RecordingControl::new(format.header.clone(), format.masking.clone(), None)
+                .with_redaction(format.redact_with.is_some())
+        };
+        let mut debugger =
+            Debugger::of_live(&flight.oldest_checkpoint(), &format.header, flight.history_limits());
+        *debugger.breakpoints_mut() = breakpoints;
+        let mut sandbox = SandboxBackend::with_debugger(debugger);
         sandbox.set_source(source);
         sandbox.set_job(job);
-        sandbox.set_recording_control(recording.clone_settings());
-        let shadow_recording = recording.clone_settings();
-        let mut backend = HistoryBackend { sandbox, is_at_live: true, shown: None, shadow_recording };
+        sandbox.set_recording_control(recording());
+        let mut backend = HistoryBackend {
+            sandbox,
+            is_at_live: true,
+            shown: None,
+            flight: flight.clone(),
+            reader: flight.reader(),
+            next_read: Instant::now(),
+            checkpoint_at: None,
+            recording: recording(),
+            job: job.clone(),
+        };
         let (mut session, sender) = SessionLoop::new(&mut backend)?;
         let views = session.views.subscribe();
         let thread = std::thread::Builder::new().name("history".to_owned()).spawn(move || {
-            if let Some(message) = session.run_catching_panic(&mut backend, HistoryBackend::finish_recordings) {
-                tracing::error!(target: "live", "history is no longer stored because its thread panicked: {message}");
+            let close = |backend: &mut HistoryBackend| backend.sandbox.finish_recording(SESSION_CLOSED);
+            if let Some(message) = session.run_catching_panic(&mut backend, close) {
+                tracing::error!(target: "live", "the history cannot be shown because its thread panicked: {message}");
             }
         })?;
-        let updates = sender.clone();
-        let send = move |update| _ = updates.send(Message::Event(HistoryEvent::Live(update)));
-        Ok((Self { sender, views, n_sent: 0, thread }, LiveCapture::new(header.clone(), send)))
+        Ok(Self { sender, views, n_sent: 0, last_move: 0, thread })
     }
 
     /// Sends a command. Returns `false` if the thread has exited.
     pub fn send(&mut self, command: HistoryCommand) -> bool {
         self.n_sent += 1;
+        if matches!(command, HistoryCommand::Session(_) | HistoryCommand::ShowLive) {
+            self.last_move = self.n_sent;
+        }
         self.sender.send(Message::Command(command)).is_ok()
     }
 
-    /// Forwards a change to the breakpoints or watches.
+    /// Forwards a change to the breakpoints or watches, which the live backend has already applied and reported.
     pub(super) fn change_breakpoints(&self, command: DebugCommand) {
-        let _ = self.sender.send(Message::Event(HistoryEvent::Breakpoints(command)));
-    }
-
-    /// Sets the coverage of the inputs that have not been flushed yet, and of all later ones.
-    pub fn set_inventory(&self, inventory: Arc<Inventory>) {
-        let _ = self.sender.send(Message::Event(HistoryEvent::Live(LiveUpdate::Inventory(inventory))));
+        let _ = self.sender.send(Message::Event(command));
     }
 
     /// Returns the latest view, or `None` if the thread has exited.
@@ -169,6 +182,11 @@ impl HistoryHandle {
     /// Returns whether `view` reflects all commands that have been sent.
     pub const fn is_current(&self, view: &HistoryView) -> bool {
         view.n_processed >= self.n_sent
+    }
+
+    /// Returns whether a command that `view` does not reflect may change what is shown.
+    pub(super) const fn may_move(&self, view: &HistoryView) -> bool {
+        view.n_processed < self.last_move
     }
 
     /// Returns the number of commands that have been sent.
@@ -183,19 +201,20 @@ impl HistoryHandle {
     }
 }
 
-enum HistoryEvent {
-    Live(LiveUpdate),
-    /// A change that the live backend has already applied and reported.
-    Breakpoints(DebugCommand),
-}
-
 struct HistoryBackend {
     sandbox: SandboxBackend,
     /// Whether the live cluster is shown. If so, `sandbox` is paused.
     is_at_live: bool,
     /// The cached view of `sandbox`, which new live inputs do not change.
     shown: Option<Arc<SessionView>>,
-    shadow_recording: RecordingControl,
+    flight: FlightRecorder,
+    reader: Reader,
+    next_read: Instant,
+    /// The position of the latest checkpoint.
+    checkpoint_at: Option<flight::Position>,
+    /// Names the files of recordings.
+    recording: RecordingControl,
+    job: JobHandle,
 }
 
 impl HistoryBackend {
@@ -211,27 +230,51 @@ impl HistoryBackend {
         }
     }
 
-    fn stop_shadow(&mut self, reason: &str) -> Result<Reply, CommandError> {
-        self.sandbox.debugger.shadow_status().ok_or(CommandError::NotRecording)?;
-        self.sandbox.debugger.stop_shadow(reason);
-        self.shadow_recording.finish()
-    }
-
-    fn finish_recordings(&mut self) {
-        if let Err(error @ CommandError::WriteRecording { .. }) = self.stop_shadow(SESSION_CLOSED) {
-            tracing::error!(target: "live", "the recording {error}");
+    /// Brings the live branch up to date with the ring. Returns whether it has changed.
+    fn read_ring(&mut self, adds_checkpoint: bool) -> bool {
+        let (ring, debugger) = (self.reader.ring(), &mut self.sandbox.debugger);
+        let is_due = adds_checkpoint && self.checkpoint_at != Some(ring.end());
+        let state = is_due.then(|| ring.state(CHECKPOINT_TIMEOUT)).flatten();
+        let end = state.as_ref().map_or_else(|| ring.end(), |state| state.position);
+        let before = debugger.position();
+        let mut is_discarded = false;
+        while let Some(batch) = self.reader.read(end) {
+            if let Some(start) = &batch.start {
+                let (number, is_after_gap) = (start.number, start.n_lost > 0);
+                is_discarded |= debugger.update_live(LiveUpdate::Segment {
+                    number,
+                    checkpoint: &start.checkpoint,
+                    is_after_gap,
+                });
+            }
+            for entry in &batch.entries {
+                debugger.update_live(LiveUpdate::Entry(entry));
+            }
+            self.checkpoint_at = None;
         }
-        self.sandbox.finish_recording(SESSION_CLOSED);
+        let has_read = self.checkpoint_at.is_none();
+        if let Some(state) = state.filter(|state| state.position == self.reader.position()) {
+            debugger.update_live(LiveUpdate::Checkpoint(&state.checkpoint));
+            self.checkpoint_at = Some(state.position);
+        }
+        is_discarded |= debugger.update_live(LiveUpdate::Trim(ring.oldest_segment()));
+        let has_changed = has_read || debugger.position() != before;
+        if is_discarded && !self.is_at_live {
+            self.shown = None;
+            self.notices().reply(&Reply::PositionDiscarded);
+        }
+        has_changed
     }
 }
 
 impl Backend for HistoryBackend {
     type Command = HistoryCommand;
-    type Event = HistoryEvent;
+    type Event = DebugCommand;
     type View = HistoryView;
 
     fn execute(&mut self, command: HistoryCommand) -> Result<Reply, CommandError> {
         self.shown = None;
+        self.read_ring(false);
         match command {
             HistoryCommand::Session(command) => {
                 if std::mem::take(&mut self.is_at_live) {
@@ -245,13 +288,23 @@ impl Backend for HistoryBackend {
                 self.show_live();
                 Ok(Reply::Done)
             }
-            HistoryCommand::RecordShadow(point, to) => {
-                let debugger = &mut self.sandbox.debugger;
-                let restart = Restart::of_live(debugger, point, self.shadow_recording.header()?)?;
-                self.shadow_recording
-                    .record_restart(restart, debugger, &to, |file| Reply::RecordingShadow { file })
+            HistoryCommand::StartRecording(_) if self.flight.recording().is_some() => {
+                Err(CommandError::AlreadyRecording)
             }
-            HistoryCommand::StopShadow => self.stop_shadow(RECORDING_STOPPED),
+            HistoryCommand::StartRecording(to) => {
+                let path = self.recording.path(&to)?;
+                self.flight.record(&path)?;
+                Ok(Reply::Recording { file: path.to_string_lossy().as_ref().into() })
+            }
+            HistoryCommand::StopRecording => {
+                let status = self.flight.stop_recording().ok_or(CommandError::NotRecording)??;
+                Ok(Reply::RecordingStopped { file: status.name, n_inputs: Some(status.stats.inputs) })
+            }
+            HistoryCommand::Save(to) => {
+                let (path, _job) = (self.recording.path(&to)?, self.job.begin("saving"));
+                let n_inputs = self.flight.save(&path, &self.job)?;
+                Ok(Reply::Saved { file: path.to_string_lossy().as_ref().into(), n_inputs })
+            }
         }
     }
 
@@ -259,32 +312,30 @@ impl Backend for HistoryBackend {
         self.sandbox.notices()
     }
 
-    fn handle_event(&mut self, event: HistoryEvent) -> Refresh {
-        match event {
-            HistoryEvent::Live(update) => {
-                if self.sandbox.debugger.update_live(update) && !self.is_at_live {
-                    self.notices().reply(&Reply::PositionDiscarded);
-                }
-            }
-            HistoryEvent::Breakpoints(command) => _ = self.sandbox.debugger.change_breakpoints(command),
-        }
-        Refresh::After(LIVE_UPDATE_INTERVAL)
+    fn handle_event(&mut self, command: DebugCommand) -> Refresh {
+        _ = self.sandbox.debugger.change_breakpoints(command);
+        Refresh::After(READ_INTERVAL)
     }
 
     fn poll(&mut self, elapsed: Duration, _has_message: impl FnMut() -> bool) -> Refresh {
-        let is_active = self.next_poll().is_some();
-        // Messages do not end the time slice: a busy cluster would starve a running fork.
+        let mut refresh = Refresh::Never;
+        if Instant::now() >= self.next_read {
+            refresh = if self.read_ring(true) { Refresh::Now } else { refresh };
+            self.next_read = Instant::now() + READ_INTERVAL;
+        }
+        let is_active = !self.is_at_live && self.sandbox.next_poll().is_some();
         self.sandbox.poll(elapsed, || false);
         self.show_live_if_caught_up();
-        if !is_active {
-            return Refresh::Never;
+        if is_active {
+            self.shown = None;
+            refresh = refresh.min(Refresh::After(VIEW_INTERVAL));
         }
-        self.shown = None;
-        Refresh::After(VIEW_INTERVAL)
+        refresh
     }
 
     fn next_poll(&self) -> Option<Duration> {
-        self.sandbox.next_poll().filter(|_| !self.is_at_live)
+        let read = self.next_read.saturating_duration_since(Instant::now());
+        Some(self.sandbox.next_poll().filter(|_| !self.is_at_live).map_or(read, |poll| poll.min(read)))
     }
 
     fn view(&mut self, n_processed: u64) -> HistoryView {
@@ -303,7 +354,6 @@ impl Backend for HistoryBackend {
             comparison: self.sandbox.comparison().cloned(),
             analysis: self.sandbox.analysis().cloned(),
             notice: self.sandbox.notice().cloned(),
-            recorder: debugger.shadow_status().map(|status| self.shadow_recording.view(status)),
             checkpoints: (debugger.history().n_checkpoints(), debugger.history().checkpoint_bytes()),
         }
     }

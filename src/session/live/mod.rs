@@ -1,6 +1,7 @@
 //! A live session: runs the engine on a dedicated thread and the network I/O on a runtime.
 //!
-//! A session starts in observe mode and writes only while it is armed. Its [`history`] runs on a second thread.
+//! A session starts in observe mode and writes only while it is armed. While it has a console, its
+//! [`history`] runs on a second thread.
 
 mod arming;
 mod backend;
@@ -11,6 +12,7 @@ mod setup;
 mod stepping;
 
 use std::io;
+use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 
 use kube::Client;
 use tokio::runtime::Runtime;
@@ -22,7 +24,6 @@ pub use self::setup::{HeadlessHooks, Inspection, LiveSetup};
 use self::backend::LiveBackend;
 use crate::backend::SessionLoop;
 use crate::handle::SessionHandle;
-use crate::recording::RecordingControl;
 
 /// The thread of a live session.
 #[derive(Debug)]
@@ -45,27 +46,17 @@ pub fn spawn(
     client: &Client,
     runtime: Runtime,
 ) -> io::Result<(SessionHandle, SessionThread)> {
-    spawn_with_history(setup, client, runtime, RecordingControl::default())
-}
-
-/// Starts a live session with a history that can be rewound, forked and recorded. The history starts with the
-/// header of `recording`; there is none if `recording` is the default.
-///
-/// # Errors
-/// Returns an error if a thread cannot be spawned.
-pub fn spawn_with_history(
-    setup: LiveSetup,
-    client: &Client,
-    runtime: Runtime,
-    recording: RecordingControl,
-) -> io::Result<(SessionHandle, SessionThread)> {
     let job = JobHandle::default();
-    let mut backend = LiveBackend::start(setup, client, runtime.handle(), recording, job.clone())?;
+    let mut backend = LiveBackend::start(setup, client, runtime.handle(), job.clone())?;
     let (mut session, sender) = SessionLoop::new(&mut backend)?;
     let handle = SessionHandle::new(sender, session.views.subscribe(), job);
     let thread = std::thread::Builder::new().name("live".to_owned()).spawn(move || {
-        session.run(&mut backend);
+        let result = catch_unwind(AssertUnwindSafe(|| session.run(&mut backend)));
         session.close();
+        if let Err(panic) = result {
+            backend.shut_down_after_panic();
+            resume_unwind(panic);
+        }
         backend.shut_down(runtime.handle());
         // Do not wait for requests in flight: the ones that matter have already been awaited.
         runtime.shutdown_background();

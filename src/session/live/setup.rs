@@ -15,6 +15,8 @@ use schedscope_cluster::metrics::registry::Registry;
 use schedscope_cluster::mutation_log::OperatorSettings;
 use schedscope_scheduler::transport::ExtenderTransport;
 
+use crate::flight::FlightRecorder;
+
 /// A callback that inspects the engine between two steps.
 pub type Inspection = Box<dyn FnOnce(&Engine) + Send>;
 
@@ -54,8 +56,10 @@ pub struct LiveSetup {
     pub is_running: bool,
     /// The leader election settings. `None` if the user guarantees that no other instance writes.
     pub election: Option<(LeaseName, ElectionOptions)>,
-    /// The recording's file, if there is one.
-    pub recording_file: Str,
+    /// The flight recorder, which was created for `engine`. `None` if no history is kept.
+    pub flight: Option<FlightRecorder>,
+    /// Whether a console shows the session from its start.
+    pub has_console: bool,
     /// Whether to arm the session at startup.
     pub is_armed: bool,
     /// The settings for arming and auditing.

@@ -98,7 +98,7 @@ async fn run(
                 Some((FrameKind::End, bytes)) => {
                     break Detached::ByServer(String::from_utf8_lossy(&bytes).into_owned());
                 }
-                None => break Detached::ByServer("lost the connection to the instance".to_owned()),
+                Some((FrameKind::Recording, _)) | None => break Detached::ByServer("lost the connection to the instance".to_owned()),
             },
         }
     };

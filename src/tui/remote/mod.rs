@@ -3,9 +3,10 @@
 //! The transport is a Unix socket. The client sends one JSON line that describes its terminal, then
 //! one per input event. The server sends frames: a kind byte, a four-byte length and the payload. All console
 //! state lives on the server, which renders the latest view once the client has read the previous frame. A slow
-//! client therefore sees fewer frames and blocks nothing.
+//! client therefore sees fewer frames and blocks nothing. A client may request a recording instead of a console.
 
 pub mod client;
+pub mod save;
 pub mod server;
 
 use serde::{Deserialize, Serialize};
@@ -49,7 +50,9 @@ pub enum FrameKind {
     Draw,
     /// The client should suspend its process.
     Suspend,
-    /// The console has ended. The payload is the reason, or empty if the user quit.
+    /// A part of a requested recording.
+    Recording,
+    /// The console or the recording has ended. The payload is the reason, or empty after a normal end.
     End,
 }
 
@@ -59,6 +62,7 @@ impl FrameKind {
         match self {
             Self::Draw => b'D',
             Self::Suspend => b'S',
+            Self::Recording => b'R',
             Self::End => b'E',
         }
     }
@@ -68,6 +72,7 @@ impl FrameKind {
         match byte {
             b'D' => Some(Self::Draw),
             b'S' => Some(Self::Suspend),
+            b'R' => Some(Self::Recording),
             b'E' => Some(Self::End),
             _ => None,
         }

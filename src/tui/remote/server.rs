@@ -25,8 +25,10 @@ use tokio::net::{UnixListener, UnixStream};
 use tokio::time::timeout;
 
 use schedscope_apiserver::listener::{ConnectionTable, Peer};
+use schedscope_session::flight::{FlightError, FlightRecorder};
 use schedscope_session::{Command, LiveCommand, NoticeLevel, SessionHandle};
 
+use super::save::SaveRequest;
 use super::{FrameKind, Hello, PROTOCOL};
 use crate::chrome::SessionRole;
 use crate::event_loop::frame_limiter::FrameLimiter;
@@ -111,7 +113,7 @@ type Session = Arc<Mutex<SessionHandle>>;
 ///
 /// # Errors
 /// Returns an error if the socket cannot be bound or another instance is using it.
-pub fn open(path: &Path, session: Session) -> io::Result<Server> {
+pub fn open(path: &Path, session: Session, flight: Option<FlightRecorder>) -> io::Result<Server> {
     // Colors are for the clients' terminals, so ignore this process's own color settings.
     force_color_output(true);
     if let Some(directory) = path.parent().filter(|directory| !directory.exists()) {
@@ -121,7 +123,7 @@ pub fn open(path: &Path, session: Session) -> io::Result<Server> {
     let listener = UnixListener::bind(path)?;
     fs::set_permissions(path, fs::Permissions::from_mode(0o600))?;
     let own_uid = fs::metadata(path)?.uid();
-    tokio::spawn(accept(listener, own_uid, session));
+    tokio::spawn(accept(listener, own_uid, session, flight));
     Ok(Server { path: path.to_owned() })
 }
 
@@ -139,7 +141,7 @@ fn remove_stale_socket(path: &Path) -> io::Result<()> {
     fs::remove_file(path)
 }
 
-async fn accept(listener: UnixListener, own_uid: u32, session: Session) {
+async fn accept(listener: UnixListener, own_uid: u32, session: Session, flight: Option<FlightRecorder>) {
     let consoles = Arc::new(Mutex::new(Consoles::default()));
     let mut handshakes = ConnectionTable::new(MAX_HANDSHAKES);
     loop {
@@ -152,11 +154,15 @@ async fn accept(listener: UnixListener, own_uid: u32, session: Session) {
         }
         let pid = peer.pid().unwrap_or_default();
         let slot = handshakes.admit(Peer::Process(pid)).await;
-        let (session, consoles) = (Arc::clone(&session), Arc::clone(&consoles));
+        let (session, consoles, flight) = (Arc::clone(&session), Arc::clone(&consoles), flight.clone());
         tokio::spawn(async move {
             match slot.run(read_hello(stream, HANDSHAKE_TIMEOUT)).await {
                 Some(Ok(client)) => {
-                    if let Err(error) = start_console(client, pid, session, &consoles).await {
+                    if let Ok(request) = serde_json::from_str(&client.hello) {
+                        if let Err(error) = send_recording(client.stream, request, flight).await {
+                            tracing::warn!(pid, err = %error, "Unable to send a recording");
+                        }
+                    } else if let Err(error) = start_console(client, pid, session, &consoles).await {
                         tracing::warn!(pid, err = %error, "Unable to open a console");
                     }
                 }
@@ -180,6 +186,24 @@ async fn read_hello(stream: UnixStream, limit: Duration) -> io::Result<Client> {
     let mut stream = BufReader::new(stream);
     let hello = timeout(limit, next_line(&mut stream)).await??.ok_or(io::ErrorKind::UnexpectedEof)?;
     Ok(Client { hello, stream })
+}
+
+async fn send_recording(
+    mut stream: BufReader<UnixStream>,
+    request: SaveRequest,
+    flight: Option<FlightRecorder>,
+) -> io::Result<()> {
+    let mut chunks = match flight.ok_or(FlightError::Disabled).and_then(|it| it.stream(request.save_since)) {
+        Ok(chunks) => chunks,
+        Err(error) => return send(&mut stream, FrameKind::End, error.to_string().as_bytes()).await,
+    };
+    while let Some(chunk) = chunks.recv().await {
+        match chunk {
+            Ok(bytes) => send(&mut stream, FrameKind::Recording, &bytes).await?,
+            Err(error) => return send(&mut stream, FrameKind::End, error.to_string().as_bytes()).await,
+        }
+    }
+    send(&mut stream, FrameKind::End, &[]).await
 }
 
 /// Starts a thread that runs the client's console, unless too many consoles are attached.
