@@ -39,8 +39,19 @@ const ONLY_IN: &[(&str, &[&str])] = &[
         ],
     ),
     ("std::env", &["cli", "tui/lib", "tui/terminal", "tui/event_loop"]),
-    // Device selectors and the argument parser only parse IP addresses. They open no connections.
-    ("std::net", &["cli/args", "cli/serve", "apiserver", "cluster/extender", "session/serving", "cel"]),
+    // Device selectors and the argument parsers only parse IP addresses. They open no connections.
+    (
+        "std::net",
+        &[
+            "cli/args",
+            "cli/serve",
+            "apiserver",
+            "cluster/extender",
+            "cluster/tls/sni",
+            "session/serving",
+            "cel",
+        ],
+    ),
     (
         "std::thread",
         &[
