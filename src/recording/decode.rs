@@ -16,8 +16,7 @@ use schedscope_scheduler::state::{StateSnapshot, Text};
 use schedscope_scheduler::tasks::BackgroundTask;
 
 use super::header::time_text;
-use super::input_group::InputGroupKind;
-use super::record::Record;
+use super::record::{InputGroupKind, Record};
 use super::snapshot::{Gap, RecordedSnapshot};
 
 /// A line with a valid checksum that is not a valid record.

@@ -5,25 +5,9 @@ use schedscope_scheduler::framework::extender::ExtenderResponse;
 use schedscope_scheduler::input::{Command, Input};
 
 use crate::lazy::LazyRecord;
+pub use crate::record::InputGroupKind;
 use crate::record::Record;
 use crate::snapshot::RecordedSnapshot;
-
-/// The kind of an input group, determined by its first record.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum InputGroupKind {
-    /// The initial cluster state.
-    Load,
-    /// A snapshot that no input leads to: the first, or one after a gap. The group has no inputs.
-    Restore,
-    /// A whole scheduling cycle, or the rest of one.
-    Cycle,
-    /// One phase of a scheduling cycle.
-    Phase,
-    /// A timeout only.
-    Timeout,
-    /// A cluster change, a response, or any other command.
-    Other,
-}
 
 impl InputGroupKind {
     /// Returns the kind of group that `input` starts if it is the first of its session.

@@ -10,9 +10,8 @@ use schedscope_api::{ObjectStore, Time};
 
 use super::decode;
 use super::files::InputBudget;
-use super::input_group::InputGroupKind;
 use super::reader::{Entry, ReadError, RecordingReader};
-use super::record::Record;
+use super::record::{InputGroupKind, Record};
 use super::snapshot::InvalidRecord;
 
 /// Consecutive inputs, up to the first that cannot be decoded.

@@ -15,8 +15,7 @@ use super::decode::{self, DecodeError, Line};
 use super::files::InputBudget;
 use super::frames::{FrameError, FrameReader, ZSTD_MAGIC};
 use super::header::{FORMAT_VERSION, Header, MAGIC};
-use super::input_group::InputGroupKind;
-use super::record::Record;
+use super::record::{InputGroupKind, Record};
 use super::snapshot::{Gap, RecordedSnapshot};
 
 /// Maximum length of a line in bytes.

@@ -58,3 +58,20 @@ pub enum Record {
         reason: String,
     },
 }
+
+/// The kind of an input group, determined by its first record.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum InputGroupKind {
+    /// The initial cluster state.
+    Load,
+    /// A snapshot that no input leads to: the first, or one after a gap. The group has no inputs.
+    Restore,
+    /// A whole scheduling cycle, or the rest of one.
+    Cycle,
+    /// One phase of a scheduling cycle.
+    Phase,
+    /// A timeout only.
+    Timeout,
+    /// A cluster change, a response, or any other command.
+    Other,
+}

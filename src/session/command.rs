@@ -166,7 +166,7 @@ pub enum BackTo {
 /// Controls the recording of a session.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum RecordCommand {
-    /// Records the session from its start.
+    /// Records the session from the current position.
     Start(RecordTo),
     /// Ends the recording.
     Stop,

@@ -94,6 +94,7 @@ impl Reply {
     pub fn level(&self) -> Option<NoticeLevel> {
         Some(match self {
             Self::Done => return None,
+            Self::AtMarks(marks) if marks.iter().any(|mark| mark.is_gap) => NoticeLevel::Warning,
             Self::Diverged(_) | Self::NotArmed { .. } | Self::LeaseLost { .. } => NoticeLevel::Error,
             Self::IncompleteRecording { .. }
             | Self::PositionDiscarded

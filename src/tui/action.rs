@@ -177,7 +177,7 @@ actions! {
     Breakpoints "breakpoints" [Stepper] palette true "List the breakpoints and watches with their hit counts";
     Fork "fork" [Stepper] palette true "Create a branch here; a replay or a live cluster becomes a sandbox";
     Branches "branches" [Stepper] palette true "List the branches with their fork points, changes and results";
-    ToggleRecording "record" [Stepper] "Record the session from its start, or stop recording";
+    ToggleRecording "record" [Stepper] "Record the session from here on, or stop recording";
 
     SelectNext "select-next" [List] "Select the next row";
     SelectPrevious "select-previous" [List] "Select the previous row";

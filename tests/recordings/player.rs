@@ -566,7 +566,7 @@ fn recording_follows_a_rewind_past_its_start_also_with_redaction() {
         let control = RecordingControl::new(header(), Masking::default(), None);
         backend.set_recording_control(control.with_redaction(is_redacted));
         let cycles =
-            |backend: &mut SandboxBackend, n| (0..n).for_each(|_| _ = backend.command(RunCommand::StepCycle));
+            |backend: &mut SandboxBackend, n| (0..n).for_each(|_| backend.command(RunCommand::StepCycle));
         cycles(&mut backend, 4);
         backend.command(NavigateCommand::Back(BackTo::Cycle));
         backend.command(RecordCommand::Start(RecordTo::File(path("record"))));
