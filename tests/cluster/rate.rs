@@ -157,10 +157,13 @@ fn measure(cluster: &ControlPlane, size: Size, program: &Path, subcommand: &[&st
 
 fn delete_pods_and_events(cluster: &ControlPlane) {
     for api in [api(cluster, "Pod", "pods"), api(cluster, "Event", "events")] {
-        let (at_once, page) = (DeleteParams::default().grace_period(0), ListParams::default().limit(500));
-        while !cluster.runtime().block_on(api.list(&page)).unwrap().items.is_empty() {
-            cluster.runtime().block_on(api.delete_collection(&at_once, &page)).unwrap();
-        }
+        let at_once = DeleteParams::default().grace_period(0);
+        cluster.runtime().block_on(async {
+            let objects = api.list(&ListParams::default()).await.unwrap();
+            let names: Vec<String> = objects.items.into_iter().filter_map(|it| it.metadata.name).collect();
+            let deletions = stream::iter(&names).map(|name| api.delete(name, &at_once)).buffer_unordered(16);
+            deletions.for_each(|deleted| async { drop(deleted.unwrap()) }).await;
+        });
     }
 }
 
