@@ -152,7 +152,10 @@ impl Objects {
 
     /// Makes room for a source's objects at once, because growing in steps raises the peak memory use.
     fn reserve(&mut self, additional: usize) {
-        self.list.reserve(additional);
+        if self.list.capacity() - self.list.len() < additional {
+            // The extra space is for the small files that accompany a large one.
+            self.list.reserve(additional + additional / 8);
+        }
         self.positions.reserve(additional, |index| Self::hash_at(&self.list, *index));
     }
 

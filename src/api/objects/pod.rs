@@ -121,7 +121,7 @@ pub struct PodSpec {
     pub runtime_class_name: Shared<Option<Str>>,
     /// How long the pod may run. Only the `Terminating` and `NotTerminating` scopes of quotas read this field.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub active_deadline_seconds: Option<i64>,
+    pub active_deadline_seconds: Shared<Option<i64>>,
     /// Resource overhead of the container runtime, from the RuntimeClass.
     #[serde(default, deserialize_with = "nullable", skip_serializing_if = "BTreeMap::is_empty")]
     pub overhead: Shared<ResourceList>,
