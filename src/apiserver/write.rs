@@ -132,8 +132,9 @@ impl WriteHandler<'_> {
             set_metadata(&mut value, "resourceVersion", cached.store_version.as_str());
         }
         // In a JSON Patch, any other version fails in the sandbox.
+        let current = cached.version.to_string();
         for operation in value.as_array_mut().into_iter().flatten() {
-            if operation["path"] == VERSION && operation["value"] == cached.version.to_string() {
+            if operation["path"] == VERSION && operation["value"] == current {
                 operation["value"] = cached.store_version.as_str().into();
             }
         }
