@@ -5,12 +5,11 @@ use std::path::PathBuf;
 
 use clap::{ArgGroup, Args, Subcommand, ValueEnum};
 
-use crate::cli::history::HistoryArgs;
-use crate::cli::recording_save::SaveArgs;
 use crate::api::{ClusterVersion, KubernetesVersion, SelectedVersion, VersionSource};
 use crate::cli::audit_args::AuditArgs;
 use crate::cli::controllers::{ControllerArgs, Sample};
 use crate::cli::embedded_config::TrustArgs;
+use crate::cli::history_args::HistoryArgs;
 use crate::cli::profiles::ProfileArgs;
 use crate::config::Release;
 use crate::sandbox::store::object_limit::ObjectLimit;
@@ -315,6 +314,35 @@ pub enum RecordingCommand {
     Export(Box<ExportArgs>),
     /// Convert a kube-scheduler-simulator record or snapshot into a recording
     Import(Box<ImportArgs>),
+}
+
+/// Arguments of `schedscope recording save`.
+#[derive(Clone, Debug, Args)]
+#[command(
+    after_help = "Exit codes: 0 saved; 2 nothing was saved, or standard output is incomplete.",
+    mut_group("ConnectionArgs", |group| group.requires("server")),
+    mut_arg("server", |arg| arg.help("HTTPS address of a running `serve`, such as https://127.0.0.1:10259"))
+)]
+pub struct SaveArgs {
+    /// New file to write (.rec, or .rec.zst for compression); - writes to standard output, compressed
+    #[arg(short = 'o', long, value_name = "FILE")]
+    pub output: PathBuf,
+    /// Save only the segments that cover this much time before the end of the history; by default, all
+    #[arg(long, value_name = "DURATION", value_parser = parse_duration)]
+    pub since: Option<std::time::Duration>,
+    /// Console socket of a running `serve`; defaults to schedscope/console.sock in XDG_RUNTIME_DIR
+    #[arg(long, value_name = "PATH", conflicts_with_all = ["from", "server"])]
+    #[cfg(unix)]
+    pub socket: Option<PathBuf>,
+    /// Read the --history-dir of a running or dead instance, or one recording in it
+    #[arg(long, value_name = "PATH", conflicts_with = "server")]
+    pub from: Option<PathBuf>,
+    /// With --from, read the history of the Nth process before the latest one
+    #[arg(long, value_name = "N", requires = "from", num_args = 0..=1, default_missing_value = "1")]
+    pub previous: Option<usize>,
+    /// Flags for the HTTPS endpoint of a running `serve`, whose address is `--server`.
+    #[command(flatten)]
+    pub connection: ConnectionArgs,
 }
 
 /// Arguments of `schedscope recording diff`.

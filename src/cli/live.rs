@@ -41,7 +41,7 @@ use crate::tui::widgets::text::clean;
 pub(super) fn run(args: &LiveArgs, program: &Program) -> anyhow::Result<u8> {
     // Validate everything before the terminal is initialized.
     let options = console::options(&args.console)?;
-    args.history.validate(&args.record)?;
+    history::validate(&args.history, &args.record)?;
     if let Some(namespace) = &args.namespace
         && let Some(error) = Format::DNS_1123_LABEL.errors(namespace).next()
     {
@@ -244,7 +244,7 @@ async fn prepare(
     .context("building the scheduler")?
     .with_alternatives(alternatives)
     .with_inventory(inventory);
-    let flight = args.history.start(&args.record, header, &engine, program)?;
+    let flight = history::start(&args.history, &args.record, header, &engine, program)?;
     let kubectl = connection::kubectl_flags(connection, &target);
     let operator = connection::operator_settings(&args.audit, args.serve_anyway, configuration, kubectl)?;
     let path = directories::state_file("audit.jsonl", &directories::environment);

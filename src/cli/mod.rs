@@ -34,6 +34,7 @@ mod generate;
 mod go_flags;
 mod help;
 mod history;
+mod history_args;
 mod import;
 mod input;
 mod klog;

@@ -2,15 +2,14 @@
 
 use std::fs::File;
 use std::io::{self, BufRead, BufReader, BufWriter, IsTerminal as _, Write};
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::time::Duration;
 
 use anyhow::{Context as _, ensure};
-use clap::Args;
 
 use crate::api::summary::counted;
 use crate::api::time::human_duration;
-use crate::cli::args::ConnectionArgs;
+use crate::cli::args::SaveArgs;
 use crate::cli::output::print_notice;
 use crate::cli::{connection, exit_code};
 use crate::cluster::connect;
@@ -20,36 +19,6 @@ use crate::recording::recorder::{new_file, remove_partial_file};
 use crate::recording::{Compression, JoinReport, join};
 use crate::session::flight::{SAVED, open_segments};
 use crate::session::serving::recording::RECORDING_PATH;
-use crate::tui::commands::parse_duration;
-
-/// Arguments of `schedscope recording save`.
-#[derive(Clone, Debug, Args)]
-#[command(
-    after_help = "Exit codes: 0 saved; 2 nothing was saved, or standard output is incomplete.",
-    mut_group("ConnectionArgs", |group| group.requires("server")),
-    mut_arg("server", |arg| arg.help("HTTPS address of a running `serve`, such as https://127.0.0.1:10259"))
-)]
-pub struct SaveArgs {
-    /// New file to write (.rec, or .rec.zst for compression); - writes to standard output, compressed
-    #[arg(short = 'o', long, value_name = "FILE")]
-    pub output: PathBuf,
-    /// Save only the segments that cover this much time before the end of the history; by default, all
-    #[arg(long, value_name = "DURATION", value_parser = parse_duration)]
-    pub since: Option<Duration>,
-    /// Console socket of a running `serve`; defaults to schedscope/console.sock in XDG_RUNTIME_DIR
-    #[arg(long, value_name = "PATH", conflicts_with_all = ["from", "server"])]
-    #[cfg(unix)]
-    pub socket: Option<PathBuf>,
-    /// Read the --history-dir of a running or dead instance, or one recording in it
-    #[arg(long, value_name = "PATH", conflicts_with = "server")]
-    pub from: Option<PathBuf>,
-    /// With --from, read the history of the Nth process before the latest one
-    #[arg(long, value_name = "N", requires = "from", num_args = 0..=1, default_missing_value = "1")]
-    pub previous: Option<usize>,
-    /// Flags for the HTTPS endpoint of a running `serve`, whose address is `--server`.
-    #[command(flatten)]
-    pub connection: ConnectionArgs,
-}
 
 /// The recordings to join, oldest first.
 type Parts = Box<dyn Iterator<Item = io::Result<Box<dyn BufRead>>>>;

@@ -74,7 +74,7 @@ pub(super) fn run(
         print(concat!("schedscope ", env!("CARGO_PKG_VERSION"), "\n"))?;
         return Ok(exit_code::OK);
     }
-    args.history.validate(&args.record)?;
+    history::validate(&args.history, &args.record)?;
     let started = now();
     let request = ConfigRequest::strict(args.config.as_deref(), &gates(args)?)?;
     // The configuration names the cluster, whose version determines the configuration's defaults.
@@ -362,7 +362,7 @@ async fn prepare(
         Engine::new(profiles, setup::profiles(configuration, program)?, options, &kinds, Mode::Observe)
             .context("building the scheduler")?
             .with_inventory(inventory);
-    let flight = args.history.start(&args.record, header, &engine, program)?;
+    let flight = history::start(&args.history, &args.record, header, &engine, program)?;
     let kubectl = connection::kubectl_flags(&connection, &target);
     let setup = LiveSetup {
         engine,

@@ -9,7 +9,7 @@ use clap::{Args, value_parser};
 use crate::cli::args::{ConsoleArgs, GateArgs, RecordArgs};
 use crate::cli::audit_args::AuditArgs;
 use crate::cli::go_flags::{parse_duration, with_optional_bool};
-use crate::cli::history::HistoryArgs;
+use crate::cli::history_args::HistoryArgs;
 use crate::cli::klog::LogFormat;
 use crate::cli::metric_flags::MetricArgs;
 use crate::cluster::tls::policy::TlsVersion;

@@ -5,11 +5,12 @@ use std::io;
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex};
 
+use tracing::Level;
+
 use schedscope_api::Str;
 use schedscope_recording::{HeaderError, RedactError, SnapshotError};
 
 use super::ring::{Ring, lock};
-use crate::view::NoticeLevel;
 
 /// An error in writing or saving the history.
 #[derive(Debug, thiserror::Error)]
@@ -78,13 +79,11 @@ pub enum FlightEvent {
 
 impl FlightEvent {
     /// Returns the severity.
-    pub const fn level(&self) -> NoticeLevel {
+    pub const fn level(&self) -> Level {
         match self {
-            Self::WriteResumed { .. } | Self::Saved { .. } => NoticeLevel::Info,
-            Self::WriteFailing { .. } | Self::GapStarted { .. } | Self::GapEnded { .. } => {
-                NoticeLevel::Warning
-            }
-            Self::OutputStopped { .. } | Self::SaveFailed { .. } => NoticeLevel::Error,
+            Self::WriteResumed { .. } | Self::Saved { .. } => Level::INFO,
+            Self::WriteFailing { .. } | Self::GapStarted { .. } | Self::GapEnded { .. } => Level::WARN,
+            Self::OutputStopped { .. } | Self::SaveFailed { .. } => Level::ERROR,
         }
     }
 }
@@ -121,9 +120,9 @@ impl Events {
 
     pub fn report(&self, event: FlightEvent) {
         match event.level() {
-            NoticeLevel::Info => tracing::info!(target: "live", "{event}"),
-            NoticeLevel::Warning => tracing::warn!(target: "live", "{event}"),
-            NoticeLevel::Error => tracing::error!(target: "live", "{event}"),
+            Level::INFO => tracing::info!(target: "live", "{event}"),
+            Level::WARN => tracing::warn!(target: "live", "{event}"),
+            _ => tracing::error!(target: "live", "{event}"),
         }
         *lock(&self.latest) = Some(event);
         self.ring.request_poll();

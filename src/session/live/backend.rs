@@ -581,7 +581,12 @@ impl Backend for LiveBackend {
         if let Some(event) =
             self.flight.as_ref().and_then(|flight| flight.poll(now(), self.engine.scheduler()))
         {
-            self.notices.push(event.level(), event.to_string());
+            let level = match event.level() {
+                tracing::Level::INFO => NoticeLevel::Info,
+                tracing::Level::WARN => NoticeLevel::Warning,
+                _ => NoticeLevel::Error,
+            };
+            self.notices.push(level, event.to_string());
             refresh = refresh.min(CHANGED);
         }
         log_internal_errors(self.engine.scheduler_mut());
