@@ -104,6 +104,9 @@ const EXAMPLES: &[(&str, &[Example])] = &[
     ("recording import", &[
         ("Convert a snapshot", "recording import snapshot.json -o snapshot.rec"),
     ]),
+    ("recording save", &[
+        ("Save the last 15 minutes of a running scheduler", "recording save --since 15m -o incident.rec.zst"),
+    ]),
     ("serve", &[
         ("Run with kube-scheduler's flags", "serve --config scheduler.yaml --kubeconfig scheduler.conf"),
         ("Allow consoles on this machine to attach", "serve --config scheduler.yaml --console-socket"),

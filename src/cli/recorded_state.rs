@@ -24,8 +24,12 @@ pub(super) fn open(location: &str, program: &Program) -> anyhow::Result<Debugger
     };
     let recorded = RecordingSource::find(Path::new(file))?;
     let session = recorded.open().and_then(RecordedSession::read).with_context(|| recorded.name())?;
-    if let Ending::Corrupt(reason) = &session.ending {
-        print_notice(&format!("{}: {reason}; the rest is ignored", recorded.name()));
+    match &session.ending {
+        Ending::Complete(_) => {}
+        Ending::Truncated(reason) => print_notice(&format!("{}: {reason}", recorded.name())),
+        Ending::Corrupt(reason) => {
+            print_notice(&format!("{}: {reason}; the rest is ignored", recorded.name()))
+        }
     }
     let mut debugger = Debugger::of_recording(&session, &program.registry, HistoryLimits::default())
         .with_context(|| recorded.name())?;
@@ -41,6 +45,11 @@ pub(super) fn open(location: &str, program: &Program) -> anyhow::Result<Debugger
             print_notice(&format!("{}: the replay differs and ends at {divergence}", recorded.name()));
         }
         None => {}
+    }
+    if !matches!(session.ending, Ending::Complete(_))
+        && debugger.target().scheduler().objects().nodes.is_empty()
+    {
+        bail!("{}: the readable part of the recording has no Nodes", recorded.name());
     }
     Ok(debugger)
 }

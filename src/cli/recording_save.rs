@@ -78,7 +78,7 @@ fn open_path(args: &SaveArgs, path: &Path) -> anyhow::Result<Parts> {
         return Ok(single(File::open(path)?));
     }
     let segments = open_segments(path, args.previous.unwrap_or(0), args.since.unwrap_or(Duration::MAX))?;
-    Ok(Box::new(segments.map(|file| Ok(Box::new(file?) as Box<dyn BufRead>))))
+    Ok(Box::new(segments))
 }
 
 fn request_over_https(args: &SaveArgs) -> anyhow::Result<Parts> {

@@ -207,8 +207,8 @@ impl Engine {
         self.now
     }
 
-    /// Starts or stops writing. When writing starts, pods with predicted binds are scheduled again, because
-    /// the cluster may have changed since the prediction.
+    /// Starts or stops writing. When writing starts, all pending pods are scheduled again, because the conditions,
+    /// evictions and binds of their earlier cycles were withheld.
     pub fn set_mode(&mut self, mode: Mode, now: Time) {
         if mode != self.mode {
             let n_cycles = self.scheduler.counts().cycles;
@@ -230,7 +230,12 @@ impl Engine {
             for id in std::mem::take(&mut self.predicted_binds).into_values() {
                 self.fail(id, "the binding was only a prediction; the pod is requeued", now);
             }
-            self.mode = mode;
+            if std::mem::replace(&mut self.mode, mode) == Mode::Observe && self.scheduler.counts().cycles > 0
+            {
+                let pending = self.scheduler.objects().pods.unassigned().values();
+                let pods = pending.filter(|pod| self.is_ours(pod)).cloned().collect();
+                self.input(Input::Command(Command::Activate(pods)), now);
+            }
             return;
         }
         self.mode = mode;

@@ -2,31 +2,12 @@
 
 use schedscope_api::{Kind, NamespacedName, Time};
 use schedscope_scheduler::framework::extender::ExtenderResponse;
-use schedscope_scheduler::input::{Command, Input};
+use schedscope_scheduler::input::Input;
 
 use crate::lazy::LazyRecord;
 pub use crate::record::InputGroupKind;
 use crate::record::Record;
 use crate::snapshot::RecordedSnapshot;
-
-impl InputGroupKind {
-    /// Returns the kind of group that `input` starts if it is the first of its session.
-    const fn from_input(input: &Input) -> Self {
-        match input {
-            Input::Added(_) => Self::Load,
-            Input::Command(Command::ScheduleOne) => Self::Cycle,
-            Input::Command(Command::NextPhase | Command::Pop(_)) => Self::Phase,
-            Input::Timeout => Self::Timeout,
-            _ => Self::Other,
-        }
-    }
-
-    /// Returns the kind of group that the same input starts later in a session.
-    #[must_use]
-    pub const fn after_start(self) -> Self {
-        if matches!(self, Self::Load) { Self::Other } else { self }
-    }
-}
 
 /// Related inputs, and the digests and snapshots that were recorded between them.
 #[derive(Clone, Debug)]

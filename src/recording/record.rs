@@ -5,7 +5,7 @@ use std::sync::Arc;
 use indexmap::IndexMap;
 
 use schedscope_api::Time;
-use schedscope_scheduler::input::Input;
+use schedscope_scheduler::input::{Command, Input};
 
 use super::snapshot::RecordedSnapshot;
 
@@ -74,4 +74,23 @@ pub enum InputGroupKind {
     Timeout,
     /// A cluster change, a response, or any other command.
     Other,
+}
+
+impl InputGroupKind {
+    /// Returns the kind of group that `input` starts if it is the first of its session.
+    pub(crate) const fn from_input(input: &Input) -> Self {
+        match input {
+            Input::Added(_) => Self::Load,
+            Input::Command(Command::ScheduleOne) => Self::Cycle,
+            Input::Command(Command::NextPhase | Command::Pop(_)) => Self::Phase,
+            Input::Timeout => Self::Timeout,
+            _ => Self::Other,
+        }
+    }
+
+    /// Returns the kind of group that the same input starts later in a session.
+    #[must_use]
+    pub const fn after_start(self) -> Self {
+        if matches!(self, Self::Load) { Self::Other } else { self }
+    }
 }

@@ -8,10 +8,12 @@ use std::time::{Duration, SystemTime};
 
 use schedscope::api::objects::Pod;
 use schedscope::api::{Kind, NamespacedName};
+use schedscope::cluster::engine::Mode;
 use schedscope::cluster::informers::Report;
 use schedscope::debugger::breakpoints::Condition;
 use schedscope::plugins::registry::in_tree_registry;
 use schedscope::recording::{Compression, Gap, InputSink, Record, join};
+use schedscope::scheduler::effect::EffectKind;
 use schedscope::scheduler::input::Input;
 use schedscope::session::flight::{DiskSettings, FlightError, FlightSettings, Loss, open_segments};
 use schedscope::session::{BackTo, NavigateCommand};
@@ -204,6 +206,56 @@ fn a_redacted_session_saves_no_names() {
     join([Ok(&bytes[..])], &mut text, Compression::None, "").unwrap();
     let text = String::from_utf8(text).unwrap();
     assert!(!text.contains("payroll") && !text.contains("invoices"), "{text}");
+}
+
+#[test]
+fn a_redacted_session_continues_after_a_condition_from_before_its_start() {
+    let manifest = node("a", "4") + &pod("large", "8", "", "");
+    let mut earlier = Cluster::new(&manifest, 256 << 20);
+    earlier.engine.set_mode(Mode::Operate, earlier.now);
+    earlier.step();
+    let condition = earlier.engine.take_cluster_effects().find_map(|effect| match effect.kind {
+        EffectKind::PatchPodStatus { condition, .. } => condition,
+        _ => None,
+    });
+    let mut rejected = Pod::clone(earlier.engine.informers().objects().pods.values().next().unwrap());
+    rejected.status.conditions.push(condition.unwrap());
+
+    let mut settings = settings(256 << 20);
+    settings.format.redact_with = Some(in_tree_registry());
+    let mut cluster = cluster(settings);
+    cluster.report(Kind::Pod, Report::Applied(rejected.into()));
+    cluster.step();
+    cluster.churn(0..3);
+    let (report, outcome) = checked(&close_and_stream(&cluster));
+    assert!(outcome.is_ok() && report.end.is_some() && report.inputs > 10, "{outcome:?} {report:?}");
+}
+
+#[test]
+fn a_pod_that_was_rejected_while_observing_gets_its_condition_after_arming() {
+    let mut cluster = Cluster::new(&(node("a", "4") + &pod("large", "8", "", "")), 256 << 20);
+    cluster.step();
+    assert_eq!(cluster.engine.take_cluster_effects().count(), 0);
+    cluster.engine.set_mode(Mode::Operate, cluster.now);
+    cluster.step();
+    let mut effects = cluster.engine.take_cluster_effects();
+    assert!(
+        effects.any(|effect| matches!(effect.kind, EffectKind::PatchPodStatus { condition: Some(_), .. }))
+    );
+}
+
+#[test]
+fn a_missing_segment_on_disk_is_a_gap() {
+    let directory = tempfile::tempdir().unwrap();
+    stop(&run_process(directory.path(), 1 << 30, 0));
+    std::fs::remove_file(&files(directory.path())[5]).unwrap();
+    let bytes = joined(directory.path(), 0);
+    let gaps = records(&bytes).into_iter().filter_map(|record| match record {
+        Record::Snapshot(snapshot) => snapshot.gap,
+        _ => None,
+    });
+    assert_eq!(gaps.collect::<Vec<_>>(), [Gap::Unknown]);
+    assert!(checked(&bytes).1.is_ok());
 }
 
 /// Runs a process that started `age` seconds after the first, and writes 20 segments to `directory`.

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeSet;
 use std::fs::{self, DirBuilder, File};
-use std::io::{self, BufReader};
+use std::io::{self, BufRead, BufReader};
 use std::path::{Path, PathBuf};
 
 use schedscope_api::{Duration, Time};
@@ -158,7 +158,7 @@ pub enum DirectoryError {
 }
 
 /// Opens the segments that cover the last `since` of a process, oldest first. `n_previous` is the number of later
-/// processes that have used the directory.
+/// processes that have used the directory. An empty reader stands for missing segments.
 ///
 /// # Errors
 /// Returns an error if the directory cannot be listed, or has no history of that process.
@@ -166,7 +166,7 @@ pub fn open_segments(
     directory: &Path,
     n_previous: usize,
     since: Duration,
-) -> Result<impl Iterator<Item = io::Result<BufReader<File>>> + use<>, DirectoryError> {
+) -> Result<impl Iterator<Item = io::Result<Box<dyn BufRead>>> + use<>, DirectoryError> {
     let mut files = segment_files(directory)?;
     // A process that was killed before its first write has no history.
     files.retain(|file| file.bytes > 0);
@@ -178,7 +178,20 @@ pub fn open_segments(
     files.retain(|file| file.process == *process);
     let end = files.last().map_or(Time::ZERO, |last| last.end);
     let first = files.iter().rposition(|file| end.saturating_since(file.start) >= since).unwrap_or(0);
-    let opened = files.into_iter().skip(first).map(|file| File::open(file.path).map(BufReader::new));
+    let mut paths = Vec::new();
+    let mut previous = None;
+    for file in files.into_iter().skip(first) {
+        if previous.replace(file.number).is_some_and(|previous| file.number - previous > 1) {
+            paths.push(None);
+        }
+        paths.push(Some(file.path));
+    }
+    let opened = paths.into_iter().map(|path| -> io::Result<Box<dyn BufRead>> {
+        Ok(match path {
+            Some(path) => Box::new(BufReader::new(File::open(path)?)),
+            None => Box::new(io::empty()),
+        })
+    });
     // A running process may just have pruned its oldest segments.
     Ok(opened.skip_while(|file| file.as_ref().is_err_and(|error| error.kind() == io::ErrorKind::NotFound)))
 }

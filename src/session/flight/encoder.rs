@@ -7,7 +7,8 @@ use schedscope_api::{Duration, Time};
 use schedscope_debugger::live::{LiveCheckpoint, LiveEntry};
 use schedscope_recording::recorder::{RecorderStats, remove_partial_file};
 use schedscope_recording::{
-    Compression, Gap, Header, MarkKind, Masking, RecordingWriter, RedactionVerifier, SnapshotError,
+    Compression, Gap, Header, MarkKind, Masking, RecordingWriter, RedactError, RedactionVerifier,
+    SnapshotError,
 };
 use schedscope_sandbox::job::JobHandle;
 use schedscope_scheduler::Scheduler;
@@ -124,8 +125,15 @@ impl<W: Write> Encoder<W> {
         };
         original.handle(at, input.clone());
         let effects: Vec<_> = std::iter::from_fn(|| original.poll_effect()).collect();
-        let (redacted, decided) = verifier.input(at, input, &effects)?;
-        Ok(self.writer.input(at, &redacted, decided)?)
+        match verifier.input(at, input, &effects) {
+            Ok((redacted, decided)) => Ok(self.writer.input(at, &redacted, decided)?),
+            // The usual cause is a pod's condition from before the session, whose message had no equivalent yet.
+            Err(RedactError::Diverged { .. }) => {
+                verifier.restore(at, original)?;
+                Ok(self.writer.snapshot(at, verifier.scheduler(), Some(Gap::Lost(1)))?)
+            }
+            Err(error) => Err(error.into()),
+        }
     }
 
     /// Writes the digest of the state after the last entry.

@@ -354,7 +354,9 @@ impl LiveBackend {
     }
 
     fn can_run(&self) -> bool {
-        self.stepping.can_run(&self.engine) && !self.effects.is_saturated()
+        // A headless scheduler on standby has no use for predictions.
+        let is_needed = self.engine.mode() == Mode::Operate || self.has_viewers();
+        is_needed && self.stepping.can_run(&self.engine) && !self.effects.is_saturated()
     }
 
     /// Returns whether views are built, without which the review is not needed.
