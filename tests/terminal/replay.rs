@@ -52,7 +52,8 @@ fn session_is_recorded_from_the_console_and_replayed() {
     terminal.send("q");
     assert_eq!(terminal.wait_exit(), 0);
     let mut terminal = replay(&name, 120, 36);
-    terminal.wait_text("pending 15");
+    // The recording starts with a snapshot of the state at `:record`.
+    terminal.wait_text("cycle 2").wait_text("pending 13");
     terminal.send("'").wait_text("here it is").wait_text("cycle 3");
     terminal.send("q");
     assert_eq!(terminal.wait_exit(), 0);
