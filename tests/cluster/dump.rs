@@ -289,7 +289,7 @@ fn dump_has_all_pages_and_the_scheduler_configuration_but_no_secret() {
     // Without NodeResourcesFit, the pod fits.
     let explained = run("explain shop/checkout -f d.yaml -o json");
     assert_eq!(answer(&explained).1["status"], "wouldBePlaced", "{explained:?}");
-    assert!(explained.stderr.contains("Use them with --feature-gates=GenericWorkload=true"), "{explained:?}");
+    assert!(explained.stdout.contains("Use them with --feature-gates=GenericWorkload=true"), "{explained:?}");
 }
 
 #[test]
