@@ -66,6 +66,8 @@ fn session_with(
     let setup = LiveSetup {
         flight: Some(FlightRecorder::start(settings, &engine).unwrap()),
         has_console: headless.is_none(),
+        // A headless scheduler runs no cycles on standby.
+        is_armed: headless.is_some(),
         headless,
         operator: OperatorSettings::default(),
         engine,
@@ -78,7 +80,6 @@ fn session_with(
         transport: Arc::new(HttpTransport::new(&[]).unwrap()),
         is_running: true,
         election: None,
-        is_armed: false,
     };
     spawn(setup, &client, runtime).unwrap()
 }
