@@ -24,7 +24,7 @@ use crate::cli::{exit_code, report};
 /// Arguments of `schedscope explain`.
 #[derive(Clone, Debug, Args)]
 #[command(after_help = "Without -f, --live or --rec, the built-in sample cluster is used. \
-                  With --rec FILE, a pod is explained at the scheduling cycle that decided about it, even if it was deleted later. \
+                  With --rec FILE, the pod's last scheduling cycle is explained, even if the pod was deleted later. \
                   -v adds the queue, every plugin's results and the scores. \
                   See docs/explain.md for the causes and the JSON format.\n\n\
                   Exit codes: 0 the pod is scheduled or schedulable; 1 it is not; 2 invalid input; 3 inconclusive: the input is incomplete, or something relevant is not simulated.")]

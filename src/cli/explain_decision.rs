@@ -1,11 +1,11 @@
-//! `schedscope explain POD --rec FILE`: reports the scheduling cycle of a recording that decided about a pod.
+//! `schedscope explain POD --rec FILE`: reports a pod's last scheduling cycle in a recording.
 
 use std::sync::Arc;
 
 use anyhow::bail;
 
 use crate::analysis::causes::ClusterState;
-use crate::analysis::explain::report::{Explanation, PodFate, explain_decision};
+use crate::analysis::explain::report::{Explanation, FinalPodState, explain_decision};
 use crate::analysis::warnings::{Answer, Outcome, Warnings};
 use crate::api::Str;
 use crate::api::objects::Pod;
@@ -55,12 +55,12 @@ pub(super) fn find(
         ));
         return Ok(None);
     };
-    let fate = PodFate { node: pod.is_assigned().then(|| pod.spec.node_name.clone()), deleted_at };
+    let end = FinalPodState { node: pod.is_assigned().then(|| pod.spec.node_name.clone()), deleted_at };
     // A replay has no workloads, but its fork infers them.
     let sandbox = decision.before.to_sandbox_without_controllers();
     let cluster = ClusterState { scheduler: decision.before.scheduler(), ..ClusterState::of(&sandbox) };
-    let explanation = explain_decision(cluster, &decision.trace, &fate, against.map(Str::from).as_ref())?;
-    // A recorded decision is a fact, whatever a simulation of it would lack.
+    let explanation = explain_decision(cluster, &decision.trace, &end, against.map(Str::from).as_ref())?;
+    // The cycle is not simulated, so missing input cannot change its result.
     let warnings =
         Answer::for_pod(&sandbox, Arc::clone(&decision.trace.pod_info.pod), Outcome::Unchanged).warnings();
     let pending = (!pod.is_assigned() && deleted_at.is_none()).then_some(pod);

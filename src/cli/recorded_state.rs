@@ -33,9 +33,14 @@ pub(super) fn open(location: &str, program: &Program) -> anyhow::Result<Debugger
     }
     let mut debugger = Debugger::of_recording(&session, &program.registry, HistoryLimits::default())
         .with_context(|| recorded.name())?;
+    let loaded = debugger.history().position();
     match at {
         None => _ = debugger.go_to_end(),
         Some(at) => seek(&mut debugger, at, file)?,
+    }
+    // Before the initial objects are loaded, the cluster is empty.
+    if debugger.history().position() < loaded {
+        debugger.go_to_position(loaded);
     }
     match debugger.divergence().map(AsRef::as_ref) {
         Some(error @ (Divergence::Invalid { .. } | Divergence::Snapshot { .. })) => {

@@ -46,7 +46,7 @@ const MAX_CONCURRENT_WRITES: usize = 64;
 const MAX_CONCURRENT_EVENTS: usize = 8;
 /// Maximum number of Events that are in flight or waiting. Further ones are dropped.
 const MAX_PENDING_EVENTS: usize = 16_384;
-/// Frees the place of a request that never gets a response. Twice the default timeout of kube-apiserver.
+/// Frees the slot of a request that never gets a response. Twice the default timeout of kube-apiserver.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// The error message of a write that is dropped because writing was disabled.
@@ -94,21 +94,21 @@ impl Limiter {
 /// Limits the number of Events that wait to be written.
 #[derive(Debug)]
 struct EventQueue {
-    places: Semaphore,
+    slots: Semaphore,
     n_dropped: AtomicU64,
 }
 
 impl EventQueue {
-    /// Reserves a place until the result is dropped. Returns `None` if the queue is full.
+    /// Reserves a slot until the result is dropped. Returns `None` if the queue is full.
     fn enter(&self) -> Option<SemaphorePermit<'_>> {
-        let place = self.places.try_acquire().ok();
-        if place.is_none() {
+        let slot = self.slots.try_acquire().ok();
+        if slot.is_none() {
             let n_dropped = self.n_dropped.fetch_add(1, Ordering::Relaxed) + 1;
             if n_dropped % 1_000 == 1 {
                 tracing::warn!(target: "live", dropped = n_dropped, "Dropping Events: too many are waiting to be written");
             }
         }
-        place
+        slot
     }
 }
 
@@ -223,7 +223,7 @@ impl Writer {
             limiter: Arc::new(Limiter::new(qps, burst, MAX_CONCURRENT_WRITES)),
             event_limiter: Arc::new(Limiter::new(qps, burst, MAX_CONCURRENT_EVENTS)),
             event_queue: Arc::new(EventQueue {
-                places: Semaphore::new(MAX_PENDING_EVENTS),
+                slots: Semaphore::new(MAX_PENDING_EVENTS),
                 n_dropped: AtomicU64::new(0),
             }),
             events: Arc::new(Mutex::new(EventRecorder::new(host))),
@@ -312,7 +312,7 @@ impl Writer {
     }
 
     async fn send_event(&self, write: EventWrite) {
-        let Some(_place) = self.event_queue.enter() else { return };
+        let Some(_slot) = self.event_queue.enter() else { return };
         for _ in 0..MAX_EVENT_ATTEMPTS {
             let mut result = self.send_limited(&self.event_limiter, &write.request).await;
             if let (Err(error), Some(recreate)) = (&result, &write.if_missing)

@@ -1,4 +1,4 @@
-//! Finds the scheduling cycle of a recording that decided about a pod.
+//! Finds a pod's last scheduling cycle in a recording.
 
 use std::sync::Arc;
 

@@ -299,6 +299,32 @@ fn explain_reports_the_recorded_cycle_and_a_time_selects_the_state() {
 }
 
 #[test]
+fn explain_does_not_report_success_for_a_pod_that_was_never_bound() {
+    let done = TestDir::new().run(&["explain", "late-1", "--rec", "gang-permit"]);
+    assert_eq!(done.code, 1, "{done:?}");
+    assert!(done.stdout.contains("waited at Permit") && done.stdout.contains("no binding"), "{done:?}");
+}
+
+#[test]
+fn the_start_of_a_recording_has_the_initial_cluster() {
+    for location in ["preemption-pdb@0s", "preemption-pdb@0%"] {
+        let done = TestDir::new().run(&["pending", "--rec", location]);
+        assert!(done.stderr.contains("Loaded 3 nodes"), "{done:?}");
+    }
+}
+
+#[test]
+fn a_query_reports_that_its_recording_is_truncated() {
+    let dir = TestDir::new();
+    dir.run(&["run", "--record", "whole.rec"]);
+    let text = fs::read_to_string(dir.path().join("whole.rec")).unwrap();
+    dir.write("cut.rec", &text[..text.len() - 20]);
+    let notices = |file| dir.run(&["pending", "--rec", file]).stderr;
+    assert!(notices("cut.rec").contains("cut.rec: it is truncated"), "{}", notices("cut.rec"));
+    assert!(!notices("whole.rec").contains("truncated"));
+}
+
+#[test]
 fn explain_finds_a_pod_that_was_deleted() {
     let cluster = "apiVersion: v1\nkind: Node\nmetadata: {name: n1}\nstatus: {allocatable: {cpu: '2', pods: '9'}}\n---\n";
     let pod = |name: &str, priority: u32| {

@@ -9,9 +9,9 @@ use super::summary::{Summary, sentence};
 use crate::analysis::AnalysisError;
 use crate::causes::{ClusterState, as_clause};
 
-/// What happened to a pod after its last scheduling cycle.
+/// The state of a pod at the end of a recording.
 #[derive(Clone, Debug, Default)]
-pub struct PodFate {
+pub struct FinalPodState {
     /// The node that the pod was bound to.
     pub node: Option<Str>,
     /// The time at which the pod was deleted.
@@ -26,7 +26,7 @@ pub struct PodFate {
 pub fn explain_decision(
     before: ClusterState<'_>,
     trace: &CycleTrace,
-    fate: &PodFate,
+    end: &FinalPodState,
     node: Option<&Str>,
 ) -> Result<Explanation, AnalysisError> {
     let key = trace.pod_key();
@@ -34,7 +34,7 @@ pub fn explain_decision(
     let when = format!("in cycle {} at {}", trace.number, trace.started.to_rfc3339());
     let selected = trace.selection.as_ref().map(|selection| &selection.host);
     // The trace of a binding cycle ends early if a snapshot or another binding follows it at once.
-    let is_bound = selected.is_some() && selected == fate.node.as_ref();
+    let is_bound = selected.is_some() && selected == end.node.as_ref();
     let summary = &mut explanation.diagnosis;
     let (outcome, status, headline) = match (&trace.outcome, selected) {
         (CycleOutcome::Unschedulable { message, .. }, _) => {
@@ -62,32 +62,35 @@ pub fn explain_decision(
         }
         (_, None) => ("unschedulable", PodStatus::Pending, format!("Pod {key} was not placed {when}")),
     };
-    let is_placed = matches!(status, PodStatus::Placed | PodStatus::WaitingAtPermit);
-    if is_placed {
+    let has_selected = matches!(status, PodStatus::Placed | PodStatus::WaitingAtPermit);
+    if has_selected {
         let (feasible, funnel) = (summary.feasible, std::mem::take(&mut summary.funnel));
         *summary = Summary { feasible, funnel, ..Summary::default() };
     }
-    (summary.headline, summary.is_placed) = (sentence(headline), is_placed);
+    (summary.headline, summary.is_placed) = (sentence(headline), has_selected && end.node.is_some());
+    if has_selected && end.node.is_none() {
+        summary.remarks.push("The recording has no binding of it.".to_owned());
+    }
     if let CycleOutcome::Unschedulable { nominated_node: Some(node), .. } = &trace.outcome {
         summary.remarks.push(format!("It was nominated to {node}."));
     }
-    if let Some(node) = fate.node.as_ref().filter(|_| outcome != "bound") {
+    if let Some(node) = end.node.as_ref().filter(|_| outcome != "bound") {
         summary.remarks.push(format!("It was later bound to {node}, but not by a recorded cycle."));
     }
-    summary.remarks.extend(fate.deleted_at.map(|at| format!("It was deleted at {}.", at.to_rfc3339())));
+    summary.remarks.extend(end.deleted_at.map(|at| format!("It was deleted at {}.", at.to_rfc3339())));
     let decision = DecisionReport {
         cycle: trace.number,
         time: trace.started.to_rfc3339_nanos(),
         attempt: trace.attempt,
         outcome,
         node: selected.map(ToString::to_string),
-        deleted_at: fate.deleted_at.map(Time::to_rfc3339_nanos),
+        deleted_at: end.deleted_at.map(Time::to_rfc3339_nanos),
     };
     Ok(Explanation {
         status,
         headline: explanation.diagnosis.headline.clone(),
         next: String::new(),
-        assigned_to: fate.node.as_ref().map(ToString::to_string),
+        assigned_to: end.node.as_ref().map(ToString::to_string),
         decision: Some(decision),
         ..explanation
     })

@@ -14,7 +14,7 @@ mod render;
 mod summary;
 
 pub use build::{EXTENDERS_NOTE, explain, reasons};
-pub use decision::{PodFate, explain_decision};
+pub use decision::{FinalPodState, explain_decision};
 pub use model::*;
 pub use render::{TextFormat, escape_markdown, render, render_choice, render_comparison, render_summary};
 pub use summary::{CauseReport, FunnelReport, Summary};
