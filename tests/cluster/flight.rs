@@ -18,7 +18,7 @@ use super::harness::{ControlPlane, Options, is_bound};
 use super::serve::mode_of;
 use super::serve_process::ServeProcess;
 use crate::support::pty::PtyCommand;
-use crate::support::wait::wait_for;
+use crate::support::wait::{DEADLINE, holds_within, wait_for};
 
 const ADMIN: &str = "schedscope-test-admin";
 
@@ -78,6 +78,27 @@ fn text(path: &Path) -> &str {
     path.to_str().unwrap()
 }
 
+/// Replaces pods as fast as they are bound, until `is_stopped` is set. Returns the node of each pod that was bound.
+fn churn(cluster: &ControlPlane, is_stopped: &AtomicBool) -> BTreeMap<String, String> {
+    const N_PODS: usize = 10;
+    // Every seventh pod fits nowhere, so the queue has backoffs.
+    let fits = |i: usize| !i.is_multiple_of(7);
+    let mut bound = BTreeMap::new();
+    for i in (0..).take_while(|_| !is_stopped.load(Ordering::SeqCst)) {
+        cluster.create_pod(&format!("p-{i}"), "ours", if fits(i) { "100m" } else { "64" });
+        let Some(oldest) = i.checked_sub(N_PODS) else { continue };
+        let name = format!("p-{oldest}");
+        // Otherwise a scheduler that is behind would only bind pods that are already deleted.
+        wait_for("the oldest pod is bound", || {
+            let node = cluster.pod(&name).and_then(|pod| Some(pod["spec"]["nodeName"].as_str()?.to_owned()));
+            bound.extend(node.map(|node| (name.clone(), node)));
+            bound.contains_key(&name) || !fits(oldest) || is_stopped.load(Ordering::SeqCst)
+        });
+        cluster.delete_pod(&name);
+    }
+    bound
+}
+
 #[test]
 #[ignore = "needs a real control plane, built with Go"]
 fn the_ring_of_a_killed_scheduler_replays_to_its_last_second() {
@@ -92,29 +113,20 @@ fn the_ring_of_a_killed_scheduler_replays_to_its_last_second() {
     let names =
         || std::fs::read_dir(&ring).unwrap().map(|entry| entry.unwrap().file_name().into_string().unwrap());
     let is_killed = AtomicBool::new(false);
-    let killed_at = std::thread::scope(|scope| {
-        scope.spawn(|| {
-            for i in (0..5_000).take_while(|_| !is_killed.load(Ordering::SeqCst)) {
-                // Every seventh pod fits nowhere, so the queue has backoffs.
-                cluster.create_pod(&format!("p-{i}"), "ours", if i % 7 == 0 { "64" } else { "100m" });
-                if i >= 40 {
-                    cluster.delete_pod(&format!("p-{}", i - 40));
-                }
-            }
-        });
-        wait_for("the first segments have expired", || {
+    let (killed_at, bound) = std::thread::scope(|scope| {
+        let churning = scope.spawn(|| churn(&cluster, &is_killed));
+        let has_expired = holds_within(DEADLINE, || {
             names().next().is_some()
                 && !names().any(|name| name.contains("-000002-") || name.contains("-000000-"))
         });
         let killed_at = now();
         served.kill();
         is_killed.store(true, Ordering::SeqCst);
-        killed_at
+        assert!(has_expired, "the first segments have not expired");
+        (killed_at, churning.join().unwrap())
     });
     assert_eq!(mode_of(&ring), 0o700);
     assert!(names().all(|name| mode_of(&ring.join(name)) == 0o600));
-    let bound: Vec<_> =
-        cluster.pods().into_iter().filter(|pod| pod["spec"].get("nodeName").is_some()).collect();
 
     let n_files = names().count();
     let _restarted = ServeProcess::start(&cluster, &flags);
@@ -127,10 +139,10 @@ fn the_ring_of_a_killed_scheduler_replays_to_its_last_second() {
     let (unwritten, undigested) = (killed_at - replayed.last_input, killed_at - replayed.last_digest);
     eprintln!("before the kill: the last input {unwritten:?}, the last digest {undigested:?}");
     assert!(unwritten < Duration::from_secs(1) && undigested < Duration::from_secs(2));
-    let chosen = |pod: &serde_json::Value| replayed.bindings.get(pod["metadata"]["name"].as_str().unwrap());
     let compared: Vec<_> =
-        bound.iter().filter_map(|pod| Some((chosen(pod)?, &pod["spec"]["nodeName"]))).collect();
-    assert!(!compared.is_empty() && compared.iter().all(|(ours, actual)| *actual == *ours), "{compared:?}");
+        bound.iter().filter_map(|(pod, node)| Some((replayed.bindings.get(pod)?, node))).collect();
+    assert!(!compared.is_empty(), "bound: {bound:?}; {replayed:?}");
+    assert!(compared.iter().all(|(replayed, actual)| replayed == actual), "{compared:?}");
 }
 
 #[test]
