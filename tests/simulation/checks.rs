@@ -38,6 +38,14 @@ pub struct Violation {
     pub at: Time,
 }
 
+/// The deletion of a pod that the scheduler has evicted.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum VictimDeletion {
+    /// The victim was assigned or assumed, so the queue receives an event.
+    WithEvent,
+    Silent,
+}
+
 /// State that the checks carry from one step to the next.
 #[derive(Clone, Debug, Default)]
 pub struct Checks {
@@ -53,8 +61,8 @@ pub struct Checks {
     is_write_response_lost: bool,
     /// Pods that the scheduler has tried to evict.
     evicted: BTreeSet<Uid>,
-    /// Whether the current input deletes an evicted pod without notifying the queue.
-    deletes_victim_silently: bool,
+    /// Set if the current input deletes an evicted pod.
+    victim_deletion: Option<VictimDeletion>,
     stuck_preemptors: BTreeSet<Uid>,
 }
 
@@ -65,6 +73,10 @@ impl Checks {
     /// capacity requeues the preemptor too early, while the eviction is still in flight. The deletion that
     /// would ungate the preemptor is that of an unassigned pod, which generates no queue event. The next
     /// deletion of an assigned pod requeues the preemptor.
+    ///
+    /// It also happens to a member of a pod group whose preemption succeeded while the group was rejected. The
+    /// plugins that filtered the member out are then not recorded, and the queueing hint of DefaultPreemption
+    /// skips every deletion. The next cycle of another member activates it.
     pub const fn stuck_preemptors(&self) -> &BTreeSet<Uid> {
         &self.stuck_preemptors
     }
@@ -86,12 +98,13 @@ impl Checks {
         {
             self.bound.insert(uid);
         }
-        self.deletes_victim_silently = match input {
-            Input::Deleted(Object::Pod(pod)) => {
+        self.victim_deletion = match input {
+            Input::Deleted(Object::Pod(pod)) if self.evicted.contains(pod.uid()) => {
                 let is_assumed = core.assumed_pods().any(|assumed| assumed.uid() == pod.uid());
-                !pod.is_assigned() && !is_assumed && self.evicted.contains(pod.uid())
+                let has_event = pod.is_assigned() || is_assumed;
+                Some(if has_event { VictimDeletion::WithEvent } else { VictimDeletion::Silent })
             }
-            _ => false,
+            _ => None,
         };
         if !core.is_in_cycle() {
             self.touched.clear();
@@ -168,16 +181,21 @@ impl Checks {
     }
 
     fn update_stuck_preemptors(&mut self, view: &View) {
-        if self.stuck_preemptors.is_empty() && !self.deletes_victim_silently {
+        if self.stuck_preemptors.is_empty() && self.victim_deletion.is_none() {
             return;
         }
         let gated = view.unschedulable_pods.iter();
         let gated = gated.filter(|row| row.gated_by.as_deref() == Some("DefaultPreemption"));
-        let gated: BTreeSet<Uid> = gated.map(|row| row.pod.uid().clone()).collect();
-        self.stuck_preemptors.retain(|uid| gated.contains(uid));
-        if self.deletes_victim_silently {
-            self.stuck_preemptors.extend(gated);
-        }
+        let is_stuck = |pod: &Pod| {
+            self.stuck_preemptors.contains(pod.uid())
+                || match self.victim_deletion {
+                    Some(VictimDeletion::Silent) => true,
+                    Some(VictimDeletion::WithEvent) => pod.pod_group_name().is_some(),
+                    None => false,
+                }
+        };
+        self.stuck_preemptors =
+            gated.filter(|row| is_stuck(&row.pod)).map(|row| row.pod.uid().clone()).collect();
     }
 
     /// Checks that every pod is in exactly one state. Returns the pods that are in a cycle, at Permit or

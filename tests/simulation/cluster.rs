@@ -214,6 +214,9 @@ impl<'a> SimulatedCluster<'a> {
     }
 
     /// Checks that a new scheduler started on the current cluster state finds nothing to do.
+    ///
+    /// The members of a pod group are exempt while they are being retried. A group's cycle places them one at a time
+    /// and never backtracks, so its result depends on their order in the queue, which a restart changes.
     fn compare_with_a_fresh_scheduler(&self) -> Result<(), Violation> {
         let plugin_calls = self.plugin_calls.copy();
         let mut other = SimulatedCluster::with(
@@ -228,7 +231,14 @@ impl<'a> SimulatedCluster<'a> {
             other.watches.push(schedscope::api::watch::WatchEvent::Added(object), self.now);
         }
         other.advance_to(self.now + QUIET)?;
-        let (mine, others) = (self.outcome(), other.outcome());
+        let view = self.core.view();
+        let retried = view.active_q.iter().chain(view.backoff_q.iter()).map(|row| &row.pod);
+        let exempt: BTreeSet<&Str> =
+            retried.filter(|pod| pod.pod_group_name().is_some()).map(|pod| pod.uid()).collect();
+        let [mine, others] = [self.outcome(), other.outcome()].map(|mut outcome| {
+            outcome.retain(|(uid, _)| !exempt.contains(uid));
+            outcome
+        });
         if mine == others {
             return Ok(());
         }
