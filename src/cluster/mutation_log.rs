@@ -181,7 +181,7 @@ impl MutationLog {
         let confirmed_by = self.confirmed.remove(id);
         let description = match (&error, &mutation.undo) {
             (Some(error), _) => {
-                let description = format!("not done: {}: {error}", mutation.summary);
+                let description = format!("failed: {}: {error}", mutation.summary);
                 tracing::warn!(target: "live", "{description}");
                 Some(description)
             }

@@ -600,6 +600,15 @@ mod tests {
         assert_eq!(lease.await.unwrap().unwrap(), "ok");
     }
 
+    #[test]
+    fn events_are_dropped_and_counted_only_while_the_queue_is_full() {
+        let queue = EventQueue { slots: Semaphore::new(2), n_dropped: AtomicU64::new(0) };
+        let mut slots: Vec<_> = (0..5).filter_map(|_| queue.enter()).collect();
+        assert_eq!((slots.len(), queue.n_dropped.load(Ordering::Relaxed)), (2, 3));
+        slots.pop();
+        assert!(queue.enter().is_some());
+    }
+
     #[tokio::test]
     async fn queued_request_is_not_sent_after_writing_is_disabled() {
         let config = kube::Config::new("http://127.0.0.1:1".parse().unwrap());

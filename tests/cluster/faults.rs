@@ -8,6 +8,8 @@ use serde_json::{Value, json};
 
 use super::harness::{ControlPlane, Live, Options, is_version_probe};
 use super::proxy::{Fault, Proxy, binding, binding_to};
+use super::rate::create_all;
+use super::serve_process::ServeProcess;
 use crate::support::wait::wait_for;
 
 /// A cluster, a fault-injecting proxy in front of it, and a scheduler named `ours`.
@@ -288,6 +290,41 @@ fn pod_deleted_during_binding_frees_capacity_for_next_pod() {
     assert_eq!(fixture.proxy.exchanges("POST", &binding("doomed"))[0].status, 404);
     assert_eq!(fixture.binds("next").0, 1);
     fixture.end();
+}
+
+#[test]
+#[ignore = "needs a real control plane, built with Go"]
+fn scheduling_pauses_while_too_many_writes_are_pending_and_then_resumes() {
+    // docs/live.md has these limits.
+    const PENDING_MAX: usize = 1_024;
+    const IN_FLIGHT_MAX: usize = 64;
+    const N_PODS: usize = PENDING_MAX + 400;
+    let FaultFixture { cluster, proxy, .. } = &FaultFixture::new(&["n0"]);
+    // No pod fits, so each cycle writes a condition.
+    let container = json!({"name": "c", "image": "x", "resources": {"requests": {"cpu": "100"}}});
+    let spec = json!({"schedulerName": "ours", "containers": [container]});
+    let pod =
+        |i| json!({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": format!("p-{i}")}, "spec": spec});
+    create_all(cluster, "Pod", "pods", (0..N_PODS).map(pod));
+    proxy.fault("PATCH", &["/pods/"], Fault::Held, IN_FLIGHT_MAX);
+    let flags = ["--leader-elect=false", "--authorization-always-allow-paths=/*"];
+    let served = ServeProcess::start_as(cluster, proxy.kubeconfig(), &flags);
+    let n_in = |queue: &str| {
+        let (_, metrics) = served.get(cluster, "", "/metrics").unwrap();
+        let name = format!("scheduler_pending_pods{{queue=\"{queue}\"}} ");
+        metrics.lines().find_map(|line| line.strip_prefix(&name)?.parse().ok()).unwrap_or(0_usize)
+    };
+    wait_for("the limit is reached", || n_in("unschedulable") >= PENDING_MAX);
+    let (n_rejected, n_pods) = (n_in("unschedulable"), N_PODS + 1);
+    cluster.create_pod("sentinel", "ours", "100");
+    wait_for("the sentinel is queued", || n_in("active") + n_in("unschedulable") == n_pods);
+    assert!(n_rejected < N_PODS && n_in("unschedulable") == n_rejected, "{n_rejected} pods were rejected");
+
+    wait_for("every pod has its condition", || {
+        proxy.release();
+        proxy.exchanges("PATCH", "/pods/").iter().filter(|it| it.status == 200).count() >= n_pods
+    });
+    assert!(cluster.pods().iter().all(|pod| pod["status"]["conditions"][0]["reason"] == "Unschedulable"));
 }
 
 #[test]

@@ -51,7 +51,12 @@ fn api(cluster: &ControlPlane, kind: &str, plural: &str) -> Api<DynamicObject> {
     }
 }
 
-fn create_all(cluster: &ControlPlane, kind: &str, plural: &str, objects: impl Iterator<Item = Value>) {
+pub(super) fn create_all(
+    cluster: &ControlPlane,
+    kind: &str,
+    plural: &str,
+    objects: impl Iterator<Item = Value>,
+) {
     let api = api(cluster, kind, plural);
     cluster.runtime().block_on(async {
         stream::iter(objects)
