@@ -65,6 +65,20 @@ impl<T: Shareable> Shared<T> {
     pub fn ptr_eq(a: &Self, b: &Self) -> bool {
         a.0.as_ref().map(Arc::as_ptr) == b.0.as_ref().map(Arc::as_ptr)
     }
+
+    /// Points to the allocation of `other` if the values are equal.
+    pub(crate) fn share_if_equal(this: &mut Self, other: &Self) {
+        if this == other {
+            this.clone_from(other);
+        }
+    }
+
+    /// Resets the value to the default if it is stored at the same address as `other`.
+    pub(crate) fn reset_if_shared(this: &mut Self, other: &Self) {
+        if Self::ptr_eq(this, other) {
+            *this = Self::new();
+        }
+    }
 }
 
 impl<T: Clone + Eq + 'static> Shared<Vec<T>> {

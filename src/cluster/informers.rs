@@ -5,6 +5,7 @@
 //! once, and an object missing from a relist is treated as deleted.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use schedscope_api::inventory::{Coverage, Inventory, SkippedObject};
 use schedscope_api::{Kind, NamespacedName, Object, ObjectStore, Str, Time};
@@ -299,13 +300,17 @@ impl Informers {
         Vec::new()
     }
 
-    fn upsert(&mut self, object: Object) -> Option<Input> {
-        // A relist repeats unchanged objects. Keep the cached instance, as the scheduler does.
-        let version = &object.metadata().resource_version;
-        let cached = self.objects.get(object.kind(), &object.key());
-        if !version.is_empty() && cached.is_some_and(|cached| cached.metadata().resource_version == *version)
-        {
-            return None;
+    fn upsert(&mut self, mut object: Object) -> Option<Input> {
+        if let Some(cached) = self.objects.get(object.kind(), &object.key()) {
+            // A relist repeats unchanged objects. Keep the cached instance, as the scheduler does.
+            let version = &object.metadata().resource_version;
+            if !version.is_empty() && cached.metadata().resource_version == *version {
+                return None;
+            }
+            // The flight recorder retains every version of a pod.
+            if let (Object::Pod(pod), Object::Pod(cached)) = (&mut object, &cached) {
+                Arc::make_mut(pod).share_fields_with(cached);
+            }
         }
         match self.objects.insert(object.clone()) {
             None => Some(Input::Added(object)),
@@ -325,10 +330,8 @@ impl Informers {
 
 #[cfg(test)]
 mod tests {
-    use std::sync::Arc;
-
     use super::*;
-    use schedscope_api::objects::{Node, ObjectMeta, Pod};
+    use schedscope_api::objects::{Container, Node, ObjectMeta, Pod};
 
     const NOW: Time = Time::from_secs(1_000);
 
@@ -444,6 +447,25 @@ mod tests {
         informers.handle(Kind::Node, Report::Failing { error: "410 Gone".to_owned() }, NOW);
         let again = listed(&mut informers, Kind::Node, vec![node("same", "1"), node("changed", "2")]);
         assert_eq!(names(&again), ["~changed", "-gone"]);
+    }
+
+    #[test]
+    fn versions_of_a_pod_share_only_their_unchanged_fields() {
+        let version = |number: &str| {
+            let mut pod = Pod { metadata: meta("web", number), ..Pod::default() };
+            pod.metadata.labels = [("revision".into(), number.into())].into();
+            pod.spec.containers = vec![Container { name: "app".into(), ..Container::default() }].into();
+            pod
+        };
+        let mut informers = Informers::new(&[Kind::Pod]);
+        listed(&mut informers, Kind::Pod, vec![version("1").into()]);
+        let inputs = informers.handle(Kind::Pod, Report::Applied(version("2").into()), NOW);
+        let [Input::Updated { old: Object::Pod(old), new: Object::Pod(new) }] = inputs.as_slice() else {
+            unreachable!("{inputs:?}")
+        };
+        assert_eq!((&**old, &**new), (&version("1"), &version("2")));
+        let unshared = old.without_fields_shared_with(new);
+        assert_eq!((unshared.metadata.labels.len(), unshared.spec.containers.len()), (1, 0));
     }
 
     #[test]

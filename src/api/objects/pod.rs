@@ -31,7 +31,39 @@ api_types! {
     }
 }
 
+/// Calls `$function` with the same field of two pods, for each field that can be large and that most updates leave
+/// unchanged.
+macro_rules! for_each_large_field {
+    ($function:path, $pod:ident, $other:ident) => {
+        $function(&mut $pod.metadata.labels, &$other.metadata.labels);
+        $function(&mut $pod.metadata.annotations, &$other.metadata.annotations);
+        $function(&mut $pod.metadata.owner_references, &$other.metadata.owner_references);
+        $function(&mut $pod.spec.node_selector, &$other.spec.node_selector);
+        $function(&mut $pod.spec.affinity, &$other.spec.affinity);
+        $function(&mut $pod.spec.tolerations, &$other.spec.tolerations);
+        $function(&mut $pod.spec.topology_spread_constraints, &$other.spec.topology_spread_constraints);
+        $function(&mut $pod.spec.containers, &$other.spec.containers);
+        $function(&mut $pod.spec.init_containers, &$other.spec.init_containers);
+        $function(&mut $pod.spec.volumes, &$other.spec.volumes);
+        $function(&mut $pod.status, &$other.status);
+    };
+}
+
 impl Pod {
+    /// Shares the memory of the large fields that are equal in `other`, which is usually an earlier version of the pod.
+    /// The pod's value does not change.
+    pub fn share_fields_with(&mut self, other: &Self) {
+        for_each_large_field!(Shared::share_if_equal, self, other);
+    }
+
+    /// Returns a copy in which the large fields that share memory with `other` are empty.
+    #[must_use]
+    pub fn without_fields_shared_with(&self, other: &Self) -> Self {
+        let mut pod = self.clone();
+        for_each_large_field!(Shared::reset_if_shared, pod, other);
+        pod
+    }
+
     /// Returns the namespace and name.
     pub fn key(&self) -> NamespacedName {
         self.metadata.key()

@@ -18,7 +18,8 @@ use schedscope_scheduler::input::Input;
 
 use super::size::SegmentSize;
 
-/// A segment ends when it has this fraction of the ring's age limit, or its entries this fraction of the size limit.
+/// A segment ends when it has this fraction of the ring's age limit, or when it is [full](SegmentSize::is_full) for
+/// this fraction of the size limit.
 const SEGMENTS: u32 = 8;
 
 /// Locks a mutex even if a thread panicked while holding it: the ring is saved after a panic.
@@ -175,8 +176,7 @@ impl Ring {
         let mut segments = self.lock();
         segments.close_entry(scheduler);
         let Segment { start, size, .. } = &segments.open;
-        if now.saturating_since(start.at) >= age_max / SEGMENTS
-            || size.entries() >= bytes_max / SEGMENTS as usize
+        if now.saturating_since(start.at) >= age_max / SEGMENTS || size.is_full(bytes_max / SEGMENTS as usize)
         {
             segments.start_segment(now, scheduler);
         }

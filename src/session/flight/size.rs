@@ -1,6 +1,7 @@
 //! Estimates the memory that a segment of the ring retains.
 //!
 //! An object is shared with the live scheduler until an input replaces or deletes it, so it is charged to that input.
+//! The versions of a pod share their unchanged fields, which are charged to the last of them.
 //! A checkpoint is shared too, and retains whatever the scheduler changes afterward.
 
 use std::io::{self, Write};
@@ -58,9 +59,10 @@ impl SegmentSize {
         }
     }
 
-    /// Returns the size without the checkpoint.
-    pub const fn entries(&self) -> usize {
-        self.entries
+    /// Returns whether the entries exceed `share` bytes. If the checkpoint is larger than that, the entries may grow
+    /// to its size, up to twice the share: each new checkpoint makes the scheduler copy its tables again.
+    pub fn is_full(&self, share: usize) -> bool {
+        self.entries >= self.checkpoint.clamp(share, share.saturating_mul(2))
     }
 
     pub const fn total(&self) -> usize {
@@ -71,6 +73,9 @@ impl SegmentSize {
 fn input_bytes(input: &Input) -> usize {
     INPUT
         + match input {
+            Input::Updated { old: Object::Pod(old), new: Object::Pod(new) } => {
+                object_bytes(&old.without_fields_shared_with(new).into())
+            }
             Input::Updated { old: object, .. }
             | Input::Deleted(object)
             | Input::Written { result: Ok(object), .. } => object_bytes(object),
