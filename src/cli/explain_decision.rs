@@ -59,7 +59,13 @@ pub(super) fn find(
     // A replay has no workloads, but its fork infers them.
     let sandbox = decision.before.to_sandbox_without_controllers();
     let cluster = ClusterState { scheduler: decision.before.scheduler(), ..ClusterState::of(&sandbox) };
-    let explanation = explain_decision(cluster, &decision.trace, &end, against.map(Str::from).as_ref())?;
+    let explanation = explain_decision(
+        cluster,
+        &decision.trace,
+        decision.preemption.as_ref(),
+        &end,
+        against.map(Str::from).as_ref(),
+    )?;
     // The cycle is not simulated, so missing input cannot change its result.
     let warnings =
         Answer::for_pod(&sandbox, Arc::clone(&decision.trace.pod_info.pod), Outcome::Unchanged).warnings();

@@ -1,5 +1,6 @@
 //! Finds a pod's last scheduling cycle in a recording.
 
+use std::ops::Range;
 use std::sync::Arc;
 
 use schedscope_api::objects::Pod;
@@ -18,6 +19,17 @@ pub struct RecordedDecision {
     pub before: Target,
     /// The trace of the cycle.
     pub trace: CycleTrace,
+    /// If the pod was nominated to a node before the cycle, the trace of the last cycle that selected victims for it.
+    pub preemption: Option<CycleTrace>,
+}
+
+/// A scheduling cycle in a recording.
+struct FoundCycle {
+    /// The checkpoint that precedes the cycle.
+    checkpoint: Target,
+    /// The positions from the checkpoint to the start of the cycle.
+    lead_in: Range<usize>,
+    trace: CycleTrace,
 }
 
 /// A pod that was deleted in a recording.
@@ -48,19 +60,38 @@ pub fn find_deleted_pod(debugger: &Debugger, namespace: Option<&str>, name: &str
 /// Only the segments in which the pod was pending are replayed, latest first.
 pub fn find_decision(debugger: &Debugger, pod: &Pod) -> Option<RecordedDecision> {
     let history = debugger.history();
-    let mut end = end_of_pending(debugger, pod)?;
+    let is_run = |trace: &CycleTrace| !matches!(trace.outcome, CycleOutcome::Skipped { .. });
+    let FoundCycle { checkpoint: mut before, lead_in, trace } =
+        find_cycle(history, pod, end_of_pending(debugger, pod)?, is_run)?;
+    before.set_lean(true);
+    for position in lead_in.clone() {
+        history.reexecute(&mut before, history.branch(), position)?;
+    }
+    before.set_lean(false);
+    let is_nominated = !trace.pod_info.pod.status.nominated_node_name.is_empty()
+        || before.scheduler().nominations().any(|(_, nominated)| nominated.uid() == pod.uid());
+    let preemption = is_nominated.then(|| find_cycle(history, pod, lead_in.end, has_victims)).flatten();
+    Some(RecordedDecision { before, trace, preemption: preemption.map(|found| found.trace) })
+}
+
+fn has_victims(trace: &CycleTrace) -> bool {
+    let evidence = trace.post_filter.as_ref().and_then(|post_filter| post_filter.evidence.as_ref());
+    evidence.and_then(|it| it.selected_candidate()).is_some_and(|it| !it.victims.pods.is_empty())
+}
+
+/// Returns the last cycle of `pod` that starts before the position `end` and satisfies `is_match`.
+fn find_cycle(
+    history: &History<Target>,
+    pod: &Pod,
+    mut end: usize,
+    is_match: fn(&CycleTrace) -> bool,
+) -> Option<FoundCycle> {
     while end > history.start() {
-        let (from, start) = history.copy_before(history.branch(), end - 1)?;
-        if let Some((position, trace)) = last_cycle(history, start.clone(), from..end, pod) {
-            let mut before = start;
-            before.set_lean(true);
-            for position in from..position {
-                history.reexecute(&mut before, history.branch(), position)?;
-            }
-            before.set_lean(false);
-            return Some(RecordedDecision { before, trace });
+        let (from, checkpoint) = history.copy_before(history.branch(), end - 1)?;
+        if let Some((position, trace)) = last_cycle(history, checkpoint.clone(), from..end, pod, is_match) {
+            return Some(FoundCycle { checkpoint, lead_in: from..position, trace });
         }
-        if !is_pending(&start, pod) {
+        if !is_pending(&checkpoint, pod) {
             return None;
         }
         end = from;
@@ -118,13 +149,14 @@ fn is_pending(target: &Target, pod: &Pod) -> bool {
     current.is_some_and(|current| current.uid() == pod.uid() && !current.is_assigned())
 }
 
-/// Replays the operations at `positions` on `copy`. Returns the last cycle of the pod that starts in them, and the
-/// position before it.
+/// Replays the operations at `positions` on `copy`. Returns the last cycle of the pod that starts in them and
+/// satisfies `is_match`, and the position before it.
 fn last_cycle(
     history: &History<Target>,
     mut copy: Target,
-    positions: std::ops::Range<usize>,
+    positions: Range<usize>,
     pod: &Pod,
+    is_match: fn(&CycleTrace) -> bool,
 ) -> Option<(usize, CycleTrace)> {
     let (key, mut last) = (pod.key(), None::<(usize, CycleTrace)>);
     // The position before the latest cycle of any pod. A cycle that started earlier is found with earlier operations.
@@ -141,11 +173,10 @@ fn last_cycle(
         }
         let Target::Replay(replay) = &mut copy else { break };
         replay.play(history.entry(position)?.op.input_group()?, |_, replayer| {
-            let trace = replayer.scheduler().trace_of(&key).filter(|trace| {
-                trace.uid() == pod.uid()
-                    && trace.number > n_earlier
-                    && !matches!(trace.outcome, CycleOutcome::Skipped { .. })
-            });
+            let trace = replayer
+                .scheduler()
+                .trace_of(&key)
+                .filter(|trace| trace.uid() == pod.uid() && trace.number > n_earlier && is_match(trace));
             match (trace, &mut last) {
                 (None, _) => {}
                 (Some(trace), Some((_, known))) if known.number == trace.number => {

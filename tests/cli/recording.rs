@@ -299,6 +299,17 @@ fn explain_reports_the_recorded_cycle_and_a_time_selects_the_state() {
 }
 
 #[test]
+fn explain_names_the_preemption_that_nominated_a_pod() {
+    let done = TestDir::new().run(&["explain", "critical-0", "--rec", "preemption-pdb"]);
+    let report = done.stdout.split_whitespace().collect::<Vec<_>>().join(" ");
+    assert!(report.contains("was bound to n-3 in cycle 2"), "{done:?}");
+    assert!(
+        report.contains("nominated in cycle 1") && report.contains("(default/batch-0 prio 0)"),
+        "{done:?}"
+    );
+}
+
+#[test]
 fn explain_does_not_report_success_for_a_pod_that_was_never_bound() {
     let done = TestDir::new().run(&["explain", "late-1", "--rec", "gang-permit"]);
     assert_eq!(done.code, 1, "{done:?}");

@@ -215,9 +215,7 @@ fn by_filters(cluster: ClusterState<'_>, evaluation: &PodEvaluation) -> Diagnosi
         _ => None,
     };
     let evidence = trace.post_filter.as_ref().and_then(|post_filter| post_filter.evidence.as_ref());
-    let preempted = evidence.and_then(|it| {
-        it.candidates.iter().find(|candidate| Some(&candidate.node_name) == it.selected.as_ref())
-    });
+    let preempted = evidence.and_then(|it| it.selected_candidate());
     let mut diagnosis = match (&trace.outcome, preempted, &root) {
         (CycleOutcome::Tried { node }, ..) => {
             Diagnosis::of(Outcome::Fits { node: node.clone(), n_feasible: evaluation.n_feasible })

@@ -64,9 +64,7 @@ pub fn cycle_status_line(trace: &CycleTrace, decision: Decision) -> String {
 /// Names the victims of the cycle's preemption: `, preempting batch/train-3`. Empty if there are none.
 fn preempted(trace: &CycleTrace) -> String {
     let evidence = trace.post_filter.as_ref().and_then(|result| result.evidence.as_ref());
-    let selected = evidence.and_then(|evidence| {
-        evidence.candidates.iter().find(|it| evidence.selected.as_ref() == Some(&it.node_name))
-    });
+    let selected = evidence.and_then(|evidence| evidence.selected_candidate());
     let victims = selected.into_iter().flat_map(|candidate| &candidate.victims.pods);
     let names: Vec<String> = victims.map(|victim| victim.pod.key().to_string()).collect();
     if names.is_empty() { String::new() } else { format!(", preempting {}", listed(&names, N_VICTIMS_NAMED)) }
@@ -238,7 +236,7 @@ pub fn preemption(evidence: &PreemptionEvidence) -> String {
             (n, _) => format!("preemption found {} and selected none", counted(n, "candidate")),
         };
     };
-    let candidate = evidence.candidates.iter().find(|candidate| candidate.node_name == *selected);
+    let candidate = evidence.selected_candidate();
     let cost = candidate.map_or_else(String::new, |candidate| format!(" costs {}", victims(candidate)));
     let by = match evidence.criterion {
         None => String::new(),

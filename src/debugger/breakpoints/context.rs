@@ -460,8 +460,7 @@ fn victim_rows<'a>(trace: &'a CycleTrace, visit: &mut dyn FnMut(&Row<'a>) -> boo
     else {
         return false;
     };
-    let selected = evidence.selected.as_ref();
-    evidence.candidates.iter().filter(|candidate| selected == Some(&candidate.node_name)).any(|candidate| {
+    evidence.selected_candidate().is_some_and(|candidate| {
         candidate.victims.pods.iter().any(|victim| {
             let node = Some(&*candidate.node_name);
             visit(&Row { victim: Some(&victim.pod), node, ..Row::default() })

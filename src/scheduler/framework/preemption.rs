@@ -91,6 +91,13 @@ pub struct PreemptionEvidence {
     pub rejected: Vec<(Str, Str)>,
 }
 
+impl PreemptionEvidence {
+    /// Returns the candidate on the selected node.
+    pub fn selected_candidate(&self) -> Option<&Candidate> {
+        self.candidates.iter().find(|candidate| self.selected.as_ref() == Some(&candidate.node_name))
+    }
+}
+
 /// The preemptions in progress (`Executor.preempting` and `lastVictimsPendingPreemption`).
 #[derive(Clone, Debug, PartialEq, Default)]
 pub struct PreemptionState {

@@ -433,8 +433,7 @@ fn preemption_report(trace: &CycleTrace, scheduler: &Scheduler) -> Option<Preemp
         let outcome = if verdict.status.is_error() { "failed" } else { "notEligible" };
         return Some(empty(outcome, format!("Preemption does not help: {message}"), message));
     };
-    let selected =
-        evidence.candidates.iter().find(|candidate| Some(&candidate.node_name) == evidence.selected.as_ref());
+    let selected = evidence.selected_candidate();
     let mut no_help: Vec<PreemptionObstacle> = Vec::new();
     let mut count =
         |reason: &str, n: usize| match no_help.iter_mut().find(|existing| existing.reason == reason) {

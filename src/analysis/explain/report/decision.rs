@@ -8,6 +8,7 @@ use super::model::{DecisionReport, Explanation, PodStatus};
 use super::summary::{Summary, sentence};
 use crate::analysis::AnalysisError;
 use crate::causes::{ClusterState, as_clause};
+use crate::explain::cycle;
 
 /// The state of a pod at the end of a recording.
 #[derive(Clone, Debug, Default)]
@@ -18,14 +19,15 @@ pub struct FinalPodState {
     pub deleted_at: Option<Time>,
 }
 
-/// Explains the recorded cycle `trace`. `before` is the cluster just before that cycle. If `node` is given, also
-/// evaluates the pod against that node.
+/// Explains the recorded cycle `trace`. `before` is the cluster just before that cycle, and `preemption` is an earlier
+/// cycle that selected victims for the pod. If `node` is given, also evaluates the pod against that node.
 ///
 /// # Errors
 /// Returns an error if the pod or the node does not exist in `before`.
 pub fn explain_decision(
     before: ClusterState<'_>,
     trace: &CycleTrace,
+    preemption: Option<&CycleTrace>,
     end: &FinalPodState,
     node: Option<&Str>,
 ) -> Result<Explanation, AnalysisError> {
@@ -68,6 +70,14 @@ pub fn explain_decision(
         *summary = Summary { feasible, funnel, ..Summary::default() };
     }
     (summary.headline, summary.is_placed) = (sentence(headline), has_selected && end.node.is_some());
+    if let Some(earlier) = preemption
+        && let Some(evidence) = earlier.post_filter.as_ref().and_then(|it| it.evidence.as_ref())
+    {
+        let (number, time) = (earlier.number, earlier.started.to_rfc3339());
+        summary
+            .remarks
+            .push(format!("It was nominated in cycle {number} at {time}: {}.", cycle::preemption(evidence)));
+    }
     if has_selected && end.node.is_none() {
         summary.remarks.push("The recording has no binding of it.".to_owned());
     }

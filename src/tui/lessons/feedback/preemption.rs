@@ -50,10 +50,7 @@ pub(super) fn not_the_victims(
     answer: &str,
 ) -> Option<Vec<String>> {
     let evidence = last_preemption(state, pod)?;
-    let selected = evidence
-        .candidates
-        .iter()
-        .find(|candidate| Some(&candidate.node_name) == evidence.selected.as_ref())?;
+    let selected = evidence.selected_candidate()?;
     let name = display_name(pod);
     let named: Vec<NamespacedName> = names_in(answer).map(|name| object_name(&normalize(name))).collect();
     if named.is_empty() {
