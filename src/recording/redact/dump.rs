@@ -13,7 +13,7 @@ use super::names::Names;
 
 /// The information that remains in a redacted dump, in addition to [`super::REDACTION_NOTICE`].
 pub const DUMP_REDACTION_NOTICE: &[&str] = &[
-    "Kubernetes versions, the API groups and kinds of custom controllers, and the keys of annotations",
+    "Kubernetes versions and the keys of annotations",
     "the name kube-system, the ordinals of StatefulSet pods, CronJob schedules, and the scheduler's messages apart from names",
 ];
 

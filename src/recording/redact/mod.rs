@@ -28,7 +28,7 @@ pub use redactor::{RedactError, RedactionVerifier};
 
 /// The information that redaction preserves, shown to users before they share a recording.
 pub const REDACTION_NOTICE: &[&str] = &[
-    "the number and kinds of objects, and all timestamps",
+    "the number and kinds of objects, the API groups and kinds of their owners, and all timestamps",
     "resource quantities, priorities, taint effects, operators and all other API keywords",
     "the sort order of names, and which names share a word",
     "label and taint keys, resources and annotations of kubernetes.io and k8s.io; integer label values; the operating system and the architecture of nodes",

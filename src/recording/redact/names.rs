@@ -15,6 +15,9 @@ const COMMON_LABELS: &[&str] =
 const ZONE_DELIMITER: &str = "__";
 /// The prefix of extended resources that refer to a DeviceClass.
 const DEVICE_CLASS_PREFIX: &str = schedscope_api::objects::RESOURCE_DEVICE_CLASS_PREFIX;
+/// The prefixes of Kubernetes' own annotation keys that end with the name of a container.
+const CONTAINER_KEY_PREFIXES: [&str; 2] =
+    ["container.apparmor.security.beta.kubernetes.io/", "container.seccomp.security.alpha.kubernetes.io/"];
 /// The default scheduler name, which is preserved.
 const DEFAULT_SCHEDULER: &str = "default-scheduler";
 
@@ -86,6 +89,11 @@ impl Names {
 
     /// Redacts the key of a label, annotation or taint. Preserves keys in Kubernetes' own domains.
     pub(super) fn label_key(&mut self, key: &str) -> String {
+        for prefix in CONTAINER_KEY_PREFIXES {
+            if let Some(container) = key.strip_prefix(prefix) {
+                return format!("{prefix}{}", self.name(container));
+            }
+        }
         if is_kubernetes_domain(key) { key.to_owned() } else { self.name(key) }
     }
 
@@ -211,6 +219,13 @@ mod tests {
         assert_eq!(names.label_value("a", "-17"), "-17");
         let zone = names.label_value("z", "a");
         assert_eq!(names.label_value("z", "a__a"), format!("{zone}__{zone}"));
+    }
+
+    #[test]
+    fn container_names_in_annotation_keys_are_redacted() {
+        let mut names = Names::default();
+        let key = names.label_key("container.apparmor.security.beta.kubernetes.io/billing");
+        assert_eq!(key, format!("container.apparmor.security.beta.kubernetes.io/{}", names.name("billing")));
     }
 
     #[test]
