@@ -10,7 +10,7 @@ pub(super) const OK: u8 = 0;
 pub(super) const PENDING: u8 = 1;
 /// The command completed, and the two recordings differ.
 pub(super) const DIFFERENT: u8 = 1;
-/// The command succeeded up to the point where the recording is truncated.
+/// The command succeeded up to the point where the recording is truncated, or omitted a damaged part of it.
 pub(super) const TRUNCATED: u8 = 1;
 /// The headless scheduler lost its leader election lease.
 pub(super) const LEASE_LOST: u8 = 1;

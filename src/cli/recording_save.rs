@@ -1,5 +1,6 @@
 //! `schedscope recording save`: saves the history of a running or dead instance as a recording.
 
+use std::fmt::Display;
 use std::fs::File;
 use std::io::{self, BufRead, BufReader, BufWriter, IsTerminal as _, Write};
 use std::path::Path;
@@ -16,15 +17,16 @@ use crate::cluster::connect;
 use crate::cluster::download::Download;
 use crate::cluster::exec_auth::Terminal;
 use crate::recording::recorder::{new_file, remove_partial_file};
-use crate::recording::{Compression, JoinReport, join};
+use crate::recording::{Compression, JoinError, JoinReport, Part, join};
 use crate::session::flight::{SAVED, open_segments};
 use crate::session::serving::recording::RECORDING_PATH;
 
 /// The recordings to join, oldest first.
-type Parts = Box<dyn Iterator<Item = io::Result<Box<dyn BufRead>>>>;
+type Parts = Box<dyn Iterator<Item = Part<Box<dyn BufRead>>>>;
 
-fn single(reader: impl io::Read + 'static) -> Parts {
-    Box::new(std::iter::once(Ok(Box::new(BufReader::new(reader)) as Box<dyn BufRead>)))
+fn single(name: impl Display, reader: impl io::Read + 'static) -> Parts {
+    let source: Box<dyn BufRead> = Box::new(BufReader::new(reader));
+    Box::new(std::iter::once(Part { name: name.to_string(), source: Ok(source) }))
 }
 
 /// Saves the recording, prints a summary and returns the exit code.
@@ -42,6 +44,9 @@ pub(super) fn run(args: &SaveArgs) -> anyhow::Result<u8> {
         save(args, file, Compression::from_file_name(&name))
             .inspect_err(|_| remove_partial_file(&args.output))?
     };
+    for damage in &report.damage {
+        print_notice(&format!("{damage}; the rest of this file is omitted"));
+    }
     let count = |n: u64, noun| counted(usize::try_from(n).unwrap_or(usize::MAX), noun);
     let gaps = if report.gaps == 0 { String::new() } else { format!(", with {}", count(report.gaps, "gap")) };
     print_notice(&format!(
@@ -50,7 +55,7 @@ pub(super) fn run(args: &SaveArgs) -> anyhow::Result<u8> {
         human_duration(report.last.saturating_since(report.start)),
         report.last.to_rfc3339(),
     ));
-    Ok(exit_code::OK)
+    Ok(if report.damage.is_empty() { exit_code::OK } else { exit_code::TRUNCATED })
 }
 
 fn save(args: &SaveArgs, sink: impl Write, compression: Compression) -> anyhow::Result<JoinReport> {
@@ -59,13 +64,21 @@ fn save(args: &SaveArgs, sink: impl Write, compression: Compression) -> anyhow::
         (None, Some(_)) => ("--server".to_owned(), request_over_https(args)),
         (None, None) => request_over_socket(args)?,
     };
-    let joined = parts.and_then(|parts| Ok(join(parts, BufWriter::new(sink), compression, SAVED)?));
-    let report = joined.with_context(|| source.clone())?;
-    // Only the files of a process that is running or was killed have no end.
-    ensure!(
-        args.from.is_some() || !report.is_truncated,
-        "{source}: the recording ended early; the log of the instance has the reason"
-    );
+    let parts = parts.with_context(|| source.clone())?;
+    let mut report = match join(parts, BufWriter::new(sink), compression, SAVED) {
+        Err(error @ JoinError::Empty) => return Err(error).context(source),
+        result => result?,
+    };
+    // Files can be damaged, or have no end if their process is running or was killed. A transfer can be repeated.
+    if args.from.is_none() {
+        if let Some(damage) = report.damage.pop() {
+            return Err(damage.into());
+        }
+        ensure!(
+            !report.is_truncated,
+            "{source}: the recording ended early; the log of the instance has the reason"
+        );
+    }
     Ok(report)
 }
 
@@ -75,7 +88,7 @@ fn open_path(args: &SaveArgs, path: &Path) -> anyhow::Result<Parts> {
             args.since.is_none() && args.previous.is_none(),
             "--since and --previous require a directory"
         );
-        return Ok(single(File::open(path)?));
+        return Ok(single(path.display(), File::open(path)?));
     }
     let segments = open_segments(path, args.previous.unwrap_or(0), args.since.unwrap_or(Duration::MAX))?;
     Ok(Box::new(segments))
@@ -89,7 +102,7 @@ fn request_over_https(args: &SaveArgs) -> anyhow::Result<Parts> {
         connect::client(config, &connection, &Terminal::default()).await
     })?;
     let query = args.since.map(|since| format!("?since={}ms", since.as_millis())).unwrap_or_default();
-    Ok(single(Download::start(runtime, &client, &format!("{RECORDING_PATH}{query}"))?))
+    Ok(single("--server", Download::start(runtime, &client, &format!("{RECORDING_PATH}{query}"))?))
 }
 
 #[cfg(unix)]
@@ -100,7 +113,7 @@ fn request_over_socket(args: &SaveArgs) -> anyhow::Result<(String, anyhow::Resul
             .map_err(|error| {
                 anyhow::anyhow!("{error}; `schedscope serve --console-socket` opens the socket")
             });
-    Ok((path.display().to_string(), recording.map(single)))
+    Ok((path.display().to_string(), recording.map(|recording| single(path.display(), recording))))
 }
 
 #[cfg(not(unix))]

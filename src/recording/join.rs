@@ -11,29 +11,37 @@ use super::record::Record;
 use super::snapshot::Gap;
 use super::writer::{Compression, RecordingWriter};
 
-/// An error from joining recordings. Parts are numbered from 0.
+/// A recording of a part of a session.
+#[derive(Debug)]
+pub struct Part<R> {
+    /// The name in error messages, such as a path.
+    pub name: String,
+    /// The contents, or the error from opening them.
+    pub source: io::Result<R>,
+}
+
+/// A part that cannot be read to its end, for a reason other than truncation.
+#[derive(Debug, thiserror::Error)]
+#[error("{part}: {error}")]
+pub struct Damage {
+    /// The name of the part.
+    pub part: String,
+    /// The cause.
+    pub error: ReadError,
+}
+
+/// An error from joining recordings.
 #[derive(Debug, thiserror::Error)]
 pub enum JoinError {
-    /// A part cannot be read.
-    #[error("part {part} of the recording: {source}")]
-    Read {
-        /// The index of the part.
-        part: usize,
-        /// The cause.
-        source: ReadError,
-    },
-    /// A part was recorded with other settings than the first.
-    #[error("part {part} of the recording has another scheduler configuration than the first")]
-    HeaderMismatch {
-        /// The index of the part.
-        part: usize,
-    },
-    /// A part other than the first cannot be replayed alone.
-    #[error("part {part} of the recording does not start with a snapshot")]
-    NoSnapshot {
-        /// The index of the part.
-        part: usize,
-    },
+    /// No input or snapshot can be read, and this part is the first that is damaged.
+    #[error(transparent)]
+    Read(Damage),
+    /// The part with this name was recorded with other settings than the first.
+    #[error("{0} has another scheduler configuration than the first segment")]
+    HeaderMismatch(String),
+    /// The part with this name is not the first, and cannot be replayed alone.
+    #[error("{0} does not start with a snapshot")]
+    NoSnapshot(String),
     /// No part has a complete header.
     #[error("nothing has been recorded")]
     Empty,
@@ -43,7 +51,7 @@ pub enum JoinError {
 }
 
 /// The contents of a joined recording.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Default)]
+#[derive(Debug, Default)]
 pub struct JoinReport {
     /// The start time of the first part.
     pub start: Time,
@@ -55,74 +63,83 @@ pub struct JoinReport {
     pub segments: u64,
     /// Number of gaps.
     pub gaps: u64,
-    /// Whether the last part is truncated.
+    /// Whether the last part is truncated or damaged.
     pub is_truncated: bool,
+    /// The damaged parts.
+    pub damage: Vec<Damage>,
 }
 
 /// Writes `parts`, oldest first, as one recording that ends with `reason`. Objects are copied without being decoded.
 ///
-/// Each part continues where the previous one ends, unless it starts with a gap. A truncated part is used up to the
-/// truncation, and is followed by a gap unless it is the last.
+/// Each part continues where the previous one ends, unless it starts with a gap. A truncated or damaged part is
+/// used as far as it can be read, and is followed by a gap unless it is the last.
 ///
 /// # Errors
-/// Returns an error if a part is corrupt or does not belong to the others, or if writing fails.
+/// Returns an error if nothing can be read, if a part does not belong to the others, or if writing fails.
 pub fn join<R: BufRead, W: Write>(
-    parts: impl IntoIterator<Item = io::Result<R>>,
+    parts: impl IntoIterator<Item = Part<R>>,
     sink: W,
     compression: Compression,
     reason: &str,
 ) -> Result<JoinReport, JoinError> {
-    let mut parts = parts.into_iter().enumerate().map(|(part, source)| {
-        open(source).map(|reader| (part, reader)).map_err(|source| JoinError::Read { part, source })
-    });
-    let (first, reader) = loop {
-        if let (part, Some(reader)) = parts.next().ok_or(JoinError::Empty)?? {
-            break (part, reader);
-        }
+    let (mut parts, mut damage) = (parts.into_iter(), Vec::new());
+    let first = parts.find_map(|part| open(part, &mut damage));
+    let Some((name, reader)) = first else {
+        return Err(damage.into_iter().next().map_or(JoinError::Empty, JoinError::Read));
     };
     let header = reader.header().clone();
     let mut joiner = Joiner {
         writer: RecordingWriter::new(sink, compression, &header, Masking::default())?,
-        report: JoinReport { start: header.start, last: header.start, ..JoinReport::default() },
+        report: JoinReport { start: header.start, last: header.start, damage, ..JoinReport::default() },
         is_cut: false,
     };
-    joiner.append(first, reader)?;
-    for opened in parts {
-        match opened? {
-            (part, Some(reader)) if header == (Header { start: header.start, ..reader.header().clone() }) => {
-                joiner.append(part, reader)?;
+    joiner.append(name, reader)?;
+    for part in parts {
+        match open(part, &mut joiner.report.damage) {
+            Some((name, reader)) if header == (Header { start: header.start, ..reader.header().clone() }) => {
+                joiner.append(name, reader)?;
             }
-            (part, Some(_)) => return Err(JoinError::HeaderMismatch { part }),
-            (_, None) => joiner.is_cut = true,
+            Some((name, _)) => return Err(JoinError::HeaderMismatch(name)),
+            None => joiner.is_cut = true,
         }
+    }
+    if joiner.is_empty() && !joiner.report.damage.is_empty() {
+        return Err(JoinError::Read(joiner.report.damage.swap_remove(0)));
     }
     joiner.writer.end(reason)?;
     Ok(JoinReport { inputs: joiner.writer.inputs(), is_truncated: joiner.is_cut, ..joiner.report })
 }
 
-/// Reads the header of a part. Returns `None` if the part ends before the header does.
-fn open<R: BufRead>(source: io::Result<R>) -> Result<Option<RecordingReader<R>>, ReadError> {
-    let mut source = source?;
-    if source.fill_buf()?.is_empty() {
-        return Ok(None);
-    }
-    match RecordingReader::new(source) {
-        Err(ReadError::Truncated { .. }) => Ok(None),
-        result => result.map(Some),
+/// Reads the header of a part. Returns `None` if the part ends before the header does, or is added to `damage`.
+fn open<R: BufRead>(part: Part<R>, damage: &mut Vec<Damage>) -> Option<(String, RecordingReader<R>)> {
+    let reader = part.source.map_err(ReadError::from).and_then(|mut source| {
+        if source.fill_buf()?.is_empty() { Ok(None) } else { RecordingReader::new(source).map(Some) }
+    });
+    match reader {
+        Ok(reader) => Some((part.name, reader?)),
+        Err(ReadError::Truncated { .. }) => None,
+        Err(error) => {
+            damage.push(Damage { part: part.name, error });
+            None
+        }
     }
 }
 
 struct Joiner<W: Write> {
     writer: RecordingWriter<W>,
     report: JoinReport,
-    /// Whether a truncation has been passed since the last snapshot.
+    /// Whether a part has ended early since the last snapshot.
     is_cut: bool,
 }
 
 impl<W: Write> Joiner<W> {
-    fn append<R: BufRead>(&mut self, part: usize, mut reader: RecordingReader<R>) -> Result<(), JoinError> {
+    fn is_empty(&self) -> bool {
+        self.writer.inputs() == 0 && self.report.segments == 0
+    }
+
+    fn append<R: BufRead>(&mut self, part: String, mut reader: RecordingReader<R>) -> Result<(), JoinError> {
         let offset = self.writer.inputs();
-        let mut needs_snapshot = offset > 0 || self.report.segments > 0;
+        let mut needs_snapshot = !self.is_empty();
         self.is_cut &= needs_snapshot;
         let mut line = Vec::new();
         loop {
@@ -130,14 +147,16 @@ impl<W: Write> Joiner<W> {
             let entry = match reader.next_encoded(&mut line) {
                 Ok(None | Some(Entry::Other(Record::End { .. }))) => return Ok(()),
                 Ok(Some(entry)) => entry,
-                Err(ReadError::Truncated { .. }) => {
+                Err(error) => {
                     self.is_cut = true;
+                    if !matches!(error, ReadError::Truncated { .. }) {
+                        self.report.damage.push(Damage { part, error });
+                    }
                     return Ok(());
                 }
-                Err(source) => return Err(JoinError::Read { part, source }),
             };
             if std::mem::take(&mut needs_snapshot) && !matches!(entry, Entry::Other(Record::Snapshot(_))) {
-                return Err(JoinError::NoSnapshot { part });
+                return Err(JoinError::NoSnapshot(part));
             }
             match entry {
                 Entry::Input((at, _)) => {

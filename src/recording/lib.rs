@@ -43,7 +43,7 @@ pub use decisions::decisions_checksum;
 pub use header::{
     DIGEST_VERSION, FORMAT_VERSION, Header, HeaderError, MAGIC, QueueHeader, without_connection_settings,
 };
-pub use join::{JoinError, JoinReport, join};
+pub use join::{Damage, JoinError, JoinReport, Part, join};
 pub use mask::{Masking, READ_ANNOTATIONS};
 pub use reader::{Location, Open, ReadError, RecordLine, RecordingReader};
 pub use record::Record;

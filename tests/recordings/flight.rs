@@ -2,6 +2,7 @@
 
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
+use std::process::Command;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, RwLock};
 use std::time::{Duration, SystemTime};
@@ -12,7 +13,7 @@ use schedscope::cluster::engine::Mode;
 use schedscope::cluster::informers::Report;
 use schedscope::debugger::breakpoints::Condition;
 use schedscope::plugins::registry::in_tree_registry;
-use schedscope::recording::{Compression, Gap, InputSink, Record, join};
+use schedscope::recording::{Compression, Gap, InputSink, Part, Record, join};
 use schedscope::scheduler::effect::EffectKind;
 use schedscope::scheduler::input::Input;
 use schedscope::session::flight::{DiskSettings, FlightError, FlightSettings, Loss, open_segments};
@@ -203,7 +204,7 @@ fn a_redacted_session_saves_no_names() {
     let (report, outcome) = checked(&bytes);
     assert!(outcome.is_ok() && report.inputs > 10, "{outcome:?} {report:?}");
     let mut text = Vec::new();
-    join([Ok(&bytes[..])], &mut text, Compression::None, "").unwrap();
+    join([Part { name: String::new(), source: Ok(&bytes[..]) }], &mut text, Compression::None, "").unwrap();
     let text = String::from_utf8(text).unwrap();
     assert!(!text.contains("payroll") && !text.contains("invoices"), "{text}");
 }
@@ -256,6 +257,34 @@ fn a_missing_segment_on_disk_is_a_gap() {
     });
     assert_eq!(gaps.collect::<Vec<_>>(), [Gap::Unknown]);
     assert!(checked(&bytes).1.is_ok());
+}
+
+#[test]
+fn a_damaged_segment_on_disk_is_reported_and_the_others_are_saved() {
+    let directory = tempfile::tempdir().unwrap();
+    stop(&run_process(directory.path(), 1 << 30, 0));
+    let save = || {
+        let mut command = Command::new(env!("CARGO_BIN_EXE_schedscope"));
+        command.args(["recording", "save", "-o", "-", "--from"]).arg(directory.path()).output().unwrap()
+    };
+    let (whole, files) = (save(), files(directory.path()));
+    assert_eq!(whole.status.code(), Some(0));
+    let mut flipped = zstd::decode_all(std::fs::File::open(&files[5]).unwrap()).unwrap();
+    let middle = flipped.len() / 2;
+    flipped[middle] ^= 0x10;
+    std::fs::write(&files[5], zstd::encode_all(&flipped[..], 0).unwrap()).unwrap();
+    std::fs::write(&files[9], [0; 4096]).unwrap();
+
+    let damaged = save();
+    let message = String::from_utf8_lossy(&damaged.stderr);
+    assert_eq!(damaged.status.code(), Some(1), "{message}");
+    assert!([5, 9].iter().all(|&i| message.contains(files[i].to_str().unwrap())), "{message}");
+    let (report, outcome) = checked(&damaged.stdout);
+    assert!(outcome.is_ok() && report.gaps.len() == 2, "{outcome:?}, {message}");
+    assert!(report.inputs > checked(&whole.stdout).0.inputs / 2);
+
+    files.iter().for_each(|file| std::fs::write(file, [0; 4096]).unwrap());
+    assert_eq!(save().status.code(), Some(2));
 }
 
 /// Runs a process that started `age` seconds after the first, and writes 20 segments to `directory`.

@@ -13,7 +13,7 @@ use schedscope::debugger::search::{SearchQuery, SeekResult, SeekTo};
 use schedscope::plugins::registry::in_tree_registry;
 use schedscope::recording::recorder::RecorderOptions;
 use schedscope::recording::{
-    Compression, Divergence, Gap, JoinError, Masking, Record, RecordingReader, ReplayError, Replayer,
+    Compression, Divergence, Gap, JoinError, Masking, Part, Record, RecordingReader, ReplayError, Replayer,
     compare, join,
 };
 use schedscope::sandbox::edit::Edit;
@@ -191,8 +191,9 @@ fn fork_schedules_a_pod_whose_binding_started_before_the_snapshot() {
 fn joined_segments_equal_the_recording_wherever_the_last_is_truncated() {
     let joined = |parts: &[&[u8]]| {
         let mut bytes = Vec::new();
-        join(parts.iter().map(|part| Ok(*part)), &mut bytes, Compression::None, "end of test")
-            .map(|it| (bytes, it))
+        let parts =
+            parts.iter().zip(0..).map(|(part, i)| Part { name: format!("part {i}"), source: Ok(*part) });
+        join(parts, &mut bytes, Compression::None, "end of test").map(|it| (bytes, it))
     };
     let [first, second, third] = [0, 1, 2].map(segment);
     let expected = rewritten(long_recording(), |records| {
@@ -211,7 +212,9 @@ fn joined_segments_equal_the_recording_wherever_the_last_is_truncated() {
         let (check, outcome) = checked(&joined(&[&first, &second[..length], &third]).unwrap().0);
         assert!(outcome.is_ok() && matches!(check.gaps[..], [(_, Gap::Unknown)]), "{length}: {outcome:?}");
     }
-    assert!(matches!(joined(&[&first, long_recording()]), Err(JoinError::NoSnapshot { part: 1 })));
+    assert!(
+        matches!(joined(&[&first, long_recording()]), Err(JoinError::NoSnapshot(name)) if name == "part 1")
+    );
     assert!(matches!(joined(&[b""]), Err(JoinError::Empty)));
 }
 

@@ -9,6 +9,7 @@ use std::io::{self, BufRead, BufReader};
 use std::path::{Path, PathBuf};
 
 use schedscope_api::{Duration, Time};
+use schedscope_recording::Part;
 use schedscope_recording::recorder::new_file;
 
 use super::event::{FlightError, SaveCause};
@@ -166,7 +167,7 @@ pub fn open_segments(
     directory: &Path,
     n_previous: usize,
     since: Duration,
-) -> Result<impl Iterator<Item = io::Result<Box<dyn BufRead>>> + use<>, DirectoryError> {
+) -> Result<impl Iterator<Item = Part<Box<dyn BufRead>>> + use<>, DirectoryError> {
     let mut files = segment_files(directory)?;
     // A process that was killed before its first write has no history.
     files.retain(|file| file.bytes > 0);
@@ -186,14 +187,18 @@ pub fn open_segments(
         }
         paths.push(Some(file.path));
     }
-    let opened = paths.into_iter().map(|path| -> io::Result<Box<dyn BufRead>> {
-        Ok(match path {
-            Some(path) => Box::new(BufReader::new(File::open(path)?)),
-            None => Box::new(io::empty()),
-        })
-    });
-    // A running process may just have pruned its oldest segments.
-    Ok(opened.skip_while(|file| file.as_ref().is_err_and(|error| error.kind() == io::ErrorKind::NotFound)))
+    Ok(paths.into_iter().map(|path| {
+        let name = path.as_deref().map(|path| path.display().to_string()).unwrap_or_default();
+        // A running process may just have pruned its oldest segments.
+        let file = path.map_or(Ok(None), |path| if_present(File::open(path)));
+        let source = file.map(|file| -> Box<dyn BufRead> {
+            match file {
+                Some(file) => Box::new(BufReader::new(file)),
+                None => Box::new(io::empty()),
+            }
+        });
+        Part { name, source }
+    }))
 }
 
 const fn autosave_prefix(cause: &SaveCause) -> &'static str {
