@@ -70,7 +70,7 @@ pub(super) fn start(
             files_max: args.autosave_files.into(),
         },
     };
-    let flight = FlightRecorder::start(settings, engine).context("--history-dir")?;
+    let flight = FlightRecorder::start(settings, engine).context("starting the flight recorder")?;
     record.file.as_deref().map(|file| flight.record(file)).transpose().context("--record")?;
     Ok(Some(flight))
 }

@@ -116,7 +116,12 @@ impl<S: Subscriber> Layer<S> for Klog {
         // The TLS target repeats for every connection a message that is already logged once, and h2 logs every frame.
         let is_noise =
             ["kube_client::client::tls", "h2::"].iter().any(|it| metadata.target().starts_with(it));
-        !metadata.is_span() && !is_noise && default_verbosity(*metadata.level()) <= self.verbosity
+        // The events in a fork of an attached console do not happen in the cluster.
+        let is_simulated = metadata.target() == "sandbox";
+        !metadata.is_span()
+            && !is_noise
+            && !is_simulated
+            && default_verbosity(*metadata.level()) <= self.verbosity
     }
 
     fn max_level_hint(&self) -> Option<LevelFilter> {

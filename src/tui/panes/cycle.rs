@@ -244,6 +244,9 @@ impl Pane for CyclePane {
     fn content(&self, cx: &Cx<'_>) -> super::Content {
         if cx.view.scheduler.cycle.is_some() {
             super::Content::Fill
+        } else if cx.view.scheduler.counts.cycles > 0 {
+            // A snapshot has no traces, and neither has a scheduler that ran without a console.
+            super::Content::Empty("no trace of the last cycle")
         } else {
             super::Content::Empty("no scheduling cycle yet")
         }
