@@ -5,7 +5,7 @@ use std::path::Path;
 
 use serde_json::Value;
 
-use super::harness::{ControlPlane, Options};
+use super::harness::{ControlPlane, Options, is_bound};
 use super::serve_process::ServeProcess;
 use crate::support::pty::{PtyCommand, kill};
 use crate::support::wait::wait_for;
@@ -80,6 +80,34 @@ fn serve_exits_when_the_lease_is_lost() {
     cluster.stop();
     assert_eq!(served.wait(), Some(1));
     assert!(served.log().contains("\"Leaderelection lost\""), "{}", served.log());
+}
+
+#[test]
+#[ignore = "needs a real control plane, built with Go"]
+fn scheduling_resumes_when_the_last_console_detaches() {
+    let cluster = ControlPlane::start(Options::default());
+    cluster.create_node("n0", "z0");
+    let served = ServeProcess::start(&cluster, &["--leader-elect=false"]);
+    let socket = served.socket();
+    let arguments = ["attach", "--operate", "--socket", socket.to_str().unwrap()];
+    let mut console = PtyCommand::new(&arguments).size(120, 36).start();
+    console.wait_text("in control");
+    console.send(":confirm on\r:break outcome == Unschedulable\r");
+    console.wait_text("breakpoint 1: outcome");
+    cluster.create_pod("unconfirmed", "ours", "1m");
+    cluster.create_pod("big", "ours", "64");
+    console.wait_text("\u{2016} ");
+    cluster.create_pod("queued", "ours", "1m");
+    assert!(!is_bound(&cluster, "unconfirmed"));
+
+    kill("KILL", console.pid());
+    wait_for("the waiting pods are bound", || {
+        is_bound(&cluster, "unconfirmed") && is_bound(&cluster, "queued")
+    });
+    cluster.create_pod("also-big", "ours", "64");
+    cluster.create_pod("later", "ours", "1m");
+    wait_for("the breakpoint is gone", || is_bound(&cluster, "later"));
+    assert!(served.log().contains("The last console detached"), "{}", served.log());
 }
 
 #[test]

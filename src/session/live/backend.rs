@@ -227,6 +227,28 @@ impl LiveBackend {
         Ok(())
     }
 
+    /// Ends everything that waits for a user. A paused leader would hold its Lease and schedule nothing.
+    fn resume_unattended(&mut self) {
+        let was_stepping = self.stepping.reset();
+        let was_confirming = self.engine.is_confirming() || self.engine.to_confirm().next().is_some();
+        self.engine.set_confirming(false);
+        self.confirm_all(false);
+        self.effects.dispatch(&mut self.engine);
+        if was_stepping || was_confirming {
+            tracing::warn!(
+                target: "live",
+                "The last console detached; scheduling continues without breakpoints and confirmations"
+            );
+        }
+    }
+
+    fn confirm_all(&mut self, is_approved: bool) {
+        let ids: Vec<EffectId> = self.engine.to_confirm().map(|bind| bind.id).collect();
+        for id in ids {
+            self.effects.confirm(&mut self.engine, id, is_approved);
+        }
+    }
+
     fn history_view(&self) -> Option<Arc<HistoryView>> {
         self.history.as_ref()?.view()
     }
@@ -275,10 +297,7 @@ impl LiveBackend {
                 .then_some(Reply::Done)
                 .ok_or(CommandError::BindNotWaiting),
             LiveCommand::ConfirmAll { is_approved } => {
-                let ids: Vec<EffectId> = engine.to_confirm().map(|bind| bind.id).collect();
-                for id in ids {
-                    effects.confirm(engine, id, is_approved);
-                }
+                self.confirm_all(is_approved);
                 Ok(Reply::Done)
             }
             // Every command is followed by a view.
@@ -623,7 +642,9 @@ impl Backend for LiveBackend {
         self.engine.scheduler_mut().set_tracing(is_tracing);
         // Dropping the handle ends the thread and frees its forks.
         self.history = None;
-        if has_console && let Err(error) = self.start_history() {
+        if !has_console {
+            self.resume_unattended();
+        } else if let Err(error) = self.start_history() {
             tracing::error!(target: "live", "the console has no history: starting a thread: {error}");
         }
         has_console

@@ -41,6 +41,14 @@ impl Stepping {
         Ok(Reply::Done)
     }
 
+    /// Removes all breakpoints and watches, and resumes. Returns whether the scheduler was paused or could have been.
+    pub fn reset(&mut self) -> bool {
+        let was_stepping = self.run_state != RunState::Running || !self.breakpoints.is_idle();
+        self.breakpoints = Breakpoints::default();
+        self.resume(RunState::Running);
+        was_stepping
+    }
+
     fn resume(&mut self, run_state: RunState) {
         self.run_state = run_state;
         self.stop = None;

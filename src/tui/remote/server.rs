@@ -159,7 +159,10 @@ async fn accept(listener: UnixListener, own_uid: u32, session: Session, flight: 
             match slot.run(read_hello(stream, HANDSHAKE_TIMEOUT)).await {
                 Some(Ok(client)) => {
                     if let Ok(request) = serde_json::from_str(&client.hello) {
-                        if let Err(error) = send_recording(client.stream, request, flight).await {
+                        // A client closes the connection as soon as it has read the last record.
+                        if let Err(error) = send_recording(client.stream, request, flight).await
+                            && error.kind() != io::ErrorKind::BrokenPipe
+                        {
                             tracing::warn!(pid, err = %error, "Unable to send a recording");
                         }
                     } else if let Err(error) = start_console(client, pid, session, &consoles).await {
@@ -225,6 +228,8 @@ async fn start_console(
     let started = std::thread::Builder::new().name("console".to_owned()).spawn(move || {
         let result = stream.and_then(|stream| console(stream, &hello, buffered, id, &session, &shared));
         lock(&shared).detach(id);
+        // Wakes the session, which resumes if this was the last console.
+        lock(&session).send(LiveCommand::Refresh);
         match result {
             Ok(()) => tracing::info!(pid, "Console detached"),
             Err(error) => tracing::info!(pid, err = %error, "Console dropped"),
