@@ -2,19 +2,28 @@
 //!
 //! The file is append-only, has one JSON object per line, and is readable only by its owner. It contains
 //! names, conditions and messages, but never credentials, which are not available to this code.
-//! It is rotated by size. `docs/live.md` describes the fields.
+//! It is rotated by size, and written by a thread, so that a slow file does not stall scheduling. `docs/live.md` describes the fields.
 
+use std::fmt::Display;
 use std::fs::{self, File};
 use std::io;
 use std::io::Write as _;
 use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, mpsc};
+use std::time::Duration;
 
 use serde_json::{Value, json};
 
 use schedscope_api::Time;
+use schedscope_api::summary::counted;
 use schedscope_recording::secret_file;
 
 use crate::mutation::{Mutation, Outcome};
+
+/// Maximum number of lines that wait to be written. Further lines are lost.
+const QUEUED_LINES_MAX: usize = 8_192;
+/// How long closing the log waits for the queued lines.
+const CLOSE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The fields common to every line.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -42,36 +51,55 @@ impl Default for Rotation {
     }
 }
 
-/// An open audit file.
+/// An open audit log. Dropping it waits until the queued lines are written, for at most five seconds.
 #[derive(Debug)]
 pub struct Audit {
-    path: PathBuf,
-    rotation: Rotation,
-    file: File,
-    /// The error of the last write, if it failed.
-    failure: Option<String>,
+    status: Arc<Status>,
+    /// `None` once the log is being closed.
+    lines: Option<mpsc::SyncSender<String>>,
+    /// Disconnects when the thread ends.
+    ended: mpsc::Receiver<()>,
 }
 
 impl Audit {
     /// Opens a file for appending, creating it and its directory if needed.
     ///
     /// # Errors
-    /// Returns an error if the file cannot be opened or its permissions cannot be restricted to the owner.
+    /// Returns an error if the file cannot be opened, its permissions cannot be restricted to the owner, or a thread
+    /// cannot be spawned.
     pub fn open(path: &Path, rotation: Rotation) -> io::Result<Self> {
         if let Some(directory) = path.parent().filter(|directory| !directory.as_os_str().is_empty()) {
             fs::create_dir_all(directory)?;
         }
-        Ok(Self { path: path.to_owned(), rotation, file: open_file(path)?, failure: None })
+        let mut file = RotatingFile { path: path.to_owned(), rotation, file: open_file(path)? };
+        let status = Arc::new(Status { path: path.to_owned(), loss: Mutex::default() });
+        let (lines, queue) = mpsc::sync_channel::<String>(QUEUED_LINES_MAX);
+        let (running, ended) = mpsc::channel();
+        let shared = Arc::clone(&status);
+        std::thread::Builder::new().name("audit".to_owned()).spawn(move || {
+            while let Ok(first) = queue.recv() {
+                // A writer that is behind has recovered only when it has emptied the queue.
+                let mut is_written = false;
+                for line in std::iter::once(first).chain(queue.try_iter()) {
+                    is_written = file.append(&line).inspect_err(|error| shared.lose_line(error)).is_ok();
+                }
+                if is_written {
+                    shared.recover();
+                }
+            }
+            drop(running);
+        })?;
+        Ok(Self { status, lines: Some(lines), ended })
     }
 
     /// Returns the file's path.
     pub fn path(&self) -> &Path {
-        &self.path
+        &self.status.path
     }
 
-    /// Returns the error of the last write, if it failed.
-    pub fn failure(&self) -> Option<&str> {
-        self.failure.as_deref()
+    /// Returns why lines are being lost, if they are.
+    pub fn failure(&self) -> Option<String> {
+        self.status.loss().as_ref().map(|loss| loss.cause.clone())
     }
 
     /// Logs a cluster write and its outcome. `confirmed_by` is the user who was prompted to confirm it.
@@ -117,15 +145,78 @@ impl Audit {
         self.write(&line);
     }
 
-    fn write(&mut self, line: &Value) {
-        // One system call per line, so that lines from two processes do not interleave.
-        let text = format!("{line}\n");
-        let result = self.rotate_for(text.len() as u64).and_then(|()| self.file.write_all(text.as_bytes()));
-        let failure = result.err().map(|error| error.to_string());
-        if let Some(error) = failure.as_ref().filter(|_| failure != self.failure) {
-            tracing::error!(target: "live", "the audit file {} cannot be written: {error}", self.path.display());
+    fn write(&self, line: &Value) {
+        if self.lines.as_ref().is_some_and(|lines| lines.try_send(format!("{line}\n")).is_err()) {
+            self.status.lose_line(&"the writer is too far behind");
         }
-        self.failure = failure;
+    }
+}
+
+impl Drop for Audit {
+    fn drop(&mut self) {
+        self.lines = None;
+        let is_behind = self.ended.recv_timeout(CLOSE_TIMEOUT) == Err(mpsc::RecvTimeoutError::Timeout);
+        if is_behind || self.status.loss().is_some() {
+            tracing::error!(target: "live", "the last lines of the audit file {} are lost", self.path().display());
+        }
+    }
+}
+
+/// The lines that were lost since the log was last written completely.
+#[derive(Debug)]
+struct Loss {
+    /// The reason for the first of them.
+    cause: String,
+    n_lines: usize,
+}
+
+/// The state that the log shares with its thread.
+#[derive(Debug)]
+struct Status {
+    path: PathBuf,
+    loss: Mutex<Option<Loss>>,
+}
+
+impl Status {
+    fn loss(&self) -> MutexGuard<'_, Option<Loss>> {
+        self.loss.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn lose_line(&self, cause: &dyn Display) {
+        let mut loss = self.loss();
+        let loss = loss.get_or_insert_with(|| {
+            tracing::error!(target: "live", "the audit file {} cannot be written: {cause}", self.path.display());
+            Loss { cause: cause.to_string(), n_lines: 0 }
+        });
+        loss.n_lines += 1;
+    }
+
+    fn recover(&self) {
+        let Some(Loss { n_lines, .. }) = self.loss().take() else { return };
+        let (path, lines) = (self.path.display(), counted(n_lines, "line"));
+        tracing::warn!(target: "live", "the audit file {path} is written again, after losing {lines}");
+    }
+}
+
+/// A file that is rotated by size.
+struct RotatingFile {
+    path: PathBuf,
+    rotation: Rotation,
+    file: File,
+}
+
+impl RotatingFile {
+    /// Appends the whole line or, if the file can be truncated, none of it.
+    fn append(&mut self, line: &str) -> io::Result<()> {
+        let n_bytes = line.len() as u64;
+        self.rotate_for(n_bytes)?;
+        let before = self.file.metadata()?.len();
+        // One system call per line, so that lines from two processes do not interleave.
+        let result = self.file.write_all(line.as_bytes());
+        if result.is_err() && (before + 1..before + n_bytes).contains(&self.file.metadata()?.len()) {
+            self.file.set_len(before)?;
+        }
+        result
     }
 
     /// Starts a new file if `n_bytes` more would exceed the limit.
@@ -196,11 +287,11 @@ mod tests {
         let directory = tempfile::tempdir().unwrap();
         let path = directory.path().join("audit.jsonl");
         let rotation = Rotation { max_bytes: 1_000, max_backups: 2 };
-        let mut writers = [(); 2].map(|()| Audit::open(&path, rotation).unwrap());
+        let open = |()| RotatingFile { path: path.clone(), rotation, file: open_file(&path).unwrap() };
+        let mut writers = [(); 2].map(open);
         for i in 100..200 {
-            let writer = &mut writers[i % 2];
-            writer.session(&AuditContext::default(), Time::ZERO, "arm", "ann", "done", &i.to_string());
-            assert_eq!(writer.failure(), None);
+            let line = json!({"detail": i.to_string(), "padding": "x".repeat(100)});
+            writers[i % 2].append(&format!("{line}\n")).unwrap();
         }
         assert_eq!(fs::read_dir(directory.path()).unwrap().count(), 3);
         let mut details = Vec::new();
@@ -217,6 +308,20 @@ mod tests {
         }
         assert!(details.len() > 10, "{details:?}");
         assert_eq!(details, (200 - details.len()..200).map(|i| i.to_string()).collect::<Vec<_>>());
+    }
+
+    #[test]
+    fn blocked_file_loses_lines_and_does_not_block_the_caller() {
+        let directory = tempfile::tempdir().unwrap();
+        let path = directory.path().join("pipe");
+        assert!(std::process::Command::new("mkfifo").arg(&path).status().unwrap().success());
+        let pipe = File::options().read(true).write(true).open(&path).unwrap();
+        let mut audit = Audit::open(&path, Rotation::default()).unwrap();
+        for _ in 0..3 * QUEUED_LINES_MAX {
+            audit.session(&AuditContext::default(), Time::ZERO, "arm", "ann", "done", "");
+        }
+        assert_eq!(audit.failure().as_deref(), Some("the writer is too far behind"));
+        drop(pipe);
     }
 
     #[test]
@@ -237,7 +342,7 @@ mod tests {
         let mut audit = Audit::open(&path, Rotation::default()).unwrap();
         audit.mutation(&common, Time::from_secs(1), &mutation, &Outcome::Failed("gone".into()), None);
         audit.session(&common, Time::from_secs(2), "disarm", "ann", "done", "");
-        assert_eq!(audit.failure(), None);
+        drop(audit);
         assert_eq!(fs::metadata(&path).unwrap().permissions().mode() & 0o777, 0o600);
         let text = fs::read_to_string(&path).unwrap();
         let lines: Vec<Value> = text.lines().map(|line| serde_json::from_str(line).unwrap()).collect();

@@ -268,8 +268,7 @@ impl MutationLog {
             mutations: self.mutations.iter().rev().cloned().collect(),
             n_mutations: self.n_mutations,
             n_bound: self.n_bound,
-            audit: audit
-                .map(|audit| (audit.path().display().to_string(), audit.failure().map(str::to_owned))),
+            audit: audit.map(|audit| (audit.path().display().to_string(), audit.failure())),
         }
     }
 }
