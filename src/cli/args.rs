@@ -241,7 +241,7 @@ pub struct ConnectionArgs {
     #[arg(long, value_name = "NAME")]
     pub tls_server_name: Option<String>,
     /// Skip verification of the server's certificate (insecure)
-    #[arg(long)]
+    #[arg(long, conflicts_with = "certificate_authority")]
     pub insecure_skip_tls_verify: bool,
     /// Timeout for a single request, such as 30s; 0 means no timeout
     #[arg(long, value_name = "DURATION", value_parser = request_timeout)]
@@ -319,7 +319,7 @@ pub enum RecordingCommand {
 /// Arguments of `schedscope recording save`.
 #[derive(Clone, Debug, Args)]
 #[command(
-    after_help = "Exit codes: 0 saved; 2 nothing was saved, or standard output is incomplete.",
+    after_help = "Exit codes: 0 saved; 1 saved without the unreadable parts of damaged files; 2 nothing was saved, or standard output is incomplete.",
     mut_group("ConnectionArgs", |group| group.requires("server")),
     mut_arg("server", |arg| arg.help("HTTPS address of a running `serve`, such as https://127.0.0.1:10259"))
 )]

@@ -113,7 +113,7 @@ pub enum ConnectError {
 }
 
 /// A description of the connection, for display.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Target {
     /// The kubeconfig context, or `in-cluster`.
     pub context: String,
@@ -254,6 +254,8 @@ fn apply_flags(
     if let Some(path) = &connection.certificate_authority {
         config.root_cert = None;
         config.root_cert_file = Some(path.clone());
+        // As in kubectl, the flag also overrides `insecure-skip-tls-verify` in the kubeconfig.
+        config.accept_invalid_certs = false;
     }
     if let Some(name) = &connection.tls_server_name {
         config.tls_server_name = Some(name.clone());
@@ -361,6 +363,21 @@ mod tests {
         let display = |text: &str| text.parse().map(|uri| display_url(&uri)).unwrap_or_default();
         assert_eq!(display("https://ann:secret@api.example:6443/base"), "https://api.example:6443/base");
         assert_eq!(display("https://api.example:6443"), "https://api.example:6443/");
+    }
+
+    #[test]
+    fn certificate_authority_flag_overrides_an_insecure_kubeconfig() {
+        let is_insecure = |certificate_authority: Option<&str>| {
+            let connection = Connection {
+                certificate_authority: certificate_authority.map(PathBuf::from),
+                ..Connection::default()
+            };
+            let mut config = Config::new(parse_server("https://api.example:6443").ok()?);
+            config.accept_invalid_certs = true;
+            apply_flags(&connection, &mut config, &mut Target::default()).ok()?;
+            Some(config.accept_invalid_certs)
+        };
+        assert_eq!((is_insecure(None), is_insecure(Some("ca.crt"))), (Some(true), Some(false)));
     }
 
     #[test]
