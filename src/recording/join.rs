@@ -20,7 +20,7 @@ pub struct Part<R> {
     pub source: io::Result<R>,
 }
 
-/// A part that cannot be read to its end, for a reason other than truncation.
+/// A part that cannot be read to its end. The last part may be truncated without being damaged.
 #[derive(Debug, thiserror::Error)]
 #[error("{part}: {error}")]
 pub struct Damage {
@@ -85,6 +85,7 @@ pub fn join<R: BufRead, W: Write>(
     let (mut parts, mut damage) = (parts.into_iter(), Vec::new());
     let first = parts.find_map(|part| open(part, &mut damage));
     let Some((name, reader)) = first else {
+        ignore_truncation(&mut damage, 0);
         return Err(damage.into_iter().next().map_or(JoinError::Empty, JoinError::Read));
     };
     let header = reader.header().clone();
@@ -93,16 +94,19 @@ pub fn join<R: BufRead, W: Write>(
         report: JoinReport { start: header.start, last: header.start, damage, ..JoinReport::default() },
         is_cut: false,
     };
+    let mut n_before_last = joiner.report.damage.len();
     joiner.append(name, reader)?;
     for part in parts {
         match open(part, &mut joiner.report.damage) {
             Some((name, reader)) if header == (Header { start: header.start, ..reader.header().clone() }) => {
+                n_before_last = joiner.report.damage.len();
                 joiner.append(name, reader)?;
             }
             Some((name, _)) => return Err(JoinError::HeaderMismatch(name)),
             None => joiner.is_cut = true,
         }
     }
+    ignore_truncation(&mut joiner.report.damage, n_before_last);
     if joiner.is_empty() && !joiner.report.damage.is_empty() {
         return Err(JoinError::Read(joiner.report.damage.swap_remove(0)));
     }
@@ -110,14 +114,18 @@ pub fn join<R: BufRead, W: Write>(
     Ok(JoinReport { inputs: joiner.writer.inputs(), is_truncated: joiner.is_cut, ..joiner.report })
 }
 
-/// Reads the header of a part. Returns `None` if the part ends before the header does, or is added to `damage`.
+/// Removes the truncations from index `first` on. They are at the end, where the writer is running or was killed.
+fn ignore_truncation(damage: &mut Vec<Damage>, first: usize) {
+    damage.extract_if(first.., |it| matches!(it.error, ReadError::Truncated { .. })).for_each(drop);
+}
+
+/// Reads the header of a part. Returns `None` if the part is empty, or is added to `damage`.
 fn open<R: BufRead>(part: Part<R>, damage: &mut Vec<Damage>) -> Option<(String, RecordingReader<R>)> {
     let reader = part.source.map_err(ReadError::from).and_then(|mut source| {
         if source.fill_buf()?.is_empty() { Ok(None) } else { RecordingReader::new(source).map(Some) }
     });
     match reader {
         Ok(reader) => Some((part.name, reader?)),
-        Err(ReadError::Truncated { .. }) => None,
         Err(error) => {
             damage.push(Damage { part: part.name, error });
             None
@@ -149,9 +157,7 @@ impl<W: Write> Joiner<W> {
                 Ok(Some(entry)) => entry,
                 Err(error) => {
                     self.is_cut = true;
-                    if !matches!(error, ReadError::Truncated { .. }) {
-                        self.report.damage.push(Damage { part, error });
-                    }
+                    self.report.damage.push(Damage { part, error });
                     return Ok(());
                 }
             };

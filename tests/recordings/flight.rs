@@ -274,13 +274,18 @@ fn a_damaged_segment_on_disk_is_reported_and_the_others_are_saved() {
     flipped[middle] ^= 0x10;
     std::fs::write(&files[5], zstd::encode_all(&flipped[..], 0).unwrap()).unwrap();
     std::fs::write(&files[9], [0; 4096]).unwrap();
+    for truncated in [&files[13], files.last().unwrap()] {
+        let bytes = std::fs::read(truncated).unwrap();
+        std::fs::write(truncated, &bytes[..bytes.len() / 2]).unwrap();
+    }
 
     let damaged = save();
     let message = String::from_utf8_lossy(&damaged.stderr);
     assert_eq!(damaged.status.code(), Some(1), "{message}");
-    assert!([5, 9].iter().all(|&i| message.contains(files[i].to_str().unwrap())), "{message}");
+    let named = (0..files.len()).filter(|&i| message.contains(files[i].to_str().unwrap()));
+    assert_eq!(named.collect::<Vec<_>>(), [5, 9, 13], "{message}");
     let (report, outcome) = checked(&damaged.stdout);
-    assert!(outcome.is_ok() && report.gaps.len() == 2, "{outcome:?}, {message}");
+    assert!(outcome.is_ok() && report.gaps.len() == 3, "{outcome:?}, {message}");
     assert!(report.inputs > checked(&whole.stdout).0.inputs / 2);
 
     files.iter().for_each(|file| std::fs::write(file, [0; 4096]).unwrap());
