@@ -310,6 +310,24 @@ fn explain_names_the_preemption_that_nominated_a_pod() {
 }
 
 #[test]
+fn explain_names_the_victims_if_the_recording_ends_with_the_preemption() {
+    let mut sandbox = schedscope::testkit::sandboxes::sandbox(&(ONE_NODE.to_owned() + &full_pod("low", 0)));
+    let bytes = crate::recordings::record_with(&mut sandbox, |sandbox| {
+        sandbox.step_cycle();
+        schedscope::testkit::sandboxes::apply(sandbox, &full_pod("high", 10));
+        sandbox.step_cycle();
+    });
+    let dir = TestDir::new();
+    dir.write("a.rec", &bytes);
+    let done = dir.run(&["explain", "high", "--rec", "a.rec"]);
+    let report = done.stdout.split_whitespace().collect::<Vec<_>>().join(" ");
+    assert!(
+        report.contains("It was nominated to n1: ") && report.contains("(default/low prio 0)"),
+        "{done:?}"
+    );
+}
+
+#[test]
 fn explain_does_not_report_success_for_a_pod_that_was_never_bound() {
     let done = TestDir::new().run(&["explain", "late-1", "--rec", "gang-permit"]);
     assert_eq!(done.code, 1, "{done:?}");
@@ -335,19 +353,23 @@ fn a_query_reports_that_its_recording_is_truncated() {
     assert!(!notices("whole.rec").contains("truncated"));
 }
 
+const ONE_NODE: &str =
+    "apiVersion: v1\nkind: Node\nmetadata: {name: n1}\nstatus: {allocatable: {cpu: '2', pods: '9'}}\n---\n";
+
+/// Returns the manifest of a pod that fills [`ONE_NODE`].
+fn full_pod(name: &str, priority: u32) -> String {
+    format!(
+        "apiVersion: v1\nkind: Pod\nmetadata: {{name: {name}}}\nspec: {{priority: {priority}, containers: \
+         [{{name: c, image: i, resources: {{requests: {{cpu: '2'}}}}}}]}}\n"
+    )
+}
+
 #[test]
 fn explain_finds_a_pod_that_was_deleted() {
-    let cluster = "apiVersion: v1\nkind: Node\nmetadata: {name: n1}\nstatus: {allocatable: {cpu: '2', pods: '9'}}\n---\n";
-    let pod = |name: &str, priority: u32| {
-        format!(
-            "apiVersion: v1\nkind: Pod\nmetadata: {{name: {name}}}\nspec: {{priority: {priority}, containers: \
-             [{{name: c, image: i, resources: {{requests: {{cpu: '2'}}}}}}]}}\n"
-        )
-    };
-    let mut sandbox = schedscope::testkit::sandboxes::sandbox(&(cluster.to_owned() + &pod("low", 0)));
+    let mut sandbox = schedscope::testkit::sandboxes::sandbox(&(ONE_NODE.to_owned() + &full_pod("low", 0)));
     let bytes = crate::recordings::record_with(&mut sandbox, |sandbox| {
         sandbox.step_cycle();
-        schedscope::testkit::sandboxes::apply(sandbox, &pod("high", 10));
+        schedscope::testkit::sandboxes::apply(sandbox, &full_pod("high", 10));
         schedscope::sandbox::run::run_until_idle(sandbox);
     });
     let dir = TestDir::new();

@@ -70,19 +70,22 @@ pub fn explain_decision(
         *summary = Summary { feasible, funnel, ..Summary::default() };
     }
     (summary.headline, summary.is_placed) = (sentence(headline), has_selected && end.node.is_some());
+    let victims = |trace: &CycleTrace| {
+        let evidence = trace.post_filter.as_ref()?.evidence.as_ref()?;
+        evidence.selected.is_some().then(|| cycle::preemption(evidence))
+    };
     if let Some(earlier) = preemption
-        && let Some(evidence) = earlier.post_filter.as_ref().and_then(|it| it.evidence.as_ref())
+        && let Some(victims) = victims(earlier)
     {
         let (number, time) = (earlier.number, earlier.started.to_rfc3339());
-        summary
-            .remarks
-            .push(format!("It was nominated in cycle {number} at {time}: {}.", cycle::preemption(evidence)));
+        summary.remarks.push(format!("It was nominated in cycle {number} at {time}: {victims}."));
     }
     if has_selected && end.node.is_none() {
         summary.remarks.push("The recording has no binding of it.".to_owned());
     }
     if let CycleOutcome::Unschedulable { nominated_node: Some(node), .. } = &trace.outcome {
-        summary.remarks.push(format!("It was nominated to {node}."));
+        let victims = victims(trace).map(|victims| format!(": {victims}")).unwrap_or_default();
+        summary.remarks.push(format!("It was nominated to {node}{victims}."));
     }
     if let Some(node) = end.node.as_ref().filter(|_| outcome != "bound") {
         summary.remarks.push(format!("It was later bound to {node}, but not by a recorded cycle."));
