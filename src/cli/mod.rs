@@ -180,7 +180,7 @@ impl Main {
         match commands::run(arguments, &self.program) {
             Ok(code) => code,
             Err(error) => {
-                print_notice(&format!("{error:#}"));
+                print_notice(&output::error_chain(&error));
                 let is_answer = error.is::<subject::PodDenied>();
                 ExitCode::from(if is_answer { exit_code::PENDING } else { exit_code::INVALID_INPUT })
             }

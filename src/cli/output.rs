@@ -57,6 +57,13 @@ pub(super) fn json_text(report: &impl Serialize) -> anyhow::Result<String> {
     Ok(visible_json(&text) + "\n")
 }
 
+/// Formats an error with its causes. A cause that the previous message already ends with is omitted.
+pub(super) fn error_chain(error: &anyhow::Error) -> String {
+    let mut messages: Vec<String> = error.chain().map(ToString::to_string).collect();
+    messages.dedup_by(|cause, previous| previous.ends_with(&format!(": {cause}")));
+    messages.join(": ")
+}
+
 /// Sanitizes multi-line text for a terminal, keeping the line feeds.
 pub(super) fn visible_lines(text: &str) -> String {
     text.split('\n').map(visible).collect::<Vec<_>>().join("\n")
@@ -80,4 +87,15 @@ pub(super) fn visible_json(text: &str) -> String {
 /// Converts a duration to whole milliseconds for a report.
 pub(super) fn milliseconds(duration: Duration) -> u64 {
     u64::try_from(duration.as_millis()).unwrap_or(u64::MAX)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn cause_that_is_part_of_a_message_is_not_repeated() {
+        let error = anyhow::anyhow!("disk full").context("writing: disk full").context("a.rec");
+        assert_eq!(error_chain(&error), "a.rec: writing: disk full");
+    }
 }

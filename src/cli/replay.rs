@@ -152,7 +152,8 @@ fn verify(args: &ReplayArgs, recorded: &RecordingSource, program: &Program) -> a
 fn line(report: &CheckReport, result: &str) -> String {
     let mut text = format!("{result}: {} inputs", report.inputs);
     if report.compares_digests {
-        text.push_str(&format!(", {} state digests verified", report.digests));
+        let n_digests = usize::try_from(report.digests).unwrap_or(usize::MAX);
+        text.push_str(&format!(", {} verified", counted(n_digests, "state digest")));
     } else if report.lines > 0 {
         text.push_str(", only decisions compared because this version uses a different state digest");
     }
