@@ -1,10 +1,9 @@
 //! Executes the actions of a scenario on its sandbox.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use schedscope_api::objects::Pod;
-use schedscope_api::{Duration, Kind, Str, Uid};
+use schedscope_api::{Duration, Kind, Str};
 
 use super::arrivals::Arrival;
 use super::plan::{Expectation, StepAction};
@@ -59,12 +58,8 @@ fn omits_workloads(outcome: &EditOutcome) -> bool {
 
 fn apply_arrival(sandbox: &mut Sandbox, name: &Str, arrival: Arrival, lifetimes: &[Duration]) {
     let at = sandbox.elapsed();
-    let existing: BTreeSet<Uid> = match (&arrival, lifetimes) {
-        (Arrival::Manifest(_), [_, ..]) => {
-            sandbox.api.objects().pods.values().map(|pod| pod.uid().clone()).collect()
-        }
-        _ => BTreeSet::new(),
-    };
+    let before = matches!((&arrival, lifetimes), (Arrival::Manifest(_), [_, ..]))
+        .then(|| sandbox.api.objects().pods.clone());
     let mut keys = Vec::new();
     let mut last_error = None;
     match arrival {
@@ -85,10 +80,12 @@ fn apply_arrival(sandbox: &mut Sandbox, name: &Str, arrival: Arrival, lifetimes:
     }
     let Some(scenario) = sandbox.scenario.as_mut().filter(|_| !lifetimes.is_empty()) else { return };
     let pods = &sandbox.api.objects().pods;
-    let created: Vec<&Arc<Pod>> = if keys.is_empty() {
-        pods.values().filter(|pod| !existing.contains(pod.uid())).collect()
-    } else {
-        keys.iter().filter_map(|key| pods.get(key)).collect()
+    let created: Vec<&Arc<Pod>> = match &before {
+        Some(before) => pods
+            .changes_since(before)
+            .filter_map(|change| change.new.filter(|new| change.old.is_none_or(|old| old.uid() != new.uid())))
+            .collect(),
+        None => keys.iter().filter_map(|key| pods.get(key)).collect(),
     };
     for (pod, lifetime) in created.into_iter().zip(lifetimes.iter().cycle()) {
         scenario.waiting.insert(pod.uid().clone(), *lifetime);
