@@ -434,9 +434,7 @@ fn no_cycle_message(cx: &Cx<'_>) -> String {
         format!("No pod can be evaluated. {why}")
     } else if cx.view.scheduler.active_q.is_empty() {
         let (add, advance) = (cx.key(Action::AddPod), cx.key(Action::AdvanceToTimeout));
-        format!(
-            "No scheduling attempts yet, and activeQ is empty. {add} adds a pod, {advance} advances the clock."
-        )
+        format!("{}, and activeQ is empty. {add} adds a pod, {advance} advances the clock.", why_no_cycle(cx))
     } else {
         step_hint(cx)
     }
@@ -445,7 +443,15 @@ fn no_cycle_message(cx: &Cx<'_>) -> String {
 /// Returns the message that says how to run the first cycle.
 pub(super) fn step_hint(cx: &Cx<'_>) -> String {
     let (phase, cycle) = (cx.key(Action::StepPhase), cx.key(Action::StepCycle));
-    format!("No scheduling attempts yet. Press {phase} for one phase, {cycle} for a whole cycle.")
+    format!("{}. Press {phase} for one phase, {cycle} for a whole cycle.", why_no_cycle(cx))
+}
+
+fn why_no_cycle(cx: &Cx<'_>) -> &'static str {
+    if cx.view.scheduler.counts.cycles > 0 {
+        "The last cycle has no trace"
+    } else {
+        "No scheduling attempts yet"
+    }
 }
 
 /// Removes the first line from `area` and returns it.
