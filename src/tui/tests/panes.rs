@@ -201,13 +201,13 @@ fn cycle_pane_matches_snapshots() {
 }
 
 #[test]
-fn cycle_pane_shows_a_hint_before_the_first_cycle() {
+fn cycle_pane_shows_why_it_has_no_cycle() {
     let mut view = scheduler(Stage::Popped);
     view.cycle = None;
     let mut screen = Screen::new(CyclePane::new(), view, 70, 8);
-    assert!(screen.text().contains("No scheduling attempts yet."));
+    assert!(screen.text().contains("The last cycle has no trace."));
     screen.show(fixture::empty_view());
-    assert!(screen.text().contains("activeQ is empty"));
+    assert!(screen.text().contains("No scheduling attempts yet, and activeQ is empty"));
 }
 
 #[test]
