@@ -2,7 +2,8 @@
 //!
 //! The file is append-only, has one JSON object per line, and is readable only by its owner. It contains
 //! names, conditions and messages, but never credentials, which are not available to this code.
-//! It is rotated by size, and written by a thread, so that a slow file does not stall scheduling. `docs/live.md` describes the fields.
+//! It is rotated by size, and written by a thread, so that a slow file does not stall scheduling.
+//! `docs/live.md` describes the fields.
 
 use std::fmt::Display;
 use std::fs::{self, File};
@@ -54,7 +55,7 @@ impl Default for Rotation {
 /// An open audit log. Dropping it waits until the queued lines are written, for at most five seconds.
 #[derive(Debug)]
 pub struct Audit {
-    status: Arc<Status>,
+    state: Arc<WriterState>,
     /// `None` once the log is being closed.
     lines: Option<mpsc::SyncSender<String>>,
     /// Disconnects when the thread ends.
@@ -72,10 +73,10 @@ impl Audit {
             fs::create_dir_all(directory)?;
         }
         let mut file = RotatingFile { path: path.to_owned(), rotation, file: open_file(path)? };
-        let status = Arc::new(Status { path: path.to_owned(), loss: Mutex::default() });
+        let state = Arc::new(WriterState { path: path.to_owned(), loss: Mutex::default() });
         let (lines, queue) = mpsc::sync_channel::<String>(QUEUED_LINES_MAX);
         let (running, ended) = mpsc::channel();
-        let shared = Arc::clone(&status);
+        let shared = Arc::clone(&state);
         std::thread::Builder::new().name("audit".to_owned()).spawn(move || {
             while let Ok(first) = queue.recv() {
                 // A writer that is behind has recovered only when it has emptied the queue.
@@ -89,17 +90,17 @@ impl Audit {
             }
             drop(running);
         })?;
-        Ok(Self { status, lines: Some(lines), ended })
+        Ok(Self { state, lines: Some(lines), ended })
     }
 
     /// Returns the file's path.
     pub fn path(&self) -> &Path {
-        &self.status.path
+        &self.state.path
     }
 
     /// Returns why lines are being lost, if they are.
     pub fn failure(&self) -> Option<String> {
-        self.status.loss().as_ref().map(|loss| loss.cause.clone())
+        self.state.loss().as_ref().map(|loss| loss.cause.clone())
     }
 
     /// Logs a cluster write and its outcome. `confirmed_by` is the user who was prompted to confirm it.
@@ -147,7 +148,7 @@ impl Audit {
 
     fn write(&self, line: &Value) {
         if self.lines.as_ref().is_some_and(|lines| lines.try_send(format!("{line}\n")).is_err()) {
-            self.status.lose_line(&"the writer is too far behind");
+            self.state.lose_line(&"the writer is too far behind");
         }
     }
 }
@@ -156,7 +157,7 @@ impl Drop for Audit {
     fn drop(&mut self) {
         self.lines = None;
         let is_behind = self.ended.recv_timeout(CLOSE_TIMEOUT) == Err(mpsc::RecvTimeoutError::Timeout);
-        if is_behind || self.status.loss().is_some() {
+        if is_behind || self.state.loss().is_some() {
             tracing::error!(target: "live", "the last lines of the audit file {} are lost", self.path().display());
         }
     }
@@ -164,7 +165,7 @@ impl Drop for Audit {
 
 /// The lines that were lost since the log was last written completely.
 #[derive(Debug)]
-struct Loss {
+struct LostLines {
     /// The reason for the first of them.
     cause: String,
     n_lines: usize,
@@ -172,13 +173,13 @@ struct Loss {
 
 /// The state that the log shares with its thread.
 #[derive(Debug)]
-struct Status {
+struct WriterState {
     path: PathBuf,
-    loss: Mutex<Option<Loss>>,
+    loss: Mutex<Option<LostLines>>,
 }
 
-impl Status {
-    fn loss(&self) -> MutexGuard<'_, Option<Loss>> {
+impl WriterState {
+    fn loss(&self) -> MutexGuard<'_, Option<LostLines>> {
         self.loss.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -186,15 +187,15 @@ impl Status {
         let mut loss = self.loss();
         let loss = loss.get_or_insert_with(|| {
             tracing::error!(target: "live", "the audit file {} cannot be written: {cause}", self.path.display());
-            Loss { cause: cause.to_string(), n_lines: 0 }
+            LostLines { cause: cause.to_string(), n_lines: 0 }
         });
         loss.n_lines += 1;
     }
 
     fn recover(&self) {
-        let Some(Loss { n_lines, .. }) = self.loss().take() else { return };
+        let Some(LostLines { n_lines, .. }) = self.loss().take() else { return };
         let (path, lines) = (self.path.display(), counted(n_lines, "line"));
-        tracing::warn!(target: "live", "the audit file {path} is written again, after losing {lines}");
+        tracing::warn!(target: "live", "the audit file {path} is writable again; lost {lines}");
     }
 }
 
