@@ -69,7 +69,7 @@ impl Criterion {
         match self {
             Self::OnlyCandidate => "the only candidate",
             Self::MinPdbViolations => "fewest PDB violations",
-            Self::MinHighestPriority => "lowest highest victim priority",
+            Self::MinHighestPriority => "lowest priority of the top victim",
             Self::MinSumPriorities => "smallest sum of victim priorities",
             Self::MinNumVictims => "fewest victims",
             Self::LatestStartTime => "latest start of the most important victims",

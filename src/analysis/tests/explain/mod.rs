@@ -352,7 +352,7 @@ fn preemption_lists_victims_and_the_deciding_criterion() {
     assert_eq!(
         explain::preemption(&evidence()),
         "preemption on b-1 costs 2 pods (batch/train-3 prio 10 and batch/train-4 prio 0); chosen from 3 nodes by: \
-         lowest highest victim priority"
+         lowest priority of the top victim"
     );
     let mut none = evidence();
     none.selected = None;

@@ -3,7 +3,7 @@
 use crate::framework::resource::names as resources;
 use crate::framework::{NodeInfo, PodInfo, Resource};
 
-use super::amount::{comparable, exact};
+use super::amount::{comparable, exact, for_arithmetic};
 use super::text::counted;
 
 /// A pod's request for one resource, with the node's usage and allocatable amount.
@@ -68,10 +68,10 @@ impl Demand {
         format!("{} {requested} of {free} free", self.resource)
     }
 
-    /// Formats the calculation: `cpu: 1500m > 4000m - 2800m = 1200m, short by 300m`.
+    /// Formats the calculation: `cpu: 1500m > 4000m - 2800m = 1200m, short by 300m`. Rounded amounts would not add up.
     pub(crate) fn equation(&self) -> String {
         let free = self.free();
-        let [requested, allocatable, used, free, short] = comparable(
+        let [requested, allocatable, used, free, short] = for_arithmetic(
             &self.resource,
             &[self.requested, self.allocatable, self.used, free, self.shortfall()],
         );
