@@ -181,6 +181,27 @@ fn drain_that_needs_the_replacement_of_a_pod_that_is_never_ready_is_unknown() {
 }
 
 #[test]
+fn nodes_are_drained_in_the_order_given() {
+    let pinned = owned("ReplicaSet", "web-0", "a", "", ", nodeSelector: {kubernetes.io/hostname: a}");
+    let cluster = [nodes(&["4", "4", "4"]), pinned, replica("web-1", "b"), replica("api-0", "b")].concat();
+    let drain = |change| what_if(&[&cluster, &budget("web", "minAvailable: 1")], change);
+    assert_eq!(drain("drain b a").verdict(), Verdict::Unsafe);
+    for change in ["drain a b", "drain a drain b"] {
+        let report = drain(change);
+        assert_eq!(report.verdict(), Verdict::Blocked, "{change}");
+    }
+}
+
+#[test]
+fn blocked_drain_does_not_get_to_later_nodes() {
+    let cluster =
+        [nodes(&["4", "4", "4"]), web(&["a"]), replica("api-0", "b"), budget("web", "minAvailable: 1")];
+    let report = what_if(&[&cluster.concat()], "drain a b");
+    assert_eq!(effects(&report), ["web-0 blocked"]);
+    assert_eq!(notes(&report), ["not-reached"]);
+}
+
+#[test]
 fn duration_of_a_drain_adds_up_its_nodes_and_the_evictions_that_a_budget_spaces() {
     let member = |name, node| owned("StatefulSet", name, node, "", ", terminationGracePeriodSeconds: 200");
     let members = [member("web-0", "a"), member("web-1", "a"), member("web-2", "b")].concat();

@@ -78,6 +78,8 @@ impl DrainFlag {
 /// A side effect or an assumption of a drain. It does not change the verdict.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum DrainNote {
+    /// The pods are on nodes that come after the one where the drain is blocked.
+    NotReached,
     /// The pods lose the data in their emptyDir volumes.
     EmptyDir,
     /// The pods move to other nodes, and the data in their hostPath volumes does not.
@@ -112,6 +114,7 @@ impl DrainNote {
     /// Returns the stable name in JSON output.
     pub const fn code(&self) -> &'static str {
         match self {
+            Self::NotReached => "not-reached",
             Self::EmptyDir => "emptydir",
             Self::HostPath => "hostpath",
             Self::Downtime => "downtime",
@@ -142,7 +145,7 @@ pub struct BlockedPods {
 /// The part of a what-if report that is specific to drains.
 #[derive(Clone, Debug, PartialEq)]
 pub struct DrainReport {
-    /// The drained nodes, sorted.
+    /// The drained nodes, in the order of the drain.
     pub nodes: Vec<Str>,
     /// The label selector, if one selected all of the nodes.
     pub selector: Option<String>,
@@ -186,7 +189,7 @@ pub(super) struct DrainPlan {
 }
 
 impl DrainPlan {
-    /// Adds a drain that is about to be applied to `sandbox`. `nodes` is the resolved selection, sorted.
+    /// Adds a drain that is about to be applied to `sandbox`. `nodes` is the resolved selection.
     pub fn add(&mut self, sandbox: &Sandbox, selection: &NodeSelection, nodes: Vec<Str>) {
         self.selector = match selection {
             NodeSelection::Labels { text, .. } if self.nodes.is_empty() => Some(text.clone()),
@@ -195,9 +198,8 @@ impl DrainPlan {
         for pod in nodes.iter().flat_map(|node| sandbox.api().objects().pods.on_node(node)) {
             self.pods.entry(pod.key()).or_insert_with(|| Arc::clone(pod));
         }
-        self.nodes.extend(nodes);
-        self.nodes.sort();
-        self.nodes.dedup();
+        let earlier: BTreeSet<Str> = self.nodes.iter().cloned().collect();
+        self.nodes.extend(nodes.into_iter().filter(|node| !earlier.contains(node)));
     }
 
     /// Completes the report after the run, and records the blocked pods in `effects`. Returns `None` without a drain.
@@ -231,7 +233,16 @@ impl DrainPlan {
         let with_host_data =
             moved.filter_map(|effect| self.pods.get(&effect.pod)).filter(|pod| has_host_data(pod));
         let host_paths = with_host_data.map(|pod| (DrainNote::HostPath, pod.key()));
-        for (note, pod) in host_paths.chain(self.interrupted(start, end, effects)) {
+        let remains = |pod: &&Arc<Pod>| {
+            end.api()
+                .objects()
+                .pods
+                .get(&pod.key())
+                .is_some_and(|it| it.uid() == pod.uid() && !it.is_terminating())
+        };
+        let waiting = self.to_remove().filter(remains).map(|pod| pod.key());
+        let not_reached = waiting.filter(|key| !keys.contains(key)).map(|key| (DrainNote::NotReached, key));
+        for (note, pod) in not_reached.chain(host_paths).chain(self.interrupted(start, end, effects)) {
             notes.entry(note).or_default().push(pod);
         }
         let bare: Vec<&Arc<Pod>> =
@@ -259,19 +270,11 @@ impl DrainPlan {
     }
 
     /// Returns how long the drain takes, to the second, given the terminations of a run that began at `start`.
-    /// That run drains the nodes together, and kubectl drains them in turn, so their times add up.
     pub fn max_duration(&self, start: Time, terminations: &[(Time, Arc<Pod>)]) -> Duration {
-        let mut busy_until: BTreeMap<&Str, Time> = BTreeMap::new();
-        let mut in_turn = Duration::ZERO;
-        for (began, pod) in terminations.iter().filter(|(_, pod)| self.pods.contains_key(&pod.key())) {
-            let due = pod.metadata.deletion_timestamp.unwrap_or(*began);
-            let until = busy_until.entry(&pod.spec.node_name).or_insert(start);
-            in_turn = in_turn.saturating_add(due.saturating_since((*until).max(*began)));
-            *until = (*until).max(due);
-        }
-        // An eviction may also have waited for pods on other nodes, such as the victims of a replacement.
-        let together = busy_until.into_values().max().unwrap_or(start).saturating_since(start);
-        Duration::from_secs(in_turn.max(together).saturating_add(Duration::from_millis(500)).as_secs())
+        let evicted = terminations.iter().filter(|(_, pod)| self.pods.contains_key(&pod.key()));
+        let end = evicted.map(|(began, pod)| pod.metadata.deletion_timestamp.unwrap_or(*began)).max();
+        let duration = end.unwrap_or(start).saturating_since(start);
+        Duration::from_secs(duration.saturating_add(Duration::from_millis(500)).as_secs())
     }
 
     /// Records how long the drain can take, with a note if that is long.

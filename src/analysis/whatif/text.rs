@@ -321,6 +321,9 @@ pub fn blocker_advice(blocker: &Blocker) -> String {
 pub fn note_message(note: &DrainNote, pods: &[NamespacedName]) -> String {
     let names = names(pods);
     match note {
+        DrainNote::NotReached => format!(
+            "kubectl does not get to the later nodes, which stay cordoned. These pods are not evicted: {names}."
+        ),
         DrainNote::EmptyDir => {
             format!(
                 "The emptyDir data of {names} is deleted. kubectl requires --delete-emptydir-data for that."

@@ -1,9 +1,10 @@
 //! Simulates `kubectl drain`: cordons nodes and evicts their pods as their PodDisruptionBudgets allow.
 //!
 //! As with `--ignore-daemonsets --delete-emptydir-data`, DaemonSet pods and mirror pods stay. As in kubectl,
-//! pods that arrive during the drain are not evicted. Uncordoning the node ends the drain.
+//! pods that arrive during the drain are not evicted, and several nodes are cordoned together and drained in turn.
+//! Uncordoning the node ends the drain.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
 use schedscope_api::objects::Pod;
@@ -55,6 +56,8 @@ struct Drain {
     retry: Retry,
     /// Whether budgets blocked all remaining evictions and no pod or budget has changed since.
     is_blocked: bool,
+    /// The nodes that are drained after this one.
+    next: VecDeque<Str>,
 }
 
 impl Controller for Drainer {
@@ -66,6 +69,14 @@ impl Controller for Drainer {
             {
                 cx.queue.insert(Item::Drains);
             }
+        }
+        // kubectl goes on to the next node as soon as the last pod is gone.
+        if let WatchEvent::Deleted(Object::Pod(pod)) = event
+            && let Some(drain) = self.drains.get(&pod.spec.node_name)
+            && !drain.next.is_empty()
+            && drain.remaining(cx, &pod.spec.node_name).is_empty()
+        {
+            cx.timers.set(Timer::Drain(pod.spec.node_name.clone()), cx.now);
         }
     }
 
@@ -120,27 +131,47 @@ impl Drainer {
         for node in nodes {
             kubectl::cordon(cx.api, node)?;
         }
-        let mut outcomes: Vec<EditOutcome> =
-            selected.iter().map(|(node, pods)| self.start_one(cx, node, pods, retry)).collect();
+        let mut outcomes: Vec<EditOutcome> = match retry {
+            Retry::Timer => {
+                // The drains of a prediction stand for one command.
+                match self.drains.values_mut().next().filter(|_| cx.api.prediction.is_some()) {
+                    Some(running) => running.next.extend(nodes.iter().cloned()),
+                    None => self.start_in_turn(cx, nodes.iter().cloned().collect()),
+                }
+                selected
+                    .iter()
+                    .map(|(node, pods)| EditOutcome::DrainStarted((*node).clone(), pods.len()))
+                    .collect()
+            }
+            Retry::WatchEvent => {
+                selected.iter().map(|(node, pods)| self.start_untimed(cx, node, pods)).collect()
+            }
+        };
         Ok(match outcomes.len() {
             1 => outcomes.remove(0),
             _ => EditOutcome::Batch(outcomes.iter().map(ToString::to_string).collect::<Vec<_>>().join("; ")),
         })
     }
 
-    fn start_one(
+    /// Starts to drain the first of the nodes that has pods to wait for.
+    fn start_in_turn(&mut self, cx: &mut ControllerContext<'_>, mut nodes: VecDeque<Str>) {
+        while let Some(node) = nodes.pop_front() {
+            let mut drain = Drain::new(&pods_on(cx.api, &node), Retry::Timer);
+            if drain.evict_remaining(cx, &node) {
+                nodes.extend(self.drains.remove(&node).into_iter().flat_map(|replaced| replaced.next));
+                self.drains.insert(node, Drain { next: nodes, ..drain });
+                return;
+            }
+        }
+    }
+
+    fn start_untimed(
         &mut self,
         cx: &mut ControllerContext<'_>,
         node: &Str,
         pods: &[Arc<Pod>],
-        retry: Retry,
     ) -> EditOutcome {
-        let uids = pods.iter().map(|pod| (pod.key(), pod.uid().clone())).collect();
-        self.drains.insert(node.clone(), Drain { pods: uids, retry, is_blocked: false });
-        if retry == Retry::Timer {
-            self.advance(cx, node);
-            return EditOutcome::DrainStarted(node.clone(), pods.len());
-        }
+        self.drains.insert(node.clone(), Drain::new(pods, Retry::WatchEvent));
         self.reconcile(cx, &Item::Drains);
         let blocked = self.drains.get(node).map(|drain| drain.remaining(cx, node)).unwrap_or_default();
         let lost = unmanaged(pods).count() - unmanaged(&blocked).count();
@@ -149,8 +180,10 @@ impl Drainer {
     }
 
     fn advance(&mut self, cx: &mut ControllerContext<'_>, node: &Str) {
-        if self.drains.get_mut(node).is_some_and(|drain| !drain.evict_remaining(cx, node)) {
-            self.drains.remove(node);
+        if self.drains.get_mut(node).is_some_and(|drain| !drain.evict_remaining(cx, node))
+            && let Some(ended) = self.drains.remove(node)
+        {
+            self.start_in_turn(cx, ended.next);
         }
     }
 }
@@ -161,6 +194,11 @@ fn unmanaged(pods: &[Arc<Pod>]) -> impl Iterator<Item = NamespacedName> {
 }
 
 impl Drain {
+    fn new(pods: &[Arc<Pod>], retry: Retry) -> Self {
+        let pods = pods.iter().map(|pod| (pod.key(), pod.uid().clone())).collect();
+        Self { pods, retry, is_blocked: false, next: VecDeque::new() }
+    }
+
     fn remaining(&self, cx: &ControllerContext<'_>, node: &Str) -> Vec<Arc<Pod>> {
         let pods = self.pods.iter().filter_map(|(key, uid)| cx.pod(key).filter(|pod| pod.uid() == uid));
         pods.filter(|pod| pod.spec.node_name == *node && self.retry.waits_for(pod)).collect()

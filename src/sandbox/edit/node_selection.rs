@@ -1,5 +1,6 @@
 //! The nodes that a drain applies to.
 
+use std::collections::BTreeSet;
 use std::fmt;
 
 use schedscope_api::{Selector, Str};
@@ -23,7 +24,7 @@ pub enum NodeSelection {
 }
 
 impl NodeSelection {
-    /// Returns the names of the selected nodes, sorted.
+    /// Returns the names of the selected nodes in kubectl's order: as named, or sorted if a selector matches them.
     ///
     /// # Errors
     /// Returns an error if a named node does not exist, or if the selector matches none.
@@ -41,8 +42,8 @@ impl NodeSelection {
                 nodes.map(|node| node.name().clone()).collect()
             }
         };
-        names.sort();
-        names.dedup();
+        let mut seen = BTreeSet::new();
+        names.retain(|name| seen.insert(name.clone()));
         if names.is_empty() { Err(EditError::NoNodeSelected) } else { Ok(names) }
     }
 }
