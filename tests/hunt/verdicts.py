@@ -152,6 +152,22 @@ def preemptions(cluster):
     return {(event["metadata"]["namespace"], event["involvedObject"]["uid"]) for event in events}
 
 
+def retry_refused_creations(cluster):
+    """Ends the backoff of the controllers whose pods a quota refused, which can last minutes. Returns whether that helps."""
+
+    def pods():
+        return {pod["metadata"]["uid"] for pod in cluster.request("GET", "/api/v1/pods")["items"]}
+
+    before = pods()
+    for kind in ("ReplicaSet", "StatefulSet"):
+        for item in cluster.request("GET", f"/apis/apps/v1/{kind.lower()}s")["items"]:
+            if item["status"]["replicas"] < item["spec"]["replicas"]:
+                touch = {"metadata": {"annotations": {"example.com/retried": item["metadata"]["resourceVersion"]}}}
+                cluster.patch(item | {"apiVersion": "apps/v1", "kind": kind}, touch)
+    cluster.wait_until_quiet(2)
+    return pods() != before
+
+
 def real_verdict(cluster, case, drain, is_preempted):
     """Returns the verdict that describes the cluster after the change of a case."""
     if drain and drain.poll() is None:
@@ -185,6 +201,8 @@ def run_batch(options, cases):
         predictions = [predict(options, case, dump) for case in cases]
         drains = [start_change(cluster, case) for case in cases]
         cluster.wait_until_quiet(QUIET_SECONDS)
+        while retry_refused_creations(cluster):
+            cluster.wait_until_quiet(QUIET_SECONDS)
         preempted = {namespace for namespace, _ in preemptions(cluster) - earlier}
         for case, (report, command), drain in zip(cases, predictions, drains):
             real = real_verdict(cluster, case, drain, case.name in preempted)
