@@ -98,6 +98,8 @@ pub(super) struct Driver {
     /// events.
     deferred_events: Vec<WatchEvent>,
     delayed_calls: Vec<DelayedCall>,
+    /// Whether watch events wait for another delayed call that is due.
+    holds_events: bool,
     /// The timer clock, which times calls and waits. It lags behind `now` between two stops.
     timer_clock: Time,
     /// The timer clock value last passed to the scheduler.
@@ -128,6 +130,7 @@ impl Driver {
             effects: VecDeque::new(),
             deferred_events: Vec::new(),
             delayed_calls: Vec::new(),
+            holds_events: false,
             timer_clock: now,
             reported_time: now,
             is_after_attempt: false,
@@ -280,6 +283,8 @@ impl Driver {
             match self.next_due() {
                 Some(index) => {
                     let slow = self.delayed_calls.remove(index);
+                    // In the reference, calls that return at the same instant do so before any of their watch events.
+                    self.holds_events = self.delayed_calls.iter().any(|other| other.due == slow.due);
                     self.complete_delayed_call(slow);
                 }
                 None => self.sync_clock(),
@@ -323,6 +328,9 @@ impl Driver {
     }
 
     fn deliver(&mut self) {
+        if self.holds_events {
+            return;
+        }
         let events = self.api.take_events();
         self.deliver_all(events);
     }
