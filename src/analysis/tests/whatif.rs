@@ -254,7 +254,7 @@ fn pod_that_stays_terminating_blocks_a_drain() {
 fn all_nodes_of_a_drain_are_cordoned_first() {
     let cluster = [nodes(&["8", "8", "2"]), web(&["a", "b"]), budget("web", "maxUnavailable: 1")].concat();
     for (change, arguments) in [
-        ("drain b a", "a b"),
+        ("drain b a", "b a"),
         ("drain a drain b", "a b"),
         ("label a pool=old label b pool=old drain -l pool=old", "-l pool=old"),
     ] {

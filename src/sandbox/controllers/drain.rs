@@ -28,18 +28,11 @@ const RETRY_INTERVAL: Duration = Duration::from_secs(5);
 /// When a drain retries rejected evictions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Retry {
-    /// Every 5 s, like kubectl. The drain logs events and lasts until the evicted pods are gone.
+    /// Every 5 s, like kubectl. The drain logs events.
     Timer,
     /// As soon as a pod, node or budget changes. For a sandbox without the optional controllers, where the
     /// drain also stands in for them and estimates the status of budgets.
     WatchEvent,
-}
-
-impl Retry {
-    /// Whether a drain must evict the pod or wait for its termination.
-    fn waits_for(self, pod: &Pod) -> bool {
-        eviction_outcome(pod) != EvictionOutcome::NodeBound && (self == Self::Timer || !pod.is_terminating())
-    }
 }
 
 /// The drains in progress.
@@ -51,7 +44,7 @@ pub(super) struct Drainer {
 
 #[derive(Clone, Debug)]
 struct Drain {
-    /// The pods to evict, as of the start of the drain.
+    /// The pods to evict and to wait for, as of the start of the drain.
     pods: BTreeMap<NamespacedName, Uid>,
     retry: Retry,
     /// Whether budgets blocked all remaining evictions and no pod or budget has changed since.
@@ -73,6 +66,7 @@ impl Controller for Drainer {
         // kubectl goes on to the next node as soon as the last pod is gone.
         if let WatchEvent::Deleted(Object::Pod(pod)) = event
             && let Some(drain) = self.drains.get(&pod.spec.node_name)
+            && drain.retry == Retry::Timer
             && !drain.next.is_empty()
             && drain.remaining(cx, &pod.spec.node_name).is_empty()
         {
@@ -86,9 +80,10 @@ impl Controller for Drainer {
         }
         let is_untimed = |drain: &Drain| drain.retry == Retry::WatchEvent;
         let drains = self.drains.iter().filter(|(_, drain)| is_untimed(drain));
+        let nodes: Vec<Str> = drains.clone().map(|(node, _)| node.clone()).collect();
         let pods: Vec<Arc<Pod>> = drains.flat_map(|(node, drain)| drain.remaining(cx, node)).collect();
         self.budgets.update(cx, &pods);
-        self.drains.retain(|node, drain| !is_untimed(drain) || drain.evict_remaining(cx, node));
+        nodes.iter().for_each(|node| self.advance(cx, node));
         if !self.drains.values().any(is_untimed) {
             // The next drain starts from the status, so it must reflect the last evictions.
             self.budgets.update(cx, &pods);
@@ -122,7 +117,7 @@ impl Drainer {
         let mut selected = Vec::new();
         for node in nodes {
             let mut pods = pods_on(cx.api, node);
-            pods.retain(|pod| retry.waits_for(pod));
+            pods.retain(|pod| is_evicted(pod) && (retry == Retry::Timer || !pod.is_terminating()));
             if !is_forced && unmanaged(&pods).next().is_some() {
                 return Err(EditError::UnmanagedPods(node.clone(), unmanaged(&pods).collect()));
             }
@@ -131,22 +126,23 @@ impl Drainer {
         for node in nodes {
             kubectl::cordon(cx.api, node)?;
         }
-        let mut outcomes: Vec<EditOutcome> = match retry {
-            Retry::Timer => {
-                // The drains of a prediction stand for one command.
-                match self.drains.values_mut().next().filter(|_| cx.api.prediction.is_some()) {
-                    Some(running) => running.next.extend(nodes.iter().cloned()),
-                    None => self.start_in_turn(cx, nodes.iter().cloned().collect()),
-                }
-                selected
-                    .iter()
-                    .map(|(node, pods)| EditOutcome::DrainStarted((*node).clone(), pods.len()))
-                    .collect()
+        // The drains of a prediction stand for one command.
+        match self.drains.values_mut().next().filter(|_| cx.api.prediction.is_some()) {
+            Some(running) => running.next.extend(nodes.iter().cloned()),
+            None => self.start_in_turn(cx, nodes.iter().cloned().collect(), retry),
+        }
+        let outcome = |(node, pods): &(&Str, Vec<Arc<Pod>>)| {
+            let is_waiting = self.drains.values().any(|drain| drain.next.contains(node));
+            if retry == Retry::Timer || is_waiting {
+                return EditOutcome::DrainStarted((*node).clone(), pods.len());
             }
-            Retry::WatchEvent => {
-                selected.iter().map(|(node, pods)| self.start_untimed(cx, node, pods)).collect()
-            }
+            let mut blocked = self.drains.get(*node).map(|it| it.remaining(cx, node)).unwrap_or_default();
+            blocked.retain(|pod| !pod.is_terminating());
+            let lost = unmanaged(pods).count() - unmanaged(&blocked).count();
+            let (node, blocked) = ((*node).clone(), blocked.len());
+            EditOutcome::Drained { node, recreated: pods.len() - blocked - lost, lost, blocked }
         };
+        let mut outcomes: Vec<EditOutcome> = selected.iter().map(outcome).collect();
         Ok(match outcomes.len() {
             1 => outcomes.remove(0),
             _ => EditOutcome::Batch(outcomes.iter().map(ToString::to_string).collect::<Vec<_>>().join("; ")),
@@ -154,9 +150,13 @@ impl Drainer {
     }
 
     /// Starts to drain the first of the nodes that has pods to wait for.
-    fn start_in_turn(&mut self, cx: &mut ControllerContext<'_>, mut nodes: VecDeque<Str>) {
+    fn start_in_turn(&mut self, cx: &mut ControllerContext<'_>, mut nodes: VecDeque<Str>, retry: Retry) {
         while let Some(node) = nodes.pop_front() {
-            let mut drain = Drain::new(&pods_on(cx.api, &node), Retry::Timer);
+            let mut drain = Drain::new(&pods_on(cx.api, &node), retry);
+            if retry == Retry::WatchEvent {
+                let pods = drain.remaining(cx, &node);
+                self.budgets.update(cx, &pods);
+            }
             if drain.evict_remaining(cx, &node) {
                 nodes.extend(self.drains.remove(&node).into_iter().flat_map(|replaced| replaced.next));
                 self.drains.insert(node, Drain { next: nodes, ..drain });
@@ -165,27 +165,17 @@ impl Drainer {
         }
     }
 
-    fn start_untimed(
-        &mut self,
-        cx: &mut ControllerContext<'_>,
-        node: &Str,
-        pods: &[Arc<Pod>],
-    ) -> EditOutcome {
-        self.drains.insert(node.clone(), Drain::new(pods, Retry::WatchEvent));
-        self.reconcile(cx, &Item::Drains);
-        let blocked = self.drains.get(node).map(|drain| drain.remaining(cx, node)).unwrap_or_default();
-        let lost = unmanaged(pods).count() - unmanaged(&blocked).count();
-        let blocked = blocked.len();
-        EditOutcome::Drained { node: node.clone(), recreated: pods.len() - blocked - lost, lost, blocked }
-    }
-
     fn advance(&mut self, cx: &mut ControllerContext<'_>, node: &Str) {
         if self.drains.get_mut(node).is_some_and(|drain| !drain.evict_remaining(cx, node))
             && let Some(ended) = self.drains.remove(node)
         {
-            self.start_in_turn(cx, ended.next);
+            self.start_in_turn(cx, ended.next, ended.retry);
         }
     }
+}
+
+fn is_evicted(pod: &Pod) -> bool {
+    eviction_outcome(pod) != EvictionOutcome::NodeBound
 }
 
 /// Returns the pods that have no controller.
@@ -201,7 +191,7 @@ impl Drain {
 
     fn remaining(&self, cx: &ControllerContext<'_>, node: &Str) -> Vec<Arc<Pod>> {
         let pods = self.pods.iter().filter_map(|(key, uid)| cx.pod(key).filter(|pod| pod.uid() == uid));
-        pods.filter(|pod| pod.spec.node_name == *node && self.retry.waits_for(pod)).collect()
+        pods.filter(|pod| pod.spec.node_name == *node && is_evicted(pod)).collect()
     }
 
     /// Tries to evict the remaining pods. Returns whether the drain continues.
@@ -233,11 +223,7 @@ impl Drain {
                     EventMessage::progress("Evicted", format!("is evicted from {node}"))
                 }
                 (Retry::Timer, Err(error)) => EventMessage::warning("EvictionRefused", error.to_string()),
-                (Retry::WatchEvent, Ok(())) => {
-                    self.pods.remove(&pod.key());
-                    continue;
-                }
-                (Retry::WatchEvent, Err(_)) => continue,
+                (Retry::WatchEvent, _) => continue,
             };
             cx.log_event(NAME, "Pod", &pod.key(), event);
             cx.queue.insert(Item::Owner(pod.key()));
