@@ -11,6 +11,7 @@ use schedscope_scheduler::view::View;
 use schedscope_session::{Command, SessionView};
 
 use super::*;
+use crate::panes::Subject;
 use crate::theme::library::Themes;
 
 fn view() -> SessionView {

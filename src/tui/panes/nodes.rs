@@ -298,7 +298,7 @@ mod tests {
     #[test]
     fn amounts_have_one_unit_per_column() {
         let text = |resource: &str, requested, allocatable| {
-            in_column_unit(&ResourceUse { requested, allocatable, resource: Str::from(resource) })
+            in_column_unit(&ResourceUse { requested, allocatable, resource: resource.to_owned().into() })
         };
         assert_eq!(text(resources::CPU, 750, 31_890), "0.75/31.8");
         assert_eq!(text(resources::CPU, 0, 10_000), "0/10");
