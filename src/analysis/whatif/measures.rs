@@ -1,5 +1,4 @@
-//! Metrics for comparing the outcomes of two runs: utilization balance, fragmentation of free capacity, and
-//! pod wait times.
+//! Metrics for comparing the outcomes of two runs: utilization balance, free capacity and pod wait times.
 //!
 //! All values are integers, so they are identical on every machine. Ratios are in thousandths.
 
@@ -80,16 +79,6 @@ pub struct Measures {
 }
 
 impl Measures {
-    /// Returns the share of free CPU outside the node with the most free CPU, in thousandths; 0 if all of it
-    /// is on one node.
-    pub fn fragmentation(&self) -> u64 {
-        let (largest, free) = (self.largest_free.map_or(0, |(cpu, _)| cpu), self.free.0);
-        match free {
-            0 => 0,
-            free => (free - largest.min(free)).saturating_mul(1_000) / free,
-        }
-    }
-
     /// Returns the utilization of the resource `name`.
     pub fn resource(&self, name: &str) -> Option<&ResourceMeasure> {
         self.resources.iter().find(|measure| &*measure.resource == name)
@@ -151,21 +140,4 @@ pub(super) fn measure(nodes: &[Arc<NodeInfo>]) -> Measures {
         by_resource.into_iter().map(|(name, uses)| measure_resource(name.into(), &uses)).collect();
     measures.resources.sort_by_key(|it| (&*it.resource != names::CPU, &*it.resource != names::MEMORY));
     measures
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn free_capacity_on_one_node_is_not_fragmented() {
-        let with_free_cpu = |largest: u64, free: u64| Measures {
-            largest_free: Some((largest, 0)),
-            free: (free, 0),
-            ..Measures::default()
-        };
-        assert_eq!(with_free_cpu(4_000, 4_000).fragmentation(), 0);
-        assert_eq!(with_free_cpu(1_000, 4_000).fragmentation(), 750);
-        assert_eq!(with_free_cpu(0, 0).fragmentation(), 0);
-    }
 }

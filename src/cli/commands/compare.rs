@@ -393,14 +393,9 @@ fn render(results: &[ConfigResult], format: TextFormat, is_verbose: bool) -> Str
     }
     let mut charts = String::new();
     type Chart = (&'static str, fn(&Totals) -> u64, fn(u64) -> String);
-    let kinds: [Chart; 5] = [
+    let kinds: [Chart; 4] = [
         ("Balance: standard deviation of node cpu utilization", |it| deviation(it, "cpu"), percent),
         ("Balance: standard deviation of node memory utilization", |it| deviation(it, "memory"), percent),
-        (
-            "Fragmentation: free cpu outside the largest free capacity",
-            |it| it.measures.fragmentation(),
-            percent,
-        ),
         (
             "Scheduling wait time, p90",
             |it| milliseconds(it.waits.p90),

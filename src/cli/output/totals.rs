@@ -44,7 +44,6 @@ fn rows(totals: &Totals) -> Vec<(String, String)> {
         ));
     }
     rows.push(("largest free capacity".to_owned(), largest_free_text(totals)));
-    rows.push(("fragmented free cpu".to_owned(), percent(measures.fragmentation())));
     rows.push((
         "stranded cpu, memory".to_owned(),
         format!("{}, {}", cores(measures.stranded.0), bytes(measures.stranded.1)),
@@ -116,6 +115,5 @@ pub(crate) fn totals_document(totals: &Totals) -> Value {
         "freeMemoryBytes": measures.free.1,
         "strandedMilliCpu": measures.stranded.0,
         "strandedMemoryBytes": measures.stranded.1,
-        "fragmentationPermille": measures.fragmentation(),
     })
 }
