@@ -529,8 +529,6 @@ impl Shell {
                     self.back();
                 }
             }
-            Request::Focus(id) => self.go_to_pane(id),
-            Request::Select(subject) => self.select(subject),
             Request::OpenDetails(subject) => self.open_details(subject),
             Request::Notice(level, text) => self.notify(level, text),
             Request::Copy(text) => self.copy(text.clone(), format!("copied {text}")),

@@ -272,10 +272,6 @@ pub enum Request {
     Session(Command),
     /// Stop showing the earlier selection on the map.
     ClosePreview,
-    /// Focus another pane.
-    Focus(PaneId),
-    /// Make the subject the console's selection. Other panes may follow it.
-    Select(Subject),
     /// Select the subject and focus the details pane.
     OpenDetails(Subject),
     /// Show a notice in the footer.
