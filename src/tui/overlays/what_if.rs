@@ -135,7 +135,7 @@ impl WhatIfOverlay {
     /// Returns the rows for the map and a line below it. Plain mode, whose screen is taller than wide, has none.
     fn map_height(&self, screen: Rect, width: u16, report: &WhatIfReport, cx: &OverlayCx<'_>) -> u16 {
         let has_moves = report.pods.iter().any(|effect| effect.from.is_some() || effect.to.is_some());
-        match cx.with_pane_cx(|cx| self.map.content_at(width, cx)) {
+        match cx.with_pane_cx(|cx| self.map.content(width, cx)) {
             _ if !has_moves || screen.width <= screen.height => 0,
             Content::Lines(lines) => lines.saturating_add(1).min(screen.height / 2),
             Content::Empty(_) | Content::AtLeast(_) | Content::Fill => screen.height / 2,

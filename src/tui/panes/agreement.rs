@@ -286,7 +286,7 @@ impl Pane for AgreementPane {
         Line::from(spans)
     }
 
-    fn content(&self, cx: &Cx<'_>) -> Content {
+    fn content(&self, _width: u16, cx: &Cx<'_>) -> Content {
         match cx.view.live.as_deref() {
             Some(live) if self.mode(live) == Mode::Compared && live.comparisons.is_empty() => {
                 Content::Empty("none yet")

@@ -246,7 +246,7 @@ impl Pane for CyclePane {
         Line::from(spans)
     }
 
-    fn content_at(&self, width: u16, cx: &Cx<'_>) -> Content {
+    fn content(&self, width: u16, cx: &Cx<'_>) -> Content {
         if let Some(trace) = &cx.view.scheduler.cycle {
             // While the session runs, each verdict would move the panes below.
             let tally = self.tally.get().filter(|_| cx.view.run_state == RunState::Paused);

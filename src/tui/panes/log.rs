@@ -266,7 +266,7 @@ impl Pane for LogPane {
         Line::from(spans)
     }
 
-    fn content(&self, cx: &Cx<'_>) -> Content {
+    fn content(&self, _width: u16, cx: &Cx<'_>) -> Content {
         let view = &cx.view.scheduler;
         let is_empty = view.history.is_empty() && view.moves.is_empty() && view.events.is_empty();
         if is_empty && cx.log.lines.is_empty() { Content::Empty("empty") } else { Content::Fill }

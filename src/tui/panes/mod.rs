@@ -430,14 +430,10 @@ pub trait Pane {
     /// drawn.
     fn title(&self, cx: &Cx<'_>) -> Line<'static>;
 
-    /// Returns how much space the pane can use. Called for every frame, also while the pane is hidden.
-    fn content(&self, _cx: &Cx<'_>) -> Content {
+    /// Returns how much space the pane can use if its inner area has this width. Called for every frame, also while
+    /// the pane is hidden.
+    fn content(&self, _width: u16, _cx: &Cx<'_>) -> Content {
         Content::Fill
-    }
-
-    /// Like [`Pane::content`], for an inner area of `width` columns. Panes whose height depends on it override this.
-    fn content_at(&self, _width: u16, cx: &Cx<'_>) -> Content {
-        self.content(cx)
     }
 
     /// Returns the pane's key contexts, most specific first. The shell adds the global ones.

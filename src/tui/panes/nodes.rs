@@ -238,7 +238,7 @@ impl Pane for NodesPane {
         Line::from(vec![Span::raw("nodes "), Span::styled(count, cx.theme.style(Role::Strong))])
     }
 
-    fn content(&self, cx: &Cx<'_>) -> Content {
+    fn content(&self, _width: u16, cx: &Cx<'_>) -> Content {
         Content::lines(1 + cx.view.scheduler.nodes.len())
     }
 

@@ -282,7 +282,7 @@ impl Pane for PendingPane {
         [Span::raw("pending")].into_iter().chain(notes).collect()
     }
 
-    fn content_at(&self, width: u16, cx: &Cx<'_>) -> Content {
+    fn content(&self, width: u16, cx: &Cx<'_>) -> Content {
         let Some(listing) = self.listing() else { return Content::Lines(3) };
         let n_table = table::height(&COLUMNS, self.groups(self.table.query.find.is_on()), width, cx);
         let width = width.saturating_sub(2);

@@ -345,7 +345,7 @@ impl Pane for QueuesPane {
         title
     }
 
-    fn content_at(&self, width: u16, cx: &Cx<'_>) -> Content {
+    fn content(&self, width: u16, cx: &Cx<'_>) -> Content {
         let view = &cx.view.scheduler;
         let n_rejected = view.backoff_q.len() + view.unschedulable_pods.len();
         let n_pods = view.active_q.len() + view.waiting.len() + view.binding.len() + n_rejected;

@@ -278,7 +278,7 @@ impl Pane for TimelinePane {
         Line::from(spans)
     }
 
-    fn content(&self, cx: &Cx<'_>) -> Content {
+    fn content(&self, _width: u16, cx: &Cx<'_>) -> Content {
         if cx.view.timeline.end.position == 0 {
             Content::Empty("nothing has happened yet")
         } else {

@@ -344,7 +344,7 @@ impl Workspace {
         let is_paused = view.run_state == RunState::Paused;
         let of_pane = |id: PaneId, width| {
             let cx = model.pane_cx(self.selected.as_ref(), &self.visible, id == self.focused());
-            let content = self.panes[id.index()].content_at(width, &cx);
+            let content = self.panes[id.index()].content(width, &cx);
             if is_paused { content } else { self.heights.hold(id, content, model.now) }
         };
         let preemption = view.scheduler.cycle.as_ref().and_then(|trace| trace.preemption());

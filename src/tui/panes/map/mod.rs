@@ -175,12 +175,7 @@ impl Pane for NodeMap {
             .collect()
     }
 
-    fn content(&self, cx: &Cx<'_>) -> Content {
-        const USUAL_WIDTH: u16 = 78;
-        self.content_at(USUAL_WIDTH, cx)
-    }
-
-    fn content_at(&self, width: u16, cx: &Cx<'_>) -> Content {
+    fn content(&self, width: u16, cx: &Cx<'_>) -> Content {
         let (nodes, width) = (&cx.view.scheduler.nodes, width.saturating_sub(2));
         if nodes.len() >= FILLS_FROM {
             return Content::Fill;

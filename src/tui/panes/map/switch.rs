@@ -36,12 +36,8 @@ impl Pane for MapOrTable {
         self.shown().title(cx)
     }
 
-    fn content(&self, cx: &Cx<'_>) -> Content {
-        self.shown().content(cx)
-    }
-
-    fn content_at(&self, width: u16, cx: &Cx<'_>) -> Content {
-        self.shown().content_at(width, cx)
+    fn content(&self, width: u16, cx: &Cx<'_>) -> Content {
+        self.shown().content(width, cx)
     }
 
     fn contexts(&self) -> &'static [Context] {

@@ -484,7 +484,7 @@ impl Pane for MatrixPane {
         Line::from(spans)
     }
 
-    fn content(&self, cx: &Cx<'_>) -> Content {
+    fn content(&self, _width: u16, cx: &Cx<'_>) -> Content {
         let Some(trace) = cx.view.scheduler.cycle.as_ref().filter(|trace| trace.filter.is_some()) else {
             return Content::Empty("no node evaluated yet");
         };
