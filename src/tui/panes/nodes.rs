@@ -175,6 +175,12 @@ impl Item for NodeRow {
     }
 }
 
+/// Returns the message for a cluster without nodes.
+pub(super) fn empty_message(cx: &Cx<'_>) -> String {
+    let none = "There are no nodes: no pod can be scheduled. Add one with :create node or :apply FILE.";
+    input::why_unknown(cx.view, Kind::Node).unwrap_or_else(|| none.to_owned())
+}
+
 /// Returns the role of a count of pods or devices.
 fn count_role(used: &ResourceUse) -> Role {
     match bar::level(used.requested, used.allocatable) {
@@ -258,9 +264,7 @@ impl Pane for NodesPane {
         self.width = area.intersection(buf.area).width;
         let Some(rows) = self.sync(Freshness::Any, cx) else { return };
         let columns = rows.first().map_or(Gauge::Percent, |row| row.gauge).columns();
-        let unknown = input::why_unknown(cx.view, Kind::Node);
-        let none = "There are no nodes: no pod can be scheduled. Add one with :create node or :apply FILE.";
-        self.table.render(area, buf, (&columns, &rows), unknown.as_deref().unwrap_or(none), cx);
+        self.table.render(area, buf, (&columns, &rows), &empty_message(cx), cx);
     }
 
     fn hit(&mut self, position: Position, _cx: &Cx<'_>) -> Outcome {

@@ -217,7 +217,7 @@ impl PendingPane {
         if self.is_current() && before.as_ref().map(Arc::as_ptr) == self.listing.get().map(Arc::as_ptr) {
             return;
         }
-        let groups = self.groups(self.table.query.find.is_on()).to_vec();
+        let groups = self.groups().to_vec();
         self.shown = Some((self.table.query.clone(), self.table.arrange(groups, cx)));
     }
 
@@ -227,9 +227,9 @@ impl PendingPane {
     }
 
     /// Returns the groups to list. A filter must find each workload.
-    fn groups(&self, is_filtered: bool) -> &[Arc<Group>] {
+    fn groups(&self) -> &[Arc<Group>] {
         match self.listing() {
-            Some(listing) if self.is_unfolded || is_filtered => &listing.groups,
+            Some(listing) if self.is_unfolded || self.table.query.find.is_on() => &listing.groups,
             Some(listing) => &listing.folded,
             None => &[],
         }
@@ -284,7 +284,7 @@ impl Pane for PendingPane {
 
     fn content(&self, width: u16, cx: &Cx<'_>) -> Content {
         let Some(listing) = self.listing() else { return Content::Lines(3) };
-        let n_table = table::height(&COLUMNS, self.groups(self.table.query.find.is_on()), width, cx);
+        let n_table = table::height(&COLUMNS, self.groups(), width, cx);
         let width = width.saturating_sub(2);
         let preamble = listing.preamble(cx.view).into_iter();
         let n_above: usize = preamble.map(|(text, _)| text::wrap(&text, usize::from(width)).len()).sum();

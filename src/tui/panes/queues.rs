@@ -453,9 +453,17 @@ impl QueuesPane {
         height
     }
 
+    fn empty_message(&self, cx: &Cx<'_>) -> String {
+        if self.table.query.find.is_on() {
+            return table::no_match(cx);
+        }
+        input::why_unknown(cx.view, Kind::Pod)
+            .unwrap_or_else(|| "No pod is queued. :create pod adds one.".to_owned())
+    }
+
     fn render_list(&mut self, area: Rect, buf: &mut Buffer, rows: &Rows, cx: &Cx<'_>) {
         if rows.total() == 0 {
-            return frame::empty(area, buf, &empty_message(self.table.query.find.is_on(), cx), cx);
+            return frame::empty(area, buf, &self.empty_message(cx), cx);
         }
         let body = table::body(area);
         self.table.cursor.set_height(usize::from(body.height));
@@ -489,12 +497,7 @@ impl QueuesPane {
             _ => usize::MAX,
         });
         if all.is_empty() {
-            frame::empty(
-                Rect { height: 1, ..area },
-                buf,
-                &empty_message(self.table.query.find.is_on(), cx),
-                cx,
-            );
+            frame::empty(Rect { height: 1, ..area }, buf, &self.empty_message(cx), cx);
         } else {
             lines.draw_headings(&mut self.table, area.y, buf, cx);
         }
@@ -574,12 +577,4 @@ fn section_title(section: Section, rows: &Rows, cx: &Cx<'_>) -> Line<'static> {
         spans.push(Span::styled(format!(" ({} gated)", view.counts.gated), muted));
     }
     Line::from(spans)
-}
-
-fn empty_message(is_filtered: bool, cx: &Cx<'_>) -> String {
-    if is_filtered {
-        return table::no_match(cx);
-    }
-    input::why_unknown(cx.view, Kind::Pod)
-        .unwrap_or_else(|| "No pod is queued. :create pod adds one.".to_owned())
 }

@@ -229,14 +229,7 @@ impl Pane for NodeMap {
         (self.drawn, self.caption) = (None, None);
         let Some(picture) = self.sync(Freshness::Any, cx).filter(|_| !area.is_empty()) else { return };
         if picture.layer.nodes.is_empty() {
-            let none =
-                "There are no nodes: no pod can be scheduled. Add one with :create node or :apply FILE.";
-            return frame::empty(
-                whole,
-                buf,
-                input::why_unknown(cx.view, Kind::Node).as_deref().unwrap_or(none),
-                cx,
-            );
+            return frame::empty(whole, buf, &super::nodes::empty_message(cx), cx);
         }
         let cursor = self.cursor_in(&picture);
         let mut remarks = Vec::from_iter(cursor.is_none().then(|| String::from("No node matches")));
@@ -275,7 +268,7 @@ impl Pane for NodeMap {
     }
 
     fn set_filter(&mut self, filter: Option<&str>) {
-        self.find = Find::new(filter.unwrap_or_default());
+        self.find.set(filter);
     }
 
     fn set_grouping(&mut self, grouping: Grouping) {
