@@ -76,7 +76,7 @@ pub fn status_bar(area: Rect, buf: &mut Buffer, n_log_dropped: u64, cx: &ChromeC
         let available = area.right().saturating_sub(x);
         x = text::put_line(buf, x, area.y, available, &segment.line, cx.glyphs).saturating_add(GAP as u16);
     }
-    let mut x = area.right().saturating_sub(u16::try_from(width_of(&right) + 1).unwrap_or(u16::MAX)).max(x);
+    let mut x = area.right().saturating_sub(text::length(width_of(&right) + 1)).max(x);
     for segment in &right {
         let available = area.right().saturating_sub(x);
         x = text::put_line(buf, x, area.y, available, &segment.line, cx.glyphs).saturating_add(GAP as u16);

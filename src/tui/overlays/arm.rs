@@ -132,7 +132,7 @@ impl Overlay for Arm {
         let n_lines: usize = lines.iter().map(|(_, value, _)| text::wrap(value, inside).len()).sum();
         let question = "Once armed, schedscope binds pods in this cluster, evicts pods by preemption, and updates volumes and claims.";
         let n_question = text::wrap(question, usize::from(width)).len();
-        let height = u16::try_from(n_lines + n_question + 6).unwrap_or(u16::MAX);
+        let height = text::length(n_lines + n_question + 6);
         let mut area = dialog(screen, (width + 2, height), 30, &Line::from("arm?"), buf, cx);
         let n = put_wrapped(area, buf, question, 0, Role::Danger, cx);
         area = below(area, n + 1);

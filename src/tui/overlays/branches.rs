@@ -84,7 +84,7 @@ impl Overlay for BranchesOverlay {
         let current = cx.view.position.branch;
         self.sync(&rows, current);
         let width = WIDTH.min(screen.width.saturating_sub(6));
-        let n_lines = u16::try_from(rows.len()).unwrap_or(u16::MAX).max(3);
+        let n_lines = text::length(rows.len()).max(3);
         let title = Line::from(format!("branches {} {}", cx.glyphs.dot, rows.len().max(1)));
         let inner = dialog(screen, (width + 2, n_lines.saturating_add(2)), 30, &title, buf, cx);
         let Some(height) = inner.height.checked_sub(2) else { return };

@@ -99,7 +99,7 @@ impl Overlay for BreakpointsOverlay {
         let entries = entries(&cx.view.debug);
         self.cursor.sync(entries.len(), |index| entries.get(index).map_or(0, |entry| entry.number));
         let width = WIDTH.min(screen.width.saturating_sub(6));
-        let n_lines = u16::try_from(entries.len()).unwrap_or(u16::MAX).saturating_mul(LINES).max(3);
+        let n_lines = text::length(entries.len()).saturating_mul(LINES).max(3);
         let title = Line::from(format!("breakpoints and watches {} {}", cx.glyphs.dot, entries.len()));
         let inner = dialog(screen, (width + 2, n_lines.saturating_add(2)), 30, &title, buf, cx);
         let Some(body_height) = inner.height.checked_sub(2) else { return };

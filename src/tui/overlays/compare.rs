@@ -63,7 +63,7 @@ impl CompareOverlay {
                     cell = text::truncate_name(&name, width, cx.glyphs).to_string();
                 }
                 cx.put(buf, x, y, u16::try_from(width).unwrap_or(0), &cell, role);
-                x = x.saturating_add(u16::try_from(width + GAP).unwrap_or(u16::MAX));
+                x = x.saturating_add(text::length(width + GAP));
             }
         }
     }
@@ -165,7 +165,7 @@ impl Overlay for CompareOverlay {
         self.sync(comparison);
         let names = names(comparison);
         let width = screen.width.saturating_sub(6);
-        let n_rows = u16::try_from(comparison.difference.pods.len()).unwrap_or(u16::MAX).max(1);
+        let n_rows = text::length(comparison.difference.pods.len()).max(1);
         let title = Line::from(format!("{} and {}", names[0], names[1]));
         let height =
             if comparison.difference.pods.is_empty() { 4 } else { n_rows.saturating_add(REASONS + 6) };

@@ -45,7 +45,7 @@ impl Overlay for Confirm {
         let width = WIDTH.min(screen.width.saturating_sub(6));
         let n_question = text::wrap(&self.question, usize::from(width)).len();
         let n_detail = text::wrap(&self.detail, usize::from(width)).len();
-        let height = u16::try_from(n_question + n_detail + 3).unwrap_or(u16::MAX);
+        let height = text::length(n_question + n_detail + 3);
         let mut area = dialog(screen, (width + 2, height), 38, &Line::from("confirm"), buf, cx);
         let n = put_wrapped(area, buf, &self.question, 0, Role::Danger, cx);
         area = below(area, n + 1);

@@ -79,12 +79,11 @@ impl Overlay for FixesOverlay {
         let width = WIDTH.min(screen.width.saturating_sub(6));
         let connection = connection(cx.view);
         let pages: Vec<_> = report.fixes.iter().map(|fix| details(fix, report, &connection, width)).collect();
-        let rows = |n: usize| u16::try_from(n).unwrap_or(u16::MAX);
         let summary = text::clean(&report_header(report).join(" ")).into_owned();
-        let n_header = rows(text::wrap(&summary, usize::from(width)).len()).min(HEADER_ROWS);
+        let n_header = text::length(text::wrap(&summary, usize::from(width)).len()).min(HEADER_ROWS);
         // The longest fix sets the height, so that the dialog does not move with the selection.
-        let n_details = rows(pages.iter().map(Vec::len).max().unwrap_or(0));
-        let n_fixes = rows(report.fixes.len());
+        let n_details = text::length(pages.iter().map(Vec::len).max().unwrap_or(0));
+        let n_fixes = text::length(report.fixes.len());
         let size = (width + 2, n_fixes.saturating_add(n_details).saturating_add(n_header + 4));
         let title = Line::from(format!("fixes for {}", text::clean(&report.pod.to_string())));
         let inner = result_dialog(screen, size, 30, &title, &report.warnings, buf, cx);

@@ -348,7 +348,7 @@ impl Overlay for Help {
         let overview = overview(SIZE.0.min(screen.width.saturating_sub(4)).saturating_sub(2), cx);
         // The user's own bindings may need more rows.
         let n_rows = overview.iter().map(|lines| lines.len() + 2).max().unwrap_or(0);
-        let height = u16::try_from(n_rows).unwrap_or(u16::MAX).max(SIZE.1);
+        let height = text::length(n_rows).max(SIZE.1);
         let inner = dialog(screen, (SIZE.0, height), 50, &Line::from("help"), buf, cx);
         if inner.height < 3 || inner.width == 0 {
             return;

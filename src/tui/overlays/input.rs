@@ -52,13 +52,13 @@ impl Overlay for Input {
     fn render(&mut self, screen: Rect, buf: &mut Buffer, cx: &OverlayCx<'_>) {
         let width = WIDTH.min(screen.width.saturating_sub(6));
         let n_help = text::wrap(&self.help, usize::from(width)).len();
-        let height = u16::try_from(n_help + 4).unwrap_or(u16::MAX);
+        let height = text::length(n_help + 4);
         let area = dialog(screen, (width + 2, height), 38, &Line::from(self.title), buf, cx);
         let line = Rect { height: area.height.min(1), ..area };
         put_prompt(line, buf, &self.editor, cx);
         let rest = Rect { y: area.y + 2.min(area.height), height: area.height.saturating_sub(2), ..area };
         let n_help = put_wrapped(rest, buf, &self.help, 0, Role::Muted, cx);
-        let n_help = u16::try_from(n_help + 1).unwrap_or(u16::MAX).min(rest.height);
+        let n_help = text::length(n_help + 1).min(rest.height);
         let hints = Rect { y: rest.y + n_help, height: rest.height - n_help, ..rest };
         if !hints.is_empty() {
             put_hints(hints, buf, &[(Action::Accept, "apply"), (Action::Cancel, "cancel")], CONTEXTS, cx);

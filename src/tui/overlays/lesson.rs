@@ -59,7 +59,7 @@ impl Overlay for LessonList {
 
     fn render(&mut self, screen: Rect, buf: &mut Buffer, cx: &OverlayCx<'_>) {
         let width = WIDTH.min(screen.width.saturating_sub(6));
-        let height = u16::try_from(self.lessons.len() + 3).unwrap_or(u16::MAX);
+        let height = text::length(self.lessons.len() + 3);
         let n_done = self.lessons.iter().filter(|lesson| lesson.done.is_some()).count();
         let title =
             Line::from(format!("lessons {} {n_done} of {} completed", cx.glyphs.dot, self.lessons.len()));

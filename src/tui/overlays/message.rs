@@ -60,7 +60,7 @@ impl Overlay for Message {
     fn render(&mut self, screen: Rect, buf: &mut Buffer, cx: &OverlayCx<'_>) {
         let width = WIDTH.min(screen.width.saturating_sub(6));
         let n_lines = text::wrap(&self.body, usize::from(width)).len();
-        let size = (width + 2, u16::try_from(n_lines).unwrap_or(u16::MAX));
+        let size = (width + 2, text::length(n_lines));
         let area = result_dialog(screen, size, 38, &Line::from(self.title.clone()), &self.warnings, buf, cx);
         self.height = usize::from(area.height).max(1);
         self.n_lines = put_wrapped(area, buf, &self.body, self.offset, Role::Text, cx);

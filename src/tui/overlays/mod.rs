@@ -205,7 +205,7 @@ fn result_dialog(
     let (share, role) = if warnings.headline().is_some() { (4, Role::Warning) } else { (12, Role::Muted) };
     let body = crate::input::result_warnings(warnings);
     let width = size.0.min(screen.width.saturating_sub(4)).saturating_sub(2);
-    let n_lines = u16::try_from(text::wrap(&body, usize::from(width)).len()).unwrap_or(u16::MAX);
+    let n_lines = text::length(text::wrap(&body, usize::from(width)).len());
     let n_rows = n_lines.min(screen.height / share).max(1);
     let inner = dialog(screen, (size.0, size.1.saturating_add(n_rows + 1)), top, title, buf, cx);
     put_wrapped(Rect { height: n_rows.min(inner.height), ..inner }, buf, &body, 0, role, cx);
@@ -284,7 +284,7 @@ fn put_hints(
 
 /// Returns the area without its first `n` rows.
 fn below(area: Rect, n: usize) -> Rect {
-    let n = u16::try_from(n).unwrap_or(u16::MAX).min(area.height);
+    let n = text::length(n).min(area.height);
     Rect { y: area.y + n, height: area.height - n, ..area }
 }
 

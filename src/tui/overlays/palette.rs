@@ -124,7 +124,7 @@ impl Palette {
         let name = typed.split_whitespace().next().unwrap_or_default();
         let exact = CommandInfo::find(name);
         let Some(info) = exact.filter(|_| typed.trim() == name && self.editor.is_at_end()) else { return };
-        let x = field.x.saturating_add(u16::try_from(text::width(typed) + 1).unwrap_or(u16::MAX));
+        let x = field.x.saturating_add(text::length(text::width(typed) + 1));
         let available = field.right().saturating_sub(x);
         cx.put(buf, x, field.y, available, info.arguments, Role::Muted);
     }
@@ -218,7 +218,7 @@ impl Overlay for Palette {
 
     fn render(&mut self, screen: Rect, buf: &mut Buffer, cx: &OverlayCx<'_>) {
         self.sync(Freshness::Any, cx);
-        let n_rows = u16::try_from(self.candidates().len()).unwrap_or(u16::MAX).min(N_VISIBLE);
+        let n_rows = text::length(self.candidates().len()).min(N_VISIBLE);
         let width = WIDTH.min(screen.width.saturating_sub(4));
         let title = match self.candidates().len() {
             MAX_COMPLETIONS => {

@@ -179,13 +179,13 @@ impl WhatIfOverlay {
         self.sync(&rows);
         let headline = headline(report);
         let n_numbers = u16::try_from(numbers(&report.totals[0]).len()).unwrap_or(0) + 1;
-        let n_rows = u16::try_from(rows.len()).unwrap_or(u16::MAX).max(1).saturating_add(1);
+        let n_rows = text::length(rows.len()).max(1).saturating_add(1);
         let width = WIDTH.min(screen.width.saturating_sub(4));
         // Stack the two tables on a screen that is taller than wide, as in plain mode.
         let is_wide = width >= WIDE && screen.width > screen.height;
         let height = if is_wide { n_rows.max(n_numbers) } else { n_rows.saturating_add(n_numbers + 1) };
         let n_headline = text::wrap(&headline, usize::from(width.saturating_sub(2))).len();
-        let n_headline = u16::try_from(n_headline).unwrap_or(u16::MAX);
+        let n_headline = text::length(n_headline);
         let n_map = self.map_height(screen, width, report, cx);
         let size =
             (width, height.saturating_add(n_map).saturating_add(n_headline).saturating_add(MESSAGE_ROWS + 3));

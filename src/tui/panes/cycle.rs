@@ -254,9 +254,7 @@ impl Pane for CyclePane {
                 .map_or(0, |tally| text::wrap(&tally.verdict, usize::from(width.saturating_sub(2))).len());
             let n_group = u16::from(group_of(trace, cx).is_some());
             // The pipeline is the first line.
-            Content::AtLeast(
-                1 + u16::try_from(n_verdict).unwrap_or(u16::MAX).clamp(2, MAX_VERDICT_LINES) + n_group,
-            )
+            Content::AtLeast(1 + text::length(n_verdict).clamp(2, MAX_VERDICT_LINES) + n_group)
         } else if cx.view.scheduler.counts.cycles > 0 {
             // A snapshot has no traces, and neither has a scheduler that ran without a console.
             Content::Empty("no trace of the last cycle")
@@ -496,7 +494,7 @@ fn render_verdict(area: &mut Rect, buf: &mut Buffer, tally: &Tally, cx: &Cx<'_>)
         None => String::new(),
     };
     let available = area.width.saturating_sub(2);
-    let next_width = u16::try_from(text::width(&next)).unwrap_or(u16::MAX);
+    let next_width = text::length(text::width(&next));
     if !next.is_empty() && usize::from(next_width) + text::width(&tally.verdict) < usize::from(available) {
         let x = area.right() - 1 - next_width;
         cx.put(buf, x, area.y, next_width, &next, Role::Accent);

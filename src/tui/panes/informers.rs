@@ -259,8 +259,8 @@ pub(super) fn put_details_below(
     }
     let width = usize::from(area.width.saturating_sub(2));
     let n_lines: usize = lines.iter().map(|(line, _)| text::wrap(line, width).len()).sum();
-    let spare = area.height.saturating_sub(u16::try_from(n_rows + 1).unwrap_or(u16::MAX));
-    let height = u16::try_from(n_lines + 1).unwrap_or(u16::MAX).min(spare.max(area.height * 3 / 5));
+    let spare = area.height.saturating_sub(text::length(n_rows + 1));
+    let height = text::length(n_lines + 1).min(spare.max(area.height * 3 / 5));
     let y = area.bottom() - height;
     frame::divider(area, y, buf, &Line::from(text::span(title, cx.theme.style(Role::Title))), cx);
     put_details(Rect { y: y + 1, height: height - 1, ..area }, buf, lines, cx);

@@ -89,7 +89,7 @@ impl TimelinePane {
             height >= NOTES_FROM && !self.shows_lanes && timeline.marks.iter().any(|mark| mark.is_note);
         let notes = if has_notes { (height / 3).min(10) } else { 0 };
         let mut rest = height.saturating_sub(1 + marks + notes);
-        let lanes = match u16::try_from(n_lanes).unwrap_or(u16::MAX) {
+        let lanes = match text::length(n_lanes) {
             0 if !self.shows_lanes => 0,
             n if self.shows_lanes && rest.saturating_sub(n) > 8 => n.max(1) + 1,
             _ if self.shows_lanes => rest,

@@ -90,9 +90,9 @@ impl WaitingPane {
                 self.table.query.find.matches([kind, key.as_str(), assumption.change.as_str()])
             })
             .collect();
-        let n_assumptions = u16::try_from(assumptions.len()).unwrap_or(u16::MAX);
+        let n_assumptions = text::length(assumptions.len());
         // Pods have priority: they keep up to two thirds of the height.
-        let needed = u16::try_from(n_entries).unwrap_or(u16::MAX).saturating_add(2);
+        let needed = text::length(n_entries).saturating_add(2);
         let available = area.height.saturating_sub(needed.min(area.height * 2 / 3));
         if n_assumptions == 0 || available < 2 || area.width < 12 {
             return area;

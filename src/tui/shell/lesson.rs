@@ -255,7 +255,7 @@ impl LessonPanel {
             let rest = Rect { width: screen.width - width, ..screen };
             return (Rect { x: rest.right(), width, ..screen }, rest);
         }
-        let framed = |n_lines: usize| u16::try_from(n_lines + 2).unwrap_or(u16::MAX);
+        let framed = |n_lines: usize| text::length(n_lines + 2);
         let (text, menu) = self.contents(screen.width, glyphs);
         // A blank line separates the menu from the text.
         let needed = framed(text.len() + 1 + menu.len());
@@ -314,7 +314,7 @@ impl LessonPanel {
         for (line, row) in lines.zip(body.rows()) {
             let spans = line.parts.iter().map(|(role, part)| text::span(part, theme.style(*role)));
             text::put_line(buf, row.x, row.y, row.width, &spans.collect::<Line<'_>>(), glyphs);
-            let column = |column: usize| u16::try_from(column).unwrap_or(u16::MAX).min(row.width);
+            let column = |column: usize| text::length(column).min(row.width);
             self.item_areas.extend(line.items.iter().map(|(index, columns)| {
                 let (start, end) = (column(columns.start), column(columns.end));
                 (*index, Rect { x: row.x + start, width: end - start, ..row })

@@ -88,7 +88,7 @@ pub(crate) fn scrollbar(area: Rect, buf: &mut Buffer, offset: usize, n_rows: usi
     let start = (offset * (height - length)).div_ceil((n_rows - height).max(1)).min(height - length);
     let style = cx.theme.style(Role::Scrollbar);
     for row in start..start + length {
-        let y = area.y.saturating_add(u16::try_from(row).unwrap_or(u16::MAX));
+        let y = area.y.saturating_add(text::length(row));
         if let Some(cell) = buf.cell_mut((area.right(), y))
             && cell.symbol() == cx.glyphs.border.vertical_right
         {

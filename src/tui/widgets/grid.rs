@@ -238,7 +238,7 @@ impl Grid {
     pub(crate) fn x_of(&self, index: usize) -> u16 {
         let before = self.slots.iter().take_while(|slot| slot.index < index);
         let offset = before.map(|slot| slot.width + self.gap).sum::<usize>();
-        self.area.x.saturating_add(u16::try_from(offset).unwrap_or(u16::MAX))
+        self.area.x.saturating_add(text::length(offset))
     }
 
     /// Returns by how much the columns exceed the available width.
@@ -261,7 +261,7 @@ impl Grid {
     fn cell_area(&self, slot: &Slot, y: u16) -> Rect {
         let x = self.x_of(slot.index);
         let width = if slot.column.kind == Kind::Message { usize::MAX } else { slot.width };
-        let width = u16::try_from(width).unwrap_or(u16::MAX).min(self.area.right().saturating_sub(x));
+        let width = text::length(width).min(self.area.right().saturating_sub(x));
         Rect { x, y, width, height: 1 }
     }
 
@@ -316,7 +316,7 @@ impl Grid {
     /// Draws a cell, and returns the column after its text.
     fn draw_cell(&self, slot: &Slot, line: &Line<'_>, y: u16, buf: &mut Buffer, cx: &Cx<'_>) -> u16 {
         let Rect { x, width, .. } = self.cell_area(slot, y);
-        let needed = u16::try_from(text::line_width(line)).unwrap_or(u16::MAX);
+        let needed = text::length(text::line_width(line));
         match slot.column.kind {
             Kind::Name if needed > width => {
                 let name = text::truncate_name_among(line, &slot.shared, usize::from(width), cx.glyphs);

@@ -13,8 +13,8 @@ use ratatui::style::Style;
 use schedscope_api::objects::Labels;
 
 use super::cursor::Cursor;
-use super::frame;
 use super::grid::{Column, Grid, Row};
+use super::{frame, text};
 use crate::action::Action;
 use crate::panes::Cx;
 use crate::panes::find::Find;
@@ -273,7 +273,7 @@ impl<K: Clone + PartialEq> Table<K> {
         let top = previous_top.min(page_start(window.end - 1)).clamp(page_start(selected), selected);
         let (mut rest, mut end) = (body, top);
         for ((at, row), needed) in window.zip(&built).zip(heights).skip_while(|((at, _), _)| *at < top) {
-            let lines = Rect { height: u16::try_from(needed).unwrap_or(u16::MAX).min(rest.height), ..rest };
+            let lines = Rect { height: text::length(needed).min(rest.height), ..rest };
             if lines.is_empty() {
                 break;
             }

@@ -107,6 +107,11 @@ pub(crate) fn line_width(line: &Line<'_>) -> usize {
     line.spans.iter().map(|span| width(&span.content)).sum()
 }
 
+/// Converts a number of columns or lines to the type of screen coordinates, saturating at its maximum.
+pub(crate) fn length(n: usize) -> u16 {
+    u16::try_from(n).unwrap_or(u16::MAX)
+}
+
 /// Truncates text to at most `columns` columns, ending in an ellipsis if it was shortened.
 pub fn truncate<'t>(text: &'t str, columns: usize, glyphs: &Glyphs) -> Cow<'t, str> {
     if width(text) <= columns {

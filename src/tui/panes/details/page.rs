@@ -204,7 +204,7 @@ impl PageDrawer<'_> {
         let label = text::left(&text::clean(&used.resource), self.label_width, self.cx.glyphs);
         let mut spans = vec![Span::styled(format!("{label}  "), self.style(Role::Label))];
         if available >= bar_width + 16 {
-            let bar_width = u16::try_from(bar_width).unwrap_or(u16::MAX);
+            let bar_width = text::length(bar_width);
             spans.extend(bar::spans(bar_width, used.requested, used.allocatable, level, self.cx));
             spans.push(Span::raw("  "));
         }

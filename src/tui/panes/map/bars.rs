@@ -12,11 +12,11 @@ use schedscope_scheduler::framework::{NodeInfo, PodInfo};
 use schedscope_scheduler::plugins::helper::demands::amount_of;
 
 use super::layer::Layer;
-use super::picture::{Picture, Spot, length, phrase_line};
+use super::picture::{Picture, Spot, phrase_line};
 use super::sign::Sign;
 use crate::panes::{Cx, names};
 use crate::theme::Role;
-use crate::widgets::text;
+use crate::widgets::text::{self, length};
 
 pub(super) const MAX_NODES: usize = 16;
 /// The number of nodes up to which the blocks have names even without space between the bars.

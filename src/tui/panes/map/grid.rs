@@ -4,10 +4,10 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
 use super::grouping::Groups;
-use super::picture::{Picture, Spot, length, phrase_line};
+use super::picture::{Picture, Spot, phrase_line};
 use crate::panes::Cx;
 use crate::theme::Role;
-use crate::widgets::text;
+use crate::widgets::text::{self, length};
 
 /// The columns between two groups, and before the notes.
 const GAP: usize = 2;

@@ -32,7 +32,7 @@ use bars::Bars;
 use grid::Grid;
 use grouping::Groups;
 use layer::{Topic, finished_what_if};
-use picture::{Picture, Query, Spot, length, phrase_line};
+use picture::{Picture, Query, Spot, phrase_line};
 
 pub use grouping::Grouping;
 pub use switch::MapOrTable;
@@ -112,7 +112,7 @@ impl NodeMap {
             phrases.extend(picture.node_note(node));
             lines.push(phrase_line(&phrases, 0, area.width, cx));
         }
-        let top = area.y + u16::from(length(lines.len()) < area.height);
+        let top = area.y + u16::from(text::length(lines.len()) < area.height);
         for (line, y) in lines.iter().zip(top..area.bottom()) {
             text::put_line(buf, area.x, y, area.width, line, cx.glyphs);
         }

@@ -225,8 +225,3 @@ fn load<'n>(nodes: impl IntoIterator<Item = &'n NodeInfo>) -> Vec<Phrase> {
     });
     phrases.collect()
 }
-
-/// Converts a number of columns or lines.
-pub(super) fn length(n: usize) -> u16 {
-    u16::try_from(n).unwrap_or(u16::MAX)
-}

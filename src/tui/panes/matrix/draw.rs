@@ -115,7 +115,7 @@ impl Drawer<'_> {
         selected: Option<usize>,
         first: usize,
     ) -> Geometry {
-        let widest = u16::try_from(self.stats.name_width(self.trace, self.options.kind)).unwrap_or(u16::MAX);
+        let widest = text::length(self.stats.name_width(self.trace, self.options.kind));
         let name_width = widest.max(4).min((area.width / 3).max(8)).min(area.width.saturating_sub(GUTTER));
         let start = area.x + GUTTER + name_width + 1;
         let available = area.right().saturating_sub(start);
@@ -193,7 +193,7 @@ impl Drawer<'_> {
             CellKind::Filter => 3,
             CellKind::Score => 4,
         };
-        u16::try_from(text::width(header)).unwrap_or(u16::MAX).clamp(least, HEADER_MAX)
+        text::length(text::width(header)).clamp(least, HEADER_MAX)
     }
 
     pub(super) fn render(

@@ -407,9 +407,7 @@ impl MatrixPane {
         else {
             return area;
         };
-        let needed = |model: &Model, n_head: u16| {
-            u16::try_from(model.rows.len()).unwrap_or(u16::MAX).saturating_add(n_head)
-        };
+        let needed = |model: &Model, n_head: u16| text::length(model.rows.len()).saturating_add(n_head);
         let scores_height = needed(scores, n_head);
         let spare = area.height.saturating_sub(scores_height);
         let height = match spare {

@@ -21,7 +21,7 @@ const INDENT: u16 = 2;
 
 /// Divides lines among sections that need these numbers of lines.
 pub(super) fn heights(available: u16, needs: impl Iterator<Item = usize>) -> Vec<usize> {
-    let demand = |need| Demand { lines: u16::try_from(need).unwrap_or(u16::MAX), weight: 1 };
+    let demand = |need| Demand { lines: text::length(need), weight: 1 };
     share(available, &needs.map(demand).collect::<Vec<_>>()).into_iter().map(usize::from).collect()
 }
 
