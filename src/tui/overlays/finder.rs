@@ -20,7 +20,7 @@ use schedscope_analysis::explain::glossary::{TermKind, first_phase};
 use schedscope_api::Str;
 use schedscope_scheduler::pod_names::{PodName, PodNames};
 
-use super::{Overlay, OverlayCx, OverlayOutcome, boxed};
+use super::{Overlay, OverlayCx, OverlayOutcome, below, boxed};
 use crate::action::{Action, Context};
 use crate::commands;
 use crate::panes::Subject;
@@ -359,7 +359,7 @@ impl Overlay for Finder {
         if has_room {
             cx.put(buf, end + 1, line.y, count_width, &count, Role::Muted);
         }
-        let list = Rect { y: inner.y + 2.min(inner.height), height: inner.height.saturating_sub(2), ..inner };
+        let list = below(inner, 2);
         let height = usize::from(list.height);
         self.offset = self.offset.min(self.selected_row).max((self.selected_row + 1).saturating_sub(height));
         let Some(search) = search else { return };

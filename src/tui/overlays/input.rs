@@ -4,7 +4,7 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::text::Line;
 
-use super::{Overlay, OverlayCx, OverlayOutcome, dialog, put_hints, put_prompt, put_wrapped};
+use super::{Overlay, OverlayCx, OverlayOutcome, below, dialog, put_hints, put_prompt, put_wrapped};
 use crate::action::{Action, Context};
 use crate::theme::Role;
 use crate::widgets::line_editor::LineEditor;
@@ -56,10 +56,9 @@ impl Overlay for Input {
         let area = dialog(screen, (width + 2, height), 38, &Line::from(self.title), buf, cx);
         let line = Rect { height: area.height.min(1), ..area };
         put_prompt(line, buf, &self.editor, cx);
-        let rest = Rect { y: area.y + 2.min(area.height), height: area.height.saturating_sub(2), ..area };
+        let rest = below(area, 2);
         let n_help = put_wrapped(rest, buf, &self.help, 0, Role::Muted, cx);
-        let n_help = text::length(n_help + 1).min(rest.height);
-        let hints = Rect { y: rest.y + n_help, height: rest.height - n_help, ..rest };
+        let hints = below(rest, n_help + 1);
         if !hints.is_empty() {
             put_hints(hints, buf, &[(Action::Accept, "apply"), (Action::Cancel, "cancel")], CONTEXTS, cx);
         }

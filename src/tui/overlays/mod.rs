@@ -21,9 +21,10 @@ use crate::prepared::{Freshness, JobRequest, Jobs, ViewStamp};
 use crate::theme::library::Themes;
 use crate::theme::{Role, Theme};
 use crate::widgets::cursor::Cursor;
+use crate::widgets::frame::{self, below};
 use crate::widgets::glyphs::Glyphs;
 use crate::widgets::line_editor::LineEditor;
-use crate::widgets::{frame, text};
+use crate::widgets::text;
 
 pub mod arm;
 pub mod bind_prompt;
@@ -280,12 +281,6 @@ fn put_hints(
         x = cx.put(buf, x, area.y, area.right() - x, &key, Role::Key);
         x = cx.put(buf, x + 1, area.y, area.right() - x, label, Role::KeyLabel) + 2;
     }
-}
-
-/// Returns the area without its first `n` rows.
-fn below(area: Rect, n: usize) -> Rect {
-    let n = text::length(n).min(area.height);
-    Rect { y: area.y + n, height: area.height - n, ..area }
 }
 
 /// Scrolls a list to fit `area` and highlights the selected row. Returns the visible rows with their areas.

@@ -4,7 +4,7 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::text::{Line, Span};
 
-use super::{Overlay, OverlayCx, OverlayOutcome, boxed, key};
+use super::{Overlay, OverlayCx, OverlayOutcome, below, boxed, key};
 use crate::action::{Action, Context};
 use crate::commands::{
     Candidate, CommandCx, CommandInfo, ConsoleFeatures, MAX_COMPLETIONS, complete, is_partial_name,
@@ -236,7 +236,7 @@ impl Overlay for Palette {
         let field = Rect { x, width: line.right().saturating_sub(x), ..line };
         self.editor.render(field, buf, cx.theme, cx.glyphs);
         self.render_synopsis(field, buf, cx);
-        let list = Rect { y: inner.y + 2.min(inner.height), height: inner.height.saturating_sub(2), ..inner };
+        let list = below(inner, 2);
         let height = usize::from(list.height.min(n_rows)).max(1);
         let row = self.selected_row.unwrap_or(0);
         self.offset = self.offset.clamp((row + 1).saturating_sub(height), row);

@@ -339,15 +339,8 @@ impl Pane for AgreementPane {
             let line = Line::from(summary(live, mode, cx));
             text::put_line(buf, area.x + 1, area.y, area.width.saturating_sub(2), &line, cx.glyphs);
         }
-        let head = head
-            + put_best_match(
-                live,
-                mode,
-                Rect { y: area.y + head, height: area.height - head, ..area },
-                buf,
-                cx,
-            );
-        let area = Rect { y: area.y + head, height: area.height - head, ..area };
+        let area = frame::below(area, head.into());
+        let area = frame::below(area, put_best_match(live, mode, area, buf, cx).into());
         let list = self.table.cursor.key().map_or(area, |(_, name)| {
             put_details_below(area, buf, entries.len() + 1, &name.to_string(), &lines, cx)
         });

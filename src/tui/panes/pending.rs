@@ -353,7 +353,7 @@ impl Pane for PendingPane {
             let room = if listing.groups.is_empty() { area.height } else { area.height / 2 };
             for line in text::wrap(&sentence, usize::from(width)).iter().take(usize::from(room)) {
                 cx.put(buf, x, area.y, width, line, role);
-                area = Rect { y: area.y + 1, height: area.height - 1, ..area };
+                area = frame::below(area, 1);
             }
         }
         if let Some((_, rows)) = &self.shown {

@@ -518,7 +518,7 @@ impl QueuesPane {
             let mut rest = body;
             for row in windows[at].clone().zip(&built[at]).skip_while(|(index, _)| *index < first) {
                 let height = self.draw_row(row, &lines, rest, buf, cx);
-                rest = Rect { y: rest.y + height, height: rest.height - height, ..rest };
+                rest = frame::below(rest, height.into());
             }
             y = body.bottom();
         }

@@ -202,7 +202,7 @@ impl Pane for WaitingPane {
         if area.height > 3 && !rows.is_empty() {
             let summary = blocking_summary(&cx.view.scheduler, cx);
             cx.put(buf, area.x + 1, area.y, area.width.saturating_sub(2), &summary, Role::Muted);
-            area = Rect { y: area.y + 1, height: area.height - 1, ..area };
+            area = frame::below(area, 1);
         }
         self.table.render(area, buf, (&COLUMNS, &rows), "No pod is waiting at Permit or being bound.", cx);
     }

@@ -10,6 +10,12 @@ use super::text;
 use crate::panes::Cx;
 use crate::theme::Role;
 
+/// Returns the area without its first `n` lines.
+pub(crate) fn below(area: Rect, n: usize) -> Rect {
+    let n = text::length(n).min(area.height);
+    Rect { y: area.y + n, height: area.height - n, ..area }
+}
+
 /// Draws a closed frame and returns its inner area.
 pub fn frame(area: Rect, buf: &mut Buffer, title: &Line<'_>, border: Style, glyphs: &Glyphs) -> Rect {
     let area = area.intersection(buf.area);

@@ -244,14 +244,7 @@ impl Pane for NodeMap {
             let groups = if is_shared || self.is_ranked { &picture.ranked } else { &picture.groups };
             (grid.draw(body, buf, &picture, groups, cursor, cx), grid.height(groups).min(body.height))
         };
-        let height = height.min(area.height);
-        self.render_foot(
-            Rect { y: area.y + height, height: area.height - height, ..area },
-            buf,
-            &picture,
-            &remarks,
-            cx,
-        );
+        self.render_foot(frame::below(area, height.into()), buf, &picture, &remarks, cx);
         self.drawn = Some((picture, spots));
     }
 

@@ -560,11 +560,10 @@ impl Pane for MatrixPane {
         let mut area = area;
         for line in error.take(usize::from(area.height / 2)).collect::<Vec<_>>() {
             cx.put(buf, area.x + 1, area.y, area.width - 1, &line, Role::Error);
-            area = Rect { y: area.y + 1, height: area.height - 1, ..area };
+            area = frame::below(area, 1);
         }
         let n_head = if area.height >= SHARED_HEIGHT_MIN && self.has_summary(cx) { N_HEAD } else { 1 };
-        self.area =
-            Rect { y: area.y + n_head.min(area.height), height: area.height.saturating_sub(n_head), ..area };
+        self.area = frame::below(area, n_head.into());
         self.settings.height = self.area.height;
         let Some(trace) = self.sync(Freshness::Any, cx) else {
             if cx.view.scheduler.cycle.is_some() {
