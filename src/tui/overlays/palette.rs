@@ -4,7 +4,7 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::text::{Line, Span};
 
-use super::{Overlay, OverlayCx, OverlayOutcome, boxed, key};
+use super::{Overlay, OverlayCx, OverlayOutcome, below, boxed, key};
 use crate::action::{Action, Context};
 use crate::commands::{
     Candidate, CommandCx, CommandInfo, ConsoleFeatures, MAX_COMPLETIONS, complete, is_partial_name,
@@ -124,7 +124,7 @@ impl Palette {
         let name = typed.split_whitespace().next().unwrap_or_default();
         let exact = CommandInfo::find(name);
         let Some(info) = exact.filter(|_| typed.trim() == name && self.editor.is_at_end()) else { return };
-        let x = field.x.saturating_add(u16::try_from(text::width(typed) + 1).unwrap_or(u16::MAX));
+        let x = field.x.saturating_add(text::length(text::width(typed) + 1));
         let available = field.right().saturating_sub(x);
         cx.put(buf, x, field.y, available, info.arguments, Role::Muted);
     }
@@ -218,7 +218,7 @@ impl Overlay for Palette {
 
     fn render(&mut self, screen: Rect, buf: &mut Buffer, cx: &OverlayCx<'_>) {
         self.sync(Freshness::Any, cx);
-        let n_rows = u16::try_from(self.candidates().len()).unwrap_or(u16::MAX).min(N_VISIBLE);
+        let n_rows = text::length(self.candidates().len()).min(N_VISIBLE);
         let width = WIDTH.min(screen.width.saturating_sub(4));
         let title = match self.candidates().len() {
             MAX_COMPLETIONS => {
@@ -236,7 +236,7 @@ impl Overlay for Palette {
         let field = Rect { x, width: line.right().saturating_sub(x), ..line };
         self.editor.render(field, buf, cx.theme, cx.glyphs);
         self.render_synopsis(field, buf, cx);
-        let list = Rect { y: inner.y + 2.min(inner.height), height: inner.height.saturating_sub(2), ..inner };
+        let list = below(inner, 2);
         let height = usize::from(list.height.min(n_rows)).max(1);
         let row = self.selected_row.unwrap_or(0);
         self.offset = self.offset.clamp((row + 1).saturating_sub(height), row);

@@ -272,10 +272,6 @@ pub enum Request {
     Session(Command),
     /// Stop showing the earlier selection on the map.
     ClosePreview,
-    /// Focus another pane.
-    Focus(PaneId),
-    /// Make the subject the console's selection. Other panes may follow it.
-    Select(Subject),
     /// Select the subject and focus the details pane.
     OpenDetails(Subject),
     /// Show a notice in the footer.
@@ -434,14 +430,10 @@ pub trait Pane {
     /// drawn.
     fn title(&self, cx: &Cx<'_>) -> Line<'static>;
 
-    /// Returns how much space the pane can use. Called for every frame, also while the pane is hidden.
-    fn content(&self, _cx: &Cx<'_>) -> Content {
+    /// Returns how much space the pane can use if its inner area has this width. Called for every frame, also while
+    /// the pane is hidden.
+    fn content(&self, _width: u16, _cx: &Cx<'_>) -> Content {
         Content::Fill
-    }
-
-    /// Like [`Pane::content`], for an inner area of `width` columns. Panes whose height depends on it override this.
-    fn content_at(&self, _width: u16, cx: &Cx<'_>) -> Content {
-        self.content(cx)
     }
 
     /// Returns the pane's key contexts, most specific first. The shell adds the global ones.

@@ -217,7 +217,7 @@ impl PendingPane {
         if self.is_current() && before.as_ref().map(Arc::as_ptr) == self.listing.get().map(Arc::as_ptr) {
             return;
         }
-        let groups = self.groups(self.table.query.find.is_on()).to_vec();
+        let groups = self.groups().to_vec();
         self.shown = Some((self.table.query.clone(), self.table.arrange(groups, cx)));
     }
 
@@ -227,9 +227,9 @@ impl PendingPane {
     }
 
     /// Returns the groups to list. A filter must find each workload.
-    fn groups(&self, is_filtered: bool) -> &[Arc<Group>] {
+    fn groups(&self) -> &[Arc<Group>] {
         match self.listing() {
-            Some(listing) if self.is_unfolded || is_filtered => &listing.groups,
+            Some(listing) if self.is_unfolded || self.table.query.find.is_on() => &listing.groups,
             Some(listing) => &listing.folded,
             None => &[],
         }
@@ -282,9 +282,9 @@ impl Pane for PendingPane {
         [Span::raw("pending")].into_iter().chain(notes).collect()
     }
 
-    fn content_at(&self, width: u16, cx: &Cx<'_>) -> Content {
+    fn content(&self, width: u16, cx: &Cx<'_>) -> Content {
         let Some(listing) = self.listing() else { return Content::Lines(3) };
-        let n_table = table::height(&COLUMNS, self.groups(self.table.query.find.is_on()), width, cx);
+        let n_table = table::height(&COLUMNS, self.groups(), width, cx);
         let width = width.saturating_sub(2);
         let preamble = listing.preamble(cx.view).into_iter();
         let n_above: usize = preamble.map(|(text, _)| text::wrap(&text, usize::from(width)).len()).sum();
@@ -353,7 +353,7 @@ impl Pane for PendingPane {
             let room = if listing.groups.is_empty() { area.height } else { area.height / 2 };
             for line in text::wrap(&sentence, usize::from(width)).iter().take(usize::from(room)) {
                 cx.put(buf, x, area.y, width, line, role);
-                area = Rect { y: area.y + 1, height: area.height - 1, ..area };
+                area = frame::below(area, 1);
             }
         }
         if let Some((_, rows)) = &self.shown {

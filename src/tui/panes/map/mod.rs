@@ -32,7 +32,7 @@ use bars::Bars;
 use grid::Grid;
 use grouping::Groups;
 use layer::{Topic, finished_what_if};
-use picture::{Picture, Query, Spot, length, phrase_line};
+use picture::{Picture, Query, Spot, phrase_line};
 
 pub use grouping::Grouping;
 pub use switch::MapOrTable;
@@ -112,7 +112,7 @@ impl NodeMap {
             phrases.extend(picture.node_note(node));
             lines.push(phrase_line(&phrases, 0, area.width, cx));
         }
-        let top = area.y + u16::from(length(lines.len()) < area.height);
+        let top = area.y + u16::from(text::length(lines.len()) < area.height);
         for (line, y) in lines.iter().zip(top..area.bottom()) {
             text::put_line(buf, area.x, y, area.width, line, cx.glyphs);
         }
@@ -175,12 +175,7 @@ impl Pane for NodeMap {
             .collect()
     }
 
-    fn content(&self, cx: &Cx<'_>) -> Content {
-        const USUAL_WIDTH: u16 = 78;
-        self.content_at(USUAL_WIDTH, cx)
-    }
-
-    fn content_at(&self, width: u16, cx: &Cx<'_>) -> Content {
+    fn content(&self, width: u16, cx: &Cx<'_>) -> Content {
         let (nodes, width) = (&cx.view.scheduler.nodes, width.saturating_sub(2));
         if nodes.len() >= FILLS_FROM {
             return Content::Fill;
@@ -234,14 +229,7 @@ impl Pane for NodeMap {
         (self.drawn, self.caption) = (None, None);
         let Some(picture) = self.sync(Freshness::Any, cx).filter(|_| !area.is_empty()) else { return };
         if picture.layer.nodes.is_empty() {
-            let none =
-                "There are no nodes: no pod can be scheduled. Add one with :create node or :apply FILE.";
-            return frame::empty(
-                whole,
-                buf,
-                input::why_unknown(cx.view, Kind::Node).as_deref().unwrap_or(none),
-                cx,
-            );
+            return frame::empty(whole, buf, &super::nodes::empty_message(cx), cx);
         }
         let cursor = self.cursor_in(&picture);
         let mut remarks = Vec::from_iter(cursor.is_none().then(|| String::from("No node matches")));
@@ -256,14 +244,7 @@ impl Pane for NodeMap {
             let groups = if is_shared || self.is_ranked { &picture.ranked } else { &picture.groups };
             (grid.draw(body, buf, &picture, groups, cursor, cx), grid.height(groups).min(body.height))
         };
-        let height = height.min(area.height);
-        self.render_foot(
-            Rect { y: area.y + height, height: area.height - height, ..area },
-            buf,
-            &picture,
-            &remarks,
-            cx,
-        );
+        self.render_foot(frame::below(area, height.into()), buf, &picture, &remarks, cx);
         self.drawn = Some((picture, spots));
     }
 
@@ -280,7 +261,7 @@ impl Pane for NodeMap {
     }
 
     fn set_filter(&mut self, filter: Option<&str>) {
-        self.find = Find::new(filter.unwrap_or_default());
+        self.find.set(filter);
     }
 
     fn set_grouping(&mut self, grouping: Grouping) {
