@@ -198,7 +198,7 @@ fn blocked_drain_does_not_get_to_later_nodes() {
         [nodes(&["4", "4", "4"]), web(&["a"]), replica("api-0", "b"), budget("web", "minAvailable: 1")];
     let report = what_if(&[&cluster.concat()], "drain a b");
     assert_eq!(effects(&report), ["web-0 blocked"]);
-    assert_eq!(notes(&report), ["not-reached"]);
+    assert_eq!(notes(&report), ["not-reached", "budget-without-status"]);
 }
 
 #[test]
