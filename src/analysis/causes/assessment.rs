@@ -20,13 +20,22 @@ pub(super) struct Candidate<'a> {
     pub info: &'a NodeInfo,
     pub node: &'a Node,
     pub rejections: &'a [Rejection],
-    /// Most fundamental first.
+    /// Most fundamental first, except that the state of the node is last unless the pod would fit without it.
     pub obstacles: Vec<Obstacle>,
 }
 
 impl Candidate<'_> {
     pub(super) fn has(&self, obstacle: &Obstacle) -> bool {
         self.obstacles.contains(obstacle)
+    }
+
+    /// Returns whether the node is cordoned or unhealthy, and would not take the pod once it is usable either.
+    fn is_unusable_and_unfit(&self) -> bool {
+        // What terminating pods hold is released when the node recovers or its drain ends.
+        let is_changing = || self.info.pods().iter().any(|it| it.pod.is_terminating());
+        self.obstacles.iter().any(Obstacle::is_node_state)
+            && (self.obstacles.iter().any(|it| matches!(it, Obstacle::TooSmall(_)))
+                || !self.obstacles.iter().all(Obstacle::is_node_state) && !is_changing())
     }
 }
 
@@ -63,7 +72,11 @@ impl<'a> Assessment<'a> {
             let in_order = snapshot.list().get(at).filter(|info| *info.name() == result.node);
             let info = &**in_order.or_else(|| snapshot.get(&result.node))?;
             let obstacles = classifier.obstacles(info, &result.rejections);
-            Some(Candidate { info, node: info.node()?, rejections: &result.rejections, obstacles })
+            let mut node = Candidate { info, node: info.node()?, rejections: &result.rejections, obstacles };
+            if node.is_unusable_and_unfit() {
+                node.obstacles.sort_by_key(Obstacle::is_node_state);
+            }
+            Some(node)
         });
         let mut nodes: Vec<Candidate<'a>> = candidates.collect();
         nodes.sort_by_cached_key(|node| -> &'a str { node.info.name() });
@@ -98,6 +111,7 @@ impl<'a> Assessment<'a> {
             });
         }
         set_aside(&|node, it| matches!(it, Dedicated(..)) && !is_attempted(node, it));
+        set_aside(&|node, it| it.is_node_state() && node.is_unusable_and_unfit());
         intent
     }
 

@@ -88,6 +88,11 @@ impl Obstacle {
         matches!(self, Self::Lifecycle(..) | Self::Cordoned | Self::Dedicated(..))
     }
 
+    /// Returns whether the obstacle makes the node unusable for now, as a cordon or a bad condition does.
+    pub(super) const fn is_node_state(&self) -> bool {
+        matches!(self, Self::Lifecycle(..) | Self::Cordoned)
+    }
+
     /// Returns whether the obstacle is a lack of resources.
     pub const fn is_resource(&self) -> bool {
         matches!(self, Self::Lacks(_) | Self::TooSmall(_) | Self::PodLimit | Self::Insufficient(_))

@@ -138,6 +138,35 @@ fn lifecycle_taints_and_cordons_do_not_set_a_node_aside() {
 }
 
 #[test]
+fn unusable_node_is_a_cause_only_if_the_pod_would_fit_there() {
+    for (state, code) in [
+        ("unschedulable: true", "cordoned"),
+        ("taints: [{key: node.kubernetes.io/not-ready, effect: NoSchedule}]", "node-condition"),
+    ] {
+        let codes = |others: &[String]| {
+            let objects = [&[node_with("b", "", state, ""), pod("p", "3", "", "")], others].concat();
+            diagnosis(&objects).causes().map(Cause::code).collect::<Vec<_>>()
+        };
+        let (small, filler) = (node("a").replace("'4'", "'2'"), pod("x", "2", "", &on("b")));
+        assert_eq!(codes(std::slice::from_ref(&small)), [code]);
+        assert_eq!(codes(&[small, filler.clone()]), ["too-large"]);
+        assert_eq!(codes(&[filler]), ["full", code]);
+    }
+}
+
+#[test]
+fn capacity_of_a_cordoned_node_is_not_free() {
+    let used = ["a", "b", "c"].map(|node| pod(&format!("x{node}"), "2", "", &on(node))).concat();
+    let cordoned = node_with("c", "", "unschedulable: true", "");
+    assert_causes(
+        &[node("a"), node("b"), cordoned, used, pod("p", "2500m", "", "")],
+        &[
+            "fragmented: Insufficient cpu: requests 2500m, 4000m is free across 2 nodes but at most 2000m on one",
+        ],
+    );
+}
+
+#[test]
 fn misspelled_toleration_points_at_the_tainted_pool() {
     let pool = node_with("b", "", "taints: [{key: pool, value: batch, effect: NoSchedule}]", "");
     let p = pod("p", "2", "", ", tolerations: [{key: pool, value: bacth, effect: NoSchedule}]");
@@ -214,7 +243,7 @@ fn too_large_fragmented_and_full_are_distinguished() {
     assert_causes(
         &with("3500m", "1", &owned_by("DaemonSet", "agent")),
         &[
-            "too-large: Insufficient cpu: requests 3500m, the largest node has 3 after its DaemonSet and static pods",
+            "too-large: Insufficient cpu: requests 3500m, the largest node has 3000m after its DaemonSet and static pods",
         ],
     );
     assert_causes(
