@@ -104,6 +104,9 @@ impl Reply {
             | Self::ConditionNeverTrue(_)
             | Self::FixApplied { is_bound: false, .. }
             | Self::LeaseFailing { .. } => NoticeLevel::Warning,
+            Self::Edited { outcome, .. } | Self::EditedOnBranch { outcome, .. } if matches!(outcome, EditOutcome::Drained { blocked, lost, .. } if blocked + lost > 0) => {
+                NoticeLevel::Warning
+            }
             Self::EditedOnBranch { retried: Some((_, result)), .. } => match result {
                 RetryResult::Bound { n_overtaken: 0, .. } | RetryResult::AtBreakpoint => NoticeLevel::Info,
                 _ => NoticeLevel::Warning,

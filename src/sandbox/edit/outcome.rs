@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use schedscope_api::manifest::ManifestErrors;
+use schedscope_api::summary::counted;
 use schedscope_api::time::go_duration;
 use schedscope_api::workloads::WorkloadKind;
 use schedscope_api::{Duration, NamespacedName, Str};
@@ -141,15 +142,15 @@ impl fmt::Display for EditOutcome {
                 write!(f, "node/{node} cordoned and drained: it has no pods to evict")
             }
             Self::DrainStarted(node, pods) => {
-                write!(f, "node/{node} cordoned; evicting {pods} pods as their budgets allow")
+                write!(f, "node/{node} cordoned; evicting {} as budgets allow", counted(*pods, "pod"))
             }
             Self::Drained { node, recreated, lost, blocked } => {
-                let state = if *blocked == 0 { "drained" } else { "cordoned" };
-                write!(f, "node/{node} {state}: {recreated} pods are recreated")?;
-                [(lost, "without a controller lost"), (blocked, "wait for disruption budgets")]
-                    .into_iter()
-                    .filter(|(count, _)| **count > 0)
-                    .try_for_each(|(count, text)| write!(f, ", {count} {text}"))
+                match *blocked {
+                    0 => write!(f, "node/{node} drained: ")?,
+                    n => write!(f, "node/{node} is not drained: budgets block {}, ", counted(n, "eviction"))?,
+                }
+                write!(f, "{} recreated", counted(*recreated, "pod"))?;
+                if *lost > 0 { write!(f, ", {lost} without a controller lost") } else { Ok(()) }
             }
             Self::ControllersSet(settings) => {
                 let state =

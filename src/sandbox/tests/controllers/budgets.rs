@@ -76,7 +76,7 @@ fn drain_never_evicts_more_than_a_budget_allows() {
     let manifest = nodes(3) + &budget("maxUnavailable: 1") + &deployment(6, "nginx:1", "");
     let mut sandbox = started(&manifest, 60);
     let message = edit(&mut sandbox, &Edit::Drain { nodes: "n-1".into(), mode: DrainMode::Default }).unwrap();
-    assert_eq!(message, "node/n-1 cordoned; evicting 2 pods as their budgets allow");
+    assert_eq!(message, "node/n-1 cordoned; evicting 2 pods as budgets allow");
     run_checked(&mut sandbox, Duration::from_secs(120), |sandbox| {
         let healthy =
             pods(sandbox, "nginx").iter().filter(|pod| is_ready(pod) && !pod.is_terminating()).count();
