@@ -47,7 +47,7 @@ fn an_operator_finds_why_a_pod_is_pending_and_what_would_fix_it() {
     terminal.send("n").wait_text("cycle 1");
     terminal.send("\r").wait_text("0/5000 nodes are available");
     terminal.wait_text("didn't match Pod's node affinity/selector");
-    terminal.send("\r").wait_text("None of 5000 nodes fits").wait_text(" more like it: ");
+    terminal.send("\r").wait_text("None of 5000 nodes fits").wait_text("For the same reason: ");
     // List the fixes and copy the kubectl command.
     terminal.send("f").wait_text("fixes for shop/checkout-0").wait_text("disk=nvme");
     terminal.wait_text("kubectl label node");

@@ -17,6 +17,8 @@ pub struct Funnel {
     pub n_feasible: usize,
     /// The nodes that are set aside come first, and the root cause comes last.
     pub rows: Vec<FunnelRow>,
+    /// Whether a node counts for another plugin than the first that rejects it, which the scheduler reports.
+    pub is_regrouped: bool,
 }
 
 /// The nodes that are ruled out for one reason.
@@ -40,12 +42,14 @@ impl Funnel {
         let set_aside: BTreeMap<&Str, &Obstacle> =
             intent.set_aside.iter().map(|(node, reason)| (node.info.name(), *reason)).collect();
         let mut rows: BTreeMap<&Obstacle, FunnelRow> = BTreeMap::new();
+        let mut is_regrouped = false;
         for node in &assessment.nodes {
             let aside_for = set_aside.get(node.info.name()).copied();
             let root = root.filter(|root| node.has(root));
             // These two are the root cause only if every node has them, and then all nodes are equal.
             let common = root.filter(|root| matches!(root, Obstacle::Claim | Obstacle::Selector));
             let Some(reason) = common.or(aside_for).or(root).or(node.obstacles.first()) else { continue };
+            is_regrouped |= node.rejections.first().is_some_and(|first| first.plugin != reason.plugin());
             let row = rows.entry(reason).or_insert_with(|| FunnelRow {
                 reason: reason.clone(),
                 plugin: reason.plugin(),
@@ -59,6 +63,11 @@ impl Funnel {
         }
         let mut rows: Vec<FunnelRow> = rows.into_values().collect();
         rows.sort_by_key(|row| (!row.is_set_aside, Some(&row.reason) == root, Reverse(row.nodes.len())));
-        Self { n_nodes: assessment.nodes.len(), n_feasible: assessment.evaluation.n_feasible, rows }
+        Self {
+            n_nodes: assessment.nodes.len(),
+            n_feasible: assessment.evaluation.n_feasible,
+            rows,
+            is_regrouped,
+        }
     }
 }

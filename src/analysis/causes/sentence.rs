@@ -15,9 +15,8 @@ use super::cause::{
     VolumeLocation, VolumeMismatch, WorkloadName,
 };
 use super::taints::known_taint;
-use crate::explain::amount::{exact, short};
 use crate::explain::selectors::describe;
-use crate::explain::{counted, first_and_more, listed};
+use crate::explain::{Scale, counted, first_and_more, listed};
 
 /// Maximum number of names in a list.
 pub(super) const MAX_NAMES: usize = 3;
@@ -183,54 +182,48 @@ impl Wording {
 
     pub(super) fn too_large(self, it: &Oversize) -> String {
         let Oversize { nodes, resource, node, .. } = it;
-        let [requested, offered] =
-            amounts(resource, [it.requested, it.allocatable.saturating_sub(it.daemon_overhead)]);
+        let (offered, after) = if it.requested > it.allocatable {
+            (it.allocatable, "")
+        } else {
+            (it.allocatable.saturating_sub(it.daemon_overhead), " after its DaemonSet and static pods")
+        };
+        let scale = Scale::of(resource, it.requested, offered);
+        let [requested, offered] = [it.requested, offered].map(|amount| scale.show(amount));
         let largest = match nodes.names.len() {
             1 => format!("node {node}"),
             n if n < nodes.n_eligible || self.is_nested => "the largest of them".to_owned(),
             _ if nodes.n_eligible == nodes.n_total => "the largest node".to_owned(),
             _ => "the largest eligible node".to_owned(),
         };
-        let offer = if it.requested > it.allocatable {
-            let [_, allocatable] = amounts(resource, [it.requested, it.allocatable]);
-            format!("has {allocatable}")
-        } else {
-            format!("has {offered} after its DaemonSet and static pods")
-        };
         format!(
-            "{}: requests {requested}{}, {largest} {offer}{}",
+            "{}: requests {requested}{}, {largest} has {offered}{after}{}",
             self.insufficient(resource, nodes),
-            requested_by(resource, &it.requester),
+            requested_by(resource, &it.requester, scale),
             it.probably_meant.as_ref().map(|meant| format!(" (did you mean {meant}?)")).unwrap_or_default()
         )
     }
 
     pub(super) fn shortage(self, it: &Shortage, is_fragmented: bool) -> String {
         let Shortage { nodes, resource, node, .. } = it;
-        let [requested, most] = amounts(resource, [it.requested, it.most_free]);
+        let scale = Scale::of(resource, it.requested, it.most_free);
+        let [requested, most, total] =
+            [it.requested, it.most_free, it.total_free].map(|amount| scale.show(amount));
         let is_device = resource.contains('/');
         let free = match (nodes.names.len(), it.most_free) {
             (1, 0) => format!("node {node} has none free"),
             (1, _) => format!("node {node} has {most} free"),
             (n, 0) => format!("none is free on {n} nodes"),
-            (n, _) if is_fragmented => {
-                format!(
-                    "{} is free across {n} nodes but at most {most} on one",
-                    short(resource, it.total_free)
-                )
-            }
+            (n, _) if is_fragmented => format!("{total} is free across {n} nodes but at most {most} on one"),
             (n, _) => format!("at most {most} is free on any of {n} nodes"),
         };
-        let holders = it
-            .holders
-            .iter()
-            .map(|holder| format!("{} ({})", namespaced(holder), short(resource, holder.amount)));
+        let holders =
+            it.holders.iter().map(|holder| format!("{} ({})", namespaced(holder), scale.show(holder.amount)));
         let held = if (is_device || nodes.names.len() == 1) && !it.holders.is_empty() {
             self.aside(&format!("in use by {}", first_and_more(holders, MAX_NAMES)))
         } else {
             String::new()
         };
-        let by = requested_by(resource, &it.requester);
+        let by = requested_by(resource, &it.requester, scale);
         let too_small = match it.n_too_small {
             0 => String::new(),
             1 => self.aside("1 other node is too small even if drained"),
@@ -240,13 +233,7 @@ impl Wording {
     }
 }
 
-/// Formats two amounts briefly, or exactly if they would look the same.
-fn amounts(resource: &str, values: [i64; 2]) -> [String; 2] {
-    let [a, b] = values.map(|value| short(resource, value.max(0)));
-    if a == b { values.map(|value| exact(resource, value.max(0))) } else { [a, b] }
-}
-
-fn requested_by(resource: &str, requester: &Requester) -> String {
+fn requested_by(resource: &str, requester: &Requester, scale: Scale) -> String {
     let Requester { kind, name, amount, is_alone, is_from_limit } = requester;
     let part = match kind {
         RequesterKind::Container => format!("container {name}"),
@@ -255,7 +242,7 @@ fn requested_by(resource: &str, requester: &Requester) -> String {
         RequesterKind::Pod => "the pod-level resources".to_owned(),
         RequesterKind::Overhead => "the RuntimeClass overhead".to_owned(),
     };
-    let share = if *is_alone { String::new() } else { format!("{} ", short(resource, *amount)) };
+    let share = if *is_alone { String::new() } else { format!("{} ", scale.show(*amount)) };
     // An extended resource is always declared as a limit.
     let limit = if *is_from_limit && !resource.contains('/') { ", copied from its limit" } else { "" };
     if *kind == RequesterKind::Container && *is_alone && limit.is_empty() {

@@ -3,6 +3,7 @@
 
 use schedscope_api::Str;
 use schedscope_api::objects::Pod;
+use schedscope_sandbox::taints::untolerated_taints;
 use schedscope_scheduler::Scheduler;
 use schedscope_scheduler::full_evaluation::{NodeEvaluation, PairScores, PodEvaluation, Rejection};
 use schedscope_scheduler::plugins::names;
@@ -22,7 +23,7 @@ pub struct OneChange {
     pub node: Str,
     /// The plugin.
     pub plugin: &'static str,
-    /// The plugin's reason, or the resource shortfalls.
+    /// The untolerated taints, the resource shortfalls, or else the plugin's reason.
     pub reason: String,
     /// The largest shortfall in millionths of the node's allocatable amount, or 0 if resources are not the
     /// cause.
@@ -59,12 +60,17 @@ pub fn explain_rejection(evaluation: &PodEvaluation, node: &str, plugin: &str) -
 
 fn one_change(evaluation: &PodEvaluation, node: &Str, rejection: &Rejection) -> OneChange {
     let plugin = rejection.plugin;
-    let missing = match (plugin, evaluation.trace.snapshot.get(node)) {
+    let info = evaluation.trace.snapshot.get(node);
+    let missing = match (plugin, info) {
         (names::NODE_RESOURCES_FIT, Some(info)) => shortages(&evaluation.trace.pod_info, info),
         _ => Vec::new(),
     };
     let message = rejection.status.message();
-    let mut reason = if missing.is_empty() {
+    let tainted = info.and_then(|info| info.node()).filter(|_| plugin == names::TAINT_TOLERATION);
+    let mut reason = if let Some(node) = tainted {
+        let taints = untolerated_taints(&evaluation.trace.pod_info.pod, node).map(ToString::to_string);
+        format!("untolerated taint {}", listed(&taints.collect::<Vec<_>>(), 4))
+    } else if missing.is_empty() {
         if message.is_empty() { rejection.status.code().to_string() } else { message }
     } else {
         listed(&missing.iter().map(describe_shortfall).collect::<Vec<_>>(), 4)

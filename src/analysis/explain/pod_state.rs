@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use schedscope_api::objects::Pod;
 use schedscope_api::time::human_duration;
-use schedscope_api::{NamespacedName, Str, Uid};
+use schedscope_api::{Duration, NamespacedName, Str, Time, Uid};
 use schedscope_scheduler::framework::NodeInfo;
 use schedscope_scheduler::plugins::names;
 use schedscope_scheduler::pod_group_trace::MemberVerdict;
@@ -218,8 +218,15 @@ fn active(view: &View, position: usize, row: &QueueRow) -> PodDescription {
     }
 }
 
+/// Returns the time until a pod leaves backoffQ. The queue compares whole seconds, so that is the first one after
+/// the backoff expires.
+pub fn backoff_left(row: &QueueRow, now: Time) -> Option<Duration> {
+    let end = row.backoff_expiration?.truncate_to_second() + Duration::from_secs(1);
+    Some(end.saturating_since(now))
+}
+
 fn backoff(view: &View, row: &QueueRow) -> PodDescription {
-    let left = row.backoff_expiration.map(|end| human_duration(end.saturating_since(view.now)));
+    let left = backoff_left(row, view.now).map(human_duration);
     let cause = if row.is_error_backoff { "an error" } else { "a rejection" };
     let headline = format!("In backoff after {cause} at attempt {}{}.", row.attempts, by_plugins(row));
     let when = match left {

@@ -25,8 +25,8 @@ use crate::causes::{ClusterState, diagnose_evaluated};
 use crate::explain::filter_summary::{FilterSummary, pre_filter_rejection};
 use crate::explain::plugin_result::explain_filter_result;
 use crate::explain::{
-    Decision, PodLocation, cycle_status_line, describe_pod, gang, gang_headline, listed, locate_pod,
-    one_change_away, preemption, rejection_counts, requests, shortages,
+    Decision, PodLocation, backoff_left, cycle_status_line, describe_pod, gang, gang_headline, listed,
+    locate_pod, one_change_away, preemption, rejection_counts, requests, shortages,
 };
 
 /// The caveat for a configuration with extenders.
@@ -218,9 +218,7 @@ fn queue(view: &View, location: &PodLocation<'_>) -> Option<QueueReport> {
         (Some(row), _) => QueueReport {
             attempts: row.attempts,
             seconds: seconds(row.since),
-            backoff_seconds_left: row
-                .backoff_expiration
-                .map(|expiration| expiration.saturating_since(view.now).as_secs_f64()),
+            backoff_seconds_left: backoff_left(row, view.now).map(|left| left.as_secs_f64()),
             gated_by: row.gated_by.as_ref().map(ToString::to_string),
             rejected_by: texts(&row.unschedulable_plugins),
             pending_plugins: texts(&row.pending_plugins),

@@ -49,6 +49,9 @@ pub fn render_summary(summary: &Summary, format: TextFormat) -> String {
     let message = summary.message.as_ref().map(|message| format!("Scheduler's message: {message}"));
     if summary.feasible == 0 && !summary.funnel.is_empty() {
         render_funnel(&mut page, &summary.funnel);
+        if let Some(note) = summary.funnel_note {
+            page.line(note);
+        }
     }
     if let Some(message) = message {
         page.end_list();

@@ -12,6 +12,8 @@ use crate::causes::{
 use crate::explain::counted;
 use crate::observed::{ClusterReport, workload_reports};
 
+const REGROUPED: &str =
+    "Each node counts for its main obstacle here. The scheduler counts the first plugin that rejects it.";
 const N_EXAMPLES: usize = 5;
 /// Maximum number of a workload's other Pending pods that are diagnosed.
 const MAX_OTHER_PODS: usize = 5;
@@ -38,6 +40,9 @@ pub struct Summary {
     pub feasible: usize,
     /// The other nodes, by the reason that rules them out.
     pub funnel: Vec<FunnelReport>,
+    /// Why the funnel's numbers differ from the scheduler's, if they do.
+    #[serde(skip)]
+    pub funnel_note: Option<&'static str>,
     /// kube-scheduler's message for the pod.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub message: Option<String>,
@@ -133,6 +138,7 @@ impl Summary {
             reports: diagnosis.reports.clone(),
             feasible: diagnosis.funnel.n_feasible,
             funnel: diagnosis.funnel.rows.iter().map(FunnelReport::from).collect(),
+            funnel_note: diagnosis.funnel.is_regrouped.then_some(REGROUPED),
             message: diagnosis.message.clone(),
             is_placed: !matches!(diagnosis.outcome, Outcome::Blocked(_) | Outcome::Preempts { .. }),
         }

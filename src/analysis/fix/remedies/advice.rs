@@ -6,7 +6,7 @@ use schedscope_api::Str;
 use schedscope_scheduler::framework::resource::names::{EPHEMERAL_STORAGE, MEMORY};
 
 use crate::causes::{VolumeLocation, WorkloadName};
-use crate::explain::amount::{exact, short};
+use crate::explain::Scale;
 use crate::explain::listed;
 
 /// Maximum number of names in one sentence.
@@ -173,13 +173,16 @@ impl fmt::Display for Advice {
                 "If a node pool should provide {label}, create it or check why it does not scale up from zero."
             ),
             Self::LargerNode { resource, requested, daemon_overhead } => {
-                let needed = exact(resource, round_up(resource, requested.saturating_add(*daemon_overhead)));
+                let needed = round_up(resource, requested.saturating_add(*daemon_overhead));
+                // A minimum must not be rounded down.
+                let scale = Scale::of(resource, needed, needed.saturating_sub(1));
+                let needed = scale.show(needed);
                 let parts = match *daemon_overhead {
                     0 => String::new(),
                     overhead => format!(
                         " ({} for the pod, {} for DaemonSet and static pods)",
-                        short(resource, *requested),
-                        short(resource, overhead)
+                        scale.show(*requested),
+                        scale.show(overhead)
                     ),
                 };
                 &format!(

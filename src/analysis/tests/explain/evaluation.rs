@@ -71,7 +71,7 @@ fn full_evaluation_runs_every_plugin_after_the_first_rejection() {
     assert_eq!(
         away,
         [
-            ("b".to_owned(), "TaintToleration", "node(s) had untolerated taint(s)".to_owned()),
+            ("b".to_owned(), "TaintToleration", "untolerated taint gpu:NoSchedule".to_owned()),
             ("a".to_owned(), "NodeResourcesFit", "cpu 500m short, request exceeds allocatable".to_owned()),
         ]
     );

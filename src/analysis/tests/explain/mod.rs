@@ -385,9 +385,9 @@ fn pod_summary_explains_why_it_is_pending_and_what_requeues_it() {
     message(
         "shop/api-2",
         "In backoff after a rejection at attempt 2 by NodeResourcesFit.",
-        "Back in activeQ in 1.2s, or as soon as activeQ is empty.",
+        "Back in activeQ in 2.0s, or as soon as activeQ is empty.",
     );
-    message("batch/etl-9", "In backoff after an error at attempt 3.", "Back in activeQ in 3.8s.");
+    message("batch/etl-9", "In backoff after an error at attempt 3.", "Back in activeQ in 4.0s.");
     message(
         "ci/gate-1",
         "Gated by example.com/quota: no attempts yet.",

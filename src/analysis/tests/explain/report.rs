@@ -30,7 +30,7 @@ fn pending_pod_report_lists_reasons_and_nodes_one_change_away() {
     assert_eq!(
         away,
         [
-            ("gpu", "node(s) had untolerated taint(s)"),
+            ("gpu", "untolerated taint gpu=yes:NoSchedule"),
             ("b", "cpu 1 short, request exceeds allocatable"),
             ("a", "cpu 2 short, request exceeds allocatable"),
         ]

@@ -130,7 +130,7 @@ fn all_nodes(page: &mut Page, evaluation: &PodEvaluation, cx: &Cx<'_>) {
         let entries = alike
             .flat_map(|alike| alike.chunks(if alike.len() > COLLAPSE_THRESHOLD { alike.len() } else { 1 }));
         for entry in entries.take(N_LISTED) {
-            one_change(page, evaluation, entry, cx);
+            one_change(page, evaluation, entry);
             n_left -= entry.len();
         }
         page.more(n_left, 0);
@@ -165,7 +165,7 @@ fn rejections(page: &mut Page, evaluation: &PodEvaluation, cx: &Cx<'_>) {
 }
 
 /// Adds an entry for nodes that a single plugin rejects for the same reason.
-fn one_change(page: &mut Page, evaluation: &PodEvaluation, alike: &[OneChange], cx: &Cx<'_>) {
+fn one_change(page: &mut Page, evaluation: &PodEvaluation, alike: &[OneChange]) {
     let [first, others @ ..] = alike else { return };
     page.item_in(first.node.to_string(), format!("{}: {}", first.plugin, first.reason), Role::Text);
     page.note(
@@ -173,11 +173,8 @@ fn one_change(page: &mut Page, evaluation: &PodEvaluation, alike: &[OneChange], 
         Role::Muted,
     );
     if !others.is_empty() {
-        let names: Vec<&str> = others.iter().take(3).map(|change| &*change.node).collect();
-        page.note(
-            format!("and {} more like it: {}, {}", others.len(), names.join(", "), cx.glyphs.ellipsis),
-            Role::Muted,
-        );
+        let names = explain::first_and_more(others.iter().map(|change| &change.node), 3);
+        page.note(format!("For the same reason: {names}"), Role::Muted);
     }
 }
 

@@ -72,6 +72,9 @@ pub(super) fn funnel(page: &mut Page, summary: &Summary, cx: &Cx<'_>) -> bool {
         let text = cx.view.input.pod_warnings.reword(&format!("{} ({})", row.reason, row.plugin));
         page.count(row.nodes, total, text, role);
     }
+    if let Some(note) = summary.funnel_note {
+        page.text(note.to_owned(), Role::Muted);
+    }
     true
 }
 

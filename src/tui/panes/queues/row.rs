@@ -4,6 +4,7 @@ use std::cmp::Reverse;
 
 use ratatui::text::Span;
 
+use schedscope_analysis::explain::backoff_left;
 use schedscope_api::Time;
 use schedscope_api::objects::Pod;
 use schedscope_api::time::{format_age, human_duration};
@@ -85,8 +86,7 @@ impl RowBuilder<'_> {
     /// Returns the row of a pod in activeQ, backoffQ or unschedulablePods.
     pub(super) fn queued(&self, row: &QueueRow) -> Row {
         let mut parts: Vec<Vec<Span<'static>>> = Vec::new();
-        if let Some(end) = row.backoff_expiration {
-            let left = human_duration(end.saturating_since(self.cx.view.scheduler.now));
+        if let Some(left) = backoff_left(row, self.cx.view.scheduler.now).map(human_duration) {
             parts.push(vec![self.span(format!("Backoff ends in {left}"), Role::QueueBackoff)]);
         }
         if let Some(node) = &row.nominated_node {
