@@ -338,7 +338,7 @@ fn right_segments(n_log_dropped: u64, cx: &ChromeCx<'_>) -> Vec<Segment> {
         segments.insert(3, labeled(rank, "not evaluated", &n.to_string(), cx));
     }
     if counts.preempted > 0 {
-        segments.push(labeled(8, "evicted", &counts.preempted.to_string(), cx));
+        segments.push(labeled(8, "preempted", &counts.preempted.to_string(), cx));
     }
     if n_log_dropped > 0 {
         let line = Line::styled(format!("{n_log_dropped} log lines dropped"), cx.theme.style(Role::Warning));
@@ -372,7 +372,8 @@ pub(crate) fn tabs(
     let mut all = PaneId::of(cx.view.live.is_some()).to_vec();
     all.retain(|id| !id.label().is_empty() || *id == focus);
     let name = |id: PaneId, max: usize| {
-        text::truncate(id.as_str(), if id == focus { usize::MAX } else { max }, cx.glyphs)
+        let name = if id == PaneId::Timeline && max < usize::MAX { "time" } else { id.as_str() };
+        text::truncate(name, if id == focus { usize::MAX } else { max }, cx.glyphs)
     };
     let width = |(gap, max): (u16, usize)| {
         let tab = |id: &PaneId| match text::width(&name(*id, max)) {
@@ -381,10 +382,10 @@ pub(crate) fn tabs(
         };
         all.iter().map(|id| tab(id) + usize::from(gap)).sum::<usize>().saturating_sub(usize::from(gap))
     };
-    let mut forms = [(2, usize::MAX), (1, usize::MAX), (1, 7), (1, 6), (1, 5)].into_iter();
-    let (gap, max) = forms.find(|form| width(*form) <= usize::from(area.width)).unwrap_or((2, 0));
+    let mut forms = [(2, usize::MAX), (1, usize::MAX), (1, 9), (1, 7), (1, 6), (1, 5)].into_iter();
+    let (gap, max) = forms.find(|form| width(*form) + 2 <= usize::from(area.width)).unwrap_or((2, 0));
     let mut areas = Vec::new();
-    let mut x = area.x + u16::from(width((gap, max)) < usize::from(area.width));
+    let mut x = area.x + 1;
     for id in all.iter().copied() {
         let role = if id == focus {
             Role::TabFocused

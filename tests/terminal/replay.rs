@@ -16,8 +16,8 @@ fn a_bundled_recording_is_played_stepped_and_searched() {
     terminal.send("\'").wait_text("✓ victim selected").wait_text("cycle 1");
     assert!(terminal.text().contains("' next marker"), "the note hides the key:\n{}", terminal.text());
     terminal.send("b").wait_text("cycle 0");
-    terminal.send(":next preemption\r").wait_text("cycle 1").wait_text("evicted 1");
-    terminal.send(":goto final state\r").wait_text("evicted 3");
+    terminal.send(":next preemption\r").wait_text("cycle 1").wait_text("preempted 1");
+    terminal.send(":goto final state\r").wait_text("preempted 3");
     terminal.send("n").wait_text("the recording ends here");
     terminal.send(":goto start\r").wait_text("replayed 0%");
     terminal.send(":next critical-2\r").wait_text("critical-2");

@@ -5,7 +5,7 @@
 use ratatui::text::{Line, Span};
 
 use schedscope_api::NamespacedName;
-use schedscope_api::objects::Labels;
+use schedscope_api::objects::{Labels, Taint};
 use schedscope_scheduler::plugins::registry::in_tree_explainers;
 
 use super::Cx;
@@ -17,7 +17,11 @@ pub(super) const ZONE_LABEL: &str = "topology.kubernetes.io/zone";
 
 /// Returns a plugin's abbreviation, or the name of a plugin that has none.
 pub fn short(plugin: &str) -> &str {
-    in_tree_explainers().about(plugin).abbreviation.unwrap_or(plugin)
+    match in_tree_explainers().about(plugin).abbreviation {
+        // The volume plugins differ only in their last word, which cannot be guessed from three letters.
+        Some(_) if plugin.contains("Volume") => plugin.trim_start_matches("Node"),
+        abbreviation => abbreviation.unwrap_or(plugin),
+    }
 }
 
 /// Returns whether a word is the abbreviation of the plugin's name, ignoring case.
@@ -57,6 +61,12 @@ pub fn pod(key: &NamespacedName, cx: &Cx<'_>) -> Line<'static> {
     let name_style = cx.theme.style(Role::Name);
     let namespace = Span::styled(format!("{}/", text::clean(&key.namespace)), cx.theme.style(Role::Muted));
     Line::from(vec![namespace, text::span(&key.name, name_style)])
+}
+
+/// Names a taint for a narrow column, without the prefix of its key. The result is not sanitized.
+pub(crate) fn taint(taint: &Taint) -> String {
+    let name = taint.key.rsplit('/').next().unwrap_or(&taint.key);
+    if taint.value.is_empty() { format!("taint {name}") } else { format!("taint {name}={}", taint.value) }
 }
 
 /// Formats a priority in at most seven columns. The two system priority classes are shown by name.

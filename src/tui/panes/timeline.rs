@@ -37,7 +37,7 @@ const NOTES_FROM: u16 = 14;
 /// Maximum number of edits, and of markers, that are read aloud.
 const SPOKEN_MAX: usize = 20;
 /// Widths of the labels to the left of the plots and of the remarks to their right.
-const LABELS: u16 = 9;
+const LABELS: u16 = 10;
 const REMARKS: u16 = 21;
 
 /// The timeline pane.
@@ -281,6 +281,9 @@ impl Pane for TimelinePane {
     fn content(&self, _width: u16, cx: &Cx<'_>) -> Content {
         if cx.view.timeline.end.position == 0 {
             Content::Empty("nothing has happened yet")
+        } else if cx.view.timeline.total.attempts == 0 && cx.view.live.is_none() && !cx.focused {
+            // The charts would be flat.
+            Content::Empty("no scheduling cycle yet")
         } else {
             Content::Fill
         }

@@ -236,6 +236,7 @@ impl Workspace {
             match (id, self.selection_of_focused_pane(model)) {
                 (PaneId::Cycle, Some(Subject::Pod(_))) => self.following = Following::Cycle,
                 (PaneId::Details, _) => {}
+                (PaneId::Timeline, _) if self.following.is_cycle() => {}
                 _ => self.following = Following::Focus,
             }
             self.follow_selection(model);

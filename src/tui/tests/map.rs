@@ -146,7 +146,38 @@ fn few_nodes_are_bars_with_the_victims_of_a_preemption() {
     assert_has(row(&text, "★ node-1"), &["api 1000", "✗ batch 10", "1 victim"]);
     assert_has(row(&text, "■ node-2"), &["db 1000", "Insufficient cpu"]);
     assert_has(row(&text, "  Pending"), &["urgent 500", "requests cpu 2"]);
+    assert!(!text.contains('◆') && text.matches('■').count() == 2, "{text}");
+    // The victim is gone, so the pod would fit now.
+    let urgent = Subject::Pod(NamespacedName::new("default", "urgent"));
+    assert_eq!(map(backend.view(0), Some(urgent), (120, 20)).text(), text);
     check!("map_bars", map(backend.view(0), Some(Subject::Attempt(1)), (80, 12)));
+}
+
+#[test]
+fn cordon_is_marked_whatever_else_rejects_the_pod() {
+    let selective = pod("web", "1", "", ", nodeSelector: {karpenter.sh/nodepool: new}");
+    let manifest = pool("old", 1, "4", "unschedulable: true") + &pool("spot", 20, "4", "") + &selective;
+    let text = map(SandboxBackend::new(sandbox(&manifest)).view(0), web(), (120, 20)).text();
+    assert_has(row(&text, "old"), &["⊘", "cordoned"]);
+    assert_has(&text, &["⊘ 1 cordoned"]);
+}
+
+#[test]
+fn reason_has_one_entry_and_the_same_sign_for_every_pod() {
+    let tainted = |key: &str| pool(key, 10, "4", &format!("taints: [{{key: {key}, effect: NoSchedule}}]"));
+    // The taints are the root cause for the first pod only.
+    for others in [String::new(), pool("general", 3, "4", "")] {
+        let manifest = tainted("db") + &tainted("gpu") + &others + &pod("web", "1", "", "");
+        let text = map(SandboxBackend::new(sandbox(&manifest)).view(0), web(), (120, 20)).text();
+        assert_has(&text, &["▲ 20 taint"]);
+    }
+}
+
+#[test]
+fn load_of_the_selected_node_includes_the_pod_that_was_bound() {
+    let mut backend = SandboxBackend::new(sandbox(&(node("node-1", "4") + &pod("web", "1", "", ""))));
+    backend.command(RunCommand::StepCycle);
+    assert_has(row(&cycle(&mut backend), "★ node-1"), &["cpu 25%"]);
 }
 
 #[test]

@@ -146,7 +146,12 @@ fn every_list_has_column_headings() {
         ("log", "TIME MESSAGE"),
     ] {
         let pane = set::all().into_iter().find(|pane| pane.id().as_str() == id).unwrap();
-        let text = Screen::boxed(pane, scheduler(Stage::Filtered), 80, 21).text();
+        let mut screen = Screen::boxed(pane, scheduler(Stage::Filtered), 80, 21);
+        if id == "nodes" {
+            // The pane opens as a map.
+            screen.act(&[Action::NextMode]);
+        }
+        let text = screen.text();
         assert!(text.split_whitespace().collect::<Vec<_>>().join(" ").contains(headings), "{text}");
     }
 }

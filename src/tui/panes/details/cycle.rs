@@ -9,7 +9,7 @@ use schedscope_scheduler::view::View;
 use super::page::Page;
 use super::{attempt, input, pod, preemption};
 use crate::panes::log::{outcome_role, outcome_text};
-use crate::panes::{Cx, names, predicted};
+use crate::panes::{Cx, PaneId, names, predicted};
 use crate::theme::Role;
 
 pub(super) fn cycle(page: &mut Page, number: u64, cx: &Cx<'_>) {
@@ -29,9 +29,11 @@ pub(super) fn cycle(page: &mut Page, number: u64, cx: &Cx<'_>) {
 
 fn current(page: &mut Page, trace: &CycleTrace, cx: &Cx<'_>) {
     let (view, key) = (&cx.view.scheduler, trace.pod_key());
-    let verdict = explain::cycle_status_line(trace, predicted::cycle_decision(trace.number, cx));
-    let verdict = cx.view.input.pod_warnings.reword(&verdict);
-    page.text(format!("{key}: {verdict}."), outcome_role(&trace.outcome));
+    if !cx.shown.contains(&PaneId::Cycle) {
+        let verdict = explain::cycle_status_line(trace, predicted::cycle_decision(trace.number, cx));
+        let verdict = cx.view.input.pod_warnings.reword(&verdict);
+        page.text(format!("{key}: {verdict}."), outcome_role(&trace.outcome));
+    }
     if let Some(pod) = view.pods.get(&key) {
         if matches!(trace.outcome, CycleOutcome::Unschedulable { nominated_node: None, .. }) {
             input::cause(page, pod, cx);

@@ -86,6 +86,8 @@ struct PageKey {
     theme: Theme,
     keymap: Keymap,
     is_ascii: bool,
+    /// Whether the page is a preview beside the cycle pane, which has the verdict of the cycle.
+    is_beside_cycle: bool,
 }
 
 struct RenderedPage {
@@ -145,11 +147,15 @@ impl DetailsPane {
             theme: cx.theme.clone(),
             keymap: cx.keymap.clone(),
             is_ascii: cx.glyphs.is_ascii,
+            is_beside_cycle: !cx.focused && cx.shown.contains(&PaneId::Cycle),
         };
         let chosen = self.link.and_then(|at| self.links().get(at)).map(|link| link.to.clone());
         self.rendered.update(&page_key, cx.job_request(freshness), |_| {
             let page_key = page_key.clone();
-            cx.job(move |cx| RenderedPage::new(&page_key, cx))
+            cx.job(move |cx| {
+                let shown: &[PaneId] = if page_key.is_beside_cycle { &[PaneId::Cycle] } else { &[] };
+                RenderedPage::new(&page_key, &Cx { shown, ..*cx })
+            })
         });
         if let Some(line) = self.rendered.get().and_then(|page| self.search.update(&page.lines, self.offset))
         {

@@ -70,7 +70,8 @@ impl<'a> Bars<'a> {
             longest if longest > 0 && width >= GROUPS_FROM => longest.min(width / 8) + 1,
             _ => 0,
         };
-        let note_width = (width / 3).clamp(14, 48);
+        let notes = (0..layer.nodes.len()).filter_map(|node| layer.describe(node));
+        let note_width = (width / 3).clamp(14, 48).max(longest(notes).min(width / 2));
         Some(Self {
             picture,
             resource,
@@ -85,7 +86,8 @@ impl<'a> Bars<'a> {
     }
 
     pub(super) fn height(&self) -> u16 {
-        u16::from(self.has_axis) + length(self.picture.layer.nodes.len()) * self.pitch + 1
+        let layer = &self.picture.layer;
+        u16::from(self.has_axis) + length(layer.nodes.len()) * self.pitch + u16::from(layer.pod.is_some())
     }
 
     /// Returns whether the pods are low blocks without names. Adjacent bars of full height would merge.

@@ -11,8 +11,8 @@ use crate::widgets::text::{self, length};
 
 /// The columns between two groups, and before the notes.
 const GAP: usize = 2;
-/// The width of a note with two loads of 100%.
-const NOTE_WIDTH: usize = 18;
+/// The width of a note with a counted reason, or with two loads of 100%.
+const NOTE_WIDTH: usize = 20;
 /// The narrowest group that is worth a column of its own.
 const MIN_GROUP_WIDTH: usize = 10;
 /// The columns of a cell and the empty lines between rows, most spacious first.

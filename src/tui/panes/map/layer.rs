@@ -7,16 +7,28 @@ use std::sync::Arc;
 use schedscope_analysis::causes::{Diagnosis, Obstacle, Outcome, untolerated_taints};
 use schedscope_analysis::explain::{self, Decision, FilterSummary, amount, counted};
 use schedscope_analysis::whatif::{PodOutcome, WhatIfReport};
-use schedscope_api::objects::{Node, Pod, Taint};
+use schedscope_api::objects::{Node, Pod};
 use schedscope_api::{NamespacedName, Str};
 use schedscope_scheduler::framework::preemption::PreemptionEvidence;
-use schedscope_scheduler::framework::{NodeInfo, PodInfo, ReasonCode, Status};
+use schedscope_scheduler::framework::{NodeInfo, PodInfo, Status};
 use schedscope_scheduler::plugins::helper::demands::amount_of;
 use schedscope_scheduler::trace::{CycleOutcome, CycleTrace, NodeVerdict, ScoreTrace};
 use schedscope_session::{SessionView, WhatIfStatus};
 
 use super::sign::Sign;
+use crate::panes::names;
 use crate::panes::predicted::decision_in;
+
+/// A state of a node, with its sign, its name and its test.
+type State = (Sign, &'static str, fn(&Node) -> bool);
+
+/// The states that every layer shows.
+pub(super) const STATES: [State; 2] = [
+    (Sign::Cross, "not ready", |node| {
+        node.status.conditions.iter().any(|it| it.type_ == "Ready" && it.status != "True")
+    }),
+    (Sign::Cordon, "cordoned", |node| node.spec.unschedulable),
+];
 
 /// What the map is to show.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -39,11 +51,20 @@ pub(super) struct Class {
     pub(super) brief: String,
     /// Whether the nodes are part of the result, so that even one of them is the note of its row.
     pub(super) is_result: bool,
+    /// Whether any node has the sign. Otherwise, all of them are drawn as more notable classes.
+    pub(super) is_drawn: bool,
 }
 
 impl Class {
     fn new(sign: Sign, count: Option<usize>, label: &str) -> Self {
-        Self { sign, count, label: label.to_owned(), brief: label.to_owned(), is_result: false }
+        Self {
+            sign,
+            count,
+            label: label.to_owned(),
+            brief: label.to_owned(),
+            is_result: false,
+            is_drawn: false,
+        }
     }
 
     fn result(self, brief: &str) -> Self {
@@ -79,6 +100,8 @@ pub(super) struct Layer {
     pub(super) resource: Option<Str>,
     pub(super) leaving: BTreeSet<NamespacedName>,
     pub(super) arriving: Vec<(usize, Arc<PodInfo>)>,
+    /// The selected node of a cycle as it is now. `nodes` has it as it was before.
+    selected: Option<Arc<NodeInfo>>,
 }
 
 impl Layer {
@@ -112,33 +135,62 @@ impl Layer {
     /// Returns what the layer states about a node, unless that is only its load.
     pub(super) fn describe(&self, node: usize) -> Option<&str> {
         let class = self.class_of(node).filter(|class| class.sign != Sign::Load);
-        self.details.get(&node).or(class.map(|class| &class.label)).map(String::as_str)
+        let words = class.map(|class| if class.is_result { &class.label } else { &class.brief });
+        self.details.get(&node).or(words).map(String::as_str)
+    }
+
+    /// Returns a node with the load that it is to be labeled with.
+    pub(super) fn loaded(&self, node: usize) -> &NodeInfo {
+        let info = &self.nodes[node];
+        self.selected.as_ref().filter(|selected| selected.name() == info.name()).unwrap_or(info)
     }
 
     fn indexes<'n>(&self, names: impl IntoIterator<Item = &'n Str>) -> Vec<usize> {
         names.into_iter().filter_map(|name| self.index_of(name)).collect()
     }
 
-    /// Adds a class, unless it has no nodes.
+    /// Adds nodes to a class. Classes that would look and read alike are one.
     fn paint(&mut self, nodes: &[usize], class: Class) {
         if nodes.is_empty() {
             return;
         }
-        for node in nodes {
-            self.marks[*node].class.get_or_insert(self.classes.len());
+        let is_alike = |other: &Class| other.sign == class.sign && other.brief == class.brief;
+        let at = self.classes.iter().position(is_alike).unwrap_or(self.classes.len());
+        match self.classes.get_mut(at) {
+            Some(alike) => (alike.count, alike.label) = (alike.count.map(|n| n + nodes.len()), class.brief),
+            None => self.classes.push(class),
         }
-        self.classes.push(class);
+        for node in nodes {
+            self.classes[at].is_drawn |= *self.marks[*node].class.get_or_insert(at) == at;
+        }
     }
 
     fn paint_counted(&mut self, nodes: &[usize], sign: Sign, label: &str) {
         self.paint(nodes, Class::new(sign, Some(nodes.len()), label));
     }
 
-    /// Adds a class of rejected nodes, with a sign that no other class has while there are spare ones.
-    fn paint_rejected(&mut self, nodes: &[usize], preferred: Option<Sign>, label: &str, brief: &str) {
-        let is_free = |sign: &Sign| self.classes.iter().all(|class| class.sign != *sign);
-        let sign = preferred.into_iter().chain(Sign::SPARE).find(is_free).unwrap_or(Sign::Cross);
+    fn paint_rejected(&mut self, nodes: &[usize], sign: Sign, label: &str, pod: &Pod) {
+        let brief = match sign {
+            // The class of the state has these nodes.
+            Sign::Cordon => return,
+            Sign::Dot => "selector mismatch",
+            Sign::Up => "taint",
+            _ => label,
+        };
+        for at in nodes.iter().filter(|_| sign == Sign::Up) {
+            let taint = self.nodes[*at].node().and_then(|node| untolerated_taints(pod, node).next());
+            self.details.extend(taint.map(|taint| (*at, names::taint(taint))));
+        }
         self.paint(nodes, Class { brief: brief.to_owned(), ..Class::new(sign, Some(nodes.len()), label) });
+    }
+
+    /// Marks the nodes that are out of service. Only a result is more notable.
+    fn paint_states(&mut self) {
+        for (sign, label, test) in STATES {
+            let has_state = |at: &usize| self.nodes[*at].node().is_some_and(|node| test(node));
+            let nodes: Vec<usize> = (0..self.nodes.len()).filter(has_state).collect();
+            self.paint_counted(&nodes, sign, label);
+        }
     }
 
     fn paint_winner(&mut self, node: &Str, label: &str, brief: &str) {
@@ -158,14 +210,7 @@ impl Layer {
         if is_predicted && view.scheduler.counts.binding > 0 {
             self.title.push_str(", with predicted pods");
         }
-        let having = |test: fn(&Node) -> bool| -> Vec<usize> {
-            (0..self.nodes.len()).filter(|at| self.nodes[*at].node().is_some_and(|node| test(node))).collect()
-        };
-        let unready =
-            having(|node| node.status.conditions.iter().any(|it| it.type_ == "Ready" && it.status != "True"));
-        let cordoned = having(|node| node.spec.unschedulable);
-        self.paint_counted(&unready, Sign::Cross, "not ready");
-        self.paint_counted(&cordoned, Sign::Cordon, "cordoned");
+        self.paint_states();
         for (mark, node) in self.marks.iter_mut().zip(&self.nodes) {
             let fullest = explain::resource_uses(node).iter().filter_map(|used| used.percent()).max();
             mark.level = as_level(fullest.unwrap_or_default());
@@ -206,31 +251,22 @@ impl Layer {
                 Class::new(Sign::Feasible, Some(feasible.len()), "feasible").result("feasible"),
             );
         }
+        self.paint_states();
         for (at, row) in funnel.rows.iter().rev().enumerate() {
-            let is_root_cause = at == 0 && funnel.n_feasible == 0;
-            let (nodes, label) = (self.indexes(&row.nodes), row.reason.to_string());
-            let (sign, brief) = match &row.reason {
-                Obstacle::Selector | Obstacle::OtherNode => {
-                    (Some(Sign::Dot), String::from("selector mismatch"))
+            let (nodes, reason) = (self.indexes(&row.nodes), &row.reason);
+            if let Obstacle::Insufficient(resource) | Obstacle::TooSmall(resource) = reason {
+                self.resource.get_or_insert_with(|| resource.clone());
+                if at == 0 && funnel.n_feasible == 0 {
+                    self.paint_closest(&nodes, pod, resource);
                 }
-                Obstacle::Lacks(_) => (Some(Sign::Dot), label.clone()),
-                Obstacle::Cordoned => (Some(Sign::Cordon), label.clone()),
-                Obstacle::Lifecycle(..) | Obstacle::Dedicated(..) => (Some(Sign::Up), String::from("taint")),
-                Obstacle::Insufficient(resource) | Obstacle::TooSmall(resource) => {
-                    self.resource.get_or_insert_with(|| resource.clone());
-                    if is_root_cause {
-                        self.paint_closest(&nodes, pod, resource);
-                    }
-                    (Some(Sign::Square), format!("Insufficient {resource}"))
-                }
-                _ => (None, label.clone()),
+            }
+            let (sign, label) = match reason {
+                Obstacle::Insufficient(resource) => (Sign::Square, format!("Insufficient {resource}")),
+                Obstacle::TooSmall(resource) => (Sign::Down, format!("too little {resource} in total")),
+                Obstacle::Lacks(_) => (Sign::Down, reason.to_string()),
+                _ => (Sign::of_plugin(reason.plugin()), reason.to_string()),
             };
-            self.paint_rejected(
-                &nodes,
-                if is_root_cause { Some(Sign::Square) } else { sign },
-                &label,
-                &brief,
-            );
+            self.paint_rejected(&nodes, sign, &label, &pod.pod);
         }
     }
 
@@ -266,6 +302,7 @@ impl Layer {
         let mut layer = Self { pod: Some(Arc::clone(&trace.pod_info)), ..Self::blank(nodes, title) };
         if let Some(node) = trace.selected_node() {
             layer.paint_winner(node, &format!("selected {node}"), "selected");
+            layer.selected = view.scheduler.nodes.iter().find(|it| it.name() == node).cloned();
             if !matches!(trace.outcome, CycleOutcome::Unschedulable { .. } | CycleOutcome::Error { .. }) {
                 layer.arriving.extend(layer.index_of(node).zip(layer.pod.take()));
             }
@@ -285,12 +322,13 @@ impl Layer {
             None => class,
         };
         layer.paint(&feasible, class);
+        let rest = if trace.filter.is_none() { layer.unpainted() } else { Vec::new() };
+        layer.paint_states();
         layer.paint_filter_rejections(trace);
-        layer.paint_rejected(&excluded, Some(Sign::Dot), "excluded by PreFilter", "excluded");
+        layer.paint_counted(&excluded, Sign::Dot, "excluded by PreFilter");
         layer.paint_counted(&skipped, Sign::Circle, "not evaluated");
-        let rest = layer.unpainted();
         match trace.pre_filter.iter().flatten().find(|verdict| verdict.status.is_rejected()) {
-            Some(verdict) => layer.paint_counted(&rest, Sign::Square, &reasons_of(&verdict.status)),
+            Some(verdict) => layer.paint_counted(&rest, Sign::Bullet, &reasons_of(&verdict.status)),
             None => layer.paint_counted(&rest, Sign::Circle, "not evaluated yet"),
         }
         layer
@@ -323,20 +361,8 @@ impl Layer {
             let indexes = self.indexes(nodes.iter().map(|node| node.name()));
             let resource = group.status.reasons().iter().find_map(|reason| reason.resource());
             self.resource = self.resource.take().or(resource.cloned());
-            let label = reasons_of(&group.status);
-            let (sign, brief) = match group.status.reason_code(group.plugin) {
-                ReasonCode::NodeAffinityMismatch | ReasonCode::WrongNodeName => {
-                    (Sign::Dot, "selector mismatch")
-                }
-                ReasonCode::NodeCordoned => (Sign::Cordon, "cordoned"),
-                ReasonCode::UntoleratedTaint => (Sign::Up, "taint"),
-                _ => (Sign::Square, label.as_str()),
-            };
-            for (info, at) in nodes.iter().zip(&indexes).filter(|_| sign == Sign::Up) {
-                let taint = info.node().and_then(|node| untolerated_taints(&trace.pod_info.pod, node).next());
-                self.details.extend(taint.map(|taint| (*at, taint_words(taint))));
-            }
-            self.paint_rejected(&indexes, Some(sign), &label, brief);
+            let (sign, label) = (Sign::of_plugin(group.plugin), reasons_of(&group.status));
+            self.paint_rejected(&indexes, sign, &label, &trace.pod_info.pod);
         }
     }
 
@@ -344,16 +370,15 @@ impl Layer {
         if let Some(node) = &evidence.selected {
             self.paint_winner(node, &format!("nominated {node}"), "nominated");
         }
-        let candidates = self.indexes(evidence.candidates.iter().map(|candidate| &candidate.node_name));
-        let label = if candidates.len() == 1 { "candidate" } else { "candidates" };
-        self.paint(
-            &candidates,
-            Class::new(Sign::Diamond, Some(candidates.len()), label).result("can preempt"),
-        );
+        let others = evidence.candidates.iter().filter(|candidate| !evidence.is_selected(candidate));
+        let others = self.indexes(others.map(|candidate| &candidate.node_name));
+        let label = if others.len() == 1 { "other candidate" } else { "other candidates" };
+        self.paint(&others, Class::new(Sign::Diamond, Some(others.len()), label).result("can preempt"));
         for candidate in &evidence.candidates {
             let victims = &candidate.victims.pods;
             let highest = victims.iter().map(|victim| victim.priority).max().unwrap_or_default();
-            let detail = format!("{}, priority up to {highest}", counted(victims.len(), "victim"));
+            let detail =
+                format!("{}, prio up to {}", counted(victims.len(), "victim"), names::priority(highest));
             self.details.extend(self.index_of(&candidate.node_name).map(|at| (at, detail)));
             self.leaving.extend(victims.iter().map(|victim| victim.pod.key()));
         }
@@ -390,18 +415,20 @@ impl Layer {
         };
         let classes: [(Sign, (Vec<usize>, String), &str); 4] = [
             (
-                Sign::Cordon,
+                Sign::Bullet,
                 (blocked.into_iter().collect(), String::from("with a blocked eviction")),
                 "blocked",
             ),
-            (Sign::Cross, (harmed.into_iter().collect(), String::from("with a disrupted pod")), "disrupted"),
+            (Sign::Square, (harmed.into_iter().collect(), String::from("with a disrupted pod")), "disrupted"),
             (Sign::Down, moves("losing", &lost), "losing pods"),
             (Sign::Gain, moves("gaining", &gained), "gaining pods"),
         ];
         for (sign, (nodes, label), brief) in classes {
             layer.paint(&nodes, Class::new(sign, Some(nodes.len()), &label).result(brief));
         }
-        layer.paint_counted(&layer.unpainted(), Sign::Dot, "unchanged");
+        let unchanged = layer.unpainted();
+        layer.paint_states();
+        layer.paint_counted(&unchanged, Sign::Dot, "unchanged");
         layer
     }
 }
@@ -411,12 +438,6 @@ pub(super) fn finished_what_if(view: &SessionView) -> Option<&WhatIfReport> {
         WhatIfStatus::Finished(report) => Some(report),
         WhatIfStatus::Running(_) | WhatIfStatus::Failed(_) => None,
     }
-}
-
-/// Names a taint for a narrow column, without the prefix of its key.
-pub(super) fn taint_words(taint: &Taint) -> String {
-    let name = taint.key.rsplit('/').next().unwrap_or(&taint.key);
-    if taint.value.is_empty() { format!("taint {name}") } else { format!("taint {name}={}", taint.value) }
 }
 
 fn as_level(percent: i64) -> u8 {

@@ -19,6 +19,7 @@ use ratatui::layout::{Position, Rect};
 use ratatui::text::{Line, Span};
 
 use schedscope_api::{Kind, Str};
+use schedscope_scheduler::trace::CycleTrace;
 use schedscope_session::RunState;
 
 use super::find::Find;
@@ -66,7 +67,12 @@ pub struct NodeMap {
 impl NodeMap {
     fn sync(&mut self, freshness: Freshness, cx: &Cx<'_>) -> Option<Arc<Picture>> {
         let (grouping, find) = (self.grouping.clone(), self.find.clone());
-        let query = Query { topic: topic(cx), grouping, find, limits: self.limits };
+        let topic = match (topic(cx), self.picture.query().map(|query| &query.topic)) {
+            (Topic::Pod(_), Some(last @ Topic::Pod(_))) if cx.defers_diagnoses() => last.clone(),
+            (Topic::Pod(_), _) if cx.defers_diagnoses() => Topic::Load,
+            (topic, _) => topic,
+        };
+        let query = Query { topic, grouping, find, limits: self.limits };
         let picture = self.picture.update(&query, cx.job_request(freshness), |_| {
             let (query, view) = (query.clone(), cx.view.clone());
             move || Picture::new(&query, &view)
@@ -127,13 +133,15 @@ fn topic(cx: &Cx<'_>) -> Topic {
     let is_paused = cx.view.run_state == RunState::Paused;
     // Cycles that follow each other at the rate of frames would flicker.
     let trace = cx.view.scheduler.cycle.as_ref().filter(|_| is_paused);
-    // In a large simulation, the pods change faster than they are diagnosed.
-    let can_diagnose = is_paused || cx.view.live.is_some() || cx.jobs.is_none();
+    // After a preemption, the pod fits where its victims were, which would contradict the cycle beside the map.
+    let is_current = |trace: &CycleTrace| {
+        !trace.outcome.is_final() || trace.preemption().is_some_and(|evidence| evidence.selected.is_some())
+    };
     match (cx.selected, cx.selected.and_then(Subject::pod), trace) {
         (Some(Subject::Attempt(number)), _, Some(trace)) if *number == trace.number => Topic::Cycle,
         (Some(Subject::Cell { .. } | Subject::Plugin { .. } | Subject::Phase(_)), _, Some(_)) => Topic::Cycle,
-        (_, Some(pod), Some(trace)) if *pod == trace.pod_key() && !trace.outcome.is_final() => Topic::Cycle,
-        (_, Some(pod), _) if can_diagnose => Topic::Pod(pod.clone()),
+        (_, Some(pod), Some(trace)) if *pod == trace.pod_key() && is_current(trace) => Topic::Cycle,
+        (_, Some(pod), _) => Topic::Pod(pod.clone()),
         _ => Topic::Load,
     }
 }
@@ -222,7 +230,7 @@ impl Pane for NodeMap {
     fn render(&mut self, area: Rect, buf: &mut Buffer, cx: &Cx<'_>) {
         let whole = area.intersection(buf.area);
         let area = Rect { x: whole.x + whole.width.min(1), width: whole.width.saturating_sub(2), ..whole };
-        let body = Rect { height: area.height - FOOT.min(area.height / 3), ..area };
+        let mut body = Rect { height: area.height - FOOT.min(area.height / 3), ..area };
         if !area.is_empty() {
             self.limits = Grid::limits(body.width, body.height);
         }
@@ -238,10 +246,19 @@ impl Pane for NodeMap {
             self.caption = Some(bars.caption());
             (bars.draw(area, buf, cursor, cx), bars.height())
         } else {
-            let grid = Grid::fit(&picture.groups, body.width, body.height);
-            let is_shared = grid.per_cell > 1;
-            remarks.extend(is_shared.then(|| format!("1 cell = {} nodes", grid.per_cell)));
-            let groups = if is_shared || self.is_ranked { &picture.ranked } else { &picture.groups };
+            let scale =
+                |grid: &Grid| (grid.per_cell > 1).then(|| format!("1 cell = {} nodes", grid.per_cell));
+            let mut grid = Grid::fit(&picture.groups, body.width, body.height);
+            // The cells make room for a long legend, as long as each row keeps a line.
+            let legend = picture.legend(&Vec::from_iter(scale(&grid)), area.width, area.height / 3, cx);
+            let above = area.height.saturating_sub(text::length(legend.len()) + u16::from(cx.focused));
+            let height = above.max(text::length(picture.groups.rows.len() + 1));
+            if height < body.height {
+                body.height = height;
+                grid = Grid::fit(&picture.groups, body.width, height);
+            }
+            remarks.extend(scale(&grid));
+            let groups = if grid.per_cell > 1 || self.is_ranked { &picture.ranked } else { &picture.groups };
             (grid.draw(body, buf, &picture, groups, cursor, cx), grid.height(groups).min(body.height))
         };
         self.render_foot(frame::below(area, height.into()), buf, &picture, &remarks, cx);

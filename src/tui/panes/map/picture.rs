@@ -13,10 +13,10 @@ use schedscope_scheduler::framework::resource::names as resources;
 use schedscope_session::SessionView;
 
 use super::grouping::{Grouping, Groups};
-use super::layer::{Layer, Topic, taint_words};
+use super::layer::{Layer, STATES, Topic};
 use super::sign::Sign;
-use crate::panes::Cx;
 use crate::panes::find::Find;
+use crate::panes::{Cx, names};
 use crate::theme::Role;
 use crate::widgets::{bar, text};
 
@@ -24,6 +24,9 @@ use crate::widgets::{bar, text};
 const GAP: usize = 2;
 /// The fewest columns of an entry of the legend.
 const MIN_ENTRY_WIDTH: usize = 5;
+
+/// The most lines of a legend with full labels.
+const MAX_FULL_LINES: usize = 2;
 
 /// Words that are not sanitized, with their role.
 pub(super) type Phrase = (String, Role);
@@ -80,12 +83,18 @@ impl Picture {
 
     /// Returns the phrases about a node, most important first.
     pub(super) fn node_note(&self, node: usize) -> Vec<Phrase> {
-        let info = &self.layer.nodes[node];
+        let info = self.layer.loaded(node);
         let role = self.layer.class_of(node).map_or(Role::Text, |class| class.sign.role());
-        let state = self.layer.describe(node).map(|words| (words.to_owned(), role));
-        let taints = info.node().into_iter().flat_map(|node| &node.spec.taints).filter(|_| state.is_none());
-        let taints: Vec<Phrase> = taints.map(|taint| (taint_words(taint), Role::StatusPending)).collect();
-        state.into_iter().chain(taints).chain(load([&**info])).collect()
+        let words = self.layer.describe(node);
+        let states = STATES
+            .into_iter()
+            .filter(|(_, name, test)| words != Some(*name) && info.node().is_some_and(|node| test(node)));
+        let mut phrases: Vec<Phrase> = states.map(|(sign, name, _)| (name.to_owned(), sign.role())).collect();
+        phrases.extend(words.map(|words| (words.to_owned(), role)));
+        let taints = info.node().into_iter().flat_map(|node| &node.spec.taints).filter(|_| words.is_none());
+        phrases.extend(taints.map(|taint| (names::taint(taint), Role::StatusPending)));
+        phrases.extend(load([info]));
+        phrases
     }
 
     /// Returns the legend in at most `max_lines` lines. `remarks` precede the classes.
@@ -104,18 +113,22 @@ impl Picture {
         classes.sort_by_key(|it| (it.sign != Sign::Load, it.count.is_none() && !it.is_result));
         let lines = |is_brief: bool| {
             let remarks = remarks.iter().map(|remark| vec![text::span(remark, style(Role::Strong))]);
-            let classes = classes.iter().map(|class| {
+            let classes = classes.iter().filter(|class| class.is_drawn || !is_brief).map(|class| {
                 let words = match class.count {
                     Some(n) if is_brief && !class.is_result => format!("{n} {}", class.brief),
                     _ => class.legend(),
                 };
+                if !class.is_drawn {
+                    return vec![text::span(format!("({words})"), style(Role::Muted))];
+                }
                 let key = class.sign.key(cx).into_iter().map(|(glyph, style)| Span::styled(glyph, style));
                 key.chain([text::span(format!(" {words}"), style(Role::Text))]).collect()
             });
             flow(remarks.chain(classes), width, max_lines)
         };
         let full = lines(false);
-        if full.iter().all(|line| line.width() <= usize::from(width)) { full } else { lines(true) }
+        let fits = full.len() <= MAX_FULL_LINES && full.iter().all(|line| line.width() <= usize::from(width));
+        if fits { full } else { lines(true) }
     }
 
     /// Returns the legend, the rows and at most `max_nodes` nodes as sentences.
@@ -181,20 +194,29 @@ fn is_match(layer: &Layer, node: usize, query: &Query) -> bool {
     query.find.matches_object(|| Some(&info.node()?.metadata.labels), has_match)
 }
 
-/// Returns the result on the nodes of a row, or else their most frequent class, followed by their load.
+/// Returns the result on the nodes of a row, or else their two most frequent classes, followed by their load.
 fn row_note(layer: &Layer, nodes: &[usize]) -> Vec<Phrase> {
     let mut counts: BTreeMap<usize, usize> = BTreeMap::new();
     for class in nodes.iter().filter_map(|node| layer.marks[*node].class) {
         *counts.entry(class).or_default() += 1;
     }
-    let classes = || counts.iter().map(|(class, n)| (&layer.classes[*class], *n));
-    let main =
-        classes().find(|(class, _)| class.is_result).or_else(|| classes().min_by_key(|(_, n)| Reverse(*n)));
-    let main = main.filter(|(class, _)| class.sign != Sign::Load).map(|(class, n)| {
-        let is_counted = class.is_result && class.count.is_some();
-        (if is_counted { format!("{n} {}", class.brief) } else { class.brief.clone() }, class.sign.role())
-    });
-    main.into_iter().chain(load(nodes.iter().map(|node| &*layer.nodes[*node]))).collect()
+    let classes = counts.iter().map(|(class, n)| (&layer.classes[*class], *n));
+    let mut classes: Vec<_> =
+        classes.filter(|(it, _)| it.is_result || it.count.is_some() || it.sign == Sign::Load).collect();
+    classes
+        .sort_by_key(|(class, n)| (!class.is_result, if class.is_result { None } else { Some(Reverse(*n)) }));
+    let n_shown = match classes.first() {
+        Some((class, _)) if class.sign == Sign::Load => 0,
+        Some((class, _)) if class.is_result => 1,
+        _ => 2,
+    };
+    let phrases =
+        classes.iter().take(n_shown).filter(|(class, _)| class.sign != Sign::Load).map(|(class, n)| {
+            // Without a number, the words are about all nodes of the row.
+            let is_counted = class.count.is_some() && (class.is_result || classes.len() > 1);
+            (if is_counted { format!("{n} {}", class.brief) } else { class.brief.clone() }, class.sign.role())
+        });
+    phrases.chain(load(nodes.iter().map(|node| layer.loaded(*node)))).collect()
 }
 
 /// Returns the total requests of CPU and memory. Another resource comes first if it is the fullest.

@@ -2,6 +2,8 @@
 
 use ratatui::style::Style;
 
+use schedscope_scheduler::plugins::names;
+
 use crate::panes::Cx;
 use crate::theme::Role;
 
@@ -33,8 +35,22 @@ pub(super) enum Sign {
 }
 
 impl Sign {
-    /// The signs for reasons that have none of their own, or whose own is taken.
-    pub(super) const SPARE: [Self; 5] = [Self::Down, Self::Left, Self::Right, Self::Bullet, Self::Cross];
+    /// Returns the sign of the nodes that a plugin rejects. It is the same for every pod, so that it can be learned.
+    pub(super) fn of_plugin(plugin: &str) -> Self {
+        match plugin {
+            names::NODE_AFFINITY | names::NODE_NAME => Self::Dot,
+            names::NODE_UNSCHEDULABLE => Self::Cordon,
+            names::TAINT_TOLERATION => Self::Up,
+            names::NODE_RESOURCES_FIT => Self::Square,
+            names::INTER_POD_AFFINITY | names::POD_TOPOLOGY_SPREAD => Self::Right,
+            names::VOLUME_BINDING
+            | names::VOLUME_RESTRICTIONS
+            | names::VOLUME_ZONE
+            | names::NODE_VOLUME_LIMITS
+            | names::DYNAMIC_RESOURCES => Self::Left,
+            _ => Self::Bullet,
+        }
+    }
 
     pub(super) const fn is_level(self) -> bool {
         matches!(self, Self::Load | Self::Score)

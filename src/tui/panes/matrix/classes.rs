@@ -8,6 +8,7 @@ use rustc_hash::{FxHashMap, FxHasher};
 use schedscope_scheduler::framework::{Code, Reason};
 use schedscope_scheduler::trace::{CycleTrace, NodeVerdict, ScoreTrace};
 
+use super::model::rejecting_taint;
 use crate::panes::CellKind;
 
 const N_FEASIBLE_UNFOLDED: usize = 8;
@@ -41,19 +42,20 @@ struct Class {
 
 impl Classes {
     pub(super) fn of_verdicts(trace: &CycleTrace) -> Self {
-        let mut seen: BTreeMap<Verdict<'_>, usize> = BTreeMap::new();
+        let mut seen: BTreeMap<_, usize> = BTreeMap::new();
         let mut classes = Self::default();
         let mut last = None;
         for (at, verdict) in verdicts(trace).iter().map(class).enumerate() {
+            let key = (verdict, taint_of(trace, at));
             // Adjacent nodes often have the same verdict.
             let class = match last {
-                Some((seen, class)) if seen == verdict => class,
+                Some((seen, class)) if seen == key => class,
                 _ => {
                     let n_unfolded = if verdict.0 == FEASIBLE { N_FEASIBLE_UNFOLDED } else { 0 };
-                    *seen.entry(verdict).or_insert_with(|| classes.begin(at, n_unfolded))
+                    *seen.entry(key).or_insert_with(|| classes.begin(at, n_unfolded))
                 }
             };
-            last = Some((verdict, class));
+            last = Some((key, class));
             classes.add(class);
         }
         classes
@@ -123,7 +125,7 @@ impl Classes {
             (CellKind::Filter, _) => {
                 let (rank, plugin, reasons) =
                     verdicts(trace).get(first).map_or((0, "", &[][..]), self::class);
-                format!("{rank} {plugin} {}", reasons.join(", "))
+                format!("{rank} {plugin} {} {:?}", reasons.join(", "), taint_of(trace, first))
             }
             (CellKind::Score, Some(score)) => {
                 let is_chosen = self.chosen == Some(first);
@@ -142,6 +144,10 @@ impl Classes {
     pub(super) fn stays_unfolded(&self, class: usize, n_members: usize) -> bool {
         self.all.get(class).is_none_or(|class| n_members <= class.n_unfolded)
     }
+}
+
+fn taint_of(trace: &CycleTrace, index: usize) -> Option<(&str, &str)> {
+    rejecting_taint(trace, index).map(|taint| (&*taint.key, &*taint.value))
 }
 
 fn verdicts(trace: &CycleTrace) -> &[NodeVerdict] {

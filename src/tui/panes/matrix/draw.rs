@@ -11,7 +11,7 @@ use schedscope_scheduler::framework::{Code, MAX_NODE_SCORE};
 use schedscope_scheduler::trace::{CycleTrace, FilterTrace, NodeVerdict, Phase, ScoreTrace, SelectionReason};
 
 use super::Points;
-use super::model::{MatrixRow, Model, RowKey, ViewOptions, node_name, node_verdict_text, verdict_text};
+use super::model::{MatrixRow, Model, RowKey, ViewOptions, node_name, node_verdict_text};
 use super::stats::CycleStats;
 use crate::panes::{CellKind, Cx, names};
 use crate::theme::Role;
@@ -115,7 +115,11 @@ impl Drawer<'_> {
         selected: Option<usize>,
         first: usize,
     ) -> Geometry {
-        let widest = text::length(self.stats.name_width(self.trace, self.options.kind));
+        let mut widest = text::length(self.stats.name_width(self.trace, self.options.kind));
+        if widest > area.width / 4 && !self.stats.domain.is_empty() {
+            let ellipsis = text::length(text::width(self.cx.glyphs.ellipsis));
+            widest = widest.saturating_sub(text::length(self.stats.domain.len())) + ellipsis;
+        }
         let name_width = widest.max(4).min((area.width / 3).max(8)).min(area.width.saturating_sub(GUTTER));
         let start = area.x + GUTTER + name_width + 1;
         let available = area.right().saturating_sub(start);
@@ -184,6 +188,14 @@ impl Drawer<'_> {
         }
     }
 
+    /// Fits a node's name into the name column. The domain that all nodes share is dropped first.
+    fn fitted_name(&self, name: &str, geometry: &Geometry) -> String {
+        let (width, glyphs) = (usize::from(geometry.name_width), self.cx.glyphs);
+        let host = name.strip_suffix(&self.stats.domain).filter(|host| name.len() > width.max(host.len()));
+        let name = host.map_or_else(|| name.to_owned(), |host| format!("{host}{}", glyphs.ellipsis));
+        names::middle(&text::clean(&name), width, glyphs)
+    }
+
     fn is_folded(&self, column: usize) -> bool {
         !self.has_all_columns && self.stats.folded(self.trace, self.options.kind).get(column) == Some(&true)
     }
@@ -237,7 +249,7 @@ impl Drawer<'_> {
     fn truncated_verdict(&self, row: usize, geometry: &Geometry) -> Option<String> {
         let (MatrixRow::Node(index) | MatrixRow::Class { index, .. }) = *self.model.rows.get(row)?;
         let filter = self.trace.filter.as_ref().filter(|_| self.options.kind == CellKind::Filter)?;
-        let verdict = node_verdict_text(self.trace, index, filter.verdicts.get(index)?);
+        let verdict = node_verdict_text(self.trace, index, filter.verdicts.get(index)?, usize::MAX);
         // The status symbol takes two columns.
         let available = geometry.tail.map_or(0, |(_, width)| usize::from(width).saturating_sub(2));
         let node = node_name(self.trace, self.options.kind, index);
@@ -312,7 +324,10 @@ impl Drawer<'_> {
                 let note = format!(" ({points:+} on each from {others})");
                 if note.len() <= usize::from(width) { note } else { format!(" ({points:+} on each)") }
             }
-            _ => format!(" ({others} rejected no node)"),
+            _ => {
+                let note = format!(" ({others} rejected no node)");
+                if note.len() <= usize::from(width) { note } else { format!(" ({n_folded} plugins folded)") }
+            }
         }
     }
 
@@ -329,7 +344,7 @@ impl Drawer<'_> {
         let glyphs = self.cx.glyphs;
         text::put(buf, line.x, line.y, 1, sign, name_style, glyphs);
         let width = geometry.name_width;
-        let cut = names::middle(&text::clean(&name), usize::from(width), glyphs);
+        let cut = self.fitted_name(&name, geometry);
         let spans = self.options.query.find.spans(&cut, name_style, self.cx);
         text::put_line(buf, line.x + GUTTER, line.y, width, &Line::from(spans), glyphs);
         self.rule(line.y, buf, geometry);
@@ -397,7 +412,7 @@ impl Drawer<'_> {
         let style = style.patch(self.highlight(Phase::Filter));
         let mut spans = vec![Span::styled(format!("{sign} "), style)];
         spans.extend(self.options.query.find.spans(
-            &node_verdict_text(self.trace, index, verdict),
+            &node_verdict_text(self.trace, index, verdict, usize::from(width.saturating_sub(2))),
             style,
             self.cx,
         ));
@@ -452,12 +467,13 @@ impl Drawer<'_> {
         let sign = if is_open { glyphs.unfolded } else { glyphs.folded };
         let name = node_name(self.trace, self.options.kind, index);
         let muted = self.style(Role::Muted);
-        let label = format!("{sign} {n} more like {}", text::clean(&name));
+        let label = format!("{sign} {n} more like {}", self.fitted_name(&name, geometry));
         let columns_end = geometry.tail.map_or(line.right(), |(x, _)| x.saturating_sub(2));
         let message = match self.options.kind {
             CellKind::Filter => {
                 let verdict = self.trace.filter.as_ref().and_then(|filter| filter.verdicts.get(index));
-                verdict.map(|verdict| format!("  {}", verdict_text(verdict)))
+                let columns = geometry.tail.map_or(0, |(_, width)| usize::from(width.saturating_sub(2)));
+                verdict.map(|verdict| format!("  {}", node_verdict_text(self.trace, index, verdict, columns)))
             }
             CellKind::Score => {
                 let total = self.trace.score.as_ref().and_then(|score| score.scores.totals.get(index));

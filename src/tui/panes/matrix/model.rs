@@ -7,9 +7,11 @@ use std::cmp::{Ordering, Reverse};
 use std::collections::{BTreeMap, BTreeSet};
 
 use schedscope_api::Str;
+use schedscope_api::objects::Taint;
 use schedscope_scheduler::config::Gate;
-use schedscope_scheduler::framework::{Code, NodeInfo, Reason, ReasonCode, Status};
+use schedscope_scheduler::framework::{Code, NodeInfo, Reason, Status};
 use schedscope_scheduler::plugins::helper::taints::first_untolerated;
+use schedscope_scheduler::plugins::names::TAINT_TOLERATION;
 use schedscope_scheduler::trace::{CycleTrace, FilterTrace, NodeVerdict};
 
 use super::classes::{Classes, FOLD_THRESHOLD, rank};
@@ -330,19 +332,27 @@ fn folded(indexes: &[usize], trace: &CycleTrace, classes: &Classes, options: &Vi
     rows
 }
 
-/// Returns a short description of a node's verdict. Unlike the scheduler's message, it names an untolerated taint.
-pub(super) fn node_verdict_text(trace: &CycleTrace, index: usize, verdict: &NodeVerdict) -> String {
-    let taint = || {
-        let NodeVerdict::Rejected(status) = verdict else { return None };
-        status
-            .reasons()
-            .iter()
-            .find(|reason| reason.code(status.plugin()) == ReasonCode::UntoleratedTaint)?;
-        let taints = &trace.nodes().get(index)?.node()?.spec.taints;
-        let has_comparison = trace.gates.is_enabled(Gate::TaintTolerationComparisonOperators);
-        first_untolerated(taints, &trace.pod_info.pod.spec.tolerations, has_comparison)
-    };
-    taint().map_or_else(|| verdict_text(verdict), |taint| format!("untolerated taint {taint}"))
+/// Returns the taint for which a node was rejected. The scheduler's message does not name it.
+pub(super) fn rejecting_taint(trace: &CycleTrace, index: usize) -> Option<&Taint> {
+    let NodeVerdict::Rejected(status) = trace.filter.as_ref()?.verdicts.get(index)? else { return None };
+    if status.plugin() != TAINT_TOLERATION {
+        return None;
+    }
+    let taints = &trace.nodes().get(index)?.node()?.spec.taints;
+    let has_comparison = trace.gates.is_enabled(Gate::TaintTolerationComparisonOperators);
+    first_untolerated(taints, &trace.pod_info.pod.spec.tolerations, has_comparison)
+}
+
+/// Returns a short description of a node's verdict. A taint is named briefly if it does not fit in `columns`.
+pub(super) fn node_verdict_text(
+    trace: &CycleTrace,
+    index: usize,
+    verdict: &NodeVerdict,
+    columns: usize,
+) -> String {
+    let Some(taint) = rejecting_taint(trace, index) else { return verdict_text(verdict) };
+    let full = format!("untolerated taint {taint}");
+    if full.len() <= columns { full } else { names::taint(taint) }
 }
 
 /// Returns a short description of a verdict.

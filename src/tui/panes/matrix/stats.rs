@@ -24,6 +24,8 @@ pub(super) struct CycleStats {
     pub(super) choice: String,
     /// Plugins that rejected nodes, with node counts in descending order.
     pub(super) rejections: Vec<(&'static str, usize)>,
+    /// The domain that ends the name of every node, with its first dot, or else nothing.
+    pub(super) domain: String,
     /// The highest total.
     pub(super) best: Option<i64>,
     /// The per-plugin score margins of the winner over the runner-up.
@@ -56,6 +58,7 @@ impl CycleStats {
             n_feasible: trace.filter.as_ref().map_or(0, |filter| filter.n_feasible()),
             best: trace.score.as_ref().and_then(|score| score.scores.totals.iter().copied().max()),
             rejections,
+            domain: shared_domain(trace.nodes()).unwrap_or_default().to_owned(),
             n_unevaluated: trace
                 .filter
                 .iter()
@@ -154,6 +157,12 @@ fn previous_width(
         }
     };
     is_same.then_some(width)
+}
+
+fn shared_domain(nodes: &[Arc<NodeInfo>]) -> Option<&str> {
+    let first: &str = nodes.first()?.name();
+    let domain = &first[first.find('.')?..];
+    nodes.iter().all(|node| node.name().ends_with(domain)).then_some(domain)
 }
 
 fn widest<'n>(names: impl Iterator<Item = &'n Str>) -> usize {

@@ -85,7 +85,7 @@ impl Track {
         match self {
             Self::Bound => "bound".to_owned(),
             Self::Failed => "failed".to_owned(),
-            Self::Preempted => "evicted".to_owned(),
+            Self::Preempted => "preempted".to_owned(),
             Self::Wait(percent) => format!("wait p{percent}"),
         }
     }
@@ -143,7 +143,7 @@ impl Chart<'_> {
 
     /// Draws the depths of the queues, and their depths at the current position as the legend.
     pub fn queues(&self, buf: &mut Buffer, y: u16, height: u16) {
-        let max = ceiling(self.scale.timeline.total.n_queued().max(height.clamp(4, 10).into()));
+        let max = ceiling(self.scale.timeline.total.n_queued().max(1));
         for (x, column) in (self.x..).zip(&self.columns) {
             // unschedulablePods changes least, so it is at the bottom.
             let layers = [2, 1, 0].map(|queue| (u64::from(column.bin.peak[queue]), QUEUES[queue].1));
@@ -191,6 +191,15 @@ impl Chart<'_> {
             self.bar(buf, Rect::new(x, y, 1, height), &[(value, Ink("█", "#", track.role()))], top);
         }
         let bottom = y + height.saturating_sub(1);
+        if height > 1 {
+            let peak = self.columns.iter().map(|column| track.value(&column.bin)).max().unwrap_or(0);
+            if let Track::Wait(_) = track {
+                self.label(buf, y, &short_duration(Duration::from_millis(peak)));
+            } else {
+                self.label(buf, y, &peak.to_string());
+                self.remark(buf, y, 0, "at most in a column", Role::Muted);
+            }
+        }
         self.label(buf, bottom, &track.name());
         self.remark(buf, bottom, 0, &track.summary(&self.scale.timeline.total), track.role());
     }
