@@ -9,9 +9,10 @@ mod series;
 use std::collections::VecDeque;
 use std::sync::Arc;
 
-use schedscope_api::{Duration, Str};
+use schedscope_api::{Duration, Str, Time};
 use schedscope_recording::MarkKind;
 use schedscope_sandbox::scenario::plan::{Step, StepAction};
+use schedscope_scheduler::Scheduler;
 use schedscope_scheduler::pod_stages::PodStage;
 
 use crate::history::{BranchId, History};
@@ -139,6 +140,30 @@ impl TimelineCache {
             });
         }
         Arc::clone(&self.timeline)
+    }
+}
+
+/// Builds the timeline of a scheduler that only moves forward, and so has no history.
+#[derive(Debug, Default)]
+pub struct TimelineBuilder {
+    counter: Counter,
+    /// The logs at the last observation, if there was one.
+    seen: Option<LogLengths>,
+}
+
+impl TimelineBuilder {
+    /// Adds what the scheduler has done since the last call, as one step of a session that began at `start`.
+    pub fn observe(&mut self, scheduler: &Scheduler, start: Time, now: Time) {
+        let before = self.seen.replace(LogLengths::of(scheduler));
+        let position = self.counter.timeline.n_scanned + usize::from(before.is_some());
+        let at = Point { position, elapsed: now - start };
+        self.counter.add(at, &OperationSummary::new(scheduler, now, before.unwrap_or_default(), Vec::new()));
+        self.counter.timeline.end = at;
+    }
+
+    /// Returns the timeline up to the last observation.
+    pub fn timeline(&self) -> Timeline {
+        Timeline { lanes: self.counter.lanes.lanes.clone(), ..self.counter.timeline.clone() }
     }
 }
 

@@ -13,7 +13,8 @@ use std::ops::{ControlFlow, RangeInclusive};
 use std::sync::Arc;
 
 use schedscope_api::{Duration, Str, Time};
-use schedscope_debugger::PositionSpec;
+use schedscope_debugger::timeline::TimelineBuilder;
+use schedscope_debugger::{Position, PositionSpec};
 use schedscope_recording::input_group::InputGroup;
 use schedscope_recording::{BranchReader, Record, RecordingReader, Replayer};
 use schedscope_scheduler::Scheduler;
@@ -169,7 +170,8 @@ impl Outline {
     ) -> Result<(), ReplayError> {
         let mut reader = BranchReader::new(reader, self.final_branch.clone())?;
         let mut replay = Replayer::new(reader.header(), registry, true)?;
-        let mut player = Player { outline: self, at: 0, last_observed: None, has_started: false };
+        let timeline = TimelineBuilder::default();
+        let mut player = Player { outline: self, timeline, at: 0, last_observed: None, has_started: false };
         while let Some(record) = reader.next_record()? {
             let (next, next_number) = match &record {
                 Record::Input { at, input, .. } => {
@@ -197,6 +199,7 @@ impl Outline {
 
 struct Player<'a> {
     outline: &'a Outline,
+    timeline: TimelineBuilder,
     /// The number of the last input.
     at: u64,
     /// The input after which the observer was last called.
@@ -216,7 +219,9 @@ impl Player<'_> {
         let marks: Vec<&Mark> =
             self.outline.marks.range(from..self.at + 1).flat_map(|(_, marks)| marks).collect();
         let is_first_step = !self.has_started && next.is_none_or(|(_, is_command)| is_command);
+        self.timeline.observe(replay.scheduler(), self.outline.header.start, replay.now());
         let point = PlaybackPoint {
+            timeline: &self.timeline,
             outline: self.outline,
             replay,
             input: self.at,
@@ -236,6 +241,7 @@ impl Player<'_> {
 pub struct PlaybackPoint<'a> {
     outline: &'a Outline,
     replay: &'a Replayer,
+    timeline: &'a TimelineBuilder,
     /// The number of the last input.
     pub input: u64,
     /// Markers and notes since the previous position.
@@ -296,14 +302,20 @@ impl PlaybackPoint<'_> {
     pub fn view(&self, run_state: RunState, speed: Speed, notice: Option<(u64, String)>) -> SessionView {
         let scheduler = self.scheduler();
         let now = self.now();
+        let timeline = Arc::new(self.timeline.timeline());
+        let index = timeline.end.position;
+        let view =
+            SessionView::new(Str::from(self.outline.header.source.as_str()), Arc::new(scheduler.view()));
         SessionView {
+            position: Position { index, end: index, ..view.position },
+            timeline,
             run_state,
             speed,
             elapsed: self.elapsed(),
             next_timeout: scheduler.next_timeout_reason().map(|(at, reason)| (at - now, reason)),
             notice: notice.map(|(number, text)| Notice { number, level: NoticeLevel::Info, text }),
             diagnoser: Some(Diagnoser::of_scheduler(scheduler, now)),
-            ..SessionView::new(Str::from(self.outline.header.source.as_str()), Arc::new(scheduler.view()))
+            ..view
         }
     }
 }
