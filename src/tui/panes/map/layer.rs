@@ -411,15 +411,14 @@ impl Layer {
             layer.details.insert(*node, changes.into_iter().flatten().collect::<Vec<_>>().join(", "));
         }
         let moves = |verb: &str, counts: &BTreeMap<usize, usize>| {
-            (counts.keys().copied().collect(), format!("{verb} {}", counted(counts.values().sum(), "pod")))
-        };
-        let classes: [(Sign, (Vec<usize>, String), &str); 4] = [
             (
-                Sign::Bullet,
-                (blocked.into_iter().collect(), String::from("with a blocked eviction")),
-                "blocked",
-            ),
-            (Sign::Square, (harmed.into_iter().collect(), String::from("with a disrupted pod")), "disrupted"),
+                Vec::from_iter(counts.keys().copied()),
+                format!("{verb} {}", counted(counts.values().sum(), "pod")),
+            )
+        };
+        let classes = [
+            (Sign::Bullet, (Vec::from_iter(blocked), String::from("with a blocked eviction")), "blocked"),
+            (Sign::Square, (Vec::from_iter(harmed), String::from("with a disrupted pod")), "disrupted"),
             (Sign::Down, moves("losing", &lost), "losing pods"),
             (Sign::Gain, moves("gaining", &gained), "gaining pods"),
         ];
