@@ -59,6 +59,13 @@ pub struct BranchComparison {
     pub failed: [u64; 2],
 }
 
+impl BranchComparison {
+    /// Returns the number of pods that both branches have and place differently.
+    pub fn n_moved(&self) -> usize {
+        self.difference.pods.iter().filter(|pod| pod.ends.iter().all(Option::is_some)).count()
+    }
+}
+
 /// Returns a summary of every branch. `is_live` is whether the first branch is a live cluster.
 pub(crate) fn views(history: &History<Target>, is_live: bool) -> Vec<BranchView> {
     let start = history.machine().start();

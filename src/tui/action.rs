@@ -208,8 +208,8 @@ actions! {
     CopyName "copy" [Global] "Copy the name of the selected item";
     CopyText "pane copy" [Global] palette true "Copy the text of the focused pane";
     Delete "delete" [Global] "Delete the selected pod or node, after confirmation";
-    ToggleCordon "toggle-cordon" [Global] hint 13 "cordon" "Cordon or uncordon the selected node, after confirmation";
-    Drain "drain" [Global] hint 13 "drain" "Drain the selected node, after confirmation";
+    ToggleCordon "toggle-cordon" [Global] hint 6 "cordon" "Cordon or uncordon the selected node, after confirmation";
+    Drain "drain" [Global] hint 6 "drain" "Drain the selected node, after confirmation";
     AddPod "create pod" [Global] palette true "Add a pod from a template";
 
     FocusNext "next-pane" [Global] hint 12 "pane" "Go to the next pane";

@@ -127,7 +127,7 @@ pub const COMMANDS: &[CommandInfo] = commands! {
     "workloads" "[NAMESPACE]" [] "List the workloads of all kinds" => console::list;
     "pdb" "[NAMESPACE]" [] "List the PodDisruptionBudgets" => console::list;
     "events" "[NAMESPACE]" [] "List the Events" => console::list;
-    "ns" "" [] "List the namespaces" => console::list;
+    "ns" "[NAME]" [] "List the namespaces" => console::list;
     "run" "[to CONDITION | outcome | placement]" [Word] "Run continuously, or until something happens"
         => history::run;
     "back" "[phase | cycle | to CONDITION]" [Word] "Step back, or rewind until a condition is true"

@@ -180,11 +180,13 @@ fn applies(action: Action, footer: &Footer<'_>, cx: &ChromeCx<'_>) -> bool {
     let view = cx.view;
     let can_control = view.failure.is_none() && cx.session_role != Some(SessionRole::Observer);
     let pod = footer.selected.and_then(Subject::pod);
+    // Finding a pod in the queues is proportional to their size, unlike this lookup.
+    let is_pending = pod.and_then(|pod| view.scheduler.pods.get(pod)).is_some_and(|pod| !pod.is_assigned());
     let is_live = view.live.is_some() && view.fork_view.is_none();
     match action {
         Action::Open => footer.overlay_hints.is_none() && footer.selected.is_some(),
         Action::Back => footer.can_escape || footer.can_return_to_cluster,
-        Action::StepCycle | Action::StepPhase if footer.steps_selected_pod => can_control && pod.is_some(),
+        Action::StepCycle | Action::StepPhase if footer.steps_selected_pod => can_control && is_pending,
         Action::BackCycle => can_control && view.scheduler.cycle.is_some(),
         Action::AdvanceToTimeout => can_control && view.next_timeout.is_some() && !is_live,
         Action::NextMarker => can_control && has_marker_ahead(view),
@@ -193,24 +195,26 @@ fn applies(action: Action, footer: &Footer<'_>, cx: &ChromeCx<'_>) -> bool {
             Some(Subject::Evaluation(..)) => false,
             _ => pod.is_some(),
         },
-        Action::Fix => pod.is_some_and(|pod| {
-            // Finding a pod in the queues is proportional to their size, unlike this lookup.
-            view.scheduler.pods.get(pod).is_some_and(|pod| !pod.is_assigned())
-        }),
+        Action::Fix => is_pending,
         Action::Edit => {
             footer.overlay_hints.is_none()
                 && cx.session_role.is_none()
                 && can_control
                 && matches!(
                     footer.selected,
-                    Some(Subject::Pod(_) | Subject::Node(_) | Subject::Evaluation(..))
+                    Some(
+                        Subject::Pod(_) | Subject::Node(_) | Subject::Workload(..) | Subject::Evaluation(..)
+                    )
                 )
         }
         Action::ToggleCordon | Action::Drain => {
             can_control && matches!(footer.selected, Some(Subject::Node(_)))
         }
         Action::Yaml => {
-            matches!(footer.selected, Some(Subject::Pod(_) | Subject::Node(_) | Subject::Object(..)))
+            matches!(
+                footer.selected,
+                Some(Subject::Pod(_) | Subject::Node(_) | Subject::Object(..) | Subject::Workload(..))
+            )
         }
         _ => can_control || action.info().contexts != [Context::Stepper],
     }

@@ -47,6 +47,7 @@ pub(crate) fn of_subject(view: &View, subject: Option<&Subject>) -> Vec<(String,
         Some(Subject::Object(kind, _)) if glossary::entry(kind.as_str()).is_some() => vec![kind.to_string()],
         Some(
             Subject::Object(..)
+            | Subject::Workload(..)
             | Subject::Node(_)
             | Subject::Event(_)
             | Subject::Evaluation(..)

@@ -1,7 +1,11 @@
 //! Names the lists of the resources pane.
 
-use schedscope_api::Str;
+use std::sync::Arc;
+
+use schedscope_api::objects::Pod;
 use schedscope_api::workloads::WorkloadKind;
+use schedscope_api::{NamespacedName, Str};
+use schedscope_session::SessionView;
 
 /// A kind of resource that can be listed.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -67,4 +71,14 @@ pub struct ResourceList {
     pub namespace: Option<Str>,
     /// The kind and name of the workload whose pods are listed.
     pub owner: Option<(WorkloadKind, Str)>,
+}
+
+/// Returns the pods of a workload.
+pub(crate) fn pods_of(kind: WorkloadKind, key: &NamespacedName, view: &SessionView) -> Vec<Arc<Pod>> {
+    let Some(cluster) = view.diagnoser.as_ref().map(|diagnoser| diagnoser.cluster()) else {
+        return Vec::new();
+    };
+    let all = cluster.workloads();
+    let owner = all.iter().find(|it| it.workload.kind() == kind && it.workload.key() == *key);
+    owner.map(|owner| all.pods(owner.workload)).unwrap_or_default()
 }

@@ -437,6 +437,7 @@ impl Shell {
     }
 
     fn go_to_pane(&mut self, id: PaneId) {
+        self.model.drop_dismissed_notice();
         self.workspace.go_to_pane(id, &self.model);
     }
 
@@ -572,6 +573,10 @@ impl Shell {
         match outcome {
             OverlayOutcome::Ignored | OverlayOutcome::Changed => {}
             OverlayOutcome::Close => self.overlays.close(),
+            OverlayOutcome::Warn(text) => {
+                self.overlays.close();
+                self.notify(NoticeLevel::Warning, text);
+            }
             OverlayOutcome::Command(line) => {
                 self.overlays.close();
                 self.submit(&line);
@@ -594,11 +599,13 @@ impl Shell {
     /// Adds a command line to the history and executes it.
     fn submit(&mut self, line: &str) {
         self.model.history.push(line.trim());
+        self.model.drop_dismissed_notice();
         self.execute(line);
     }
 
     fn execute(&mut self, line: &str) {
-        let selected = self.target();
+        let cycle = self.workspace.shown_cycle(&self.model);
+        let selected = self.target().or(cycle.as_ref());
         let cx = CommandCx { view: &self.model.view, selected, themes: &self.model.appearance.themes };
         let command = match commands::parse(line, &cx).map_err(|error| error.to_string()) {
             Ok(command) => command,
@@ -753,7 +760,7 @@ impl Shell {
     fn copy_name(&mut self) {
         let name = self.target().and_then(|subject| match subject {
             Subject::Plugin { plugin: name, .. } | Subject::Profile(name) => Some(name.to_string()),
-            Subject::Object(_, key) => Some(key.to_string()),
+            Subject::Object(_, key) | Subject::Workload(_, key) => Some(key.to_string()),
             _ => subject.pod().map(ToString::to_string).or_else(|| subject.node().map(ToString::to_string)),
         });
         // Sanitize the name, because it will be pasted into a terminal.

@@ -216,11 +216,8 @@ fn configurations_are_compared_over_a_cluster_a_recording_and_a_scenario() {
     let table = dir.run(&["compare", "--configs", "default,pack.yaml", "-f", "cluster.yaml", "--reschedule"]);
     assert_eq!(table.code, 0, "{table:?}");
     assert!(table.stdout.starts_with("CONFIGURATION  PLACED  PENDING  PREEMPTED"), "{}", table.stdout);
-    assert!(
-        table.stdout.contains("Balance: standard deviation of node cpu utilization\n  default    "),
-        "{}",
-        table.stdout
-    );
+    let row = table.stdout.lines().find(|line| line.starts_with("pack.yaml")).unwrap();
+    assert!(row.contains(&format!("{}.{}%", deviation(1) / 10, deviation(1) % 10)), "{}", table.stdout);
     let recorded = dir.run(&["compare", "--configs", "pack.yaml", "--rec", "backoff-storm", "-o", "json"]);
     assert_eq!(recorded.code, 0, "{recorded:?}");
     assert_eq!(parsed(&recorded.stdout)["configurations"][0]["name"], "as recorded");

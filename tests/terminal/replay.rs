@@ -58,3 +58,16 @@ fn session_is_recorded_from_the_console_and_replayed() {
     terminal.send("q");
     assert_eq!(terminal.wait_exit(), 0);
 }
+
+#[test]
+fn the_screen_is_exported_as_an_image_that_replaces_no_file() {
+    let directory = tempfile::tempdir().unwrap();
+    let file = directory.path().join("screen.svg");
+    let command = format!(":export {}\r", file.display());
+    let mut terminal = replay("preemption-pdb", 160, 40);
+    terminal.send(&*command).wait_text("exported the screen");
+    let image = std::fs::read_to_string(&file).unwrap();
+    assert!(image.contains("<svg") && image.contains("timeline") && !image.contains(":export"), "{image}");
+    terminal.send(&*command).wait_text("cannot export the screen");
+    assert_eq!(std::fs::read_to_string(&file).unwrap(), image);
+}

@@ -131,6 +131,11 @@ impl Reason {
         matches!(self, Self::Fits { .. } | Self::Preempts(_))
     }
 
+    /// Returns whether the pod only waits for its turn, so that a list may sum it up with others.
+    pub const fn simply_fits(&self) -> bool {
+        matches!(self, Self::Fits { is_rejected: false } | Self::FitsAlone)
+    }
+
     /// Returns 0 for a fault, 1 for a wait that may end by itself or is not evaluated, and 2 for a pod that fits.
     pub(super) const fn rank(&self) -> u8 {
         match self {

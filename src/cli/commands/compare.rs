@@ -15,7 +15,6 @@ use schedscope_analysis::whatif::reconfigured_replay::replay_with_config;
 use schedscope_analysis::whatif::recorded::recorded_summary;
 use schedscope_analysis::whatif::{RunSummary, Simulation, Totals};
 use schedscope_api::inventory::Inventory;
-use schedscope_api::time::human_duration;
 use schedscope_api::{Duration, NamespacedName, Object, ObjectStore, SelectedVersion};
 use schedscope_recording::comparison::{RunDifference, RunOutcome};
 use schedscope_recording::recorder::new_file;
@@ -35,9 +34,9 @@ use crate::cli::exit_code;
 use crate::cli::flags::{GateArgs, InputArgs, RecordArgs};
 use crate::cli::output::provenance::{ConfigurationSource, Provenance};
 use crate::cli::output::report::{print_json, print_text};
-use crate::cli::output::tables::{bars, markdown, percent, table};
+use crate::cli::output::tables::{markdown, percent, table};
 use crate::cli::output::totals::{largest_free_text, totals_document, waits};
-use crate::cli::output::{milliseconds, print_notice, visible};
+use crate::cli::output::{print_notice, visible};
 use crate::cli::program::Program;
 use crate::cli::sources::analysis_target::{AnalysisArgs, AnalysisTarget, ReportFormat};
 use crate::cli::sources::recording_source::RecordingSource;
@@ -391,37 +390,7 @@ fn render(results: &[ConfigResult], format: TextFormat, is_verbose: bool) -> Str
     if results.len() > 1 {
         text.push_str(&render_placements(results, format, is_verbose));
     }
-    let mut charts = String::new();
-    type Chart = (&'static str, fn(&Totals) -> u64, fn(u64) -> String);
-    let kinds: [Chart; 4] = [
-        ("Balance: standard deviation of node cpu utilization", |it| deviation(it, "cpu"), percent),
-        ("Balance: standard deviation of node memory utilization", |it| deviation(it, "memory"), percent),
-        (
-            "Scheduling wait time, p90",
-            |it| milliseconds(it.waits.p90),
-            |n| human_duration(Duration::from_millis(n)),
-        ),
-        ("Pending pods", |it| it.pending as u64, |n| n.to_string()),
-    ];
-    for (title, number, format_value) in kinds {
-        let values: Vec<(String, u64, String)> = results
-            .iter()
-            .map(|ConfigResult { name, totals, .. }| {
-                (name.clone(), number(totals), format_value(number(totals)))
-            })
-            .collect();
-        charts.push_str(&format!("\n{}", bars(title, &values)));
-    }
-    match format {
-        TextFormat::Text => text.push_str(&charts),
-        TextFormat::Markdown => text.push_str(&format!("\n```text{charts}```\n")),
-    }
     text
-}
-
-/// Returns the standard deviation of a resource's utilization, in thousandths.
-fn deviation(totals: &Totals, resource: &str) -> u64 {
-    totals.measures.resource(resource).map_or(0, |measure| measure.deviation)
 }
 
 fn document(results: &[ConfigResult]) -> Value {

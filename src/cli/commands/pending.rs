@@ -220,7 +220,7 @@ fn render(
 /// Returns the table, in which one sentence replaces the rows of the pods that simply fit if there are many.
 fn folded_table(report: &PendingReport) -> String {
     let (fitting, others): (Vec<&PendingGroup>, Vec<&PendingGroup>) =
-        report.groups.iter().partition(|group| *group.reason == Reason::Fits { is_rejected: false });
+        report.groups.iter().partition(|group| group.reason.simply_fits());
     if fitting.len() <= MAX_FITTING_ROWS {
         return table(&report.groups, &report.warnings, false);
     }

@@ -1,10 +1,7 @@
-//! Tables and bar charts, as plain text or Markdown.
+//! Tables, as plain text or Markdown.
 
 use schedscope_analysis::explain::report::{TextFormat, escape_markdown};
 use schedscope_tui::widgets::text;
-
-/// Maximum length of a bar, in terminal columns.
-const BAR_WIDTH: u64 = 30;
 
 /// Formats a table with a header row. The first `n_left` columns are left-aligned, and the others
 /// right-aligned.
@@ -65,23 +62,6 @@ fn text_table(header: &[&str], rows: &[Vec<String>], n_left: usize) -> String {
     out
 }
 
-/// Formats a bar chart. Each entry is a name, a value and the formatted value.
-pub(crate) fn bars(title: &str, values: &[(String, u64, String)]) -> String {
-    let max_value = values.iter().map(|(_, value, _)| *value).max().unwrap_or(0).max(1);
-    let name_width = values.iter().map(|(name, ..)| text::width(name)).max().unwrap_or(0);
-    let mut out = format!("{title}\n");
-    for (name, value, label) in values {
-        let name = text::clean(name);
-        let length = usize::try_from((value * BAR_WIDTH).div_ceil(max_value)).unwrap_or(0);
-        let pad = " ".repeat(name_width.saturating_sub(text::width(&name)));
-        out.push_str(&format!(
-            "  {name}{pad}  {}{label}\n",
-            "█".repeat(length) + if length > 0 { " " } else { "" }
-        ));
-    }
-    out
-}
-
 /// Formats thousandths as a percentage.
 pub(crate) fn percent(thousandths: u64) -> String {
     format!("{}.{}%", thousandths / 10, thousandths % 10)
@@ -102,11 +82,5 @@ mod tests {
             table(TextFormat::Markdown, &["NAME", "N"], &rows[..1], 1),
             "| NAME | N |\n| --- | ---: |\n| a | 5 |\n"
         );
-    }
-
-    #[test]
-    fn bars_are_proportional_to_values() {
-        let values = [("a".to_owned(), 10, "10".to_owned()), ("bb".to_owned(), 0, "0".to_owned())];
-        assert_eq!(bars("t", &values), format!("t\n  a   {} 10\n  bb  0\n", "█".repeat(30)));
     }
 }

@@ -59,11 +59,7 @@ impl Analyses {
     pub fn compare(&mut self, debugger: &Debugger, a: usize, b: usize) -> Result<Reply, CommandError> {
         let last = debugger.position().n_branches.saturating_sub(1);
         let comparison = debugger.compare_branches([a, b]).ok_or(CommandError::BranchesNotFound { last })?;
-        Ok(Reply::Compared {
-            a,
-            b,
-            n_differences: store(&mut self.comparison, comparison).difference.pods.len(),
-        })
+        Ok(Reply::Compared { a, b, n_differences: store(&mut self.comparison, comparison).n_moved() })
     }
 
     /// Returns a fix from the latest result, and the workload that it is for.

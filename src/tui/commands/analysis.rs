@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use schedscope_analysis::explain::glossary::{first_phase, session_entries};
 use schedscope_analysis::fix::FixQuery;
+use schedscope_api::workloads::WorkloadKind;
 use schedscope_api::{Kind, NamespacedName, Str};
 use schedscope_sandbox::edit::parse::kind_named;
 use schedscope_scheduler::trace::Phase;
@@ -11,17 +12,31 @@ use schedscope_scheduler::view::View;
 use schedscope_session::AnalysisCommand;
 
 use super::error::CommandLineError;
-use super::invocation::{Invocation, ParseResult, kind_and_name, object_key, session, split_name};
+use super::invocation::{
+    Invocation, ParseResult, kind_and_name, namespaced_name, object_key, session, split_name,
+};
 use super::parsed::ParsedCommand;
 use crate::action::Action;
 use crate::glossary;
 use crate::panes::Subject;
+use crate::resource_list::pods_of;
 use crate::suggest::nearest;
 
-/// Returns the selected pod, or else the pod of the current cycle.
+/// Returns the pod that the selection stands for: that of the cycle for a part of the cycle, and a Pending one for a
+/// workload.
 fn current_pod(call: &Invocation<'_>) -> ParseResult<NamespacedName> {
-    let in_cycle = || call.view.scheduler.cycle.as_ref().map(|cycle| cycle.pod_key());
-    call.selected.and_then(Subject::pod).cloned().or_else(in_cycle).ok_or(CommandLineError::NoCurrentPod)
+    let cycle = call.view.scheduler.cycle.as_ref();
+    let pod = match call.selected {
+        Some(Subject::Cell { .. } | Subject::Plugin { .. } | Subject::Phase(_) | Subject::Node(_)) => {
+            cycle.map(|cycle| cycle.pod_key())
+        }
+        Some(Subject::Attempt(number)) => cycle.filter(|it| it.number == *number).map(|it| it.pod_key()),
+        Some(Subject::Workload(kind, key)) => {
+            pods_of(*kind, key, call.view).iter().find(|pod| !pod.is_assigned()).map(|pod| pod.key())
+        }
+        _ => return call.selected_pod(),
+    };
+    pod.ok_or(CommandLineError::NotSelected { kind: "Pending pod" })
 }
 
 /// Parses `[POD [NODE]]`.
@@ -113,7 +128,8 @@ pub(super) fn describe(call: &Invocation<'_>) -> ParseResult {
         (_, Some(Kind::Node)) => Subject::Node(Str::from(name)),
         (_, Some(kind)) => Subject::Object(kind, object_key(kind, name)),
         (_, None) => {
-            return Err(CommandLineError::UnknownKind { kind: kind.to_owned(), synopsis: call.synopsis });
+            let unknown = CommandLineError::UnknownKind { kind: kind.to_owned(), synopsis: call.synopsis };
+            Subject::Workload(WorkloadKind::from_name(kind).ok_or(unknown)?, namespaced_name(name))
         }
     }))
 }

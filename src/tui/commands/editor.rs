@@ -28,9 +28,7 @@ fn selection(call: &Invocation<'_>) -> Option<EditTarget> {
         Some(Subject::Profile(_) | Subject::Plugin { .. } | Subject::Internals) => {
             Some(EditTarget::Configuration)
         }
-        Some(Subject::Object(kind, key)) => {
-            WorkloadKind::from_name(kind.as_str()).map(|kind| EditTarget::workload(kind, key.clone()))
-        }
+        Some(Subject::Workload(kind, key)) => Some(EditTarget::workload(*kind, key.clone())),
         None => None,
         Some(Subject::Phase(_)) => call.view.scheduler.cycle.as_ref().map(|it| EditTarget::Pod(it.pod_key())),
         Some(subject) => subject

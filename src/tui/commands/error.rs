@@ -53,8 +53,6 @@ pub enum CommandLineError {
     UnknownPlugin { name: String, hint: String },
     #[error("no {kind} is selected: specify one")]
     NotSelected { kind: &'static str },
-    #[error("no pod is selected or has been attempted: specify one")]
-    NoCurrentPod,
     #[error("select a pod or a node, or use :edit config or :edit KIND NAME")]
     SelectionNotEditable,
     #[error("pod {0} not found")]

@@ -79,7 +79,10 @@ fn deletions_require_confirmation() {
     assert_eq!(edit("delete storageclass fast"), Edit::Delete { kind: Kind::StorageClass, key });
     assert!(parse_line("delete thing x", None).is_err());
     assert_eq!(parse_line("delete pod shop/nope", None), Err("pod shop/nope not found".to_owned()));
-    assert_eq!(parse_line("delete node z-1", None), Err("there is no node z-1".to_owned()));
+    assert_eq!(
+        parse_line("delete node z-1", None),
+        Err("there is no node z-1; did you mean \"a-1\"?".to_owned())
+    );
 }
 
 #[test]

@@ -45,7 +45,8 @@ impl Overlay for Filter {
             // The input stays open with the error, so that the rows are not taken for the result of a selector.
             Action::Accept => match self.find.error(cx.pane.has_labels()) {
                 Some(FilterError::Selector(_) | FilterError::NoLabels) => OverlayOutcome::Changed,
-                Some(FilterError::Regex(_)) | None => OverlayOutcome::Close,
+                Some(error @ FilterError::Regex(_)) => OverlayOutcome::Warn(error.to_string()),
+                None => OverlayOutcome::Close,
             },
             Action::Cancel if self.editor.is_empty() => OverlayOutcome::Close,
             Action::Cancel => {

@@ -10,16 +10,17 @@ use schedscope_api::shell::ConnectionFlags;
 use schedscope_api::summary::counted;
 use schedscope_session::{AnalysisCommand, AnalysisResult, Command, SessionView};
 
-use super::{Overlay, OverlayCx, OverlayOutcome, put_hints, put_wrapped, result_dialog, visible_rows};
+use super::{Overlay, OverlayCx, OverlayOutcome, put_hints, put_table, put_wrapped, result_dialog};
 use crate::action::{Action, Context};
+use crate::panes::Cx;
 use crate::theme::Role;
-use crate::widgets::cursor::Cursor;
+use crate::widgets::grid::{Column, Row, cell};
+use crate::widgets::table::{self, Item, Table};
 use crate::widgets::text;
 
 const CONTEXTS: &[Context] = &[Context::Overlay, Context::List];
 const WIDTH: u16 = 120;
-/// The width of the column of risks.
-const RISK_WIDTH: u16 = 13;
+const COLUMNS: [Column; 2] = [Column::left("RISK"), Column::message("FIX", 20)];
 /// Maximum number of rows for the cause above the list.
 const HEADER_ROWS: u16 = 3;
 const SCROLL_ROWS: usize = 4;
@@ -27,9 +28,23 @@ const SCROLL_ROWS: usize = 4;
 /// The fix list overlay.
 #[derive(Default)]
 pub struct FixesOverlay {
-    cursor: Cursor<usize>,
+    table: Table<usize>,
     /// The first visible line of the selected fix's details.
     offset: usize,
+}
+
+/// A fix with its index in the report.
+impl Item for (usize, &Fix) {
+    type Key = usize;
+
+    fn key(&self) -> usize {
+        self.0
+    }
+
+    fn row(&self, cx: &Cx<'_>) -> Row {
+        let risk = cell(self.1.risk.to_string(), cx.theme.style(Role::Number)).ranked(self.0);
+        Row::new(vec![risk, cell(self.1.title(), cx.theme.style(Role::Text))]).wrapped(usize::MAX)
+    }
 }
 
 fn report(view: &SessionView) -> Option<&FixReport> {
@@ -46,8 +61,8 @@ impl Overlay for FixesOverlay {
 
     fn handle(&mut self, action: Action, cx: &OverlayCx<'_>) -> OverlayOutcome {
         let Some(report) = report(cx.view) else { return OverlayOutcome::Close };
-        self.cursor.sync(report.fixes.len(), |index| index);
-        match (action, self.cursor.index()) {
+        let rows = cx.with_pane_cx(|cx| self.table.arrange(report.fixes.iter().enumerate(), cx));
+        match (action, self.table.selected(&rows).map(Item::key)) {
             (Action::Close, _) => OverlayOutcome::Close,
             (Action::CopyCommands, Some(index)) => copied(report, index, &connection(cx.view)),
             (Action::Accept, Some(index)) => {
@@ -61,7 +76,7 @@ impl Overlay for FixesOverlay {
                 };
                 OverlayOutcome::Changed
             }
-            _ if self.cursor.handle(action, |index| index) => {
+            _ if self.table.handle(action, &rows) => {
                 self.offset = 0;
                 OverlayOutcome::Changed
             }
@@ -75,7 +90,7 @@ impl Overlay for FixesOverlay {
 
     fn render(&mut self, screen: Rect, buf: &mut Buffer, cx: &OverlayCx<'_>) {
         let Some(report) = report(cx.view) else { return };
-        self.cursor.sync(report.fixes.len(), |index| index);
+        let rows = cx.with_pane_cx(|cx| self.table.arrange(report.fixes.iter().enumerate(), cx));
         let width = WIDTH.min(screen.width.saturating_sub(6));
         let connection = connection(cx.view);
         let pages: Vec<_> = report.fixes.iter().map(|fix| details(fix, report, &connection, width)).collect();
@@ -83,17 +98,21 @@ impl Overlay for FixesOverlay {
         let n_header = text::length(text::wrap(&summary, usize::from(width)).len()).min(HEADER_ROWS);
         // The longest fix sets the height, so that the dialog does not move with the selection.
         let n_details = text::length(pages.iter().map(Vec::len).max().unwrap_or(0));
-        let n_fixes = text::length(report.fixes.len());
-        let size = (width + 2, n_fixes.saturating_add(n_details).saturating_add(n_header + 4));
+        let n_fixes = text::length(cx.with_pane_cx(|cx| table::height(&COLUMNS, &rows, width + 2, cx)));
+        let size = (width + 2, n_fixes.saturating_add(n_details).saturating_add(n_header + 3));
         let title = Line::from(format!("fixes for {}", text::clean(&report.pod.to_string())));
         let inner = result_dialog(screen, size, 30, &title, &report.warnings, buf, cx);
-        let Some(available) = inner.height.checked_sub(n_header + 3) else { return };
+        let Some(available) = inner.height.checked_sub(n_header + 2) else { return };
         put_wrapped(Rect { height: n_header, ..inner }, buf, &summary, 0, Role::Text, cx);
         let height = n_fixes.min(available - n_details.min(available * 2 / 3));
-        let list = Rect { y: inner.y + n_header + 1, height, ..inner };
-        self.put_list(list, buf, report, cx);
+        let list = Rect { y: inner.y + n_header, height, ..inner };
+        put_table(list, buf, &mut self.table, (&COLUMNS, &rows), "", cx);
 
-        let page = self.cursor.index().and_then(|index| pages.get(index)).map_or(&[][..], Vec::as_slice);
+        let page = self
+            .table
+            .selected(&rows)
+            .and_then(|(index, _)| pages.get(*index))
+            .map_or(&[][..], Vec::as_slice);
         let n_visible = usize::from(available - list.height);
         self.offset = self.offset.min(page.len().saturating_sub(n_visible));
         for ((line, role), y) in page.iter().skip(self.offset).take(n_visible).zip(list.bottom() + 1..) {
@@ -108,19 +127,6 @@ impl Overlay for FixesOverlay {
     }
 }
 
-impl FixesOverlay {
-    fn put_list(&mut self, area: Rect, buf: &mut Buffer, report: &FixReport, cx: &OverlayCx<'_>) {
-        let width = area.width.saturating_sub(RISK_WIDTH);
-        for (row, fix) in visible_rows(area, buf, &mut self.cursor, &report.fixes, cx) {
-            cx.put(buf, row.x, row.y, row.width, &format!("risk: {}", fix.risk), Role::Number);
-            // A title ends with the new value.
-            let title = text::clean(&fix.title()).into_owned();
-            let title = text::truncate_middle(&title, usize::from(width), cx.glyphs);
-            cx.put(buf, row.x + RISK_WIDTH, row.y, width, &title, Role::Text);
-        }
-    }
-}
-
 /// Returns the flags that select the live cluster, also in a fork of it.
 pub(crate) fn connection(view: &SessionView) -> ConnectionFlags {
     view.live.as_ref().map(|live| live.operator.kubectl.clone()).unwrap_or_default()
@@ -128,8 +134,6 @@ pub(crate) fn connection(view: &SessionView) -> ConnectionFlags {
 
 /// Returns the wrapped lines that describe a fix. Each kind of line has a prefix as well as a style.
 fn details(fix: &Fix, report: &FixReport, connection: &ConnectionFlags, width: u16) -> Vec<(String, Role)> {
-    let title = fix.title();
-    let is_title_cut = text::width(&title) > usize::from(width.saturating_sub(RISK_WIDTH));
     let lines = fix_lines(fix, connection).into_iter().map(|line| match line {
         FixLine::Text(text) => ("", text, Role::Text),
         FixLine::Consequence(text) => ("! ", text, Role::Warning),
@@ -138,9 +142,7 @@ fn details(fix: &Fix, report: &FixReport, connection: &ConnectionFlags, width: u
     });
     let footer = report_footer(report, connection).into_iter().map(|line| ("", line, Role::Text));
     let mut wrapped = Vec::new();
-    for (prefix, line, role) in
-        is_title_cut.then_some(("", title, Role::Strong)).into_iter().chain(lines).chain(footer)
-    {
+    for (prefix, line, role) in lines.chain(footer) {
         // A line break in a name must not start a line that looks like a command.
         let line = text::clean(&line);
         let body = line.trim_start();

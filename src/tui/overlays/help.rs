@@ -49,8 +49,7 @@ const LEFT: [Group; 2] = [
         "SELECTED ITEM",
         &[
             (&[Action::Open], "open"),
-            (&[Action::Explain], "explain"),
-            (&[Action::Fix], "find a fix"),
+            (&[Action::Explain, Action::Fix], "explain, find a fix"),
             (&[Action::Describe, Action::Yaml], "describe, YAML"),
             (&[Action::Edit], "edit and retry"),
             (&[Action::CopyName, Action::Delete], "copy the name, delete"),
@@ -71,7 +70,7 @@ const RIGHT: [Group; 2] = [
             (PANES, "go to a pane"),
             (&[Action::Zoom], "zoom the pane"),
             (&[Action::NextMode], "next mode of the pane"),
-            (&[Action::StartFilter], "filter the pane"),
+            (&[Action::StartFilter, Action::NextSort], "filter, sort the pane"),
             (&[Action::Back], "go back, cancel"),
         ],
     ),

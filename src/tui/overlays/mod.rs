@@ -23,7 +23,9 @@ use crate::theme::{Role, Theme};
 use crate::widgets::cursor::Cursor;
 use crate::widgets::frame::{self, below};
 use crate::widgets::glyphs::Glyphs;
+use crate::widgets::grid::Column;
 use crate::widgets::line_editor::LineEditor;
+use crate::widgets::table::{Item, Rows, Table};
 use crate::widgets::text;
 
 pub mod arm;
@@ -105,6 +107,8 @@ pub enum OverlayOutcome {
     Changed,
     /// Close the overlay.
     Close,
+    /// Close the overlay and show a warning.
+    Warn(String),
     /// Close the overlay and run a command line.
     Command(String),
     /// Close the overlay and send a command to the session.
@@ -281,6 +285,20 @@ fn put_hints(
         x = cx.put(buf, x, area.y, area.right() - x, &key, Role::Key);
         x = cx.put(buf, x + 1, area.y, area.right() - x, label, Role::KeyLabel) + 2;
     }
+}
+
+/// Draws a table that has the focus in a part of a dialog.
+fn put_table<T: Item>(
+    area: Rect,
+    buf: &mut Buffer,
+    table: &mut Table<T::Key>,
+    contents: (&[Column], &Rows<T>),
+    if_empty: &str,
+    cx: &OverlayCx<'_>,
+) {
+    // The table has a margin of its own.
+    let area = Rect { x: area.x.saturating_sub(1), width: area.width.saturating_add(2), ..area };
+    cx.with_pane_cx(|cx| table.render(area, buf, contents, if_empty, &Cx { focused: true, ..*cx }));
 }
 
 /// Scrolls a list to fit `area` and highlights the selected row. Returns the visible rows with their areas.

@@ -8,14 +8,13 @@ use schedscope_analysis::whatif::{PodEffect, PodOutcome, Totals, Verdict, WhatIf
 use schedscope_api::NamespacedName;
 use schedscope_session::{AnalysisCommand, Command, SessionView, WhatIfStatus, WhatIfView};
 
-use super::{
-    Overlay, OverlayCx, OverlayOutcome, dialog, put_hints, put_wrapped, result_dialog, visible_rows,
-};
+use super::{Overlay, OverlayCx, OverlayOutcome, dialog, put_hints, put_table, put_wrapped, result_dialog};
 use crate::action::{Action, Context};
 use crate::panes::map::NodeMap;
-use crate::panes::{Content, Pane as _};
+use crate::panes::{Content, Cx, Pane as _};
 use crate::theme::Role;
-use crate::widgets::cursor::Cursor;
+use crate::widgets::grid::{self, Column, cell};
+use crate::widgets::table::{Item, Table};
 use crate::widgets::text;
 
 const CONTEXTS: &[Context] = &[Context::Overlay, Context::List];
@@ -31,6 +30,9 @@ const MIN_MAP_ROWS: u16 = 5;
 /// The rows that the table of pods keeps beside the map.
 const MIN_POD_ROWS: u16 = 3;
 
+const COLUMNS: [Column; 4] =
+    [Column::left(""), Column::name("POD"), Column::name("BEFORE"), Column::name("AFTER")];
+
 struct Row<'a> {
     outcome: &'static str,
     pod: &'a NamespacedName,
@@ -38,6 +40,21 @@ struct Row<'a> {
     to: &'a str,
     detail: String,
     role: Role,
+}
+
+impl Item for Row<'_> {
+    type Key = (&'static str, NamespacedName);
+
+    fn key(&self) -> Self::Key {
+        (self.outcome, self.pod.clone())
+    }
+
+    fn row(&self, cx: &Cx<'_>) -> grid::Row {
+        let pod = self.pod.to_string();
+        let cells =
+            [(self.outcome, self.role), (&pod, Role::Name), (self.from, Role::Text), (self.to, self.role)];
+        grid::Row::new(cells.map(|(text, role)| cell(text, cx.theme.style(role))).into())
+    }
 }
 
 fn pod_row<'a>(report: &WhatIfReport, effect: &'a PodEffect) -> Row<'a> {
@@ -123,15 +140,11 @@ fn numbers(totals: &Totals) -> Vec<(&'static str, String)> {
 /// The what-if overlay.
 #[derive(Default)]
 pub struct WhatIfOverlay {
-    cursor: Cursor<(usize, NamespacedName)>,
+    table: Table<(&'static str, NamespacedName)>,
     map: NodeMap,
 }
 
 impl WhatIfOverlay {
-    fn sync(&mut self, rows: &[Row<'_>]) {
-        self.cursor.sync(rows.len(), |index| key_at(rows, index));
-    }
-
     /// Returns the rows for the map and a line below it. Plain mode, whose screen is taller than wide, has none.
     fn map_height(&self, screen: Rect, width: u16, report: &WhatIfReport, cx: &OverlayCx<'_>) -> u16 {
         let has_moves = report.pods.iter().any(|effect| effect.from.is_some() || effect.to.is_some());
@@ -139,31 +152,6 @@ impl WhatIfOverlay {
             _ if !has_moves || screen.width <= screen.height => 0,
             Content::Lines(lines) => lines.saturating_add(1).min(screen.height / 2),
             Content::Empty(_) | Content::AtLeast(_) | Content::Fill => screen.height / 2,
-        }
-    }
-
-    fn put_pods(&mut self, area: Rect, buf: &mut Buffer, rows: &[Row<'_>], cx: &OverlayCx<'_>) {
-        let at = [0, 14, 14 + area.width.saturating_sub(14) / 2, 14 + area.width.saturating_sub(14) * 3 / 4];
-        let put = |buf: &mut Buffer, y: u16, column: usize, cell: &str, role: Role| {
-            let x = area.x + at.get(column).copied().unwrap_or(0);
-            let end = at.get(column + 1).map_or(area.right(), |next| area.x + next - 1);
-            cx.put(buf, x, y, end.saturating_sub(x), cell, role);
-        };
-        if area.height == 0 {
-            return;
-        }
-        for (column, header) in ["", "pod", "before", "after"].into_iter().enumerate() {
-            put(buf, area.y, column, header, Role::Heading);
-        }
-        let body = Rect { y: area.y + 1, height: area.height - 1, ..area };
-        if rows.is_empty() && body.height > 0 {
-            put_wrapped(body, buf, "No pods are affected.", 0, Role::Muted, cx);
-        }
-        for (Rect { y, .. }, row) in visible_rows(body, buf, &mut self.cursor, rows, cx) {
-            put(buf, y, 0, row.outcome, row.role);
-            put(buf, y, 1, &row.pod.to_string(), Role::Name);
-            put(buf, y, 2, row.from, Role::Text);
-            put(buf, y, 3, row.to, row.role);
         }
     }
 
@@ -175,8 +163,7 @@ impl WhatIfOverlay {
         report: &WhatIfReport,
         cx: &OverlayCx<'_>,
     ) {
-        let rows = rows(report);
-        self.sync(&rows);
+        let rows = cx.with_pane_cx(|cx| self.table.arrange(rows(report), cx));
         let headline = headline(report);
         let n_numbers = u16::try_from(numbers(&report.totals[0]).len()).unwrap_or(0) + 1;
         let n_rows = text::length(rows.len()).max(1).saturating_add(1);
@@ -238,9 +225,9 @@ impl WhatIfOverlay {
                 Rect { y: body.bottom() - below, height: below, ..body },
             )
         };
-        self.put_pods(pods, buf, &rows, cx);
+        put_table(pods, buf, &mut self.table, (&COLUMNS, &rows), "No pods are affected.", cx);
         put_numbers(numbers_area, buf, report, cx);
-        if let Some(row) = self.cursor.index().and_then(|index| rows.get(index)) {
+        if let Some(row) = self.table.selected(&rows) {
             let area = Rect { y: hints.y.saturating_sub(n_message_rows), height: n_message_rows, ..inner };
             put_wrapped(
                 area,
@@ -254,10 +241,6 @@ impl WhatIfOverlay {
     }
 }
 
-fn key_at(rows: &[Row<'_>], index: usize) -> (usize, NamespacedName) {
-    rows.get(index).map_or_else(|| (0, NamespacedName::cluster("")), |row| (index, row.pod.clone()))
-}
-
 fn put_numbers(area: Rect, buf: &mut Buffer, report: &WhatIfReport, cx: &OverlayCx<'_>) {
     let [before, after] = &report.totals;
     let (first, second) = (area.width.saturating_sub(24), area.width.saturating_sub(11));
@@ -267,8 +250,8 @@ fn put_numbers(area: Rect, buf: &mut Buffer, report: &WhatIfReport, cx: &Overlay
     if area.height == 0 {
         return;
     }
-    put(area.y, first, 12, "before", Role::Heading);
-    put(area.y, second, 11, "after", Role::Heading);
+    put(area.y, first, 12, "BEFORE", Role::Heading);
+    put(area.y, second, 11, "AFTER", Role::Heading);
     for (((name, old), (_, new)), y) in
         numbers(before).iter().zip(numbers(after)).zip(area.y + 1..area.bottom())
     {
@@ -308,9 +291,8 @@ impl Overlay for WhatIfOverlay {
                 OverlayOutcome::Session(Command::Analyze(AnalysisCommand::ApplyWhatIf))
             }
             (_, WhatIfStatus::Finished(report)) => {
-                let rows = rows(report);
-                self.sync(&rows);
-                if self.cursor.handle(action, |index| key_at(&rows, index)) {
+                let rows = cx.with_pane_cx(|cx| self.table.arrange(rows(report), cx));
+                if self.table.handle(action, &rows) {
                     OverlayOutcome::Changed
                 } else {
                     OverlayOutcome::Ignored

@@ -389,7 +389,7 @@ mod tests {
     fn row_indexes_are_stable_across_batches() {
         let names: Vec<String> = (0..300).map(|i| format!("Pod-{i:03}.")).collect();
         let rows: Vec<&str> = names.iter().map(String::as_str).collect();
-        assert_eq!(visible(&Find::new("28."), &rows), [28, 128, 228]);
+        assert_eq!(visible(&Find::new(r"28\."), &rows), [28, 128, 228]);
         assert_eq!(visible(&Find::new("pod-299"), &rows), [299]);
     }
 

@@ -10,6 +10,7 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::{Position, Rect};
 use ratatui::text::Line;
 
+use schedscope_api::workloads::WorkloadKind;
 use schedscope_api::{Kind, NamespacedName, Str};
 use schedscope_debugger::inspect::Inspect;
 use schedscope_scheduler::trace::Phase;
@@ -207,6 +208,8 @@ pub enum Subject {
     Internals,
     /// An object of another kind, such as a claim.
     Object(Kind, NamespacedName),
+    /// A workload.
+    Workload(WorkloadKind, NamespacedName),
     /// A profile with its plugins.
     Profile(Str),
 }
@@ -232,6 +235,7 @@ impl Subject {
             Self::Evaluation(pod, Some(node)) => format!("explain {pod} {} {node}", glyphs.times),
             Self::Internals => String::from("internals"),
             Self::Object(kind, key) => format!("{} {key}", schedscope_analysis::explain::kind_label(*kind)),
+            Self::Workload(kind, key) => format!("{} {key}", kind.as_str().to_lowercase()),
             Self::Profile(name) => format!("profile {name}"),
         }
     }

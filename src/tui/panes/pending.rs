@@ -12,7 +12,7 @@ use ratatui::text::{Line, Span};
 use schedscope_analysis::AnalysisError;
 use schedscope_analysis::causes::WorkloadName;
 use schedscope_analysis::explain::counted;
-use schedscope_analysis::pending::{PendingGroup, PendingReport, Reason};
+use schedscope_analysis::pending::{PendingGroup, PendingReport};
 use schedscope_api::objects::Labels;
 use schedscope_api::shell::ShellCommand;
 use schedscope_api::time::format_age;
@@ -86,7 +86,7 @@ impl Listing {
         let mut n_groups = BTreeMap::new();
         for group in &report.groups {
             let nth = *n_groups.entry(&group.workload).and_modify(|n| *n += 1).or_insert(0);
-            let is_simple = matches!(*group.reason, Reason::Fits { is_rejected: false } | Reason::FitsAlone);
+            let is_simple = group.reason.simply_fits();
             let group = Arc::new(Group::new(group, nth, report));
             if is_simple { &mut simple } else { &mut folded }.push(Arc::clone(&group));
             groups.push(group);

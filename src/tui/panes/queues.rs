@@ -3,7 +3,6 @@
 //! A single selection spans all sections and follows its pod when the pod moves to another section. An empty
 //! section is only its title. A pane that is too low for sections is a single list, with the counts in its title.
 
-mod lines;
 mod reason;
 mod row;
 
@@ -29,12 +28,12 @@ use crate::input;
 use crate::prepared::{Freshness, Prepared};
 use crate::theme::Role;
 use crate::widgets::cursor::Cursor;
-use crate::widgets::grid::{Row, cell};
+use crate::widgets::grid::{Grid, Row, cell};
+use crate::widgets::share::{Demand, share};
 use crate::widgets::table::{self, Query, Sort, Table};
 use crate::widgets::{frame, text};
-use lines::Lines;
-use reason::CauseCache;
-use row::{RowBuilder, columns, sort_key};
+use reason::{CauseCache, Causes};
+use row::{REASON, RowBuilder, sort_key};
 
 const N_SECTIONS: usize = 4;
 /// Minimum height for dividing the pane into sections.
@@ -84,6 +83,8 @@ struct Rows {
     view: Arc<View>,
     visible: [VisibleRows; N_SECTIONS],
     sort: Option<Sort>,
+    /// The causes by which the rows are sorted. They are also shown, so that the cells are in order.
+    causes: Option<Arc<Causes>>,
     /// The filter's search index. Maintained from the second view on, so that it is ready for the first
     /// keystroke.
     haystacks: Option<Arc<[Haystack; N_SECTIONS]>>,
@@ -93,7 +94,7 @@ struct Rows {
 }
 
 impl Rows {
-    fn new(view: Arc<View>, Query { find, sort }: &Query, before: Option<&Self>) -> Self {
+    fn new(view: Arc<View>, Query { find, sort }: &Query, before: Option<&Self>, cx: &Cx<'_>) -> Self {
         let previous = before.and_then(|before| before.haystacks.clone());
         let is_newer = before.is_some_and(|before| !Arc::ptr_eq(&before.view, &view));
         let haystacks = if is_newer || previous.is_none() && find.is_on() {
@@ -111,7 +112,11 @@ impl Rows {
                     .map(VisibleRows::All)
             }
         };
-        let mut rows = Self { view, visible, sort: *sort, haystacks, located: None };
+        let causes = sort.filter(|sort| sort.column == REASON).map(|_| {
+            let queued = view.unschedulable_pods.iter().chain(&view.backoff_q).chain(&view.active_q);
+            Arc::new(Causes::of(queued, before.and_then(|before| before.causes.as_deref()), cx))
+        });
+        let mut rows = Self { view, visible, sort: *sort, causes, haystacks, located: None };
         for section in Section::ALL.into_iter().filter(|_| sort.is_some() || find.selects_labels()) {
             let pod =
                 |local| Some((rows.visible[section as usize].get(local)?, &**rows.pod(section, local)?));
@@ -119,7 +124,12 @@ impl Rows {
             if find.selects_labels() {
                 pods.retain(|(_, pod)| find.matches_object(|| Some(&pod.metadata.labels), || false));
             }
-            if let Some(sort) = sort {
+            if let (Some(sort), Some(causes)) = (sort, &rows.causes) {
+                let builder = RowBuilder { find, causes, cx };
+                sort.apply(&mut pods, |&(at, _)| {
+                    rows.build(section, at, true, &builder).map(|row| row.cells[REASON].line.to_string())
+                });
+            } else if let Some(sort) = sort {
                 sort.apply(&mut pods, |&(at, pod)| {
                     sort_key(sort.column, at, pod, rows.queue(section).get(at))
                 });
@@ -238,16 +248,20 @@ impl Rows {
         Some(self.start(section) + self.visible[section as usize].index_of(position)?)
     }
 
-    /// Returns the row at an index across all sections, unless its pod is waiting or binding.
-    fn queue_row(&self, index: usize) -> Option<&QueueRow> {
+    /// Converts an index across all sections into a section and a position in its unfiltered list.
+    fn position(&self, index: usize) -> Option<(Section, usize)> {
         let (section, local) = self.locate(index)?;
-        self.queue(section).get(self.visible[section as usize].get(local)?)
+        Some((section, self.visible[section as usize].get(local)?))
     }
 
-    /// Builds the cells of the row at an index across all sections.
-    fn build(&self, index: usize, has_sections: bool, builder: &RowBuilder<'_>) -> Option<Row> {
-        let (section, local) = self.locate(index)?;
-        let at = self.visible[section as usize].get(local)?;
+    /// Builds the cells of the row at a position in a section's unfiltered list.
+    fn build(
+        &self,
+        section: Section,
+        at: usize,
+        has_sections: bool,
+        builder: &RowBuilder<'_>,
+    ) -> Option<Row> {
         let (mut name, role) = section.name();
         let mut row = match (section, at.checked_sub(self.view.waiting.len())) {
             (Section::InFlight, None) => builder.waiting(self.view.waiting.get(at)?),
@@ -295,10 +309,10 @@ impl QueuesPane {
                 let view = Arc::clone(
                     before.as_ref().filter(|_| reuses_view).map_or(&cx.view.scheduler, |rows| &rows.view),
                 );
-                move || {
-                    let rows = Rows::new(view, &query, before.as_deref());
+                cx.job(move |cx| {
+                    let rows = Rows::new(view, &query, before.as_deref(), cx);
                     Rows { located: selected.map(|pod| (pod.clone(), rows.find(&pod))), ..rows }
-                }
+                })
             },
         )?;
         self.table.follow_sort(rows.sort);
@@ -429,10 +443,16 @@ impl QueuesPane {
     /// Builds the rows in ranges of indexes across all sections.
     fn build(&mut self, ranges: &[Range<usize>], rows: &Rows, cx: &Cx<'_>) -> Vec<Vec<Row>> {
         // Diagnose the unschedulable pods first, in case there are more pods than the limit allows.
-        let queued = ranges.iter().rev().cloned().flatten().filter_map(|index| rows.queue_row(index));
-        let causes = self.causes.update(queued, cx);
+        let positions = ranges.iter().rev().cloned().flatten().filter_map(|index| rows.position(index));
+        let queued = positions.filter_map(|(section, at)| rows.queue(section).get(at));
+        let causes = rows.causes.clone().or_else(|| self.causes.update(queued, cx));
         let builder = RowBuilder { find: &self.table.query.find, causes: &causes.unwrap_or_default(), cx };
-        let build = |index| rows.build(index, !self.is_single_list, &builder).unwrap_or_default();
+        let build = |index| {
+            let position = rows.position(index);
+            position
+                .and_then(|(section, at)| rows.build(section, at, !self.is_single_list, &builder))
+                .unwrap_or_default()
+        };
         ranges.iter().map(|range| range.clone().map(build).collect()).collect()
     }
 
@@ -440,16 +460,16 @@ impl QueuesPane {
     fn draw_row(
         &mut self,
         (index, row): (usize, &Row),
-        lines: &Lines,
+        grid: &Grid,
         area: Rect,
         buf: &mut Buffer,
         cx: &Cx<'_>,
     ) -> u16 {
-        if area.is_empty() {
-            return 0;
+        let height = text::length(grid.height(row)).min(area.height);
+        if height > 0 {
+            grid.draw_row(row, area.y, height, buf, cx);
+            self.table.mark(index, row, Rect { height, ..area }, buf, cx);
         }
-        let height = lines.draw(row, area, buf, cx);
-        self.table.mark(index, row, Rect { height, ..area }, buf, cx);
         height
     }
 
@@ -469,13 +489,12 @@ impl QueuesPane {
         self.table.cursor.set_height(usize::from(body.height));
         let visible = self.table.cursor.visible();
         let built = self.build(std::slice::from_ref(&visible), rows, cx);
-        let built: Vec<&Row> = built.iter().flatten().collect();
-        let lines = Lines::single(&columns(false), &built, area);
+        let grid = row::grid(false, built.iter().flatten(), area);
         if body != area {
-            lines.draw_headings(&mut self.table, area.y, buf, cx);
+            self.table.draw_headings(&grid, area.y, buf, cx);
         }
-        for (row, line) in visible.zip(built).zip(body.rows()) {
-            self.draw_row(row, &lines, line, buf, cx);
+        for (row, line) in visible.zip(built.iter().flatten()).zip(body.rows()) {
+            self.draw_row(row, &grid, line, buf, cx);
         }
         frame::scrollbar(body, buf, self.table.cursor.offset(), rows.total(), cx);
     }
@@ -484,25 +503,24 @@ impl QueuesPane {
         // Each section has a line above it: the headings, or its title.
         let available = area.height - N_SECTIONS as u16;
         // No row is lower than one line, so these windows contain all rows that can be visible.
-        let heights = lines::heights(available, rows.visible.iter().map(VisibleRows::len));
+        let heights = section_heights(available, rows.visible.iter().map(VisibleRows::len));
         let windows = Section::ALL.map(|section| self.scroll(section, heights[section as usize], rows));
-        let built = self.build(&windows, rows, cx);
-        let all: Vec<&Row> = built.iter().flatten().collect();
-        let lines =
-            Lines::wrapped(&columns(true), &all, area, usize::from(available).saturating_sub(rows.total()));
+        let mut built = self.build(&windows, rows, cx);
+        let grid = row::grid(true, built.iter().flatten(), area);
+        row::wrap(&mut built, &grid, usize::from(available).saturating_sub(rows.total()));
         let row_heights: Vec<Vec<usize>> =
-            built.iter().map(|section| section.iter().map(|row| lines.height(row)).collect()).collect();
+            built.iter().map(|section| section.iter().map(|row| grid.height(row)).collect()).collect();
         let needs = Section::ALL.map(|section| match &row_heights[section as usize] {
             heights if heights.len() == rows.len(section) => heights.iter().sum(),
             _ => usize::MAX,
         });
-        if all.is_empty() {
+        if rows.total() == 0 {
             frame::empty(Rect { height: 1, ..area }, buf, &self.empty_message(cx), cx);
         } else {
-            lines.draw_headings(&mut self.table, area.y, buf, cx);
+            self.table.draw_headings(&grid, area.y, buf, cx);
         }
         let mut y = area.y;
-        for (section, height) in Section::ALL.into_iter().zip(lines::heights(available, needs.into_iter())) {
+        for (section, height) in Section::ALL.into_iter().zip(section_heights(available, needs.into_iter())) {
             if section != Section::Active {
                 frame::divider(area, y, buf, &section_title(section, rows, cx), cx);
             }
@@ -517,7 +535,7 @@ impl QueuesPane {
             }
             let mut rest = body;
             for row in windows[at].clone().zip(&built[at]).skip_while(|(index, _)| *index < first) {
-                let height = self.draw_row(row, &lines, rest, buf, cx);
+                let height = self.draw_row(row, &grid, rest, buf, cx);
                 rest = frame::below(rest, height.into());
             }
             y = body.bottom();
@@ -544,6 +562,12 @@ impl QueuesPane {
         let (start, visible) = (rows.start(section), viewport.visible());
         start + visible.start..start + visible.end
     }
+}
+
+/// Divides lines among sections that need these numbers of lines.
+fn section_heights(available: u16, needs: impl Iterator<Item = usize>) -> Vec<usize> {
+    let demand = |need| Demand { lines: text::length(need), weight: 1 };
+    share(available, &needs.map(demand).collect::<Vec<_>>()).into_iter().map(usize::from).collect()
 }
 
 /// Returns the label of the pods in a binding cycle. A session that only observes binds none.

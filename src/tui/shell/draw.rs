@@ -97,7 +97,7 @@ pub(super) fn draw(
             keymap: &appearance.keymap,
             contexts: &contexts,
             overlay_hints: overlays.hints(),
-            selected: workspace.selected.as_ref(),
+            selected: workspace.target(model),
             can_escape: workspace.can_escape(),
             can_return_to_cluster: model.can_return_to_cluster(),
             steps_selected_pod: workspace.arrangement.is_in_table,
@@ -110,7 +110,10 @@ pub(super) fn draw(
             lesson.draw(lesson_area, buf, appearance);
         }
         // An overlay can act on the cluster, so it must not cover the mode and the cluster's name.
-        let below_status = Rect { y: status.bottom(), height: screen.bottom() - status.bottom(), ..screen };
+        // A dialog ends above the notice. A text input may take the place of the footer.
+        let is_input = contexts.first() == Some(&Context::TextInput);
+        let height = screen.bottom() - status.bottom() - if is_input { 0 } else { n_notices };
+        let below_status = Rect { y: status.bottom(), height, ..screen };
         workspace.with_overlay_cx(model, |cx| overlays.render(below_status, buf, cx));
         // The result of a key in an overlay must be visible too.
         footer::draw_notice(above_footer, buf, &notice, &model.chrome_cx());

@@ -175,14 +175,20 @@ impl Model {
     }
 
     /// Removes the notice, which is about an earlier key. A problem stays until the user has had time to read it,
-    /// unless the reply to this key replaces it.
+    /// unless the reply to this key replaces it. A notice that the line of a job covers has not been read.
     pub(super) fn dismiss_notice(&mut self) {
         self.notice.take_if(|notice| {
-            notice.level == NoticeLevel::Info || self.now - notice.since >= NOTICE_MIN_TIME
+            let is_read = notice.level == NoticeLevel::Info || self.now - notice.since >= NOTICE_MIN_TIME;
+            is_read && self.job_progress.is_none()
         });
         if let Some(notice) = &mut self.notice {
             (notice.is_protected, notice.is_dismissed) = (false, true);
         }
+    }
+
+    /// Removes the notice about an earlier key at once, because the user has left what it is about.
+    pub(super) fn drop_dismissed_notice(&mut self) {
+        self.notice.take_if(|notice| notice.is_dismissed && self.job_progress.is_none());
     }
 
     /// Returns whether a fork or the past of a live cluster is shown, and this console may leave it.

@@ -185,6 +185,13 @@ impl Workspace {
         self.selected.as_ref().filter(|_| is_shown)
     }
 
+    /// Returns the cycle if the focused pane is a picture of it.
+    pub(super) fn shown_cycle(&self, model: &Model) -> Option<Subject> {
+        let cycle = Subject::Attempt(model.view.scheduler.cycle.as_ref()?.number);
+        let is_on_map = self.focused() == PaneId::Nodes && self.preview.subject.as_ref() == Some(&cycle);
+        (is_on_map || matches!(self.focused(), PaneId::Cycle | PaneId::Matrix)).then_some(cycle)
+    }
+
     /// Returns the pod of the last step while the queues have the focus and their cursor is on another pod. It is
     /// the selection until the user moves the cursor, because the other panes show it.
     pub(super) fn stepped_pod(&self, model: &Model) -> Option<Subject> {
@@ -272,7 +279,10 @@ impl Workspace {
             Direction::Forward => 1,
             Direction::Back => panes.len() - 1,
         };
-        self.go_to_pane(panes[(self.focused().index() + offset) % panes.len()], model);
+        let after = |id: PaneId| panes[(id.index() + offset) % panes.len()];
+        // The resources have a tab only while a command has opened them.
+        let next = after(self.focused());
+        self.go_to_pane(if next == PaneId::Resources { after(next) } else { next }, model);
     }
 
     /// Returns to the previous location. Returns that location, or `None` if there is none.

@@ -1,15 +1,25 @@
 //! Tests for what all lists share (filters and sorting), the lists of resources, and the search in the details.
 
+use std::sync::Arc;
+
+use proptest::prelude::*;
+use proptest::sample::select;
+
 use schedscope_api::NamespacedName;
 use schedscope_api::manifest::{Source, load};
+use schedscope_api::workloads::WorkloadKind;
+use schedscope_debugger::inspect::Inspect;
 use schedscope_sandbox::controllers::{ClusterInput, Controllers};
 use schedscope_sandbox::edit::Edit;
-use schedscope_sandbox::testkit::sandboxes::{node, sandbox};
-use schedscope_session::{Backend as _, SandboxBackend};
+use schedscope_sandbox::testkit::sandboxes::{node, pod, sandbox};
+use schedscope_session::{
+    AnalysisCommand, BackTo, Backend as _, Command, NavigateCommand, RunCommand, SandboxBackend,
+};
 use schedscope_tui::panes::{PaneId, Subject};
-use schedscope_tui::shell::{MouseInput, Shell};
+use schedscope_tui::shell::{Effect, MouseInput, Shell};
 
 use super::console::{dark_shell, press, screen, type_text};
+use super::stepping::highlighted_words;
 
 const SIZE: (u16, u16) = (140, 40);
 const WORKLOADS: &str = "
@@ -77,8 +87,9 @@ fn every_list_of_pods_takes_the_filters_of_k9s() {
 }
 
 #[test]
-fn a_selector_that_cannot_apply_is_reported_and_not_accepted() {
+fn a_filter_that_cannot_apply_as_typed_is_reported() {
     assert!(filtered(":pods", "-l a b").contains("invalid label selector"));
+    assert!(filtered(":pods", "[a").contains("unclosed character class"));
     assert!(filtered("2", "-l app=pg").contains("-l requires a list"));
 }
 
@@ -115,6 +126,9 @@ fn resources_are_listed_under_the_names_of_kubectl() {
         (":pdb", "default web-budget 1 N/A 0 0"),
         (":ev", "Warning FailedScheduling pod/pg-0 simulated 0/2 nodes are available"),
         (":namespaces", "default 3 3"),
+        (":ns_default", "default 3 3"),
+        (":deploy y", "kind: Deployment"),
+        (":deploy d", "2 pods, 2 Pending."),
         (":pods_-n_other", "No pods found in namespace other."),
     ] {
         let text = after(&mut console(), command);
@@ -126,7 +140,8 @@ fn resources_are_listed_under_the_names_of_kubectl() {
 fn a_workload_leads_to_its_pods_and_escape_returns_step_by_step() {
     let mut shell = console();
     after(&mut shell, ":sts");
-    assert_eq!(shell.selected(), None, "no key may act on a pod of the previous screen");
+    let workload = Subject::Workload(WorkloadKind::StatefulSet, NamespacedName::new("default", "pg"));
+    assert_eq!(shell.selected(), Some(&workload));
     let pods = after(&mut shell, "enter");
     assert!(pods.contains("pods of statefulset default/pg 1") && !pods.contains("web-"), "{pods}");
     assert_eq!(shell.selected(), Some(&Subject::Pod(NamespacedName::new("default", "pg-0"))));
@@ -157,4 +172,70 @@ fn a_search_in_yaml_hides_nothing_visits_each_match_and_ends_with_the_page() {
     assert!(after(&mut shell, "N").contains("match 1 of"));
     assert!(!after(&mut shell, "d").contains("/name:"));
     assert!(!after(&mut shell, "y / n a m e : enter 1 6").contains("/name:"));
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig::with_cases(48))]
+    #[test]
+    fn a_key_acts_on_a_pod_of_the_highlighted_row_or_on_none(
+        keys in proptest::collection::vec(
+            select(["0", "1", ":pods", ":deploy", ":sts", ":pdb", ":ns", ":events", "j", "G"].as_slice()),
+            1..6,
+        ),
+        key in select(["x", "f", "ctrl-d enter"].as_slice()),
+    ) {
+        let mut shell = console();
+        for key in keys {
+            after(&mut shell, key);
+        }
+        let words = highlighted_words(&mut shell);
+        for effect in press(&mut shell, key) {
+            let pod = match effect {
+                Effect::Session(Command::Analyze(AnalysisCommand::Fix(query))) => query.pod,
+                Effect::Session(
+                    Command::Analyze(AnalysisCommand::Inspect(Inspect::Pod(pod))) | Command::Edit(Edit::DeletePod(pod)),
+                ) => pod,
+                _ => continue,
+            };
+            let names = [Some(&*pod.name), pod.name.split('-').next()];
+            prop_assert!(words.iter().any(|word| names.contains(&Some(word.as_str()))), "{}", pod);
+        }
+    }
+}
+
+#[test]
+fn an_error_does_not_outlast_the_list_that_it_is_about() {
+    let mut shell = console();
+    after(&mut shell, ":pdb");
+    assert!(after(&mut shell, "x").contains("no pod is selected"));
+    assert!(!after(&mut shell, "esc :sts").contains("no pod is selected"));
+}
+
+#[test]
+fn compare_counts_tie_breaks_and_pods_of_one_branch_apart() {
+    let nodes: String = (0..8).map(|n| node(&format!("n{n}"), "4")).collect();
+    let compared = |edit: Edit| {
+        let mut backend = SandboxBackend::new(sandbox(&(nodes.clone() + &pod("web", "1", "", ""))));
+        backend.command(RunCommand::StepCycle);
+        backend.command(NavigateCommand::Back(BackTo::Start));
+        backend.command(edit);
+        let mut shell = dark_shell(backend.view(0));
+        backend.command(AnalysisCommand::Compare(0, 1));
+        shell.on_view(Arc::new(backend.view(1)));
+        after(&mut shell, "")
+    };
+    // Of equal nodes, only the cordon of the chosen one forces the pod to move.
+    let (moved, others): (Vec<String>, Vec<String>) = (0..8)
+        .map(|n| compared(Edit::Cordon(format!("n{n}").into())))
+        .partition(|text| text.contains("1 of 1 pod placed differently"));
+    assert_eq!(moved.len(), 1, "{moved:?}");
+    assert!(
+        others.iter().any(|text| text.contains("Not counted: 1 pod on an equally good node")),
+        "{others:?}"
+    );
+    let deleted = compared(Edit::DeletePod(NamespacedName::new("default", "web")));
+    assert!(
+        deleted.contains("0 pods placed differently") && deleted.contains("1 pod in only one"),
+        "{deleted}"
+    );
 }

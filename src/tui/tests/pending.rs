@@ -32,9 +32,14 @@ fn key(name: &str) -> NamespacedName {
 
 /// Returns a session on a dump with one node. The first pod is 15 hours old, and each further one an hour younger.
 fn dump(pods: &[(&str, &str, &str)]) -> SandboxBackend {
+    dump_with_ages_in(3_600, pods)
+}
+
+/// Like `dump`, with this number of seconds in place of an hour.
+fn dump_with_ages_in(unit: u64, pods: &[(&str, &str, &str)]) -> SandboxBackend {
     let manifest: String = pods.iter().map(|(name, cpu, spec)| pod(name, cpu, "", spec)).collect();
     let pending = pods.iter().zip(0..).map(|((name, ..), n)| {
-        let created = Some(Time::from_secs(1_800_000_000 - (15 - n % 12) * 3_600));
+        let created = Some(Time::from_secs(1_800_000_000 - (15 - n % 12) * unit));
         (key(name), PendingPod { uid: "".into(), node: "".into(), created, container: None })
     });
     let inventory = Inventory {
@@ -190,7 +195,8 @@ fn no_key_acts_on_a_pod_that_the_filter_hides() {
 #[test]
 fn workloads_that_simply_fit_are_one_row_until_it_is_opened_or_a_filter_is_set() {
     let pods = [("huge", "40", ""), ("small-1", "1", ""), ("small-2", "1", ""), ("small-3", "1", "")];
-    let mut shell = open(&mut dump(&pods));
+    // Pods that fit and have waited for hours show that the scheduler is down.
+    let mut shell = open(&mut dump_with_ages_in(1, &pods));
     let folded = words(&mut shell, (120, 36));
     assert!(folded.contains("3 workloads 3 of 3") && !folded.contains("pod/small"), "{folded}");
     assert_eq!(press(&mut shell, "j n f"), []);

@@ -228,7 +228,7 @@ fn after_a_step_keys_apply_to_the_stepped_pod_until_the_cursor_moves() {
 }
 
 /// Returns the words on the highlighted row of the focused pane, without namespaces.
-fn highlighted_words(shell: &mut Shell) -> Vec<String> {
+pub fn highlighted_words(shell: &mut Shell) -> Vec<String> {
     let selection = Theme::dark(ColorDepth::TrueColor).style(Role::Selection).bg;
     let buf = draw(shell, LARGE);
     let cells = buf.content().iter().map(|cell| if Some(cell.bg) == selection { cell.symbol() } else { " " });

@@ -188,7 +188,6 @@ pub struct Grid {
     gap: usize,
     /// The area without the margins next to the frame.
     area: Rect,
-    is_complete: bool,
     /// The index of the column of messages, if they are below their rows.
     below: Option<usize>,
 }
@@ -204,9 +203,8 @@ impl Grid {
             Slot { index, column: *column, width, shared: SharedWords::default() }
         };
         let slots = columns.iter().enumerate().map(slot).collect();
-        let mut grid = Self { slots, gap: 1, area, is_complete: true, below: None };
-        grid.is_complete = grid.excess(1) == 0;
-        if !grid.is_complete {
+        let mut grid = Self { slots, gap: 1, area, below: None };
+        if grid.excess(1) > 0 {
             grid.below = grid.slots.pop_if(|slot| slot.column.may_go_below).map(|slot| slot.index);
         }
         while grid.excess(1) > 0
@@ -229,13 +227,8 @@ impl Grid {
         grid
     }
 
-    /// Returns whether every column is shown and no cell is truncated.
-    pub const fn is_complete(&self) -> bool {
-        self.is_complete
-    }
-
     /// Returns the column at which the cells of the table column `index` start.
-    pub(crate) fn x_of(&self, index: usize) -> u16 {
+    fn x_of(&self, index: usize) -> u16 {
         let before = self.slots.iter().take_while(|slot| slot.index < index);
         let offset = before.map(|slot| slot.width + self.gap).sum::<usize>();
         self.area.x.saturating_add(text::length(offset))
@@ -247,13 +240,12 @@ impl Grid {
         needed.saturating_sub(gap + usize::from(self.area.width))
     }
 
-    /// Narrows the columns of a kind, last one first, until all columns fit or they are `min` wide.
+    /// Narrows the columns of a kind, widest one first, until all columns fit or they are `min` wide.
     fn shrink(&mut self, kind: Kind, min: usize) {
-        let mut excess = self.excess(1);
-        for slot in self.slots.iter_mut().rev().filter(|slot| slot.column.kind == kind) {
-            let by = excess.min(slot.width.saturating_sub(min));
-            slot.width -= by;
-            excess -= by;
+        for _ in 0..self.excess(1) {
+            let slots = self.slots.iter_mut().filter(|slot| slot.column.kind == kind && slot.width > min);
+            let Some(widest) = slots.max_by_key(|slot| slot.width) else { return };
+            widest.width -= 1;
         }
     }
 
@@ -293,7 +285,7 @@ impl Grid {
     }
 
     /// Returns the number of lines that a row takes.
-    pub(super) fn height(&self, row: &Row) -> usize {
+    pub(crate) fn height(&self, row: &Row) -> usize {
         let Some((message, start)) = self.message(row).filter(|_| row.n_extra_lines > 0) else { return 1 };
         let n_lines = text::wrap_line(message, usize::from(start.width), usize::MAX).len();
         (usize::from(start.y) + n_lines).clamp(1, row.n_extra_lines.saturating_add(1))

@@ -383,9 +383,11 @@ fn full_evaluation_subject(subject: &Subject, cx: &Cx<'_>) -> Option<Subject> {
         Subject::Node(node) | Subject::Cell { node, .. } => {
             Some(Subject::Evaluation(cycle_pod()?, Some(node.clone())))
         }
-        Subject::Evaluation(..) | Subject::Internals | Subject::Object(..) | Subject::Profile(_) => {
-            Some(subject.clone())
-        }
+        Subject::Evaluation(..)
+        | Subject::Internals
+        | Subject::Object(..)
+        | Subject::Workload(..)
+        | Subject::Profile(_) => Some(subject.clone()),
         Subject::Attempt(number) => {
             let cycle = cx.view.scheduler.cycle.as_ref().filter(|cycle| cycle.number == *number)?;
             Some(Subject::Evaluation(cycle.pod_key(), None))
@@ -411,6 +413,10 @@ fn page_of(subject: &Subject, cx: &Cx<'_>) -> Page {
         Subject::Evaluation(pod, node) => evaluation::evaluation(&mut page, pod, node.as_ref(), cx),
         Subject::Internals => internals::internals(&mut page, cx),
         Subject::Object(kind, key) => object::object(&mut page, *kind, key, cx),
+        Subject::Workload(kind, key) => {
+            object::workload(&mut page, *kind, key, cx);
+            pod::controller_events(&mut page, kind.as_str(), key, cx);
+        }
         Subject::Profile(name) => object::profile(&mut page, name, cx),
     }
     page

@@ -3,6 +3,7 @@
 use schedscope_analysis::explain;
 use schedscope_analysis::explain::RelatedObject;
 use schedscope_api::objects::Pod;
+use schedscope_api::workloads::WorkloadKind;
 use schedscope_api::{Kind, NamespacedName, Str};
 use schedscope_debugger::inspect::{Inspect, InspectResult};
 use schedscope_scheduler::internals::ProfileView;
@@ -10,6 +11,7 @@ use schedscope_scheduler::internals::ProfileView;
 use super::evaluation::{inspection, staleness_notice};
 use super::page::Page;
 use crate::panes::{Cx, Subject};
+use crate::resource_list::pods_of;
 use crate::theme::Role;
 
 const N_LISTED: usize = 40;
@@ -45,6 +47,18 @@ pub(super) fn object(page: &mut Page, kind: Kind, key: &NamespacedName, cx: &Cx<
             page.text(format!("{more} more"), Role::Muted);
         }
     }
+}
+
+pub(super) fn workload(page: &mut Page, kind: WorkloadKind, key: &NamespacedName, cx: &Cx<'_>) {
+    let mut pods = pods_of(kind, key, cx.view);
+    pods.sort_by_key(|pod| pod.is_assigned());
+    let n_pending = pods.partition_point(|pod| !pod.is_assigned());
+    page.text(format!("{}, {n_pending} Pending.", explain::counted(pods.len(), "pod")), Role::Text);
+    for pod in pods.iter().take(N_LISTED) {
+        let place = if pod.is_assigned() { &*pod.spec.node_name } else { "Pending" };
+        page.text(format!("{}  {place}", pod.key()), Role::Text);
+    }
+    page.more(pods.len(), N_LISTED);
 }
 
 /// Returns the label, with a count if several objects share it.

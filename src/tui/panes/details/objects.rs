@@ -8,6 +8,7 @@ use schedscope_api::url::mask_urls;
 use schedscope_api::{Duration, Kind, NamespacedName};
 use schedscope_cluster::STRIPPED_FIELDS_NOTICE;
 use schedscope_debugger::inspect::{Inspect, InspectResult};
+use schedscope_sandbox::edit::EditTarget;
 use schedscope_scheduler::framework::{NodeInfo, PodInfo};
 use schedscope_scheduler::view::{ObjectEvent, View};
 
@@ -107,28 +108,27 @@ pub(super) fn event(page: &mut Page, event: &ObjectEvent, cx: &Cx<'_>) {
 pub(super) fn yaml(subject: &Subject, cx: &Cx<'_>) -> Page {
     let view = &cx.view.scheduler;
     let mut page = Page::default();
-    if let Subject::Object(kind, key) = subject {
-        match object_of(*kind, key, cx) {
-            Some(text) => page.code(&mask_urls(&text)),
-            None => page.text("Object not found.", Role::Muted),
-        }
-        return page;
-    }
     let pod = subject.pod().and_then(|key| explain::locate_pod(view, key));
     let node = subject.node().and_then(|name| find_node(view, name)).and_then(NodeInfo::node);
-    let written = match (pod, node) {
-        (Some(location), _) => {
+    let written = match (subject, pod, node) {
+        (Subject::Object(kind, key), ..) => object_of(*kind, key, cx).map(Ok),
+        (Subject::Workload(kind, key), ..) => cx.view.diagnoser.as_ref().map(|diagnoser| {
+            let manifest = diagnoser.cluster().editable_manifest(&EditTarget::workload(*kind, key.clone()));
+            manifest
+                .map(|it| format!("# the fields that are simulated\n{}", it.yaml))
+                .map_err(|it| it.to_string())
+        }),
+        (_, Some(location), _) => {
             let is_stripped = cx.view.live.is_some() && location.pod().is_assigned();
             let remarks = if is_stripped { STRIPPED_FIELDS_NOTICE } else { &[] };
             Some(to_yaml(location.pod().as_ref(), "Pod", remarks))
         }
-        (None, Some(node)) => Some(to_yaml(node.as_ref(), "Node", &[])),
-        (None, None) => None,
+        (_, None, node) => node.map(|node| to_yaml(node.as_ref(), "Node", &[])),
     };
     match written {
         Some(Ok(text)) => page.code(&mask_urls(&text)),
         Some(Err(error)) => page.text(format!("Cannot serialize the object as YAML: {error}"), Role::Error),
-        None => page.text("Only existing pods and nodes can be shown as YAML.", Role::Muted),
+        None => page.text("Only existing objects can be shown as YAML.", Role::Muted),
     }
     page
 }
@@ -147,13 +147,8 @@ fn object_of(kind: Kind, key: &NamespacedName, cx: &Cx<'_>) -> Option<String> {
     Some(format!("# the fields that the scheduler reads\napiVersion: {version}\nkind: {kind}\n{text}"))
 }
 
-fn to_yaml(
-    object: &impl Serialize,
-    kind: &str,
-    remarks: &[&str],
-) -> Result<String, serde_saphyr::SerializeError> {
+fn to_yaml(object: &impl Serialize, kind: &str, remarks: &[&str]) -> Result<String, String> {
     let remarks: String = remarks.iter().map(|remark| format!("# {remark}\n")).collect();
-    serde_saphyr::to_string(object).map(|text| {
-        format!("# the fields that the scheduler reads\n{remarks}apiVersion: v1\nkind: {kind}\n{text}")
-    })
+    let text = serde_saphyr::to_string(object).map_err(|error| error.to_string())?;
+    Ok(format!("# the fields that the scheduler reads\n{remarks}apiVersion: v1\nkind: {kind}\n{text}"))
 }

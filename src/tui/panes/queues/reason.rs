@@ -32,13 +32,10 @@ impl CauseCache {
         rows: impl Iterator<Item = &'r QueueRow>,
         cx: &Cx<'_>,
     ) -> Option<Arc<Causes>> {
-        // "No nodes" would be wrong if they are only unknown.
-        let diagnoser = cx.view.diagnoser.as_ref().filter(|_| !cx.view.input.is_unknown(Kind::Node))?;
+        let diagnoser = diagnoser(cx)?;
         if !cx.defers_diagnoses() {
             let limit = if cx.jobs.is_some() { MAX_BACKGROUND_EVALUATIONS } else { MAX_INLINE_EVALUATIONS };
-            let n_pods = limit.div_ceil(cx.view.scheduler.nodes.len().max(1));
-            let rejected = rows.filter(|row| needs_diagnosis(row, cx));
-            self.pods = rejected.take(n_pods).map(|row| Arc::clone(&row.pod)).collect();
+            self.pods = first_rejected(rows, limit, cx);
         }
         // A job costs another frame, even if it has nothing to do.
         if self.pods.is_empty() {
@@ -62,6 +59,16 @@ pub(super) struct Causes {
 }
 
 impl Causes {
+    /// Diagnoses the first of `rows` at once.
+    pub(super) fn of<'r>(
+        rows: impl Iterator<Item = &'r QueueRow>,
+        before: Option<&Self>,
+        cx: &Cx<'_>,
+    ) -> Self {
+        let pods = first_rejected(rows, MAX_BACKGROUND_EVALUATIONS, cx);
+        diagnoser(cx).map(|diagnoser| Self::new(&pods, diagnoser, before)).unwrap_or_default()
+    }
+
     /// Diagnoses the pods. Reuses `before` if the cluster's state is the same.
     fn new(pods: &[Arc<Pod>], diagnoser: &Arc<Diagnoser>, before: Option<&Self>) -> Self {
         let before = before.filter(|before| before.diagnoser.as_ptr() == Arc::as_ptr(diagnoser));
@@ -86,6 +93,17 @@ impl Causes {
         };
         Some(cx.view.input.pod_warnings.reword(&reason))
     }
+}
+
+/// Returns the diagnoser, unless the nodes are unknown: it would report that there are none.
+fn diagnoser<'a>(cx: &Cx<'a>) -> Option<&'a Arc<Diagnoser>> {
+    cx.view.diagnoser.as_ref().filter(|_| !cx.view.input.is_unknown(Kind::Node))
+}
+
+/// Returns as many rejected pods as `limit` evaluations can diagnose.
+fn first_rejected<'r>(rows: impl Iterator<Item = &'r QueueRow>, limit: usize, cx: &Cx<'_>) -> Vec<Arc<Pod>> {
+    let n_pods = limit.div_ceil(cx.view.scheduler.nodes.len().max(1));
+    rows.filter(|row| needs_diagnosis(row, cx)).take(n_pods).map(|row| Arc::clone(&row.pod)).collect()
 }
 
 /// Returns whether plugins rejected the pod, here or in the cluster that it was loaded from.

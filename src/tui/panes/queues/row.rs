@@ -2,6 +2,7 @@
 
 use std::cmp::Reverse;
 
+use ratatui::layout::Rect;
 use ratatui::text::Span;
 
 use schedscope_analysis::explain::backoff_left;
@@ -14,36 +15,61 @@ use super::reason::Causes;
 use crate::panes::find::Find;
 use crate::panes::{Cx, names, predicted};
 use crate::theme::Role;
-use crate::widgets::grid::{Cell, Column, Row, cell, duration, spans};
+use crate::widgets::grid::{Cell, Column, Grid, Row, cell, duration, spans};
 use crate::widgets::text;
 
 /// The index of the column of pod names.
-pub(super) const POD: usize = 1;
+const POD: usize = 1;
 const PRIORITY: usize = 2;
 const AGE: usize = 3;
 const ATTEMPTS: usize = 4;
 /// The index of the reason column, which is the last one.
 pub(super) const REASON: usize = 5;
+/// The width below which a reason does not wrap beside its pod.
+const REASON_WIDTH: usize = 36;
+const MAX_REASON_LINES: usize = 4;
 
-/// Returns the columns. Without sections, the first one names the queue instead of the position in activeQ.
-pub(super) const fn columns(has_sections: bool) -> [Column; REASON + 1] {
-    [
+/// Fits the columns to the rows. Without sections, the first one names the queue instead of the position in activeQ,
+/// and each row has one line.
+pub(super) fn grid<'r>(has_sections: bool, rows: impl IntoIterator<Item = &'r Row>, area: Rect) -> Grid {
+    let rows: Vec<&Row> = rows.into_iter().collect();
+    let longest = rows.iter().map(|row| reason_width(row)).max().unwrap_or(0);
+    let reason = Column::message("REASON", longest.min(REASON_WIDTH));
+    let columns = [
         if has_sections { Column::right("#").optional(3) } else { Column::left("QUEUE") },
         Column::name("POD"),
         Column::right("PRIO").optional(2),
         Column::right("AGE").optional(1),
         Column::right("ATTEMPTS").optional(4),
-        Column::text("REASON"),
-    ]
+        if has_sections { reason.or_below() } else { reason },
+    ];
+    Grid::fit(&columns[..REASON + usize::from(longest > 0)], &rows, area)
 }
 
-/// Returns the value by which the pod at a position in its queue sorts in a column. Building the cells of all pods
-/// would take too long.
+fn reason_width(row: &Row) -> usize {
+    row.cells.get(REASON).map_or(0, |cell| text::line_width(&cell.line))
+}
+
+/// Wraps the reasons into as many further lines as `n_spare` allows, but at least one each.
+pub(super) fn wrap(sections: &mut [Vec<Row>], grid: &Grid, n_spare: usize) {
+    for limit in (1..=MAX_REASON_LINES).rev() {
+        let mut n_needed = 0;
+        for row in sections.iter_mut().flatten().filter(|row| reason_width(row) > 0) {
+            row.n_extra_lines = limit;
+            n_needed += grid.height(row) - 1;
+        }
+        if n_needed <= n_spare {
+            return;
+        }
+    }
+}
+
+/// Returns the key by which a column other than the reason sorts, without building the row.
 pub(super) fn sort_key<'r>(
     column: usize,
     position: usize,
     pod: &'r Pod,
-    row: Option<&'r QueueRow>,
+    row: Option<&QueueRow>,
 ) -> (i64, Reverse<Option<Time>>, [&'r str; 2]) {
     let number = |number: i64| (number, Reverse(None), ["", ""]);
     match column {
@@ -51,7 +77,6 @@ pub(super) fn sort_key<'r>(
         PRIORITY => number(pod.priority().into()),
         AGE => (0, Reverse(pod.metadata.creation_timestamp), ["", ""]),
         ATTEMPTS => number(row.map_or(0, |row| row.attempts.into())),
-        REASON => (0, Reverse(None), [row.and_then(|row| row.message.as_deref()).unwrap_or_default(), ""]),
         _ => number(i64::try_from(position).unwrap_or(i64::MAX)),
     }
 }

@@ -17,13 +17,15 @@ use schedscope_session::SessionView;
 
 use crate::panes::find::Find;
 use crate::panes::{Cx, Subject, predicted};
-use crate::resource_list::{ResourceKind, ResourceList};
+use crate::resource_list::{ResourceKind, ResourceList, pods_of};
 use crate::theme::Role;
 use crate::widgets::grid::{Column, Row, cell, duration};
 use crate::widgets::table::Item;
 
 /// Maximum number of a workload's Events below its pods.
 const N_OWNER_EVENTS: usize = 6;
+const OMITTED_EVENTS: &str =
+    "The cluster's Events that cannot explain a Pending pod. kubectl get events lists all.";
 
 pub(super) fn columns(kind: ResourceKind) -> Vec<Column> {
     let (namespace, name, age) = (Column::text("NAMESPACE"), Column::name("NAME"), Column::right("AGE"));
@@ -65,29 +67,23 @@ fn count(n: impl ToString + Copy, is_problem: bool) -> Value {
     text(n, if is_problem { Role::Warning } else { Role::Number })
 }
 
-/// Where a row leads.
-#[derive(Clone, Debug)]
-pub(super) enum Target {
-    Details(Subject),
-    Pods(ResourceList),
-}
-
 /// The row of an object.
 #[derive(Clone, Debug)]
 pub(super) struct Record {
     pub(super) key: NamespacedName,
-    labels: Labels,
+    /// `None` if they are unknown, so that no selector matches.
+    labels: Option<Labels>,
     values: Vec<Value>,
-    pub(super) target: Option<Target>,
+    pub(super) subject: Option<Subject>,
 }
 
 impl Record {
     /// Creates a row that starts with the namespace and the name.
-    fn new(metadata: &ObjectMeta, name: &str, values: Vec<Value>, target: Target) -> Self {
+    fn new(metadata: &ObjectMeta, name: &str, values: Vec<Value>, subject: Subject) -> Self {
         let names = [text(&metadata.namespace, Role::Muted), text(name, Role::Name)];
         let key = NamespacedName::new(metadata.namespace.clone(), name);
         let values = names.into_iter().chain(values).collect();
-        Self { key, labels: metadata.labels.clone(), values, target: Some(target) }
+        Self { key, labels: Some(metadata.labels.clone()), values, subject: Some(subject) }
     }
 }
 
@@ -108,8 +104,7 @@ impl Resource {
         let node = if pod.is_assigned() { &*pod.spec.node_name } else { "<none>" };
         let age = Value::Age(pod.metadata.creation_timestamp);
         let values = vec![text(status, role), count(pod.priority(), false), text(node, Role::Text), age];
-        let target = Target::Details(Subject::Pod(pod.key()));
-        Cow::Owned(Record::new(&pod.metadata, &pod.metadata.name, values, target))
+        Cow::Owned(Record::new(&pod.metadata, &pod.metadata.name, values, Subject::Pod(pod.key())))
     }
 }
 
@@ -132,10 +127,10 @@ impl Item for Resource {
     }
 
     fn labels<'a>(&'a self, _cx: &Cx<'a>) -> Option<&'a Labels> {
-        Some(match self {
-            Self::Pod(pod) => &pod.metadata.labels,
-            Self::Other(record) => &record.labels,
-        })
+        match self {
+            Self::Pod(pod) => Some(&pod.metadata.labels),
+            Self::Other(record) => record.labels.as_ref(),
+        }
     }
 
     fn has_match(&self, find: &Find, _cx: &Cx<'_>) -> bool {
@@ -198,11 +193,15 @@ impl Listing {
         let is_listed =
             |record: &Record| list.namespace.as_ref().is_none_or(|it| *it == record.key.namespace);
         let records = records.into_iter().flatten().filter(is_listed);
-        let controllers = cx.view.controllers.as_deref().filter(|_| list.kind == ResourceKind::Workloads);
-        Self {
-            resources: records.map(|record| Resource::Other(Arc::new(record))).collect(),
-            notes: ("simulated controllers", controllers.map(controller_notes).unwrap_or_default()),
-        }
+        let is_from_cluster = cx.view.live.is_some() || cx.view.input.inventory.is_snapshot;
+        let notes = match (list.kind, cx.view.controllers.as_deref()) {
+            (ResourceKind::Workloads, Some(it)) => ("simulated controllers", controller_notes(it)),
+            (ResourceKind::Events, _) if is_from_cluster => {
+                ("not listed", vec![(OMITTED_EVENTS.to_owned(), Role::Muted)])
+            }
+            _ => ("", Vec::new()),
+        };
+        Self { resources: records.map(|record| Resource::Other(Arc::new(record))).collect(), notes }
     }
 }
 
@@ -212,11 +211,7 @@ fn pods(list: &ResourceList, cluster: Option<&Sandbox>, cx: &Cx<'_>) -> Listing 
         owner.map(|((kind, name), namespace)| (*kind, NamespacedName::new(namespace.clone(), name.clone())));
     let pods: Vec<Arc<Pod>> = match (cluster, &owner, &list.namespace) {
         (None, ..) => Vec::new(),
-        (Some(cluster), Some((kind, key)), _) => {
-            let all = cluster.workloads();
-            let owner = all.iter().find(|it| it.workload.kind() == *kind && it.workload.key() == *key);
-            owner.map(|owner| all.pods(owner.workload)).unwrap_or_default()
-        }
+        (_, Some((kind, key)), _) => pods_of(*kind, key, cx.view),
         (Some(cluster), None, Some(namespace)) => {
             cluster.api().objects().pods_in(namespace).cloned().collect()
         }
@@ -262,9 +257,7 @@ fn workloads(cluster: &Sandbox, kind: Option<WorkloadKind>) -> Vec<Record> {
         ];
         let with_kind = WorkloadName { kind: workload.kind_name().into(), key: workload.key() }.to_string();
         let name = if kind.is_some() { &*metadata.name } else { with_kind.as_str() };
-        let (namespace, owner) = (metadata.namespace.clone(), (workload.kind(), metadata.name.clone()));
-        let list = ResourceList { kind: ResourceKind::Pods, namespace: Some(namespace), owner: Some(owner) };
-        records.push(Record::new(metadata, name, values, Target::Pods(list)));
+        records.push(Record::new(metadata, name, values, Subject::Workload(workload.kind(), workload.key())));
     }
     records
 }
@@ -295,8 +288,8 @@ fn budgets(cx: &Cx<'_>) -> Vec<Record> {
             count(status.disruptions_allowed, status.disruptions_allowed == 0),
             Value::Age(metadata.creation_timestamp),
         ];
-        let target = Target::Details(Subject::Object(Kind::PodDisruptionBudget, metadata.key()));
-        Record::new(metadata, &metadata.name, values, target)
+        let subject = Subject::Object(Kind::PodDisruptionBudget, metadata.key());
+        Record::new(metadata, &metadata.name, values, subject)
     });
     records.collect()
 }
@@ -316,13 +309,10 @@ fn namespaces(cluster: &Sandbox) -> Vec<Record> {
             Value::Age(metadata.and_then(|it| it.creation_timestamp)),
         ];
         Record {
-            key: NamespacedName::cluster(name.clone()),
-            labels: metadata.map(|it| it.labels.clone()).unwrap_or_default(),
+            key: NamespacedName::new(name.clone(), name.clone()),
+            labels: Some(metadata.map(|it| it.labels.clone()).unwrap_or_default()),
             values,
-            target: Some(Target::Pods(ResourceList {
-                namespace: Some(name.clone()),
-                ..ResourceList::default()
-            })),
+            subject: Some(Subject::Object(Kind::Namespace, NamespacedName::cluster(name.clone()))),
         }
     });
     records.collect()
@@ -355,9 +345,9 @@ fn events(cx: &Cx<'_>) -> Vec<Record> {
                     key.namespace.clone(),
                     format!("{object} {source} {reason} {at:?} {note}"),
                 ),
-                labels: labels.map(|pod| pod.metadata.labels.clone()).unwrap_or_default(),
+                labels: labels.map(|pod| pod.metadata.labels.clone()),
                 values,
-                target: subject.map(Target::Details),
+                subject,
             };
             events.push((at.map_or(Duration::MAX, |at| age(at, view)), record));
         };

@@ -9,7 +9,6 @@ use ratatui::layout::{Position, Rect};
 use ratatui::text::Line;
 
 use schedscope_api::{Kind, NamespacedName};
-use schedscope_sandbox::edit::EditTarget;
 
 use super::informers::put_details_below;
 use super::{Cx, Outcome, Pane, PaneId, Request, Subject};
@@ -20,7 +19,7 @@ use crate::resource_list::{ResourceKind, ResourceList};
 use crate::theme::Role;
 use crate::widgets::table::{Query, Rows, Table};
 use crate::widgets::{frame, text};
-use listing::{Listing, Resource, Target};
+use listing::{Listing, Resource};
 
 /// The resources pane.
 #[derive(Debug, Default)]
@@ -51,10 +50,6 @@ impl ResourcesPane {
         })?;
         self.table.sync(&prepared.1);
         Some(prepared)
-    }
-
-    fn target(&self) -> Option<Target> {
-        self.table.selected(&self.rows.get()?.1)?.record().target.clone()
     }
 
     /// Returns why the list may be empty.
@@ -98,28 +93,20 @@ impl Pane for ResourcesPane {
             return Outcome::Changed;
         }
         let Some(prepared) = self.sync(Freshness::SameQuery, cx) else { return Outcome::Ignored };
-        match (action, self.target()) {
-            (Action::Open, Some(Target::Details(subject))) => Outcome::open(Some(subject)),
-            (Action::Open, Some(Target::Pods(list))) => {
-                let mut table = std::mem::take(&mut self.table);
-                table.query.find.set(None);
-                self.parent = Some((std::mem::replace(&mut self.list, list.clone()), table));
-                self.rows = Prepared::default();
-                Outcome::Request(Request::List(list))
-            }
-            (
-                Action::Edit,
-                Some(Target::Pods(ResourceList {
-                    namespace: Some(namespace),
-                    owner: Some((kind, name)),
-                    ..
-                })),
-            ) => {
-                let target = EditTarget::workload(kind, NamespacedName::new(namespace, name));
-                Outcome::Request(Request::Command(format!("edit {target}")))
-            }
-            _ => Outcome::changed_if(self.table.handle(action, &prepared.1)),
+        if action != Action::Open {
+            return Outcome::changed_if(self.table.handle(action, &prepared.1));
         }
+        let (namespace, owner) = match self.selected(cx) {
+            Some(Subject::Workload(kind, key)) => (key.namespace, Some((kind, key.name))),
+            Some(Subject::Object(Kind::Namespace, key)) => (key.name, None),
+            subject => return Outcome::open(subject),
+        };
+        let list = ResourceList { kind: ResourceKind::Pods, namespace: Some(namespace), owner };
+        let mut table = std::mem::take(&mut self.table);
+        table.query.find.set(None);
+        self.parent = Some((std::mem::replace(&mut self.list, list.clone()), table));
+        self.rows = Prepared::default();
+        Outcome::Request(Request::List(list))
     }
 
     fn render(&mut self, area: Rect, buf: &mut Buffer, cx: &Cx<'_>) {
@@ -159,9 +146,6 @@ impl Pane for ResourcesPane {
     }
 
     fn selected(&self, _cx: &Cx<'_>) -> Option<Subject> {
-        match self.target()? {
-            Target::Details(subject) => Some(subject),
-            Target::Pods(_) => None,
-        }
+        self.table.selected(&self.rows.get()?.1)?.record().subject.clone()
     }
 }
