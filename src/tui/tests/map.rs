@@ -1,11 +1,13 @@
 //! Tests of the cluster map, with a real scheduler.
 
 use std::sync::Arc;
+use std::time::{Duration, Instant};
 
 use schedscope_api::NamespacedName;
 use schedscope_sandbox::testkit::sandboxes::{node, pod, sandbox};
 use schedscope_session::{
     AnalysisCommand, BackTo, Backend as _, NavigateCommand, RunCommand, SandboxBackend, SessionView,
+    WhatIfStatus,
 };
 use schedscope_tui::action::Action::{self, NextMode, Open, ScrollRight, SelectNext, UnfoldAll};
 use schedscope_tui::panes::map::{Grouping, MapOrTable};
@@ -187,6 +189,11 @@ fn what_if_shows_the_nodes_that_lose_and_gain_pods() {
     let manifest = pool("general", 30, "4", "") + &pod("web-1", "1", owner, ", nodeName: general-0000");
     let mut backend = SandboxBackend::new(sandbox(&manifest));
     backend.command(AnalysisCommand::WhatIf("drain general-0000".to_owned()));
+    let deadline = Instant::now() + Duration::from_secs(60);
+    while backend.what_if().is_some_and(|it| matches!(it.status, WhatIfStatus::Running(_))) {
+        assert!(Instant::now() < deadline, "the what-if is still running");
+        std::thread::yield_now();
+    }
     let mut shell = dark_shell(cluster("1").view(0));
     shell.on_view(Arc::new(backend.view(0)));
     for size in [(80, 24), (120, 36)] {

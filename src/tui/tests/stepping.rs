@@ -155,7 +155,7 @@ fn at_80x24_score_shows_all_seven_nodes_and_each_verdict_once() {
         screen(&mut shell, (80, 24))
     };
     let [_, _, filter, _, score] = [(); 5].map(|()| step());
-    assert_has(&filter, &["[Filter]", "untolerated taint node-role.kubernetes.io/control"]);
+    assert_has(&filter, &["[Filter]", "taint control-plane", "untolerated taint dedicated=db:NoSchedule"]);
     let scored = sandbox.scheduler().view().cycle.unwrap().score.as_ref().unwrap().nodes.clone();
     assert_eq!(scored.len(), 7);
     for node in scored {
@@ -207,7 +207,7 @@ fn clicking_a_rejected_node_selects_its_verdict() {
 #[test]
 fn details_follow_the_cycle() {
     let mut console = Console::new();
-    assert_has(&console.next_cycle(), &["details · cycle 1", "shop/search-3: bound to c-2"]);
+    assert_has(&console.next_cycle(), &["details · cycle 1", "score margin by plugin"]);
     for number in 2..=5 {
         assert_has(&console.next_cycle(), &[&format!("details · cycle {number}")]);
     }

@@ -79,6 +79,8 @@ impl Class {
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Mark {
     pub(super) class: Option<usize>,
+    /// The class that the node counts for in its row: the first that is not a mere annotation.
+    pub(super) counted: Option<usize>,
     /// The percentage that a level sign shows.
     pub(super) level: u8,
 }
@@ -160,8 +162,12 @@ impl Layer {
             Some(alike) => (alike.count, alike.label) = (alike.count.map(|n| n + nodes.len()), class.brief),
             None => self.classes.push(class),
         }
+        let class = &mut self.classes[at];
+        let is_counted = class.is_result || class.count.is_some() || class.sign == Sign::Load;
         for node in nodes {
-            self.classes[at].is_drawn |= *self.marks[*node].class.get_or_insert(at) == at;
+            let mark = &mut self.marks[*node];
+            class.is_drawn |= *mark.class.get_or_insert(at) == at;
+            mark.counted = mark.counted.or(is_counted.then_some(at));
         }
     }
 

@@ -197,12 +197,10 @@ fn is_match(layer: &Layer, node: usize, query: &Query) -> bool {
 /// Returns the result on the nodes of a row, or else their two most frequent classes, followed by their load.
 fn row_note(layer: &Layer, nodes: &[usize]) -> Vec<Phrase> {
     let mut counts: BTreeMap<usize, usize> = BTreeMap::new();
-    for class in nodes.iter().filter_map(|node| layer.marks[*node].class) {
+    for class in nodes.iter().filter_map(|node| layer.marks[*node].counted) {
         *counts.entry(class).or_default() += 1;
     }
-    let classes = counts.iter().map(|(class, n)| (&layer.classes[*class], *n));
-    let mut classes: Vec<_> =
-        classes.filter(|(it, _)| it.is_result || it.count.is_some() || it.sign == Sign::Load).collect();
+    let mut classes: Vec<_> = counts.iter().map(|(class, n)| (&layer.classes[*class], *n)).collect();
     classes
         .sort_by_key(|(class, n)| (!class.is_result, if class.is_result { None } else { Some(Reverse(*n)) }));
     let n_shown = match classes.first() {
