@@ -7,6 +7,8 @@ use schedscope_api::{Duration, NamespacedName, Object, Rng};
 
 /// Time that a pod takes to stop if it does not use its grace period.
 const FAST_STOP: Duration = Duration::from_secs(1);
+/// Time that a pod takes to become ready in the run in which pods start more slowly than they stop.
+const SLOW_START: Duration = Duration::from_secs(5);
 /// Time that a slow controller takes to react to the deletion of a pod.
 const CONTROLLER_DELAY: Duration = Duration::from_millis(100);
 /// A prediction whose first run takes more scheduling cycles is repeated only [`MIN_REPEATS`] times.
@@ -59,6 +61,11 @@ impl Variation {
     /// Returns how long a pod with this grace period takes to stop.
     pub(crate) fn stop_time(self, grace: Duration) -> Duration {
         if self.stops_fast { grace.min(FAST_STOP) } else { grace }
+    }
+
+    /// Returns how long a bound pod takes to become ready, unless it does so immediately.
+    pub(crate) fn start_time(self) -> Option<Duration> {
+        (self.stops_fast && self.has_slow_controllers).then_some(SLOW_START)
     }
 
     /// Returns how long a controller takes to react to the deletion of a pod, unless it does so immediately.

@@ -193,6 +193,16 @@ fn nodes_are_drained_in_the_order_given() {
 }
 
 #[test]
+fn drain_is_not_certain_if_a_replacement_can_be_preempted_before_it_is_ready() {
+    let low = |name, node| owned("ReplicaSet", name, node, "", ", priority: -10");
+    let pods = [low("web-0", "a"), low("web-1", "b"), replica("api-0", "b")].concat();
+    let report =
+        what_if(&[&nodes(&["4", "4", "1"]), &pods, &budget("web", "maxUnavailable: 1")], "drain a b");
+    assert_eq!(report.verdict(), Verdict::Blocked);
+    assert!(report.runs.n_worst < report.runs.total, "{:?}", report.runs);
+}
+
+#[test]
 fn blocked_drain_does_not_get_to_later_nodes() {
     let cluster =
         [nodes(&["4", "4", "4"]), web(&["a"]), replica("api-0", "b"), budget("web", "minAvailable: 1")];

@@ -4,7 +4,7 @@
 //! every Job. A prediction instead acts only on the objects that change, so its cost does not depend on the size of
 //! the cluster, and a pod that is not ready stays so.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use schedscope_api::objects::{Node, PersistentVolumeClaim, Pod, Taint, TaintEffect};
 use schedscope_api::watch::WatchEvent;
@@ -15,6 +15,7 @@ use super::context::{Controller, ControllerContext, Item};
 use super::manager::workloads;
 use super::manager::workloads::store::{WorkloadKey, WorkloadOrigin};
 use super::pod_replacement::own_claims;
+use super::timers::Timer;
 use crate::edit::cluster::pods_on;
 use crate::edit::kubectl::UNSCHEDULABLE_TAINT;
 use crate::store::node_state::{has_taint, is_unreachable, keeps_terminating_pods};
@@ -27,8 +28,8 @@ const MULTI_ATTACH: &str = "MultiAttach";
 /// controllers of workloads whose pods are bound.
 #[derive(Clone, Debug, Default)]
 pub(super) struct PredictionController {
-    /// The bound pods that wait for a volume.
-    waiting: BTreeSet<NamespacedName>,
+    /// The bound pods that are not ready yet, with the reason.
+    waiting: BTreeMap<NamespacedName, &'static str>,
     /// The nodes that were unreachable before their latest change.
     were_unreachable: BTreeSet<Str>,
     /// The StatefulSets that have to replace a pod.
@@ -58,10 +59,13 @@ impl Controller for PredictionController {
             WatchEvent::Modified { old: Object::Pod(old), new: Object::Pod(new) }
                 if new.is_assigned() && !old.is_assigned() =>
             {
+                if let Some(delay) = cx.api.variation().start_time() {
+                    cx.timers.set(Timer::Start(new.key()), cx.now + delay);
+                }
                 cx.queue.insert(Item::Pod(new.key()));
             }
             WatchEvent::Deleted(Object::Pod(pod)) if pod.claim_names().next().is_some() => {
-                cx.queue.extend(self.waiting.iter().cloned().map(Item::Pod));
+                cx.queue.extend(self.waiting.keys().cloned().map(Item::Pod));
             }
             _ => {}
         }
@@ -77,6 +81,12 @@ impl Controller for PredictionController {
                 resume(cx, key);
             }
             _ => {}
+        }
+    }
+
+    fn on_timer(&mut self, cx: &mut ControllerContext<'_>, timer: &Timer) {
+        if let Timer::Start(pod) = timer {
+            cx.queue.insert(Item::Pod(pod.clone()));
         }
     }
 }
@@ -100,16 +110,18 @@ impl PredictionController {
         }
     }
 
-    /// Lets a bound pod become ready, unless another node has one of its volumes.
+    /// Lets a bound pod become ready once it has started, unless another node has one of its volumes.
     fn start_pod(&mut self, cx: &mut ControllerContext<'_>, key: &NamespacedName) {
-        let was_waiting = self.waiting.remove(key);
+        let waited_for = self.waiting.remove(key);
         let Some(pod) = cx.pod(key).filter(|pod| pod.is_assigned()) else { return };
-        let is_waiting = has_volume_elsewhere(cx.api.objects(), &pod);
-        if is_waiting {
-            self.waiting.insert(key.clone());
-        }
-        if is_waiting != was_waiting {
-            let (status, reason) = if is_waiting { ("False", MULTI_ATTACH) } else { ("True", "") };
+        let waits_for = if has_volume_elsewhere(cx.api.objects(), &pod) {
+            Some(MULTI_ATTACH)
+        } else {
+            cx.timers.is_set(&Timer::Start(key.clone())).then_some("ContainersNotReady")
+        };
+        self.waiting.extend(waits_for.map(|reason| (key.clone(), reason)));
+        if waits_for != waited_for {
+            let (status, reason) = waits_for.map_or(("True", ""), |reason| ("False", reason));
             let mut updated = Pod::clone(&pod);
             set_condition(&mut updated.status, pod_condition("Ready", status, reason, ""), cx.now);
             cx.update_pod(&pod, updated);

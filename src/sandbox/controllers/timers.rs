@@ -17,6 +17,8 @@ pub(crate) enum Timer {
     Boot(Str),
     /// The kubelet advances a pod to its next state.
     Pod(NamespacedName),
+    /// A pod that a prediction has bound becomes ready.
+    Start(NamespacedName),
     /// A node reports its images.
     Report(Str),
     /// A node's monitor grace period expires.
@@ -44,7 +46,7 @@ impl Timer {
         match self {
             Self::Provision(_, claim) => format!("a volume for claim {claim} is provisioned"),
             Self::Boot(node) => format!("node {node} joins"),
-            Self::Pod(pod) => format!("kubelet: pod {pod}"),
+            Self::Pod(pod) | Self::Start(pod) => format!("kubelet: pod {pod}"),
             Self::Report(node) => format!("kubelet: images of {node}"),
             Self::NodeMonitorGrace(node) => format!("heartbeat timeout of node {node}"),
             Self::Orphans(node) => format!("pods of the lost node {node}"),
@@ -107,7 +109,11 @@ impl Timers {
     /// Whether a node or workload timer is set that completes finite work, unlike a CronJob's schedule.
     pub(super) fn has_pending_work(&self) -> bool {
         self.times.keys().any(|timer| match timer {
-            Timer::Boot(_) | Timer::NodeMonitorGrace(_) | Timer::Orphans(_) | Timer::Evict(_) => true,
+            Timer::Boot(_)
+            | Timer::Start(_)
+            | Timer::NodeMonitorGrace(_)
+            | Timer::Orphans(_)
+            | Timer::Evict(_) => true,
             Timer::Workload((kind, _)) => *kind != WorkloadKind::CronJob,
             _ => false,
         })
