@@ -316,7 +316,9 @@ impl Terminal {
         let is_shown =
             |shared: &Shared| !shared.emulator.callbacks().is_updating && condition(shared.emulator.screen());
         let is_pending = |shared: &mut Shared| !shared.is_closed && !is_shown(shared);
-        let (shared, result) = self.shared.1.wait_timeout_while(self.lock(), DEADLINE, is_pending).unwrap();
+        let seconds = std::env::var("SCHEDSCOPE_SCREEN_SECONDS").ok().map(|it| it.parse().unwrap());
+        let deadline = seconds.map_or(DEADLINE, std::time::Duration::from_secs);
+        let (shared, result) = self.shared.1.wait_timeout_while(self.lock(), deadline, is_pending).unwrap();
         if result.timed_out() || (shared.is_closed && !is_shown(&shared)) {
             let screen = shared.emulator.screen().contents();
             let why = if shared.is_closed { "the terminal was closed" } else { "timed out" };

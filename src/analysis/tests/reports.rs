@@ -109,6 +109,19 @@ fn error_of_a_bound_pod_is_quoted_in_the_terminal_and_in_markdown_only_for_a_lis
     assert!(!markdown.contains("PrivateIPv4Address"), "{markdown}");
 }
 
+#[test]
+fn waiting_container_of_a_running_pod_is_reported() {
+    let waiting =
+        json!({"reason": "CrashLoopBackOff", "message": "back-off 5m0s restarting failed container"});
+    let status = json!({
+        "conditions": [{"type": "Ready", "status": "False"}],
+        "containerStatuses": [{"name": "c", "state": {"waiting": waiting}}],
+    });
+    let summary = summary(&[merged(bound_pod("Running"), &json!({"status": status}))]);
+    let reports: Vec<String> = summary.reports.iter().map(ToString::to_string).collect();
+    assert!(reports.iter().any(|it| it.contains("CrashLoopBackOff: back-off 5m0s")), "{reports:?}");
+}
+
 fn next_step(objects: &[Value]) -> NextStep {
     FixQuery::new(key()).run(&cluster(objects), &JobHandle::default()).unwrap().next_steps.remove(0)
 }
