@@ -53,7 +53,7 @@ pub(super) fn of_event(nodes: &[Node<'_>], root: usize, at: Option<Time>) -> Opt
 /// Returns the owners of an object and the problems in its status, if it has either.
 pub(super) fn of_object(nodes: &[Node<'_>], root: usize, version: &str, kind: &str) -> Option<Item> {
     let is_pod = (version, kind) == ("v1", "Pod");
-    if is_pod && text_at(nodes, root, &["status", "phase"]) != Some("Pending") {
+    if is_pod && !matches!(text_at(nodes, root, &["status", "phase"]), Some("Pending" | "Running")) {
         return None;
     }
     let metadata = get(nodes, root, "metadata")?;
