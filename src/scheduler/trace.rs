@@ -10,7 +10,9 @@ use crate::config::FeatureGates;
 use crate::framework::explain::Explainers;
 use crate::framework::preemption::PreemptionEvidence;
 use crate::framework::runtime::{PluginScores, PluginVerdict, ScoreOutcome};
-use crate::framework::{CycleState, NodeInfo, PodInfo, Snapshot, Status};
+use crate::framework::{
+    CycleState, NodeInfo, PodInfo, Snapshot, StateContext, StateDescription, StateEntry, Status,
+};
 use crate::named_enum::named_enum;
 use schedscope_api::{Duration, NamespacedName, Str, Time, Uid};
 
@@ -313,6 +315,19 @@ impl CycleTrace {
     /// Returns the evidence of the preemption that PostFilter evaluated, if any.
     pub fn preemption(&self) -> Option<&PreemptionEvidence> {
         self.post_filter.as_ref()?.evidence.as_deref()
+    }
+
+    /// Describes an entry of this cycle's state, or of a copy of it.
+    pub fn describe(&self, entry: &StateEntry<'_>) -> StateDescription {
+        let context = StateContext {
+            snapshot: &self.snapshot,
+            pod: &self.pod_info,
+            gates: &self.gates,
+            selected_node: self.selected_node(),
+        };
+        let plugin = self.explainers.get(entry.plugin());
+        let described = plugin.and_then(|plugin| plugin.describe_state(entry.data(), &context));
+        described.unwrap_or_else(|| StateDescription::from_debug(entry.plugin(), entry)).bounded()
     }
 
     /// Returns the selected node, if any.

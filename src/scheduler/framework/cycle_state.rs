@@ -16,8 +16,8 @@ use super::saved::{RestoreError, SaveError, StateReader, StateWriter, Value, sav
 use super::{Framework, Handle, Plugin, PodInfo};
 use crate::config::plugin_names::is_in_tree;
 
-/// Data that a plugin can store in a [`CycleState`]. Its `Debug` output is shown when the user inspects the
-/// cycle.
+/// Data that a plugin can store in a [`CycleState`]. Its `Debug` output is shown to the user unless the plugin
+/// implements [`describe_state`](super::ExplainPlugin::describe_state).
 pub trait StateData: Any + Send + Sync + fmt::Debug {}
 
 impl<T: Any + Send + Sync + fmt::Debug> StateData for T {}
@@ -115,9 +115,9 @@ impl CycleState {
         self.write_results.push((plugin, write, result));
     }
 
-    /// Returns each entry's plugin and contents, in the order written.
-    pub fn entries(&self) -> impl Iterator<Item = (&'static str, impl fmt::Debug)> {
-        self.entries.iter().map(|entry| (entry.plugin, EntryDebug(entry)))
+    /// Returns the entries, in the order written.
+    pub fn entries(&self) -> impl Iterator<Item = StateEntry<'_>> {
+        self.entries.iter().map(StateEntry)
     }
 
     /// Saves the entries of a pod's binding cycle, by plugin name.
@@ -174,9 +174,28 @@ saved_struct!(CycleState {
     is_sample: false
 });
 
-struct EntryDebug<'a>(&'a CycleValue);
+/// One entry of a [`CycleState`].
+#[derive(Clone, Copy)]
+pub struct StateEntry<'a>(&'a CycleValue);
 
-impl fmt::Debug for EntryDebug<'_> {
+impl<'a> StateEntry<'a> {
+    /// Returns the name of the plugin that wrote the entry.
+    pub fn plugin(&self) -> &'static str {
+        self.0.plugin
+    }
+
+    /// Returns the type of the data, which is the key of the entry.
+    pub fn id(&self) -> TypeId {
+        self.0.type_id
+    }
+
+    /// Returns the data.
+    pub fn data(&self) -> &'a dyn Any {
+        self.0.data.as_ref()
+    }
+}
+
+impl fmt::Debug for StateEntry<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         (self.0.debug)(self.0.data.as_ref(), f)
     }
@@ -184,7 +203,7 @@ impl fmt::Debug for EntryDebug<'_> {
 
 impl fmt::Debug for CycleState {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_list().entries(self.entries()).finish()
+        f.debug_list().entries(self.entries().map(|entry| (entry.plugin(), entry))).finish()
     }
 }
 

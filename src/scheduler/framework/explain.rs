@@ -4,6 +4,7 @@
 //! console show it in the glossary, the matrix cells and the details. The trait is optional and has no effect on
 //! scheduling.
 
+use std::any::Any;
 use std::fmt;
 use std::sync::Arc;
 
@@ -15,6 +16,7 @@ use super::node_info::NodeInfo;
 use super::plugin::Plugin;
 use super::pod_info::PodInfo;
 use super::snapshot::Snapshot;
+use super::state_description::{StateContext, StateDescription};
 use super::status::Status;
 use crate::config::FeatureGates;
 
@@ -120,6 +122,12 @@ impl PluginExplanation {
 pub trait ExplainPlugin: Plugin {
     /// Returns the description of the plugin.
     fn about(&self) -> About;
+
+    /// Describes an entry that the plugin wrote to the `CycleState`. Downcast `data` to the types that the plugin
+    /// writes. Return `None` to show the entry's `Debug` output instead.
+    fn describe_state(&self, _data: &dyn Any, _context: &StateContext<'_>) -> Option<StateDescription> {
+        None
+    }
 
     /// Returns sentences that add details to the plugin's rejection of the pod at PreFilter.
     fn explain_pre_filter(&self, _state: &CycleState) -> Vec<String> {

@@ -38,13 +38,14 @@ pub mod runtime;
 pub mod saved;
 mod scheduling_properties;
 mod snapshot;
+mod state_description;
 mod status;
 pub mod testing;
 pub mod topology;
 
 pub use affinity_terms::{AffinityTerm, PodAffinityTerms, WeightedAffinityTerm};
 pub use api_write::{ApiWrite, WriteResult, WriteVerb};
-pub use cycle_state::{CycleState, StateData};
+pub use cycle_state::{CycleState, StateData, StateEntry};
 pub use diagnosis::{Diagnosis, FitError, NodeToStatus};
 pub use events::{
     ActionType, ClusterEvent, ClusterEventWithHint, EventResource, QueueingHint, QueueingHintFn,
@@ -79,6 +80,7 @@ pub use runtime::Framework;
 pub use saved::{RestoreError, SaveError, Saved, StateReader, StateWriter, Text};
 pub use scheduling_properties::{node_scheduling_properties_change, pod_scheduling_properties_change};
 pub use snapshot::Snapshot;
+pub use state_description::{StateContext, StateDescription, StateRow};
 pub use status::{Code, Status};
 
 /// How Filter and Score are called. Does not affect any decision.
