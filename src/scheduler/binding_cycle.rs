@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use crate::config::{Behavior, Gate};
+use crate::framework::call_observer::{Call, Method, Returned};
 use crate::framework::extender::ExtenderResponse;
 use crate::framework::meter::Measurement;
 use crate::framework::runtime::PluginVerdict;
@@ -128,6 +129,11 @@ impl Scheduler {
         let profiles = Arc::clone(&self.shared.profiles);
         let Some(framework) = framework_of(&profiles, &binding.cycle.profile_name) else { return false };
         let stage = binding.stage;
+        // PreBindPreFlight is reported with the PreBind calls that it decides on.
+        self.report_phase(
+            &binding.cycle,
+            if stage == BindingStage::Begin { Phase::PreBind } else { stage.phase() },
+        );
         let progress = match stage {
             BindingStage::Begin => self.begin_binding(&mut binding, framework),
             BindingStage::NominationCalled | BindingStage::BindCalled => Progress::Blocked,
@@ -182,8 +188,9 @@ impl Scheduler {
             return if will_wait { Progress::Advanced } else { self.wait_on_permit(binding) };
         }
         let handle = self.shared.handle(framework);
-        let (status, _) =
+        let (status, verdicts) =
             framework.run_pre_bind_pre_flights(&handle, &mut binding.cycle.state, &assumed, &binding.host);
+        binding.cycle.update_trace(|trace| trace.pre_bind_pre_flight = Some(verdicts));
         if !status.is_success() && !status.is_skip() {
             return Progress::Failed(Failure::Status(status));
         }
@@ -264,6 +271,7 @@ impl Scheduler {
         for plugin in &framework.plugins.bind {
             let Some(bind) = plugin.as_bind() else { continue };
             let name = plugin.name();
+            binding.cycle.state.begin_call();
             let action =
                 bind.bind(&self.shared.handle(framework), &mut binding.cycle.state, &assumed, &binding.host);
             let status = match &action {
@@ -271,6 +279,9 @@ impl Scheduler {
                 BindAction::PostBinding => Status::SUCCESS,
                 BindAction::Done(status) => status.clone(),
             };
+            let returned =
+                if action == BindAction::PostBinding { Returned::Blocked } else { Returned::Status(&status) };
+            binding.cycle.state.end_call(|| Call::new(Method::Bind, name, returned));
             verdicts.push(PluginVerdict::new(name, &status));
             if action == BindAction::Skip {
                 continue;
@@ -307,6 +318,7 @@ impl Scheduler {
     ) {
         let Some((number, mut binding)) = self.binding_cycles.take(uid) else { return };
         let status = result.map_or_else(Status::error, |()| Status::SUCCESS);
+        binding.cycle.state.report(|| Call::new(Method::Bind, plugin, Returned::Status(&status)));
         let verdict = PluginVerdict::new(plugin, &status);
         binding.cycle.update_trace(|trace| {
             if let Some(last) = trace.bind.as_mut().and_then(|verdicts| verdicts.last_mut()) {

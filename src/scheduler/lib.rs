@@ -26,6 +26,7 @@ mod batch;
 mod binding_cycle;
 mod binding_cycles;
 mod cycle;
+pub mod cycle_observer;
 mod diagnostic_log;
 #[cfg(test)]
 #[path = "tests/differential/mod.rs"]

@@ -7,6 +7,7 @@
 use std::sync::Arc;
 
 use crate::config::Behavior;
+use crate::framework::call_observer::{Call, Method, Returned};
 use crate::framework::runtime::PluginVerdict;
 use crate::framework::{Code, Framework, Handle, PreBindProgress, Status};
 
@@ -97,8 +98,14 @@ impl Scheduler {
             let cancelled = binding.cancelled.as_deref().or(has_failed.then_some(ANOTHER_FAILED));
             let handle = Handle { now: self.wait_clock_now(), ..self.shared.handle(framework) };
             let since = framework.metering.stamp_if(binding.cycle.state.is_sample);
+            binding.cycle.state.begin_call();
             let progress =
                 pre_bind.pre_bind(&handle, &mut binding.cycle.state, &assumed, &binding.host, cancelled);
+            let returned = match &progress {
+                PreBindProgress::Pending { .. } => Returned::Blocked,
+                PreBindProgress::Done(status) => Returned::Status(status),
+            };
+            binding.cycle.state.end_call(|| Call::new(Method::PreBind, name, returned));
             match progress {
                 PreBindProgress::Pending { wake_at } => {
                     n_pending += 1;

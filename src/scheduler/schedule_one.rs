@@ -58,6 +58,7 @@ impl Scheduler {
             return true;
         };
         let phase = cycle.next;
+        self.report_phase(&cycle, phase);
         let before = self.checkpoint_phase(&cycle, framework);
         let next = match phase {
             Phase::PreFilter => self.pre_filter(&mut cycle, framework),
@@ -151,7 +152,10 @@ impl Scheduler {
     /// Creates a cycle that has not run any phase.
     pub(super) fn new_cycle(&self, queued: QueuedPodInfo, number: u64) -> Cycle {
         let metering = self.shared.metering();
-        let mut state = CycleState::sampled(metering.is_sample());
+        let mut state = match self.observer.clone().filter(|it| it.begin_cycle(number, queued.uid())) {
+            Some(observer) => CycleState::observed(observer),
+            None => CycleState::sampled(metering.is_sample()),
+        };
         state.skip_evidence = !self.options.is_tracing;
         Cycle { stamp: metering.stamp(), ..Cycle::new(queued, number, state) }
     }
@@ -183,6 +187,7 @@ impl Scheduler {
             selection: None,
             reserve: None,
             permit: None,
+            pre_bind_pre_flight: None,
             pre_bind: None,
             bind: None,
             post_bind: None,
@@ -354,7 +359,13 @@ impl Scheduler {
 
     /// Gets a node hint from the profile's batch, if pods can be signed.
     fn take_node_hint(&mut self, cycle: &mut Cycle, framework: &Framework) {
-        if !self.options.is_batching || !self.shared.extenders.is_empty() || !framework.can_sign_pods() {
+        if !self.options.is_batching || !self.shared.extenders.is_empty() {
+            return;
+        }
+        if cycle.state.is_observed() {
+            framework.report_signing(&self.shared.handle(framework), &cycle.state, self.signed_pod(cycle));
+        }
+        if !framework.can_sign_pods() {
             return;
         }
         let since = framework.metering.stamp();

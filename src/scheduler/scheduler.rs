@@ -22,6 +22,7 @@ use schedscope_api::{ObjectStore, Rng, SharedHashMap, Str, Time, Uid};
 use super::batch::Batch;
 use super::binding_cycles::BindingCycles;
 use super::cycle::{Cycle, Suspended};
+use super::cycle_observer::CycleObserver;
 use super::diagnostic_log::DiagnosticLog;
 use super::effect::{ApiFailure, Effect, EffectId, EffectKind};
 use super::input::{Command, Input};
@@ -34,7 +35,7 @@ use super::preemptor::Preemptor;
 use super::shared_state::SharedState;
 use super::state::CycleOrigin;
 use super::tasks::{BackgroundTask, TaskMode};
-use super::trace::CycleOutcome;
+use super::trace::{CycleOutcome, Phase};
 use super::view::{Counts, CycleSummary, ObjectEvent, QueueMoveRecord};
 
 /// An error from creating a scheduler.
@@ -92,6 +93,7 @@ pub struct Scheduler {
     pub(crate) n_outcomes: u64,
     pub(crate) log: DiagnosticLog,
     pub(crate) internal_errors: VecDeque<String>,
+    pub(crate) observer: Option<Arc<dyn CycleObserver>>,
 }
 
 impl Scheduler {
@@ -151,6 +153,7 @@ impl Scheduler {
             n_outcomes: 0,
             log: DiagnosticLog::default(),
             internal_errors: VecDeque::new(),
+            observer: None,
         })
     }
 
@@ -300,6 +303,17 @@ impl Scheduler {
         self.log.is_lean = is_lean;
     }
 
+    /// Reports the cycles that begin from now on to `observer`. Meant for a copy, because observed cycles are slow.
+    pub fn observe(&mut self, observer: Arc<dyn CycleObserver>) {
+        self.observer = Some(observer);
+    }
+
+    pub(crate) fn report_phase(&self, cycle: &Cycle, phase: Phase) {
+        if let Some(observer) = self.observer.as_ref().filter(|_| cycle.state.is_observed()) {
+            observer.begin_phase(phase);
+        }
+    }
+
     /// Drains the internal errors that are not reported elsewhere, such as a failed status patch or an object
     /// that is inconsistent with the cache.
     pub fn take_internal_errors(&mut self) -> Vec<String> {
@@ -412,6 +426,9 @@ impl Scheduler {
             return;
         }
         for request in self.shared.take_requests() {
+            if let Some(observer) = &self.observer {
+                observer.request(&request);
+            }
             match request {
                 HandleRequest::AllowWaitingPod { uid, plugin } => {
                     self.shared.waiting_pods.allow(&uid, &plugin);
@@ -450,6 +467,9 @@ impl Scheduler {
     }
 
     pub(crate) fn emit(&mut self, kind: EffectKind) -> EffectId {
+        if let Some(observer) = &self.observer {
+            observer.effect(&kind);
+        }
         let id = EffectId(self.next_effect_id);
         self.next_effect_id += 1;
         self.effects.push_back(Effect { id, kind });

@@ -259,6 +259,8 @@ pub struct CycleTrace {
     pub reserve: Option<Vec<PluginVerdict>>,
     /// The result of each Permit plugin.
     pub permit: Option<Vec<PluginVerdict>>,
+    /// The result of each plugin's PreBindPreFlight. PreBind does not run for a plugin that returned Skip.
+    pub pre_bind_pre_flight: Option<Vec<PluginVerdict>>,
     /// The result of each PreBind plugin.
     pub pre_bind: Option<Vec<PluginVerdict>>,
     /// The result of each Bind plugin that ran.

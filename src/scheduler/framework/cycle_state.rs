@@ -12,8 +12,9 @@ use std::sync::Arc;
 use schedscope_api::Str;
 
 use super::api_write::{ApiWrite, WriteResult};
+use super::call_observer::{Access, Call, CallObserver, Method, StateScope};
 use super::saved::{RestoreError, SaveError, StateReader, StateWriter, Value, saved_struct};
-use super::{Framework, Handle, Plugin, PodInfo};
+use super::{Framework, Handle, NodeInfo, Plugin, PodInfo};
 use crate::config::plugin_names::is_in_tree;
 
 /// Data that a plugin can store in a [`CycleState`]. Its `Debug` output is shown to the user unless the plugin
@@ -55,6 +56,8 @@ pub struct CycleState {
     /// Whether plugin durations are measured (`recordPluginMetrics`). Does not affect scheduling.
     pub is_sample: bool,
     write_results: Vec<(&'static str, ApiWrite, WriteResult)>,
+    observer: Option<Arc<dyn CallObserver>>,
+    scope: StateScope,
 }
 
 impl CycleState {
@@ -68,8 +71,71 @@ impl CycleState {
         Self { is_sample, ..Self::default() }
     }
 
+    /// Creates an empty state that reports the calls of its cycle.
+    pub(crate) fn observed(observer: Arc<dyn CallObserver>) -> Self {
+        Self { observer: Some(observer), ..Self::default() }
+    }
+
+    /// Returns a state that shares this one's entries and has nothing else.
+    pub fn entries_only(&self) -> Self {
+        Self { entries: self.entries.clone(), ..Self::default() }
+    }
+
+    /// Returns whether calls are reported, in which case no call may be saved by batching.
+    #[inline]
+    pub(crate) const fn is_observed(&self) -> bool {
+        self.observer.is_some()
+    }
+
+    /// Reports that a plugin is about to be called.
+    #[inline]
+    pub(crate) fn begin_call(&self) {
+        if let Some(observer) = &self.observer {
+            observer.begin_call();
+        }
+    }
+
+    /// Reports that the plugin has returned.
+    #[inline]
+    pub(crate) fn end_call<'a>(&self, call: impl FnOnce() -> Call<'a>) {
+        if let Some(observer) = &self.observer {
+            observer.end_call(call(), self, self.scope);
+        }
+    }
+
+    /// Reports a step that accesses no entry.
+    #[inline]
+    pub(crate) fn report<'a>(&self, call: impl FnOnce() -> Call<'a>) {
+        self.begin_call();
+        self.end_call(call);
+    }
+
+    #[inline]
+    fn report_access<T: StateData>(&self, access: Access) {
+        if let Some(observer) = &self.observer {
+            observer.access(TypeId::of::<T>(), access);
+        }
+    }
+
+    /// Returns a copy for the dry run of a preemption on a node.
+    pub(super) fn clone_for_dry_run(&self, node: &NodeInfo) -> Self {
+        self.clone_for(StateScope { is_dry_run: true, ..self.scope }, node)
+    }
+
+    /// Returns a copy to which the nominated pods of a node are added.
+    pub(super) fn clone_for_nominated_pods(&self, node: &NodeInfo) -> Self {
+        self.clone_for(StateScope { has_nominated_pods: true, ..self.scope }, node)
+    }
+
+    fn clone_for(&self, scope: StateScope, node: &NodeInfo) -> Self {
+        let copy = Self { scope, ..self.clone() };
+        copy.report(|| Call::step(Method::Clone, node, None));
+        copy
+    }
+
     /// Stores `data` for `plugin`, replacing any entry of the same type.
     pub fn write<T: StateData>(&mut self, plugin: &'static str, data: T) {
+        self.report_access::<T>(Access::Write);
         self.delete::<T>();
         self.entries.push(CycleValue {
             type_id: TypeId::of::<T>(),
@@ -85,12 +151,15 @@ impl CycleState {
     /// Returns the entry of type `T`, if any.
     pub fn read<T: StateData>(&self) -> Option<&T> {
         let entry = self.entries.iter().find(|entry| entry.type_id == TypeId::of::<T>())?;
+        self.report_access::<T>(Access::Read);
         entry.data.downcast_ref()
     }
 
     /// Returns the entry of type `T` mutably, cloning it first if another state shares it.
     pub fn read_mut<T: StateData + Clone>(&mut self) -> Option<&mut T> {
-        let entry = self.entries.iter_mut().find(|entry| entry.type_id == TypeId::of::<T>())?;
+        let index = self.entries.iter().position(|entry| entry.type_id == TypeId::of::<T>())?;
+        self.report_access::<T>(Access::Modify);
+        let entry = &mut self.entries[index];
         if Arc::get_mut(&mut entry.data).is_none() {
             let copy = entry.data.downcast_ref::<T>()?.clone();
             entry.data = Arc::new(copy);
@@ -171,7 +240,9 @@ saved_struct!(CycleState {
     skip_score_plugins: BTreeSet::new(),
     skip_all_post_filter_plugins: false,
     skip_evidence: true,
-    is_sample: false
+    is_sample: false,
+    observer: None,
+    scope: StateScope::default()
 });
 
 /// One entry of a [`CycleState`].

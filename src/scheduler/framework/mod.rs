@@ -5,6 +5,7 @@
 
 pub mod affinity_terms;
 pub mod api_write;
+pub mod call_observer;
 mod cycle_state;
 mod diagnosis;
 mod events;

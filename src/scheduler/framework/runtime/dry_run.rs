@@ -6,6 +6,7 @@
 use std::borrow::Cow;
 use std::sync::Arc;
 
+use crate::framework::call_observer::{Call, Method, Returned};
 use crate::framework::{
     CycleState, Evaluation, Handle, NodeInfo, PodDependence, PodInfo, PodSummary, Status,
 };
@@ -26,13 +27,6 @@ impl<'a> DryRun<'a> {
     pub fn new(handle: &'a Handle<'a>, state: &'a CycleState, pod: &'a PodInfo) -> Self {
         let mut dry_run = Self { handle, state, pod, on_pods: Vec::new(), on_totals: Vec::new() };
         let framework = handle.framework;
-        for (position, filter) in framework.active_filters(state) {
-            match filter.pod_dependence(state, pod) {
-                PodDependence::None => {}
-                PodDependence::Totals => dry_run.on_totals.push(position),
-                dependence => dry_run.on_pods.push(dependence),
-            }
-        }
         // A PreFilter plugin can maintain state for another plugin's Filter.
         let is_filter = |name| framework.plugins.filter.iter().any(|filter| filter.name() == name);
         let has_other_state = framework.plugins.pre_filter.iter().any(|plugin| {
@@ -40,10 +34,18 @@ impl<'a> DryRun<'a> {
                 && !state.skip_filter_plugins.contains(plugin.name())
                 && !is_filter(plugin.name())
         });
-        if has_other_state || handle.snapshot.evaluation() == Evaluation::PerNode {
+        if has_other_state || state.is_observed() || handle.snapshot.evaluation() == Evaluation::PerNode {
             dry_run.on_pods = vec![PodDependence::All];
             // Every plugin reruns after every change, so that the reference shares no shortcut.
             dry_run.on_totals = framework.active_filters(state).map(|(position, _)| position).collect();
+            return dry_run;
+        }
+        for (position, filter) in framework.active_filters(state) {
+            match filter.pod_dependence(state, pod) {
+                PodDependence::None => {}
+                PodDependence::Totals => dry_run.on_totals.push(position),
+                dependence => dry_run.on_pods.push(dependence),
+            }
         }
         dry_run
     }
@@ -67,7 +69,10 @@ impl<'a> DryRun<'a> {
     pub fn simulate(&self, node: &NodeInfo) -> Simulation<'_> {
         Simulation {
             dry_run: self,
-            state: Cow::Borrowed(self.state),
+            state: match self.state.is_observed() {
+                true => Cow::Owned(self.state.clone_for_dry_run(node)),
+                false => Cow::Borrowed(self.state),
+            },
             node: node.clone(),
             nominated: self.handle.nominator.nominated_pods_for_node(node.name()),
             only_totals_changed: false,
@@ -160,8 +165,18 @@ impl Simulation<'_> {
         let mut nominated = self.nominated.iter().filter(|other| other.takes_precedence_over(pod)).peekable();
         nominated.peek()?;
         let mut copy = self.clone();
+        if self.state.is_observed() {
+            copy.state = Cow::Owned(self.state.clone_for_nominated_pods(&self.node));
+        }
         let error = nominated.try_for_each(|other| copy.add_pod(&PodSummary::of(other), other)).err();
         Some(error.unwrap_or_else(|| copy.run_plugins()))
+    }
+
+    /// Reports that a pod which was added again stays on the node, or is a victim because of `rejection`.
+    #[inline]
+    pub(crate) fn report_reprieve(&self, pod: &PodInfo, rejection: Option<&Status>) {
+        let returned = rejection.map_or(Returned::Nothing, Returned::Status);
+        self.state.report(|| Call { returned, ..Call::step(Method::Reprieve, &self.node, Some(pod)) });
     }
 
     fn run_plugins(&self) -> Status {

@@ -12,6 +12,7 @@ use super::outcomes::{
 use super::profile::ProfileError;
 use super::registry::{FactoryContext, Registry, RegistryError, extends};
 use crate::config::{EffectivePlugins, ExtensionPoint, FeatureGates, PluginCatalog, Profile, plugin_names};
+use crate::framework::call_observer::{Call, Method, Returned};
 use crate::framework::explain::Explainers;
 use crate::framework::meter::{Measurement, Meter, Metering, Stamp};
 use crate::framework::pod_group::{Placement, PlacementScore, PodGroupAssignments, PodGroupInfo};
@@ -19,7 +20,7 @@ use crate::framework::reason::{Reason, ReasonCode};
 use crate::framework::{
     Code, CycleState, Evaluation, FilterPlugin, Handle, MAX_NODE_SCORE, MIN_NODE_SCORE, NodeInfo, NodeList,
     NodeScores, NodeToStatus, NominatingInfo, Plugin, PodInfo, PreFilterExtensions, PreFilterResult,
-    ScorePlugin, Status, score_each,
+    ScorePlugin, Status,
 };
 use schedscope_api::objects::Pod;
 use schedscope_api::{Duration, Str};
@@ -33,6 +34,20 @@ fn is_filter_skipped(state: &CycleState, position: usize, plugin: &Arc<dyn Plugi
         Some(bit) => state.skip_filter_bits & bit != 0,
         None => state.skip_filter_plugins.contains(plugin.name()),
     }
+}
+
+fn score_node(
+    plugin: &dyn ScorePlugin,
+    handle: &Handle<'_>,
+    state: &CycleState,
+    pod: &PodInfo,
+    node: &NodeInfo,
+) -> Result<i64, Status> {
+    state.begin_call();
+    let score = plugin.score(handle, state, pod, node);
+    let returned = || score.as_ref().map_or_else(Returned::Status, |score| Returned::Score(*score));
+    state.end_call(|| Call::new(Method::Score, plugin.name(), returned()).on(node));
+    score
 }
 
 /// A scoring plugin with its weight.
@@ -209,7 +224,11 @@ impl Framework {
             let Some(pre_filter) = plugin.as_pre_filter() else { continue };
             let name = plugin.name();
             let since = self.metering.stamp_if(state.is_sample);
+            state.begin_call();
             let (result, status) = pre_filter.pre_filter(handle, state, pod, nodes);
+            state.end_call(|| {
+                Call::new(Method::PreFilter, name, Returned::PreFilter(&status, result.as_ref()))
+            });
             self.metering.plugin(name, "PreFilter", status.code(), since);
             outcome.verdicts.push(PluginVerdict {
                 plugin: name,
@@ -302,7 +321,9 @@ impl Framework {
     ) -> Status {
         for filter in filters {
             let since = self.metering.stamp_if(state.is_sample);
+            state.begin_call();
             let status = filter.filter(handle, state, pod, node);
+            state.end_call(|| Call::new(Method::Filter, filter.name(), Returned::Status(&status)).on(node));
             if since.is_some() {
                 self.metering.plugin(filter.name(), "Filter", status.code(), since);
             }
@@ -390,7 +411,7 @@ impl Framework {
         let nominated = handle.nominator.nominated_pods_for_node(node.name()).iter();
         let mut nominated = nominated.filter(|other| other.takes_precedence_over(pod)).peekable();
         nominated.peek()?;
-        let (mut state, mut node) = (state.clone(), node.clone());
+        let (mut state, mut node) = (state.clone_for_nominated_pods(node), node.clone());
         for other in nominated {
             node.add_pod(Arc::clone(other));
             let status = self.run_pre_filter_extension_add_pod(handle, &mut state, pod, other, &node);
@@ -410,9 +431,11 @@ impl Framework {
         pod_to_add: &PodInfo,
         node: &NodeInfo,
     ) -> Status {
-        self.run_pre_filter_extensions("AddPod", state, |extensions, state| {
-            extensions.add_pod(handle, state, pod_to_schedule, pod_to_add, node)
-        })
+        self.run_pre_filter_extensions(
+            Call::step(Method::AddPod, node, Some(pod_to_add)),
+            state,
+            |extensions, state| extensions.add_pod(handle, state, pod_to_schedule, pod_to_add, node),
+        )
     }
 
     /// Updates every PreFilter state for a dry run that removes `pod_to_remove` from the node.
@@ -424,17 +447,21 @@ impl Framework {
         pod_to_remove: &PodInfo,
         node: &NodeInfo,
     ) -> Status {
-        self.run_pre_filter_extensions("RemovePod", state, |extensions, state| {
-            extensions.remove_pod(handle, state, pod_to_schedule, pod_to_remove, node)
-        })
+        self.run_pre_filter_extensions(
+            Call::step(Method::RemovePod, node, Some(pod_to_remove)),
+            state,
+            |extensions, state| extensions.remove_pod(handle, state, pod_to_schedule, pod_to_remove, node),
+        )
     }
 
     fn run_pre_filter_extensions(
         &self,
-        method: &str,
+        step: Call<'_>,
         state: &mut CycleState,
         call: impl Fn(&dyn PreFilterExtensions, &mut CycleState) -> Status,
     ) -> Status {
+        let method = step.method;
+        state.report(|| step);
         for plugin in &self.plugins.pre_filter {
             let Some(extensions) = plugin.as_pre_filter().and_then(|p| p.pre_filter_extensions()) else {
                 continue;
@@ -442,7 +469,13 @@ impl Framework {
             if state.skip_filter_plugins.contains(plugin.name()) {
                 continue;
             }
+            state.begin_call();
             let status = call(extensions, state);
+            state.end_call(|| Call {
+                plugin: Some(plugin.name()),
+                returned: Returned::Status(&status),
+                ..step
+            });
             if !status.is_success() {
                 let text = format!("running {method} on plugin {:?}: {}", plugin.name(), status.message());
                 return Status::error(text);
@@ -489,7 +522,9 @@ impl Framework {
             if name == "DefaultPreemption" {
                 self.metering.take(Measurement::PreemptionAttempted);
             }
+            state.begin_call();
             let (result, status) = post_filter.post_filter(handle, state, pod, node_to_status);
+            state.end_call(|| Call::new(Method::PostFilter, name, Returned::Status(&status)));
             self.metering.plugin(name, "PostFilter", status.code(), since);
             verdicts.push(PluginVerdict::new(name, &status));
             match status.code() {
@@ -533,7 +568,9 @@ impl Framework {
                 let Some(pre_score) = plugin.as_pre_score() else { continue };
                 let name = plugin.name();
                 let since = self.metering.stamp_if(state.is_sample);
+                state.begin_call();
                 let status = pre_score.pre_score(handle, state, pod, nodes);
+                state.end_call(|| Call::new(Method::PreScore, name, Returned::Status(&status)));
                 self.metering.plugin(name, "PreScore", status.code(), since);
                 verdicts.push(PluginVerdict::new(name, &status));
                 if status.is_skip() {
@@ -563,8 +600,11 @@ impl Framework {
         let since = self.metering.stamp();
         let outcome = self.call_score_plugins(handle, state, pod, nodes, |score| {
             match nodes.positions().filter(|_| handle.snapshot.evaluation() == Evaluation::Batch) {
-                Some(positions) => score.score_nodes(handle, state, pod, positions),
-                None => score_each(score, handle, state, pod, nodes),
+                Some(positions) if !state.is_observed() => score.score_nodes(handle, state, pod, positions),
+                Some(_) | None => {
+                    let scores = nodes.iter().map(|node| score_node(score, handle, state, pod, node));
+                    scores.collect::<Result<_, _>>().map(NodeScores::Each)
+                }
             }
         });
         let code = outcome.as_ref().map_or_else(Status::code, |_| Code::Success);
@@ -595,7 +635,7 @@ impl Framework {
         self.call_score_plugins(handle, state, pod, nodes, |score| {
             let scores = nodes.iter().enumerate().map(|(index, node)| match index + 1 < nodes.len() {
                 true => Ok(cached(score.name(), index)),
-                false => score.score(handle, state, pod, node),
+                false => score_node(score, handle, state, pod, node),
             });
             scores.collect::<Result<_, _>>().map(NodeScores::Each)
         })
@@ -644,8 +684,14 @@ impl Framework {
             let raw = (!state.skip_evidence).then(|| scores.clone());
             if let Some(extensions) = score.score_extensions() {
                 let since = self.metering.stamp_if(state.is_sample);
+                state.begin_call();
                 let status =
                     extensions.normalize_score(handle, state, pod, nodes.take(scores.len()), &mut scores);
+                let returned = match &raw {
+                    Some(raw) if status.is_success() => Returned::Normalized(raw, &scores),
+                    Some(_) | None => Returned::Status(&status),
+                };
+                state.end_call(|| Call::new(Method::NormalizeScore, name, returned));
                 self.metering.plugin(name, "ScoreExtensionNormalize", status.code(), since);
                 if !status.is_success() {
                     let text = status.message();
@@ -692,7 +738,9 @@ impl Framework {
                 let Some(reserve) = plugin.as_reserve() else { continue };
                 let name = plugin.name();
                 let since = self.metering.stamp_if(state.is_sample);
+                state.begin_call();
                 let status = reserve.reserve(handle, state, pod, node_name);
+                state.end_call(|| Call::new(Method::Reserve, name, Returned::Status(&status)));
                 self.metering.plugin(name, "Reserve", status.code(), since);
                 verdicts.push(PluginVerdict::new(name, &status));
                 if !status.is_success() {
@@ -715,7 +763,9 @@ impl Framework {
         for plugin in self.plugins.reserve.iter().rev() {
             if let Some(reserve) = plugin.as_reserve() {
                 let since = self.metering.stamp_if(state.is_sample);
+                state.begin_call();
                 reserve.unreserve(handle, state, pod, node_name);
+                state.end_call(|| Call::new(Method::Unreserve, plugin.name(), Returned::Nothing));
                 self.metering.plugin(plugin.name(), "Unreserve", Code::Success, since);
             }
         }
@@ -737,7 +787,9 @@ impl Framework {
                 let Some(permit) = plugin.as_permit() else { continue };
                 let name = plugin.name();
                 let since = self.metering.stamp_if(state.is_sample);
+                state.begin_call();
                 let (status, timeout) = permit.permit(handle, state, pod, node_name);
+                state.end_call(|| Call::new(Method::Permit, name, Returned::Status(&status)));
                 self.metering.plugin(name, "Permit", status.code(), since);
                 verdicts.push(PluginVerdict::new(name, &status));
                 match status.code() {
@@ -780,7 +832,9 @@ let mut outcome = Status::skip();
             let Some(pre_bind) = plugin.as_pre_bind() else { continue };
             let name = plugin.name();
             let since = self.metering.stamp_if(state.is_sample);
-            let (result, status) = pre_bind.pre_bind_pre_flight(handle, state, pod, node_name);
+            state.begin_call();
+let (result, status) = pre_bind.pre_bind_pre_flight(handle, state, pod, node_name);
+state.end_call(|| Call::new(Method::PreBindPreFlight, name, Returned::PreFlight(&status, result.allow_parallel)));
             self.metering.plugin(name, "PreBindPreFlight", status.code(), since);
             verdicts.push(PluginVerdict::new(name, &status));
             if result.allow_parallel {
@@ -824,7 +878,9 @@ outcome
         for plugin in &self.plugins.post_bind {
             if let Some(post_bind) = plugin.as_post_bind() {
                 let since = self.metering.stamp_if(state.is_sample);
+                state.begin_call();
                 post_bind.post_bind(handle, state, pod, node_name);
+                state.end_call(|| Call::new(Method::PostBind, plugin.name(), Returned::Nothing));
                 self.metering.plugin(plugin.name(), "PostBind", Code::Success, since);
             }
         }
@@ -932,6 +988,21 @@ outcome
         // Upstream counts a pod that cannot be signed as a success, too.
         self.metering.point(&self.profile_name, "Sign", Code::Success, since);
         signature
+    }
+
+    /// Reports each plugin's part of the signature, up to the first plugin that cannot sign the pod.
+    pub(crate) fn report_signing(&self, handle: &Handle<'_>, state: &CycleState, pod: &Pod) {
+        let is_signer = |name| self.filter_and_score_plugins().any(|plugin| plugin.name() == name);
+        for plugin in self.all.iter().filter(|plugin| is_signer(plugin.name())) {
+            let signer = plugin.as_sign().filter(|signer| signer.is_signable(handle, pod));
+            let fragments = signer.and_then(|signer| signer.sign_pod(pod).ok());
+            state.report(|| {
+                Call::new(Method::SignPod, plugin.name(), Returned::Signature(fragments.as_deref()))
+            });
+            if fragments.is_none() {
+                return;
+            }
+        }
     }
 
     fn call_sign_plugins(&self, handle: &Handle<'_>, pod: &Pod) -> Option<Str> {

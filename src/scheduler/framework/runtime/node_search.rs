@@ -48,8 +48,8 @@ impl<'a> NodeSearch<'a> {
             (Some(positions), _) => {
                 self.per_node(positions[start..].iter().chain(&positions[..start]).copied())
             }
-            (None, Evaluation::PerNode) => self.per_node((start..n).chain(0..start)),
-            (None, Evaluation::Batch) => self.in_windows([start..n, 0..start]),
+            (None, Evaluation::Batch) if !self.state.is_observed() => self.in_windows([start..n, 0..start]),
+            (None, _) => self.per_node((start..n).chain(0..start)),
         }
     }
 

@@ -145,6 +145,7 @@ pub fn select_victims_on_node(
             victims.num_pdb_violations += i64::from(violates_budget);
         }
         if dry_run.keeps_evidence() {
+            simulation.report_reprieve(pod, rejection.as_ref());
             victims.tried.push(Reprieve { pod: Arc::clone(pod), violates_budget, rejection });
         }
     }
