@@ -3,18 +3,18 @@
 //! The rules are those of "Name Resolution", "Gradual Type Checking" and "Field Selection" in the CEL language
 //! definition. The error messages are kube-scheduler's.
 
-use super::Features;
-use super::declarations::{FUNCTIONS, Overload, device_field, global_variable, named_type};
+use super::declarations::{FUNCTIONS, Overload, named_type};
 use super::inference::{Fit, Inference};
 use super::stack::with_stack;
 use super::syntax::ast::{Comprehension, Expr, ExprKind, Field, Id, Literal, operator};
 use super::syntax::source::{Issue, Position};
 use super::types::{DEVICE, Type};
+use super::variables::Declarations;
 
 /// What a name in an expression refers to.
 #[derive(Clone, Debug)]
 pub(super) enum Reference {
-    /// `device`, or a variable that a macro declares.
+    /// A global variable, or one that a macro declares.
     Variable(String),
     /// A type used as a value, by its run-time name.
     TypeName(String),
@@ -35,9 +35,13 @@ pub(super) struct Checked {
 }
 
 /// Checks an expression and returns all of its type errors, if it has any.
-pub(super) fn check(root: &Expr, positions: &[Position], features: Features) -> Result<Checked, Vec<Issue>> {
+pub(super) fn check(
+    root: &Expr,
+    positions: &[Position],
+    declared: &Declarations,
+) -> Result<Checked, Vec<Issue>> {
     let mut checker = Checker {
-        features,
+        declared,
         positions,
         inference: Inference::default(),
         variables: Vec::new(),
@@ -104,6 +108,9 @@ enum TypeError {
     HiddenFields(String),
     #[error("undefined field '{0}'")]
     UndefinedField(String),
+    /// Not for `device`, whose message must be kube-scheduler's.
+    #[error("undefined field '{field}'; {object} has {}", .fields.join(", "))]
+    UndeclaredField { field: String, object: &'static str, fields: Vec<&'static str> },
     #[error("'{0}' is not a type")]
     NotAType(String),
     #[error("'{0}' is not a message type")]
@@ -117,7 +124,7 @@ enum TypeError {
 }
 
 struct Checker<'a> {
-    features: Features,
+    declared: &'a Declarations,
     positions: &'a [Position],
     inference: Inference,
     /// The variables of the enclosing comprehensions, innermost last.
@@ -197,7 +204,7 @@ impl<'a> Checker<'a> {
     /// Looks up a variable or a type name.
     fn resolve(&self, name: &str) -> Option<(Reference, Type)> {
         let local = self.variables.iter().rfind(|(variable, _)| *variable == name);
-        if let Some(ty) = local.map(|(_, ty)| ty.clone()).or_else(|| global_variable(name)) {
+        if let Some(ty) = local.map(|(_, ty)| ty.clone()).or_else(|| self.declared.variable(name)) {
             return Some((Reference::Variable(name.to_owned()), ty));
         }
         let named = named_type(name)?;
@@ -235,9 +242,20 @@ impl<'a> Checker<'a> {
     }
 
     fn field(&self, container: &Type, field: &str) -> Result<Type, TypeError> {
+        if let Type::Struct(object) = *container
+            && let Some(fields) = self.declared.fields(object)
+        {
+            let found = fields.iter().find(|(name, _)| *name == field).map(|(_, ty)| ty.clone());
+            return found.ok_or_else(|| match object {
+                DEVICE => TypeError::UndefinedField(field.to_owned()),
+                _ => {
+                    let fields = fields.iter().map(|(name, _)| *name).collect();
+                    TypeError::UndeclaredField { field: field.to_owned(), object, fields }
+                }
+            });
+        }
         let found = match container {
             Type::Map(_, value) => Some(Type::clone(value)),
-            Type::Struct(DEVICE) => device_field(field, self.features),
             Type::Struct(_) | Type::Opaque(..) | Type::Type(_) => {
                 return Err(TypeError::HiddenFields(container.name()));
             }

@@ -1,4 +1,4 @@
-//! Compiles the source of a selector into a plan.
+//! Compiles the source of an expression into a plan.
 //!
 //! Follows `CompileCELExpression` in `k8s.io/dynamic-resource-allocation/cel` in its errors, their messages
 //! and the allowed result types.
@@ -7,9 +7,10 @@ use super::Features;
 use super::checker::check;
 use super::plan::{Plan, PlanError, plan};
 use super::syntax::parse;
-use super::syntax::source::Source;
+use super::syntax::source::{Issue, Source};
 use super::types::Type;
 use super::validators::validate;
+use super::variables::Declarations;
 
 /// An error from compiling a selector. The message is upstream's (`CompilationResult.Error`) without the
 /// prefix "CEL compile error", and can span several lines.
@@ -28,19 +29,39 @@ enum Reason {
     Plan(PlanError),
 }
 
-pub(super) fn compile(expression: &str, features: Features) -> Result<Plan, CompileError> {
-    let source = Source::new(expression);
-    let failed = |issues| CompileError(Reason::Issues(source.render(issues)));
-    let parsed = parse(&source).map_err(failed)?;
-    let checked = check(&parsed.root, &parsed.positions, features).map_err(failed)?;
+/// Why an expression does not compile.
+pub(super) enum Failure {
+    Issues(Vec<Issue>),
+    ResultType(Type),
+    Plan(PlanError),
+}
+
+pub(super) fn compile(
+    expression: &str,
+    declared: &Declarations,
+    is_result_type: impl Fn(&Type) -> bool,
+) -> Result<Plan, Failure> {
+    let parsed = parse(&Source::new(expression)).map_err(Failure::Issues)?;
+    let checked = check(&parsed.root, &parsed.positions, declared).map_err(Failure::Issues)?;
     let issues = validate(&parsed.root, &checked, &parsed.positions);
     if !issues.is_empty() {
-        return Err(failed(issues));
+        return Err(Failure::Issues(issues));
     }
     let result = checked.types.get(parsed.root.id).cloned().unwrap_or(Type::Error);
-    let unknown = result == Type::Any || features.list_type_attributes && result == Type::Dyn;
-    if result != Type::Bool && !unknown {
-        return Err(CompileError(Reason::ResultType(result.full_name())));
+    if !is_result_type(&result) {
+        return Err(Failure::ResultType(result));
     }
-    plan(&parsed.root, &checked).map_err(|error| CompileError(Reason::Plan(error)))
+    plan(&parsed.root, &checked).map_err(Failure::Plan)
+}
+
+pub(super) fn compile_selector(expression: &str, features: Features) -> Result<Plan, CompileError> {
+    let is_result_type =
+        |ty: &Type| matches!(ty, Type::Bool | Type::Any) || features.list_type_attributes && *ty == Type::Dyn;
+    compile(expression, &Declarations::for_device(features), is_result_type).map_err(|failure| {
+        CompileError(match failure {
+            Failure::Issues(issues) => Reason::Issues(Source::new(expression).render(issues)),
+            Failure::ResultType(found) => Reason::ResultType(found.full_name()),
+            Failure::Plan(error) => Reason::Plan(error),
+        })
+    })
 }

@@ -6,7 +6,6 @@
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
-use super::Features;
 use super::types::{self, Type};
 
 /// One signature of a function.
@@ -33,33 +32,6 @@ pub(super) static FUNCTIONS: LazyLock<Functions> = LazyLock::new(|| {
     }
     functions
 });
-
-/// Returns the type of a field of `device`, as documented for `CELDeviceSelector` in `resource.k8s.io/v1`.
-pub(super) fn device_field(name: &str, features: Features) -> Option<Type> {
-    let by_domain = |value| Type::map(Type::String, Type::map(Type::String, value));
-    Some(match name {
-        "driver" => Type::String,
-        "allowMultipleAllocations" => Type::Bool,
-        "attributes" if features.list_type_attributes => by_domain(Type::Dyn),
-        "attributes" => by_domain(Type::Any),
-        "capacity" => by_domain(Type::Struct(types::QUANTITY)),
-        _ => return None,
-    })
-}
-
-/// Returns the type of a global variable. Only `device` has a value: the others are type names that pass the type
-/// checker but are rejected afterwards.
-pub(super) fn global_variable(name: &str) -> Option<Type> {
-    let named = match name {
-        "device" => return Some(Type::Struct(types::DEVICE)),
-        "duration" => Type::Duration,
-        "timestamp" => Type::Timestamp,
-        "google.protobuf.Any" => Type::Any,
-        types::DEVICE => Type::Struct(types::DEVICE),
-        _ => return None,
-    };
-    Some(Type::Type(Some(named.into())))
-}
 
 /// Returns the type that an identifier such as `int` denotes.
 // DIVERGES: kube-scheduler accepts protobuf messages such as `google.protobuf.Int64Value{value: 1}` and the names of

@@ -1,11 +1,8 @@
-//! Evaluates a plan for one device.
+//! Evaluates a plan with the values of its variables.
 //!
 //! Results, errors and the cost of every step are the same as in cel-go.
 
-use std::sync::Arc;
-
 use super::cost;
-use super::device::DeviceData;
 use super::map::{Entries, Map};
 use super::plan::{
     Attribute, Base, Call, Fold, Node, Plan, PlannedEntry, Qualifier, QualifierKey, Slot, can_select, invoke,
@@ -13,17 +10,18 @@ use super::plan::{
 use super::stack::with_stack;
 use super::text::{go_type, go_value};
 use super::value::{Fatal, Fault, Outcome, Value};
+use super::variables::Data;
 
 /// Evaluates a plan and returns the result and its cost.
-pub(super) fn evaluate(plan: &Plan, device: &Arc<DeviceData>, limit: u64) -> (Outcome, u64) {
-    let mut evaluator = Evaluator { plan, device, slots: vec![None; plan.inits.len()], cost: 0, limit };
+pub(super) fn evaluate(plan: &Plan, globals: &[(&str, Data)], limit: u64) -> (Outcome, u64) {
+    let mut evaluator = Evaluator { plan, globals, slots: vec![None; plan.inits.len()], cost: 0, limit };
     let outcome = evaluator.eval(&plan.root);
     (outcome, evaluator.cost)
 }
 
 struct Evaluator<'p> {
     plan: &'p Plan,
-    device: &'p Arc<DeviceData>,
+    globals: &'p [(&'p str, Data)],
     slots: Vec<Option<Outcome>>,
     cost: u64,
     limit: u64,
@@ -350,7 +348,10 @@ impl Evaluator<'_> {
     fn resolve(&mut self, mut attribute: &Attribute) -> Outcome {
         let root = loop {
             match &attribute.base {
-                Base::Device => break Value::device(self.device),
+                Base::Global(name) => match self.globals.iter().find(|(other, _)| *other == name.as_str()) {
+                    Some((_, data)) => break data.0.clone(),
+                    None => return Err(Fault::new("no such attribute(s)")),
+                },
                 Base::Variable(slot) => break self.read(*slot)?,
                 Base::Value(node) => break self.eval(node)?,
                 Base::Conditional(conditional) => match self.eval(&conditional.condition)? {
@@ -377,7 +378,7 @@ impl Evaluator<'_> {
 
     /// Selects a field or element that must exist. It costs one unit even if it fails.
     fn select_required(&mut self, from: &Value, by: &Qualifier) -> Outcome {
-        let outcome = self.key(by).and_then(|key| match lookup(from, &key)? {
+        let outcome = self.key(by).and_then(|key| match lookup(from, &key, by)? {
             found if by.test_only => Ok(Value::Bool(found.is_some())),
             Some(found) => Ok(found),
             None => {
@@ -395,7 +396,7 @@ impl Evaluator<'_> {
     /// Selects a field or element that may be missing. It costs one unit only if it exists.
     fn select_optional(&mut self, from: Outcome, by: &Qualifier) -> Result<Selection, Fault> {
         let key = self.key(by)?;
-        let Some(found) = lookup(&from?, &key)? else { return Ok(Selection::Absent) };
+        let Some(found) = lookup(&from?, &key, by)? else { return Ok(Selection::Absent) };
         self.charge(1)?;
         Ok(Selection::Present(Ok(if by.test_only { Value::Bool(true) } else { found })))
     }
@@ -443,8 +444,11 @@ impl Selection {
 }
 
 /// Returns the map entry or list element for `key`. Other values have no entries.
-fn lookup(container: &Value, key: &Value) -> Result<Option<Value>, Fault> {
+fn lookup(container: &Value, key: &Value, by: &Qualifier) -> Result<Option<Value>, Fault> {
     Ok(match container {
+        Value::Map(map @ Map::Object(_)) if by.test_only || by.optional => {
+            map.find(key).filter(|field| !field.is_zero())
+        }
         Value::Map(map) => map.find(key),
         Value::List(list) => {
             usize::try_from(super::functions::index_of(key)?).ok().and_then(|index| list.get(index))

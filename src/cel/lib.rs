@@ -4,6 +4,8 @@
 //! errors and costs are the same, and so are error messages except where marked `DIVERGES`. An expression is
 //! compiled once into a [`DeviceSelector`]. [`DeviceSelector::matches`] then evaluates it against a prepared
 //! [`Device`].
+//!
+//! An [`Expression`] is written in the same language, over variables that the caller declares.
 
 mod checker;
 mod compile;
@@ -11,6 +13,7 @@ mod cost;
 mod declarations;
 mod device;
 mod eval;
+mod expression;
 mod features;
 mod functions;
 mod inference;
@@ -26,6 +29,7 @@ mod types;
 mod url;
 mod validators;
 mod value;
+mod variables;
 
 #[cfg(test)]
 mod tests;
@@ -37,9 +41,11 @@ use std::sync::{Arc, Mutex, PoisonError};
 pub use compile::CompileError;
 use device::AttributeError;
 pub use device::{Attribute, Device};
+pub use expression::{Expression, ExpressionError, ResultType, RuntimeError};
 pub use features::Features;
 pub use syntax::without_comments;
 use value::{Fault, Value};
+pub use variables::{Data, Declarations, Shape};
 
 /// The cost limit for evaluating a selector, in CEL cost units (`CELSelectorExpressionMaxCost`).
 pub const MAX_COST: u64 = 1_000_000;
@@ -73,7 +79,7 @@ impl DeviceSelector {
     ///
     /// Returns an error with upstream's message if upstream would fail to compile the expression.
     pub fn compile(expression: &str, features: Features) -> Result<Self, CompileError> {
-        let plan = compile::compile(expression, features)?;
+        let plan = compile::compile_selector(expression, features)?;
         Ok(Self { expression: expression.into(), features, plan: Arc::new(plan) })
     }
 
@@ -97,7 +103,8 @@ impl DeviceSelector {
         if let Some(error) = device.unreadable(self.features.list_type_attributes) {
             return (Err(EvalError(EvalReason::Attribute(error.clone()))), 0);
         }
-        let (outcome, cost) = eval::evaluate(&self.plan, device.inner(), MAX_COST);
+        let variables = [("device", Data(Value::device(device.inner())))];
+        let (outcome, cost) = eval::evaluate(&self.plan, &variables, MAX_COST);
         let result = match outcome {
             Ok(Value::Bool(matches)) => Ok(matches),
             Ok(other) => Err(Fault::new(text::not_a_bool(&other))),

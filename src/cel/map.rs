@@ -1,9 +1,10 @@
-//! CEL map values: maps built by expressions, and the maps that expose a device.
+//! CEL map values: maps built by expressions, objects, and the maps that expose a device.
 //!
 //! Looking up an attribute or capacity domain that a device does not have returns an empty map, as with
 //! upstream's `newStringInterfaceMapWithDefault`.
 
 use std::collections::BTreeMap;
+use std::fmt;
 use std::sync::Arc;
 
 use super::device::DeviceData;
@@ -13,6 +14,7 @@ use super::value::{Fault, Value};
 #[derive(Clone, Debug)]
 pub(super) enum Map {
     Entries(Arc<Entries>),
+    Object(LazyObject),
     /// The variable `device`.
     Device(Arc<DeviceData>),
     /// Attributes by domain.
@@ -23,6 +25,27 @@ pub(super) enum Map {
     AttributesOf(Arc<DeviceData>, usize),
     /// The capacities of one domain.
     CapacitiesOf(Arc<DeviceData>, usize),
+}
+
+type FieldReader = dyn Fn(&str) -> Option<Value> + Send + Sync;
+
+/// An object of a declared type. Its keys are the fields that are not zero, but every field can be read.
+#[derive(Clone)]
+pub(super) struct LazyObject {
+    pub(super) fields: &'static [&'static str],
+    pub(super) read: Arc<FieldReader>,
+}
+
+impl LazyObject {
+    fn keys(&self) -> impl Iterator<Item = &'static str> {
+        self.fields.iter().copied().filter(|name| (self.read)(name).is_some_and(|field| !field.is_zero()))
+    }
+}
+
+impl fmt::Debug for LazyObject {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_tuple("LazyObject").field(&self.fields).finish()
+    }
 }
 
 /// Map entries in insertion order, with an index of those that have simple keys.
@@ -123,6 +146,7 @@ impl Map {
     pub(super) fn len(&self) -> usize {
         match self {
             Self::Entries(entries) => entries.entries.len(),
+            Self::Object(object) => object.keys().count(),
             Self::Device(_) => DEVICE_FIELDS.len(),
             Self::Attributes(device) => device.attributes.len(),
             Self::Capacities(device) => device.capacity.len(),
@@ -158,6 +182,7 @@ impl Map {
         let or_empty = |map: Option<Self>| Value::Map(map.unwrap_or_else(|| Self::new(Entries::default())));
         match self {
             Self::Entries(_) => None,
+            Self::Object(object) => (object.read)(name?),
             Self::Device(device) => device_field(device, name?),
             Self::Attributes(device) => {
                 let domain = name.and_then(|name| position(&device.attributes, name));
@@ -185,6 +210,7 @@ impl Map {
         }
         match self {
             Self::Entries(entries) => entries.entries.iter().map(|(key, _)| key.clone()).collect(),
+            Self::Object(object) => object.keys().map(Value::string).collect(),
             Self::Device(_) => DEVICE_FIELDS.iter().map(|name| Value::string(*name)).collect(),
             Self::Attributes(device) => names(&device.attributes),
             Self::Capacities(device) => names(&device.capacity),

@@ -74,7 +74,7 @@ pub(super) struct Attribute {
 /// The value to which an attribute's qualifiers apply.
 #[derive(Debug)]
 pub(super) enum Base {
-    Device,
+    Global(String),
     Variable(Slot),
     Value(Node),
     Conditional(Box<Conditional>),
@@ -251,7 +251,7 @@ impl Planner<'_> {
             Reference::Variable(name) => {
                 let slot =
                     self.scopes.iter().rev().find(|(variable, _)| variable == name).map(|(_, slot)| *slot);
-                let base = slot.map_or(Base::Device, Base::Variable);
+                let base = slot.map_or_else(|| Base::Global(name.clone()), Base::Variable);
                 Some(Ok(Node::Attribute(Box::new(Attribute::new(base)))))
             }
             Reference::TypeName(name) => Some(Ok(Node::Constant(Value::Type(name.as_str().into())))),

@@ -245,9 +245,13 @@ impl Header {
         let profiles = |error: &dyn std::fmt::Display| HeaderError::Profiles(error.to_string());
         let config = self.configuration(&|name| registry.contains(name))?;
         let mut missing: Vec<String> = Vec::new();
-        for name in config.profiles.iter().flat_map(|profile| profile.plugins.enabled_names()) {
-            if !registry.contains(name) && missing.iter().all(|other| other != name) {
-                missing.push(name.to_owned());
+        for profile in &config.profiles {
+            let is_available =
+                |name: &str| registry.contains(name) || profile.rule_names().any(|it| it == name);
+            for name in profile.plugins.enabled_names() {
+                if !is_available(name) && missing.iter().all(|other| other != name) {
+                    missing.push(name.to_owned());
+                }
             }
         }
         if !missing.is_empty() {

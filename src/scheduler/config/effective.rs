@@ -8,6 +8,7 @@ use super::extenders;
 use super::gates::FeatureGates;
 use super::plugin_names::PluginCatalog;
 use super::plugins::{ExtensionPoint, Plugins};
+use super::rule::{catalog_of, rules_of};
 use super::v1::{KubeSchedulerConfiguration, KubeSchedulerProfile, PluginArgs};
 use super::validation::Validate as _;
 use schedscope_api::field::FieldErrors;
@@ -120,13 +121,13 @@ struct Builder<'a> {
     profile: &'a KubeSchedulerProfile,
     index: usize,
     plugins: Plugins,
-    catalog: &'a PluginCatalog,
+    catalog: PluginCatalog,
 }
 
 impl<'a> Builder<'a> {
-    fn new(profile: &'a KubeSchedulerProfile, index: usize, catalog: &'a PluginCatalog) -> Self {
+    fn new(profile: &'a KubeSchedulerProfile, index: usize, catalog: &PluginCatalog) -> Self {
         let plugins = profile.plugins.clone().unwrap_or_default();
-        Self { profile, index, plugins, catalog }
+        Self { profile, index, plugins, catalog: catalog_of(profile, catalog) }
     }
 
     /// Returns the effective plugins. On failure, returns all invalid plugin args, or else the first other
@@ -167,7 +168,12 @@ impl<'a> Builder<'a> {
                 subject: Subject::Plugin { profile: self.index, point, plugin },
             }
         });
-        problems.chain(missing).collect()
+        let rules = rules_of(self.profile).filter_map(|(name, rule)| {
+            let text = format!("initializing plugin {}: {}", quoted(name), rule.err()?);
+            let subject = Subject::Args { profile: self.index, plugin: name.to_owned(), fields: Vec::new() };
+            Some(BuildProblem { text, subject })
+        });
+        problems.chain(missing).chain(rules).collect()
     }
 
     fn expand(&self, gates: &FeatureGates) -> Result<EffectivePlugins, BuildProblem> {

@@ -11,6 +11,7 @@ use super::default_plugins::{default_plugins, merge_plugins};
 use super::diagnostic::{Diagnostic, Diagnostics, Step};
 use super::plugin_names as names;
 use super::plugins::{ExtensionPoint, PluginRef, PluginSet};
+use super::rule::RULE_KIND;
 use super::scheduler_config::{ReadOptions, SchedulerConfig};
 use super::v1::{API_VERSION, KIND, KubeSchedulerConfiguration, KubeSchedulerProfile};
 use super::validation::REMOVED_PLUGINS;
@@ -30,6 +31,9 @@ pub enum UnknownPlugins {
     Reject,
     /// Remove it from every extension point and from `pluginConfig`.
     Omit,
+    /// Like `Omit`, and treat rules as plugins that are not registered. This is for a configuration that was found
+    /// in a cluster, where kube-scheduler cannot be running rules.
+    OmitWithRules,
 }
 
 /// A difference between a source and the configuration that was read from it.
@@ -230,8 +234,10 @@ fn convert(
         upgrade(root, version);
         notes.push(ImportNote::Converted(version));
     }
-    let dropped =
-        remove_plugins(root, &|name| !name.is_empty() && !options.catalog.contains(name, options.gates));
+    let rules = if unknown == UnknownPlugins::OmitWithRules { Vec::new() } else { rule_names(root) };
+    let is_known =
+        |name: &str| options.catalog.contains(name, options.gates) || rules.iter().any(|rule| rule == name);
+    let dropped = remove_plugins(root, &|name| !name.is_empty() && !is_known(name));
     let (removed, omitted): (Vec<_>, Vec<_>) =
         dropped.into_iter().partition(|(name, _)| REMOVED_PLUGINS.contains(&name.as_str()));
     if is_supported && unknown == UnknownPlugins::Reject && !omitted.is_empty() {
@@ -264,6 +270,14 @@ fn convert(
     })?;
     let omitted_plugins = omitted.into_iter().map(|(name, _)| name).collect();
     Ok(ImportedConfig { config, notes, omitted_plugins, is_embedded: false })
+}
+
+/// Returns the names of the rules that the profiles define.
+fn rule_names(root: &mut Node) -> Vec<String> {
+    let profiles = list_mut(root, "profiles").into_iter().flatten();
+    let configs = profiles.filter_map(|profile| list_mut(profile, "pluginConfig")).flatten();
+    let rules = configs.filter(|config| field(config, "args").is_some_and(|args| kind(args) == RULE_KIND));
+    rules.map(|config| text_of(field(config, "name")).to_owned()).collect()
 }
 
 /// Returns the values of a mapping whose keys satisfy `is_selected`.

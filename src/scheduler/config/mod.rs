@@ -19,6 +19,7 @@ mod plugins;
 mod portable;
 mod presets;
 mod release;
+mod rule;
 mod scheduler_config;
 pub mod v1;
 mod validation;
@@ -35,6 +36,7 @@ pub use plugins::{ExtensionPoint, PluginRef, PluginSet, Plugins};
 pub use portable::{PortableConfig, PortedGates};
 pub use presets::{NotEvaluated, Preset, UnknownPreset};
 pub use release::{Behavior, Behaviors, Release};
+pub use rule::{Rule, RuleError, RulePoint};
 pub use scheduler_config::{
     AddProfileError, LoadOptions, PluginConfig, Profile, ReadOptions, SchedulerConfig,
 };

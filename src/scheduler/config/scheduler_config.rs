@@ -14,6 +14,7 @@ use super::locate::{locate, resolve};
 use super::plugin_names::{self, PluginCatalog};
 use super::plugins::{ExtensionPoint, PluginSet, Plugins};
 use super::presets::Preset;
+use super::rule::Rule;
 use super::v1::defaults::SetDefaults;
 use super::v1::{
     API_VERSION, DEFAULT_SCHEDULER_NAME, Extender, KIND, KubeSchedulerConfiguration, KubeSchedulerProfile,
@@ -66,6 +67,15 @@ pub struct Profile {
     pub plugins: Plugins,
     /// The args of the plugins that have any, with all defaults applied.
     pub plugin_config: Vec<PluginConfig>,
+}
+
+impl Profile {
+    /// Iterates over the names of the enabled plugins that are rules.
+    pub fn rule_names(&self) -> impl Iterator<Item = &str> {
+        let enabled = self.plugins.enabled_names();
+        let rules = self.plugin_config.iter().filter(|config| Rule::is_defined_by(&config.args));
+        rules.map(|config| config.name.as_str()).filter(move |name| enabled.contains(name))
+    }
 }
 
 /// An error adding a profile to a configuration.

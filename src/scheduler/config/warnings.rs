@@ -3,6 +3,7 @@
 use super::gates::FeatureGates;
 use super::plugin_names::{PluginCatalog, is_in_tree};
 use super::plugins::ExtensionPoint;
+use super::rule::catalog_of;
 use super::v1::{KubeSchedulerConfiguration, KubeSchedulerProfile};
 use schedscope_api::field::{child, index};
 
@@ -14,7 +15,13 @@ pub(super) fn warnings(
 ) -> Vec<(String, String)> {
     let mut warnings = Vec::new();
     for (i, profile) in config.profiles.iter().enumerate() {
-        add_profile_warnings(profile, &index("profiles", i), catalog, gates, &mut warnings);
+        add_profile_warnings(
+            profile,
+            &index("profiles", i),
+            &catalog_of(profile, catalog),
+            gates,
+            &mut warnings,
+        );
     }
     warnings
 }

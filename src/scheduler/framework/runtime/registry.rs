@@ -10,9 +10,10 @@ use std::fmt;
 use std::sync::Arc;
 
 use crate::config::plugin_names::is_in_tree;
-use crate::config::{ExtensionPoint, FeatureGates, PluginCatalog};
+use crate::config::{ExtensionPoint, FeatureGates, PluginCatalog, Rule, RuleError};
 use crate::framework::plugin::Plugin;
 use crate::framework::plugin_error::PluginError;
+use crate::framework::rule::RulePlugin;
 
 /// The context passed to a plugin factory along with the plugin's arguments.
 #[derive(Clone, Copy, Debug)]
@@ -176,7 +177,7 @@ impl Registry {
         })
     }
 
-    /// Instantiates the named plugin.
+    /// Instantiates the named plugin, or the rule that `args` define.
     ///
     /// # Errors
     /// Returns an error if the plugin is not registered or its factory rejects the arguments.
@@ -186,6 +187,14 @@ impl Registry {
         args: Option<&serde_json::Value>,
         context: &FactoryContext<'_>,
     ) -> Result<Arc<dyn Plugin>, RegistryError> {
+        if let Some(args) = args.filter(|args| Rule::is_defined_by(args)) {
+            let rule =
+                if self.contains(name) { Err(RuleError::NameTaken) } else { Rule::from_args(name, args) };
+            return match rule.and_then(|rule| RulePlugin::new(&rule)) {
+                Ok(plugin) => Ok(Arc::new(plugin)),
+                Err(error) => Err(RegistryError::Factory { name: name.to_owned(), reason: error.into() }),
+            };
+        }
         let plugin = self.entries.get(name).ok_or_else(|| RegistryError::Unknown(name.to_owned()))?;
         (plugin.factory)(args, context)
             .map_err(|reason| RegistryError::Factory { name: name.to_owned(), reason })

@@ -1,0 +1,138 @@
+//! Expressions over declared variables.
+
+use std::fmt;
+
+use super::compile::{Failure, compile};
+use super::eval::evaluate;
+use super::plan::Plan;
+use super::types::Type;
+use super::value::{Fault, Value};
+use super::variables::{Data, Declarations};
+
+/// The cost limit of one evaluation. It is lower than that of a device selector, because an expression is evaluated
+/// for every node.
+const MAX_COST: u64 = 100_000;
+/// Number of characters of the expression that an error quotes.
+const QUOTED_CHARS: usize = 20;
+
+/// The type that an expression must have.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ResultType {
+    /// `bool`.
+    Bool,
+    /// `int`.
+    Int,
+}
+
+/// A compiled expression.
+#[derive(Debug)]
+pub struct Expression(Plan);
+
+impl Expression {
+    /// Parses and type-checks an expression.
+    ///
+    /// # Errors
+    /// Returns the first error in the expression.
+    pub fn compile(text: &str, declared: &Declarations, result: ResultType) -> Result<Self, ExpressionError> {
+        let expected = match result {
+            ResultType::Bool => Type::Bool,
+            ResultType::Int => Type::Int,
+        };
+        let compiled = compile(text, declared, |found| *found == expected || found.is_dyn());
+        compiled.map(Self).map_err(|failure| {
+            let (offset, message) = match failure {
+                Failure::Issues(issues) => {
+                    let first = issues.into_iter().min_by_key(|issue| issue.position);
+                    first.map(|issue| (issue.position, issue.message)).unwrap_or_default()
+                }
+                Failure::ResultType(found) => (None, format!("must evaluate to {expected}, not {found}")),
+                Failure::Plan(error) => (None, error.to_string()),
+            };
+            ExpressionError { text: text.to_owned(), offset, message }
+        })
+    }
+
+    /// Evaluates an expression of type `bool`.
+    ///
+    /// # Errors
+    /// Returns an error if the evaluation fails or exceeds the cost limit, or its result has another type.
+    pub fn to_bool(&self, variables: &[(&str, Data)]) -> Result<bool, RuntimeError> {
+        match self.evaluate(variables)? {
+            Value::Bool(result) => Ok(result),
+            other => Err(RuntimeError::result_type(&Type::Bool, &other)),
+        }
+    }
+
+    /// Evaluates an expression of type `int`.
+    ///
+    /// # Errors
+    /// Returns the same errors as [`Self::to_bool`].
+    pub fn to_int(&self, variables: &[(&str, Data)]) -> Result<i64, RuntimeError> {
+        match self.evaluate(variables)? {
+            Value::Int(result) => Ok(result),
+            other => Err(RuntimeError::result_type(&Type::Int, &other)),
+        }
+    }
+
+    fn evaluate(&self, variables: &[(&str, Data)]) -> Result<Value, RuntimeError> {
+        evaluate(&self.0, variables, MAX_COST).0.map_err(RuntimeError)
+    }
+}
+
+/// An error compiling an [`Expression`]. It displays as one line.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub struct ExpressionError {
+    text: String,
+    offset: Option<usize>,
+    message: String,
+}
+
+impl ExpressionError {
+    /// Returns the number of characters before the error, unless it concerns the whole expression.
+    pub const fn offset(&self) -> Option<usize> {
+        self.offset
+    }
+
+    /// Returns the message without the position.
+    pub fn message(&self) -> &str {
+        &self.message
+    }
+}
+
+impl fmt::Display for ExpressionError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Some(offset) = self.offset else { return f.write_str(&self.message) };
+        let before: String = self.text.chars().take(offset).collect();
+        if before.contains('\n') {
+            write!(f, "line {}, ", before.split('\n').count())?;
+        }
+        write!(f, "column {}, ", before.chars().rev().take_while(|c| *c != '\n').count() + 1)?;
+        let mut rest = self.text.chars().skip(offset).take_while(|c| *c != '\n');
+        let quoted: String = rest.by_ref().take(QUOTED_CHARS).collect();
+        match rest.next() {
+            _ if quoted.is_empty() => write!(f, "at the end: {}", self.message),
+            Some(_) => write!(f, "at `{quoted}…`: {}", self.message),
+            None => write!(f, "at `{quoted}`: {}", self.message),
+        }
+    }
+}
+
+/// An error evaluating an [`Expression`].
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub struct RuntimeError(Fault);
+
+impl RuntimeError {
+    fn result_type(expected: &Type, found: &Value) -> Self {
+        Self(Fault::new(format!("must evaluate to {expected}, not {}", found.type_name())))
+    }
+}
+
+impl fmt::Display for RuntimeError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let message = self.0.to_string();
+        match message.strip_prefix("no such key: ") {
+            Some(key) => write!(f, "{message} (if it may be missing, use [?'{key}'].orValue(DEFAULT))"),
+            None => f.write_str(&message),
+        }
+    }
+}
