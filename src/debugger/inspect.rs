@@ -1,5 +1,5 @@
-//! On-demand queries beyond the regular view: the full evaluation of a pod or a pod and node, related
-//! objects, and scheduler internals.
+//! On-demand queries beyond the regular view: the full evaluation of a pod or a pod and node, and
+//! related objects.
 //!
 //! These cost more than a view, so they are computed only on request. While the session is paused, the result
 //! is recomputed after each change; while it runs, the last result is kept with its timestamp.
@@ -12,7 +12,6 @@ use schedscope_sandbox::job::JobHandle;
 use schedscope_scheduler::Scheduler;
 use schedscope_scheduler::config::NotEvaluated;
 use schedscope_scheduler::full_evaluation::PodEvaluation;
-use schedscope_scheduler::internals::Internals;
 
 use crate::cursor::Position;
 use crate::related::related;
@@ -26,8 +25,6 @@ pub enum Inspect {
     Pair(NamespacedName, Str),
     /// An object and its related objects.
     Object(Kind, NamespacedName),
-    /// The scheduler's internal state.
-    Internals,
 }
 
 /// A completed inspection.
@@ -48,8 +45,6 @@ pub enum InspectResult {
     Evaluation(Box<PodEvaluation>),
     /// The object, the objects that it references, and those that reference it.
     Object(Box<ObjectStore>),
-    /// The scheduler's internal state.
-    Internals(Box<Internals>),
     /// No result, with the reason.
     Unavailable(String),
 }
@@ -64,7 +59,6 @@ fn run_query(scheduler: &Scheduler, query: &Inspect, job: &JobHandle) -> Inspect
         Inspect::Pod(pod) => format!("running every plugin for {pod}"),
         Inspect::Pair(pod, node) => format!("running every plugin for {pod} and {node}"),
         Inspect::Object(kind, key) => format!("finding {kind} {key}"),
-        Inspect::Internals => "inspecting the scheduler".to_owned(),
     };
     let guard = job.begin(label);
     let evaluate = |pod: &NamespacedName, node: Option<&Str>| {
@@ -94,7 +88,6 @@ fn run_query(scheduler: &Scheduler, query: &Inspect, job: &JobHandle) -> Inspect
             Some(store) => InspectResult::Object(Box::new(store)),
             None => InspectResult::Unavailable(format!("{kind} {key} not found.")),
         },
-        Inspect::Internals => InspectResult::Internals(Box::new(scheduler.internals())),
     };
     Inspected { query: query.clone(), at: scheduler.now(), result }
 }

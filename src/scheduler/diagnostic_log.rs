@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use schedscope_api::NamespacedName;
 
+use super::internals::{HandledEvent, StepStart};
 use super::pod_group_trace::GroupTrace;
 use super::pod_log::PodLogs;
 use super::pod_names::PodNames;
@@ -38,6 +39,10 @@ pub(super) struct DiagnosticLog {
     pub foreign_pods: Pods,
     /// Total number of moves logged.
     pub n_moves: u64,
+    /// The last watch events, oldest first.
+    pub watch_events: VecDeque<HandledEvent>,
+    /// The counters before the last phase or cycle ran.
+    pub step_start: StepStart,
     /// Whether cycles are added to the history even though tracing is disabled.
     pub is_lean: bool,
     /// Number of entries dropped.

@@ -139,6 +139,7 @@ impl Scheduler {
         restarted.counts = self.counts;
         restarted.n_outcomes = self.n_outcomes;
         restarted.log = self.log.clone();
+        restarted.mark_step_start();
         restarted.queue.set_move_log_level(self.queue.move_log_level());
         // The new profiles determine which pods belong to other schedulers.
         restarted.log.foreign_pods.clear();

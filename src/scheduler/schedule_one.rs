@@ -25,16 +25,12 @@ use super::batch::{self, RankedNode, Ranking};
 use super::cycle::{Cycle, Failure, Next, Suspended, framework_of};
 use super::effect::ApiFailure;
 use super::input::Command;
+use super::sampling::{NodeSampling, SamplingRule};
 use super::trace::{
     CycleOutcome, CycleTrace, FilterTrace, NodeVerdict, Phase, PoppedFrom, PostFilterTrace, ScoreTrace,
-    SelectionReason, SelectionTrace,
+    SearchExtent, SelectionReason, SelectionTrace,
 };
 use super::view::ObjectEvent;
-
-/// The cluster size below which all nodes are evaluated (`minFeasibleNodesToFind`).
-const MIN_FEASIBLE_NODES_TO_FIND: usize = 100;
-/// The adaptive percentage never falls below this (`minFeasibleNodesPercentageToFind`).
-const MIN_FEASIBLE_NODES_PERCENTAGE_TO_FIND: usize = 5;
 
 impl Scheduler {
     /// Runs one phase of the current cycle, or starts a new cycle. Returns `false` if there is no cycle and
@@ -331,7 +327,8 @@ impl Scheduler {
             }
         };
         let positions = positions.as_deref();
-        let n_to_find = self.num_feasible_nodes_to_find(framework, positions.map_or(n_nodes, <[usize]>::len));
+        let sampling = self.node_sampling(framework, positions.map_or(n_nodes, <[usize]>::len));
+        let n_to_find = sampling.n_to_find();
         evidence.n_to_find = n_to_find;
         let since = framework.metering.stamp();
         let (n_feasible, passed) = self.search(cycle, framework, positions, n_to_find, &mut evidence);
@@ -339,6 +336,7 @@ impl Scheduler {
         // Upstream counts the processed nodes even if a plugin failed, so that the start index keeps
         // rotating.
         let n_processed = n_feasible + cycle.diagnosis.node_to_status.len();
+        evidence.search = Some(SearchExtent { sampling, n_feasible, n_processed });
         self.counts.evaluated += u64::try_from(n_processed).unwrap_or(u64::MAX);
         self.next_start_node_index = (self.next_start_node_index + n_processed) % n_nodes.max(1);
         let passed =
@@ -451,25 +449,24 @@ impl Scheduler {
         (feasible.len(), error.map_or(Ok(feasible), |(_, status)| Err(status)))
     }
 
-    /// Returns the number of feasible nodes after which the search ends (`numFeasibleNodesToFind`).
-    pub fn num_feasible_nodes_to_find(&self, framework: &Framework, n_nodes: usize) -> usize {
+    /// Returns the size of a profile's search among `n_nodes` nodes.
+    pub fn node_sampling(&self, framework: &Framework, n_nodes: usize) -> NodeSampling {
         let extenders = &self.shared.extenders;
         let has_scoring = framework.has_score_plugins() || extenders.iter().any(Extender::is_prioritizer);
-        if !has_scoring && !extenders.iter().any(Extender::is_filter) {
-            return 1;
-        }
-        if n_nodes < MIN_FEASIBLE_NODES_TO_FIND || self.evaluates_all_nodes {
-            return n_nodes;
-        }
         let configured =
             framework.percentage_of_nodes_to_score.unwrap_or(self.options.percentage_of_nodes_to_score);
-        let percentage = match usize::try_from(configured) {
-            Ok(0) | Err(_) => {
-                50_usize.saturating_sub(n_nodes / 125).max(MIN_FEASIBLE_NODES_PERCENTAGE_TO_FIND)
-            }
-            Ok(percentage) => percentage,
+        let rule = if !has_scoring && !extenders.iter().any(Extender::is_filter) {
+            SamplingRule::FirstFeasible
+        } else if n_nodes < NodeSampling::MIN_NODES || self.evaluates_all_nodes {
+            SamplingRule::All
+        } else if let Ok(percentage @ 1..) = usize::try_from(configured) {
+            SamplingRule::Configured(percentage)
+        } else {
+            let percentage =
+                NodeSampling::BASE_PERCENTAGE.saturating_sub(n_nodes / NodeSampling::NODES_PER_PERCENT);
+            SamplingRule::Adaptive(percentage.max(NodeSampling::MIN_PERCENTAGE))
         };
-        (n_nodes * percentage / 100).max(MIN_FEASIBLE_NODES_TO_FIND)
+        NodeSampling { n_nodes, rule }
     }
 
     pub(super) fn post_filter(&mut self, cycle: &mut Cycle, framework: &Framework) -> Next {

@@ -26,6 +26,7 @@ use super::cycle_observer::CycleObserver;
 use super::diagnostic_log::DiagnosticLog;
 use super::effect::{ApiFailure, Effect, EffectId, EffectKind};
 use super::input::{Command, Input};
+use super::internals::WatchAction;
 use super::options::SchedulerOptions;
 use super::pending_effect::PendingEffect;
 use super::pod_group_cycle::GroupCycle;
@@ -185,9 +186,15 @@ impl Scheduler {
             self.binding_cycles.wake_watchers(object.kind());
         }
         match input {
-            Input::Added(object) => self.object_added(object),
-            Input::Updated { old, new } => self.object_updated(old, new),
-            Input::Deleted(object) => self.object_deleted(object),
+            Input::Added(object) => self.handle_watch_event(WatchAction::Added, object, Self::object_added),
+            Input::Updated { old, new } => {
+                self.handle_watch_event(WatchAction::Modified, new, |this, new| {
+                    this.object_updated(old, new)
+                });
+            }
+            Input::Deleted(object) => {
+                self.handle_watch_event(WatchAction::Deleted, object, Self::object_deleted)
+            }
             Input::EffectDone { id, result } => self.effect_done(id, result),
             Input::ExtenderResponded { id, answer } => self.handle_extender_response(id, answer),
             Input::Written { id, result } => self.handle_write_result(id, result),
@@ -321,12 +328,12 @@ impl Scheduler {
     }
 
     fn command(&mut self, command: Command) {
+        let is_step = matches!(command, Command::ScheduleOne | Command::NextPhase | Command::Pop(_));
+        if is_step {
+            self.mark_step_start();
+        }
         // A group cycle starts by popping all members, and may wait for the API calls of each.
-        if matches!(command, Command::ScheduleOne | Command::NextPhase | Command::Pop(_))
-            && self.options.is_grouping
-            && !self.shared.pod_groups.is_empty()
-            && !self.is_in_cycle()
-        {
+        if is_step && self.options.is_grouping && !self.shared.pod_groups.is_empty() && !self.is_in_cycle() {
             self.keep_cycle_origin(command.clone());
         }
         match command {

@@ -14,6 +14,7 @@ use crate::framework::{
     CycleState, NodeInfo, PodInfo, Snapshot, StateContext, StateDescription, StateEntry, Status,
 };
 use crate::named_enum::named_enum;
+use crate::sampling::NodeSampling;
 use schedscope_api::{Duration, NamespacedName, Str, Time, Uid};
 
 pub use crate::queue::PoppedFrom;
@@ -82,10 +83,23 @@ pub struct FilterTrace {
     pub start_index: usize,
     /// Number of feasible nodes after which the search ends.
     pub n_to_find: usize,
+    /// How far the search went, or `None` if the nominated or hinted node made it unnecessary.
+    pub search: Option<SearchExtent>,
     /// The node hint from the previous cycle's ranking.
     pub node_hint: Option<Str>,
     /// The nominated or hinted node, if it passed and no other node was evaluated.
     pub nominated_node: Option<Str>,
+}
+
+/// The planned and the actual size of a search for feasible nodes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct SearchExtent {
+    /// The calculation of the number of feasible nodes to find.
+    pub sampling: NodeSampling,
+    /// Number of nodes that passed the Filter plugins.
+    pub n_feasible: usize,
+    /// Number of feasible and rejected nodes, by which the start index advances.
+    pub n_processed: usize,
 }
 
 impl FilterTrace {

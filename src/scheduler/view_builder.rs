@@ -94,6 +94,7 @@ impl Scheduler {
             pdbs: self.shared.objects.pod_disruption_budgets.values().map(Arc::clone).collect(),
             pod_groups: self.shared.objects.pod_groups.values().map(Arc::clone).collect(),
             moves: Arc::clone(&self.log.moves),
+            internals: Arc::new(self.internals(&pending)),
             n_dropped: self.log.n_dropped,
         }
     }

@@ -120,7 +120,7 @@ pub const COMMANDS: &[CommandInfo] = commands! {
     "whatif" "drain [NODE] | scale KIND/NAME N | ..." [Change] "Simulate a change to the cluster"
         => analysis::what_if;
     "describe" "[KIND/NAME]" [Kind] "Describe an object, a plugin or a profile" => analysis::describe;
-    "show" "PANE|input|internals" [Pane] "Show a pane, the input's warnings or the internals" => console::show;
+    "show" "PANE|input" [Pane] "Show a pane or the input's warnings" => console::show;
     "pods" "[NAMESPACE]" [] "List the pods" => console::list;
     "deploy" "[NAMESPACE]" [] "List the Deployments" => console::list;
     "sts" "[NAMESPACE]" [] "List the StatefulSets" => console::list;

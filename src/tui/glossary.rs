@@ -45,14 +45,9 @@ pub(crate) fn of_subject(view: &View, subject: Option<&Subject>) -> Vec<(String,
         },
         Some(Subject::Profile(_)) => vec!["profile".to_owned()],
         Some(Subject::Object(kind, _)) if glossary::entry(kind.as_str()).is_some() => vec![kind.to_string()],
-        Some(
-            Subject::Object(..)
-            | Subject::Node(_)
-            | Subject::Event(_)
-            | Subject::Evaluation(..)
-            | Subject::Internals,
-        )
-        | None => Vec::new(),
+        Some(Subject::Object(..) | Subject::Node(_) | Subject::Event(_) | Subject::Evaluation(..)) | None => {
+            Vec::new()
+        }
     };
     names
         .into_iter()

@@ -203,7 +203,7 @@ impl Plain {
             }
             (_, ["help" | "h" | "?", query @ ..]) => print(&help(&query.join(" ")))?,
             (_, ["where"]) => print(&status_summary(self.shell.view()))?,
-            (_, ["show", "input" | "internals"]) => return Ok(Some(self.shell.run_line(command))),
+            (_, ["show", "input"]) => return Ok(Some(self.shell.run_line(command))),
             (_, ["show", rest @ ..]) => self.show(rest)?,
             (_, ["select", kind @ ("pod" | "node"), name]) => {
                 return Ok(Some(self.shell.run_line(&format!("describe {kind} {name}"))));

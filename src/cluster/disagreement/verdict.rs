@@ -87,7 +87,7 @@ impl Verdict {
         if let Some(margin) = Margin::between(trace, host, node) {
             let verdicts = trace.filter.iter().flat_map(|filter| &filter.verdicts);
             let n_candidates = verdicts.filter(|verdict| !matches!(verdict, NodeVerdict::Excluded)).count();
-            let size = scheduler.num_feasible_nodes_to_find(profile, n_candidates);
+            let size = scheduler.node_sampling(profile, n_candidates).n_to_find();
             return if margin.n_not_better >= size {
                 Self::Sampled { size, margin: Some(margin) }
             } else {

@@ -12,4 +12,4 @@ mod scheduler_cache;
 #[cfg(test)]
 mod tests;
 
-pub use scheduler_cache::{Cache, CacheError};
+pub use scheduler_cache::{Cache, CacheError, SnapshotUpdate};

@@ -9,6 +9,9 @@ use std::collections::BTreeMap;
 use schedscope_api::Str;
 use schedscope_api::objects::Node;
 
+/// Stands between the region and the zone in a key.
+const SEPARATOR: &str = ":\0:";
+
 /// Node names by zone. Zones, and the names within a zone, are in insertion order.
 #[derive(Clone, Debug, Default)]
 pub(super) struct NodeTree {
@@ -22,7 +25,7 @@ fn zone_key(node: &Node) -> String {
     let label = |old, new| node.label(old).or_else(|| node.label(new)).unwrap_or("");
     let zone = label("failure-domain.beta.kubernetes.io/zone", "topology.kubernetes.io/zone");
     let region = label("failure-domain.beta.kubernetes.io/region", "topology.kubernetes.io/region");
-    if region.is_empty() && zone.is_empty() { String::new() } else { format!("{region}:\0:{zone}") }
+    if region.is_empty() && zone.is_empty() { String::new() } else { format!("{region}{SEPARATOR}{zone}") }
 }
 
 impl NodeTree {
@@ -59,6 +62,13 @@ impl NodeTree {
     /// Iterates over the node names zone by zone. Appending the nodes in this order gives the same tree.
     pub(super) fn by_zone(&self) -> impl Iterator<Item = &Str> {
         self.zones.iter().flat_map(|(_, names)| names)
+    }
+
+    /// Iterates over the zones, as region and zone with the names of the nodes.
+    pub(super) fn zones(&self) -> impl ExactSizeIterator<Item = ((&str, &str), &[Str])> {
+        self.zones
+            .iter()
+            .map(|(key, names)| (key.split_once(SEPARATOR).unwrap_or_default(), names.as_slice()))
     }
 
     /// Returns all node names in round-robin order across zones.

@@ -72,6 +72,15 @@ impl CachedNode {
     }
 }
 
+/// An update of a snapshot.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct SnapshotUpdate {
+    /// The generation of the snapshot before the update. The nodes with a higher one were copied.
+    pub previous_generation: u64,
+    /// Number of nodes that were copied.
+    pub n_copied: usize,
+}
+
 /// The scheduler cache. Clones are cheap and copy on write.
 #[derive(Clone, Debug, Default)]
 pub struct Cache {
@@ -88,6 +97,8 @@ pub struct Cache {
     /// Set between [`Cache::prepare_snapshot`] and the first update, to whether the order of the nodes or
     /// their images have changed meanwhile.
     has_prepared_stale_nodes: Option<bool>,
+    /// Kept for display, and not saved.
+    last_update: Option<SnapshotUpdate>,
 }
 
 impl Cache {
@@ -269,18 +280,57 @@ impl Cache {
         self.nodes.contains_key(name)
     }
 
+    /// Returns the entry with this name.
+    pub(crate) fn get(&self, name: &Str) -> Option<&Arc<NodeInfo>> {
+        self.nodes.get(name).map(|entry| &entry.info)
+    }
+
+    /// Returns the number of changes to entries so far.
+    pub(crate) const fn generation(&self) -> u64 {
+        self.generation
+    }
+
+    /// Iterates over the names of the entries that changed after a generation, oldest change first.
+    pub(crate) fn changed_after(&self, generation: u64) -> impl DoubleEndedIterator<Item = &Str> {
+        self.by_generation.range(generation.saturating_add(1)..).map(|(_, name)| name)
+    }
+
+    /// Returns the number of nodes that have a node object.
+    pub(crate) fn n_tree_nodes(&self) -> usize {
+        self.tree.len()
+    }
+
+    /// Iterates over the zones of the node tree, as region and zone with the names of the nodes.
+    pub(crate) fn zones(&self) -> impl ExactSizeIterator<Item = ((&str, &str), &[Str])> {
+        self.tree.zones()
+    }
+
+    /// Returns the last [`Self::update_snapshot`] since the cache was created or restored.
+    pub(crate) const fn last_update(&self) -> Option<SnapshotUpdate> {
+        self.last_update
+    }
+
     /// Updates a snapshot incrementally (`UpdateSnapshot`). Only nodes that changed since the snapshot's last
     /// update are copied, and the node list is rebuilt only if nodes were added or removed.
     pub fn update_snapshot(&mut self, snapshot: &mut Snapshot) {
+        let previous_generation = if self.is_snapshot_only_prepared() { 0 } else { snapshot.generation() };
+        let n_changed = self.copy_changed_nodes(snapshot);
+        let n_copied = if previous_generation == 0 { snapshot.num_nodes() } else { n_changed };
+        self.last_update = Some(SnapshotUpdate { previous_generation, n_copied });
+    }
+
+    /// Brings the snapshot to the cache's generation, and returns the number of nodes that it copied.
+    fn copy_changed_nodes(&mut self, snapshot: &mut Snapshot) -> usize {
         // The order of the nodes and their image counts must be those at the time of the first update.
         let is_stale = self.has_prepared_stale_nodes.take() == Some(true);
         let first_new = if is_stale { 1 } else { snapshot.generation() + 1 };
         if self.generation < first_new {
-            return;
+            return 0;
         }
         let nodes = &mut self.nodes;
         let image_version = self.images.version();
         let mut has_new_node = is_stale;
+        let mut n_copied = 0;
         for (_, name) in self.by_generation.range(first_new..) {
             let Some(entry) = nodes.get_mut(name) else { continue };
             let Some(node) = entry.info.node() else { continue };
@@ -292,6 +342,7 @@ impl Cache {
                 }
             }
             has_new_node |= !snapshot.replace(Arc::clone(&entry.info));
+            n_copied += 1;
         }
         if has_new_node || snapshot.num_nodes() != self.tree.len() {
             let list = self.tree.list().into_iter().filter_map(|name| nodes.get(name));
@@ -300,6 +351,7 @@ impl Cache {
             snapshot.set_nodes(snapshot.list().to_vec());
         }
         snapshot.set_generation(self.generation);
+        n_copied
     }
 
     /// Does the work of a snapshot's first update in advance, so that clones share it. Does not change the result of
@@ -345,7 +397,8 @@ impl Cache {
         self.generation = reader.field(saved, "generation")?;
         self.assumed = reader.field(saved, "assumed")?;
         self.has_prepared_stale_nodes = reader.field(saved, "has_prepared_stale_nodes")?;
-        for entry in reader.field::<Vec<CachedNode>>(saved, "entries")? {
+        for mut entry in reader.field::<Vec<CachedNode>>(saved, "entries")? {
+            Arc::make_mut(&mut entry.info).set_generation(entry.generation);
             let name = entry.info.name().clone();
             for pod in entry.info.pods() {
                 if pod.pod.spec.node_name != name
@@ -421,7 +474,9 @@ impl Cache {
         self.by_generation.insert(self.generation, name.clone());
         entry.generation = self.generation;
         entry.digest = OnceLock::new();
-        change(Arc::make_mut(&mut entry.info));
+        let info = Arc::make_mut(&mut entry.info);
+        info.set_generation(self.generation);
+        change(info);
         entry
     }
 

@@ -28,6 +28,17 @@ pub struct NodeInfo {
     allocatable: Resource,
     /// Reference-counted, because dry runs clone nodes frequently.
     image_states: Arc<BTreeMap<Str, ImageStateSummary>>,
+    generation: Generation,
+}
+
+/// The generation of the cache at a node's last change. It is not part of the node's value, so all are equal.
+#[derive(Clone, Copy, Debug, Default)]
+struct Generation(u64);
+
+impl PartialEq for Generation {
+    fn eq(&self, _other: &Self) -> bool {
+        true
+    }
 }
 
 /// The pods of a node, and what is derived from them except for the totals.
@@ -176,6 +187,16 @@ impl NodeInfo {
     /// Iterates, in sorted order, over the claims that the pods' volumes refer to by name.
     pub fn claims(&self) -> impl Iterator<Item = &NamespacedName> {
         self.pods.claims.keys()
+    }
+
+    /// Returns the generation of the cache at this entry's last change, or 0 if it is unknown.
+    pub const fn generation(&self) -> u64 {
+        self.generation.0
+    }
+
+    /// Sets [`Self::generation`].
+    pub(crate) const fn set_generation(&mut self, generation: u64) {
+        self.generation = Generation(generation);
     }
 
     /// Replaces the images.

@@ -10,6 +10,25 @@ use schedscope_api::{Duration, Time};
 use super::QueueOptions;
 use super::hints::has_rejectors;
 
+/// The operands of a pod's backoff.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Backoff {
+    /// The delay after the first failure.
+    pub initial: Duration,
+    /// The failures that count: the consecutive errors if the last attempt was one, and else the rejections.
+    pub failures: u32,
+    /// The longest delay.
+    pub max: Duration,
+}
+
+impl Backoff {
+    /// Returns `min(initial * 2^(failures - 1), max)`, or zero without a failure.
+    pub fn delay(self) -> Duration {
+        let factor = self.failures.checked_sub(1).map_or(0, |doublings| 2_u32.saturating_pow(doublings));
+        self.initial.saturating_mul(factor).min(self.max)
+    }
+}
+
 /// Exponential backoff with an upper limit.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct BackoffPolicy {
@@ -32,16 +51,14 @@ impl BackoffPolicy {
         }
     }
 
-    /// Returns the delay after the pod's last failure: `min(initial * 2^(failures - 1), max)`, or zero if there
-    /// was none.
-    pub(super) fn delay(&self, info: &QueuedPodInfo) -> Duration {
+    /// Returns the backoff after the pod's last failure.
+    pub(super) const fn backoff(&self, info: &QueuedPodInfo) -> Backoff {
         let failures = match (self.separates_errors, info.consecutive_errors_count) {
             (false, _) => info.attempts,
             (true, 0) => info.unschedulable_count,
             (true, errors) => errors,
         };
-        let factor = failures.checked_sub(1).map_or(0, |doublings| 2_u32.saturating_pow(doublings));
-        self.initial.saturating_mul(factor).min(self.max)
+        Backoff { initial: self.initial, failures, max: self.max }
     }
 
     /// Counts an attempt that failed at `now` and starts the pod's backoff. Rejections and errors are counted
@@ -54,7 +71,7 @@ impl BackoffPolicy {
             &mut info.consecutive_errors_count
         };
         *failures += 1;
-        let deadline = self.round(now + self.delay(info));
+        let deadline = self.round(now + self.backoff(info).delay());
         info.timestamp = now;
         info.backoff_expiration = if self.max.is_zero() { Time::ZERO } else { deadline };
     }

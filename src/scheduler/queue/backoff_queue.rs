@@ -81,11 +81,6 @@ impl BackoffQueue {
         Arc::make_mut(queue).insert(key.clone(), at, info)
     }
 
-    /// Returns whether `a` precedes `b` in the merged listing of both queues.
-    pub(super) fn is_before(&self, a: &Arc<QueuedPodInfo>, b: &Arc<QueuedPodInfo>) -> bool {
-        self.pods.is_before((a.backoff_expiration, a), (b.backoff_expiration, b))
-    }
-
     pub(super) fn remove(&mut self, key: &NamespacedName) -> Option<Arc<QueuedPodInfo>> {
         for queue in [&mut self.pods, &mut self.error_pods] {
             if queue.get(key).is_some() {

@@ -25,6 +25,7 @@ mod sorted_pods;
 mod tests;
 mod unschedulable_pods;
 
+pub use backoff_policy::Backoff;
 pub use move_log::{HintResult, MoveLogLevel, PluginHint, QueueMove};
 pub use nominator::{NominationChanges, Nominator};
 pub use pending::{BackoffPod, InFlightPod, PendingPods, UnschedulablePod};

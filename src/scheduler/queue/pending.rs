@@ -42,7 +42,7 @@ pub struct InFlightPod {
 pub struct PendingPods {
     /// activeQ, in pop order.
     pub active: Vec<Arc<QueuedPodInfo>>,
-    /// Both backoff queues merged, ordered by expiry and then as in activeQ.
+    /// podBackoffQ and then podErrorBackoffQ, each in pop order.
     pub backoff: Vec<BackoffPod>,
     /// unschedulablePods, sorted by name.
     pub unschedulable: Vec<UnschedulablePod>,

@@ -18,7 +18,7 @@ use schedscope_api::objects::Pod;
 use schedscope_api::{Digest, Digestible, Duration, NamespacedName, Object, SharedHashMap, Time, Uid};
 
 use super::active_queue::ActiveQueue;
-use super::backoff_policy::BackoffPolicy;
+use super::backoff_policy::{Backoff, BackoffPolicy};
 use super::backoff_queue::BackoffQueue;
 use super::digest::{add_event, add_object};
 use super::hints::{HintEvaluator, has_rejectors};
@@ -278,12 +278,22 @@ impl SchedulingQueue {
         self.active.in_flight_events().len()
     }
 
-    /// Returns the in-flight events with their objects, oldest first.
-    pub fn in_flight_events(&self) -> impl DoubleEndedIterator<Item = (ClusterEvent, Option<&Object>)> {
-        self.active
-            .in_flight_events()
-            .iter()
-            .map(|stored| (stored.event, stored.new.as_ref().or(stored.old.as_ref())))
+    /// Returns the in-flight events, oldest first, each with its position among all pops and events and its object.
+    pub(crate) fn in_flight_events(
+        &self,
+    ) -> impl DoubleEndedIterator<Item = (u64, ClusterEvent, Option<&Object>)> {
+        let events = self.active.in_flight_events().iter();
+        events.map(|stored| (stored.sequence, stored.event, stored.new.as_ref().or(stored.old.as_ref())))
+    }
+
+    /// Returns the in-flight pods, each with its position among all pops and events.
+    pub(crate) fn in_flight_pops(&self) -> impl Iterator<Item = (u64, &Arc<Pod>)> {
+        self.active.in_flight_pods().values().map(|stored| (stored.sequence, &stored.pod))
+    }
+
+    /// Returns the backoff after the pod's last failure.
+    pub(crate) const fn backoff_of(&self, info: &QueuedPodInfo) -> Backoff {
+        self.backoff_policy.backoff(info)
     }
 
     /// Returns whether [`SchedulingQueue::pop`] has a candidate pod.
@@ -464,19 +474,12 @@ impl SchedulingQueue {
     pub fn pending_pods(&self, now: Time) -> PendingPods {
         let backoff_pod = |info: &Arc<QueuedPodInfo>, is_error| BackoffPod {
             remaining: info.backoff_expiration - now,
-            duration: self.backoff_policy.delay(info),
+            duration: self.backoff_of(info).delay(),
             info: Arc::clone(info),
             is_error,
         };
-        let mut backoff: Vec<BackoffPod> = Vec::new();
-        let mut errors = self.backoff.error_pods().iter().peekable();
-        for info in self.backoff.pods().iter() {
-            while let Some(error) = errors.next_if(|error| self.backoff.is_before(error, info)) {
-                backoff.push(backoff_pod(error, true));
-            }
-            backoff.push(backoff_pod(info, false));
-        }
-        backoff.extend(errors.map(|info| backoff_pod(info, true)));
+        let rejected = self.backoff.pods().iter().map(|info| backoff_pod(info, false));
+        let errors = self.backoff.error_pods().iter().map(|info| backoff_pod(info, true));
         let unschedulable = self.unschedulable.iter().map(|(_, info)| UnschedulablePod {
             flush_at: self
                 .unschedulable
@@ -488,7 +491,7 @@ impl SchedulingQueue {
         in_flight.sort_unstable_by_key(|pod| pod.sequence);
         PendingPods {
             active: self.active.pods().iter().cloned().collect(),
-            backoff,
+            backoff: rejected.chain(errors).collect(),
             unschedulable: unschedulable.collect(),
             in_flight: in_flight
                 .into_iter()

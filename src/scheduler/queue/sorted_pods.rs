@@ -116,11 +116,6 @@ impl SortedPods {
         self.order.iter().map(|ranked| *ranked.digest.get_or_init(|| digest::pod_digest(&ranked.info)))
     }
 
-    /// Returns whether `a` is popped before `b`.
-    pub(super) fn is_before(&self, a: (Time, &QueuedPodInfo), b: (Time, &QueuedPodInfo)) -> bool {
-        compare(self.queue_sort.as_ref(), a, b) == Ordering::Less
-    }
-
     /// Inserts a pod and returns the pod of the same name that it replaces. `at` is the primary sort key.
     pub(super) fn insert(
         &mut self,

@@ -10,8 +10,8 @@ use super::invocation::{Invocation, ParseResult, invalid};
 use super::parsed::{LessonCommand, ParsedCommand, Setting};
 use crate::action::Action;
 use crate::layout::Preset;
+use crate::panes::PaneId;
 use crate::panes::map::Grouping;
-use crate::panes::{PaneId, Subject};
 use crate::resource_list::{ResourceKind, ResourceList};
 use crate::suggest::nearest;
 
@@ -20,7 +20,6 @@ pub(super) fn show(call: &Invocation<'_>) -> ParseResult {
     let available = PaneId::of(call.view.live.is_some());
     match PaneId::ALL.into_iter().find(|id| id.as_str() == name) {
         None if name == "input" => Ok(ParsedCommand::Input),
-        None if name == "internals" => Ok(ParsedCommand::Open(Subject::Internals)),
         Some(id) if available.contains(&id) => Ok(ParsedCommand::Show(id)),
         Some(_) => Err(CommandLineError::NotLive),
         None => Err(CommandLineError::InvalidChoice { argument: name.to_owned(), valid: pages(call.view) }),
@@ -30,7 +29,7 @@ pub(super) fn show(call: &Invocation<'_>) -> ParseResult {
 /// Returns the arguments of `:show`.
 pub(super) fn pages(view: &SessionView) -> Vec<String> {
     let panes = PaneId::of(view.live.is_some()).iter().map(|id| id.as_str());
-    panes.chain(["input", "internals"]).map(str::to_owned).collect()
+    panes.chain(["input"]).map(str::to_owned).collect()
 }
 
 pub(super) fn pane(call: &Invocation<'_>) -> ParseResult {

@@ -25,9 +25,7 @@ pub(super) fn edit(call: &Invocation<'_>) -> ParseResult {
 
 fn selection(call: &Invocation<'_>) -> Option<EditTarget> {
     match call.selected {
-        Some(Subject::Profile(_) | Subject::Plugin { .. } | Subject::Internals) => {
-            Some(EditTarget::Configuration)
-        }
+        Some(Subject::Profile(_) | Subject::Plugin { .. }) => Some(EditTarget::Configuration),
         Some(Subject::Object(kind, key)) => {
             WorkloadKind::from_name(kind.as_str()).map(|kind| EditTarget::workload(kind, key.clone()))
         }

@@ -203,8 +203,6 @@ pub enum Subject {
     Event(Box<ObjectEvent>),
     /// The full evaluation of a pod by every plugin, on all nodes or on one.
     Evaluation(NamespacedName, Option<Str>),
-    /// The scheduler's internal state.
-    Internals,
     /// An object of another kind, such as a claim.
     Object(Kind, NamespacedName),
     /// A profile with its plugins.
@@ -230,7 +228,6 @@ impl Subject {
             Self::Event(event) => format!("event {}", event.reason),
             Self::Evaluation(pod, None) => format!("explain {pod}"),
             Self::Evaluation(pod, Some(node)) => format!("explain {pod} {} {node}", glyphs.times),
-            Self::Internals => String::from("internals"),
             Self::Object(kind, key) => format!("{} {key}", schedscope_analysis::explain::kind_label(*kind)),
             Self::Profile(name) => format!("profile {name}"),
         }
@@ -258,7 +255,6 @@ impl Subject {
         match self {
             Self::Evaluation(pod, None) => Some(Inspect::Pod(pod.clone())),
             Self::Evaluation(pod, Some(node)) => Some(Inspect::Pair(pod.clone(), node.clone())),
-            Self::Internals | Self::Profile(_) => Some(Inspect::Internals),
             Self::Object(kind, key) => Some(Inspect::Object(*kind, key.clone())),
             _ => None,
         }

@@ -88,7 +88,6 @@ fn explanation_pages_match_snapshots() {
     check_page(&simulator, "pod", &Subject::Evaluation(key("huge"), None), &[]);
     check_page(&simulator, "pair", &Subject::Evaluation(key("huge"), Some(Str::from("b-1"))), &[]);
     check_page(&simulator, "rules", &Subject::Pod(key("web-0")), &[NextMode]);
-    check_page(&simulator, "internals", &Subject::Internals, &[]);
     check_page(&simulator, "node", &Subject::Node(Str::from("a-2")), &[]);
     let plugin = Subject::Plugin { plugin: Str::from("TaintToleration"), phase: Phase::Filter };
     check_page(&simulator, "plugin", &plugin, &[]);

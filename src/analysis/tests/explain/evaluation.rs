@@ -7,6 +7,7 @@ use schedscope_api::Str;
 use schedscope_api::objects::Pod;
 use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::testkit::sandboxes::{drain, node, pod, sandbox};
+use schedscope_scheduler::config::ExtensionPoint;
 use schedscope_scheduler::framework::PodInfo;
 use schedscope_scheduler::full_evaluation::PodEvaluation;
 use schedscope_scheduler::trace::NodeVerdict;
@@ -254,10 +255,11 @@ fn node_and_plugin_views_list_recently_rejected_pods() {
 fn snapshot_lags_the_cache_until_the_next_cycle() {
     let mut sandbox = sandbox(&(node("a", "4") + &pod("one", "1", "", "") + &pod("two", "1", "", "")));
     sandbox.step_cycle();
-    let internals = sandbox.scheduler().internals();
-    assert_eq!((internals.cache, internals.snapshot, internals.reported), ((1, 1), (1, 0), (1, 1)));
-    assert_eq!(internals.snapshot_diff.first, [(Str::from("a"), "pods: cache 1, snapshot 0".to_owned())]);
-    assert_eq!(internals.watch_diff.n, 0);
-    let scores = internals.profiles[0].points.iter().find(|(point, _)| *point == "Score").unwrap();
-    assert!(scores.1.contains(&("TaintToleration", Some(3))));
+    let internals = sandbox.scheduler().view().internals;
+    let name = Str::from("a");
+    let node = internals.nodes.get(&name);
+    let n_pods = [node.cached, node.snapshot].map(|info| info.unwrap().pods().len());
+    assert_eq!((node.n_reported_pods, n_pods, internals.nodes.n_outdated()), (Some(1), [1, 0], 1));
+    let profile = internals.profiles.get("default-scheduler").unwrap();
+    assert!(profile.at(ExtensionPoint::Score).contains(&("TaintToleration", Some(3))));
 }

@@ -17,4 +17,5 @@ pub use outcomes::{
 };
 pub use profile::{ProfileError, build_profiles};
 pub use queueing_hints::{QueueingHintFunction, QueueingHintMap};
+pub(crate) use registry::extends;
 pub use registry::{FactoryContext, PluginDefinition, PluginFactory, Registry, RegistryError};

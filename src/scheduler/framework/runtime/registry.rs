@@ -208,7 +208,7 @@ impl fmt::Debug for Registry {
 }
 
 /// Returns whether the plugin implements the extension point.
-pub(super) fn extends(plugin: &dyn Plugin, point: ExtensionPoint) -> bool {
+pub(crate) fn extends(plugin: &dyn Plugin, point: ExtensionPoint) -> bool {
     match point {
         ExtensionPoint::PreEnqueue => plugin.as_pre_enqueue().is_some(),
         ExtensionPoint::QueueSort => plugin.as_queue_sort().is_some(),

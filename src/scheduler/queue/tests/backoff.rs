@@ -147,7 +147,7 @@ fn within_a_second_pods_are_popped_by_priority() {
 }
 
 #[test]
-fn pending_pods_merges_both_backoff_queues() {
+fn pending_pods_lists_rejected_pods_before_those_with_errors() {
     let mut harness = Harness::new();
     harness.add_rejected(with_priority("rejected", 1), "Fit");
     for name in ["error", "later-error"] {

@@ -229,7 +229,8 @@ impl Model {
 
     fn check_order(&self, pending: &PendingPods) {
         assert!(pending.active.windows(2).all(|pair| !by_priority(&pair[1], &pair[0])));
-        let expirations: Vec<_> = pending.backoff.iter().map(|pod| pod.info.backoff_expiration).collect();
+        let expirations: Vec<_> =
+            pending.backoff.iter().map(|pod| (pod.is_error, pod.info.backoff_expiration)).collect();
         assert!(expirations.is_sorted());
         let names: Vec<_> = pending.unschedulable.iter().map(|pod| pod.info.pod().key()).collect();
         assert!(names.is_sorted());

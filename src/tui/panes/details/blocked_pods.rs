@@ -8,7 +8,7 @@ use schedscope_api::time::human_duration;
 use schedscope_scheduler::framework::NodeInfo;
 use schedscope_scheduler::view::View;
 
-use super::internals;
+use super::latency;
 use super::page::Page;
 use crate::panes::{Cx, names};
 use crate::theme::Role;
@@ -146,14 +146,14 @@ pub(super) fn plugin(page: &mut Page, plugin: &str, cx: &Cx<'_>) {
     }
     page.heading("latency");
     let Some(latency) = &cx.view.latency else {
-        page.text(format!("{}.", internals::not_measured(cx)), Role::Muted);
+        page.text(format!("{}.", latency::not_measured(cx)), Role::Muted);
         return;
     };
     let mut is_empty = true;
     for ((_, point), histogram) in latency.plugins.iter().filter(|((name, _), _)| name == plugin) {
         is_empty = false;
-        page.item(*point, internals::latency_summary(histogram));
-        internals::buckets(page, histogram);
+        page.item(*point, latency::latency_summary(histogram));
+        latency::buckets(page, histogram);
     }
     if is_empty {
         page.text("The plugin has not run in a sampled attempt yet.", Role::Muted);

@@ -9,7 +9,7 @@ mod cycle;
 mod devices;
 mod evaluation;
 mod input;
-mod internals;
+mod latency;
 mod links;
 mod object;
 mod objects;
@@ -377,9 +377,7 @@ fn full_evaluation_subject(subject: &Subject, cx: &Cx<'_>) -> Option<Subject> {
         Subject::Node(node) | Subject::Cell { node, .. } => {
             Some(Subject::Evaluation(cycle_pod()?, Some(node.clone())))
         }
-        Subject::Evaluation(..) | Subject::Internals | Subject::Object(..) | Subject::Profile(_) => {
-            Some(subject.clone())
-        }
+        Subject::Evaluation(..) | Subject::Object(..) | Subject::Profile(_) => Some(subject.clone()),
         Subject::Attempt(number) => {
             let cycle = cx.view.scheduler.cycle.as_ref().filter(|cycle| cycle.number == *number)?;
             Some(Subject::Evaluation(cycle.pod_key(), None))
@@ -403,7 +401,6 @@ fn page_of(subject: &Subject, cx: &Cx<'_>) -> Page {
         Subject::Phase(phase) => attempt::phase(&mut page, *phase, cx),
         Subject::Attempt(number) => cycle::cycle(&mut page, *number, cx),
         Subject::Evaluation(pod, node) => evaluation::evaluation(&mut page, pod, node.as_ref(), cx),
-        Subject::Internals => internals::internals(&mut page, cx),
         Subject::Object(kind, key) => object::object(&mut page, *kind, key, cx),
         Subject::Profile(name) => object::profile(&mut page, name, cx),
     }

@@ -74,13 +74,9 @@ fn subject(kind: Kind, key: NamespacedName) -> Subject {
 
 pub(super) fn profile(page: &mut Page, name: &Str, cx: &Cx<'_>) {
     page.title(vec![("profile ".to_owned(), Role::Muted), (name.to_string(), Role::Strong)]);
-    let inspected = inspection(&Inspect::Internals, cx);
-    staleness_notice(page, inspected, cx);
-    let Some(InspectResult::Internals(internals)) = inspected.map(|inspected| &inspected.result) else {
-        return;
-    };
-    let Some(profile) = internals.profiles.iter().find(|profile| profile.name == *name) else {
-        let others: Vec<&str> = internals.profiles.iter().map(|profile| &*profile.name).collect();
+    let profiles = &cx.view.scheduler.internals.profiles;
+    let Some(profile) = profiles.get(name) else {
+        let others: Vec<&str> = profiles.names().map(|name| &**name).collect();
         page.text(
             format!(
                 "This scheduler has no such profile and ignores its pods. Profiles: {}.",
@@ -88,18 +84,18 @@ pub(super) fn profile(page: &mut Page, name: &Str, cx: &Cx<'_>) {
             ),
             Role::StatusUnschedulable,
         );
-        for other in &internals.profiles {
-            page.name(other.name.to_string(), Subject::Profile(other.name.clone()));
+        for other in profiles.names() {
+            page.name(other.to_string(), Subject::Profile(other.clone()));
         }
         return;
     };
     page.text("Plugins by extension point, in call order. Score plugins show their weights.", Role::Muted);
     page.heading("plugins");
-    points(page, profile, cx);
+    points(page, &profile, cx);
 }
 
 /// Adds a profile's extension points with their plugins.
-pub(super) fn points(page: &mut Page, profile: &ProfileView, cx: &Cx<'_>) {
+fn points(page: &mut Page, profile: &ProfileView, cx: &Cx<'_>) {
     for (point, plugins) in &profile.points {
         let plugins: Vec<String> = plugins
             .iter()
@@ -108,7 +104,7 @@ pub(super) fn points(page: &mut Page, profile: &ProfileView, cx: &Cx<'_>) {
                 None => (*plugin).to_owned(),
             })
             .collect();
-        page.item(*point, if plugins.is_empty() { String::from("none") } else { plugins.join(", ") });
+        page.item(point.as_str(), if plugins.is_empty() { String::from("none") } else { plugins.join(", ") });
     }
 }
 

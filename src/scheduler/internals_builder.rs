@@ -1,0 +1,160 @@
+//! Collects [`Internals`], and switches the metrics on and off.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use crate::framework::meter::{Meter, Metering};
+use crate::framework::{QueuedPodInfo, Snapshot};
+use crate::queue::{PendingPods, QueueMove, QueueName};
+use schedscope_api::{NamespacedName, Object, Time};
+
+use super::Scheduler;
+use super::internals::{
+    HandledEvent, Heap, HeapName, InFlightEntry, Internals, LISTED_MAX, NodeStores, Profiles, QueueEntry,
+    QueueInternals, QueueSizes, StepStart, WatchAction,
+};
+
+/// Number of watch events that are kept.
+const EVENTS_MAX: usize = 4;
+
+impl Scheduler {
+    /// Enables metrics for every profile.
+    pub fn measure(&mut self, meter: &Arc<dyn Meter>) {
+        for profile in Arc::make_mut(&mut self.shared.profiles).values_mut() {
+            profile.framework = profile.framework.clone().with_meter(Arc::clone(meter));
+        }
+    }
+
+    /// Enables metrics with the meter of `other`, if it has one.
+    pub(super) fn inherit_meter(&mut self, other: &Self) {
+        if let Some(meter) = other.shared.metering().meter() {
+            self.measure(&meter);
+        }
+    }
+
+    /// Disables metrics, so that dry runs on a clone are not counted as work of the scheduler.
+    pub fn disable_metrics(&mut self) {
+        if self.has_metrics() {
+            for profile in Arc::make_mut(&mut self.shared.profiles).values_mut() {
+                profile.framework.metering = Metering::default();
+            }
+        }
+    }
+
+    /// Returns whether metrics are enabled.
+    pub fn has_metrics(&self) -> bool {
+        self.shared.metering().is_enabled()
+    }
+
+    /// Returns the time of the last input.
+    pub fn now(&self) -> Time {
+        self.shared.now
+    }
+
+    /// Starts a step, from which [`Internals`] counts changes.
+    pub(super) fn mark_step_start(&mut self) {
+        self.log.step_start = StepStart {
+            generation: self.cache.generation(),
+            snapshot_generation: self.used_snapshot().map_or(0, Snapshot::generation),
+            n_watch_events: self.log.watch_events.back().map_or(0, |event| event.number),
+            n_moves: self.log.n_moves,
+        };
+    }
+
+    /// Returns the internal state, given the contents of the queue.
+    pub(super) fn internals(&self, pending: &PendingPods) -> Internals {
+        let snapshot = self.used_snapshot().cloned().unwrap_or_default();
+        let nodes = NodeStores::new(&self.shared.objects, &self.cache, snapshot);
+        let profile = self.newest_trace().and_then(|trace| self.shared.profile(&trace.profile));
+        let framework = profile.map_or_else(|| self.shared.any_framework(), |profile| &profile.framework);
+        Internals {
+            sampling: self.node_sampling(framework, nodes.n_cached()),
+            nodes,
+            queue: self.queue_internals(pending),
+            profiles: Profiles::new(&self.shared.profiles, &self.options),
+            next_start_index: self.next_start_node_index,
+            watch_events: self.log.watch_events.iter().cloned().collect(),
+            step_start: self.log.step_start,
+            n_pending_effects: self.pending_effects.len(),
+        }
+    }
+
+    /// Returns the snapshot, unless it is only prepared: no cycle has used that one, and a replay has none.
+    fn used_snapshot(&self) -> Option<&Snapshot> {
+        (!self.cache.is_snapshot_only_prepared()).then_some(&self.shared.snapshot)
+    }
+
+    fn queue_internals(&self, pending: &PendingPods) -> QueueInternals {
+        let moves = self.moves_after(self.log.step_start.n_moves);
+        let entered = moves.filter(|it| matches!(it.entry, QueueMove::Entered { .. }));
+        let moved: BTreeSet<&NamespacedName> = entered.map(|it| &it.pod).collect();
+        let entry = |(info, flush_at): (&Arc<QueuedPodInfo>, Option<Time>)| QueueEntry {
+            info: Arc::clone(info),
+            backoff: self.queue.backoff_of(info),
+            flush_at,
+            has_moved: moved.contains(&info.pod().key()),
+        };
+        let heap = |name| {
+            let pods: Vec<_> = match name {
+                HeapName::Active => pending.active.iter().map(|info| (info, None)).collect(),
+                HeapName::Backoff | HeapName::ErrorBackoff => {
+                    let is_error = name == HeapName::ErrorBackoff;
+                    let pods = pending.backoff.iter().filter(|pod| pod.is_error == is_error);
+                    pods.map(|pod| (&pod.info, None)).collect()
+                }
+                HeapName::Unschedulable => {
+                    pending.unschedulable.iter().map(|pod| (&pod.info, pod.flush_at)).collect()
+                }
+            };
+            Heap { name, len: pods.len(), first: pods.into_iter().take(LISTED_MAX).map(&entry).collect() }
+        };
+        let pops = self.queue.in_flight_pops().map(|(at, pod)| (at, InFlightEntry::Pod(pod.key())));
+        let events = self.queue.in_flight_events().rev().take(LISTED_MAX);
+        let events =
+            events.map(|(at, event, object)| (at, InFlightEntry::Event(event, object.map(Object::key))));
+        let mut in_flight: Vec<_> = pops.chain(events).collect();
+        in_flight.sort_by_key(|(at, _)| *at);
+        let n_older = in_flight.len().saturating_sub(LISTED_MAX);
+        QueueInternals {
+            heaps: HeapName::ALL.into_iter().map(heap).collect(),
+            pops_from_backoff: self.options.queue.pop_from_backoff_q,
+            in_flight: in_flight.into_iter().skip(n_older).map(|(_, entry)| entry).collect(),
+            n_in_flight: pending.in_flight.len() + self.queue.n_in_flight_events(),
+        }
+    }
+
+    /// Runs `handlers` for a watch event, and records their effects if the diagnostic log is kept.
+    pub(super) fn handle_watch_event(
+        &mut self,
+        action: WatchAction,
+        object: Object,
+        handlers: impl FnOnce(&mut Self, Object),
+    ) {
+        if !self.options.is_tracing && !self.log.is_lean {
+            return handlers(self, object);
+        }
+        let (generation, queue_before) = (self.cache.generation(), self.queue_sizes());
+        handlers(self, object.clone());
+        let event = HandledEvent {
+            number: self.log.watch_events.back().map_or(1, |last| last.number + 1),
+            action,
+            kind: object.kind(),
+            object: object.key(),
+            generation: Some(self.cache.generation()).filter(|new| *new != generation),
+            queue_before,
+            queue_after: self.queue_sizes(),
+            is_queued_pod: matches!(&object, Object::Pod(pod) if self.is_queued(pod.uid())),
+        };
+        if self.log.watch_events.len() == EVENTS_MAX {
+            self.log.watch_events.pop_front();
+        }
+        self.log.watch_events.push_back(event);
+    }
+
+    fn queue_sizes(&self) -> QueueSizes {
+        QueueSizes {
+            pods: QueueName::ALL.map(|queue| self.queue.len(queue)),
+            in_flight_events: self.queue.n_in_flight_events(),
+        }
+    }
+}
