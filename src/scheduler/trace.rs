@@ -107,6 +107,19 @@ impl FilterTrace {
     pub fn n_feasible(&self) -> usize {
         self.verdicts.iter().filter(|verdict| **verdict == NodeVerdict::Feasible).count()
     }
+
+    /// Returns whether a plugin ran for the node at a position and returned Success.
+    pub fn has_passed(&self, plugin: &str, position: usize) -> bool {
+        let mut plugins = self.plugins.iter().copied();
+        let is_reached = match self.verdicts.get(position) {
+            Some(NodeVerdict::Feasible) => plugins.any(|it| it == plugin),
+            Some(NodeVerdict::Rejected(status)) => {
+                plugins.take_while(|it| *it != status.plugin()).any(|it| it == plugin)
+            }
+            Some(NodeVerdict::Excluded | NodeVerdict::NotEvaluated) | None => false,
+        };
+        is_reached && !self.skipped.contains(plugin)
+    }
 }
 
 /// The trace of the PostFilter phase.
@@ -335,12 +348,20 @@ impl CycleTrace {
 
     /// Describes an entry of this cycle's state, or of a copy of it.
     pub fn describe(&self, entry: &StateEntry<'_>) -> StateDescription {
-        let context = StateContext {
-            snapshot: &self.snapshot,
-            pod: &self.pod_info,
-            gates: &self.gates,
-            selected_node: self.selected_node(),
-        };
+        let filter = self.filter.as_ref();
+        self.describe_with(entry, &|position| {
+            filter.is_some_and(|it| it.has_passed(entry.plugin(), position))
+        })
+    }
+
+    /// Describes an entry as it was when its plugin's Filter had passed only the nodes at some positions of the
+    /// snapshot. Some plugins store a result for each such node.
+    pub fn describe_with(
+        &self,
+        entry: &StateEntry<'_>,
+        has_passed: &dyn Fn(usize) -> bool,
+    ) -> StateDescription {
+        let context = StateContext { snapshot: &self.snapshot, pod: &self.pod_info, has_passed };
         let plugin = self.explainers.get(entry.plugin());
         let described = plugin.and_then(|plugin| plugin.describe_state(entry.data(), &context));
         described.unwrap_or_else(|| StateDescription::from_debug(entry.plugin(), entry)).bounded()

@@ -114,6 +114,28 @@ pub fn pod_requests(pod: &Pod, options: RequestOptions, defaults: Option<&Resour
     RequestSources::new(pod, options).totals(defaults)
 }
 
+/// The parts of a pod's spec from which its request for one resource is computed.
+pub(crate) struct RequestParts<'a> {
+    /// The containers that request the resource, in start order.
+    pub containers: Vec<(&'a str, Role, Quantity)>,
+    /// The pod-level request, which replaces those of the containers.
+    pub pod_level: Option<Quantity>,
+    pub overhead: Option<Quantity>,
+}
+
+impl<'a> RequestParts<'a> {
+    pub(crate) fn of(pod: &'a Pod, options: RequestOptions, resource: &str) -> Self {
+        let containers = in_start_order(&pod.spec).filter_map(|(container, role)| {
+            Some((&*container.name, role, *container.resources.requests.get(resource)?))
+        });
+        Self {
+            containers: containers.collect(),
+            pod_level: RequestSources::new(pod, options.spec_only()).pod_level_request(resource),
+            overhead: pod.spec.overhead.get(resource).copied(),
+        }
+    }
+}
+
 /// Returns the total of a pod's containers for each resource that one of them names. `side` selects the requests or
 /// the limits. The overhead, pod-level resources and the status do not count.
 pub fn container_totals(
@@ -167,7 +189,7 @@ fn plus(a: Option<Quantity>, b: Option<Quantity>) -> Option<Quantity> {
 
 /// When a container runs.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Role {
+pub(crate) enum Role {
     /// Runs to completion before the next container starts.
     Init,
     /// Starts among the init containers and keeps running.

@@ -2,11 +2,9 @@
 
 use std::fmt::{self, Write};
 
-use schedscope_api::Str;
-
+use super::node_info::NodeInfo;
 use super::pod_info::PodInfo;
 use super::snapshot::Snapshot;
-use crate::config::FeatureGates;
 
 /// Maximum number of items shown of one list.
 const MAX_ITEMS: usize = 12;
@@ -18,16 +16,22 @@ const MAX_ROWS: usize = 200;
 const MAX_DEBUG_BYTES: usize = 4096;
 
 /// The cycle that a described entry belongs to.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy)]
 pub struct StateContext<'a> {
     /// The cycle's snapshot of the nodes.
     pub snapshot: &'a Snapshot,
     /// The pod.
     pub pod: &'a PodInfo,
-    /// The release and the feature gates of the scheduler.
-    pub gates: &'a FeatureGates,
-    /// The selected node, once there is one.
-    pub selected_node: Option<&'a Str>,
+    /// Whether the plugin's Filter has returned Success for the node at a position of the snapshot.
+    pub has_passed: &'a dyn Fn(usize) -> bool,
+}
+
+impl<'a> StateContext<'a> {
+    /// Iterates over the nodes for which the plugin's Filter has returned Success.
+    pub fn passed_nodes(&self) -> impl Iterator<Item = &'a NodeInfo> {
+        let nodes = self.snapshot.list().iter().enumerate();
+        nodes.filter(|(position, _)| (self.has_passed)(*position)).map(|(_, node)| node.as_ref())
+    }
 }
 
 /// One entry of a `CycleState`, as labeled rows.
@@ -58,6 +62,13 @@ impl StateDescription {
     /// Creates a description without rows.
     pub fn new(key: impl Into<String>, summary: impl Into<String>) -> Self {
         Self { key: key.into(), summary: summary.into(), rows: Vec::new() }
+    }
+
+    /// Creates the description of an entry of an in-tree plugin for which kube-scheduler has no key.
+    pub(crate) fn without_upstream_key(name: &str, summary: impl Into<String>) -> Self {
+        let mut description = Self::new(format!("schedscope/{name}"), summary);
+        description.field("kube-scheduler", "does not store this in the CycleState");
+        description
     }
 
     /// Adds a row with a value.

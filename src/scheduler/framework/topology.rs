@@ -67,6 +67,11 @@ impl Domains {
         &self.values
     }
 
+    /// Returns the label value of a domain. Empty for an unknown ID.
+    pub fn value(&self, domain: DomainId) -> &str {
+        self.values.get(domain as usize).map_or("", AsRef::as_ref)
+    }
+
     /// Returns the domain of the node at a snapshot position, or `None` if the node does not have the label.
     pub fn at(&self, position: usize) -> Option<DomainId> {
         self.groups.at(position)
@@ -151,27 +156,6 @@ impl fmt::Debug for DomainCounts {
     }
 }
 
-/// A `Debug` formatter for the nonzero counts of a key's domains, by label value. Long lists are truncated.
-#[derive(Clone, Copy)]
-pub struct DebugCounts<'a> {
-    /// The domains.
-    pub domains: &'a Domains,
-    /// The count of each domain.
-    pub counts: &'a DomainCounts,
-}
-
-impl fmt::Debug for DebugCounts<'_> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        const ENTRIES_MAX: usize = 20;
-        let mut map = f.debug_map();
-        for (domain, count) in self.counts.iter().take(ENTRIES_MAX) {
-            let value = self.domains.values().get(domain as usize).map_or("", AsRef::as_ref);
-            map.entry(&format_args!("{}={value}", self.domains.key()), &count);
-        }
-        if self.counts.iter().nth(ENTRIES_MAX).is_some() { map.finish_non_exhaustive() } else { map.finish() }
-    }
-}
-
 #[cfg(test)]
 mod tests {
     #![expect(clippy::unwrap_used, reason = "tests")]
@@ -204,7 +188,6 @@ mod tests {
         assert_eq!(counts.iter().collect::<Vec<_>>(), [(1, 2), (2, 5)]);
         assert_eq!(copy.iter().collect::<Vec<_>>(), [(0, 1), (2, 5)]);
         let zones = Domains::new(Str::from("zone"), &[Arc::new(node(Some("a")))]);
-        assert_eq!(format!("{:?}", DebugCounts { domains: &zones, counts: &copy }), "{zone=a: 1, zone=: 5}");
         assert_eq!(zones.find("a").unwrap(), 0);
     }
 }

@@ -1,7 +1,16 @@
 //! The description of DynamicResources, and the explanations of its results.
 
+use std::any::Any;
+
+use super::state::{ClaimState, PodClaim, StateData};
 use super::{DynamicResources, explain_points};
-use crate::framework::{About, ActionType, EventResource, ExplainContext, ExplainPlugin, HintMeaning};
+use crate::framework::{
+    About, ActionType, EventResource, ExplainContext, ExplainPlugin, HintMeaning, StateContext,
+    StateDescription,
+};
+use crate::plugins::helper::text::summary;
+use crate::plugins::names;
+use schedscope_api::objects::AllocationResult;
 
 const HINTS: &[HintMeaning] = &[
     HintMeaning {
@@ -33,6 +42,21 @@ impl ExplainPlugin for DynamicResources {
         }
     }
 
+    fn describe_state(&self, data: &dyn Any, context: &StateContext<'_>) -> Option<StateDescription> {
+        let StateData { claims, nodes, .. } = data.downcast_ref()?;
+        let short = summary(claims.iter().map(|it| &it.claim.metadata.name), "no claims");
+        let mut description = StateDescription::new(names::DYNAMIC_RESOURCES, short);
+        description
+            .list("claims", "", claims, |rows, it| rows.field(&it.claim.metadata.name, allocation(it)));
+        // All copies of the state share `nodes`, so it may hold results that Filter stored later.
+        let allocations =
+            context.passed_nodes().filter_map(|node| Some((node.name(), nodes.get(node.name())?)));
+        description.list("nodeAllocations", "", allocations, |rows, (node, it)| {
+            rows.field(node, devices(&it.results))
+        });
+        Some(description)
+    }
+
     fn explain_score(&self, context: &ExplainContext<'_>, raw: i64) -> Vec<String> {
         alternatives(context, raw)
     }
@@ -62,4 +86,18 @@ fn alternatives(context: &ExplainContext<'_>, raw: i64) -> Vec<String> {
         lines.push(format!("total {raw}"));
     }
     lines
+}
+
+fn allocation(entry: &PodClaim) -> String {
+    match (&entry.reserved, &entry.state) {
+        (Some(reserved), _) => format!("reserved: {}", devices([reserved])),
+        (None, ClaimState::Allocated(_)) => format!("allocated: {}", devices(&entry.claim.status.allocation)),
+        (None, ClaimState::Shared(shared)) => format!("shared with the pod group: {}", devices([shared])),
+        (None, ClaimState::Pending) => String::from("not allocated"),
+    }
+}
+
+fn devices<'a>(allocations: impl IntoIterator<Item = &'a AllocationResult>) -> String {
+    let results = allocations.into_iter().flat_map(|allocation| &allocation.devices.results);
+    summary(results.map(|it| format!("{}/{}", it.pool, it.device)), "no devices")
 }

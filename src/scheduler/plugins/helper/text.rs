@@ -34,3 +34,14 @@ pub fn describe_port(port: &HostPort) -> String {
         format!("{}:{}/{}", port.ip, port.port, port.protocol)
     }
 }
+
+/// Returns a label key without its prefix: `zone` for `topology.kubernetes.io/zone`.
+pub(crate) fn short_key(key: &str) -> &str {
+    key.rsplit('/').next().unwrap_or(key)
+}
+
+/// Joins a few items for the summary of a CycleState entry, or returns `if_empty`.
+pub(crate) fn summary(items: impl IntoIterator<Item = impl Display>, if_empty: &str) -> String {
+    let items: Vec<_> = items.into_iter().collect();
+    if items.is_empty() { if_empty.to_owned() } else { first_and_more(items.iter(), 3) }
+}

@@ -1,9 +1,11 @@
 //! The description of InterPodAffinity, and the explanations of its results.
 
-use super::{InterPodAffinity, PodsInDomain, explain_affinity, explain_affinity_score};
+use std::any::Any;
+
+use super::{InterPodAffinity, PodsInDomain, explain_affinity, explain_affinity_score, filtering, scoring};
 use crate::framework::{
     About, ActionType, Code, EventResource, ExplainContext, ExplainPlugin, HintMeaning, PluginExplanation,
-    Status,
+    StateContext, StateDescription, Status,
 };
 use crate::plugins::helper::text::counted;
 
@@ -42,6 +44,10 @@ impl ExplainPlugin for InterPodAffinity {
             requeued_by: Some("a pod or node change that affects its (anti-)affinity"),
             hints: HINTS,
         }
+    }
+
+    fn describe_state(&self, data: &dyn Any, _: &StateContext<'_>) -> Option<StateDescription> {
+        filtering::describe(data).or_else(|| scoring::describe(data))
     }
 
     fn explain_filter(

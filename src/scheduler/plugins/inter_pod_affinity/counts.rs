@@ -1,15 +1,15 @@
 //! Counts by topology pair (key and value): pod counts in PreFilter, and sums of weights in PreScore.
 
-use std::fmt;
 use std::sync::Arc;
 
 use crate::framework::index::PodClass;
-use crate::framework::topology::{DebugCounts, Domain, DomainCounts, Domains};
-use crate::framework::{NodeInfo, NodeSet, Snapshot};
+use crate::framework::topology::{Domain, DomainCounts, Domains};
+use crate::framework::{NodeInfo, NodeSet, Snapshot, StateDescription};
+use crate::plugins::helper::text::short_key;
 use schedscope_api::Str;
 
 /// A count for each domain of a set of topology keys.
-#[derive(Clone, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct TopologyCounts {
     keys: Vec<(Arc<Domains>, DomainCounts)>,
     /// The number of times that a pod was counted.
@@ -25,6 +25,31 @@ impl TopologyCounts {
     /// Returns the domains and counts of each topology key.
     pub(super) fn keys(&self) -> impl Iterator<Item = (&Domains, &DomainCounts)> {
         self.keys.iter().map(|(domains, counts)| (domains.as_ref(), counts))
+    }
+
+    /// Iterates over the keys and values that have a nonzero count.
+    fn pairs(&self) -> impl Iterator<Item = (&str, &str, i64)> {
+        self.keys().flat_map(|(domains, counts)| {
+            counts.iter().map(move |(domain, count)| (&**domains.key(), domains.value(domain), count))
+        })
+    }
+
+    /// Returns the first pair and the number of the others, `zone=a and 2 more`, or `None` if all counts are 0.
+    pub(super) fn summary(&self) -> Option<String> {
+        let mut pairs = self.pairs();
+        let (key, value, _) = pairs.next()?;
+        Some(match pairs.count() {
+            0 => format!("{}={value}", short_key(key)),
+            n => format!("{}={value} and {n} more", short_key(key)),
+        })
+    }
+
+    /// Adds the nonzero counts to a description, under a label and their meaning.
+    pub(super) fn describe(&self, description: &mut StateDescription, label: &str, meaning: &str) {
+        let meaning = if self.pairs().next().is_some() { meaning } else { "" };
+        description.list(label, meaning, self.pairs(), |rows, (key, value, count)| {
+            rows.count(format!("{}={value}", short_key(key)), count, "");
+        });
     }
 
     /// Returns the sum of the counts of the node's domains.
@@ -59,12 +84,6 @@ impl TopologyCounts {
         let Domain::Known(domain) = domains.of(node, snapshot.position_of(node)) else { return };
         counts.add(domain, change);
         self.n_counted += change;
-    }
-}
-
-impl fmt::Debug for TopologyCounts {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_list().entries(self.keys().map(|(domains, counts)| DebugCounts { domains, counts })).finish()
     }
 }
 

@@ -3,6 +3,7 @@
 //!
 //! Follows `interpodaffinity/filtering.go`.
 
+use std::any::Any;
 use std::sync::Arc;
 
 use super::counts::{CountsBuilder, TopologyCounts};
@@ -12,8 +13,9 @@ use crate::framework::topology::Domain;
 use crate::framework::{
     AffinityTerm, CycleState, FilterBatch, FilterPlugin, Handle, LabelBits, NodeInfo, Plugin,
     PodAffinityTerms, PodDependence, PodInfo, PreFilterExtensions, PreFilterPlugin, PreFilterResult,
-    Snapshot, Status,
+    Snapshot, StateDescription, Status,
 };
+use crate::plugins::helper::text::summary;
 use schedscope_api::objects::Labels;
 
 /// The counts of matching pods on all nodes. A clone for a dry run shares the counts and stores only its
@@ -249,4 +251,23 @@ pub fn explain_affinity(state: &CycleState, snapshot: &Snapshot, node: &NodeInfo
         }),
         existing_anti_affinity: in_domains(&counted.existing_anti_affinity, position, |_| 0),
     })
+}
+
+/// Describes the state that PreFilter writes, or returns `None` for other data.
+pub(super) fn describe(data: &dyn Any) -> Option<StateDescription> {
+    let PreFilterState { existing_anti_affinity, affinity, anti_affinity, terms } = data.downcast_ref()?;
+    let rules = [("join", affinity), ("avoid", anti_affinity), ("excluded from", existing_anti_affinity)];
+    let rules = rules.into_iter().filter_map(|(verb, counts)| Some(format!("{verb} {}", counts.summary()?)));
+    let mut description =
+        StateDescription::new("PreFilterInterPodAffinity", summary(rules, "no pod matches"));
+    affinity.describe(&mut description, "affinityCounts", "pods that match all of the pod's affinity terms");
+    anti_affinity.describe(&mut description, "antiAffinityCounts", "pods that match an anti-affinity term");
+    let meaning = "pods whose anti-affinity matches the pod";
+    existing_anti_affinity.describe(&mut description, "existingAntiAffinityCounts", meaning);
+    let lists =
+        [("RequiredAffinityTerms", &terms.affinity), ("RequiredAntiAffinityTerms", &terms.anti_affinity)];
+    for (label, list) in lists.into_iter().filter(|(_, list)| !list.is_empty()) {
+        description.list(label, "", list, |rows, term| rows.field(term.topology_key(), term.selector()));
+    }
+    Some(description)
 }

@@ -2,12 +2,14 @@
 //!
 //! Follows `interpodaffinity/scoring.go`.
 
+use std::any::Any;
+
 use super::counts::{CountsBuilder, TopologyCounts};
 use super::explain::{PodsInDomain, in_domains};
 use super::{InterPodAffinity, namespace_labels};
 use crate::framework::{
     CycleState, Handle, MAX_NODE_SCORE, NodeInfo, NodeList, NodeScores, Plugin, PodAffinityTerms, PodInfo,
-    PreScorePlugin, ScoreExtensions, ScorePlugin, Snapshot, Status, WeightedAffinityTerm,
+    PreScorePlugin, ScoreExtensions, ScorePlugin, Snapshot, StateDescription, Status, WeightedAffinityTerm,
 };
 use schedscope_api::objects::{Labels, Pod};
 
@@ -167,4 +169,14 @@ pub fn explain_affinity_score(
 ) -> Option<Vec<PodsInDomain>> {
     let state = state.read::<PreScoreState>()?;
     Some(in_domains(&state.weights, snapshot.position(node.name()), |_| 0))
+}
+
+/// Describes the state that PreScore writes, or returns `None` for other data.
+pub(super) fn describe(data: &dyn Any) -> Option<StateDescription> {
+    let PreScoreState { weights } = data.downcast_ref()?;
+    let summary =
+        weights.summary().map_or_else(|| "all weights add up to 0".into(), |it| format!("weights for {it}"));
+    let mut description = StateDescription::new("PreScoreInterPodAffinity", summary);
+    weights.describe(&mut description, "topologyScore", "the sum of the weights of matching terms");
+    Some(description)
 }

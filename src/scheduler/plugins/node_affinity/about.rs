@@ -1,13 +1,15 @@
 //! The description of NodeAffinity, and the explanations of its results.
 
-use super::NodeAffinity;
+use std::any::Any;
+
+use super::{NodeAffinity, PreFilterState, PreScoreState};
 use crate::framework::{
     About, ActionType, EventResource, ExplainContext, ExplainPlugin, HintMeaning, NodeInfo,
-    PluginExplanation, PodInfo, Status,
+    PluginExplanation, PodInfo, StateContext, StateDescription, Status,
 };
 use crate::plugins::helper::evidence::{Lines, calculation};
 use crate::plugins::helper::selectors::{Mismatch, describe_term, first_mismatch, required_terms};
-use crate::plugins::helper::text::listed;
+use crate::plugins::helper::text::{counted, listed, summary};
 
 const HINTS: &[HintMeaning] = &[
     HintMeaning {
@@ -36,6 +38,14 @@ impl ExplainPlugin for NodeAffinity {
             hints: HINTS,
             ..About::default()
         }
+    }
+
+    fn describe_state(&self, data: &dyn Any, context: &StateContext<'_>) -> Option<StateDescription> {
+        // Both entries are parsed forms of the pod's spec.
+        if data.is::<PreFilterState>() {
+            return Some(describe_required(context.pod));
+        }
+        data.is::<PreScoreState>().then(|| describe_preferred(context.pod))
     }
 
     fn explain_filter(
@@ -118,4 +128,27 @@ fn preferred_terms(context: &ExplainContext<'_>, node: &NodeInfo, lines: &mut Li
         });
     }
     value
+}
+
+fn describe_required(pod: &PodInfo) -> StateDescription {
+    let labels = pod.pod.spec.node_selector.iter().map(|(key, value)| format!("{key}={value}"));
+    let terms: Vec<String> = required_terms(&pod.pod).iter().map(describe_term).collect();
+    let any_term = (!terms.is_empty()).then(|| terms.join(" or "));
+    let short = summary(labels.clone().chain(any_term), "only the profile's addedAffinity");
+    let mut description = StateDescription::new("PreFilterNodeAffinity", short);
+    description.list("labelSelector", "", labels, |rows, label| rows.field(label, ""));
+    description
+        .list("nodeSelector", "", (1..).zip(terms), |rows, (i, term)| rows.field(format!("term {i}"), term));
+    description
+}
+
+fn describe_preferred(pod: &PodInfo) -> StateDescription {
+    let affinity = pod.pod.spec.affinity.as_ref().and_then(|affinity| affinity.node_affinity.as_ref());
+    let terms = affinity.map_or(&[][..], |affinity| &affinity.preferred);
+    let mut description =
+        StateDescription::new("PreScoreNodeAffinity", counted(terms.len(), "preferred term"));
+    description.list("preferredNodeAffinity", "", terms, |rows, term| {
+        rows.count(describe_term(&term.preference), i64::from(term.weight), "");
+    });
+    description
 }

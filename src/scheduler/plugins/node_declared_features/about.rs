@@ -1,8 +1,11 @@
 //! The description of NodeDeclaredFeatures, and the explanations of its results.
 
-use super::{NodeDeclaredFeatures, explain_features};
+use std::any::Any;
+
+use super::{NodeDeclaredFeatures, PreFilterState, explain_features};
 use crate::framework::{
-    About, ActionType, EventResource, ExplainContext, ExplainPlugin, HintMeaning, PluginExplanation, Status,
+    About, ActionType, EventResource, ExplainContext, ExplainPlugin, HintMeaning, PluginExplanation,
+    StateContext, StateDescription, Status,
 };
 
 const HINTS: &[HintMeaning] = &[HintMeaning {
@@ -23,6 +26,13 @@ impl ExplainPlugin for NodeDeclaredFeatures {
             hints: HINTS,
             ..About::default()
         }
+    }
+
+    fn describe_state(&self, data: &dyn Any, _: &StateContext<'_>) -> Option<StateDescription> {
+        let PreFilterState { needed } = data.downcast_ref()?;
+        let mut description = StateDescription::new("PreFilterNodeDeclaredFeatures", needed.to_string());
+        description.list("reqs", "", needed.names(), |rows, feature| rows.field(feature, ""));
+        Some(description)
     }
 
     fn explain_filter(&self, context: &ExplainContext<'_>, _: Option<&Status>) -> Option<PluginExplanation> {

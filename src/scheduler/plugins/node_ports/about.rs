@@ -1,13 +1,15 @@
 //! The description of NodePorts, and the explanations of its results.
 
+use std::any::Any;
+
 use schedscope_api::objects::Pod;
 
-use super::NodePorts;
+use super::{NodePorts, PreFilterState};
 use crate::framework::{
     About, ActionType, EventResource, ExplainContext, ExplainPlugin, HintMeaning, HostPort, HostPortInfo,
-    NodeInfo, PluginExplanation, PodInfo, Status, host_ports,
+    NodeInfo, PluginExplanation, PodInfo, StateContext, StateDescription, Status, host_ports,
 };
-use crate::plugins::helper::text::{describe_port, listed};
+use crate::plugins::helper::text::{describe_port, listed, summary};
 
 const HINTS: &[HintMeaning] = &[HintMeaning {
     resource: EventResource::Pod,
@@ -28,6 +30,14 @@ impl ExplainPlugin for NodePorts {
             hints: HINTS,
             ..About::default()
         }
+    }
+
+    fn describe_state(&self, data: &dyn Any, _: &StateContext<'_>) -> Option<StateDescription> {
+        let PreFilterState { ports } = data.downcast_ref()?;
+        let mut description =
+            StateDescription::new("PreFilterNodePorts", summary(ports.iter().map(describe_port), ""));
+        description.list("host ports", "", ports, |rows, port| rows.field(describe_port(port), ""));
+        Some(description)
     }
 
     fn explain_filter(

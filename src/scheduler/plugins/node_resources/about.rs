@@ -1,11 +1,13 @@
 //! The description of NodeResourcesFit and NodeResourcesBalancedAllocation, and the explanations of their results.
 
+use std::any::Any;
+
 use super::{BalancedAllocation, Fit};
 use crate::config::Behavior;
 use crate::framework::resource::names as resources;
 use crate::framework::{
     About, ActionType, EventResource, ExplainContext, ExplainPlugin, HintMeaning, MAX_NODE_SCORE, NodeInfo,
-    PluginExplanation, PodInfo, Reason, Resource, Status,
+    PluginExplanation, PodInfo, Reason, Resource, StateContext, StateDescription, Status,
 };
 use crate::plugins::helper::amount::for_arithmetic;
 use crate::plugins::helper::demands::{Demand, demands};
@@ -59,6 +61,10 @@ impl ExplainPlugin for Fit {
         }
     }
 
+    fn describe_state(&self, data: &dyn Any, context: &StateContext<'_>) -> Option<StateDescription> {
+        self.describe(data, &context.pod.pod)
+    }
+
     fn explain_filter(
         &self,
         context: &ExplainContext<'_>,
@@ -85,6 +91,10 @@ impl ExplainPlugin for BalancedAllocation {
             skips_score_if: Some("the pod requests none of the resources that it balances"),
             ..About::default()
         }
+    }
+
+    fn describe_state(&self, data: &dyn Any, context: &StateContext<'_>) -> Option<StateDescription> {
+        self.describe(data, &context.pod.pod)
     }
 
     fn explain_score(&self, context: &ExplainContext<'_>, _: i64) -> Vec<String> {

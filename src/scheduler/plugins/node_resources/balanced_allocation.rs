@@ -3,6 +3,7 @@
 //!
 //! Follows `plugins/noderesources/balanced_allocation.go`.
 
+use std::any::Any;
 use std::borrow::Cow;
 
 use super::fit::is_any_backed_by_devices;
@@ -12,8 +13,8 @@ use crate::config::{Behavior, FeatureGates};
 use crate::framework::pod_resources::pod_requests;
 use crate::framework::{
     CycleState, ExplainPlugin, Handle, MAX_NODE_SCORE, NodeInfo, NodeList, NodeScores, Plugin, PluginStates,
-    PodInfo, PreScorePlugin, RequestOptions, Resource, ScorePlugin, SignFragment, SignPlugin, Status,
-    score_each,
+    PodInfo, PreScorePlugin, RequestOptions, Resource, ScorePlugin, SignFragment, SignPlugin,
+    StateDescription, Status, score_each,
 };
 use crate::plugins::helper::devices::DeviceState;
 use crate::plugins::helper::signers;
@@ -45,6 +46,12 @@ impl BalancedAllocation {
         let incoming_options = RequestOptions { device_claims: false, ..options };
         let scorer = ResourceAllocationScorer::new(&args.resources, incoming_options, true, gates);
         Self { scorer, options, scores_change: gates.has(Behavior::BalancedAllocationDelta), gates: *gates }
+    }
+
+    /// Describes the state that PreScore writes.
+    pub(super) fn describe(&self, data: &dyn Any, pod: &Pod) -> Option<StateDescription> {
+        let PreScoreState { requests, .. } = data.downcast_ref()?;
+        Some(self.scorer.describe("PreScoreNodeResourcesBalancedAllocation", requests, pod))
     }
 
     /// Returns the score of a node with these resource amounts.

@@ -3,26 +3,29 @@
 //!
 //! Follows `plugins/noderesources/fit.go`. The queueing hints are in [`super::fit_hints`].
 
+use std::any::Any;
 use std::borrow::Cow;
 use std::collections::BTreeSet;
-use std::fmt;
 use std::sync::{Arc, OnceLock};
 
+use super::request_sum;
 use super::resource_allocation::{Amounts, ResourceAllocationScorer, ScoredDevices};
 use super::shortage::{N_CACHED_SHORTAGES, Shortage, comparison_sets};
 use super::strategies::Strategy;
 use crate::config::plugin_args::NodeResourcesFitArgs;
 use crate::config::{Behavior, FeatureGates, Gate};
-use crate::framework::pod_resources::pod_requests;
-use crate::framework::resource::is_extended_resource_name;
+use crate::framework::pod_resources::{RequestParts, pod_requests};
+use crate::framework::resource::{is_extended_resource_name, names as resources};
 use crate::framework::{
     Code, CycleState, EnqueueExtensions, ExplainPlugin, FilterBatch, FilterPlugin, Handle, NodeInfo,
     NodeList, NodeScores, PlacementScorePlugin, Plugin, PluginStates, PodDependence, PodInfo,
     PreFilterPlugin, PreFilterResult, PreScorePlugin, Reason, RequestOptions, Resource, ScorePlugin,
-    SignFragment, SignPlugin, Status, score_each,
+    SignFragment, SignPlugin, StateDescription, Status, score_each,
 };
+use crate::plugins::helper::amount::exact;
 use crate::plugins::helper::devices::DeviceState;
 use crate::plugins::helper::signers;
+use crate::plugins::helper::text::summary;
 use crate::plugins::names;
 use schedscope_api::Str;
 use schedscope_api::objects::Pod;
@@ -42,6 +45,7 @@ pub struct Fit {
 }
 
 /// The pod's requests, computed in PreFilter.
+#[derive(Debug)]
 struct PreFilterState {
     requests: Resource,
     /// The scalar resources backed by DRA devices. They are delegated to DynamicResources on nodes that have
@@ -50,12 +54,6 @@ struct PreFilterState {
     /// Cached rejection statuses, by [`Shortage::cache_index`]. Thousands of nodes may be rejected, but for only a
     /// few distinct reasons.
     rejections: [OnceLock<Status>; N_CACHED_SHORTAGES],
-}
-
-impl fmt::Debug for PreFilterState {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("PreFilterState").field("requests", &self.requests).finish()
-    }
 }
 
 /// The pod's request for each scored resource.
@@ -89,6 +87,32 @@ impl Fit {
     /// Returns the requests of an unassigned pod (`computePodResourceRequest`).
     pub(super) fn requests_of(&self, pod: &Pod) -> Resource {
         without_negatives(Resource::from_list(&pod_requests(pod, self.options, None)))
+    }
+
+    /// Describes the state that PreFilter or PreScore writes.
+    pub(super) fn describe(&self, data: &dyn Any, pod: &Pod) -> Option<StateDescription> {
+        if let Some(PreScoreState { requests, .. }) = data.downcast_ref() {
+            return Some(self.scorer.describe("PreScoreNodeResourcesFit", requests, pod));
+        }
+        let PreFilterState { requests, .. } = data.downcast_ref()?;
+        let native = [
+            (resources::CPU, requests.milli_cpu),
+            (resources::MEMORY, requests.memory),
+            (resources::EPHEMERAL_STORAGE, requests.ephemeral_storage),
+        ];
+        let all = native.into_iter().chain(requests.scalar_resources.iter().map(|(name, n)| (&**name, *n)));
+        let amounts: Vec<_> = all.filter(|(_, n)| *n != 0).map(|(name, n)| (name, exact(name, n))).collect();
+        let short = summary(amounts.iter().map(|(name, amount)| format!("{name} {amount}")), "no requests");
+        let mut description = StateDescription::new("PreFilterNodeResourcesFit", short);
+        for (name, amount) in amounts {
+            request_sum::describe(
+                &mut description,
+                name,
+                &amount,
+                &RequestParts::of(pod, self.options, name),
+            );
+        }
+        Some(description)
     }
 
     /// Whether a change of a DeviceClass can requeue a pod.

@@ -5,6 +5,7 @@ mod balanced_allocation;
 mod fit;
 mod fit_hints;
 mod fit_placement;
+mod request_sum;
 mod resource_allocation;
 mod shortage;
 mod strategies;

@@ -10,11 +10,13 @@ use crate::config::{Behavior, FeatureGates};
 use crate::framework::index::{Column, Columns};
 use crate::framework::pod_resources::{non_zero_defaults, pod_requests};
 use crate::framework::resource::{is_scalar_resource_name, names};
-use crate::framework::{Handle, NodeInfo, NodeScores, PodInfo, RequestOptions, Resource};
+use crate::framework::{Handle, NodeInfo, NodeScores, PodInfo, RequestOptions, Resource, StateDescription};
+use crate::plugins::helper::amount::exact;
 use crate::plugins::helper::devices::{
     AllocatedState, DeviceSlices, DeviceState, ExtendedResources, IndexedSlice, PoolId, device_matches,
     is_dra_extended_resource_name, node_matches, selector_cache,
 };
+use crate::plugins::helper::text::summary;
 use schedscope_api::Str;
 use schedscope_api::objects::{DeviceClass, Pod, ResourceList};
 use schedscope_cel::SelectorCache;
@@ -126,6 +128,27 @@ impl ResourceAllocationScorer {
             Some(quantity) => quantity.value(),
         };
         self.resources.iter().map(|resource| amount(&resource.name)).collect()
+    }
+
+    /// Describes the result of [`Self::incoming_requests`] as the CycleState entry with this key.
+    pub(super) fn describe(&self, key: &str, requests: &[i64], pod: &Pod) -> StateDescription {
+        let amounts = self.resources.iter().zip(requests).map(|(it, n)| (&it.name, exact(&it.name, *n)));
+        let short = summary(amounts.clone().map(|(name, amount)| format!("{name} {amount}")), "no resources");
+        let mut description = StateDescription::new(key, short);
+        let defaults = if self.use_requested { ResourceList::new() } else { non_zero_defaults() };
+        description.list("podRequests", "", amounts, |rows, (name, amount)| {
+            let mut containers = pod.spec.init_containers.iter().chain(&pod.spec.containers);
+            match defaults
+                .get(name)
+                .filter(|_| containers.any(|it| !it.resources.requests.contains_key(name)))
+            {
+                Some(default) => {
+                    rows.field(name, format!("{amount} (a container without a request counts {default})"))
+                }
+                None => rows.field(name, amount),
+            }
+        });
+        description
     }
 
     /// Like [`Self::requests_of`], but uses the precomputed requests where they are the same.

@@ -1,9 +1,11 @@
 //! The description of NodeVolumeLimits, and the explanations of its results.
 
-use super::{DriverUse, NodeVolumeLimits, explain_limits};
+use std::any::Any;
+
+use super::{DriverUse, EvaluatedNodes, IncomingVolumes, NodeVolumeLimits, explain_limits};
 use crate::framework::{
     About, ActionType, Code, EventResource, ExplainContext, ExplainPlugin, HintMeaning, PluginExplanation,
-    Status,
+    StateContext, StateDescription, Status,
 };
 use crate::plugins::helper::evidence::{agrees_with_plugin, truncated};
 use crate::plugins::helper::text::counted;
@@ -47,6 +49,22 @@ impl ExplainPlugin for NodeVolumeLimits {
             hints: HINTS,
             ..About::default()
         }
+    }
+
+    fn describe_state(&self, data: &dyn Any, _: &StateContext<'_>) -> Option<StateDescription> {
+        if let Some(nodes) = data.downcast_ref::<EvaluatedNodes>() {
+            let short = format!("attached volumes of {}", counted(nodes.n_nodes(), "node"));
+            return Some(StateDescription::without_upstream_key("VolumeUsage", short));
+        }
+        let IncomingVolumes { with_csi_node, .. } = data.downcast_ref()?;
+        let short = match with_csi_node {
+            Ok(volumes) => counted(volumes.len(), "CSI volume"),
+            Err(error) => error.to_string(),
+        };
+        let mut description = StateDescription::without_upstream_key("NewVolumes", short);
+        let volumes = with_csi_node.iter().flat_map(|volumes| volumes.iter());
+        description.list("volumes", "", volumes, |rows, (volume, driver)| rows.field(volume, driver));
+        Some(description)
     }
 
     fn explain_filter(

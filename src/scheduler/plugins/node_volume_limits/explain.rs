@@ -14,17 +14,14 @@ use crate::framework::{CycleState, NodeInfo};
 use schedscope_api::Str;
 
 /// The volume usage of the nodes that Filter evaluated.
-#[derive(Clone, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct EvaluatedNodes(FxHashMap<Str, Arc<NodeUsage>>);
 
-/// Prints only the number of nodes, to keep the cycle state readable.
-impl fmt::Debug for EvaluatedNodes {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} nodes", self.0.len())
-    }
-}
-
 impl EvaluatedNodes {
+    pub(super) fn n_nodes(&self) -> usize {
+        self.0.len()
+    }
+
     pub(super) fn of(cache: &UsageCache, nodes: &[Arc<NodeInfo>]) -> Self {
         Self(nodes.iter().filter_map(|node| Some((node.name().clone(), cache.get(node)?))).collect())
     }

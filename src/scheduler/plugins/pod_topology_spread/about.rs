@@ -1,9 +1,11 @@
 //! The description of PodTopologySpread, and the explanations of its results.
 
-use super::{PodTopologySpread, SpreadOnNode, explain_spread, explain_spread_score};
+use std::any::Any;
+
+use super::{PodTopologySpread, SpreadOnNode, explain_spread, explain_spread_score, filtering, scoring};
 use crate::framework::{
     About, ActionType, Code, EventResource, ExplainContext, ExplainPlugin, HintMeaning, PluginExplanation,
-    Status,
+    StateContext, StateDescription, Status,
 };
 use crate::plugins::helper::text::counted;
 
@@ -35,6 +37,10 @@ impl ExplainPlugin for PodTopologySpread {
             requeued_by: Some("a pod or node change that reduces the skew"),
             hints: HINTS,
         }
+    }
+
+    fn describe_state(&self, data: &dyn Any, context: &StateContext<'_>) -> Option<StateDescription> {
+        filtering::describe(data, context.snapshot).or_else(|| scoring::describe(data))
     }
 
     fn explain_filter(

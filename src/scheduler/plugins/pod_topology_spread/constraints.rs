@@ -35,6 +35,14 @@ pub(super) struct Constraint {
 }
 
 impl Constraint {
+    /// Formats the constraint with `key` for its topology key: `zone, maxSkew 1, app=web`.
+    pub(super) fn describe(&self, key: &str) -> String {
+        match self.selector.to_string() {
+            selector if selector.is_empty() => format!("{key}, maxSkew {}, no selector", self.max_skew),
+            selector => format!("{key}, maxSkew {}, {selector}", self.max_skew),
+        }
+    }
+
     /// Iterates over the classes whose pods count toward the constraint of `pod`. An empty selector counts no
     /// existing pods.
     pub(super) fn counted_classes<'a>(

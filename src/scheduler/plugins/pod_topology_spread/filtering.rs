@@ -2,17 +2,18 @@
 //!
 //! Follows `podtopologyspread/filtering.go`.
 
-use std::fmt;
+use std::any::Any;
 use std::sync::Arc;
 
 use super::PodTopologySpread;
 use super::constraints::{Constraint, DO_NOT_SCHEDULE, Inclusion, has_all_keys};
 use super::explain::SpreadOnNode;
-use crate::framework::topology::{DebugCounts, Domain, DomainCounts, DomainId, Domains};
+use crate::framework::topology::{Domain, DomainCounts, DomainId, Domains};
 use crate::framework::{
     CycleState, FilterBatch, FilterPlugin, Handle, LabelBits, NodeInfo, Plugin, PodDependence, PodInfo,
-    PreFilterExtensions, PreFilterPlugin, PreFilterResult, Snapshot, Status,
+    PreFilterExtensions, PreFilterPlugin, PreFilterResult, Snapshot, StateDescription, Status,
 };
+use crate::plugins::helper::text::{counted, short_key, summary};
 use schedscope_api::objects::Pod;
 
 /// The counts of matching pods on all nodes. A clone for a dry run shares the counts and stores only its
@@ -26,7 +27,7 @@ struct PreFilterState {
 }
 
 /// The distribution of the pods that match one constraint.
-#[derive(Clone)]
+#[derive(Clone, Debug)]
 struct Spread {
     domains: Arc<Domains>,
     /// Matching pods by domain.
@@ -36,17 +37,6 @@ struct Spread {
     fewest: CriticalPaths,
     /// 1 if the pod itself matches, else 0.
     own: i64,
-}
-
-impl fmt::Debug for Spread {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Spread")
-            .field("pods", &DebugCounts { domains: &self.domains, counts: &self.counts })
-            .field("n_domains", &self.n_domains)
-            .field("fewest", &self.fewest.0[0].1)
-            .field("own", &self.own)
-            .finish()
-    }
 }
 
 /// The domain with the fewest pods and a runner-up (`criticalPaths`). The first entry stays correct as long
@@ -265,4 +255,30 @@ pub fn explain_spread(state: &CycleState, snapshot: &Snapshot, node: &NodeInfo) 
         }
     });
     Some(spreads.collect())
+}
+
+/// Describes the state that PreFilter writes, or returns `None` for other data.
+pub(super) fn describe(data: &dyn Any, snapshot: &Snapshot) -> Option<StateDescription> {
+    let PreFilterState { constraints, inclusion, spreads } = data.downcast_ref()?;
+    let short = constraints.iter().map(|it| it.describe(short_key(&it.topology_key)));
+    let mut description = StateDescription::new("PreFilterPodTopologySpread", summary(short, ""));
+    let keys: Vec<Arc<Domains>> = spreads.iter().map(|spread| Arc::clone(&spread.domains)).collect();
+    for (i, (constraint, spread)) in constraints.iter().zip(spreads).enumerate() {
+        let Spread { domains, counts, n_domains, fewest: CriticalPaths(paths), .. } = spread;
+        description.field(format!("Constraints[{i}]"), constraint.describe(&constraint.topology_key));
+        let included = inclusion.nodes(snapshot, constraint, &keys);
+        let eligible = domains.groups().groups_of(included.as_ref().unwrap_or(domains.labeled()));
+        let size = counted(*n_domains, "domain");
+        description.list(format!("TpValueToMatchNum[{i}]"), &size, eligible, |rows, domain| {
+            let count = counts.get(domain);
+            rows.count(domains.value(domain), count, if count == paths[0].1 { "minimum" } else { "" });
+        });
+        let paths =
+            paths.iter().filter_map(|(domain, n)| Some(format!("{}: {n}", domains.value((*domain)?))));
+        description.field(format!("CriticalPaths[{i}]"), summary(paths, "none"));
+        if usize::try_from(constraint.min_domains).is_ok_and(|required| *n_domains < required) {
+            description.field("global minimum", format!("0: {size}, minDomains {}", constraint.min_domains));
+        }
+    }
+    Some(description)
 }

@@ -2,19 +2,20 @@
 //!
 //! See KEP-895 (Pod Topology Spread). The exact scores are those recorded from kube-scheduler.
 
+use std::any::Any;
 use std::collections::BTreeSet;
-use std::fmt;
 use std::sync::Arc;
 
 use super::constraints::{Constraint, Inclusion, SCHEDULE_ANYWAY};
 use super::explain::SpreadScore;
 use super::{HOSTNAME, PodTopologySpread};
-use crate::framework::topology::{DebugCounts, Domain, DomainCounts, Domains};
+use crate::framework::topology::{Domain, DomainCounts, Domains};
 use crate::framework::{
     CycleState, Handle, MAX_NODE_SCORE, NodeInfo, NodeList, NodeScores, NodeSet, Plugin, PodInfo,
-    PreScorePlugin, ScoreExtensions, ScorePlugin, Snapshot, Status,
+    PreScorePlugin, ScoreExtensions, ScorePlugin, Snapshot, StateDescription, Status,
 };
 use crate::plugins::helper::arithmetic::{quotient, rounded};
+use crate::plugins::helper::text::{counted, short_key, summary};
 use schedscope_api::Str;
 use schedscope_api::objects::Pod;
 
@@ -27,32 +28,24 @@ struct PreScoreState {
 }
 
 /// The distribution of the pods that match one constraint.
+#[derive(Debug)]
 struct Spread {
     constraint: Constraint,
     domains: Arc<Domains>,
     pods: Pods,
+    /// The number of domains that have nodes to score.
+    size: usize,
     /// The weight of each matching pod, which grows with the number of domains.
     weight: f64,
 }
 
 /// The counts of matching pods.
+#[derive(Debug)]
 enum Pods {
-    /// Counts by domain.
-    Domain(DomainCounts),
+    /// Counts by domain, and whether each domain has nodes to score.
+    Domain(DomainCounts, Vec<bool>),
     /// Counts by snapshot position, for the hostname key.
     Node(Vec<i64>),
-}
-
-impl fmt::Debug for Spread {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let mut debug = f.debug_struct("Spread");
-        debug.field("topology_key", &self.constraint.topology_key).field("weight", &self.weight);
-        match &self.pods {
-            Pods::Domain(counts) => debug.field("pods", &DebugCounts { domains: &self.domains, counts }),
-            Pods::Node(_) => debug.field("pods", &"by node"),
-        };
-        debug.finish()
-    }
 }
 
 impl Spread {
@@ -65,7 +58,7 @@ impl Spread {
     fn pods_at(&self, position: usize) -> Option<i64> {
         let domain = self.domains.at(position)?;
         Some(match &self.pods {
-            Pods::Domain(counts) => counts.get(domain),
+            Pods::Domain(counts, _) => counts.get(domain),
             Pods::Node(counts) => counts.get(position).copied().unwrap_or(0),
         })
     }
@@ -82,9 +75,12 @@ fn nodes_without_keys(snapshot: &Snapshot, nodes: NodeList<'_>, keys: &[Arc<Doma
     nodes.with_positions(snapshot).filter(lacks_key).map(|(node, _)| node.name().clone()).collect()
 }
 
-/// Returns the number of domains that have nodes to score. Nodes without the key share a domain with those whose
-/// value is empty.
-fn count_domains<'a>(domains: &Domains, nodes: impl Iterator<Item = (&'a NodeInfo, Option<usize>)>) -> usize {
+/// Returns whether each domain has nodes to score, and the number of such domains. Nodes without the key share a
+/// domain with those whose value is empty.
+fn count_domains<'a>(
+    domains: &Domains,
+    nodes: impl Iterator<Item = (&'a NodeInfo, Option<usize>)>,
+) -> (Vec<bool>, usize) {
     let mut is_present = vec![false; domains.len()];
     let mut foreign: BTreeSet<&str> = BTreeSet::new();
     nodes.for_each(|(node, position)| {
@@ -102,7 +98,8 @@ fn count_domains<'a>(domains: &Domains, nodes: impl Iterator<Item = (&'a NodeInf
             foreign.insert(value);
         }
     });
-    is_present.iter().filter(|is_present| **is_present).count() + foreign.len()
+    let size = is_present.iter().filter(|is_present| **is_present).count() + foreign.len();
+    (is_present, size)
 }
 
 /// Counts the matching pods in each domain. The pods on nodes without the key belong to the domain of the empty value.
@@ -146,10 +143,17 @@ impl PreScoreState {
                 let included = inclusion().nodes(snapshot, &constraint, required_keys);
                 let counts = pods_by_domain(snapshot, &constraint, pod, domains, included.as_ref());
                 let scored = nodes.with_positions(snapshot).filter(|(node, _)| !is_ignored(&ignored, node));
-                (Pods::Domain(DomainCounts::new(counts)), count_domains(domains, scored))
+                let (is_scored, size) = count_domains(domains, scored);
+                (Pods::Domain(DomainCounts::new(counts), is_scored), size)
             };
             // Unlike `f64::ln`, libm returns the same bits on every platform.
-            Spread { constraint, domains: Arc::clone(domains), pods, weight: libm::log((size + 2) as f64) }
+            Spread {
+                constraint,
+                domains: Arc::clone(domains),
+                pods,
+                size,
+                weight: libm::log((size + 2) as f64),
+            }
         });
         let spreads = spreads.collect();
         Self { ignored, spreads }
@@ -235,8 +239,8 @@ impl ScorePlugin for PodTopologySpread {
         for spread in &state.spreads {
             let n_pods = match (&spread.pods, spread.domains.of(node, position)) {
                 (_, Domain::Absent) => continue,
-                (Pods::Domain(counts), Domain::Known(domain)) => counts.get(domain),
-                (Pods::Domain(_), Domain::Foreign) => 0,
+                (Pods::Domain(counts, _), Domain::Known(domain)) => counts.get(domain),
+                (Pods::Domain(_, _), Domain::Foreign) => 0,
                 (Pods::Node(counts), _) if is_unmodified => {
                     position.and_then(|position| counts.get(position)).copied().unwrap_or(0)
                 }
@@ -350,4 +354,27 @@ pub fn explain_spread_score(
         }
     });
     Some(spreads.collect())
+}
+
+/// Describes the state that PreScore writes, or returns `None` for other data.
+pub(super) fn describe(data: &dyn Any) -> Option<StateDescription> {
+    let PreScoreState { ignored, spreads } = data.downcast_ref()?;
+    let short = spreads.iter().map(|it| it.constraint.describe(short_key(&it.constraint.topology_key)));
+    let mut description = StateDescription::new("PreScorePodTopologySpread", summary(short, ""));
+    for (i, Spread { constraint, domains, pods, size, weight }) in spreads.iter().enumerate() {
+        description.field(format!("Constraints[{i}]"), constraint.describe(&constraint.topology_key));
+        let label = format!("TopologyValueToPodCounts[{i}]");
+        match pods {
+            Pods::Node(_) => description.field(label, "none: Score counts the pods of each node"),
+            Pods::Domain(counts, is_scored) => {
+                let scored = (0..).zip(is_scored).filter(|(_, is_scored)| **is_scored);
+                description.list(label, counted(*size, "domain"), scored, |rows, (domain, _)| {
+                    rows.count(domains.value(domain), counts.get(domain), "");
+                });
+            }
+        }
+        description.field(format!("TopologyNormalizingWeight[{i}]"), format!("ln({size} + 2) = {weight:.3}"));
+    }
+    description.list("IgnoredNodes", "", ignored, |rows, node| rows.field(node, "lacks a topology key"));
+    Some(description)
 }

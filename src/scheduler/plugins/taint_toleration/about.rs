@@ -1,15 +1,18 @@
 //! The description of TaintToleration, and the explanations of its results.
 
+use std::any::Any;
+
 use schedscope_api::objects::{Node, Taint, TaintEffect};
 
-use super::TaintToleration;
+use super::{PreScoreState, TaintToleration};
 use crate::framework::{
     About, ActionType, EventResource, ExplainContext, ExplainPlugin, HintMeaning, NodeInfo,
-    PluginExplanation, PodInfo, Status,
+    PluginExplanation, PodInfo, StateContext, StateDescription, Status,
 };
 use crate::plugins::helper::evidence::{Lines, calculation};
 use crate::plugins::helper::selectors::{describe_toleration, tolerates};
 use crate::plugins::helper::taints::blocks_scheduling;
+use crate::plugins::helper::text::summary;
 
 const HINTS: &[HintMeaning] = &[
     HintMeaning {
@@ -44,6 +47,15 @@ impl ExplainPlugin for TaintToleration {
             hints: HINTS,
             ..About::default()
         }
+    }
+
+    fn describe_state(&self, data: &dyn Any, _: &StateContext<'_>) -> Option<StateDescription> {
+        let PreScoreState { prefer_no_schedule } = data.downcast_ref()?;
+        let tolerations = prefer_no_schedule.iter().map(describe_toleration);
+        let short = summary(tolerations.clone(), "no toleration for PreferNoSchedule");
+        let mut description = StateDescription::new("PreScoreTaintToleration", short);
+        description.list("tolerationsPreferNoSchedule", "", tolerations, |rows, it| rows.field(it, ""));
+        Some(description)
     }
 
     fn explain_filter(

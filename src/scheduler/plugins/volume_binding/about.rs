@@ -1,12 +1,14 @@
 //! The description of VolumeBinding, and the explanations of its results.
 
+use std::any::Any;
+
 use super::{
-    CapacityScore, ClaimExplanation, Mismatch, VolumeBinding, explain_capacity, explain_match,
+    CapacityScore, ClaimExplanation, Mismatch, VolumeBinding, description, explain_capacity, explain_match,
     explain_unbound,
 };
 use crate::framework::{
     About, ActionType, CycleState, EventResource, ExplainContext, ExplainPlugin, HintMeaning,
-    PluginExplanation, Status,
+    PluginExplanation, StateContext, StateDescription, Status,
 };
 use crate::plugins::helper::amount::bytes_short;
 use crate::plugins::helper::evidence::{LISTED_MAX, truncated};
@@ -57,6 +59,10 @@ impl ExplainPlugin for VolumeBinding {
             requeued_by: Some("any PersistentVolume, its own claim, a new or relabeled node"),
             hints: HINTS,
         }
+    }
+
+    fn describe_state(&self, data: &dyn Any, context: &StateContext<'_>) -> Option<StateDescription> {
+        description::describe(data, context)
     }
 
     fn explain_pre_filter(&self, state: &CycleState) -> Vec<String> {

@@ -79,7 +79,7 @@ pub(crate) fn are_all_bound(pod: &Pod, objects: &ObjectStore, assumed: &Assumed)
 }
 
 /// A bound claim and its volume.
-#[derive(Clone)]
+#[derive(Clone, Debug)]
 pub struct BoundClaim {
     pub claim: Arc<PersistentVolumeClaim>,
     /// The volume, or `None` if it does not exist.
@@ -87,7 +87,7 @@ pub struct BoundClaim {
 }
 
 /// A claim with delayed binding, which is bound once its pod has a node.
-#[derive(Clone)]
+#[derive(Clone, Debug)]
 pub struct DelayedClaim {
     pub claim: Arc<PersistentVolumeClaim>,
     /// The selected node, if provisioning has already started.
@@ -96,23 +96,6 @@ pub struct DelayedClaim {
     pub candidates: Result<Candidates, UnmatchableClaim>,
     /// The requirements for provisioning a volume.
     pub provisioning: Provisioning,
-}
-
-impl fmt::Debug for BoundClaim {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} is bound to {}", self.claim.key(), self.claim.spec.volume_name)
-    }
-}
-
-impl fmt::Debug for DelayedClaim {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("DelayedClaim")
-            .field("claim", &self.claim.key())
-            .field("selected_node", &self.selected_node)
-            .field("candidates", &self.candidates)
-            .field("provisioning", &self.provisioning)
-            .finish()
-    }
 }
 
 /// An unbound claim with immediate binding, which must be bound before its pod can be scheduled.

@@ -14,9 +14,6 @@ use super::by_label::ByLabel;
 use super::error::{InvalidClaimSelector, UnmatchableClaim};
 use super::volumes::{ParsedVolume, VolumeIndex};
 
-/// Maximum number of volume names in `Debug` output.
-const MAX_DEBUG_NAMES: usize = 10;
-
 /// What a volume must offer to be bound to a claim.
 #[derive(Clone, Debug)]
 pub struct ClaimRequirements<'a> {
@@ -107,7 +104,7 @@ pub enum Match {
 }
 
 /// A volume that matches a claim, subject to its node affinity.
-#[derive(Clone)]
+#[derive(Clone, Debug)]
 pub struct Candidate {
     /// The volume, in its assumed version if there is one.
     pub volume: Arc<PersistentVolume>,
@@ -116,25 +113,13 @@ pub struct Candidate {
 }
 
 /// The volumes that match a claim.
-#[derive(Clone, Default)]
+#[derive(Clone, Debug, Default)]
 pub struct Candidates {
     /// The volumes reserved for the claim, sorted by name.
     reserved: Vec<Candidate>,
     /// The available volumes, smallest first.
     available: Vec<Candidate>,
     by_label: ByLabel,
-}
-
-/// Prints only the number and names of the volumes.
-impl fmt::Debug for Candidates {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        for (kind, volumes) in [("reserved", &self.reserved), ("available", &self.available)] {
-            let names: Vec<&str> =
-                volumes.iter().take(MAX_DEBUG_NAMES).map(|entry| &**entry.volume.name()).collect();
-            write!(f, "{} {kind}: {}; ", volumes.len(), names.join(" "))?;
-        }
-        Ok(())
-    }
 }
 
 impl<'a> ClaimRequirements<'a> {
@@ -213,6 +198,10 @@ pub fn is_bound_to(volume: &PersistentVolume, claim: &PersistentVolumeClaim) -> 
 }
 
 impl Candidates {
+    pub(super) const fn n_volumes(&self) -> usize {
+        self.reserved.len() + self.available.len()
+    }
+
     /// Collects the volumes that match the claim.
     ///
     /// # Errors

@@ -11,6 +11,7 @@ mod assume_cache;
 mod binder;
 mod by_label;
 mod claims;
+mod description;
 mod error;
 mod explain;
 mod hints;

@@ -1,13 +1,16 @@
 //! The description of VolumeRestrictions, and the explanations of its results.
 
+use std::any::Any;
+
 use schedscope_api::NamespacedName;
 
-use super::{DiskConflict, VolumeRestrictions, disk_conflicts, exclusive_claims};
+use super::{DiskConflict, ExclusiveClaims, VolumeRestrictions, disk_conflicts, exclusive_claims};
 use crate::framework::{
     About, ActionType, Code, EventResource, ExplainContext, ExplainPlugin, HintMeaning, PluginExplanation,
-    Status,
+    StateContext, StateDescription, Status,
 };
 use crate::plugins::helper::evidence::{agrees_with_plugin, truncated};
+use crate::plugins::helper::text::summary;
 
 const HINTS: &[HintMeaning] = &[
     HintMeaning {
@@ -37,6 +40,15 @@ impl ExplainPlugin for VolumeRestrictions {
             hints: HINTS,
             ..About::default()
         }
+    }
+
+    fn describe_state(&self, data: &dyn Any, _: &StateContext<'_>) -> Option<StateDescription> {
+        let ExclusiveClaims { names, n_uses } = data.downcast_ref()?;
+        let short = summary(names.iter(), "no ReadWriteOncePod claim");
+        let mut description = StateDescription::new("PreFilterVolumeRestrictions", short);
+        description.list("readWriteOncePodPVCs", "", names.iter(), |rows, claim| rows.field(claim, ""));
+        description.field("conflictingPVCRefCount", n_uses);
+        Some(description)
     }
 
     fn explain_filter(

@@ -1,11 +1,14 @@
 //! The description of VolumeZone, and the explanations of its results.
 
-use super::{VolumeZone, ZoneMatch, explain_zones};
+use std::any::Any;
+
+use super::{PreFilterState, Topology, VolumeZone, ZoneMatch, explain_zones};
 use crate::framework::{
     About, ActionType, Code, EventResource, ExplainContext, ExplainPlugin, HintMeaning, PluginExplanation,
-    Status,
+    StateContext, StateDescription, Status,
 };
 use crate::plugins::helper::evidence::{agrees_with_plugin, truncated};
+use crate::plugins::helper::text::{short_key, summary};
 
 const HINTS: &[HintMeaning] = &[
     HintMeaning {
@@ -40,6 +43,17 @@ impl ExplainPlugin for VolumeZone {
             hints: HINTS,
             ..About::default()
         }
+    }
+
+    fn describe_state(&self, data: &dyn Any, _: &StateContext<'_>) -> Option<StateDescription> {
+        let PreFilterState { labels } = data.downcast_ref()?;
+        let rule = |key: &str, topology: &Topology| format!("{key} in [{}]", summary(&topology.values, ""));
+        let short = labels.iter().map(|label| rule(short_key(label.topology.key), &label.topology));
+        let mut description = StateDescription::new("PreFilterVolumeZone", summary(short, ""));
+        description.list("podPVTopologies", "", labels.iter(), |rows, label| {
+            rows.field(&label.volume, rule(label.topology.key, &label.topology));
+        });
+        Some(description)
     }
 
     fn explain_filter(
