@@ -6,20 +6,17 @@ use schedscope_analysis::explain::{
 };
 use schedscope_api::Str;
 use schedscope_api::time::human_duration;
+use schedscope_scheduler::framework::Code;
 use schedscope_scheduler::framework::runtime::PluginVerdict;
-use schedscope_scheduler::framework::{Code, CycleState};
 use schedscope_scheduler::trace::{CycleTrace, Phase};
 
 use super::page::Page;
-use super::{blocked_pods, devices, preemption};
+use super::{blocked_pods, cycle_state, devices, preemption};
 use crate::panes::{CellKind, Cx, predicted};
 use crate::theme::{Role, code_role};
 
 const N_NODES_NAMED: usize = 8;
 const N_SCORES: usize = 50;
-
-/// Maximum number of lines per plugin on a page that shows the whole CycleState.
-const N_STATE_LINES: usize = 40;
 
 const NO_ATTEMPT: &str = "No scheduling attempts yet.";
 
@@ -72,32 +69,7 @@ pub(super) fn cell(page: &mut Page, node: &Str, plugin: &Str, kind: CellKind, cx
         CellKind::Filter => &trace.filter_state,
         CellKind::Score => &trace.cycle_state,
     };
-    cycle_state(page, state, Some(plugin), cx);
-}
-
-/// Adds the CycleState entries of one plugin in full, or the start of each plugin's entries. Those of out-of-tree
-/// plugins come first.
-pub(super) fn cycle_state(page: &mut Page, state: &CycleState, plugin: Option<&str>, cx: &Cx<'_>) {
-    let mut entries: Vec<_> =
-        state.entries().filter(|(owner, _)| plugin.is_none_or(|it| it == *owner)).collect();
-    let out_of_tree = &cx.view.scheduler.out_of_tree_plugins;
-    entries.sort_by_key(|(owner, _)| out_of_tree.iter().all(|it| it.name != *owner));
-    if !entries.is_empty() {
-        page.heading("CycleState in this cycle");
-    }
-    for (owner, contents) in entries {
-        let contents = format!("{contents:#?}");
-        if plugin.is_some() {
-            page.code(&contents);
-            continue;
-        }
-        page.text(owner, Role::Strong);
-        contents.lines().take(N_STATE_LINES).for_each(|line| page.code(line));
-        if let Some(n @ 1..) = contents.lines().count().checked_sub(N_STATE_LINES) {
-            let more = explain::counted(n, "more line");
-            page.text(format!("{more}: select {owner} in the cycle pane."), Role::Muted);
-        }
-    }
+    cycle_state::of_plugin(page, trace, state, plugin);
 }
 
 /// Adds what would have to change for the node to be selected, omitting the line `label`. Adds nothing for the
@@ -132,7 +104,7 @@ pub(super) fn plugin(page: &mut Page, plugin: &Str, phase: Phase, cx: &Cx<'_>) {
         Phase::PostFilter => post_filter(page, trace, cx),
         _ => {}
     }
-    cycle_state(page, &trace.cycle_state, Some(plugin), cx);
+    cycle_state::of_plugin(page, trace, &trace.cycle_state, plugin);
     blocked_pods::plugin(page, plugin, cx);
 }
 

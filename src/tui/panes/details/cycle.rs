@@ -7,7 +7,7 @@ use schedscope_scheduler::trace::{CycleOutcome, CycleTrace};
 use schedscope_scheduler::view::View;
 
 use super::page::Page;
-use super::{attempt, input, pod, preemption};
+use super::{attempt, cycle_state, input, pod, preemption};
 use crate::panes::log::{outcome_role, outcome_text};
 use crate::panes::{Cx, names, predicted};
 use crate::theme::Role;
@@ -57,7 +57,7 @@ fn current(page: &mut Page, trace: &CycleTrace, cx: &Cx<'_>) {
         page.item(rule.kind, rule.text);
     }
     attempt_of(page, &key, trace.number, view);
-    attempt::cycle_state(page, &trace.cycle_state, None, cx);
+    cycle_state::overview(page, trace, cx);
 }
 
 /// Adds what triggered a finished cycle, and how it differs from the pod's previous one.

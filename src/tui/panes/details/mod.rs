@@ -6,6 +6,7 @@
 mod attempt;
 mod blocked_pods;
 mod cycle;
+mod cycle_state;
 mod devices;
 mod evaluation;
 mod input;
