@@ -3,10 +3,11 @@
 //! Mirrors `findNodesThatPassExtenders`, the extender part of `prioritizeNodes` and `extendersBinding` of
 //! `pkg/scheduler/schedule_one.go`. `external_calls.rs` describes how a phase waits for the responses.
 
-use std::collections::BTreeMap;
-use std::sync::Arc;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::{Arc, Mutex, PoisonError};
 
-use crate::framework::extender::{EXTENDER_NAME, ExtenderResponse};
+use crate::framework::extender::{EXTENDER_NAME, Extender, ExtenderResponse};
+use crate::framework::runtime::PluginScores;
 use crate::framework::{Framework, NodeInfo, PodInfo, Status};
 use schedscope_api::Str;
 
@@ -14,13 +15,18 @@ use super::Scheduler;
 use super::cycle::{BindingCycle, BindingStage, Cycle, FeasibleNodes};
 use super::effect::EffectKind;
 use super::pending_effect::PendingEffect;
-use super::trace::{FilterTrace, NodeVerdict};
+use super::trace::{ExtenderTrace, FilterTrace, NodeVerdict};
 
 /// The factor from the extender score range, up to 10 (`MaxExtenderPriority`), to the plugin range, up to
 /// 100.
 const SCORE_SCALE: i64 = 10;
 
 impl Scheduler {
+    /// Returns whether any extender filters nodes for the cycle's pod.
+    pub(super) fn has_filter_extender(&self, cycle: &Cycle) -> bool {
+        self.shared.extenders.iter().any(|it| it.is_filter() && it.is_interested(cycle.queued.pod()))
+    }
+
     /// Calls the filter extenders in sequence and returns the nodes that pass. Rejected nodes are recorded in
     /// the diagnosis; nodes that are dropped without a reason are not.
     pub(super) fn run_extender_filters(
@@ -31,7 +37,7 @@ impl Scheduler {
         trace: &mut FilterTrace,
     ) -> Result<FeasibleNodes, Status> {
         let passed = FeasibleNodes::InSnapshot(positions);
-        if !self.shared.extenders.iter().any(|it| it.is_filter() && it.is_interested(cycle.queued.pod())) {
+        if !self.has_filter_extender(cycle) {
             return Ok(passed);
         }
         let mut feasible: Vec<Arc<NodeInfo>> = passed.list(&self.shared.snapshot).iter().cloned().collect();
@@ -50,7 +56,16 @@ impl Scheduler {
             let Some(response) = handle.call_extender(extender.filter_call(index, &pod, &feasible)) else {
                 return Ok(FeasibleNodes::FromExtender(Vec::new()));
             };
-            match extender.filter_response(&response, &feasible) {
+            let result = extender.filter_response(&response, &feasible);
+            if cycle.trace.is_some() {
+                let mut call = traced_call(EXTENDER_NAME, extender, feasible.iter());
+                match &result {
+                    Ok(result) => call.rejected = &call.nodes - &names(result.nodes.iter()),
+                    Err(error) => call.error = Some(error.to_string()),
+                }
+                trace.extenders.push(call);
+            }
+            match result {
                 Ok(result) => {
                     let unresolvable = &result.failed_and_unresolvable;
                     for (node, reason) in unresolvable {
@@ -87,14 +102,14 @@ impl Scheduler {
         Ok(FeasibleNodes::FromExtender(feasible))
     }
 
-    /// Adds the extenders' weighted scores to the totals and returns them by extender. Ignores extenders that
-    /// fail.
+    /// Adds the extenders' weighted scores to the totals. An extender that fails adds nothing. For a traced cycle,
+    /// returns the calls and their scores.
     pub(super) fn prioritize_with_extenders(
         &self,
         cycle: &Cycle,
         framework: &Framework,
         totals: &mut [i64],
-    ) -> Vec<(Str, Vec<i64>)> {
+    ) -> (Vec<ExtenderTrace>, Vec<PluginScores>) {
         let handle = self.shared.handle(framework);
         let pod = cycle.queued.pod();
         let feasible = cycle.feasible.list(&self.shared.snapshot);
@@ -109,26 +124,31 @@ impl Scheduler {
                 (index, handle.call_extender(extender.prioritize_call(index, pod, &nodes)))
             })
             .collect();
-        let mut trace = Vec::new();
+        let (mut calls, mut columns) = (Vec::new(), Vec::new());
         for (index, response) in responses {
             let (Some(extender), Some(response)) = (self.shared.extenders.get(index), response) else {
                 continue;
             };
-            let Ok(scores) = extender.prioritize_response(&response) else { continue };
+            let scores = extender.prioritize_response(&response);
             let mut by_node: BTreeMap<&str, i64> = BTreeMap::new();
-            for (host, score) in &scores {
-                let weighted = score.wrapping_mul(extender.weight).wrapping_mul(SCORE_SCALE);
+            for (host, score) in scores.iter().flatten() {
                 let sum = by_node.entry(host).or_default();
-                *sum = sum.wrapping_add(weighted);
+                *sum = sum.wrapping_add(*score);
             }
-            let weighted: Vec<i64> =
+            let raw: Vec<i64> =
                 feasible.iter().map(|node| by_node.get(node.name().as_ref()).copied().unwrap_or(0)).collect();
-            for (total, weighted) in totals.iter_mut().zip(&weighted) {
-                *total = total.wrapping_add(*weighted);
+            let normalized: Vec<i64> = raw.iter().map(|score| score.wrapping_mul(SCORE_SCALE)).collect();
+            for (total, score) in totals.iter_mut().zip(&normalized) {
+                *total = total.wrapping_add(score.wrapping_mul(extender.weight));
             }
-            trace.push((Str::from(extender.name()), weighted));
+            if cycle.trace.is_some() {
+                let plugin = if self.shared.extenders.len() == 1 { EXTENDER_NAME } else { numbered(index) };
+                let error = scores.as_ref().err().map(ToString::to_string);
+                calls.push(ExtenderTrace { error, ..traced_call(plugin, extender, feasible.iter()) });
+                columns.push(PluginScores { plugin, weight: extender.weight, raw, normalized });
+            }
         }
-        trace
+        (calls, columns)
     }
 
     /// Calls the next binder extender that is interested in the pod. Returns `false` if there is none left.
@@ -148,6 +168,29 @@ impl Scheduler {
         binding.stage = BindingStage::BindCalled;
         true
     }
+}
+
+fn names<'a>(nodes: impl Iterator<Item = &'a Arc<NodeInfo>>) -> BTreeSet<Str> {
+    nodes.map(|node| node.name().clone()).collect()
+}
+
+fn traced_call<'a>(
+    column: &'static str,
+    extender: &Extender,
+    nodes: impl Iterator<Item = &'a Arc<NodeInfo>>,
+) -> ExtenderTrace {
+    let url = Str::from(extender.name());
+    ExtenderTrace { column, url, nodes: names(nodes), rejected: BTreeSet::new(), error: None }
+}
+
+/// Returns `Extender1` for the first extender of a configuration, and so on. Plugin names are static, so each of
+/// these is allocated once and never freed.
+fn numbered(index: usize) -> &'static str {
+    static NAMES: Mutex<BTreeMap<usize, &'static str>> = Mutex::new(BTreeMap::new());
+    let mut names = NAMES.lock().unwrap_or_else(PoisonError::into_inner);
+    let name: &'static str =
+        names.entry(index).or_insert_with(|| format!("{EXTENDER_NAME}{}", index + 1).leak());
+    name
 }
 
 fn record_statuses(cycle: &mut Cycle, trace: &mut FilterTrace, statuses: BTreeMap<Str, Status>) {

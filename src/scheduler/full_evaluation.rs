@@ -17,7 +17,7 @@ use schedscope_api::objects::Pod;
 
 use super::Scheduler;
 use super::cycle::framework_of;
-use super::trace::CycleTrace;
+use super::trace::{CycleTrace, NominatedPass};
 
 /// The results of all plugins of a profile for a pod on the current cluster state.
 #[derive(Clone, Debug)]
@@ -136,6 +136,7 @@ impl Scheduler {
             n_feasible,
             scores,
             trace: CycleTrace {
+                nominated: NominatedPass::by_node(&evaluator.handle, &evaluator.state, &evaluator.pod),
                 filter_state: evaluator.state.clone(),
                 cycle_state: evaluator.state,
                 ..trace

@@ -45,6 +45,7 @@ pub mod input;
 pub mod internals;
 mod internals_builder;
 mod named_enum;
+mod nominated_pass;
 mod options;
 mod pending_effect;
 mod plugin_query;

@@ -4,7 +4,7 @@
 //! pause between phases. Phases before Assume change only the cycle's own state.
 
 use std::borrow::Cow;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use crate::config::{Behavior, Gate};
@@ -27,8 +27,8 @@ use super::effect::ApiFailure;
 use super::input::Command;
 use super::sampling::{NodeSampling, SamplingRule};
 use super::trace::{
-    CycleOutcome, CycleTrace, FilterTrace, NodeVerdict, Phase, PoppedFrom, PostFilterTrace, ScoreTrace,
-    SearchExtent, SelectionReason, SelectionTrace,
+    CycleOutcome, CycleTrace, FilterTrace, NodeVerdict, NominatedPass, Phase, PoppedFrom, PostFilterTrace,
+    ScoreTrace, SearchExtent, SelectionReason, SelectionTrace,
 };
 use super::view::ObjectEvent;
 
@@ -77,7 +77,7 @@ impl Scheduler {
             let mut state = cycle.state.clone();
             if phase == Phase::Filter {
                 let (handle, pod) = (self.shared.handle(framework), cycle.pod_info());
-                framework.keep_filter_evidence(&handle, &mut state, pod);
+                framework.keep_filter_evidence(&handle, &mut state, pod, handle.snapshot.list());
             }
             cycle.update_trace(|trace| {
                 trace.phase = phase;
@@ -190,6 +190,7 @@ impl Scheduler {
             unreserve: None,
             cycle_state: CycleState::new(),
             filter_state: CycleState::new(),
+            nominated: BTreeMap::new(),
             outcome: CycleOutcome::InProgress,
         }));
     }
@@ -279,6 +280,10 @@ impl Scheduler {
         };
         if cycle.trace.is_some() {
             evidence.plugins = framework.plugins.filter.iter().map(|plugin| plugin.name()).collect();
+            evidence.plugins.extend(self.has_filter_extender(cycle).then_some(EXTENDER_NAME));
+            let passes =
+                NominatedPass::by_node(&self.shared.handle(framework), &cycle.state, cycle.pod_info());
+            cycle.update_trace(|trace| trace.nominated = passes);
             evidence.skipped = cycle.state.skip_filter_plugins.clone();
             evidence.verdicts = (0..self.shared.snapshot.num_nodes())
                 .map(|position| match is_in_placement(&position) {
@@ -528,14 +533,16 @@ impl Scheduler {
         let nodes = cycle.feasible.list(handle.snapshot);
         match framework.run_score_plugins(&handle, &cycle.state, cycle.pod_info(), nodes) {
             Ok(mut scores) => {
-                let extenders = self.prioritize_with_extenders(cycle, framework, &mut scores.totals);
+                let (extenders, columns) =
+                    self.prioritize_with_extenders(cycle, framework, &mut scores.totals);
                 if cycle.trace.is_some() {
-                    let evidence = ScoreTrace {
+                    let mut evidence = ScoreTrace {
                         nodes: nodes.iter().map(|node| node.name().clone()).collect(),
                         skipped: cycle.state.skip_score_plugins.clone(),
                         scores: scores.clone(),
                         extenders,
                     };
+                    evidence.scores.plugins.extend(columns);
                     cycle.update_trace(|trace| trace.score = Some(evidence));
                 }
                 cycle.scores = Some(scores);

@@ -17,6 +17,7 @@ use crate::named_enum::named_enum;
 use crate::sampling::NodeSampling;
 use schedscope_api::{Duration, NamespacedName, Str, Time, Uid};
 
+pub use crate::nominated_pass::NominatedPass;
 pub use crate::queue::PoppedFrom;
 
 named_enum! {
@@ -70,7 +71,7 @@ pub enum NodeVerdict {
 /// The trace of the Filter phase.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct FilterTrace {
-    /// The Filter plugins in the profile's order.
+    /// The Filter plugins in the profile's order, and then `Extender` if any extender filters nodes for the pod.
     pub plugins: Vec<&'static str>,
     /// The Filter plugins that were skipped because their PreFilter returned Skip.
     pub skipped: BTreeSet<&'static str>,
@@ -79,6 +80,8 @@ pub struct FilterTrace {
     /// The rejections by extenders. May include nodes that plugins had already rejected or that are not in
     /// the snapshot.
     pub by_extenders: BTreeMap<Str, Status>,
+    /// The filter calls to extenders, in order.
+    pub extenders: Vec<ExtenderTrace>,
     /// The snapshot index at which the search started.
     pub start_index: usize,
     /// Number of feasible nodes after which the search ends.
@@ -122,6 +125,21 @@ impl FilterTrace {
     }
 }
 
+/// A filter or prioritize call to an extender.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ExtenderTrace {
+    /// The name under which the results appear among those of the plugins.
+    pub column: &'static str,
+    /// The extender's URL, without credentials.
+    pub url: Str,
+    /// The nodes in the request.
+    pub nodes: BTreeSet<Str>,
+    /// The nodes that a filter call removed.
+    pub rejected: BTreeSet<Str>,
+    /// Why the call failed.
+    pub error: Option<String>,
+}
+
 /// The trace of the PostFilter phase.
 #[derive(Clone, Debug, PartialEq)]
 pub struct PostFilterTrace {
@@ -140,16 +158,21 @@ pub struct ScoreTrace {
     pub nodes: Vec<Str>,
     /// The Score plugins that were skipped because their PreScore returned Skip.
     pub skipped: BTreeSet<&'static str>,
-    /// Raw, normalized and weighted scores, and totals.
+    /// Raw, normalized and weighted scores, and totals. Extenders follow the plugins, so that the columns add up.
     pub scores: ScoreOutcome,
-    /// Each extender's contribution to the total of each node.
-    pub extenders: Vec<(Str, Vec<i64>)>,
+    /// The prioritize calls to extenders.
+    pub extenders: Vec<ExtenderTrace>,
 }
 
 impl ScoreTrace {
     /// Returns the index of a node in each list of scores, or `None` if it was not scored.
     pub fn position(&self, node: &str) -> Option<usize> {
         self.nodes.iter().position(|name| **name == *node)
+    }
+
+    /// Returns the call whose scores have this name, or `None` if they are a plugin's.
+    pub fn extender(&self, column: &str) -> Option<&ExtenderTrace> {
+        self.extenders.iter().find(|call| call.column == column)
     }
 
     /// Returns the scores of a plugin, or `None` if it did not score.
@@ -300,6 +323,8 @@ pub struct CycleTrace {
     pub cycle_state: CycleState,
     /// The cycle state at the end of Filter, from which the Filter results derive.
     pub filter_state: CycleState,
+    /// The inputs of the first Filter pass, for each node with nominated pods of equal or higher priority.
+    pub nominated: BTreeMap<Str, NominatedPass>,
     /// The outcome so far.
     pub outcome: CycleOutcome,
 }

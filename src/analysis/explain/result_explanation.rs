@@ -53,7 +53,5 @@ pub(super) fn explain_context<'a>(trace: &'a CycleTrace, node: &'a NodeInfo) -> 
         pod: &trace.pod_info,
         node,
         gates: &trace.gates,
-        scored_nodes: &[],
-        raw_scores: &[],
     }
 }

@@ -31,12 +31,7 @@ pub(super) fn score_result(trace: &CycleTrace, node: &NodeInfo, plugin: &str) ->
         counted_points(weighted),
         rank(score, scores, normalized)
     );
-    let context = ExplainContext {
-        state: &trace.cycle_state,
-        scored_nodes: &score.nodes,
-        raw_scores: &scores.raw,
-        ..explain_context(trace, node)
-    };
+    let context = ExplainContext { state: &trace.cycle_state, ..explain_context(trace, node) };
     let explainer = trace.explainers.get(plugin);
     let mut arithmetic =
         explainer.map(|explainer| explainer.explain_score(&context, raw)).unwrap_or_default();

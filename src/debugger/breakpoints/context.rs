@@ -356,12 +356,7 @@ impl<'a> EvalContext<'a> {
         let score = self.trace()?.score.as_ref()?;
         let scored = row?.scored?;
         let plugin_scores =
-            score.scores.plugins.iter().find(|scores| scores.plugin.eq_ignore_ascii_case(plugin));
-        let Some(plugin_scores) = plugin_scores else {
-            // An extender has no separate raw, normalized and weighted scores.
-            let (_, scores) = score.extenders.iter().find(|(name, _)| **name == *plugin)?;
-            return scores.get(scored).map(|score| Value::Number(*score));
-        };
+            score.scores.plugins.iter().find(|scores| scores.plugin.eq_ignore_ascii_case(plugin))?;
         Some(Value::Number(match kind {
             ScoreKind::Normalized => plugin_scores.normalized.get(scored).copied()?,
             ScoreKind::Raw => plugin_scores.raw.get(scored).copied()?,

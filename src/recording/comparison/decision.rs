@@ -103,12 +103,7 @@ fn score_summary(trace: &CycleTrace, node: &Str) -> NodeScoreSummary {
             let weighted = plugin.normalized.get(index)?.saturating_mul(plugin.weight);
             Some((plugin.plugin.to_owned(), weighted))
         });
-        let extenders =
-            score.extenders.iter().filter_map(|(name, scores)| Some((name.to_string(), *scores.get(index)?)));
-        Some(NodeScoreSummary {
-            total: score.scores.totals.get(index).copied(),
-            plugins: plugins.chain(extenders).collect(),
-        })
+        Some(NodeScoreSummary { total: score.scores.totals.get(index).copied(), plugins: plugins.collect() })
     });
     scored.unwrap_or(NodeScoreSummary { total: None, plugins: Vec::new() })
 }

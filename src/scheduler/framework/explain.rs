@@ -8,7 +8,7 @@ use std::any::Any;
 use std::fmt;
 use std::sync::Arc;
 
-use schedscope_api::{Str, Time};
+use schedscope_api::Time;
 
 use super::cycle_state::CycleState;
 use super::events::{ActionType, ClusterEvent, EventResource};
@@ -76,10 +76,6 @@ pub struct ExplainContext<'a> {
     pub node: &'a NodeInfo,
     /// The release and the feature gates of the scheduler.
     pub gates: &'a FeatureGates,
-    /// The nodes that were scored. Empty if a Filter result is explained.
-    pub scored_nodes: &'a [Str],
-    /// The plugin's raw score for each of `scored_nodes`.
-    pub raw_scores: &'a [i64],
 }
 
 /// A plugin's explanation of one of its results.

@@ -260,7 +260,6 @@ impl Report<'_> {
         header.extend(
             score.scores.plugins.iter().map(|plugin| format!("{} ×{}", escape(plugin.plugin), plugin.weight)),
         );
-        header.extend(score.extenders.iter().map(|(extender, _)| escape(extender)));
         header.push("Total".to_owned());
         self.table_header(&header)?;
         let total = |at: usize| score.scores.totals.get(at).copied().unwrap_or_default();
@@ -272,12 +271,6 @@ impl Report<'_> {
                 vec![score.nodes.get(at).map(|node| name(node, is_chosen(at))).unwrap_or_default()];
             cells.extend(
                 score.scores.plugins.iter().map(|plugin| plugin.weighted(at).unwrap_or_default().to_string()),
-            );
-            cells.extend(
-                score
-                    .extenders
-                    .iter()
-                    .map(|(_, points)| points.get(at).copied().unwrap_or_default().to_string()),
             );
             cells.push(total(at).to_string());
             self.row(&cells)?;

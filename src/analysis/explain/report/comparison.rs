@@ -58,15 +58,7 @@ fn decisive(scores: Option<&ScoreOutcome>, points: &[PluginScorePair]) -> Option
 
 fn score_pairs_by_name(score: &ScoreTrace, first: &str, second: &str) -> Vec<PluginScorePair> {
     let (Some(a), Some(b)) = (score.position(first), score.position(second)) else { return Vec::new() };
-    let mut points = score_pairs_by_index(&score.scores, a, b);
-    for (extender, added) in &score.extenders {
-        let extender_score = |at: usize| {
-            let weighted = added.get(at).copied().unwrap_or_default();
-            Points { raw: weighted, normalized: weighted, weighted }
-        };
-        points.push(score_pair(extender.to_string(), 1, extender_score(a), extender_score(b)));
-    }
-    points
+    score_pairs_by_index(&score.scores, a, b)
 }
 
 fn score_pairs_by_index(scores: &ScoreOutcome, first: usize, second: usize) -> Vec<PluginScorePair> {

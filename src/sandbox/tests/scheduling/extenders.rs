@@ -74,7 +74,8 @@ fn filter_and_prioritize_are_called_in_order_and_select_the_node() {
     });
     assert_eq!(bound.as_deref(), Some("c"));
     let trace = scheduler.view().cycle.unwrap();
-    assert_eq!(trace.score.as_ref().unwrap().extenders[0].1, [0, 70], "a score counts ten times");
+    let scores = trace.score.as_ref().unwrap().of_plugin("Extender").unwrap();
+    assert_eq!([scores.weighted(0), scores.weighted(1)], [Some(0), Some(70)], "a score counts ten times");
 }
 
 #[test]

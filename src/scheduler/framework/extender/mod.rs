@@ -25,7 +25,7 @@ use super::preemption::Victims;
 use super::snapshot::Snapshot;
 
 /// The plugin name that is recorded for rejections by an extender (`framework.ExtenderName`).
-pub(crate) const EXTENDER_NAME: &str = "Extender";
+pub const EXTENDER_NAME: &str = "Extender";
 
 /// The timeout of a call if none is configured (`DefaultExtenderTimeout`).
 pub const DEFAULT_HTTP_TIMEOUT: Duration = Duration::from_secs(5);

@@ -364,12 +364,17 @@ impl Framework {
         self.metering.record_filter_evaluations(&self.profile_name, names);
     }
 
-    /// Lets the Filter plugins store in `state` the data needed to explain their results for the snapshot's
-    /// nodes.
-    pub fn keep_filter_evidence(&self, handle: &Handle<'_>, state: &mut CycleState, pod: &PodInfo) {
+    /// Lets the Filter plugins store in `state` the data needed to explain their results for `nodes`.
+    pub fn keep_filter_evidence(
+        &self,
+        handle: &Handle<'_>,
+        state: &mut CycleState,
+        pod: &PodInfo,
+        nodes: &[Arc<NodeInfo>],
+    ) {
         for plugin in &self.plugins.filter {
             if let Some(filter) = plugin.as_filter() {
-                filter.keep_evidence(handle, state, pod, handle.snapshot.list());
+                filter.keep_evidence(handle, state, pod, nodes);
             }
         }
     }

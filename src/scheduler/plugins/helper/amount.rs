@@ -81,6 +81,29 @@ pub(crate) fn for_arithmetic<const N: usize>(resource: &str, amounts: &[i64; N])
     amounts.map(|amount| if resource == names::CPU { format!("{amount}m") } else { exact(resource, amount) })
 }
 
+/// Formats a real number in a calculation: `80`, `92.50`. Only a whole number looks like one, and 91.999 is `91.99`.
+pub(crate) fn decimal(value: f64) -> String {
+    if value.fract() == 0.0 {
+        format!("{value:.0}")
+    } else {
+        format!("{:.2}", value.min(value.floor() + 0.99))
+    }
+}
+
+/// Formats a real result that becomes a score by truncation: `80`, or `92.50, truncated to 92`.
+pub fn truncation(value: f64) -> String {
+    converted(value, "truncated", value.trunc())
+}
+
+/// Formats a real result that becomes a score by rounding: `80`, or `92.50, rounded to 93`.
+pub(crate) fn rounding(value: f64) -> String {
+    converted(value, "rounded", value.round())
+}
+
+fn converted(value: f64, verb: &str, whole: f64) -> String {
+    if value.fract() == 0.0 { decimal(value) } else { format!("{}, {verb} to {whole:.0}", decimal(value)) }
+}
+
 /// Returns `part` as a percentage of `whole`, rounded down, or `None` if `whole` is not positive.
 pub fn percent(part: i64, whole: i64) -> Option<i64> {
     if whole <= 0 {

@@ -92,8 +92,7 @@ pub fn amount_of(amounts: &Resource, resource: &str) -> i64 {
 }
 
 /// Returns a pod's positive requests in the order in which NodeResourcesFit checks them.
-fn requested(pod: &PodInfo) -> impl Iterator<Item = (&str, i64)> {
-    let requests = &pod.resources.requests;
+fn requested(requests: &Resource) -> impl Iterator<Item = (&str, i64)> {
     let standard = [resources::CPU, resources::MEMORY, resources::EPHEMERAL_STORAGE];
     let names = standard.into_iter().chain(requests.scalar_resources.keys().map(|name| &**name));
     names.map(|name| (name, amount_of(requests, name))).filter(|(_, amount)| *amount > 0)
@@ -101,11 +100,13 @@ fn requested(pod: &PodInfo) -> impl Iterator<Item = (&str, i64)> {
 
 /// Lists a pod's requests by resource: `cpu 500m`.
 pub fn requests(pod: &PodInfo) -> Vec<String> {
-    requested(pod).map(|(name, amount)| format!("{name} {}", exact(name, amount))).collect()
+    requested(&pod.resources.requests)
+        .map(|(name, amount)| format!("{name} {}", exact(name, amount)))
+        .collect()
 }
 
-/// Returns the pod's demands on a node, starting with the pod count.
-pub fn demands(pod: &PodInfo, node: &NodeInfo) -> Vec<Demand> {
+/// Returns the demands of a pod's requests on a node, starting with the pod count.
+pub fn demands(requests: &Resource, node: &NodeInfo) -> Vec<Demand> {
     let pod_count = Demand {
         resource: String::from(resources::PODS),
         requested: 1,
@@ -113,7 +114,7 @@ pub fn demands(pod: &PodInfo, node: &NodeInfo) -> Vec<Demand> {
         allocatable: node.allocatable().allowed_pod_number,
         n_pods: node.pods().len(),
     };
-    let others = requested(pod).map(|(name, requested)| Demand {
+    let others = requested(requests).map(|(name, requested)| Demand {
         resource: name.to_owned(),
         requested,
         used: amount_of(node.requested(), name),
@@ -125,5 +126,5 @@ pub fn demands(pod: &PodInfo, node: &NodeInfo) -> Vec<Demand> {
 
 /// Returns the demands that the node cannot satisfy.
 pub fn shortages(pod: &PodInfo, node: &NodeInfo) -> Vec<Demand> {
-    demands(pod, node).into_iter().filter(|demand| !demand.fits()).collect()
+    demands(&pod.resources.requests, node).into_iter().filter(|demand| !demand.fits()).collect()
 }

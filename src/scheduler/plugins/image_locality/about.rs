@@ -2,9 +2,9 @@
 
 use super::{ImageLocality, MAX_CONTAINER_THRESHOLD, MIN_THRESHOLD, normalized_image_name};
 use crate::config::Behavior;
-use crate::framework::{About, ExplainContext, ExplainPlugin, NodeInfo};
-use crate::plugins::helper::amount::bytes_short;
-use crate::plugins::helper::evidence::{Lines, calculation, scaled};
+use crate::framework::{About, ExplainContext, ExplainPlugin};
+use crate::plugins::helper::amount::{decimal, truncation};
+use crate::plugins::helper::evidence::{calculation, scaled};
 use crate::plugins::helper::text::counted;
 
 impl ExplainPlugin for ImageLocality {
@@ -18,15 +18,15 @@ impl ExplainPlugin for ImageLocality {
         }
     }
 
-    fn explain_score(&self, context: &ExplainContext<'_>, _: i64) -> Vec<String> {
-        calculation(context, &[image_locality])
+    fn explain_score(&self, context: &ExplainContext<'_>, raw: i64) -> Vec<String> {
+        calculation(context, image_locality, raw)
     }
 }
 
-fn image_locality(context: &ExplainContext<'_>, node: &NodeInfo, lines: &mut Lines) -> i64 {
+fn image_locality(context: &ExplainContext<'_>, lines: &mut Vec<String>) -> i64 {
     let spec = &context.pod.pod.spec;
     let n_nodes = context.snapshot.list().len().max(1);
-    let mut sum: i64 = 0;
+    let mut sizes = Vec::new();
     let containers = spec.init_containers.iter().chain(&spec.containers);
     let volumes = spec.volumes.iter().filter_map(|volume| volume.get("image")?.get("reference")?.as_str());
     let volumes = volumes.filter(|_| context.gates.has(Behavior::ImageVolumeLocality));
@@ -34,23 +34,42 @@ fn image_locality(context: &ExplainContext<'_>, node: &NodeInfo, lines: &mut Lin
         if context.gates.has(Behavior::ImageVolumeThreshold) { volumes.clone().count() } else { 0 };
     for image in containers.map(|container| container.image.as_ref()).chain(volumes) {
         let image = normalized_image_name(image);
-        let Some(state) = node.image_states().get(&*image) else {
-            lines.add(|| format!("{image} is not on the node"));
+        let Some(state) = context.node.image_states().get(&*image) else {
+            lines.push(format!("{image} is not on the node"));
             continue;
         };
         let spread = state.num_nodes as f64 / n_nodes as f64;
         let scaled_size = (state.size as f64 * spread) as i64;
-        sum = sum.saturating_add(scaled_size);
-        lines.add(|| {
-            let (size, all_nodes) = (bytes_short(state.size), counted(n_nodes, "node"));
-            format!("{image}: {size} x {} of {all_nodes} = {}", state.num_nodes, bytes_short(scaled_size))
-        });
+        sizes.push(scaled_size);
+        let (size, all_nodes) = (mebibytes(state.size), counted(n_nodes, "node"));
+        lines.push(format!(
+            "{image}: {size} x {} / {all_nodes} = {}",
+            state.num_nodes,
+            mebibytes(scaled_size)
+        ));
+    }
+    let sum = sizes.iter().copied().fold(0, i64::saturating_add);
+    if sizes.len() > 1 {
+        let sizes: Vec<String> = sizes.into_iter().map(mebibytes).collect();
+        lines.push(format!("{} = {}", sizes.join(" + "), mebibytes(sum)));
     }
     let n_images =
         i64::try_from(spec.init_containers.len() + spec.containers.len() + n_volumes).unwrap_or(1).max(1);
     let max = MAX_CONTAINER_THRESHOLD.saturating_mul(n_images);
     let capped = sum.clamp(MIN_THRESHOLD, max);
     let value = scaled(capped - MIN_THRESHOLD, max - MIN_THRESHOLD);
-    lines.add(|| format!("0 up to {}, 100 from {}: {value}", bytes_short(MIN_THRESHOLD), bytes_short(max)));
+    let [size, lower, upper] = [sum, MIN_THRESHOLD, max].map(mebibytes);
+    lines.push(if sum <= MIN_THRESHOLD {
+        format!("{size} <= {lower} (the lower threshold): {value}")
+    } else if sum >= max {
+        format!("{size} >= {upper} (the upper threshold): {value}")
+    } else {
+        let share = (sum - MIN_THRESHOLD) as f64 * 100.0 / (max - MIN_THRESHOLD) as f64;
+        format!("100 x ({size} - {lower}) / ({upper} - {lower}) = {}", truncation(share))
+    });
     value
+}
+
+fn mebibytes(bytes: i64) -> String {
+    format!("{}Mi", decimal(bytes as f64 / f64::from(1 << 20)))
 }

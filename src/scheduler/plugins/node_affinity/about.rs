@@ -7,7 +7,7 @@ use crate::framework::{
     About, ActionType, EventResource, ExplainContext, ExplainPlugin, HintMeaning, NodeInfo,
     PluginExplanation, PodInfo, StateContext, StateDescription, Status,
 };
-use crate::plugins::helper::evidence::{Lines, calculation};
+use crate::plugins::helper::evidence::calculation;
 use crate::plugins::helper::selectors::{Mismatch, describe_term, first_mismatch, required_terms};
 use crate::plugins::helper::text::{counted, listed, summary};
 
@@ -59,8 +59,8 @@ impl ExplainPlugin for NodeAffinity {
         }
     }
 
-    fn explain_score(&self, context: &ExplainContext<'_>, _: i64) -> Vec<String> {
-        calculation(context, &[preferred_terms])
+    fn explain_score(&self, context: &ExplainContext<'_>, raw: i64) -> Vec<String> {
+        calculation(context, preferred_terms, raw)
     }
 }
 
@@ -110,21 +110,19 @@ fn passed(pod: &PodInfo, node: &NodeInfo) -> String {
     }
 }
 
-fn preferred_terms(context: &ExplainContext<'_>, node: &NodeInfo, lines: &mut Lines) -> i64 {
+fn preferred_terms(context: &ExplainContext<'_>, lines: &mut Vec<String>) -> i64 {
     let affinity =
         context.pod.pod.spec.affinity.as_ref().and_then(|affinity| affinity.node_affinity.as_ref());
     let mut value = 0;
     for preferred in affinity.map_or(&[][..], |affinity| &affinity.preferred) {
-        let mismatch = node.node().and_then(|node| first_mismatch(&preferred.preference, node));
+        let mismatch = context.node.node().and_then(|node| first_mismatch(&preferred.preference, node));
         if mismatch.is_none() {
             value += i64::from(preferred.weight);
         }
-        lines.add(|| {
-            let term = describe_term(&preferred.preference);
-            match &mismatch {
-                None => format!("{term}: {}", preferred.weight),
-                Some(mismatch) => format!("{term}: 0, {}", mismatch.found),
-            }
+        let term = describe_term(&preferred.preference);
+        lines.push(match &mismatch {
+            None => format!("{term}: {}", preferred.weight),
+            Some(mismatch) => format!("{term}: 0, {}", mismatch.found),
         });
     }
     value

@@ -12,13 +12,14 @@ use crate::config::plugin_args::NodeResourcesBalancedAllocationArgs;
 use crate::config::{Behavior, FeatureGates};
 use crate::framework::pod_resources::pod_requests;
 use crate::framework::{
-    CycleState, ExplainPlugin, Handle, MAX_NODE_SCORE, NodeInfo, NodeList, NodeScores, Plugin, PluginStates,
-    PodInfo, PreScorePlugin, RequestOptions, Resource, ScorePlugin, SignFragment, SignPlugin,
-    StateDescription, Status, score_each,
+    CycleState, ExplainContext, ExplainPlugin, Handle, MAX_NODE_SCORE, NodeInfo, NodeList, NodeScores,
+    Plugin, PluginStates, PodInfo, PreScorePlugin, RequestOptions, Resource, ScorePlugin, SignFragment,
+    SignPlugin, StateDescription, Status, score_each,
 };
 use crate::plugins::helper::devices::DeviceState;
 use crate::plugins::helper::signers;
 use crate::plugins::names;
+use schedscope_api::Str;
 use schedscope_api::objects::Pod;
 
 /// The NodeResourcesBalancedAllocation plugin.
@@ -27,7 +28,7 @@ pub struct BalancedAllocation {
     scorer: ResourceAllocationScorer,
     options: RequestOptions,
     /// Whether the score is the change in balance, instead of the balance with the pod.
-    scores_change: bool,
+    pub(super) scores_change: bool,
     gates: FeatureGates,
 }
 
@@ -54,14 +55,20 @@ impl BalancedAllocation {
         Some(self.scorer.describe("PreScoreNodeResourcesBalancedAllocation", requests, pod))
     }
 
+    /// Returns the amounts from which Score computed a node's score.
+    pub(super) fn scored_amounts(&self, context: &ExplainContext<'_>) -> Vec<(Str, Amounts)> {
+        let devices = context.state.read::<PreScoreState>().and_then(|state| state.devices.as_ref());
+        self.scorer.explained_amounts(context, devices)
+    }
+
     /// Returns the score of a node with these resource amounts.
     #[inline(always)]
-    fn score_of(&self, amounts: impl Iterator<Item = Amounts> + Clone) -> i64 {
-        let with_pod = balance(amounts.clone().map(|amounts| fraction(amounts.requested, amounts)));
+    pub(super) fn score_of(&self, amounts: impl Iterator<Item = Amounts> + Clone) -> i64 {
+        let with_pod = balance(amounts.clone().map(|amounts| fraction(amounts.requested, amounts))) as i64;
         if !self.scores_change {
             return with_pod;
         }
-        let without_pod = balance(amounts.map(|amounts| fraction(amounts.allocated, amounts)));
+        let without_pod = balance(amounts.map(|amounts| fraction(amounts.allocated, amounts))) as i64;
         // Both values are between 50 and 100, so their difference moves the score from 75 toward 50 or 100.
         MAX_NODE_SCORE / 2 + (MAX_NODE_SCORE / 2 + with_pod - without_pod) / 2
     }
@@ -137,13 +144,13 @@ impl ScorePlugin for BalancedAllocation {
     }
 }
 
-fn fraction(used: i64, amounts: Amounts) -> f64 {
+pub(super) fn fraction(used: i64, amounts: Amounts) -> f64 {
     (used as f64 / amounts.allocatable as f64).min(1.0)
 }
 
 /// Returns 100 × (1 − standard deviation of the fractions), which is 100 if all are equal.
 #[inline]
-fn balance(fractions: impl Iterator<Item = f64> + Clone) -> i64 {
+pub(super) fn balance(fractions: impl Iterator<Item = f64> + Clone) -> f64 {
     let count = fractions.clone().count();
     let deviation = match count {
         0 | 1 => 0.0,
@@ -159,7 +166,7 @@ fn balance(fractions: impl Iterator<Item = f64> + Clone) -> i64 {
             (squares / count as f64).sqrt()
         }
     };
-    ((1.0 - deviation) * MAX_NODE_SCORE as f64) as i64
+    (1.0 - deviation) * MAX_NODE_SCORE as f64
 }
 
 impl SignPlugin for BalancedAllocation {

@@ -17,8 +17,8 @@ use crate::config::{Behavior, FeatureGates, Gate};
 use crate::framework::pod_resources::{RequestParts, pod_requests};
 use crate::framework::resource::{is_extended_resource_name, names as resources};
 use crate::framework::{
-    Code, CycleState, EnqueueExtensions, ExplainPlugin, FilterBatch, FilterPlugin, Handle, NodeInfo,
-    NodeList, NodeScores, PlacementScorePlugin, Plugin, PluginStates, PodDependence, PodInfo,
+    Code, CycleState, EnqueueExtensions, ExplainContext, ExplainPlugin, FilterBatch, FilterPlugin, Handle,
+    NodeInfo, NodeList, NodeScores, PlacementScorePlugin, Plugin, PluginStates, PodDependence, PodInfo,
     PreFilterPlugin, PreFilterResult, PreScorePlugin, Reason, RequestOptions, Resource, ScorePlugin,
     SignFragment, SignPlugin, StateDescription, Status, score_each,
 };
@@ -40,7 +40,7 @@ pub struct Fit {
     /// The options for computing the requests of assigned pods.
     pub(super) assigned_options: RequestOptions,
     pub(super) scorer: ResourceAllocationScorer,
-    strategy: Strategy,
+    pub(super) strategy: Strategy,
     gates: FeatureGates,
 }
 
@@ -126,6 +126,18 @@ impl Fit {
         let code = if is_unresolvable { Code::UnschedulableAndUnresolvable } else { Code::Unschedulable };
         Status::with_reasons(code, shortage.resources().map(Reason::insufficient).collect())
             .with_plugin(self.name())
+    }
+
+    /// Whether Filter compares the request for the resource with what is free on this node.
+    pub(super) fn compares(&self, state: &CycleState, node: &NodeInfo, name: &str) -> bool {
+        let is_delegated = |state: &PreFilterState| is_delegated_to_dra(&state.devices, node, name);
+        !self.ignores(name) && !state.read::<PreFilterState>().is_some_and(is_delegated)
+    }
+
+    /// Returns the amounts from which Score computed a node's score.
+    pub(super) fn scored_amounts(&self, context: &ExplainContext<'_>) -> Vec<(Str, Amounts)> {
+        let devices = context.state.read::<PreScoreState>().and_then(|state| state.devices.as_ref());
+        self.scorer.explained_amounts(context, devices)
     }
 
     /// Whether Filter ignores the resource.

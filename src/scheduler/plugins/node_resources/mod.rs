@@ -2,6 +2,7 @@
 
 mod about;
 mod balanced_allocation;
+mod calculations;
 mod fit;
 mod fit_hints;
 mod fit_placement;

@@ -10,7 +10,9 @@ use crate::config::{Behavior, FeatureGates};
 use crate::framework::index::{Column, Columns};
 use crate::framework::pod_resources::{non_zero_defaults, pod_requests};
 use crate::framework::resource::{is_scalar_resource_name, names};
-use crate::framework::{Handle, NodeInfo, NodeScores, PodInfo, RequestOptions, Resource, StateDescription};
+use crate::framework::{
+    ExplainContext, Handle, NodeInfo, NodeScores, PodInfo, RequestOptions, Resource, StateDescription,
+};
 use crate::plugins::helper::amount::exact;
 use crate::plugins::helper::devices::{
     AllocatedState, DeviceSlices, DeviceState, ExtendedResources, IndexedSlice, PoolId, device_matches,
@@ -244,18 +246,37 @@ impl ResourceAllocationScorer {
         requests: &'a [i64],
         devices: Option<&'a ScoredDevices>,
     ) -> impl Iterator<Item = Amounts> + Clone + 'a {
+        self.named_amounts(node, requests, devices).map(|(_, amounts)| amounts)
+    }
+
+    /// Like [`Self::amounts`], with the name of each resource.
+    #[inline]
+    pub(super) fn named_amounts<'a>(
+        &'a self,
+        node: &'a NodeInfo,
+        requests: &'a [i64],
+        devices: Option<&'a ScoredDevices>,
+    ) -> impl Iterator<Item = (&'a Str, Amounts)> + Clone + 'a {
         self.resources.iter().zip(requests).filter_map(move |(resource, request)| {
             if resource.is_scalar && *request == 0 {
                 return None;
             }
             let (allocatable, allocated) = self.node_amounts(node, resource, devices);
-            (allocatable != 0).then(|| Amounts {
-                requested: allocated.wrapping_add(*request),
-                allocated,
-                allocatable,
-                weight: resource.weight,
-            })
+            let requested = allocated.wrapping_add(*request);
+            let amounts = Amounts { requested, allocated, allocatable, weight: resource.weight };
+            (allocatable != 0).then_some((&resource.name, amounts))
         })
+    }
+
+    /// Returns the [named amounts](Self::named_amounts) for the pod and the node of an explanation.
+    pub(super) fn explained_amounts(
+        &self,
+        context: &ExplainContext<'_>,
+        devices: Option<&ScoredDevices>,
+    ) -> Vec<(Str, Amounts)> {
+        let requests = self.incoming_requests(context.pod);
+        let named = self.named_amounts(context.node, &requests, devices);
+        named.map(|(name, amounts)| (name.clone(), amounts)).collect()
     }
 
     /// Returns the amounts of the scored resources summed over `nodes`, including the requests of `pods`.

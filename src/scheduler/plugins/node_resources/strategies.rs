@@ -49,7 +49,7 @@ impl Strategy {
     }
 
     #[inline(always)]
-    fn resource_score(&self, requested: i64, capacity: i64) -> i64 {
+    pub(super) fn resource_score(&self, requested: i64, capacity: i64) -> i64 {
         let percent = |amount: i64| quotient(amount.wrapping_mul(MAX_NODE_SCORE), capacity);
         match self {
             Self::LeastAllocated if requested > capacity => 0,

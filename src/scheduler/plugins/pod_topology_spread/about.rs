@@ -7,6 +7,7 @@ use crate::framework::{
     About, ActionType, Code, EventResource, ExplainContext, ExplainPlugin, HintMeaning, PluginExplanation,
     StateContext, StateDescription, Status,
 };
+use crate::plugins::helper::amount::{decimal, rounding};
 use crate::plugins::helper::text::counted;
 
 const HINTS: &[HintMeaning] = &[
@@ -112,12 +113,18 @@ fn spread_score(context: &ExplainContext<'_>, raw: i64) -> Option<Vec<String>> {
         .iter()
         .map(|spread| match &spread.domain {
             Some(domain) => format!(
-                "{}={domain}: {} matching x {:.3} + (maxSkew {} - 1) = {:.2}",
-                spread.key, spread.n_pods, spread.weight, spread.max_skew, spread.points
+                "{}={domain}: {} matching x {:.3} + (maxSkew {} - 1) = {}",
+                spread.key,
+                spread.n_pods,
+                spread.weight,
+                spread.max_skew,
+                decimal(spread.points)
             ),
             None => format!("{}: the node does not have that label: 0", spread.key),
         })
         .collect();
-    lines.push(format!("raw: {raw}; lower is better"));
+    let terms: Vec<String> = spreads.iter().map(|spread| decimal(spread.points)).collect();
+    let addition = if terms.len() > 1 { format!("{} = ", terms.join(" + ")) } else { String::new() };
+    lines.push(format!("raw: {addition}{}; lower is better", rounding(sum)));
     Some(lines)
 }

@@ -9,7 +9,7 @@ use crate::framework::{
     About, ActionType, EventResource, ExplainContext, ExplainPlugin, HintMeaning, NodeInfo,
     PluginExplanation, PodInfo, StateContext, StateDescription, Status,
 };
-use crate::plugins::helper::evidence::{Lines, calculation};
+use crate::plugins::helper::evidence::calculation;
 use crate::plugins::helper::selectors::{describe_toleration, tolerates};
 use crate::plugins::helper::taints::blocks_scheduling;
 use crate::plugins::helper::text::summary;
@@ -69,8 +69,8 @@ impl ExplainPlugin for TaintToleration {
         }
     }
 
-    fn explain_score(&self, context: &ExplainContext<'_>, _: i64) -> Vec<String> {
-        calculation(context, &[intolerable_taints])
+    fn explain_score(&self, context: &ExplainContext<'_>, raw: i64) -> Vec<String> {
+        calculation(context, intolerable_taints, raw)
     }
 }
 
@@ -119,9 +119,9 @@ fn passed(pod: &PodInfo, node: &NodeInfo) -> PluginExplanation {
     PluginExplanation::new(sentence).with_arithmetic(compared)
 }
 
-fn intolerable_taints(context: &ExplainContext<'_>, node: &NodeInfo, lines: &mut Lines) -> i64 {
+fn intolerable_taints(context: &ExplainContext<'_>, lines: &mut Vec<String>) -> i64 {
     let tolerations = &context.pod.pod.spec.tolerations;
-    let taints = node.node().map_or(&[][..], |node| &node.spec.taints);
+    let taints = context.node.node().map_or(&[][..], |node| &node.spec.taints);
     let soft = taints.iter().filter(|taint| taint.effect == TaintEffect::PreferNoSchedule);
     let mut value = 0;
     for taint in soft {
@@ -129,9 +129,8 @@ fn intolerable_taints(context: &ExplainContext<'_>, node: &NodeInfo, lines: &mut
         if !is_tolerated {
             value += 1;
         }
-        lines.add(|| {
-            format!("{taint} is {}", if is_tolerated { "tolerated" } else { "not tolerated: counts 1" })
-        });
+        let result = if is_tolerated { "tolerated" } else { "not tolerated: counts 1" };
+        lines.push(format!("{taint} is {result}"));
     }
     value
 }

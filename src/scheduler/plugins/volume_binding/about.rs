@@ -10,7 +10,7 @@ use crate::framework::{
     About, ActionType, CycleState, EventResource, ExplainContext, ExplainPlugin, HintMeaning,
     PluginExplanation, StateContext, StateDescription, Status,
 };
-use crate::plugins::helper::amount::bytes_short;
+use crate::plugins::helper::amount::{bytes, rounding};
 use crate::plugins::helper::evidence::{LISTED_MAX, truncated};
 
 const HINTS: &[HintMeaning] = &[
@@ -126,18 +126,16 @@ fn score(context: &ExplainContext<'_>, raw: i64) -> Vec<String> {
         shape.iter().map(|(utilization, score)| format!("{utilization} % gives {score}")).collect();
     let mut lines = vec![format!("shape: {}, linearly interpolated", points.join(", "))];
     lines.extend(classes.iter().map(|class| {
-        let over = if class.requested > class.capacity { ", over capacity" } else { "" };
-        format!(
-            "class {}: {} requested of {}{over} = {} % used, {} points",
-            class.class,
-            bytes_short(class.requested),
-            bytes_short(class.capacity),
-            class.utilization,
-            class.score
-        )
+        let (requested, capacity) = (bytes(class.requested), bytes(class.capacity));
+        let usage = if class.requested >= class.capacity {
+            format!("{requested} requested >= {capacity}:")
+        } else {
+            format!("{requested} requested x 100 / {capacity} =")
+        };
+        format!("class {}: {usage} {} % used, {} points", class.class, class.utilization, class.score)
     }));
     if classes.len() > 1 {
-        lines.push(format!("the mean of {} classes: {sum} / {n} = {raw}", classes.len()));
+        lines.push(format!("the mean of {n} classes: {sum} / {n} = {}", rounding(sum as f64 / n as f64)));
     }
     lines
 }
