@@ -26,6 +26,7 @@ mod batch;
 mod binding_cycle;
 mod binding_cycles;
 mod cycle;
+pub mod cycle_observer;
 mod diagnostic_log;
 #[cfg(test)]
 #[path = "tests/differential/mod.rs"]
@@ -42,7 +43,9 @@ pub mod full_evaluation;
 pub mod gauges;
 pub mod input;
 pub mod internals;
+mod internals_builder;
 mod named_enum;
+mod nominated_pass;
 mod options;
 mod pending_effect;
 mod plugin_query;
@@ -57,6 +60,7 @@ mod preemption;
 mod preemption_run;
 mod preemptor;
 mod reconfigure;
+pub mod sampling;
 mod schedule_one;
 mod scheduler;
 mod shared_state;

@@ -4,7 +4,7 @@
 //! pause between phases. Phases before Assume change only the cycle's own state.
 
 use std::borrow::Cow;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use crate::config::{Behavior, Gate};
@@ -25,16 +25,12 @@ use super::batch::{self, RankedNode, Ranking};
 use super::cycle::{Cycle, Failure, Next, Suspended, framework_of};
 use super::effect::ApiFailure;
 use super::input::Command;
+use super::sampling::{NodeSampling, SamplingRule};
 use super::trace::{
-    CycleOutcome, CycleTrace, FilterTrace, NodeVerdict, Phase, PoppedFrom, PostFilterTrace, ScoreTrace,
-    SelectionReason, SelectionTrace,
+    CycleOutcome, CycleTrace, FilterTrace, NodeVerdict, NominatedPass, Phase, PoppedFrom, PostFilterTrace,
+    ScoreTrace, SearchExtent, SelectionReason, SelectionTrace,
 };
 use super::view::ObjectEvent;
-
-/// The cluster size below which all nodes are evaluated (`minFeasibleNodesToFind`).
-const MIN_FEASIBLE_NODES_TO_FIND: usize = 100;
-/// The adaptive percentage never falls below this (`minFeasibleNodesPercentageToFind`).
-const MIN_FEASIBLE_NODES_PERCENTAGE_TO_FIND: usize = 5;
 
 impl Scheduler {
     /// Runs one phase of the current cycle, or starts a new cycle. Returns `false` if there is no cycle and
@@ -58,6 +54,7 @@ impl Scheduler {
             return true;
         };
         let phase = cycle.next;
+        self.report_phase(&cycle, phase);
         let before = self.checkpoint_phase(&cycle, framework);
         let next = match phase {
             Phase::PreFilter => self.pre_filter(&mut cycle, framework),
@@ -80,7 +77,7 @@ impl Scheduler {
             let mut state = cycle.state.clone();
             if phase == Phase::Filter {
                 let (handle, pod) = (self.shared.handle(framework), cycle.pod_info());
-                framework.keep_filter_evidence(&handle, &mut state, pod);
+                framework.keep_filter_evidence(&handle, &mut state, pod, handle.snapshot.list());
             }
             cycle.update_trace(|trace| {
                 trace.phase = phase;
@@ -151,7 +148,10 @@ impl Scheduler {
     /// Creates a cycle that has not run any phase.
     pub(super) fn new_cycle(&self, queued: QueuedPodInfo, number: u64) -> Cycle {
         let metering = self.shared.metering();
-        let mut state = CycleState::sampled(metering.is_sample());
+        let mut state = match self.observer.clone().filter(|it| it.begin_cycle(number, queued.uid())) {
+            Some(observer) => CycleState::observed(observer),
+            None => CycleState::sampled(metering.is_sample()),
+        };
         state.skip_evidence = !self.options.is_tracing;
         Cycle { stamp: metering.stamp(), ..Cycle::new(queued, number, state) }
     }
@@ -183,12 +183,14 @@ impl Scheduler {
             selection: None,
             reserve: None,
             permit: None,
+            pre_bind_pre_flight: None,
             pre_bind: None,
             bind: None,
             post_bind: None,
             unreserve: None,
             cycle_state: CycleState::new(),
             filter_state: CycleState::new(),
+            nominated: BTreeMap::new(),
             outcome: CycleOutcome::InProgress,
         }));
     }
@@ -278,6 +280,10 @@ impl Scheduler {
         };
         if cycle.trace.is_some() {
             evidence.plugins = framework.plugins.filter.iter().map(|plugin| plugin.name()).collect();
+            evidence.plugins.extend(self.has_filter_extender(cycle).then_some(EXTENDER_NAME));
+            let passes =
+                NominatedPass::by_node(&self.shared.handle(framework), &cycle.state, cycle.pod_info());
+            cycle.update_trace(|trace| trace.nominated = passes);
             evidence.skipped = cycle.state.skip_filter_plugins.clone();
             evidence.verdicts = (0..self.shared.snapshot.num_nodes())
                 .map(|position| match is_in_placement(&position) {
@@ -326,7 +332,8 @@ impl Scheduler {
             }
         };
         let positions = positions.as_deref();
-        let n_to_find = self.num_feasible_nodes_to_find(framework, positions.map_or(n_nodes, <[usize]>::len));
+        let sampling = self.node_sampling(framework, positions.map_or(n_nodes, <[usize]>::len));
+        let n_to_find = sampling.n_to_find();
         evidence.n_to_find = n_to_find;
         let since = framework.metering.stamp();
         let (n_feasible, passed) = self.search(cycle, framework, positions, n_to_find, &mut evidence);
@@ -334,6 +341,7 @@ impl Scheduler {
         // Upstream counts the processed nodes even if a plugin failed, so that the start index keeps
         // rotating.
         let n_processed = n_feasible + cycle.diagnosis.node_to_status.len();
+        evidence.search = Some(SearchExtent { sampling, n_feasible, n_processed });
         self.counts.evaluated += u64::try_from(n_processed).unwrap_or(u64::MAX);
         self.next_start_node_index = (self.next_start_node_index + n_processed) % n_nodes.max(1);
         let passed =
@@ -354,7 +362,13 @@ impl Scheduler {
 
     /// Gets a node hint from the profile's batch, if pods can be signed.
     fn take_node_hint(&mut self, cycle: &mut Cycle, framework: &Framework) {
-        if !self.options.is_batching || !self.shared.extenders.is_empty() || !framework.can_sign_pods() {
+        if !self.options.is_batching || !self.shared.extenders.is_empty() {
+            return;
+        }
+        if cycle.state.is_observed() {
+            framework.report_signing(&self.shared.handle(framework), &cycle.state, self.signed_pod(cycle));
+        }
+        if !framework.can_sign_pods() {
             return;
         }
         let since = framework.metering.stamp();
@@ -440,25 +454,24 @@ impl Scheduler {
         (feasible.len(), error.map_or(Ok(feasible), |(_, status)| Err(status)))
     }
 
-    /// Returns the number of feasible nodes after which the search ends (`numFeasibleNodesToFind`).
-    pub fn num_feasible_nodes_to_find(&self, framework: &Framework, n_nodes: usize) -> usize {
+    /// Returns the size of a profile's search among `n_nodes` nodes.
+    pub fn node_sampling(&self, framework: &Framework, n_nodes: usize) -> NodeSampling {
         let extenders = &self.shared.extenders;
         let has_scoring = framework.has_score_plugins() || extenders.iter().any(Extender::is_prioritizer);
-        if !has_scoring && !extenders.iter().any(Extender::is_filter) {
-            return 1;
-        }
-        if n_nodes < MIN_FEASIBLE_NODES_TO_FIND || self.evaluates_all_nodes {
-            return n_nodes;
-        }
         let configured =
             framework.percentage_of_nodes_to_score.unwrap_or(self.options.percentage_of_nodes_to_score);
-        let percentage = match usize::try_from(configured) {
-            Ok(0) | Err(_) => {
-                50_usize.saturating_sub(n_nodes / 125).max(MIN_FEASIBLE_NODES_PERCENTAGE_TO_FIND)
-            }
-            Ok(percentage) => percentage,
+        let rule = if !has_scoring && !extenders.iter().any(Extender::is_filter) {
+            SamplingRule::FirstFeasible
+        } else if n_nodes < NodeSampling::MIN_NODES || self.evaluates_all_nodes {
+            SamplingRule::All
+        } else if let Ok(percentage @ 1..) = usize::try_from(configured) {
+            SamplingRule::Configured(percentage)
+        } else {
+            let percentage =
+                NodeSampling::BASE_PERCENTAGE.saturating_sub(n_nodes / NodeSampling::NODES_PER_PERCENT);
+            SamplingRule::Adaptive(percentage.max(NodeSampling::MIN_PERCENTAGE))
         };
-        (n_nodes * percentage / 100).max(MIN_FEASIBLE_NODES_TO_FIND)
+        NodeSampling { n_nodes, rule }
     }
 
     pub(super) fn post_filter(&mut self, cycle: &mut Cycle, framework: &Framework) -> Next {
@@ -520,14 +533,16 @@ impl Scheduler {
         let nodes = cycle.feasible.list(handle.snapshot);
         match framework.run_score_plugins(&handle, &cycle.state, cycle.pod_info(), nodes) {
             Ok(mut scores) => {
-                let extenders = self.prioritize_with_extenders(cycle, framework, &mut scores.totals);
+                let (extenders, columns) =
+                    self.prioritize_with_extenders(cycle, framework, &mut scores.totals);
                 if cycle.trace.is_some() {
-                    let evidence = ScoreTrace {
+                    let mut evidence = ScoreTrace {
                         nodes: nodes.iter().map(|node| node.name().clone()).collect(),
                         skipped: cycle.state.skip_score_plugins.clone(),
                         scores: scores.clone(),
                         extenders,
                     };
+                    evidence.scores.plugins.extend(columns);
                     cycle.update_trace(|trace| trace.score = Some(evidence));
                 }
                 cycle.scores = Some(scores);

@@ -22,9 +22,11 @@ use schedscope_api::{ObjectStore, Rng, SharedHashMap, Str, Time, Uid};
 use super::batch::Batch;
 use super::binding_cycles::BindingCycles;
 use super::cycle::{Cycle, Suspended};
+use super::cycle_observer::CycleObserver;
 use super::diagnostic_log::DiagnosticLog;
 use super::effect::{ApiFailure, Effect, EffectId, EffectKind};
 use super::input::{Command, Input};
+use super::internals::WatchAction;
 use super::options::SchedulerOptions;
 use super::pending_effect::PendingEffect;
 use super::pod_group_cycle::GroupCycle;
@@ -34,7 +36,7 @@ use super::preemptor::Preemptor;
 use super::shared_state::SharedState;
 use super::state::CycleOrigin;
 use super::tasks::{BackgroundTask, TaskMode};
-use super::trace::CycleOutcome;
+use super::trace::{CycleOutcome, Phase};
 use super::view::{Counts, CycleSummary, ObjectEvent, QueueMoveRecord};
 
 /// An error from creating a scheduler.
@@ -92,6 +94,7 @@ pub struct Scheduler {
     pub(crate) n_outcomes: u64,
     pub(crate) log: DiagnosticLog,
     pub(crate) internal_errors: VecDeque<String>,
+    pub(crate) observer: Option<Arc<dyn CycleObserver>>,
 }
 
 impl Scheduler {
@@ -151,6 +154,7 @@ impl Scheduler {
             n_outcomes: 0,
             log: DiagnosticLog::default(),
             internal_errors: VecDeque::new(),
+            observer: None,
         })
     }
 
@@ -182,9 +186,15 @@ impl Scheduler {
             self.binding_cycles.wake_watchers(object.kind());
         }
         match input {
-            Input::Added(object) => self.object_added(object),
-            Input::Updated { old, new } => self.object_updated(old, new),
-            Input::Deleted(object) => self.object_deleted(object),
+            Input::Added(object) => self.handle_watch_event(WatchAction::Added, object, Self::object_added),
+            Input::Updated { old, new } => {
+                self.handle_watch_event(WatchAction::Modified, new, |this, new| {
+                    this.object_updated(old, new)
+                });
+            }
+            Input::Deleted(object) => {
+                self.handle_watch_event(WatchAction::Deleted, object, Self::object_deleted)
+            }
             Input::EffectDone { id, result } => self.effect_done(id, result),
             Input::ExtenderResponded { id, answer } => self.handle_extender_response(id, answer),
             Input::Written { id, result } => self.handle_write_result(id, result),
@@ -300,6 +310,17 @@ impl Scheduler {
         self.log.is_lean = is_lean;
     }
 
+    /// Reports the cycles that begin from now on to `observer`. Meant for a copy, because observed cycles are slow.
+    pub fn observe(&mut self, observer: Arc<dyn CycleObserver>) {
+        self.observer = Some(observer);
+    }
+
+    pub(crate) fn report_phase(&self, cycle: &Cycle, phase: Phase) {
+        if let Some(observer) = self.observer.as_ref().filter(|_| cycle.state.is_observed()) {
+            observer.begin_phase(phase);
+        }
+    }
+
     /// Drains the internal errors that are not reported elsewhere, such as a failed status patch or an object
     /// that is inconsistent with the cache.
     pub fn take_internal_errors(&mut self) -> Vec<String> {
@@ -307,12 +328,12 @@ impl Scheduler {
     }
 
     fn command(&mut self, command: Command) {
+        let is_step = matches!(command, Command::ScheduleOne | Command::NextPhase | Command::Pop(_));
+        if is_step {
+            self.mark_step_start();
+        }
         // A group cycle starts by popping all members, and may wait for the API calls of each.
-        if matches!(command, Command::ScheduleOne | Command::NextPhase | Command::Pop(_))
-            && self.options.is_grouping
-            && !self.shared.pod_groups.is_empty()
-            && !self.is_in_cycle()
-        {
+        if is_step && self.options.is_grouping && !self.shared.pod_groups.is_empty() && !self.is_in_cycle() {
             self.keep_cycle_origin(command.clone());
         }
         match command {
@@ -412,6 +433,9 @@ impl Scheduler {
             return;
         }
         for request in self.shared.take_requests() {
+            if let Some(observer) = &self.observer {
+                observer.request(&request);
+            }
             match request {
                 HandleRequest::AllowWaitingPod { uid, plugin } => {
                     self.shared.waiting_pods.allow(&uid, &plugin);
@@ -450,6 +474,9 @@ impl Scheduler {
     }
 
     pub(crate) fn emit(&mut self, kind: EffectKind) -> EffectId {
+        if let Some(observer) = &self.observer {
+            observer.effect(&kind);
+        }
         let id = EffectId(self.next_effect_id);
         self.next_effect_id += 1;
         self.effects.push_back(Effect { id, kind });

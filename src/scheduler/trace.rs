@@ -10,10 +10,14 @@ use crate::config::FeatureGates;
 use crate::framework::explain::Explainers;
 use crate::framework::preemption::PreemptionEvidence;
 use crate::framework::runtime::{PluginScores, PluginVerdict, ScoreOutcome};
-use crate::framework::{CycleState, NodeInfo, PodInfo, Snapshot, Status};
+use crate::framework::{
+    CycleState, NodeInfo, PodInfo, Snapshot, StateContext, StateDescription, StateEntry, Status,
+};
 use crate::named_enum::named_enum;
+use crate::sampling::NodeSampling;
 use schedscope_api::{Duration, NamespacedName, Str, Time, Uid};
 
+pub use crate::nominated_pass::NominatedPass;
 pub use crate::queue::PoppedFrom;
 
 named_enum! {
@@ -67,7 +71,7 @@ pub enum NodeVerdict {
 /// The trace of the Filter phase.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct FilterTrace {
-    /// The Filter plugins in the profile's order.
+    /// The Filter plugins in the profile's order, and then `Extender` if any extender filters nodes for the pod.
     pub plugins: Vec<&'static str>,
     /// The Filter plugins that were skipped because their PreFilter returned Skip.
     pub skipped: BTreeSet<&'static str>,
@@ -76,14 +80,29 @@ pub struct FilterTrace {
     /// The rejections by extenders. May include nodes that plugins had already rejected or that are not in
     /// the snapshot.
     pub by_extenders: BTreeMap<Str, Status>,
+    /// The filter calls to extenders, in order.
+    pub extenders: Vec<ExtenderTrace>,
     /// The snapshot index at which the search started.
     pub start_index: usize,
     /// Number of feasible nodes after which the search ends.
     pub n_to_find: usize,
+    /// How far the search went, or `None` if the nominated or hinted node made it unnecessary.
+    pub search: Option<SearchExtent>,
     /// The node hint from the previous cycle's ranking.
     pub node_hint: Option<Str>,
     /// The nominated or hinted node, if it passed and no other node was evaluated.
     pub nominated_node: Option<Str>,
+}
+
+/// The planned and the actual size of a search for feasible nodes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct SearchExtent {
+    /// The calculation of the number of feasible nodes to find.
+    pub sampling: NodeSampling,
+    /// Number of nodes that passed the Filter plugins.
+    pub n_feasible: usize,
+    /// Number of feasible and rejected nodes, by which the start index advances.
+    pub n_processed: usize,
 }
 
 impl FilterTrace {
@@ -91,6 +110,34 @@ impl FilterTrace {
     pub fn n_feasible(&self) -> usize {
         self.verdicts.iter().filter(|verdict| **verdict == NodeVerdict::Feasible).count()
     }
+
+    /// Returns whether a plugin ran for the node at a position and returned Success.
+    pub fn has_passed(&self, plugin: &str, position: usize) -> bool {
+        let mut plugins = self.plugins.iter().copied();
+        let is_reached = match self.verdicts.get(position) {
+            Some(NodeVerdict::Feasible) => plugins.any(|it| it == plugin),
+            Some(NodeVerdict::Rejected(status)) => {
+                plugins.take_while(|it| *it != status.plugin()).any(|it| it == plugin)
+            }
+            Some(NodeVerdict::Excluded | NodeVerdict::NotEvaluated) | None => false,
+        };
+        is_reached && !self.skipped.contains(plugin)
+    }
+}
+
+/// A filter or prioritize call to an extender.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ExtenderTrace {
+    /// The name under which the results appear among those of the plugins.
+    pub column: &'static str,
+    /// The extender's URL, without credentials.
+    pub url: Str,
+    /// The nodes in the request.
+    pub nodes: BTreeSet<Str>,
+    /// The nodes that a filter call removed.
+    pub rejected: BTreeSet<Str>,
+    /// Why the call failed.
+    pub error: Option<String>,
 }
 
 /// The trace of the PostFilter phase.
@@ -111,16 +158,21 @@ pub struct ScoreTrace {
     pub nodes: Vec<Str>,
     /// The Score plugins that were skipped because their PreScore returned Skip.
     pub skipped: BTreeSet<&'static str>,
-    /// Raw, normalized and weighted scores, and totals.
+    /// Raw, normalized and weighted scores, and totals. Extenders follow the plugins, so that the columns add up.
     pub scores: ScoreOutcome,
-    /// Each extender's contribution to the total of each node.
-    pub extenders: Vec<(Str, Vec<i64>)>,
+    /// The prioritize calls to extenders.
+    pub extenders: Vec<ExtenderTrace>,
 }
 
 impl ScoreTrace {
     /// Returns the index of a node in each list of scores, or `None` if it was not scored.
     pub fn position(&self, node: &str) -> Option<usize> {
         self.nodes.iter().position(|name| **name == *node)
+    }
+
+    /// Returns the call whose scores have this name, or `None` if they are a plugin's.
+    pub fn extender(&self, column: &str) -> Option<&ExtenderTrace> {
+        self.extenders.iter().find(|call| call.column == column)
     }
 
     /// Returns the scores of a plugin, or `None` if it did not score.
@@ -257,6 +309,8 @@ pub struct CycleTrace {
     pub reserve: Option<Vec<PluginVerdict>>,
     /// The result of each Permit plugin.
     pub permit: Option<Vec<PluginVerdict>>,
+    /// The result of each plugin's PreBindPreFlight. PreBind does not run for a plugin that returned Skip.
+    pub pre_bind_pre_flight: Option<Vec<PluginVerdict>>,
     /// The result of each PreBind plugin.
     pub pre_bind: Option<Vec<PluginVerdict>>,
     /// The result of each Bind plugin that ran.
@@ -269,6 +323,8 @@ pub struct CycleTrace {
     pub cycle_state: CycleState,
     /// The cycle state at the end of Filter, from which the Filter results derive.
     pub filter_state: CycleState,
+    /// The inputs of the first Filter pass, for each node with nominated pods of equal or higher priority.
+    pub nominated: BTreeMap<Str, NominatedPass>,
     /// The outcome so far.
     pub outcome: CycleOutcome,
 }
@@ -313,6 +369,27 @@ impl CycleTrace {
     /// Returns the evidence of the preemption that PostFilter evaluated, if any.
     pub fn preemption(&self) -> Option<&PreemptionEvidence> {
         self.post_filter.as_ref()?.evidence.as_deref()
+    }
+
+    /// Describes an entry of this cycle's state, or of a copy of it.
+    pub fn describe(&self, entry: &StateEntry<'_>) -> StateDescription {
+        let filter = self.filter.as_ref();
+        self.describe_with(entry, &|position| {
+            filter.is_some_and(|it| it.has_passed(entry.plugin(), position))
+        })
+    }
+
+    /// Describes an entry as it was when its plugin's Filter had passed only the nodes at some positions of the
+    /// snapshot. Some plugins store a result for each such node.
+    pub fn describe_with(
+        &self,
+        entry: &StateEntry<'_>,
+        has_passed: &dyn Fn(usize) -> bool,
+    ) -> StateDescription {
+        let context = StateContext { snapshot: &self.snapshot, pod: &self.pod_info, has_passed };
+        let plugin = self.explainers.get(entry.plugin());
+        let described = plugin.and_then(|plugin| plugin.describe_state(entry.data(), &context));
+        described.unwrap_or_else(|| StateDescription::from_debug(entry.plugin(), entry)).bounded()
     }
 
     /// Returns the selected node, if any.

@@ -50,8 +50,7 @@ pub(crate) fn of_subject(view: &View, subject: Option<&Subject>) -> Vec<(String,
             | Subject::Workload(..)
             | Subject::Node(_)
             | Subject::Event(_)
-            | Subject::Evaluation(..)
-            | Subject::Internals,
+            | Subject::Evaluation(..),
         )
         | None => Vec::new(),
     };

@@ -25,7 +25,7 @@ pub(super) fn edit(call: &Invocation<'_>) -> ParseResult {
 
 fn selection(call: &Invocation<'_>) -> Option<EditTarget> {
     match call.selected {
-        Some(Subject::Profile(_) | Subject::Plugin { .. } | Subject::Internals) => {
+        Some(Subject::Profile(_) | Subject::Plugin { .. }) => {
             Some(EditTarget::Configuration)
         }
         Some(Subject::Workload(kind, key)) => Some(EditTarget::workload(*kind, key.clone())),

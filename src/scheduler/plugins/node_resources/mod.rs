@@ -2,9 +2,11 @@
 
 mod about;
 mod balanced_allocation;
+mod calculations;
 mod fit;
 mod fit_hints;
 mod fit_placement;
+mod request_sum;
 mod resource_allocation;
 mod shortage;
 mod strategies;

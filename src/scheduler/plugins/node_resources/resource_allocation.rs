@@ -10,11 +10,15 @@ use crate::config::{Behavior, FeatureGates};
 use crate::framework::index::{Column, Columns};
 use crate::framework::pod_resources::{non_zero_defaults, pod_requests};
 use crate::framework::resource::{is_scalar_resource_name, names};
-use crate::framework::{Handle, NodeInfo, NodeScores, PodInfo, RequestOptions, Resource};
+use crate::framework::{
+    ExplainContext, Handle, NodeInfo, NodeScores, PodInfo, RequestOptions, Resource, StateDescription,
+};
+use crate::plugins::helper::amount::exact;
 use crate::plugins::helper::devices::{
     AllocatedState, DeviceSlices, DeviceState, ExtendedResources, IndexedSlice, PoolId, device_matches,
     is_dra_extended_resource_name, node_matches, selector_cache,
 };
+use crate::plugins::helper::text::summary;
 use schedscope_api::Str;
 use schedscope_api::objects::{DeviceClass, Pod, ResourceList};
 use schedscope_cel::SelectorCache;
@@ -128,6 +132,27 @@ impl ResourceAllocationScorer {
         self.resources.iter().map(|resource| amount(&resource.name)).collect()
     }
 
+    /// Describes the result of [`Self::incoming_requests`] as the CycleState entry with this key.
+    pub(super) fn describe(&self, key: &str, requests: &[i64], pod: &Pod) -> StateDescription {
+        let amounts = self.resources.iter().zip(requests).map(|(it, n)| (&it.name, exact(&it.name, *n)));
+        let short = summary(amounts.clone().map(|(name, amount)| format!("{name} {amount}")), "no resources");
+        let mut description = StateDescription::new(key, short);
+        let defaults = if self.use_requested { ResourceList::new() } else { non_zero_defaults() };
+        description.list("podRequests", "", amounts, |rows, (name, amount)| {
+            let mut containers = pod.spec.init_containers.iter().chain(&pod.spec.containers);
+            match defaults
+                .get(name)
+                .filter(|_| containers.any(|it| !it.resources.requests.contains_key(name)))
+            {
+                Some(default) => {
+                    rows.field(name, format!("{amount} (a container without a request counts {default})"))
+                }
+                None => rows.field(name, amount),
+            }
+        });
+        description
+    }
+
     /// Like [`Self::requests_of`], but uses the precomputed requests where they are the same.
     pub(super) fn incoming_requests(&self, pod: &PodInfo) -> Vec<i64> {
         let precomputed = |resource: &ScoredResource| {
@@ -221,18 +246,37 @@ impl ResourceAllocationScorer {
         requests: &'a [i64],
         devices: Option<&'a ScoredDevices>,
     ) -> impl Iterator<Item = Amounts> + Clone + 'a {
+        self.named_amounts(node, requests, devices).map(|(_, amounts)| amounts)
+    }
+
+    /// Like [`Self::amounts`], with the name of each resource.
+    #[inline]
+    pub(super) fn named_amounts<'a>(
+        &'a self,
+        node: &'a NodeInfo,
+        requests: &'a [i64],
+        devices: Option<&'a ScoredDevices>,
+    ) -> impl Iterator<Item = (&'a Str, Amounts)> + Clone + 'a {
         self.resources.iter().zip(requests).filter_map(move |(resource, request)| {
             if resource.is_scalar && *request == 0 {
                 return None;
             }
             let (allocatable, allocated) = self.node_amounts(node, resource, devices);
-            (allocatable != 0).then(|| Amounts {
-                requested: allocated.wrapping_add(*request),
-                allocated,
-                allocatable,
-                weight: resource.weight,
-            })
+            let requested = allocated.wrapping_add(*request);
+            let amounts = Amounts { requested, allocated, allocatable, weight: resource.weight };
+            (allocatable != 0).then_some((&resource.name, amounts))
         })
+    }
+
+    /// Returns the [named amounts](Self::named_amounts) for the pod and the node of an explanation.
+    pub(super) fn explained_amounts(
+        &self,
+        context: &ExplainContext<'_>,
+        devices: Option<&ScoredDevices>,
+    ) -> Vec<(Str, Amounts)> {
+        let requests = self.incoming_requests(context.pod);
+        let named = self.named_amounts(context.node, &requests, devices);
+        named.map(|(name, amounts)| (name.clone(), amounts)).collect()
     }
 
     /// Returns the amounts of the scored resources summed over `nodes`, including the requests of `pods`.

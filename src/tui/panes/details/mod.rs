@@ -6,10 +6,11 @@
 mod attempt;
 mod blocked_pods;
 mod cycle;
+mod cycle_state;
 mod devices;
 mod evaluation;
 mod input;
-mod internals;
+mod latency;
 mod links;
 mod object;
 mod objects;
@@ -384,7 +385,6 @@ fn full_evaluation_subject(subject: &Subject, cx: &Cx<'_>) -> Option<Subject> {
             Some(Subject::Evaluation(cycle_pod()?, Some(node.clone())))
         }
         Subject::Evaluation(..)
-        | Subject::Internals
         | Subject::Object(..)
         | Subject::Workload(..)
         | Subject::Profile(_) => Some(subject.clone()),
@@ -411,7 +411,6 @@ fn page_of(subject: &Subject, cx: &Cx<'_>) -> Page {
         Subject::Phase(phase) => attempt::phase(&mut page, *phase, cx),
         Subject::Attempt(number) => cycle::cycle(&mut page, *number, cx),
         Subject::Evaluation(pod, node) => evaluation::evaluation(&mut page, pod, node.as_ref(), cx),
-        Subject::Internals => internals::internals(&mut page, cx),
         Subject::Object(kind, key) => object::object(&mut page, *kind, key, cx),
         Subject::Workload(kind, key) => {
             object::workload(&mut page, *kind, key, cx);
