@@ -32,6 +32,8 @@ pub enum Context {
     Log,
     /// The timeline pane.
     Timeline,
+    /// The inspector pane.
+    Inspector,
     /// The pending pane.
     Pending,
     /// The agreement pane, which shows predictions, decisions and writes.
@@ -50,7 +52,7 @@ pub enum Context {
 
 impl Context {
     /// Every context.
-    pub const ALL: [Self; 18] = [
+    pub const ALL: [Self; 19] = [
         Self::Global,
         Self::Stepper,
         Self::List,
@@ -62,6 +64,7 @@ impl Context {
         Self::Details,
         Self::Log,
         Self::Timeline,
+        Self::Inspector,
         Self::Pending,
         Self::Agreement,
         Self::Search,
@@ -85,6 +88,7 @@ impl Context {
             Self::Details => "details",
             Self::Log => "log",
             Self::Timeline => "timeline",
+            Self::Inspector => "inspector",
             Self::Pending => "pending",
             Self::Agreement => "agreement",
             Self::Search => "search",
@@ -193,7 +197,7 @@ actions! {
     PreviousSection "pane previous-queue" [Queues] palette true "Select the first pod of this or the previous queue";
     FoldAll "pane fold" [Cycle Matrix] palette true "Fold all rows of the pane";
     UnfoldAll "pane unfold" [Cycle Matrix] palette true "Unfold all rows of the pane";
-    NextMode "mode" [Matrix Nodes Details Log Timeline Agreement] hint 11 "mode" "Show the pane's next mode";
+    NextMode "mode" [Matrix Nodes Details Log Timeline Inspector Agreement] hint 11 "mode" "Show the pane's next mode";
     NextSort "sort" [List Matrix Nodes] "Sort by the next column; an upper-case letter sorts by the column with that initial";
     NextMatch "next-match" [Search] hint 1 "next match" "Go to the next line that matches the search";
     PreviousMatch "previous-match" [Search] hint 3 "previous" "Go to the previous line that matches the search";
@@ -223,6 +227,7 @@ actions! {
     FocusDetails "show details" [Global] "Go to the details of the selected item";
     FocusLog "show log" [Global] "Go to the events and log lines";
     FocusTimeline "show timeline" [Global] "Go to the timeline";
+    FocusInspector "show inspector" [Global] "Go to the inspector: CycleState, cache, snapshot, queue and plugins";
     FocusAgreement "show agreement" [Global] "On a live cluster: go to predictions, actual decisions and writes";
     ReviewBinds "confirm" [Global] palette true "On a live cluster: confirm or reject the waiting binds";
     OpenFinder "find" [Global] palette true "Find a pod, node or plugin by part of its name";

@@ -371,6 +371,11 @@ pub(crate) fn tabs(
 ) -> Vec<(PaneId, Rect)> {
     let mut all = PaneId::of(cx.view.live.is_some()).to_vec();
     all.retain(|id| !id.label().is_empty() || *id == focus);
+    // The tab of the inspector is not worth cutting the names of the others.
+    if all.iter().map(|id| id.label().len() + id.as_str().len() + 2).sum::<usize>() > usize::from(area.width)
+    {
+        all.retain(|id| *id != PaneId::Inspector || *id == focus);
+    }
     let name = |id: PaneId, max: usize| {
         let name = if id == PaneId::Timeline && max < usize::MAX { "time" } else { id.as_str() };
         text::truncate(name, if id == focus { usize::MAX } else { max }, cx.glyphs)

@@ -99,8 +99,8 @@ impl Arrangement {
             matches!(id, PaneId::Pending | PaneId::Resources) || id == PaneId::Details && self.is_in_table;
         match id {
             PaneId::Pending => self.is_overview = true,
-            // It fills the screen.
-            PaneId::Resources => {}
+            // These fill the screen.
+            PaneId::Resources | PaneId::Inspector => {}
             // These are on both screens.
             PaneId::Nodes | PaneId::Details => {}
             PaneId::Timeline if self.is_overview => {}
@@ -112,7 +112,7 @@ impl Arrangement {
     /// Returns whether the focused pane fills the screen.
     fn has_one_pane(&self) -> bool {
         let is_page = self.focus == PaneId::Details && (self.is_overview || self.is_in_table);
-        self.is_zoomed || is_page || self.focus == PaneId::Resources
+        self.is_zoomed || is_page || matches!(self.focus, PaneId::Resources | PaneId::Inspector)
     }
 
     /// Switches to a preset.

@@ -717,7 +717,9 @@ impl Shell {
             self.go_to_pane(PaneId::Pending);
             self.send(NavigateCommand::ToBranch(0));
         } else {
-            if matches!(self.focused(), PaneId::Details | PaneId::Resources) {
+            // A lesson that is about the inspector keeps it on screen.
+            let leaves_inspector = self.focused() == PaneId::Inspector && self.lesson.is_none();
+            if leaves_inspector || matches!(self.focused(), PaneId::Details | PaneId::Resources) {
                 self.jump_back();
             } else if self.focused() != PaneId::Nodes {
                 // On the map, this key leaves the cycle, so it must not also return to it.

@@ -212,9 +212,10 @@ fn plugin_author_breaks_on_a_rejection_and_replays_it() {
         .wait_text("paused")
         .wait_text("2 of 4 fit");
     // Inspect the plugin's cycle state.
-    terminal.send(":show internals\r").wait_text("internals");
+    terminal.send("i").wait_text("next panel");
     terminal.send("/n_nodes\r").wait_text("n_nodes: 4");
-    terminal.escape().wait_text("cache, snapshot, API");
+    terminal.escape().wait_text("API SERVER");
+    terminal.escape().wait_text("2 of 4 fit");
     // Step back to before Filter, then forward through it.
     terminal.send("\x7f").wait_text("next: Filter");
     terminal.send("s").wait_text("2 of 4 fit");

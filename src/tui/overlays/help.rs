@@ -68,6 +68,7 @@ const RIGHT: [Group; 2] = [
             (&[Action::PageDown, Action::PageUp], "page down, up"),
             (&[Action::FocusNext, Action::FocusPrevious], "next, previous pane"),
             (PANES, "go to a pane"),
+            (&[Action::FocusInspector], "inspect the scheduler"),
             (&[Action::Zoom], "zoom the pane"),
             (&[Action::NextMode], "next mode of the pane"),
             (&[Action::StartFilter, Action::NextSort], "filter, sort the pane"),

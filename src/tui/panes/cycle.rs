@@ -5,7 +5,7 @@
 //! marked. If the cycle is part of a pod group's cycle, the group is shown above it.
 
 mod group;
-mod pipeline;
+pub(super) mod pipeline;
 mod preemption;
 mod tally;
 

@@ -32,6 +32,7 @@ pub mod cycle;
 pub mod details;
 pub mod find;
 pub mod informers;
+pub mod inspector;
 pub mod log;
 pub mod map;
 pub mod matrix;
@@ -66,6 +67,8 @@ pub enum PaneId {
     Log,
     /// Activity over time, and markers.
     Timeline,
+    /// The internal structures of the scheduler.
+    Inspector,
     /// The objects of one kind, as `kubectl get` lists them.
     Resources,
     /// Live clusters only: predictions compared with actual decisions, and writes.
@@ -86,13 +89,14 @@ impl PaneId {
         Self::Details,
         Self::Log,
         Self::Timeline,
+        Self::Inspector,
         Self::Resources,
         Self::Agreement,
         Self::Informers,
     ];
 
     /// The number of panes.
-    pub const COUNT: usize = 12;
+    pub const COUNT: usize = 13;
 
     /// Returns the panes available in a session. The last two require a live cluster.
     pub fn of(is_live: bool) -> &'static [Self] {
@@ -111,6 +115,7 @@ impl PaneId {
             Self::Details => "details",
             Self::Log => "log",
             Self::Timeline => "timeline",
+            Self::Inspector => "inspector",
             Self::Pending => "pending",
             Self::Resources => "resources",
             Self::Agreement => "agreement",
@@ -129,6 +134,7 @@ impl PaneId {
             Self::Details => "Details of the selected item",
             Self::Log => "Events, queue moves, attempts and log messages",
             Self::Timeline => "Session history, markers and the current position",
+            Self::Inspector => "CycleState, the cache and the snapshot, the heaps, and the plugins",
             Self::Pending => "Pending pods by workload, each with its cause",
             Self::Resources => "Pods, workloads, disruption budgets, Events or namespaces",
             Self::Agreement => "Decisions compared with the cluster's scheduler, and writes made",
@@ -138,7 +144,7 @@ impl PaneId {
 
     /// Returns whether the rows have labels that a filter can select.
     pub(crate) const fn has_labels(self) -> bool {
-        !matches!(self, Self::Cycle | Self::Details | Self::Timeline | Self::Informers)
+        !matches!(self, Self::Cycle | Self::Details | Self::Timeline | Self::Inspector | Self::Informers)
     }
 
     /// Returns the index in [`PaneId::ALL`].
@@ -157,6 +163,7 @@ impl PaneId {
             Self::Details => "6",
             Self::Log => "7",
             Self::Timeline => "8",
+            Self::Inspector => "i",
             Self::Pending => "0",
             Self::Agreement => "9",
             Self::Resources | Self::Informers => "",

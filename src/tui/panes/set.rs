@@ -4,6 +4,7 @@ use super::agreement::AgreementPane;
 use super::cycle::CyclePane;
 use super::details::DetailsPane;
 use super::informers::InformersPane;
+use super::inspector::InspectorPane;
 use super::log::LogPane;
 use super::map::MapOrTable;
 use super::matrix::MatrixPane;
@@ -26,6 +27,7 @@ pub fn all() -> [Box<dyn Pane>; PaneId::COUNT] {
         Box::new(DetailsPane::new()),
         Box::new(LogPane::new()),
         Box::new(TimelinePane::new()),
+        Box::new(InspectorPane::default()),
         Box::new(ResourcesPane::default()),
         Box::new(AgreementPane::default()),
         Box::new(InformersPane::default()),

@@ -205,7 +205,7 @@ impl Workspace {
     pub(super) fn can_escape(&self) -> bool {
         self.filter(self.focused()).is_some()
             || self.arrangement.is_zoomed
-            || matches!(self.focused(), PaneId::Details | PaneId::Resources)
+            || matches!(self.focused(), PaneId::Details | PaneId::Resources | PaneId::Inspector)
     }
 
     pub(super) fn filter(&self, id: PaneId) -> Option<&str> {

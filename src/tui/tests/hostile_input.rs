@@ -183,7 +183,7 @@ const LINES: [&str; 18] = [
     "describe pdb a/b",
     "describe podgroup a/b",
     "describe profile default-scheduler",
-    "show internals",
+    "show inspector",
     "explain a/b",
     "describe plugin NodeResourcesFit",
     "help backoffQ",

@@ -12,6 +12,7 @@ mod header;
 mod hostile;
 mod hostile_input;
 mod input;
+mod inspector;
 mod layout;
 mod lessons;
 mod lists;

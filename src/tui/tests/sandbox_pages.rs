@@ -106,17 +106,15 @@ fn scheduling_gates_and_unknown_scheduler_names_are_explained() {
 #[test]
 fn a_search_scrolls_to_its_section_and_ends_on_the_next_page() {
     let mut console = Console::new();
-    apply(&mut console.simulator, &pod("next", "1", "", ""));
-    console.simulator.step_phase();
-    apply(&mut console.simulator, &node("late", "1"));
     console.command("describe pod big");
     assert_has(&console.keys("y"), &["kind: Pod"]);
-    console.command("show internals");
-    let found = console.keys("/ f l i g h t enter");
-    assert_has(&found, &["in flight", "NodeAdd late"]);
+    console.command("describe profile default-scheduler");
+    assert!(!screen(&mut console.shell, (99, 16)).contains("DefaultBinder"));
+    press(&mut console.shell, "/ t B i n d e r enter");
+    assert_has(&screen(&mut console.shell, (99, 16)), &["DefaultBinder"]);
     let next = console.command("describe node small");
     assert_has(&next, &["cpu is the scarcest"]);
-    assert!(!next.contains("/flight"), "{next}");
+    assert!(!next.contains("/tBinder"), "{next}");
 }
 
 #[test]

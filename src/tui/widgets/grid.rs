@@ -305,6 +305,34 @@ impl Grid {
         }
     }
 
+    /// Returns a row as one line, for a view that draws the line itself.
+    pub(crate) fn line(&self, row: &Row, cx: &Cx<'_>) -> Line<'static> {
+        let mut spans = Vec::new();
+        for (slot, cell) in self.slots.iter().filter_map(|slot| Some((slot, row.cells.get(slot.index)?))) {
+            let mut line = cell.line.clone();
+            let free = slot.width.checked_sub(text::line_width(&line));
+            match (slot.column.kind, free) {
+                (Kind::Name, None) => {
+                    line = text::truncate_name_among(&line, &slot.shared, slot.width, cx.glyphs)
+                }
+                (Kind::Right, Some(free)) => line.spans.insert(0, Span::raw(" ".repeat(free))),
+                _ => {}
+            }
+            spans.extend((!spans.is_empty()).then(|| Span::raw(" ".repeat(self.gap))));
+            spans.extend(text::fit_line(&line, slot.width, cx.glyphs));
+        }
+        Line::from(spans)
+    }
+
+    /// Like [`Self::line`], for the headings.
+    pub(crate) fn heading_line(&self, cx: &Cx<'_>) -> Line<'static> {
+        let mut cells = vec![Cell::default(); self.slots.last().map_or(0, |slot| slot.index + 1)];
+        for slot in &self.slots {
+            cells[slot.index] = cell(slot.column.heading, cx.theme.style(Role::Heading));
+        }
+        self.line(&Row::new(cells), cx)
+    }
+
     /// Draws a cell, and returns the column after its text.
     fn draw_cell(&self, slot: &Slot, line: &Line<'_>, y: u16, buf: &mut Buffer, cx: &Cx<'_>) -> u16 {
         let Rect { x, width, .. } = self.cell_area(slot, y);

@@ -298,6 +298,17 @@ pub fn left(text: &str, columns: usize, glyphs: &Glyphs) -> String {
     out
 }
 
+/// Like [`left`], for a line of sanitized spans.
+pub(crate) fn fit_line(line: &Line<'_>, columns: usize, glyphs: &Glyphs) -> Vec<Span<'static>> {
+    let text = line.to_string();
+    let ellipsis = if width(&text) > columns { prefix(glyphs.ellipsis, columns) } else { "" };
+    let head = prefix(&text, columns - width(ellipsis));
+    let mut spans = slice(line, 0..head.len());
+    let padding = " ".repeat(columns - width(ellipsis) - width(head));
+    spans.push(Span::raw(format!("{ellipsis}{padding}")));
+    spans
+}
+
 /// Wraps text into sanitized lines of at most `columns` columns, at whitespace if possible. Existing newlines
 /// are kept.
 pub fn wrap(text: &str, columns: usize) -> Vec<String> {

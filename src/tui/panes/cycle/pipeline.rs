@@ -38,7 +38,7 @@ pub(super) fn phases(trace: &CycleTrace) -> Vec<Phase> {
 /// Returns the pipeline of a cycle, or the usual one before the first cycle, in at most `width` columns.
 ///
 /// If it is too wide, the arrows are omitted, and then the phases at one end.
-pub(super) fn line(trace: Option<&CycleTrace>, width: usize, cx: &Cx<'_>) -> Line<'static> {
+pub(in crate::panes) fn line(trace: Option<&CycleTrace>, width: usize, cx: &Cx<'_>) -> Line<'static> {
     let usual = Phase::ALL.into_iter().filter(|it| !matches!(it, Phase::PostFilter | Phase::WaitOnPermit));
     let usual: Vec<Phase> = usual.collect();
     let current = trace.map(|trace| trace.phase);

@@ -1,4 +1,4 @@
-//! The latency of plugins on details pages.
+//! Formats the latency of plugins.
 
 use schedscope_analysis::explain;
 use schedscope_api::Duration;
@@ -9,7 +9,7 @@ use crate::panes::Cx;
 use crate::theme::Role;
 
 /// Returns the reason why latencies are not measured.
-pub(super) fn not_measured(cx: &Cx<'_>) -> &'static str {
+pub(in crate::panes) fn not_measured(cx: &Cx<'_>) -> &'static str {
     if cx.view.live.is_some() {
         "not measured here: see this scheduler's /metrics endpoint (scheduler_plugin_execution_duration_seconds and related metrics)"
     } else {
@@ -18,7 +18,7 @@ pub(super) fn not_measured(cx: &Cx<'_>) -> &'static str {
 }
 
 /// Formats a histogram's mean, maximum and count.
-pub(super) fn latency_summary(histogram: &Histogram) -> String {
+pub(in crate::panes) fn latency_summary(histogram: &Histogram) -> String {
     let (mean, longest) = (short(histogram.mean()), short(histogram.longest));
     format!(
         "mean {mean}, max {longest}, {}",

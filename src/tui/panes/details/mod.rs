@@ -10,7 +10,7 @@ mod cycle_state;
 mod devices;
 mod evaluation;
 mod input;
-mod latency;
+pub(super) mod latency;
 mod links;
 mod object;
 mod objects;

@@ -112,7 +112,9 @@ impl RowBuilder<'_> {
     pub(super) fn queued(&self, row: &QueueRow) -> Row {
         let mut parts: Vec<Vec<Span<'static>>> = Vec::new();
         if let Some(left) = backoff_left(row, self.cx.view.scheduler.now).map(human_duration) {
-            parts.push(vec![self.span(format!("Backoff ends in {left}"), Role::QueueBackoff)]);
+            // These pods follow the others, and are never popped early.
+            let backoff = if row.is_error_backoff { "Error backoff" } else { "Backoff" };
+            parts.push(vec![self.span(format!("{backoff} ends in {left}"), Role::QueueBackoff)]);
         }
         if let Some(node) = &row.nominated_node {
             parts.push(vec![self.span(format!("Nominated to {node}"), Role::Tie)]);
@@ -122,12 +124,8 @@ impl RowBuilder<'_> {
             let text = format!("{} Gated by {plugin}{gates}", self.cx.glyphs.gate);
             parts.push(vec![self.span(text, Role::QueueGated)]);
         } else if let Some(reason) = self.causes.reason(row, self.cx) {
-            let (prefix, role) = if row.is_error_backoff {
-                ("Error: ", Role::StatusError)
-            } else {
-                ("", Role::StatusUnschedulable)
-            };
-            parts.push(vec![self.span(format!("{prefix}{reason}"), role)]);
+            let role = if row.is_error_backoff { Role::StatusError } else { Role::StatusUnschedulable };
+            parts.push(vec![self.span(reason, role)]);
         }
         let separator = self.span(format!(" {} ", self.cx.glyphs.dot), Role::Muted);
         self.row(&row.pod, Some(row.attempts), parts.join(&separator))

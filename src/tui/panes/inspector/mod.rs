@@ -1,0 +1,318 @@
+//! The inspector: the scheduler's internal structures as a stack of panels below the phases of the cycle.
+//!
+//! Everything that it marks as changed is derived from the position's own state, so a step back shows the same
+//! screen as the step that first led there.
+
+mod framework;
+mod nodes;
+mod order;
+mod panel;
+mod queue;
+
+use ratatui::buffer::Buffer;
+use ratatui::layout::{Position, Rect};
+use ratatui::style::Style;
+use ratatui::text::Line;
+
+use super::cycle::pipeline;
+use super::find::Find;
+use super::{Cx, Outcome, Pane, PaneId, Subject};
+use crate::action::{Action, Context};
+use crate::theme::Role;
+use crate::widgets::cursor::Cursor;
+use crate::widgets::share::{Demand, grow, share};
+use crate::widgets::{frame, table, text};
+use panel::{Body, Panel, PanelRow, span};
+
+/// The columns before a line, for the mark of a change.
+const GUTTER: u16 = 2;
+/// The height from which there is room to expand every panel.
+const EXPANDED_FROM: u16 = 56;
+
+/// A panel with its selection.
+struct Slot {
+    panel: Box<dyn Panel>,
+    cursor: Cursor<usize>,
+    /// Whether the user has moved the cursor. Until then it is on the first row that has a subject.
+    has_moved: bool,
+}
+
+/// The inspector pane.
+pub struct InspectorPane {
+    slots: Vec<Slot>,
+    /// The index of the focused panel.
+    focus: usize,
+    /// Whether the user has gone to the focused panel, which then gets its lines before any other.
+    is_chosen: bool,
+    find: Find,
+    /// The size that was last drawn.
+    area: Rect,
+    /// The lines that were last drawn, each with its panel and its row if it is one.
+    drawn: Vec<(u16, usize, Option<usize>)>,
+}
+
+impl Default for InspectorPane {
+    fn default() -> Self {
+        let panels: Vec<Box<dyn Panel>> = vec![
+            Box::new(nodes::NodesPanel),
+            Box::new(queue::QueuePanel),
+            Box::new(order::OrderPanel),
+            Box::new(framework::FrameworkPanel),
+        ];
+        let slot = |panel| Slot { panel, cursor: Cursor::default(), has_moved: false };
+        Self {
+            slots: panels.into_iter().map(slot).collect(),
+            focus: 0,
+            is_chosen: false,
+            find: Find::default(),
+            area: Rect::ZERO,
+            drawn: Vec::new(),
+        }
+    }
+}
+
+impl InspectorPane {
+    /// Returns the width of a panel's lines.
+    fn width(&self) -> u16 {
+        self.area.width.saturating_sub(GUTTER + 1)
+    }
+
+    /// Builds a panel's contents, with only the lines that pass the filter.
+    fn body(&self, index: usize, cx: &Cx<'_>) -> Body {
+        let is_expanded =
+            self.is_chosen && index == self.focus || self.find.is_on() || self.area.height >= EXPANDED_FROM;
+        let mut body = self.slots[index].panel.body(self.width().into(), is_expanded, cx);
+        if self.find.is_on() {
+            for rows in [&mut body.rows, &mut body.notes] {
+                rows.retain(|row| self.find.matches([row.line.to_string().trim()]));
+                rows.iter_mut().for_each(|row| self.find.highlight(&mut row.line, cx));
+            }
+            if body.rows.is_empty() {
+                body.heading.clear();
+            }
+        }
+        body
+    }
+
+    /// Returns the selected row among the rows of a panel.
+    fn selected_row(&self, index: usize, rows: &[PanelRow]) -> Option<usize> {
+        let Slot { cursor, has_moved, .. } = &self.slots[index];
+        let first = || rows.iter().position(|row| row.subject.is_some());
+        let row = if *has_moved { cursor.index() } else { first() };
+        Some(row.unwrap_or(0).min(rows.len().checked_sub(1)?))
+    }
+
+    /// Brings a panel's cursor up to date with its rows. Without the focus, it goes to the first changed row.
+    fn sync(&mut self, index: usize, rows: &[PanelRow]) {
+        let follows = index != self.focus && !self.slots[index].has_moved;
+        let changed = rows.iter().position(|row| row.is_changed).filter(|_| follows);
+        let row = changed.or_else(|| self.selected_row(index, rows)).unwrap_or(0);
+        let cursor = &mut self.slots[index].cursor;
+        cursor.sync(rows.len(), |row| row);
+        cursor.select(row, |row| row);
+    }
+
+    fn choose(&mut self, index: usize) {
+        (self.focus, self.is_chosen) = (index % self.slots.len(), true);
+    }
+
+    /// Divides the lines among panels that need these numbers of lines, titles included.
+    fn heights(&self, total: u16, needs: &[usize]) -> Vec<u16> {
+        let demands = |lines: &dyn Fn(usize, u16) -> u16| -> Vec<Demand> {
+            let demand = |(index, need): (usize, &usize)| Demand {
+                lines: lines(index, text::length(*need)),
+                weight: if index == self.focus { 3 } else { 2 },
+            };
+            needs.iter().enumerate().map(demand).collect()
+        };
+        let is_primary = |index: usize| self.find.is_on() || self.slots[index].panel.is_primary();
+        let first = demands(&|index, need| match (index == self.focus, is_primary(index)) {
+            (true, _) => need,
+            (false, true) if self.is_chosen => 1,
+            (false, true) => need,
+            (false, false) => 0,
+        });
+        let mut heights = share(total, &first);
+        grow(&mut heights, total, &demands(&|_, _| 1));
+        grow(&mut heights, total, &demands(&|index, need| if is_primary(index) { need } else { 1 }));
+        // A secondary panel is of no use in part.
+        for (index, need) in needs.iter().enumerate() {
+            let missing = text::length(*need).saturating_sub(heights[index]);
+            if missing <= total.saturating_sub(heights.iter().sum()) {
+                heights[index] += missing;
+            }
+        }
+        heights
+    }
+
+    /// Draws a panel from its title on. `details` unfold below its selected row.
+    fn draw_panel(
+        &mut self,
+        index: usize,
+        body: &Body,
+        details: &[PanelRow],
+        area: Rect,
+        target: &mut Target<'_>,
+    ) {
+        let lengths = [(body.heading.len(), 3), (body.rows.len() + details.len(), 3), (body.notes.len(), 1)];
+        let demands = lengths.map(|(len, weight)| Demand { lines: text::length(len), weight });
+        let heights: Vec<usize> = share(area.height - 1, &demands).into_iter().map(usize::from).collect();
+        let details = &details[..details.len().min(heights[1].saturating_sub(1))];
+        let cursor = &mut self.slots[index].cursor;
+        cursor.set_height(heights[1] - details.len());
+        let selected = cursor.index().filter(|_| index == self.focus);
+
+        let mut lines: Vec<(&PanelRow, Option<usize>)> = Vec::new();
+        lines.extend(body.heading[..heights[0]].iter().map(|line| (line, None)));
+        for row in cursor.visible().take(heights[1]) {
+            lines.push((&body.rows[row], Some(row)));
+            lines.extend(details.iter().filter(|_| Some(row) == selected).map(|line| (line, None)));
+        }
+        lines.extend(body.notes[..heights[2]].iter().map(|line| (line, None)));
+
+        let n_hidden = lengths.iter().map(|(len, _)| len).sum::<usize>().saturating_sub(lines.len());
+        target.title(body, index == self.focus, n_hidden, area);
+        self.drawn.push((area.y, index, None));
+        for ((line, row), y) in lines.into_iter().zip(area.y + 1..area.bottom()) {
+            target.row(line, row.is_some() && row == selected, Rect { y, height: 1, ..area });
+            self.drawn.push((y, index, row));
+        }
+    }
+}
+
+/// The buffer that the panels are drawn into.
+struct Target<'a> {
+    buf: &'a mut Buffer,
+    cx: &'a Cx<'a>,
+}
+
+impl Target<'_> {
+    /// Draws a panel's divider on the first line of `area`.
+    fn title(&mut self, body: &Body, is_focused: bool, n_hidden: usize, area: Rect) {
+        let cx = self.cx;
+        let name = match is_focused {
+            true => span(format!("{} {}", cx.glyphs.next, body.name), Role::TitleFocused, cx),
+            false => span(body.name, Role::Title, cx),
+        };
+        let summary = span(format!(" {} {}", cx.glyphs.dot, body.summary), Role::Text, cx);
+        let hidden =
+            if n_hidden == 0 { String::new() } else { format!(" {}+{n_hidden} ", cx.glyphs.ellipsis) };
+        let hidden_width = text::length(text::width(&hidden)).min(area.width);
+        let title_area = Rect { width: area.width - hidden_width, ..area };
+        frame::divider(area, area.y, self.buf, &Line::default(), cx);
+        frame::put_title(title_area, self.buf, &Line::from(vec![name, summary]), cx.glyphs);
+        cx.put(self.buf, title_area.right(), area.y, hidden_width, &hidden, Role::Muted);
+    }
+
+    fn row(&mut self, row: &PanelRow, is_selected: bool, area: Rect) {
+        let cx = self.cx;
+        let width = area.width.saturating_sub(GUTTER + 1);
+        text::put_line(self.buf, area.x.saturating_add(GUTTER), area.y, width, &row.line, cx.glyphs);
+        if row.is_changed {
+            cx.put(self.buf, area.x, area.y, 1, "*", Role::Accent);
+        }
+        if is_selected {
+            self.buf.set_style(area, table::selection(cx));
+        }
+    }
+}
+
+impl Pane for InspectorPane {
+    fn id(&self) -> PaneId {
+        PaneId::Inspector
+    }
+
+    fn title(&self, cx: &Cx<'_>) -> Line<'static> {
+        let dot = cx.glyphs.dot;
+        let cycle = cx
+            .view
+            .scheduler
+            .cycle
+            .as_ref()
+            .map(|it| format!(" {dot} cycle {}, {}", it.number, it.pod_key()));
+        let key = cx.key_in(Action::NextMode, self.contexts());
+        Line::from(vec![
+            text::span(format!("inspector{}", cycle.unwrap_or_default()), Style::new()),
+            span(format!(" {dot} {key} next panel {dot} * changed"), Role::Muted, cx),
+        ])
+    }
+
+    fn contexts(&self) -> &'static [Context] {
+        &[Context::Inspector, Context::List]
+    }
+
+    fn handle(&mut self, action: Action, cx: &Cx<'_>) -> Outcome {
+        match action {
+            Action::NextMode | Action::ScrollRight => self.choose(self.focus + 1),
+            Action::ScrollLeft => self.choose(self.focus + self.slots.len() - 1),
+            Action::Back if self.is_chosen && !self.find.is_on() => self.is_chosen = false,
+            Action::Open => return Outcome::open(self.selected(cx)),
+            action => {
+                let body = self.body(self.focus, cx);
+                self.sync(self.focus, &body.rows);
+                let slot = &mut self.slots[self.focus];
+                let is_handled = slot.cursor.handle(action, |row| row);
+                slot.has_moved |= is_handled;
+                self.is_chosen |= is_handled;
+                return Outcome::changed_if(is_handled);
+            }
+        }
+        Outcome::Changed
+    }
+
+    fn render(&mut self, area: Rect, buf: &mut Buffer, cx: &Cx<'_>) {
+        self.area = area.intersection(buf.area);
+        self.drawn.clear();
+        if self.area.is_empty() {
+            return;
+        }
+        let area = self.area;
+        let mut target = Target { buf, cx };
+        let phases = pipeline::line(cx.view.scheduler.cycle.as_deref(), self.width().into(), cx);
+        target.row(&PanelRow::new(phases), false, Rect { height: 1, ..area });
+
+        let bodies: Vec<Body> = (0..self.slots.len()).map(|index| self.body(index, cx)).collect();
+        bodies.iter().enumerate().for_each(|(index, body)| self.sync(index, &body.rows));
+        let subject = self.selected(cx).filter(|_| self.is_chosen);
+        let details = subject.map(|subject| self.slots[self.focus].panel.details(&subject, cx));
+        let details: Vec<PanelRow> = details.into_iter().flatten().map(PanelRow::new).collect();
+        let focus = self.focus;
+        let details_of = |index: usize| if index == focus { &details[..] } else { &[] };
+        let needs =
+            bodies.iter().enumerate().map(|(index, body)| 1 + body.height() + details_of(index).len());
+        let heights = self.heights(area.height - 1, &needs.collect::<Vec<_>>());
+        let mut y = area.y + 1;
+        for (index, height) in heights.into_iter().enumerate().filter(|(_, height)| *height > 0) {
+            self.draw_panel(
+                index,
+                &bodies[index],
+                details_of(index),
+                Rect { y, height, ..area },
+                &mut target,
+            );
+            y += height;
+        }
+    }
+
+    fn hit(&mut self, position: Position, _cx: &Cx<'_>) -> Outcome {
+        let Some(&(_, index, row)) = self.drawn.iter().find(|(y, ..)| *y == position.y) else {
+            return Outcome::Ignored;
+        };
+        self.choose(index);
+        if let Some(row) = row {
+            self.slots[index].cursor.select(row, |row| row);
+            self.slots[index].has_moved = true;
+        }
+        Outcome::Changed
+    }
+
+    fn set_filter(&mut self, filter: Option<&str>) {
+        self.find.set(filter);
+    }
+
+    fn selected(&self, cx: &Cx<'_>) -> Option<Subject> {
+        let mut rows = self.body(self.focus, cx).rows;
+        let row = self.selected_row(self.focus, &rows)?;
+        rows.swap_remove(row).subject
+    }
+}
