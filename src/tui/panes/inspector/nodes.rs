@@ -6,7 +6,6 @@ use schedscope_analysis::explain::{self, amount, counted};
 use schedscope_api::Str;
 use schedscope_scheduler::QueueName;
 use schedscope_scheduler::framework::NodeInfo;
-use schedscope_scheduler::framework::resource::names::{CPU, MEMORY};
 use schedscope_scheduler::internals::{HandledEvent, Internals, NodeStores, NodeVersions, SnapshotCopy};
 
 use super::panel::{Body, Panel, PanelRow, labeled, span, table};
@@ -125,7 +124,7 @@ fn cells(node: &NodeVersions<'_>, stores: &NodeStores, cx: &Cx<'_>) -> Vec<Cell>
         };
         let generation =
             Some(info.generation()).filter(|it| *it > 0).map_or("?".to_owned(), |it| it.to_string());
-        [pods, text(&amount(CPU, info.requested().milli_cpu), Role::Number), text(&generation, Role::Muted)]
+        [pods, text(&amount::cpu(info.requested().milli_cpu), Role::Number), text(&generation, Role::Muted)]
     };
     let reported = match node.n_reported_pods {
         Some(n) => text(&counted(n, "pod"), Role::Text),
@@ -151,7 +150,8 @@ fn cells(node: &NodeVersions<'_>, stores: &NodeStores, cx: &Cx<'_>) -> Vec<Cell>
 fn node_info(info: &NodeInfo) -> [(&'static str, String); 6] {
     let uses = explain::resource_uses(info);
     let amounts = |of: fn(&explain::ResourceUse) -> i64| {
-        let amounts = uses.iter().map(|it| format!("{} {}", it.resource, amount(&it.resource, of(it))));
+        let amounts =
+            uses.iter().map(|it| format!("{} {}", it.resource, amount::exact(&it.resource, of(it))));
         amounts.collect::<Vec<_>>().join(", ")
     };
     let non_zero = info.non_zero_requested();
@@ -161,8 +161,8 @@ fn node_info(info: &NodeInfo) -> [(&'static str, String); 6] {
     let requested = format!(
         "{} (non-zero: cpu {}, memory {})",
         amounts(|it| it.requested),
-        amount(CPU, non_zero.milli_cpu),
-        amount(MEMORY, non_zero.memory)
+        amount::cpu(non_zero.milli_cpu),
+        amount::bytes(non_zero.memory)
     );
     [
         ("Pods", list(info.pods().iter().map(|it| it.pod.key().to_string()).collect())),
