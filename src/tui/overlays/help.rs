@@ -247,7 +247,9 @@ fn matching_controls(query: &str, width: usize, cx: &OverlayCx<'_>) -> Vec<HelpL
 /// Appends the glossary entries that match the query.
 fn push_terms(lines: &mut Vec<HelpLine>, query: &str, width: usize, view: &View) {
     for entry in glossary::session_entries(view) {
-        if entry.term.to_lowercase().contains(query) || names::is_short_for(query, entry.term) {
+        if entry.names().any(|name| name.to_lowercase().contains(query))
+            || names::is_short_for(query, entry.term)
+        {
             let body = entry.body();
             let paragraphs = body.split('\n').filter(|paragraph| !paragraph.is_empty());
             let wrapped = paragraphs.flat_map(|paragraph| text::wrap(paragraph, width));
