@@ -5,6 +5,8 @@
 //! listed and skipped (see [`compare`]).
 
 pub mod archive;
+mod arithmetic;
+mod calculations;
 mod compare;
 mod dump;
 mod explain;

@@ -200,6 +200,17 @@ fn bring_to_front(scheduler: &mut Scheduler, pod: &Arc<Pod>) -> Result<(), CaseE
     Ok(())
 }
 
+/// Runs the pod's cycle until a node is selected or the cycle ends, and returns its trace.
+pub(super) fn trace(
+    mut scheduler: Scheduler,
+    pod: &Arc<Pod>,
+    extenders: Option<CaseExtenders>,
+) -> Result<Arc<CycleTrace>, CaseError> {
+    bring_to_front(&mut scheduler, pod)?;
+    let mut run = Run { scheduler, extenders, effects: VecDeque::new(), evicted: Vec::new() };
+    run.run_until_selection(&mut Decision::default(), pod.uid())
+}
+
 /// A scheduling cycle in progress.
 struct Run {
     scheduler: Scheduler,

@@ -34,6 +34,7 @@ use schedscope_scheduler::input::Input;
 use schedscope_scheduler::plugins::default_preemption::DefaultPreemption;
 use schedscope_scheduler::plugins::names;
 use schedscope_scheduler::plugins::registry::in_tree_registry;
+use schedscope_scheduler::trace::CycleTrace;
 use schedscope_scheduler::{Scheduler, SchedulerError, SchedulerOptions};
 
 use attempt::{Attempt, ChosenFirst};
@@ -209,6 +210,15 @@ impl Case {
             attempt.run(&mut decision, scheduler, probed)?;
         }
         Ok(decision)
+    }
+
+    /// Returns the trace of the pod's cycle up to the selection of a node, including the calls to extenders.
+    ///
+    /// # Errors
+    /// Returns an error if the pod does not exist or is not attempted.
+    pub fn trace(&self, key: &NamespacedName) -> Result<Arc<CycleTrace>, CaseError> {
+        let pod = self.pod(key).ok_or_else(|| CaseError::NotInQueue(key.clone()))?;
+        attempt::trace(self.scheduler(pod.uid())?, pod, self.extenders.clone())
     }
 
     /// Returns a scheduler that has the cluster loaded, has run no cycle, and schedules the given pod first.

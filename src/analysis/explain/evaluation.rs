@@ -12,7 +12,7 @@ use schedscope_scheduler::trace::{CycleOutcome, CycleTrace};
 use super::amount::{exact, percent};
 use super::demands::{Demand, shortages};
 use super::filter_summary::{FilterSummary, PluginRejections, sole_rejection};
-use super::plugin_result::{explain_filter_result, skip_reason};
+use super::plugin_result::{explain_evaluated, explain_filter_result, skip_reason};
 use super::result_explanation::ResultExplanation;
 use super::text::{counted, listed};
 
@@ -55,7 +55,7 @@ pub fn explain_rejection(evaluation: &PodEvaluation, node: &str, plugin: &str) -
     let rejections = &evaluation.nodes.iter().find(|other| *other.node == *node)?.rejections;
     let rejection = rejections.iter().find(|rejection| rejection.plugin == plugin)?;
     let info = evaluation.trace.snapshot.get(node)?;
-    Some(explain_filter_result(&evaluation.trace, info, plugin, Some(&rejection.status)).sentence)
+    Some(explain_evaluated(&evaluation.trace, info, rejection).sentence)
 }
 
 fn one_change(evaluation: &PodEvaluation, node: &Str, rejection: &Rejection) -> OneChange {
@@ -138,11 +138,13 @@ pub fn plugin_verdicts(evaluation: &PodEvaluation) -> Vec<PluginVerdict> {
     let at_pre_filter = rejecting.filter(|plugin| !evaluation.plugins.contains(plugin));
     let verdict = |plugin: &'static str| {
         let rejection = node.rejections.iter().find(|rejection| rejection.plugin == plugin);
-        let status = rejection.map(|rejection| &rejection.status);
-        let mut explanation = if rejection.is_none() && evaluation.skipped.contains(plugin) {
-            ResultExplanation::skipped(format!("Skipped: {}.", skip_reason(&evaluation.trace, plugin)))
-        } else {
-            explain_filter_result(&evaluation.trace, info, plugin, status)
+        let trace = &evaluation.trace;
+        let mut explanation = match rejection {
+            Some(rejection) => explain_evaluated(trace, info, rejection),
+            None if evaluation.skipped.contains(plugin) => {
+                ResultExplanation::skipped(format!("Skipped: {}.", skip_reason(trace, plugin)))
+            }
+            None => explain_filter_result(trace, info, plugin, None, trace.nominated.get(&node.node)),
         };
         if rejection.is_some_and(|rejection| rejection.is_for_nominated) {
             let hint = "The pod would fit without the nominated pods of equal or higher priority.";

@@ -172,7 +172,7 @@ impl<'a> FilterSummary<'a> {
         all
     }
 
-    /// Returns the plugins that reject nodes, in the profile's order. Extenders are not among them.
+    /// Returns the plugins that reject nodes in the profile's order, followed by the extenders as one.
     pub fn by_plugin(&self) -> Vec<PluginRejections> {
         let by_reason = self.by_reason();
         let rejections_by = |plugin: &'static str| {

@@ -9,6 +9,7 @@ mod attempts;
 mod cycle;
 mod devices;
 mod evaluation;
+mod extender_results;
 mod filter_summary;
 mod gang;
 pub mod glossary;
@@ -46,6 +47,7 @@ pub use evaluation::{
     OneChange, PluginVerdict, evaluation_headline, explain_rejection, nearest_node, node_headline,
     one_change_away, plugin_verdicts, rejection_counts, score_comparison,
 };
+pub use extender_results::{describe_extender_call, extenders_code};
 pub use filter_summary::{FilterSummary, PluginRejections, ReasonRejections, RejectedNodes};
 pub use gang::{Gang, GangMember, GangMemberState, gang, gang_headline};
 pub use node::{NodeSummary, ResourceUse, main_uses, node_summary, resource_uses, stranded};

@@ -49,8 +49,6 @@ pub struct Behind {
     /// The gap per plugin, largest first. Plugins that score both nodes equally and cannot change the outcome
     /// are omitted.
     pub gaps: Vec<Gap>,
-    /// The extenders' contribution to the difference.
-    pub by_extenders: i64,
     /// Plugins whose weight alone could make this node win.
     pub weights: Vec<DecidingWeight>,
 }
@@ -162,13 +160,11 @@ fn behind(trace: &CycleTrace, score: &ScoreTrace, node: &str) -> Option<NodeOutc
             })
         })
         .collect();
-    let by_plugins: i64 = gaps.iter().map(|gap| gap.points).sum();
     gaps.retain(|gap| gap.points != 0 || gap.needed.is_some());
     gaps.sort_by_key(|gap| std::cmp::Reverse(gap.points));
     Some(NodeOutcome::Behind(Behind {
         best: score.nodes.get(best)?.to_string(),
         totals: (highest, subject_total),
-        by_extenders: distance.saturating_sub(by_plugins),
         weights: deciding_weights(&score.scores, subject),
         gaps,
     }))
@@ -235,9 +231,6 @@ impl Behind {
         for gap in self.gaps.iter().filter(|gap| gap.points != 0) {
             let Gap { plugin, weight, scores: (best_score, score), points, .. } = gap;
             lines.push(format!("{plugin}: ({best_score} - {score}) x {weight} = {points:+}"));
-        }
-        if self.by_extenders != 0 {
-            lines.push(format!("extenders: {:+}", self.by_extenders));
         }
         for DecidingWeight { plugin, current, sufficient } in &self.weights {
             lines.push(format!(

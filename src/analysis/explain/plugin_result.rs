@@ -1,11 +1,15 @@
 //! Explains a plugin's Filter result or score for a node, with the actual numbers.
 
-use schedscope_scheduler::framework::{Code, NodeInfo, PluginExplanation, Status};
-use schedscope_scheduler::trace::{CycleTrace, FilterTrace, NodeVerdict};
+use schedscope_scheduler::framework::extender::EXTENDER_NAME;
+use schedscope_scheduler::framework::{
+    Code, CycleState, ExplainContext, NodeInfo, PluginExplanation, Status,
+};
+use schedscope_scheduler::full_evaluation::Rejection;
+use schedscope_scheduler::trace::{CycleTrace, FilterTrace, NodeVerdict, NominatedPass};
 
 use super::result_explanation::{NOT_APPLICABLE, ResultExplanation, explain_context};
-use super::score_results;
-use super::text::counted;
+use super::text::{counted, listed};
+use super::{extender_results, score_results};
 
 /// The extension point whose result is explained.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -44,15 +48,30 @@ fn filter_result(trace: &CycleTrace, node: &NodeInfo, plugin: &str) -> ResultExp
     if filter.skipped.contains(plugin) {
         return ResultExplanation::skipped(format!("{plugin} skipped: {}.", skip_reason(trace, plugin)));
     }
-    match verdict {
-        NodeVerdict::Rejected(status) if status.plugin() == plugin => {
-            explain_filter_result(trace, node, plugin, Some(status))
-        }
+    let rejection = match verdict {
+        NodeVerdict::Rejected(status) if status.plugin() == plugin => Some(status),
         NodeVerdict::Rejected(status) if is_after(filter, order, status) => {
-            ResultExplanation::not_called(format!("Not run: {} had rejected the node.", status.plugin()))
+            return ResultExplanation::not_called(format!(
+                "Not run: {} had rejected the node.",
+                status.plugin()
+            ));
         }
-        _ => explain_filter_result(trace, node, plugin, None),
+        _ => None,
+    };
+    if plugin == EXTENDER_NAME {
+        return extender_results::filter_result(trace, filter, node.name(), rejection);
     }
+    explain_filter_result(trace, node, plugin, rejection, trace.nominated.get(node.name()))
+}
+
+/// Explains a rejection in a full evaluation, which counts nominated pods only if the node passes without them.
+pub(super) fn explain_evaluated(
+    trace: &CycleTrace,
+    node: &NodeInfo,
+    rejection: &Rejection,
+) -> ResultExplanation {
+    let nominated = trace.nominated.get(node.name()).filter(|_| rejection.is_for_nominated);
+    explain_filter_result(trace, node, rejection.plugin, Some(&rejection.status), nominated)
 }
 
 /// Explains why a Filter plugin rejected a node or, if `rejection` is `None`, why the node passed.
@@ -61,18 +80,53 @@ pub(super) fn explain_filter_result(
     node: &NodeInfo,
     plugin: &str,
     rejection: Option<&Status>,
+    nominated: Option<&NominatedPass>,
 ) -> ResultExplanation {
     let code = rejection.map_or(Code::Success, Status::code);
-    let explainer = trace.explainers.get(plugin);
-    let own =
-        explainer.and_then(|explainer| explainer.explain_filter(&explain_context(trace, node), rejection));
-    let PluginExplanation { sentence, arithmetic, hint } = own.unwrap_or_default();
-    ResultExplanation {
-        code: Some(code),
-        sentence: if sentence.is_empty() { describe_status(plugin, rejection) } else { sentence },
-        arithmetic,
-        hint: hint.or_else(|| preemption_hint(trace, node, code).map(String::from)),
+    let explain = |state: &CycleState, node: &NodeInfo| {
+        let context = ExplainContext { state, ..explain_context(trace, node) };
+        let mut own = trace.explainers.get(plugin)?.explain_filter(&context, rejection)?;
+        if own.sentence.is_empty() {
+            own.sentence = describe_status(plugin, rejection);
+        }
+        Some(own)
+    };
+    let mut own = explain(&trace.filter_state, node);
+    if let Some(pass) = nominated {
+        let first = explain(pass.state.as_ref().unwrap_or(&trace.filter_state), &pass.added_to(node));
+        if first != own {
+            own = both_passes(pass, first, own, rejection.is_some());
+        }
     }
+    let PluginExplanation { sentence, arithmetic, hint } =
+        own.unwrap_or_else(|| PluginExplanation::new(describe_status(plugin, rejection)));
+    let hint = hint.or_else(|| preemption_hint(trace, node, code).map(String::from));
+    ResultExplanation { code: Some(code), sentence, arithmetic, hint }
+}
+
+/// Combines the explanations of the Filter passes with and without the nominated pods. A plugin has none for a pass
+/// that does not account for its result.
+fn both_passes(
+    pass: &NominatedPass,
+    first: Option<PluginExplanation>,
+    second: Option<PluginExplanation>,
+    is_rejected: bool,
+) -> Option<PluginExplanation> {
+    let names: Vec<String> = pass.pods.iter().map(|pod| pod.pod.key().to_string()).collect();
+    let noun = if names.len() == 1 { "pod" } else { "pods" };
+    let pods = format!("the nominated {noun} {}", listed(&names, 4));
+    // The second pass does not run after a rejection in the first.
+    let second = second.filter(|_| first.is_none() || !is_rejected);
+    let mut arithmetic = Vec::new();
+    for (word, explanation) in [("with", &first), ("without", &second)] {
+        if let Some(explanation) = explanation.as_ref().filter(|it| !it.arithmetic.is_empty()) {
+            arithmetic.push(format!("{word} {pods}:"));
+            arithmetic.extend(explanation.arithmetic.iter().map(|line| format!("  {line}")));
+        }
+    }
+    let verb = if first.is_some() { "counts" } else { "does not count" };
+    let PluginExplanation { sentence, hint, .. } = first.or(second)?;
+    Some(PluginExplanation { sentence: format!("{sentence} This {verb} {pods}."), arithmetic, hint })
 }
 
 fn describe_status(plugin: &str, rejection: Option<&Status>) -> String {

@@ -5,6 +5,8 @@ use schedscope_scheduler::framework::{Code, ExplainContext, MAX_NODE_SCORE, Node
 use schedscope_scheduler::plugins::names;
 use schedscope_scheduler::trace::{CycleTrace, ScoreTrace};
 
+use super::amount::truncation;
+use super::extender_results::score_lines;
 use super::result_explanation::{NOT_APPLICABLE, ResultExplanation, explain_context};
 use super::text::counted;
 
@@ -31,6 +33,10 @@ pub(super) fn score_result(trace: &CycleTrace, node: &NodeInfo, plugin: &str) ->
         counted_points(weighted),
         rank(score, scores, normalized)
     );
+    if let Some(call) = score.extender(plugin) {
+        return ResultExplanation::new(Code::Success, sentence)
+            .with_arithmetic(score_lines(call, raw, normalized));
+    }
     let context = ExplainContext { state: &trace.cycle_state, ..explain_context(trace, node) };
     let explainer = trace.explainers.get(plugin);
     let mut arithmetic =
@@ -87,27 +93,28 @@ fn normalization(scores: &PluginScores, index: usize) -> Option<String> {
         return None;
     }
     let (raw, normalized) = (scores.raw.get(index)?, scores.normalized.get(index)?);
-    let max = scores.raw.iter().copied().max()?.max(0);
+    let (min, max) = (*scores.raw.iter().min()?, *scores.raw.iter().max()?);
     let all = |rule: &dyn Fn(i64) -> i64| {
         scores.raw.iter().zip(&scores.normalized).all(|(raw, normalized)| rule(*raw) == *normalized)
     };
-    if max == 0 {
-        return all(&|_| MAX_NODE_SCORE)
-            .then(|| format!("normalized: every raw score is 0, so all nodes get {MAX_NODE_SCORE}"));
+    if min == max && (max == 0 || scores.plugin == names::INTER_POD_AFFINITY) {
+        return all(&|_| *normalized)
+            .then(|| format!("normalized: every raw score is {raw}, so all nodes get {normalized}"));
     }
-    let min = scores.raw.iter().copied().min().unwrap_or_default();
-    match scores.plugin {
-        names::POD_TOPOLOGY_SPREAD if all(&|raw| MAX_NODE_SCORE * (max + min - raw) / max) => {
-            return Some(format!(
-                "normalized: 100 x ({max} (the highest) + {min} (the lowest) - {raw}) / {max} = {normalized}"
-            ));
-        }
-        names::INTER_POD_AFFINITY if max > min => {
-            return Some(format!(
-                "normalized: 100 x ({raw} - {min} (the lowest)) / ({max} (the highest) - {min}) = {normalized}"
-            ));
-        }
-        _ => {}
+    if scores.plugin == names::INTER_POD_AFFINITY {
+        // This plugin divides in floating point.
+        let value = truncation(100.0 * ((raw - min) as f64 / (max - min) as f64));
+        return Some(format!(
+            "normalized: 100 x ({raw} - {min} (the lowest)) / ({max} (the highest) - {min}) = {value}"
+        ));
+    }
+    if max <= 0 {
+        return None;
+    }
+    if scores.plugin == names::POD_TOPOLOGY_SPREAD && all(&|raw| MAX_NODE_SCORE * (max + min - raw) / max) {
+        return Some(format!(
+            "normalized: 100 x ({max} (the highest) + {min} (the lowest) - {raw}) / {max} = {normalized}"
+        ));
     }
     if all(&|raw| MAX_NODE_SCORE * raw / max) {
         return Some(format!("normalized: 100 x {raw} / {max} (the highest raw score) = {normalized}"));

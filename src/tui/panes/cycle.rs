@@ -663,7 +663,12 @@ impl TreeDrawer<'_> {
             Phase::PreScore => None,
             Phase::Score => {
                 let score = trace.score.as_ref()?;
-                let plugins = explain::counted(score.scores.plugins.len(), "plugin");
+                let n_extenders = score.extenders.len();
+                let mut plugins =
+                    explain::counted(score.scores.plugins.len().saturating_sub(n_extenders), "plugin");
+                if n_extenders > 0 {
+                    plugins = format!("{plugins}, {}", explain::counted(n_extenders, "extender"));
+                }
                 Some((format!("{}, {plugins}", explain::counted(score.nodes.len(), "node")), Role::Text))
             }
             // The verdict has the reason, as long as it is about the selection.

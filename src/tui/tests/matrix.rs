@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use schedscope_scheduler::framework::runtime::PluginScores;
 use schedscope_scheduler::view::View;
 use schedscope_tui::action::Action;
 use schedscope_tui::panes::matrix::MatrixPane;
@@ -110,4 +111,26 @@ fn nodes_with_equal_scores_are_folded_and_the_winner_stays_visible() {
     assert!(text.contains("4998 more like") && text.contains(&host), "{text}");
     screen.act(&[Action::SelectLast, Action::Open, Action::SelectLast]);
     assert!(screen.text().contains("n-4999"));
+}
+
+#[test]
+fn visible_and_folded_columns_add_up_to_the_total_with_an_extender() {
+    let mut trace = fixture::trace(Stage::Scored);
+    let scores = &mut trace.score.as_mut().unwrap().scores;
+    let column =
+        PluginScores { plugin: "Extender", weight: 2, raw: vec![7, 0, 3], normalized: vec![70, 0, 30] };
+    scores.totals.iter_mut().zip([140, 0, 60]).for_each(|(total, points)| *total += points);
+    let constant = PluginScores { plugin: "Constant", weight: 2, raw: vec![50; 3], normalized: vec![50; 3] };
+    scores.totals.iter_mut().for_each(|total| *total += 100);
+    scores.plugins.extend([column, constant]);
+    let view = View { cycle: Some(Arc::new(trace)), ..fixture::empty_view() };
+    let text = Screen::new(MatrixPane::new(), view, 120, 20).text();
+    assert!(text.contains("Extender×2") && text.contains("(+100 on each"), "{text}");
+    for node in ["b-1", "b-4", "c-2"] {
+        let row = text.lines().skip(3).find(|line| line.contains(node)).unwrap();
+        let numbers = row.split_whitespace().filter_map(|word| word.parse::<i64>().ok());
+        let numbers: Vec<i64> = numbers.filter(|number| *number >= 0).collect();
+        let (total, columns) = numbers.split_last().unwrap();
+        assert_eq!(columns.iter().sum::<i64>() + 100, *total, "{text}");
+    }
 }

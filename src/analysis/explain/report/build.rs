@@ -23,7 +23,7 @@ use super::summary::Summary;
 use crate::analysis::AnalysisError;
 use crate::causes::{ClusterState, diagnose_evaluated};
 use crate::explain::filter_summary::{FilterSummary, pre_filter_rejection};
-use crate::explain::plugin_result::explain_filter_result;
+use crate::explain::plugin_result::explain_evaluated;
 use crate::explain::{
     Decision, PodLocation, backoff_left, cycle_status_line, describe_pod, gang, gang_headline, listed,
     locate_pod, one_change_away, preemption, rejection_counts, requests, shortages,
@@ -290,7 +290,7 @@ fn changes(evaluation: &PodEvaluation) -> Vec<OneChangeReport> {
         let only = by_node.get(&change.node).and_then(|node| node.rejections.first());
         let why = match (info, only) {
             (Some(info), Some(only)) if i < MAX_DETAILED_NODES => {
-                explain_filter_result(&evaluation.trace, info, only.plugin, Some(&only.status)).text()
+                explain_evaluated(&evaluation.trace, info, only).text()
             }
             _ => String::new(),
         };

@@ -5,7 +5,7 @@ use schedscope_scheduler::full_evaluation::PodEvaluation;
 use schedscope_scheduler::trace::{CycleTrace, ScoreTrace, SelectionReason};
 
 use super::model::{ChoiceReport, NodeComparisonReport, PluginScorePair, Points, Ranked, RejectionReport};
-use crate::explain::plugin_result::explain_filter_result;
+use crate::explain::plugin_result::explain_evaluated;
 use crate::explain::{NodeOutcome, node_headline, node_outcome, score_comparison, selection};
 
 const N_RANKED: usize = 10;
@@ -94,8 +94,7 @@ pub(super) fn compare_with_node(
     let node = on_node.nodes.first()?;
     let info = on_node.trace.snapshot.get(&node.node)?;
     let rejections = node.rejections.iter().map(|rejection| {
-        let explanation =
-            explain_filter_result(&on_node.trace, info, rejection.plugin, Some(&rejection.status));
+        let explanation = explain_evaluated(&on_node.trace, info, rejection);
         let report = RejectionReport::new(rejection.plugin, &rejection.status, rejection.is_for_nominated);
         RejectionReport { why: explanation.text(), arithmetic: explanation.arithmetic, ..report }
     });
@@ -126,13 +125,19 @@ pub(super) fn compare_with_node(
         if !is_feasible {
             report.lines.push(score_comparison(scores, false));
         }
-        let other = host.and_then(|host| scores.nodes.iter().position(|name| name == host));
-        if let (Some(other), Some(host)) = (other, host) {
-            let total = |at: usize| scores.outcome.totals.get(at).copied().unwrap_or_default();
+        // Only the cycle has the scores of extenders, and only the evaluation has those of a rejected node.
+        let in_cycle = trace.score.as_ref().filter(|score| score.position(&node.node).is_some());
+        let (nodes, outcome) =
+            in_cycle.map_or((&scores.nodes, &scores.outcome), |it| (&it.nodes, &it.scores));
+        let position = |name: &str| nodes.iter().position(|other| **other == *name);
+        if let Some(host) = host
+            && let (Some(other), Some(own)) = (position(host), position(&node.node))
+        {
+            let total = |at: usize| outcome.totals.get(at).copied().unwrap_or_default();
             report.compared_with = Some(host.to_string());
-            report.totals = Some([total(other), total(scores.at)]);
-            report.points = score_pairs_by_index(&scores.outcome, other, scores.at);
-            report.decisive = decisive(Some(&scores.outcome), &report.points);
+            report.totals = Some([total(other), total(own)]);
+            report.points = score_pairs_by_index(outcome, other, own);
+            report.decisive = decisive(Some(outcome), &report.points);
         }
     }
     Some(report)

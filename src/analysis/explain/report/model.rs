@@ -294,7 +294,7 @@ pub struct Ranked {
 pub struct PluginScorePair {
     /// The plugin, or an extender.
     pub plugin: String,
-    /// The plugin's weight. 1 for an extender, whose scores are already weighted.
+    /// The weight of the plugin or the extender.
     pub weight: i64,
     /// The first node's score.
     pub first: Points,

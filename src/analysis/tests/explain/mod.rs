@@ -1,6 +1,7 @@
 //! Tests the exact wording of explanations of scheduling decisions.
 
 mod evaluation;
+mod glossary;
 mod node_outcome;
 mod objects;
 mod report;
@@ -97,18 +98,6 @@ fn a_full_node_counts_its_pods() {
     assert_eq!(
         result.text(),
         "30 pods are here, and the node allows 30. Too many pods. Preemption may help."
-    );
-}
-
-#[test]
-fn nominated_pods_are_mentioned_when_the_node_otherwise_fits() {
-    let empty = empty_node();
-    let status = Status::unschedulable("Insufficient cpu");
-    let result = rejection(scheduled_pod(), empty, FIT, status);
-    assert_eq!(
-        result.sentence,
-        "Insufficient cpu. The node has enough free capacity (30 pod slots of 30 left, cpu 1500m of 4000m free, memory 2Gi of \
-         16Gi free), but the check also counts pods of equal or higher priority that are nominated to this node."
     );
 }
 
@@ -260,8 +249,10 @@ fn balance_compares_the_node_with_and_without_the_pod() {
     assert_eq!(
         result.arithmetic,
         [
-            "with the pod: cpu 77.5%, memory 37.5%; 100 - half the distance = 80",
-            "without it: cpu 40.0%, memory 25.0%; 100 - half the distance = 92",
+            "with the pod: cpu 77.50%, memory 37.50%",
+            "  100 - |77.50 - 37.50| / 2 = 80",
+            "without it: cpu 40%, memory 25%",
+            "  100 - |40 - 25| / 2 = 92.50, truncated to 92",
             "50 + (50 + 80 - 92) / 2 = 69",
         ]
     );
@@ -286,8 +277,8 @@ fn images_on_few_nodes_count_for_less() {
     assert_eq!(
         result.arithmetic,
         [
-            "registry.example.com/shop/cart:2.3: 640Mi x 2 of 12 nodes = 106Mi",
-            "0 up to 23Mi, 100 from 1000Mi: 8",
+            "registry.example.com/shop/cart:2.3: 640Mi x 2 / 12 nodes = 106.67Mi",
+            "100 x (106.67Mi - 23Mi) / (1000Mi - 23Mi) = 8.56, truncated to 8",
         ]
     );
     assert_eq!(result.text(), "8 of 100, times weight 1 = 8 points. Tied for highest with 1 other node.");

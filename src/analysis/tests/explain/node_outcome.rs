@@ -53,7 +53,7 @@ fn suggested_change_makes_the_node_win_and_a_smaller_one_does_not() {
             let Some(behind) = behind(&trace, name) else { continue };
             let (best, total) = behind.totals;
             let gaps: i64 = behind.gaps.iter().map(|gap| gap.points).sum();
-            assert_eq!(gaps + behind.by_extenders, best - total);
+            assert_eq!(gaps, best - total);
             let wins_with = |change: &dyn Fn(&mut PluginScores), plugin: &str| {
                 let mut changed = plugins.clone();
                 change(changed.iter_mut().find(|scores| scores.plugin == plugin).unwrap());

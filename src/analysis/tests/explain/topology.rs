@@ -76,7 +76,7 @@ fn spread_score_shows_pod_weights_and_normalization() {
         plugin_result(&trace, ResultPhase::Score, "a-1", "PodTopologySpread").arithmetic,
         [
             "zone=a: 3 matching x 1.386 + (maxSkew 2 - 1) = 5.16",
-            "raw: 5; lower is better",
+            "raw: 5.16, rounded to 5; lower is better",
             "normalized: 100 x (5 (the highest) + 2 (the lowest) - 5) / 5 = 40",
         ]
     );
@@ -115,5 +115,51 @@ fn an_affinity_score_shows_the_sum_of_the_weights() {
             "raw: 30",
             "normalized: 100 x (30 - 10 (the lowest)) / (30 (the highest) - 10) = 100",
         ]
+    );
+}
+
+/// Runs one cycle for a pod with `spec`, while a pod with `app: web` and 3 CPUs is nominated to b-1.
+fn attempt_with_nominated(cpu: u32, spec: &str) -> Arc<CycleTrace> {
+    let pod = |name: &str, cpu: u32, spec: &str, status: &str| {
+        format!(
+            "apiVersion: v1\nkind: Pod\nmetadata: {{name: {name}, labels: {{app: web}}}}\nspec: {{containers: [{{name: \
+             c, image: i, resources: {{requests: {{cpu: {cpu}}}}}}}], {spec}}}\nstatus: {{{status}}}\n---\n"
+        )
+    };
+    let nominated = pod("next", 3, "", "nominatedNodeName: b-1");
+    first_cycle(&[node("a-1", "a"), node("b-1", "b"), pod("new", cpu, spec, ""), nominated])
+}
+
+#[test]
+fn a_rejection_for_a_nominated_pod_counts_it_and_names_it() {
+    let result =
+        plugin_result(&attempt_with_nominated(2, ""), ResultPhase::Filter, "b-1", "NodeResourcesFit");
+    assert!(
+        result.sentence.ends_with("Insufficient cpu. This counts the nominated pod default/next."),
+        "{result:?}"
+    );
+    assert_eq!(
+        result.arithmetic,
+        [
+            "with the nominated pod default/next:",
+            "  pods: 1 <= 110 - 1 = 109",
+            "  cpu: 2000m > 4000m - 3000m = 1000m, short by 1000m",
+        ]
+    );
+}
+
+#[test]
+fn a_node_that_passes_with_a_nominated_pod_shows_both_passes() {
+    let trace = attempt_with_nominated(1, &spread("DoNotSchedule"));
+    let lines = plugin_result(&trace, ResultPhase::Filter, "b-1", "PodTopologySpread").arithmetic;
+    assert_eq!(lines[0], "with the nominated pod default/next:");
+    assert!(
+        lines[1].starts_with("  zone=b: 1 matching") && lines[1].ends_with("= 2 <= maxSkew 2"),
+        "{lines:?}"
+    );
+    assert_eq!(lines[3], "without the nominated pod default/next:");
+    assert!(
+        lines[4].starts_with("  zone=b: 0 matching") && lines[4].ends_with("= 1 <= maxSkew 2"),
+        "{lines:?}"
     );
 }

@@ -136,6 +136,9 @@ fn rejected_nodes(page: &mut Page, trace: &CycleTrace, plugin: &str) {
         page.text(format!("Skipped for this pod: {}.", explain::skip_reason(trace, plugin)), Role::Text);
         return;
     }
+    for call in filter.extenders.iter().filter(|call| call.column == plugin) {
+        page.text(explain::describe_extender_call(call), Role::Text);
+    }
     let summary = FilterSummary::of_cycle(trace);
     let groups = summary.groups_of(plugin);
     if groups.is_empty() {
@@ -158,6 +161,12 @@ fn scores(page: &mut Page, trace: &CycleTrace, plugin: &str) {
         page.text("Skipped Score for this pod.", Role::Text);
         return;
     };
+    if let Some(call) = score.extender(plugin) {
+        page.item("extender", call.url.to_string());
+        if let Some(error) = &call.error {
+            page.item_in("failed", error.clone(), Role::StatusError);
+        }
+    }
     page.text(
         format!(
             "Weight {}. A node's weighted score is its normalized score times the weight.",

@@ -9,6 +9,7 @@ use schedscope_analysis::explain::{self, Decision, FilterSummary, amount, counte
 use schedscope_analysis::whatif::{PodOutcome, WhatIfReport};
 use schedscope_api::objects::{Node, Pod};
 use schedscope_api::{NamespacedName, Str};
+use schedscope_scheduler::framework::extender::EXTENDER_NAME;
 use schedscope_scheduler::framework::preemption::PreemptionEvidence;
 use schedscope_scheduler::framework::{NodeInfo, PodInfo, Status};
 use schedscope_scheduler::plugins::helper::demands::amount_of;
@@ -367,7 +368,12 @@ impl Layer {
             let indexes = self.indexes(nodes.iter().map(|node| node.name()));
             let resource = group.status.reasons().iter().find_map(|reason| reason.resource());
             self.resource = self.resource.take().or(resource.cloned());
-            let (sign, label) = (Sign::of_plugin(group.plugin), reasons_of(&group.status));
+            let sign = Sign::of_plugin(group.plugin);
+            let label = match group.plugin {
+                // An extender's reason is free text, which does not show where it comes from.
+                EXTENDER_NAME => format!("{EXTENDER_NAME}: {}", reasons_of(&group.status)),
+                _ => reasons_of(&group.status),
+            };
             self.paint_rejected(&indexes, sign, &label, &trace.pod_info.pod);
         }
     }

@@ -5,8 +5,9 @@ use ratatui::layout::Rect;
 use ratatui::style::Style;
 use ratatui::text::{Line, Span};
 
-use schedscope_analysis::explain::counted;
+use schedscope_analysis::explain::{counted, extenders_code};
 use schedscope_api::Str;
+use schedscope_scheduler::framework::extender::EXTENDER_NAME;
 use schedscope_scheduler::framework::{Code, MAX_NODE_SCORE};
 use schedscope_scheduler::trace::{CycleTrace, FilterTrace, NodeVerdict, Phase, ScoreTrace, SelectionReason};
 
@@ -394,6 +395,7 @@ impl Drawer<'_> {
                 (NodeVerdict::Rejected(status), Some(last)) if *column == last => status.code(),
                 _ => match filter.plugins.get(*column) {
                     Some(plugin) if filter.skipped.contains(plugin) => Code::Skip,
+                    Some(&EXTENDER_NAME) => extenders_code(self.trace, filter),
                     _ => Code::Success,
                 },
             };
