@@ -8,6 +8,7 @@ pub mod archive;
 mod arithmetic;
 mod calculations;
 mod compare;
+mod cycle_state;
 mod dump;
 mod explain;
 mod incomplete;

@@ -2,6 +2,7 @@
 
 mod binding;
 mod concurrency;
+mod cycle_state;
 mod determinism;
 mod extenders;
 mod faults;
