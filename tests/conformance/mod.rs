@@ -11,6 +11,7 @@ mod compare;
 mod cycle_state;
 mod dump;
 mod explain;
+mod guide;
 mod incomplete;
 mod profiles;
 mod releases;
