@@ -218,11 +218,15 @@ fn active(view: &View, position: usize, row: &QueueRow) -> PodDescription {
     }
 }
 
-/// Returns the time until a pod leaves backoffQ. The queue compares whole seconds, so that is the first one after
-/// the backoff expires.
+/// Returns when a pod leaves backoffQ. The queue compares whole seconds, so that is the first one after the backoff
+/// expires.
+pub fn backoff_end(expiration: Time) -> Time {
+    expiration.truncate_to_second() + Duration::from_secs(1)
+}
+
+/// Returns the time until a pod leaves backoffQ.
 pub fn backoff_left(row: &QueueRow, now: Time) -> Option<Duration> {
-    let end = row.backoff_expiration?.truncate_to_second() + Duration::from_secs(1);
-    Some(end.saturating_since(now))
+    Some(backoff_end(row.backoff_expiration?).saturating_since(now))
 }
 
 fn backoff(view: &View, row: &QueueRow) -> PodDescription {

@@ -41,7 +41,7 @@ impl Panel for FrameworkPanel {
     fn body(&self, width: usize, _is_expanded: bool, cx: &Cx<'_>) -> Body {
         let profile = profile(cx).unwrap_or_default();
         let points: Vec<_> = POINTS.into_iter().filter(|(point, _)| !profile.at(*point).is_empty()).collect();
-        let mut columns = vec![Column::name("PLUGIN"), Column::left("ENABLED BY").optional(1)];
+        let mut columns = vec![Column::name("PLUGIN"), Column::left("FROM")];
         columns.extend(points.iter().map(|(point, short)| {
             Column::right(if width >= FULL_NAMES_FROM { point.as_str() } else { *short })
         }));

@@ -26,6 +26,8 @@ const COLUMNS: [Column; 9] = [
 ];
 /// Maximum number of names in a list of pods, ports or images.
 const N_NAMED: usize = 6;
+/// The number of nodes up to which the rows never change places.
+const N_ALWAYS_SORTED: usize = 4;
 
 pub(super) struct NodesPanel;
 
@@ -35,7 +37,8 @@ impl Panel for NodesPanel {
         let stores = &internals.nodes;
         let mut names: Vec<&Str> = stores.recent().collect();
         let is_complete = names.len() >= stores.n_cached();
-        if is_complete {
+        // If only a few rows fit, they are those that changed last.
+        if is_complete && (is_expanded || names.len() <= N_ALWAYS_SORTED) {
             names.sort_unstable();
         }
         let nodes: Vec<NodeVersions<'_>> = names.iter().map(|name| stores.get(name)).collect();

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use ratatui::text::{Line, Span};
 
-use schedscope_analysis::explain::{counted, listed};
+use schedscope_analysis::explain::{self, counted, listed};
 use schedscope_api::time::{go_duration, human_duration};
 use schedscope_api::{Duration, Str, Time};
 use schedscope_scheduler::internals::{Backoff, Heap, HeapName, InFlightEntry, QueueEntry, QueueInternals};
@@ -18,15 +18,17 @@ use crate::widgets::{bar, text};
 const COLUMNS: [Column; 6] = [
     Column::name("POD"),
     Column::right("PRIO").optional(2),
-    Column::right("ATTEMPTS").optional(1),
-    Column::right("FIRST ATTEMPT"),
+    Column::right("ATTEMPTS"),
+    Column::right("INITIAL"),
     Column::right("TIMESTAMP"),
-    Column::text("BACKOFF"),
+    Column::left("BACKOFF"),
 ];
 /// Maximum number of pods below the name of a heap.
 const N_STACKED: usize = 3;
 /// The width of the bar of a backoff.
 const BAR: u16 = 4;
+/// The width from which the column of a heap has room for bars and labels.
+const WIDE_FROM: usize = 21;
 
 pub(super) struct QueuePanel;
 
@@ -143,18 +145,25 @@ fn heaps(queue: &QueueInternals, width: usize, is_expanded: bool, cx: &Cx<'_>) -
 fn stacked(heap: HeapName, entry: &QueueEntry, is_next: bool, width: usize, cx: &Cx<'_>) -> Line<'static> {
     let left = |end: Time| end.saturating_since(cx.view.scheduler.now);
     let millis = |duration: Duration| i64::try_from(duration.as_millis()).unwrap_or(i64::MAX);
+    let is_wide = width >= WIDE_FROM;
     let mut after = Vec::new();
     match (heap, entry.flush_at) {
         (HeapName::Backoff | HeapName::ErrorBackoff, _) => {
-            let left = left(entry.info.backoff_expiration);
-            after.push(Span::raw(" "));
-            after.extend(bar::spans(BAR, millis(left), millis(entry.backoff.delay()), Role::BarUsed, cx));
-            after.push(span(format!(" {}", human_duration(left)), Role::Number, cx));
+            let end = explain::backoff_end(entry.info.backoff_expiration);
+            if is_wide {
+                let whole = millis(end.saturating_since(entry.info.timestamp));
+                after.push(Span::raw(" "));
+                after.extend(bar::spans(BAR, millis(left(end)), whole, Role::BarUsed, cx));
+            }
+            after.push(span(format!(" {}", human_duration(left(end))), Role::Number, cx));
         }
         (HeapName::Unschedulable, _) if entry.info.is_gated() => {
             after.push(span(" gated", Role::QueueGated, cx))
         }
-        (_, Some(flush)) => after.push(span(format!(" {}", human_duration(left(flush))), Role::Muted, cx)),
+        (_, Some(flush)) => {
+            let label = if is_wide { " flush" } else { "" };
+            after.push(span(format!("{label} {}", human_duration(left(flush))), Role::Muted, cx));
+        }
         (_, None) => {}
     }
     let marker = span(if is_next { cx.glyphs.next } else { "" }, Role::Accent, cx);
