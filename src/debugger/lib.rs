@@ -4,6 +4,7 @@
 
 pub mod branches;
 pub mod breakpoints;
+pub mod calls;
 mod cursor;
 mod debugger;
 pub mod decision;
