@@ -7,6 +7,7 @@
 pub mod archive;
 mod arithmetic;
 mod calculations;
+mod calls;
 mod compare;
 mod cycle_state;
 mod dump;

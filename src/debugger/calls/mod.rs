@@ -5,18 +5,13 @@
 mod log;
 mod recorder;
 
-use std::sync::Arc;
-
-use schedscope_sandbox::Sandbox;
-use schedscope_scheduler::trace::CycleTrace;
-
 use crate::debugger::Debugger;
 use crate::history::Machine as _;
 use crate::phases::stepping_copy;
 pub use log::{
     ApiRequest, CallCounts, CallLog, CallResult, CalledNode, FilterPass, PhaseCalls, PluginCall, WrittenPart,
 };
-use recorder::Recorder;
+pub use recorder::CallRecorder;
 
 /// Why the calls of a cycle are unavailable.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -47,12 +42,12 @@ pub fn call_log(debugger: &Debugger) -> Result<CallLog, CallsError> {
     let start = before.map_or(history.start(), |position| position + 1);
     let _guard = history.job().begin(format!("running cycle {} again", trace.number));
     let (from, mut copy) = history.copy_before(branch, start).ok_or(CallsError::NotInHistory)?;
-    let recorder = Recorder::new(trace);
+    let recorder = CallRecorder::new(trace);
     copy.set_lean(true);
     for position in from..=end {
         if position == start {
             copy.set_lean(false);
-            copy.scheduler_mut().observe(Arc::<Recorder>::clone(&recorder));
+            recorder.attach(copy.scheduler_mut());
         }
         if position < end {
             history.job().report(position - from, end - from).map_err(|_| CallsError::Canceled)?;
@@ -67,14 +62,4 @@ pub fn call_log(debugger: &Debugger) -> Result<CallLog, CallsError> {
         }
     }
     recorder.finish().ok_or(CallsError::NotInHistory)
-}
-
-/// Returns the calls of the cycle of `trace`, given a copy of the sandbox from before that cycle and a function that
-/// runs it again. Returns `None` if `run` does not begin the cycle.
-pub fn observe(mut sandbox: Sandbox, trace: Arc<CycleTrace>, run: impl FnOnce(&mut Sandbox)) -> Option<CallLog> {
-    let recorder = Recorder::new(trace);
-    sandbox.scheduler_mut().set_tracing(true);
-    sandbox.scheduler_mut().observe(Arc::<Recorder>::clone(&recorder));
-    run(&mut sandbox);
-    recorder.finish()
 }

@@ -6,6 +6,7 @@ use std::mem;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use schedscope_api::{Kind, NamespacedName, Str, Uid};
+use schedscope_scheduler::Scheduler;
 use schedscope_scheduler::cycle_observer::CycleObserver;
 use schedscope_scheduler::effect::EffectKind;
 use schedscope_scheduler::framework::call_observer::{
@@ -46,14 +47,20 @@ struct Progress {
 
 /// Records the cycle of a trace when it runs again.
 #[derive(Debug)]
-pub(super) struct Recorder {
+pub struct CallRecorder {
     trace: Arc<CycleTrace>,
     progress: Mutex<Progress>,
 }
 
-impl Recorder {
+impl CallRecorder {
+    /// Creates a recorder for the cycle that produced `trace`.
     pub fn new(trace: Arc<CycleTrace>) -> Arc<Self> {
         Arc::new(Self { trace, progress: Mutex::default() })
+    }
+
+    /// Observes a copy of the scheduler from before the cycle.
+    pub fn attach(self: &Arc<Self>, scheduler: &mut Scheduler) {
+        scheduler.observe(Arc::<Self>::clone(self));
     }
 
     /// Returns the log, or `None` if the cycle did not begin while it was observed.
@@ -160,7 +167,7 @@ impl Progress {
     }
 }
 
-impl CallObserver for Recorder {
+impl CallObserver for CallRecorder {
     fn begin_call(&self) {
         self.progress().stack.push(Accesses::default());
     }
@@ -199,7 +206,7 @@ impl CallObserver for Recorder {
     }
 }
 
-impl CycleObserver for Recorder {
+impl CycleObserver for CallRecorder {
     fn begin_cycle(&self, number: u64, pod: &Uid) -> bool {
         let is_observed = number == self.trace.number && pod == self.trace.uid();
         self.progress().has_begun |= is_observed;
@@ -240,7 +247,7 @@ impl CycleObserver for Recorder {
         match effect {
             EffectKind::Bind { pod, uid, node } => add("create", pod, uid, Some(WrittenPart::Binding(node.clone()))),
             EffectKind::PatchPodStatus { pod, uid, condition, nominated_node_name, .. } => {
-                let condition = condition.as_ref().map(|it| WrittenPart::Condition(it.r#type.clone()));
+                let condition = condition.as_ref().map(|it| WrittenPart::Condition(Str::from(it.type_.as_str())));
                 add("patch", pod, uid, nominated_node_name.clone().map(WrittenPart::Nomination).or(condition));
             }
             EffectKind::DeletePod { pod, uid } => add("delete", pod, uid, None),

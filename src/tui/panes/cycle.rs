@@ -688,7 +688,13 @@ impl TreeDrawer<'_> {
                 CycleOutcome::Waiting { .. } => Some((String::from("waiting"), Role::StatusWait)),
                 _ => Some((String::from("allowed"), Role::StatusSuccess)),
             },
-            Phase::PreBind => summarize_verdicts(trace.pre_bind.as_deref()?),
+            Phase::PreBind => match (trace.pre_bind.as_deref()?, skipped_by_pre_flight(trace).count()) {
+                ([], n_skipped) if n_skipped > 0 => {
+                    let plugins = explain::counted(n_skipped, "plugin");
+                    Some((format!("PreBindPreFlight skipped {plugins}"), Role::Muted))
+                }
+                (verdicts, _) => summarize_verdicts(verdicts),
+            },
             Phase::Bind => match &trace.outcome {
                 CycleOutcome::Bound { .. } => {
                     let text =
@@ -715,6 +721,10 @@ impl TreeDrawer<'_> {
             Phase::Score => trace.score.as_ref().map(|score| self.scores(score)).unwrap_or_default(),
             // The Bind plugin has no verdict until its call returns.
             Phase::Bind if matches!(trace.outcome, CycleOutcome::Binding { .. }) => Vec::new(),
+            Phase::PreBind if !trace.verdicts(phase).is_empty() => {
+                let skip = |plugin| self.plugin(phase, plugin, Code::Skip, "", "skipped by PreBindPreFlight");
+                self.verdicts(phase).into_iter().chain(skipped_by_pre_flight(trace).filter_map(skip)).collect()
+            }
             Phase::PreFilter
             | Phase::PreScore
             | Phase::Reserve
@@ -853,6 +863,11 @@ impl TreeDrawer<'_> {
 fn is_idle_post_filter(trace: &CycleTrace, verdict: &PluginVerdict) -> bool {
     let skips = |other: &PluginVerdict| other.plugin == verdict.plugin && other.status.is_skip();
     verdict.status.is_rejected() && trace.verdicts(Phase::PreFilter).iter().any(skips)
+}
+
+fn skipped_by_pre_flight(trace: &CycleTrace) -> impl Iterator<Item = &'static str> {
+    let verdicts = trace.pre_bind_pre_flight.iter().flatten();
+    verdicts.filter(|verdict| verdict.status.is_skip()).map(|verdict| verdict.plugin)
 }
 
 /// Summarizes a phase by its first verdict that is neither Success nor Skip, if any.
