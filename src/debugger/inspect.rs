@@ -1,5 +1,5 @@
-//! On-demand queries beyond the regular view: the full evaluation of a pod or a pod and node, and
-//! related objects.
+//! On-demand queries beyond the regular view: the full evaluation of a pod or a pod and node,
+//! related objects, and the plugin calls of a cycle.
 //!
 //! These cost more than a view, so they are computed only on request. While the session is paused, the result
 //! is recomputed after each change; while it runs, the last result is kept with its timestamp.
@@ -13,7 +13,9 @@ use schedscope_scheduler::Scheduler;
 use schedscope_scheduler::config::NotEvaluated;
 use schedscope_scheduler::full_evaluation::PodEvaluation;
 
+use crate::calls::{CallLog, CallsError, call_log};
 use crate::cursor::Position;
+use crate::debugger::Debugger;
 use crate::related::related;
 
 /// An inspection query.
@@ -25,6 +27,8 @@ pub enum Inspect {
     Pair(NamespacedName, Str),
     /// An object and its related objects.
     Object(Kind, NamespacedName),
+    /// The plugin calls of the displayed cycle. Requires a history.
+    Calls,
 }
 
 /// A completed inspection.
@@ -45,20 +49,23 @@ pub enum InspectResult {
     Evaluation(Box<PodEvaluation>),
     /// The object, the objects that it references, and those that reference it.
     Object(Box<ObjectStore>),
+    /// The plugin calls of the displayed cycle.
+    Calls(Box<CallLog>),
     /// No result, with the reason.
     Unavailable(String),
 }
 
 /// Runs an inspection query against the scheduler.
 pub fn inspect(scheduler: &Scheduler, query: &Inspect) -> Inspected {
-    run_query(scheduler, query, &JobHandle::default())
+    run_query(scheduler, None, query, &JobHandle::default())
 }
 
-fn run_query(scheduler: &Scheduler, query: &Inspect, job: &JobHandle) -> Inspected {
+fn run_query(scheduler: &Scheduler, debugger: Option<&Debugger>, query: &Inspect, job: &JobHandle) -> Inspected {
     let label = match query {
         Inspect::Pod(pod) => format!("running every plugin for {pod}"),
         Inspect::Pair(pod, node) => format!("running every plugin for {pod} and {node}"),
         Inspect::Object(kind, key) => format!("finding {kind} {key}"),
+        Inspect::Calls => "running the cycle again".to_owned(),
     };
     let guard = job.begin(label);
     let evaluate = |pod: &NamespacedName, node: Option<&Str>| {
@@ -88,6 +95,10 @@ fn run_query(scheduler: &Scheduler, query: &Inspect, job: &JobHandle) -> Inspect
             Some(store) => InspectResult::Object(Box::new(store)),
             None => InspectResult::Unavailable(format!("{kind} {key} not found.")),
         },
+        Inspect::Calls => match debugger.ok_or(CallsError::Live).and_then(call_log) {
+            Ok(log) => InspectResult::Calls(Box::new(log)),
+            Err(error) => InspectResult::Unavailable(error.to_string()),
+        },
     };
     Inspected { query: query.clone(), at: scheduler.now(), result }
 }
@@ -108,17 +119,23 @@ impl Inspector {
         self.inspected = None;
     }
 
+    /// Removes the query, so that no later step repeats it.
+    pub fn clear(&mut self) {
+        *self = Self::default();
+    }
+
     /// Returns the result, recomputing it if there is none or if it belongs to a position other than
     /// `position`.
     pub fn view(
         &mut self,
         scheduler: &Scheduler,
+        debugger: Option<&Debugger>,
         position: Option<Position>,
         job: &JobHandle,
     ) -> Option<Arc<Inspected>> {
         let query = self.query.as_ref()?;
         if self.inspected.is_none() || (position.is_some() && position != self.position) {
-            self.inspected = Some(Arc::new(run_query(scheduler, query, job)));
+            self.inspected = Some(Arc::new(run_query(scheduler, debugger, query, job)));
             self.position = position;
         }
         self.inspected.clone()

@@ -190,6 +190,8 @@ pub enum RecordTo {
 pub enum AnalysisCommand {
     /// Inspects the scheduler: every plugin's result for a pod, or its internal state.
     Inspect(Inspect),
+    /// Stops repeating the last inspection after each step.
+    StopInspecting,
     /// Compares two branches.
     Compare(usize, usize),
     /// Finds changes that make a pod schedulable.

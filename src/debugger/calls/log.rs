@@ -72,7 +72,7 @@ pub struct CalledNode {
     /// The name.
     pub name: Str,
     /// The number of pods.
-    pub n_pods: i64,
+    pub n_pods: usize,
     /// The requested CPU.
     pub milli_cpu: i64,
     /// The allocatable CPU.

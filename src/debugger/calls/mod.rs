@@ -40,7 +40,6 @@ pub fn call_log(debugger: &Debugger) -> Result<CallLog, CallsError> {
     let (branch, end) = (history.branch(), history.position());
     let before = history.find_back(end, |entry| entry.summary.cycles < trace.number);
     let start = before.map_or(history.start(), |position| position + 1);
-    let _guard = history.job().begin(format!("running cycle {} again", trace.number));
     let (from, mut copy) = history.copy_before(branch, start).ok_or(CallsError::NotInHistory)?;
     let recorder = CallRecorder::new(trace);
     copy.set_lean(true);

@@ -187,7 +187,7 @@ impl CallObserver for CallRecorder {
             plugin: call.plugin,
             node: call.node.map(|node| CalledNode {
                 name: node.name().clone(),
-                n_pods: node.num_pods(),
+                n_pods: node.pods().len(),
                 milli_cpu: node.requested().milli_cpu,
                 allocatable_milli_cpu: node.allocatable().milli_cpu,
             }),

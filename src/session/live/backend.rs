@@ -456,6 +456,10 @@ impl Backend for LiveBackend {
                 self.inspector.set_query(query);
                 Ok(Reply::Done)
             }
+            (Command::Analyze(AnalysisCommand::StopInspecting), Displayed::Cluster) => {
+                self.inspector.clear();
+                Ok(Reply::Done)
+            }
             (
                 Command::Analyze(
                     AnalysisCommand::WhatIf(_)
@@ -657,7 +661,7 @@ impl Backend for LiveBackend {
     fn view(&mut self, n_processed: u64) -> SessionView {
         let scheduler = self.engine.scheduler();
         self.stepping.breakpoints.update_watches(scheduler);
-        let inspected = self.inspector.view(scheduler, None, &self.job);
+        let inspected = self.inspector.view(scheduler, None, None, &self.job);
         let now = now();
         let diagnoser = Some(self.diagnosers.of_live(self.engine.verifier(), &self.review.inventory, now));
         // A forwarded command is complete when the history thread has replied.

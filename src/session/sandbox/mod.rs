@@ -192,7 +192,7 @@ impl SandboxBackend {
     /// Returns the result of the inspection query. It is not refreshed while the session runs.
     pub fn inspected(&mut self) -> Option<Arc<Inspected>> {
         let position = (!self.playback.is_running()).then(|| self.position());
-        self.inspector.view(self.debugger.target().scheduler(), position, &self.job)
+        self.inspector.view(self.debugger.target().scheduler(), Some(&self.debugger), position, &self.job)
     }
 
     /// Returns the timeline of the current branch.
@@ -423,6 +423,7 @@ impl SandboxBackend {
             }
             AnalysisCommand::DiscardWhatIf => self.what_if.discard(),
             AnalysisCommand::Inspect(query) => self.inspector.set_query(query),
+            AnalysisCommand::StopInspecting => self.inspector.clear(),
         }
         Ok(Reply::Done)
     }
