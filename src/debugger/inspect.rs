@@ -60,7 +60,12 @@ pub fn inspect(scheduler: &Scheduler, query: &Inspect) -> Inspected {
     run_query(scheduler, None, query, &JobHandle::default())
 }
 
-fn run_query(scheduler: &Scheduler, debugger: Option<&Debugger>, query: &Inspect, job: &JobHandle) -> Inspected {
+fn run_query(
+    scheduler: &Scheduler,
+    debugger: Option<&Debugger>,
+    query: &Inspect,
+    job: &JobHandle,
+) -> Inspected {
     let label = match query {
         Inspect::Pod(pod) => format!("running every plugin for {pod}"),
         Inspect::Pair(pod, node) => format!("running every plugin for {pod} and {node}"),

@@ -19,7 +19,7 @@ use schedscope_analysis::explain::{PodLocation, locate_pod};
 use schedscope_api::NamespacedName;
 use schedscope_api::summary::counted;
 use schedscope_debugger::Step;
-use schedscope_debugger::inspect::Inspect;
+use schedscope_debugger::inspect::{Inspect, InspectResult};
 use schedscope_sandbox::edit::{Edit, EditTarget};
 use schedscope_sandbox::job::JobProgress;
 use schedscope_session::{
@@ -117,6 +117,8 @@ pub struct Shell {
     canceled_job: u64,
     /// The effects of the input that is being handled.
     effects: Vec<Effect>,
+    /// Whether the inspector had the focus after the last input.
+    was_in_inspector: bool,
 }
 
 impl Shell {
@@ -144,6 +146,7 @@ impl Shell {
             screen: ScreenMap::default(),
             canceled_job: 0,
             effects: Vec::new(),
+            was_in_inspector: false,
         }
     }
 
@@ -344,7 +347,7 @@ impl Shell {
             (None, Some(initial @ 'A'..='Z')) if self.overlays.is_empty() => self.sort_by_initial(initial),
             _ => {}
         }
-        mem::take(&mut self.effects)
+        self.take_effects()
     }
 
     /// Handles pasted text. Outside a text input, offers to apply a pasted manifest.
@@ -362,7 +365,7 @@ impl Shell {
                 Command::Edit(edit),
             ));
         }
-        mem::take(&mut self.effects)
+        self.take_effects()
     }
 
     /// Handles a mouse event at a screen position.
@@ -380,7 +383,7 @@ impl Shell {
             (MouseInput::ScrollLeft, _) => self.scroll_pane(position, Action::ScrollLeft),
             (MouseInput::ScrollRight, _) => self.scroll_pane(position, Action::ScrollRight),
         }
-        mem::take(&mut self.effects)
+        self.take_effects()
     }
 
     fn sort_by_initial(&mut self, initial: char) {
@@ -429,6 +432,24 @@ impl Shell {
     fn inspect(&mut self, query: Option<Inspect>) {
         self.effects
             .extend(query.map(|query| Effect::Session(Command::Analyze(AnalysisCommand::Inspect(query)))));
+    }
+
+    /// Ends an input. The calls of a cycle are queried only for the inspector, because each step runs the cycle again.
+    fn take_effects(&mut self) -> Vec<Effect> {
+        let may_query = self.model.session_role != Some(SessionRole::Observer);
+        let is_in_inspector = may_query && self.focused() == PaneId::Inspector;
+        let has_changed = mem::replace(&mut self.was_in_inspector, is_in_inspector) != is_in_inspector;
+        let has_calls =
+            self.model.view.inspected.as_ref().is_some_and(|it| matches!(it.result, InspectResult::Calls(_)));
+        // A command may lead from a live cluster to its history, which has its own query.
+        let may_move = self.effects.iter().any(|effect| matches!(effect, Effect::Session(_)));
+        if is_in_inspector && (has_changed || may_move && !has_calls) {
+            self.inspect(Some(Inspect::Calls));
+        } else if has_changed {
+            let query = self.selected().and_then(Subject::inspect);
+            self.send(query.map_or(AnalysisCommand::StopInspecting, AnalysisCommand::Inspect));
+        }
+        mem::take(&mut self.effects)
     }
 
     fn copy(&mut self, text: String, notice: String) {
@@ -662,6 +683,10 @@ impl Shell {
                 let command = self.model.run_request.request(action, self.model.view.run_state);
                 self.send(command);
             }
+            Action::StepInto => {
+                self.go_to_pane(PaneId::Inspector);
+                self.send_to_pane(PaneId::Inspector, action);
+            }
             Action::Describe | Action::Yaml => self.show_selected_object(action),
             Action::AddPod => self.overlays.open(actions::add_pod_prompt(&self.model.view)),
             Action::ReviewBinds => self.review_binds(),
@@ -859,7 +884,7 @@ impl Shell {
     /// Executes a command line as if it had been typed after `:`.
     pub(crate) fn run_line(&mut self, line: &str) -> Vec<Effect> {
         self.submit(line);
-        mem::take(&mut self.effects)
+        self.take_effects()
     }
 
     /// Returns the input that the top overlay expects, or `None` if no overlay is open.
@@ -870,7 +895,7 @@ impl Shell {
     /// Confirms or declines the top overlay.
     pub(crate) fn confirm(&mut self, is_confirmed: bool) -> Vec<Effect> {
         self.dispatch(if is_confirmed { Action::Accept } else { Action::Decline });
-        mem::take(&mut self.effects)
+        self.take_effects()
     }
 
     /// Replaces the top overlay's input with `text` and submits it.

@@ -23,7 +23,8 @@ fn status(call: &PluginCall) -> Option<&Status> {
 }
 
 fn calls_on<'a>(log: &'a CallLog, phase: Phase, method: Method, node: &str) -> Vec<&'a PluginCall> {
-    let is_match = |call: &&PluginCall| call.method == method && call.node_name().is_some_and(|it| **it == *node);
+    let is_match =
+        |call: &&PluginCall| call.method == method && call.node_name().is_some_and(|it| **it == *node);
     log.calls(phase).iter().filter(is_match).collect()
 }
 
@@ -37,8 +38,10 @@ fn check_verdicts(log: &CallLog, name: &str) {
     ];
     for (phase, method) in phases {
         let calls = log.calls(phase).iter().filter(|call| call.method == method);
-        let called: Vec<_> = calls.map(|call| (call.plugin, status(call).unwrap_or(&Status::SUCCESS).clone())).collect();
-        let traced: Vec<_> = log.trace.verdicts(phase).iter().map(|it| (Some(it.plugin), it.status.clone())).collect();
+        let called: Vec<_> =
+            calls.map(|call| (call.plugin, status(call).unwrap_or(&Status::SUCCESS).clone())).collect();
+        let traced: Vec<_> =
+            log.trace.verdicts(phase).iter().map(|it| (Some(it.plugin), it.status.clone())).collect();
         assert_eq!(called, traced, "{name}: {phase}");
     }
 }
@@ -59,7 +62,11 @@ fn check_filter(log: &CallLog, name: &str) {
                 let called: BTreeSet<_> = calls.iter().filter_map(|call| call.plugin).collect();
                 let active = filter.plugins.iter().copied().filter(|it| !filter.skipped.contains(it));
                 assert_eq!(called, active.collect(), "{name}: {}", node.name());
-                assert!(calls.iter().all(|call| status(call).unwrap().is_success()), "{name}: {}", node.name());
+                assert!(
+                    calls.iter().all(|call| status(call).unwrap().is_success()),
+                    "{name}: {}",
+                    node.name()
+                );
             }
             // The nominated node and the one that ends a sampled search are evaluated without a verdict.
             NodeVerdict::Excluded | NodeVerdict::NotEvaluated => {}
@@ -71,12 +78,16 @@ fn check_scores(log: &CallLog, name: &str) {
     let Some(score) = &log.trace.score else { return };
     for scores in &score.scores.plugins {
         assert_eq!(log.counts().n_calls(Method::Score, Some(scores.plugin)), score.nodes.len(), "{name}");
-        let traced = |node: &str| score.position(node).map(|at| (scores.raw[at], scores.normalized[at])).unwrap();
+        let traced =
+            |node: &str| score.position(node).map(|at| (scores.raw[at], scores.normalized[at])).unwrap();
         for call in log.calls(Phase::Score).iter().filter(|call| call.plugin == Some(scores.plugin)) {
             match &call.result {
                 CallResult::Score(raw) => assert_eq!(*raw, traced(call.node_name().unwrap()).0, "{name}"),
                 CallResult::Normalized(nodes) => {
-                    assert!(nodes.iter().all(|(node, raw, new)| traced(node) == (*raw, *new)), "{name}: {nodes:?}");
+                    assert!(
+                        nodes.iter().all(|(node, raw, new)| traced(node) == (*raw, *new)),
+                        "{name}: {nodes:?}"
+                    );
                 }
                 other => panic!("{name}: {} returned {other:?}", scores.plugin),
             }
@@ -88,8 +99,10 @@ fn check_scores(log: &CallLog, name: &str) {
 fn check_reprieves(log: &CallLog, name: &str) -> usize {
     let Some(candidate) = log.trace.preemption().and_then(|it| it.selected_candidate()) else { return 0 };
     let calls = calls_on(log, Phase::PostFilter, Method::Reprieve, &candidate.node_name);
-    let called: Vec<_> = calls.iter().map(|call| (call.other_pod.as_ref().unwrap().key(), status(call))).collect();
-    let traced: Vec<_> = candidate.victims.tried.iter().map(|it| (it.pod.pod.key(), it.rejection.as_ref())).collect();
+    let called: Vec<_> =
+        calls.iter().map(|call| (call.other_pod.as_ref().unwrap().key(), status(call))).collect();
+    let traced: Vec<_> =
+        candidate.victims.tried.iter().map(|it| (it.pod.pod.key(), it.rejection.as_ref())).collect();
     assert_eq!(called, traced, "{name}");
     called.len()
 }

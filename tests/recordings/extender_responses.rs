@@ -6,6 +6,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 
 use schedscope_api::manifest::{Source, load};
 use schedscope_api::{Duration, NamespacedName};
+use schedscope_debugger::calls::call_log;
 use schedscope_recording::recorder::InputLog;
 use schedscope_recording::{Header, Masking};
 use schedscope_sandbox::Sandbox;
@@ -14,6 +15,7 @@ use schedscope_sandbox::store::SandboxApi;
 use schedscope_sandbox::testkit::sandboxes::{START, node, pod};
 use schedscope_scheduler::SchedulerOptions;
 use schedscope_scheduler::config::{FeatureGates, LoadOptions, SchedulerConfig};
+use schedscope_scheduler::framework::call_observer::Method;
 use schedscope_scheduler::framework::extender::{Extender, ExtenderCall, ExtenderResponse};
 use schedscope_scheduler::framework::runtime::build_profiles;
 use schedscope_scheduler::plugins::registry::in_tree_registry;
@@ -74,6 +76,11 @@ fn saving_recent_history_reuses_recorded_extender_responses() {
     }
     let n_calls = transport.0.load(Ordering::Relaxed);
     assert_eq!(n_calls, 20);
+    let filter_calls = |backend: &SandboxBackend| {
+        let log = call_log(backend.debugger()).unwrap();
+        log.counts().n_calls(Method::Filter, Some("NodeResourcesFit"))
+    };
+    assert_eq!(filter_calls(&backend), 2, "Filter starts over after the response, and counts once");
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join("last.rec");
     backend.command(RecordCommand::Save(RecordTo::File(path.clone())));
@@ -88,4 +95,5 @@ fn saving_recent_history_reuses_recorded_extender_responses() {
     assert_eq!(replay.target().scheduler().digest(), backend.target().scheduler().digest());
     let pods = replay.target().scheduler().objects().pods.values();
     assert_eq!(pods.filter(|pod| &*pod.spec.node_name == "a").count(), 0);
+    assert_eq!(filter_calls(&replay), 2);
 }

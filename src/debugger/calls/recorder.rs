@@ -15,7 +15,9 @@ use schedscope_scheduler::framework::call_observer::{
 use schedscope_scheduler::framework::{CycleState, HandleRequest};
 use schedscope_scheduler::trace::{CycleTrace, Phase};
 
-use super::log::{ApiRequest, CallLog, CallResult, CalledNode, FilterPass, PhaseCalls, PluginCall, WrittenPart};
+use super::log::{
+    ApiRequest, CallLog, CallResult, CalledNode, FilterPass, PhaseCalls, PluginCall, WrittenPart,
+};
 
 /// The calls on further nodes of a phase are only counted once this many nodes or calls are listed. Each listed
 /// call of a dry run may retain a copy of an entry.
@@ -94,7 +96,8 @@ impl CallRecorder {
 
     fn add(&self, progress: &mut Progress, call: PluginCall) {
         let Some(phase) = progress.phase else { return };
-        let PhaseCalls { calls, listed_nodes, omitted_nodes, counts } = progress.phases.entry(phase).or_default();
+        let PhaseCalls { calls, listed_nodes, omitted_nodes, counts } =
+            progress.phases.entry(phase).or_default();
         counts.add(&call);
         let is_blocked = |call: &PluginCall| call.result == CallResult::Blocked;
         let mut still_blocked = calls.iter().rev().take_while(|earlier| is_blocked(earlier));
@@ -245,10 +248,18 @@ impl CycleObserver for CallRecorder {
             }
         };
         match effect {
-            EffectKind::Bind { pod, uid, node } => add("create", pod, uid, Some(WrittenPart::Binding(node.clone()))),
+            EffectKind::Bind { pod, uid, node } => {
+                add("create", pod, uid, Some(WrittenPart::Binding(node.clone())))
+            }
             EffectKind::PatchPodStatus { pod, uid, condition, nominated_node_name, .. } => {
-                let condition = condition.as_ref().map(|it| WrittenPart::Condition(Str::from(it.type_.as_str())));
-                add("patch", pod, uid, nominated_node_name.clone().map(WrittenPart::Nomination).or(condition));
+                let condition =
+                    condition.as_ref().map(|it| WrittenPart::Condition(Str::from(it.type_.as_str())));
+                add(
+                    "patch",
+                    pod,
+                    uid,
+                    nominated_node_name.clone().map(WrittenPart::Nomination).or(condition),
+                );
             }
             EffectKind::DeletePod { pod, uid } => add("delete", pod, uid, None),
             _ => {}

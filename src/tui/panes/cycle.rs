@@ -723,7 +723,10 @@ impl TreeDrawer<'_> {
             Phase::Bind if matches!(trace.outcome, CycleOutcome::Binding { .. }) => Vec::new(),
             Phase::PreBind if !trace.verdicts(phase).is_empty() => {
                 let skip = |plugin| self.plugin(phase, plugin, Code::Skip, "", "skipped by PreBindPreFlight");
-                self.verdicts(phase).into_iter().chain(skipped_by_pre_flight(trace).filter_map(skip)).collect()
+                self.verdicts(phase)
+                    .into_iter()
+                    .chain(skipped_by_pre_flight(trace).filter_map(skip))
+                    .collect()
             }
             Phase::PreFilter
             | Phase::PreScore

@@ -99,7 +99,7 @@ pub(super) fn evaluation(page: &mut Page, pod: &NamespacedName, node: Option<&St
             }
         }
         Some(InspectResult::Unavailable(why)) => page.text(why.clone(), Role::Muted),
-        Some(InspectResult::Object(_)) | None => {}
+        Some(InspectResult::Object(_) | InspectResult::Calls(_)) | None => {}
     }
     if let Some(pod) = object {
         input::agreeing_verdict(page, pod, cx);

@@ -5,7 +5,6 @@ use schedscope_debugger::calls::{
     ApiRequest, CallLog, CallResult, FilterPass, PhaseCalls, PluginCall, WrittenPart,
 };
 use schedscope_scheduler::framework::call_observer::Method;
-use schedscope_scheduler::framework::resource::names::CPU;
 use schedscope_scheduler::framework::{Code, Status};
 use schedscope_scheduler::trace::Phase;
 use schedscope_session::RunState;
@@ -42,13 +41,17 @@ impl Panel for CallsPanel {
         let body = match (call_log(cx), self.n_before) {
             (Some(log), Some(n_before)) => match CurrentCall::at(n_before, cx) {
                 Some(current) => calls(current, &key, width, cx),
-                None => summarized(format!("no more calls up to {}: {key} runs the next phase", log.trace.phase)),
+                None => {
+                    summarized(format!("no more calls up to {}: {key} runs the next phase", log.trace.phase))
+                }
             },
             (Some(log), None) => overview(log, &key, cx),
             (None, _) if cx.view.run_state != RunState::Paused && cx.view.live.is_none() => {
                 summarized("shown while paused".to_owned())
             }
-            (None, _) => summarized(why_unavailable(cx).map_or_else(|| format!("{key} steps in"), str::to_owned)),
+            (None, _) => {
+                summarized(why_unavailable(cx).map_or_else(|| format!("{key} steps in"), str::to_owned))
+            }
         };
         Body { name: "Calls", ..body }
     }
@@ -110,21 +113,28 @@ fn savings(log: &CallLog, phase: Phase, calls: &PhaseCalls) -> Vec<String> {
         lines.push(format!("no {method} for {} that returned Skip at {earlier}", counted(skipped, "plugin")));
     }
     if let Some(filter) = trace.filter.as_ref().filter(|_| phase == Phase::Filter) {
-        let n_saved = filter.verdicts.len().saturating_sub(calls.listed_nodes.len() + calls.omitted_nodes.len());
+        let n_saved =
+            filter.verdicts.len().saturating_sub(calls.listed_nodes.len() + calls.omitted_nodes.len());
         let why = match &filter.nominated_node {
-            Some(node) if filter.node_hint.as_ref() == Some(node) => format!("{node} of the last ranking passed"),
+            Some(node) if filter.node_hint.as_ref() == Some(node) => {
+                format!("{node} of the last ranking passed")
+            }
             Some(node) => format!("the nominated node {node} passed"),
             None if trace.verdicts(Phase::PreFilter).iter().any(|it| it.node_names.is_some()) => {
                 "PreFilterResult restricts the search".to_owned()
             }
-            None if trace.cycle_state.pod_group_cycle.is_some() => "the placement restricts the search".to_owned(),
+            None if trace.cycle_state.pod_group_cycle.is_some() => {
+                "the placement restricts the search".to_owned()
+            }
             None => "the search ended before them".to_owned(),
         };
         lines.extend((n_saved > 0).then(|| format!("no Filter on {}: {why}", counted(n_saved, "node"))));
     }
     let signing = calls.calls.iter().rfind(|call| call.method == Method::SignPod);
     lines.extend(signing.map(|call| match (&call.result, call.plugin) {
-        (CallResult::Signature(None), Some(plugin)) => format!("no signature, so no batching: {plugin} cannot sign"),
+        (CallResult::Signature(None), Some(plugin)) => {
+            format!("no signature, so no batching: {plugin} cannot sign")
+        }
         _ => "signed: the next pod with this signature can reuse the ranking".to_owned(),
     }));
     lines
@@ -187,7 +197,9 @@ fn result(call: &PluginCall, cx: &Cx<'_>) -> (String, Role) {
     let coded = |code: Code, text: String| (format!("{} {text}", cx.glyphs.code(code)), code_role(code));
     let priority = call.other_pod.as_ref().map_or(0, |pod| pod.priority());
     match (&call.result, call.method) {
-        (CallResult::Nothing, Method::Reprieve) => coded(Code::Success, format!("stays (priority {priority})")),
+        (CallResult::Nothing, Method::Reprieve) => {
+            coded(Code::Success, format!("stays (priority {priority})"))
+        }
         (CallResult::Status(status), Method::Reprieve) => {
             coded(status.code(), format!("victim (priority {priority}): {}", status.message()))
         }
@@ -197,7 +209,7 @@ fn result(call: &PluginCall, cx: &Cx<'_>) -> (String, Role) {
         (CallResult::Nothing, Method::Clone) => ("a copy for the dry run".to_owned(), Role::Text),
         (CallResult::Nothing, _) => match &call.node {
             Some(node) => {
-                let [used, allocatable] = [node.milli_cpu, node.allocatable_milli_cpu].map(|it| amount(CPU, it));
+                let [used, allocatable] = [node.milli_cpu, node.allocatable_milli_cpu].map(amount::cpu);
                 (format!("{}, cpu {used} of {allocatable}", counted(node.n_pods, "pod")), Role::Text)
             }
             None => coded(Code::Success, "done".to_owned()),
@@ -209,7 +221,8 @@ fn result(call: &PluginCall, cx: &Cx<'_>) -> (String, Role) {
         (CallResult::Parallel, _) => coded(Code::Success, "Success, may run in parallel".to_owned()),
         (CallResult::Score(score), _) => (score.to_string(), Role::Number),
         (CallResult::Normalized(nodes), _) => {
-            let scores = nodes.iter().map(|(node, raw, new)| format!("{node} {raw} {} {new}", cx.glyphs.arrow));
+            let scores =
+                nodes.iter().map(|(node, raw, new)| format!("{node} {raw} {} {new}", cx.glyphs.arrow));
             (first_of(scores), Role::Number)
         }
         (CallResult::Signature(None), _) => coded(Code::Unschedulable, "cannot sign this pod".to_owned()),
@@ -262,10 +275,16 @@ fn purpose(call: &PluginCall) -> Option<&'static str> {
         (Method::AddPod | Method::RemovePod, _) if call.plugin.is_some() => {
             "The plugin updates its entry, so that PreFilter need not run again."
         }
-        (Method::AddPod, _) if call.scope.has_nominated_pods => "A nominated pod of equal or higher priority counts.",
+        (Method::AddPod, _) if call.scope.has_nominated_pods => {
+            "A nominated pod of equal or higher priority counts."
+        }
         (Method::AddPod, _) => "The removed pods are added back one by one, to find those that can stay.",
-        (Method::RemovePod, _) => "All pods of lower priority are removed first, and a victim is removed again.",
-        (Method::NormalizeScore, _) => "Runs once, after Score on all nodes. The weight is applied afterward.",
+        (Method::RemovePod, _) => {
+            "All pods of lower priority are removed first, and a victim is removed again."
+        }
+        (Method::NormalizeScore, _) => {
+            "Runs once, after Score on all nodes. The weight is applied afterward."
+        }
         _ => return None,
     })
 }

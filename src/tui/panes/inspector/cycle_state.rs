@@ -55,11 +55,13 @@ impl Described {
         let original = last_on_original.map_or(&trace.cycle_state, |call| &call.state);
         let describe = |entry: StateEntry<'_>| {
             let mut copies = current.iter().flat_map(|it| it.call.state.entries());
-            let copy = copies.find(|copy| copy.id() == entry.id() && !std::ptr::addr_eq(copy.data(), entry.data()));
+            let copy =
+                copies.find(|copy| copy.id() == entry.id() && !std::ptr::addr_eq(copy.data(), entry.data()));
             let copy = copy.map(|copy| trace.describe(&copy));
             Entry { id: entry.id(), plugin: entry.plugin(), original: trace.describe(&entry), copy }
         };
-        *self = Self { trace: Arc::downgrade(trace), call, entries: original.entries().map(describe).collect() };
+        *self =
+            Self { trace: Arc::downgrade(trace), call, entries: original.entries().map(describe).collect() };
     }
 }
 
@@ -80,7 +82,8 @@ impl Panel for CycleStatePanel {
         described.update(trace, current);
         let entries = &described.entries;
         let log = call_log(cx);
-        let counts = log.map(|log| current.map_or_else(|| log.counts(), |it| log.counts_until(it.phase, it.index)));
+        let counts =
+            log.map(|log| current.map_or_else(|| log.counts(), |it| log.counts_until(it.phase, it.index)));
         let has_copy = current.is_some_and(|it| it.call.is_on_copy());
         let columns = match (has_copy, &counts) {
             (true, _) => &COLUMNS_OF_COPY[..],
@@ -88,7 +91,8 @@ impl Panel for CycleStatePanel {
             (false, None) => &COLUMNS[..2],
         };
         let counts = counts.unwrap_or_default();
-        let (heading, lines) = table(columns, entries.iter().map(|it| cells(it, &counts, has_copy, cx)), width, cx);
+        let (heading, lines) =
+            table(columns, entries.iter().map(|it| cells(it, &counts, has_copy, cx)), width, cx);
         let last_phase = log.and_then(|log| log.phases.get(&trace.phase));
         let mut rows = Vec::new();
         for (entry, line) in entries.iter().zip(lines) {
@@ -156,7 +160,8 @@ fn with_paths(rows: &[StateRow]) -> impl Iterator<Item = (Vec<&str>, &StateRow)>
 }
 
 fn value_of(row: &StateRow) -> String {
-    row.count.map_or_else(|| row.value.clone(), |count| format!("{count} {}", row.value).trim_end().to_owned())
+    row.count
+        .map_or_else(|| row.value.clone(), |count| format!("{count} {}", row.value).trim_end().to_owned())
 }
 
 /// Returns the lines of an entry. Where a copy differs, they have both values. If `is_brief`, the other lines of a
@@ -166,7 +171,8 @@ fn contents(entry: &Entry, is_brief: bool, cx: &Cx<'_>) -> Vec<PanelRow> {
     let mut originals: BTreeMap<Vec<&str>, &StateRow> =
         with_paths(&entry.original.rows).filter(|_| entry.copy.is_some()).collect();
     let label_of = |row: &StateRow| format!("{}{}", "  ".repeat(row.depth + 1), text::clean(&row.label));
-    let label_width = rows.iter().map(|row| text::width(&label_of(row))).max().unwrap_or(0).min(LABEL_WIDTH_MAX);
+    let label_width =
+        rows.iter().map(|row| text::width(&label_of(row))).max().unwrap_or(0).min(LABEL_WIDTH_MAX);
     let highest = rows.iter().filter_map(|row| row.count).max().unwrap_or(0);
     let mut changes = Vec::new();
     let mut lines = Vec::new();
@@ -211,9 +217,12 @@ fn skips(trace: &CycleTrace, current: Option<CurrentCall<'_>>, width: usize, cx:
                 let calls = current.so_far().filter(|call| call.method == method && is_skip(&call.result));
                 calls.filter_map(|call| call.plugin).collect()
             }
-            None => trace.verdicts(phase).iter().filter(|it| it.status.is_skip()).map(|it| it.plugin).collect(),
+            None => {
+                trace.verdicts(phase).iter().filter(|it| it.status.is_skip()).map(|it| it.plugin).collect()
+            }
         };
-        let is_changed = current.map_or(trace.phase == phase, |it| it.call.method == method && is_skip(&it.call.result));
+        let is_changed =
+            current.map_or(trace.phase == phase, |it| it.call.method == method && is_skip(&it.call.result));
         let names = names::plugins(&plugins, width.saturating_sub(label.len()));
         let spans = vec![span(label, Role::Label, cx), span(names, Role::Muted, cx)];
         (!plugins.is_empty()).then(|| PanelRow::new(spans).changed(is_changed))

@@ -3,11 +3,14 @@
 //! Everything that it marks as changed is derived from the position's own state, so a step back shows the same
 //! screen as the step that first led there.
 
+mod calls;
+mod cycle_state;
 mod framework;
 mod nodes;
 mod order;
 mod panel;
 mod queue;
+mod stepper;
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Position, Rect};
@@ -23,11 +26,14 @@ use crate::widgets::cursor::Cursor;
 use crate::widgets::share::{Demand, grow, share};
 use crate::widgets::{frame, table, text};
 use panel::{Body, Panel, PanelRow, span};
+use stepper::CallStepper;
 
 /// The columns before a line, for the mark of a change.
 const GUTTER: u16 = 2;
 /// The height from which there is room to expand every panel.
 const EXPANDED_FROM: u16 = 56;
+/// The index of the panel of calls. It shares the pane with the one before it while the user steps through calls.
+const CALLS: usize = 1;
 
 /// A panel with its selection.
 struct Slot {
@@ -45,6 +51,9 @@ pub struct InspectorPane {
     /// Whether the user has gone to the focused panel, which then gets its lines before any other.
     is_chosen: bool,
     find: Find,
+    stepper: CallStepper,
+    /// Whether the user has stepped into a phase.
+    is_in_phase: bool,
     /// The size that was last drawn.
     area: Rect,
     /// The lines that were last drawn, each with its panel and its row if it is one.
@@ -54,6 +63,8 @@ pub struct InspectorPane {
 impl Default for InspectorPane {
     fn default() -> Self {
         let panels: Vec<Box<dyn Panel>> = vec![
+            Box::new(cycle_state::CycleStatePanel::default()),
+            Box::new(calls::CallsPanel::default()),
             Box::new(nodes::NodesPanel),
             Box::new(queue::QueuePanel),
             Box::new(order::OrderPanel),
@@ -65,6 +76,8 @@ impl Default for InspectorPane {
             focus: 0,
             is_chosen: false,
             find: Find::default(),
+            stepper: CallStepper::Out,
+            is_in_phase: false,
             area: Rect::ZERO,
             drawn: Vec::new(),
         }
@@ -96,6 +109,9 @@ impl InspectorPane {
 
     /// Returns the selected row among the rows of a panel.
     fn selected_row(&self, index: usize, rows: &[PanelRow]) -> Option<usize> {
+        if self.is_in_phase && index == CALLS {
+            return rows.len().checked_sub(1);
+        }
         let Slot { cursor, has_moved, .. } = &self.slots[index];
         let first = || rows.iter().position(|row| row.subject.is_some());
         let row = if *has_moved { cursor.index() } else { first() };
@@ -113,11 +129,44 @@ impl InspectorPane {
     }
 
     fn choose(&mut self, index: usize) {
-        (self.focus, self.is_chosen) = (index % self.slots.len(), true);
+        let n_shown = if self.is_in_phase { CALLS + 1 } else { self.slots.len() };
+        (self.focus, self.is_chosen) = (index % n_shown, true);
+    }
+
+    /// Passes the current call to the panels. Stepping in focuses the calls, and stepping out the CycleState.
+    fn sync_stepper(&mut self, cx: &Cx<'_>) {
+        let n_before = self.stepper.sync(cx);
+        self.slots.iter_mut().for_each(|slot| slot.panel.follow_call(n_before));
+        if self.is_in_phase != n_before.is_some() {
+            self.is_in_phase = n_before.is_some();
+            (self.focus, self.is_chosen) = (if self.is_in_phase { CALLS } else { 0 }, false);
+            self.slots[0].has_moved = false;
+        }
+    }
+
+    fn step(&mut self, action: Action, cx: &Cx<'_>) -> Outcome {
+        self.sync_stepper(cx);
+        let is_on_calls = self.focus == CALLS;
+        let action = match action {
+            Action::SelectNext if is_on_calls && self.is_in_phase => Action::StepInto,
+            Action::SelectPrevious if is_on_calls && self.is_in_phase => Action::BackPhase,
+            action => action,
+        };
+        let phase = match self.selected(cx) {
+            Some(Subject::Phase(phase)) if is_on_calls => Some(phase),
+            _ => None,
+        };
+        let outcome = self.stepper.handle(action, phase, cx);
+        self.sync_stepper(cx);
+        outcome
     }
 
     /// Divides the lines among panels that need these numbers of lines, titles included.
     fn heights(&self, total: u16, needs: &[usize]) -> Vec<u16> {
+        if self.is_in_phase {
+            // Fixed, so that the calls do not move when an entry unfolds.
+            return vec![total / 2, total - total / 2];
+        }
         let demands = |lines: &dyn Fn(usize, u16) -> u16| -> Vec<Demand> {
             let demand = |(index, need): (usize, &usize)| Demand {
                 lines: lines(index, text::length(*need)),
@@ -242,6 +291,10 @@ impl Pane for InspectorPane {
     }
 
     fn handle(&mut self, action: Action, cx: &Cx<'_>) -> Outcome {
+        let stepped = self.step(action, cx);
+        if stepped != Outcome::Ignored {
+            return stepped;
+        }
         match action {
             Action::NextMode | Action::ScrollRight => self.choose(self.focus + 1),
             Action::ScrollLeft => self.choose(self.focus + self.slots.len() - 1),
@@ -263,6 +316,7 @@ impl Pane for InspectorPane {
     fn render(&mut self, area: Rect, buf: &mut Buffer, cx: &Cx<'_>) {
         self.area = area.intersection(buf.area);
         self.drawn.clear();
+        self.sync_stepper(cx);
         if self.area.is_empty() {
             return;
         }

@@ -22,6 +22,9 @@ pub(super) trait Panel {
     fn is_primary(&self) -> bool {
         true
     }
+
+    /// Shows the state after the call that has this many calls before it, or else after the last phase.
+    fn follow_call(&mut self, _n_before: Option<usize>) {}
 }
 
 /// The contents of a panel. Their size must not depend on that of the cluster.

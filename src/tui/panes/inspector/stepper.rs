@@ -15,10 +15,9 @@ fn result<'a>(cx: &Cx<'a>) -> Option<&'a InspectResult> {
 
 /// Returns the calls of the displayed cycle. They are not updated while the session runs.
 pub(super) fn call_log<'a>(cx: &Cx<'a>) -> Option<&'a CallLog> {
-    match result(cx)? {
-        InspectResult::Calls(log) if cx.view.run_state == RunState::Paused => Some(log),
-        _ => None,
-    }
+    let InspectResult::Calls(log) = result(cx)? else { return None };
+    let is_displayed = cx.view.scheduler.cycle.as_ref()?.number == log.trace.number;
+    (is_displayed && cx.view.run_state == RunState::Paused).then_some(&**log)
 }
 
 /// Returns the reason why the session has no calls to show.
@@ -77,7 +76,8 @@ impl CallStepper {
         let n_before = match *self {
             Self::Entering { phase, n_steps } => {
                 // The last phases of a bound pod have nothing to step into.
-                let is_bound = matches!(log.trace.outcome, CycleOutcome::Bound { .. }) && log.trace.next.is_none();
+                let is_bound =
+                    matches!(log.trace.outcome, CycleOutcome::Bound { .. }) && log.trace.next.is_none();
                 let phase = phase.unwrap_or(if is_bound { Phase::Pop } else { log.trace.phase });
                 Some(log.phases.range(..phase).map(|(_, it)| it.calls.len()).sum::<usize>() + n_steps)
             }
@@ -96,7 +96,14 @@ impl CallStepper {
             (Action::StepInto, _) => return self.step_forward(selected, cx),
             (Action::BackPhase, Self::At { n_before, .. }) if *n_before > 0 => *n_before -= 1,
             (Action::BackPhase | Action::StepPhase | Action::Back, _) if is_in => *self = Self::Out,
-            (Action::StepCycle | Action::StepPhase | Action::BackCycle | Action::BackPhase | Action::ToggleRun, _) => {
+            (
+                Action::StepCycle
+                | Action::StepPhase
+                | Action::BackCycle
+                | Action::BackPhase
+                | Action::ToggleRun,
+                _,
+            ) => {
                 *self = Self::Out;
                 return Outcome::Ignored;
             }
