@@ -153,7 +153,7 @@ pub fn evaluate(line: &str) -> Option<usize> {
 #[test]
 fn the_evaluator_accepts_only_correct_calculations() {
     let pairs = [
-        ("cpu: 1500m > 4000m - 3000m = 1000m, short by 500m", "500m", "400m"),
+        ("cpu: 1500m > 4000m - 3000m = 1000m, short by 500m", "by 500m", "by 400m"),
         ("cpu: 1000m <= 4000m - 3000m = 1000m", "<=", ">"),
         ("memory: (16Gi - 6144Mi) x 100 / 16Gi = 62", "62", "63"),
         (

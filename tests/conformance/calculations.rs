@@ -145,7 +145,6 @@ fn calculations_add_up_in_generated_cases() {
         "Filter NodeResourcesFit",
         "Filter NodeResourcesFit with nominated pods",
         "Filter PodTopologySpread",
-        "Filter NodeVolumeLimits",
         "Score NodeResourcesFit",
         "Score NodeResourcesBalancedAllocation",
         "Score ImageLocality",
@@ -166,6 +165,7 @@ fn calculations_add_up_with_extenders_and_storage() {
     Audit::of(&cases).assert_covers(&[
         "NormalizeScore Extender",
         "NormalizeScore Extender2",
+        "Filter NodeVolumeLimits",
         "Score VolumeBinding",
     ]);
 }
