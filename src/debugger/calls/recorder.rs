@@ -72,6 +72,8 @@ impl CallRecorder {
             trial.append(&mut phases.split_off(&Phase::WaitOnPermit));
             phases = trial;
         }
+        // A phase that waits for an external call has been rolled back.
+        phases.retain(|phase, _| *phase <= self.trace.phase || *phase >= Phase::Select);
         if let Some(PhaseCalls { calls, listed_nodes, .. }) = phases.get_mut(&Phase::Score) {
             // kube-scheduler runs all plugins on each node, and NormalizeScore after the last node.
             let rank = |name: &Str| listed_nodes.iter().position(|listed| listed == name);

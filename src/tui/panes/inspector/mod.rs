@@ -153,7 +153,7 @@ impl InspectorPane {
             action => action,
         };
         let phase = match self.selected(cx) {
-            Some(Subject::Phase(phase)) if is_on_calls => Some(phase),
+            Some(Subject::Phase(phase)) if is_on_calls && self.is_chosen => Some(phase),
             _ => None,
         };
         let outcome = self.stepper.handle(action, phase, cx);
