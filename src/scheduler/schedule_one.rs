@@ -22,7 +22,7 @@ use crate::plugins::dynamic_resources::node_allocatable_claim_statuses;
 
 use super::Scheduler;
 use super::batch::{self, RankedNode, Ranking};
-use super::cycle::{Cycle, Failure, Next, Suspended, framework_of};
+use super::cycle::{Cycle, Failure, FeasibleNodes, Next, Suspended, framework_of};
 use super::effect::ApiFailure;
 use super::input::Command;
 use super::sampling::{NodeSampling, SamplingRule};
@@ -540,6 +540,10 @@ impl Scheduler {
                         nodes: nodes.iter().map(|node| node.name().clone()).collect(),
                         skipped: cycle.state.skip_score_plugins.clone(),
                         scores: scores.clone(),
+                        from_extenders: match &cycle.feasible {
+                            FeasibleNodes::FromExtender(nodes) => nodes.clone(),
+                            FeasibleNodes::InSnapshot(_) => Vec::new(),
+                        },
                         extenders,
                     };
                     evidence.scores.plugins.extend(columns);

@@ -160,6 +160,9 @@ pub struct ScoreTrace {
     pub skipped: BTreeSet<&'static str>,
     /// Raw, normalized and weighted scores, and totals. Extenders follow the plugins, so that the columns add up.
     pub scores: ScoreOutcome,
+    /// The feasible nodes as the plugins received them, if extenders filtered them; otherwise empty. A node that an
+    /// extender returned as an object has no pods, and can differ from the snapshot in any field.
+    pub from_extenders: Vec<Arc<NodeInfo>>,
     /// The prioritize calls to extenders.
     pub extenders: Vec<ExtenderTrace>,
 }

@@ -1,7 +1,5 @@
 //! Explains scores: the raw, normalized and weighted values, and the formula behind them.
 
-use std::sync::Arc;
-
 use schedscope_scheduler::framework::runtime::PluginScores;
 use schedscope_scheduler::framework::{Code, ExplainContext, MAX_NODE_SCORE, NodeInfo};
 use schedscope_scheduler::plugins::names;
@@ -39,24 +37,13 @@ pub(super) fn score_result(trace: &CycleTrace, node: &NodeInfo, plugin: &str) ->
         return ResultExplanation::new(Code::Success, sentence)
             .with_arithmetic(score_lines(call, raw, normalized));
     }
-    let explain = |node: &NodeInfo| {
-        let context = ExplainContext { state: &trace.cycle_state, ..explain_context(trace, node) };
-        trace
-            .explainers
-            .get(plugin)
-            .map(|explainer| explainer.explain_score(&context, raw))
-            .unwrap_or_default()
-    };
-    let mut arithmetic = explain(node);
-    let was_returned =
-        trace.filter.iter().flat_map(|filter| &filter.extenders).any(|call| call.error.is_none());
-    if let Some(object) = node.node().filter(|_| was_returned && arithmetic.is_empty()) {
-        // After an extender that is not nodeCacheCapable, kube-scheduler scores the Node objects in its response.
-        arithmetic = explain(&NodeInfo::with_node(Arc::clone(object)));
-        if !arithmetic.is_empty() {
-            arithmetic
-                .insert(0, String::from("scored as an extender returned it, without its pods and images"));
-        }
+    let scored = score.from_extenders.get(index).map_or(node, |returned| &**returned);
+    let context = ExplainContext { state: &trace.cycle_state, ..explain_context(trace, scored) };
+    let explainer = trace.explainers.get(plugin);
+    let mut arithmetic =
+        explainer.map(|explainer| explainer.explain_score(&context, raw)).unwrap_or_default();
+    if !std::ptr::eq(scored, node) && !arithmetic.is_empty() {
+        arithmetic.insert(0, String::from("scored as an extender returned it, without its pods and images"));
     }
     arithmetic.extend(normalization(scores, index));
     ResultExplanation::new(Code::Success, sentence).with_arithmetic(arithmetic)
