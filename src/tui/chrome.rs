@@ -302,7 +302,9 @@ fn position(cx: &ChromeCx<'_>) -> Vec<Segment> {
     let mut segments = Vec::new();
     let is_live = cx.view.live.is_some() && cx.view.fork_view.is_none();
     if position.is_recorded && cx.view.live.is_none() {
-        segments.push(segment(format!("replayed {}%", position.index * 100 / position.end.max(1))));
+        // The first operation loads the cluster, and a replay starts after it.
+        let [done, total] = [position.index, position.end].map(|n| n.saturating_sub(1));
+        segments.push(segment(format!("replayed {}%", (done * 100).checked_div(total).unwrap_or(100))));
     } else if position.is_past() {
         segments.push(segment("rewound".to_owned()));
     }

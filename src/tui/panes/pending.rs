@@ -105,6 +105,11 @@ impl Listing {
         }
     }
 
+    /// Returns the number of lines that take priority over the footnote.
+    const fn min_height(&self) -> usize {
+        if self.groups.is_empty() { 1 } else { 4 }
+    }
+
     /// Returns the lines above the table: the answer, and why it may be wrong.
     fn preamble(&self, view: &SessionView) -> Vec<(String, Role)> {
         let place = match view.fork_view {
@@ -288,7 +293,8 @@ impl Pane for PendingPane {
         let width = width.saturating_sub(2);
         let preamble = listing.preamble(cx.view).into_iter();
         let n_above: usize = preamble.map(|(text, _)| text::wrap(&text, usize::from(width)).len()).sum();
-        Content::lines(n_above + n_table + footnote(cx.view, width).len())
+        let n_answer = (n_above + n_table).max(listing.min_height());
+        Content::lines(n_answer + footnote(cx.view, width).len())
     }
 
     fn contexts(&self) -> &'static [Context] {
@@ -342,7 +348,7 @@ impl Pane for PendingPane {
         let (x, width) = (area.x + 1, area.width.saturating_sub(2));
         let footnote = footnote(cx.view, width);
         // A part of a command could select another cluster, so all lines are shown or none.
-        if usize::from(area.height) >= footnote.len() + if listing.groups.is_empty() { 1 } else { 4 } {
+        if usize::from(area.height) >= footnote.len() + listing.min_height() {
             for line in footnote.iter().rev() {
                 area.height -= 1;
                 cx.put(buf, x, area.bottom(), width, line, Role::Muted);

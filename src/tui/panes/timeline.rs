@@ -273,6 +273,11 @@ impl Pane for TimelinePane {
                 spans.push(Span::raw(format!(" {dot} indexed to {} %", replay.percent_scanned)));
             }
         }
+        // Below the axis, the next marker can cut the name.
+        let mut marks = view.timeline.marks.iter();
+        let marker = marks.rfind(|mark| !mark.is_note && mark.at.position == view.position.index);
+        spans
+            .extend(marker.map(|it| text::span(format!(" {dot} {}", it.text), cx.theme.style(Role::Strong))));
         let peak = (!self.shows_lanes).then(|| peak(axis, view));
         spans.extend(peak.iter().chain(&self.lanes_title).map(|part| Span::raw(format!(" {dot} {part}"))));
         Line::from(spans)

@@ -27,8 +27,8 @@ impl Preview {
             (_, Some(Subject::Node(_))) => return,
             // The table of nodes has rows that are not nodes.
             _ if focus == PaneId::Nodes => return,
-            // The cursor of the queues is on the next pod, which the user has not chosen.
-            (Following::Focus | Following::Cycle, _) if focus == PaneId::Queues => None,
+            // Once cycles run, the cursor of the queues moves without the user's choice.
+            (Following::Focus, _) if focus == PaneId::Queues && cycle.is_some() => None,
             (_, Some(Subject::Pod(pod))) if self.is_in_lesson || focus == PaneId::Cycle => {
                 cycle.filter(|trace| trace.pod_key() == *pod).map(attempt)
             }

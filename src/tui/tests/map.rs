@@ -189,6 +189,7 @@ fn what_if_shows_the_nodes_that_lose_and_gain_pods() {
     let manifest = pool("general", 30, "4", "") + &pod("web-1", "1", owner, ", nodeName: general-0000");
     let mut backend = SandboxBackend::new(sandbox(&manifest));
     backend.command(AnalysisCommand::WhatIf("drain general-0000".to_owned()));
+    // Real time: only a deadline for the thread that runs the what-if.
     let deadline = Instant::now() + Duration::from_secs(60);
     while backend.what_if().is_some_and(|it| matches!(it.status, WhatIfStatus::Running(_))) {
         assert!(Instant::now() < deadline, "the what-if is still running");
@@ -269,6 +270,8 @@ fn map_follows_the_steps_while_it_has_the_focus_and_escape_returns_to_the_load()
     let mut backend = cluster("1");
     let mut shell = dark_shell(backend.view(0));
     press(&mut shell, "5");
+    assert_has(&screen(&mut shell, (120, 36)), &["default/web"]);
+    press(&mut shell, "esc");
     assert_has(&screen(&mut shell, (120, 36)), &["100% requested"]);
     backend.command(RunCommand::StepCycle);
     shell.on_view(Arc::new(backend.view(0)));

@@ -1,5 +1,7 @@
 //! Details pages for nodes and Events, and the YAML view of objects.
 
+use std::error::Error;
+
 use serde::Serialize;
 
 use schedscope_analysis::explain;
@@ -116,7 +118,7 @@ pub(super) fn yaml(subject: &Subject, cx: &Cx<'_>) -> Page {
             let manifest = diagnoser.cluster().editable_manifest(&EditTarget::workload(*kind, key.clone()));
             manifest
                 .map(|it| format!("# the fields that are simulated\n{}", it.yaml))
-                .map_err(|it| it.to_string())
+                .map_err(Box::<dyn Error>::from)
         }),
         (_, Some(location), _) => {
             let is_stripped = cx.view.live.is_some() && location.pod().is_assigned();
@@ -147,8 +149,8 @@ fn object_of(kind: Kind, key: &NamespacedName, cx: &Cx<'_>) -> Option<String> {
     Some(format!("# the fields that the scheduler reads\napiVersion: {version}\nkind: {kind}\n{text}"))
 }
 
-fn to_yaml(object: &impl Serialize, kind: &str, remarks: &[&str]) -> Result<String, String> {
+fn to_yaml(object: &impl Serialize, kind: &str, remarks: &[&str]) -> Result<String, Box<dyn Error>> {
     let remarks: String = remarks.iter().map(|remark| format!("# {remark}\n")).collect();
-    let text = serde_saphyr::to_string(object).map_err(|error| error.to_string())?;
+    let text = serde_saphyr::to_string(object)?;
     Ok(format!("# the fields that the scheduler reads\n{remarks}apiVersion: v1\nkind: {kind}\n{text}"))
 }

@@ -65,7 +65,9 @@ pub(super) fn pod(page: &mut Page, key: &NamespacedName, cx: &Cx<'_>) {
         }
         page.text(description.next, Role::Text);
     }
-    let cycle = view.cycle.as_ref().filter(|cycle| cycle.pod_key() == *key);
+    // The chart and the last message already state the result of a failed cycle.
+    let is_stated = has_chart && matches!(location, PodLocation::Unschedulable(_));
+    let cycle = view.cycle.as_ref().filter(|cycle| cycle.pod_key() == *key && !is_stated);
     if let Some(cycle) = cycle {
         let verdict = explain::cycle_status_line(cycle, predicted::cycle_decision(cycle.number, cx));
         page.text(format!("Cycle {}: {}.", cycle.number, reword(&verdict)), Role::Text);

@@ -125,7 +125,7 @@ impl Drawer<'_> {
         let start = area.x + GUTTER + name_width + 1;
         let available = area.right().saturating_sub(start);
         let (least_tail, good_tail) = match self.options.kind {
-            CellKind::Filter => (18, 48),
+            CellKind::Filter => (18, 35),
             CellKind::Score if available < 40 => (TOTAL, TOTALS),
             CellKind::Score => (TOTALS, TOTALS + FOLDED_NOTE),
         };
@@ -218,7 +218,7 @@ impl Drawer<'_> {
         selected_column: Option<usize>,
     ) {
         if geometry.first_row >= area.y + 2 {
-            let mut line = self.summary();
+            let mut line = self.summary(geometry.first_row < area.bottom());
             if let Some(verdict) = cursor.index().and_then(|row| self.truncated_verdict(row, geometry)) {
                 line.push_span(Span::styled(format!(" {} ", self.cx.glyphs.dot), self.style(Role::Muted)));
                 line.push_span(text::span(verdict, self.style(Role::Text)));
@@ -494,8 +494,8 @@ impl Drawer<'_> {
         }
     }
 
-    /// Returns the summary line with the deciding plugins.
-    fn summary(&self) -> Line<'static> {
+    /// Returns the summary line with the deciding plugins, or with their reasons if no rows show those.
+    fn summary(&self, has_rows: bool) -> Line<'static> {
         let muted = self.style(Role::Muted);
         let dot = format!(" {} ", self.cx.glyphs.dot);
         let mut spans = Vec::new();
@@ -517,10 +517,17 @@ impl Drawer<'_> {
                 spans.push(Span::styled("Filter: ", self.style(Role::Label)));
                 spans.push(Span::styled(counts, self.style(role)));
                 spans.extend(unevaluated);
-                for (plugin, n) in &self.stats.rejections {
-                    spans.push(Span::styled(dot.clone(), muted));
-                    spans.push(text::span(plugin, self.style(Role::Text)));
-                    spans.push(Span::styled(format!(" {n}"), self.style(Role::StatusUnschedulable)));
+                let (words, count) = (self.style(Role::Text), self.style(Role::StatusUnschedulable));
+                if has_rows {
+                    for (plugin, n) in &self.stats.rejections {
+                        spans.push(Span::styled(dot.clone(), muted));
+                        spans.extend([text::span(plugin, words), Span::styled(format!(" {n}"), count)]);
+                    }
+                } else {
+                    for (reason, n) in &self.stats.reasons {
+                        spans.push(Span::styled(dot.clone(), muted));
+                        spans.extend([Span::styled(format!("{n} "), count), text::span(reason, words)]);
+                    }
                 }
             }
             CellKind::Score => {

@@ -24,6 +24,8 @@ pub(super) struct CycleStats {
     pub(super) choice: String,
     /// Plugins that rejected nodes, with node counts in descending order.
     pub(super) rejections: Vec<(&'static str, usize)>,
+    /// The reasons of the rejections, with node counts in descending order.
+    pub(super) reasons: Vec<(String, usize)>,
     /// The domain that ends the name of every node, with its first dot, or else nothing.
     pub(super) domain: String,
     /// The highest total.
@@ -50,7 +52,12 @@ struct KindStats {
 impl CycleStats {
     /// Computes the aggregates, reusing unchanged values from the previous cycle.
     pub(super) fn new(trace: &CycleTrace, before: Option<(&CycleTrace, &Self)>) -> Self {
-        let by_plugin = explain::FilterSummary::of_cycle(trace).by_plugin();
+        let summary = explain::FilterSummary::of_cycle(trace);
+        let by_plugin = summary.by_plugin();
+        let reasons = summary.by_reason().into_iter().map(|it| {
+            let words = if it.reason.as_str().is_empty() { it.plugin } else { it.reason.abbreviated() };
+            (words.to_owned(), it.positions.len())
+        });
         let mut rejections: Vec<(&'static str, usize)> =
             by_plugin.iter().map(|it| (it.plugin, it.n)).collect();
         rejections.sort_by_key(|(_, n)| std::cmp::Reverse(*n));
@@ -58,6 +65,7 @@ impl CycleStats {
             n_feasible: trace.filter.as_ref().map_or(0, |filter| filter.n_feasible()),
             best: trace.score.as_ref().and_then(|score| score.scores.totals.iter().copied().max()),
             rejections,
+            reasons: reasons.collect(),
             domain: shared_domain(trace.nodes()).unwrap_or_default().to_owned(),
             n_unevaluated: trace
                 .filter
