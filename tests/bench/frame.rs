@@ -290,7 +290,11 @@ fn cases() -> Vec<Case> {
         case("table of nodes, newer views", "5 m", FrameInput::View),
         case("details of a cell, still", "3 enter", FrameInput::Nothing),
         case("details of a node, newer views", "5 j j enter", FrameInput::View),
-        case("details of a plugin, newer views", ": =plugin_NodeResourcesFit enter", FrameInput::View),
+        case(
+            "details of a plugin, newer views",
+            ": =describe_plugin_NodeResourcesFit enter",
+            FrameInput::View,
+        ),
         case(
             "details of a pod, newer views",
             ": =describe_pod_running-004999-checkout-api-24366b47-x2k4q enter",

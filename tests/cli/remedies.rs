@@ -77,7 +77,7 @@ fn the_size_of_a_new_node_includes_its_daemon_set_pods() {
     assert_eq!(
         advice(&report),
         [
-            "To keep the request, add a larger node with at least 4500m allocatable cpu (3500m for the pod, 1 for \
+            "To keep the request, add a larger node with at least 4500m allocatable cpu (3500m for the pod, 1000m for \
           DaemonSet and static pods). More nodes of the existing sizes do not help."
         ]
     );

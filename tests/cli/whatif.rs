@@ -216,6 +216,7 @@ fn configurations_are_compared_over_a_cluster_a_recording_and_a_scenario() {
     let table = dir.run(&["compare", "--configs", "default,pack.yaml", "-f", "cluster.yaml", "--reschedule"]);
     assert_eq!(table.code, 0, "{table:?}");
     assert!(table.stdout.starts_with("CONFIGURATION  PLACED  PENDING  PREEMPTED"), "{}", table.stdout);
+    let table = dir.run(&["compare", "--configs", "default,pack.yaml", "-f", "pods.yaml"]);
     let row = table.stdout.lines().find(|line| line.starts_with("pack.yaml")).unwrap();
     assert!(row.contains(&format!("{}.{}%", deviation(1) / 10, deviation(1) % 10)), "{}", table.stdout);
     let recorded = dir.run(&["compare", "--configs", "pack.yaml", "--rec", "backoff-storm", "-o", "json"]);

@@ -73,7 +73,7 @@ fn starts(args: &[&str]) -> (Vec<Duration>, u64, u64) {
         times.push(terminal.time_to_first_frame());
         at_start = memory_mib(terminal.pid(), "VmHWM");
         terminal.send(":speed max\r").wait_text("max");
-        terminal.send("r");
+        terminal.send(":run\r");
         // Real time: memory is measured after two seconds of running.
         pause(Duration::from_secs(2));
         after = memory_mib(terminal.pid(), "VmHWM");

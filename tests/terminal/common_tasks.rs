@@ -160,7 +160,7 @@ fn long_operation_shows_progress_and_esc_cancels_it() {
         if !message.contains("esc to cancel") {
             continue;
         }
-        assert!(message.contains("rewinding to node == nowhere") && message.contains("% "), "{message}");
+        assert!(message.contains("rewinding to node ~ nowhere") && message.contains("% "), "{message}");
         terminal.escape();
         if wait_for_either(&terminal, STOPPED, NOT_FOUND).contains(STOPPED) {
             break;

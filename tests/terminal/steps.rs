@@ -30,6 +30,12 @@ fn the_first_screen_shows_the_queues_of_the_paused_sample() {
 }
 
 #[test]
+fn the_first_pod_of_the_queue_is_previewed_without_a_key() {
+    let terminal = PtyCommand::new(&[]).size(200, 60).start();
+    terminal.wait_console().wait_text("where shop/search-3 fits").wait_text("details · pod shop/search-3");
+}
+
+#[test]
 fn n_steps_one_cycle_and_s_one_phase() {
     let mut terminal = console();
     terminal.send("n").wait_text("cycle 1").wait_text("bound 1");

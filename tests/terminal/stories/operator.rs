@@ -94,8 +94,15 @@ fn open_live(directory: &Path, flags: &[&str]) -> (Story, Story) {
 fn every_cause_is_on_the_first_screen_and_its_evidence_is_three_keys_away() {
     let directory = tempfile::tempdir().unwrap();
     let mut story = open_dump(directory.path());
-    story.sees(&["deploy/checkout", "6/6", "15h", "Insufficient cpu: requests 40"]);
-    story.sees(&["deploy/trainer", "4/4", "untolerated taint gpu", "deploy/indexer", "3/3", "pool=memroy"]);
+    story.sees(&["deploy/checkout", "6 of 6", "15h", "Insufficient cpu: requests 40"]);
+    story.sees(&[
+        "deploy/trainer",
+        "4 of 4",
+        "untolerated taint gpu",
+        "deploy/indexer",
+        "3 of 3",
+        "pool=memroy",
+    ]);
     story.press("j").press("\r").sees(&["ml/trainer-5d8f7c-0", "500 nodes", "475", "TaintToleration"]);
     assert_eq!(story.n_inputs, 2);
     story.terminal.escape();

@@ -26,7 +26,7 @@ fn each_phase_takes_one_key_and_shows_its_outcome() {
 #[test]
 fn nine_keys_show_scoring_rejection_preemption_backoff_and_permit() {
     let mut story = start();
-    story.press("n").sees(&["Score: c-2 wins", "★ c-2", "Filter: 7 of 12 fit", "untolerated taint"]);
+    story.press("n").sees(&["c-2: it wins", "★ c-2", "Filter: 7 of 12 fit", "untolerated taint"]);
     story.press("n").sees(&["bound to b-4"]);
     story.press("n").sees(&["[PostFilter]", "none of 12 nodes fits", "monitoring/node-exporter-2"]);
     story.press("n").sees(&["cycle 4"]);
