@@ -124,6 +124,11 @@ impl Inspector {
         self.inspected = None;
     }
 
+    /// Discards the result, because the same position now has another state.
+    pub fn invalidate(&mut self) {
+        self.inspected = None;
+    }
+
     /// Removes the query, so that no later step repeats it.
     pub fn clear(&mut self) {
         *self = Self::default();

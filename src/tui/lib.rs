@@ -17,6 +17,7 @@ use std::sync::Arc;
 use schedscope_session::SessionHandle;
 
 use crate::lessons::Course;
+use crate::shell::Effect;
 
 pub mod action;
 pub mod changes;
@@ -32,6 +33,7 @@ mod glossary;
 pub mod input;
 pub mod keymap;
 pub mod layout;
+pub mod lesson_check;
 pub mod lesson_text;
 pub mod lessons;
 pub mod log_lines;
@@ -103,7 +105,7 @@ pub fn run(session: SessionHandle, options: TuiOptions) -> Result<ExitReason, Tu
     run_with(session, options, None)
 }
 
-/// Like `run`, with an optional course. The session must be at the start of the course's current lesson.
+/// Like `run`, with an optional course. The session must be a sandbox, which the lessons replace.
 ///
 /// # Errors
 /// See [`run`].
@@ -122,7 +124,12 @@ pub fn run_with(
         shell.show_welcome();
     }
     if let Some(course) = course {
-        shell.open_course(course);
+        for effect in shell.open_course(course) {
+            if let Effect::Session(command) = effect {
+                // If the session has already ended, the loop reports it.
+                session.send(command);
+            }
+        }
     }
     let result = if options.is_plain {
         let is_interactive = io::stdin().is_terminal() && io::stdout().is_terminal();

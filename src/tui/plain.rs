@@ -87,8 +87,11 @@ struct Plain {
 impl Plain {
     async fn run(mut self) -> Result<ExitReason, TuiError> {
         if !self.is_interactive {
-            // A script's first command would otherwise run on an empty cluster.
-            let is_synced = |view: &SessionView| view.live.as_ref().is_none_or(|live| live.has_started);
+            // A script's first command would otherwise run on an empty cluster, or before a lesson is set up.
+            let n_sent = self.session.n_sent();
+            let is_synced = move |view: &SessionView| {
+                view.n_processed >= n_sent && view.live.as_ref().is_none_or(|live| live.has_started)
+            };
             if let Some(reason) = self.wait_until(is_synced).await? {
                 self.session.send(Command::Quit);
                 return Ok(reason);

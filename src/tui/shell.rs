@@ -43,6 +43,7 @@ use crate::overlays::finder::Finder;
 use crate::overlays::help::Help;
 use crate::overlays::palette::Palette;
 use crate::overlays::{Overlay, OverlayCx, OverlayOutcome};
+use crate::panes::inspector::InspectorPane;
 use crate::panes::{Outcome, Pane, PaneId, Request, Subject};
 use crate::prepared::{Job, Jobs};
 use crate::settings::Appearance;
@@ -150,11 +151,13 @@ impl Shell {
         }
     }
 
-    /// Opens a course. The session must be at the start of the course's current lesson.
-    pub fn open_course(&mut self, course: Course) {
+    /// Opens a course. Returns the effects that bring the session to its current question.
+    pub fn open_course(&mut self, course: Course) -> Vec<Effect> {
         self.workspace.arrangement.set_preset(Preset::Teach);
-        self.focus_lesson_target(&course.step());
+        let step = course.step();
         self.lesson = Some(LessonPanel::new(course));
+        self.apply_lesson_outcome(LessonOutcome::Step(Box::new(step)));
+        self.take_effects()
     }
 
     /// Shows the introduction to the sample cluster until the first key press or click.
@@ -335,8 +338,9 @@ impl Shell {
     pub fn on_key(&mut self, key: Key) -> Vec<Effect> {
         self.model.dismiss_notice();
         self.screen.is_outdated |= mem::take(&mut self.model.has_welcome);
-        let contexts = self.overlays.contexts().or_else(|| self.lesson.as_ref()?.contexts());
-        let contexts = contexts.map_or_else(|| self.workspace.contexts(), <[_]>::to_vec);
+        let of_lesson = self.lesson.as_ref().and_then(LessonPanel::contexts).unwrap_or_default();
+        let of_screen = || [of_lesson, &self.workspace.contexts()].concat();
+        let contexts = self.overlays.contexts().map_or_else(of_screen, <[_]>::to_vec);
         match (self.model.appearance.keymap.lookup(&contexts, key).cloned(), key.typed()) {
             (Some(Target::Action(action)), _) => self.dispatch_key(action),
             // Overlays share the list context with the panes, but commands apply only to the panes.
@@ -865,7 +869,12 @@ impl Shell {
     /// Focuses the pane and selects the pod that a lesson step names.
     fn focus_lesson_target(&mut self, step: &CourseStep) {
         self.workspace.preview.is_in_lesson = true;
-        if let Some(id) = step.look.as_deref().and_then(pane_named) {
+        let look = step.look.as_deref().unwrap_or_default();
+        let (pane, panel) = look.split_once('/').unwrap_or((look, ""));
+        if let Some(id) = pane_named(pane) {
+            if id == PaneId::Inspector {
+                self.workspace.replace_pane(Box::new(InspectorPane::showing(panel)));
+            }
             self.focus_pane(id);
         }
         if let Some(pod) = &step.pod {

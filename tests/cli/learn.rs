@@ -62,6 +62,8 @@ fn lesson_runs_in_plain_mode_and_saves_progress() {
     let n = schedscope_tui::lessons::bundled::course().unwrap().len();
     let list = dir.learn(&["--list"], "").stdout;
     assert!(list.contains(" 1/2 ") && list.contains(&format!("Completed: 1 of {n}")), "{list}");
+    let has_row = |start: [&str; 3]| list.lines().any(|row| row.split_whitespace().take(3).eq(start));
+    assert!(has_row(["23", "basics", "reading"]) && has_row(["24", "internals", "skip"]), "{list}");
     assert_eq!(dir.learn(&["--forget"], "").code, 0);
     assert!(dir.learn(&["--list"], "").stdout.contains(&format!("Completed: 0 of {n}")));
 }

@@ -8,7 +8,8 @@ use clap::Args;
 use schedscope_input::ConfinedReader;
 use schedscope_recording::files::{self, BaseDirectory};
 use schedscope_session::spawn_sandbox;
-use schedscope_tui::lessons::{Course, Lesson, LessonError, Progress, ProgressStore, bundled, check};
+use schedscope_tui::lesson_check::check;
+use schedscope_tui::lessons::{Course, Lesson, LessonError, Progress, ProgressStore, bundled};
 use schedscope_tui::widgets::text::clean;
 
 use crate::cli::flags::ConsoleArgs;
@@ -32,7 +33,7 @@ pub struct LearnArgs {
     /// Reset the saved progress
     #[arg(long, conflicts_with_all = ["check", "list"])]
     pub forget: bool,
-    /// Number or name of a bundled lesson, or files and directories with custom lessons
+    /// Number or name of a bundled lesson, a course (basics or internals), or files and directories with custom lessons
     #[arg(value_name = "LESSON|FILE|DIR")]
     pub lessons: Vec<PathBuf>,
     /// Console flags.
@@ -72,12 +73,13 @@ fn select_lessons(args: &LearnArgs, course: Vec<Lesson>) -> anyhow::Result<(Vec<
             let name = one.to_string_lossy();
             let number = name.parse::<usize>().ok().and_then(|number| number.checked_sub(1));
             let at = number.filter(|at| *at < course.len());
-            let at = at.or_else(|| course.iter().position(|lesson| lesson.id == name));
+            let at = at.or_else(|| course.iter().position(|lesson| lesson.is_named(&name)));
             let at = at.with_context(|| {
                 format!("{name}: no such file or lesson (`schedscope learn --list` lists them)")
             })?;
             Ok(if args.check {
-                (course.into_iter().skip(at).take(1).collect(), None)
+                let is_selected = |(i, lesson): &(usize, Lesson)| *i == at || lesson.is_named(&name);
+                (course.into_iter().enumerate().filter(is_selected).map(|(_, lesson)| lesson).collect(), None)
             } else {
                 (course, Some(at))
             })
@@ -157,16 +159,23 @@ fn first_incomplete(lessons: &[Lesson], progress: &Progress) -> usize {
 }
 
 fn list(lessons: &[Lesson], progress: &Progress) -> String {
-    let mut rows = vec![["NUMBER", "NAME", "CORRECT", "TITLE"].map(str::to_owned)];
+    let mut rows = vec![["NUMBER", "COURSE", "NAME", "CORRECT", "TITLE"].map(str::to_owned)];
     rows.extend(lessons.iter().zip(1_usize..).map(|(lesson, number)| {
         let done = progress.of(&lesson.id);
         let correct = done.map_or_else(|| "-".to_owned(), |done| format!("{}/{}", done.right, done.of));
-        [number.to_string(), clean(&lesson.id).into_owned(), correct, clean(&lesson.title).into_owned()]
+        let course = if lesson.course.is_empty() { "-" } else { lesson.course }.to_owned();
+        [
+            number.to_string(),
+            course,
+            clean(&lesson.id).into_owned(),
+            correct,
+            clean(&lesson.title).into_owned(),
+        ]
     }));
-    let width = rows.iter().map(|[_, name, ..]| name.chars().count()).max().unwrap_or(0);
+    let width = rows.iter().map(|[_, _, name, ..]| name.chars().count()).max().unwrap_or(0);
     let mut text = String::new();
-    for [number, name, correct, title] in rows {
-        text.push_str(&format!("{number:6}   {name:width$}   {correct:7}   {title}\n"));
+    for [number, course, name, correct, title] in rows {
+        text.push_str(&format!("{number:6}   {course:9}   {name:width$}   {correct:7}   {title}\n"));
     }
     let n_done = lessons.iter().filter(|lesson| progress.of(&lesson.id).is_some()).count();
     text.push_str(&format!("\nCompleted: {n_done} of {}\n", lessons.len()));

@@ -447,6 +447,7 @@ impl SandboxBackend {
     fn load_preset(&mut self, preset: &Preset) -> Reply {
         self.playback.pause();
         self.debugger.reset(preset.initial());
+        self.inspector.invalidate();
         self.diagnosers = Diagnosers::default();
         if let Some(latencies) = &self.latencies {
             attach_meter(self.debugger.target_mut().scheduler_mut(), latencies);

@@ -8,8 +8,8 @@ macro_rules! files {
     };
 }
 
-/// The lesson files, as pairs of ID and TOML text.
-const FILES: &[(&str, &str)] = files! {
+/// The files of the course on placement and the queue, as pairs of ID and TOML text.
+const BASICS: &[(&str, &str)] = files! {
     "queues"
     "backoff"
     "gates"
@@ -35,7 +35,24 @@ const FILES: &[(&str, &str)] = files! {
     "reading"
 };
 
-/// Parses the built-in lessons.
+/// The files of the course on how the framework runs plugins.
+const INTERNALS: &[(&str, &str)] = files! {
+    "skip"
+    "cycle-state"
+    "domain-counts"
+    "normalize-score"
+    "snapshot"
+    "in-flight"
+    "heaps"
+    "timers"
+    "dry-run"
+    "two-passes"
+    "volume-phases"
+    "batching"
+    "multipoint"
+};
+
+/// Parses the built-in lessons. The courses follow each other, and share one numbering.
 ///
 /// # Errors
 /// Returns all errors found in the files. A test ensures that there are none.
@@ -43,10 +60,12 @@ pub fn course() -> Result<Vec<Lesson>, Vec<LessonError>> {
     let no_file = |name: &str| Err(format!("{name}: a built-in lesson cannot reference other files").into());
     let mut lessons = Vec::new();
     let mut errors = Vec::new();
-    for (id, text) in FILES {
-        match Lesson::read(&format!("{id}.toml"), id, text, &no_file) {
-            Ok(lesson) => lessons.push(lesson),
-            Err(found) => errors.extend(found),
+    for (course, files) in [("basics", BASICS), ("internals", INTERNALS)] {
+        for (id, text) in files {
+            match Lesson::read(&format!("{id}.toml"), id, text, &no_file) {
+                Ok(lesson) => lessons.push(Lesson { course, ..lesson }),
+                Err(found) => errors.extend(found),
+            }
         }
     }
     if errors.is_empty() { Ok(lessons) } else { Err(errors) }

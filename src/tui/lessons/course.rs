@@ -385,13 +385,13 @@ impl Course {
         Ok(self.restart())
     }
 
-    /// Returns the index of the lesson with this one-based number or ID.
+    /// Returns the index of the lesson with this one-based number or ID, or of the first lesson of this course.
     ///
     /// # Errors
     /// Returns an error if the word is neither a number nor the ID of a lesson.
     pub fn find(&self, word: &str) -> Result<usize, CourseError> {
         let by_number = word.parse::<usize>().ok().and_then(|number| number.checked_sub(1));
-        let index = by_number.or_else(|| self.lessons.iter().position(|lesson| lesson.id == word));
+        let index = by_number.or_else(|| self.lessons.iter().position(|lesson| lesson.is_named(word)));
         index.ok_or_else(|| CourseError::UnknownLesson(word.to_owned()))
     }
 

@@ -7,6 +7,7 @@ use std::sync::Arc;
 
 use schedscope_api::{NamespacedName, ObjectStore, Time};
 use schedscope_debugger::breakpoints::{ComparisonText, Relation};
+use schedscope_debugger::calls::{CallLog, CallsError};
 use schedscope_scheduler::trace::CycleTrace;
 use schedscope_scheduler::view::View;
 
@@ -24,9 +25,16 @@ pub struct LessonState {
     pub objects: ObjectStore,
     /// The traces of all scheduling cycles so far, oldest first.
     pub attempts: Vec<Arc<CycleTrace>>,
+    /// The plugin calls of the last cycle, as the inspector displays them.
+    pub calls: Result<Arc<CallLog>, CallsError>,
 }
 
 impl LessonState {
+    /// Returns the plugin calls of the last cycle.
+    pub(super) fn call_log(&self) -> Result<&CallLog, CallsError> {
+        self.calls.as_deref().map_err(|error| *error)
+    }
+
     /// Returns the trace of the pod's latest scheduling cycle.
     pub(crate) fn last_attempt(&self, pod: &NamespacedName) -> Option<&Arc<CycleTrace>> {
         self.attempts.iter().rev().find(|trace| trace.pod_key() == *pod)
@@ -83,7 +91,9 @@ impl Expression {
     /// # Errors
     /// Returns an error if the expression is invalid.
     pub fn parse(text: &str) -> Result<Self, ExpressionError> {
-        let (left, compared) = match Relation::split(text) {
+        // An argument can contain an equals sign.
+        let (start, rest) = text.split_at(text.find(')').unwrap_or(0));
+        let (left, compared) = match Relation::split(rest) {
             None => (text, None),
             Some(ComparisonText { left, sign, relation, right }) => {
                 let right = right.trim();
@@ -94,7 +104,7 @@ impl Expression {
                     true => Operand::Call(call(right)?),
                     false => Operand::Literal(right.trim_matches('"').to_owned()),
                 };
-                (left, Some((relation, right)))
+                (&text[..start.len() + left.len()], Some((relation, right)))
             }
         };
         Ok(Self { text: text.trim().to_owned(), left: call(left)?, compared })

@@ -11,9 +11,24 @@ use schedscope_sandbox::edit::parse::ReadError;
 use super::expression::Expression;
 use super::script::{ScriptStep, Until};
 
-/// The panes that a lesson can focus.
-pub(crate) const PANES: &[&str] =
-    &["queues", "cycle", "matrix", "waiting", "nodes", "details", "log", "timeline"];
+/// The panes, and the panels of the inspector, that a lesson can focus.
+pub(crate) const PANES: &[&str] = &[
+    "queues",
+    "cycle",
+    "matrix",
+    "waiting",
+    "nodes",
+    "details",
+    "log",
+    "timeline",
+    "inspector",
+    "inspector/state",
+    "inspector/calls",
+    "inspector/cache",
+    "inspector/queue",
+    "inspector/order",
+    "inspector/framework",
+];
 
 /// An error in a lesson, with its source location.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -45,6 +60,8 @@ impl fmt::Display for LessonError {
 pub struct Lesson {
     /// The ID used in the lesson list and the progress file: the name of the lesson's file or directory.
     pub id: String,
+    /// The name of the built-in course that contains the lesson. Empty for a custom lesson.
+    pub course: &'static str,
     /// The file name.
     pub file: String,
     /// The title.
@@ -315,6 +332,7 @@ impl Lesson {
         }
         Ok(Self {
             id: id.to_owned(),
+            course: "",
             file: file.to_owned(),
             title,
             topic,
@@ -331,8 +349,13 @@ impl Lesson {
         })
     }
 
+    /// Returns whether `name` is the lesson's ID or the name of its course.
+    pub fn is_named(&self, name: &str) -> bool {
+        !name.is_empty() && (self.id == name || self.course == name)
+    }
+
     /// Creates an error at a location in the lesson file.
-    pub(super) fn diagnostic(
+    pub(crate) fn diagnostic(
         &self,
         (line, column): (usize, usize),
         field: String,

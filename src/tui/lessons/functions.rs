@@ -1,16 +1,21 @@
 //! The functions available in lesson expressions. They query the scheduler's traces and state.
 
+use std::any::TypeId;
 use std::collections::BTreeSet;
 
-use schedscope_analysis::explain::{PodLocation, locate_pod};
+use schedscope_analysis::explain::{PodLocation, amount, locate_pod};
 use schedscope_api::{Kind, NamespacedName, Str};
+use schedscope_debugger::calls::{CallResult, CallsError};
+use schedscope_scheduler::framework::call_observer::Method;
 use schedscope_scheduler::framework::runtime::PluginVerdict;
-use schedscope_scheduler::framework::{NodeInfo, Status};
+use schedscope_scheduler::framework::{NodeInfo, StateDescription, Status};
+use schedscope_scheduler::internals::{HeapName, QueueEntry};
 use schedscope_scheduler::pod_log::Attempt;
 use schedscope_scheduler::trace::{CycleTrace, FilterTrace, NodeVerdict};
 
 use super::answer::{Answer, short};
 use super::expression::LessonState;
+use super::internals;
 use super::script::object_name;
 
 /// An error evaluating an expression against a run.
@@ -67,6 +72,12 @@ pub enum EvalError {
     /// The object kind is unknown.
     #[error("unknown kind {0:?}")]
     UnknownKind(String),
+    /// The calls of the last cycle are unavailable.
+    #[error(transparent)]
+    Calls(#[from] CallsError),
+    /// Nothing of the kind in the first field has the name in the second.
+    #[error("there is no {0} {1:?}")]
+    NotFound(&'static str, String),
     /// The right operand does not have the type of the left one, which is described by the second field.
     #[error("{0:?} is not {1}")]
     TypeMismatch(String, &'static str),
@@ -124,6 +135,28 @@ pub(super) enum Evidence {
     Devices,
     /// The objects of a kind.
     Objects,
+    /// The calls of one plugin in the last cycle.
+    Calls,
+    /// The order in which Filter evaluated the nodes.
+    NodeOrder,
+    /// The signing of the pod.
+    Signature,
+    /// The requests to the API server.
+    Requests,
+    /// The pods that a dry run added back.
+    Reprieves,
+    /// The keys of the CycleState.
+    Keys,
+    /// One entry of the CycleState.
+    Entry,
+    /// The generations of the snapshot's nodes.
+    Snapshot,
+    /// The effects of the last watch event.
+    WatchEvent,
+    /// The contents of the queue.
+    Heaps,
+    /// The extension points of one plugin.
+    CallOrder,
 }
 
 /// A function in a lesson expression.
@@ -321,6 +354,96 @@ functions! {
         let existing = Kind::ALL.iter().find(|existing| existing.as_str().eq_ignore_ascii_case(kind));
         count(state.objects.count(*existing.ok_or_else(|| EvalError::UnknownKind(kind.to_owned()))?))
     };
+    "calls" ("METHOD", "PLUGIN") Calls "the number of calls of the plugin's method in the last cycle" => |state, args| {
+        let (name, plugin) = (argument(args, 0)?, argument(args, 1)?);
+        let method = Method::ALL.into_iter().find(|method| method.as_str() == name);
+        let method = method.ok_or_else(|| EvalError::NotFound("method", name.to_owned()))?;
+        let counts = state.call_log()?.counts();
+        points_of(state, plugin)?;
+        count(counts.n_calls(method, Some(plugin)))
+    };
+    "visited" ("N") NodeOrder "the node that Filter evaluated at that position in the last cycle, from 1 to 20" => |state, args| {
+        let position = number(argument(args, 0)?)?;
+        let node = (1..).zip(internals::visited(state.call_log()?)).find(|(at, _)| *at == position);
+        Ok(Answer::name_or_none(node.map(|(_, node)| node)))
+    };
+    "unsigned" () Signature "the plugin that could not sign the pod of the last cycle, or none" => |state, _| {
+        Ok(Answer::name_or_none(internals::unsigned(state.call_log()?)))
+    };
+    "written-at" ("KIND") Requests "the first phase of the last cycle that wrote an object of that kind, or none" => |state, args| {
+        let kind = argument(args, 0)?;
+        let first = internals::requests(state.call_log()?).find(|(_, request)| request.kind.as_str() == kind);
+        Ok(Answer::name_or_none(first.map(|(phase, _)| phase)))
+    };
+    "reprieved" () Reprieves "the pods that the dry runs of the last cycle removed and then kept" => |state, _| {
+        let kept = internals::reprieves(state.call_log()?).filter(|(_, call)| call.result == CallResult::Nothing);
+        Ok(names(kept.map(|(pod, _)| pod.to_string())))
+    };
+    "keys" () Keys "the number of keys in the CycleState of the last cycle" => |state, _| {
+        count(internals::entries(state.call_log()?).count())
+    };
+    "copied-keys" () Keys "the keys whose entries were changed in a copy of that CycleState" => |state, _| {
+        Ok(names(internals::copied_keys(state.call_log()?)))
+    };
+    "field" ("KEY", "FIELD") Entry "the value of a row of that entry; FIELD is the labels that lead to it, separated by spaces" => |state, args| {
+        let ((_, entry), field) = (entry(state, args)?, argument(args, 1)?);
+        let row = internals::fields(&entry).find(|(path, _)| path == field);
+        let (_, value) = row.ok_or_else(|| EvalError::NotFound("field", field.to_owned()))?;
+        // A note in parentheses is not part of the value.
+        Ok(Answer::Name(value.split(" (").next().unwrap_or_default().to_owned()))
+    };
+    "reads" ("KEY") Entry "the number of calls that read that entry" => |state, args| {
+        count(state.call_log()?.counts().readers(entry(state, args)?.0).map(|(_, n)| n).sum())
+    };
+    "copied-nodes" () Snapshot "the nodes that the last Pop copied to the snapshot, among the 50 that changed last" => |state, _| {
+        Ok(names(internals::copied_nodes(&state.view).map(ToString::to_string)))
+    };
+    "requested" ("NODE") NodePods "the requested CPU in the node's NodeInfo" => |state, args| {
+        let node = argument(args, 0)?;
+        let info = info(state, node).ok_or_else(|| EvalError::NodeNotFound(node.to_owned()))?;
+        Ok(Answer::Name(amount::cpu(info.requested().milli_cpu)))
+    };
+    "updated" () WatchEvent "which of cache and queue the last watch event updated" => |state, _| {
+        let event = state.view.internals.watch_events.last();
+        let is_in_cache = event.is_some_and(|it| it.generation.is_some());
+        let is_in_queue = event.is_some_and(|it| it.is_queued_pod || it.queue_before != it.queue_after);
+        let updated = [("cache", is_in_cache), ("queue", is_in_queue)].into_iter().filter(|(_, is_updated)| *is_updated);
+        Ok(names(updated.map(|(name, _)| name.to_owned())))
+    };
+    "heap" ("POD") PodState "the structure that holds the queued pod: activeQ, podBackoffQ, podErrorBackoffQ, unschedulablePods" => |state, args| {
+        Ok(Answer::Name(queued(state, args)?.0.to_string()))
+    };
+    "timestamp" ("POD") Attempts "the Timestamp of the queued pod, relative to the start of the lesson" => |state, args| {
+        Ok(Answer::Time(queued(state, args)?.1.info.timestamp.saturating_since(state.start)))
+    };
+    "next-pop" () Heaps "the pod that the next Pop takes without waiting, or none" => |state, _| {
+        let next = state.view.internals.queue.next_pop();
+        Ok(Answer::name_or_none(next.map(|(_, entry)| Answer::pod(entry.info.pod().key()))))
+    };
+    "points" ("PLUGIN") CallOrder "the extension points at which the profile of the last cycle calls the plugin" => |state, args| {
+        Ok(names(points_of(state, argument(args, 0)?)?.into_iter()))
+    };
+}
+
+/// Returns the CycleState entry whose key is the first argument.
+fn entry(state: &LessonState, args: &[String]) -> Result<(TypeId, StateDescription), EvalError> {
+    let key = argument(args, 0)?;
+    let entry = internals::entries(state.call_log()?).find(|(_, entry)| entry.key == key);
+    entry.ok_or_else(|| EvalError::NotFound("CycleState key", key.to_owned()))
+}
+
+fn queued<'a>(state: &'a LessonState, args: &[String]) -> Result<(HeapName, &'a QueueEntry), EvalError> {
+    let key = object_name(argument(args, 0)?);
+    let entry = internals::queued(&state.view).find(|(_, entry)| entry.info.pod().key() == key);
+    entry.ok_or_else(|| EvalError::NotFound("queued pod", key.to_string()))
+}
+
+/// Returns the extension points of a plugin. An unknown plugin is an error, so that a typo does not count as no calls.
+fn points_of(state: &LessonState, plugin: &str) -> Result<Vec<String>, EvalError> {
+    let profile = internals::profile(&state.view).ok_or(CallsError::NoCycle)?;
+    let points = profile.points.iter().filter(|(_, plugins)| plugins.iter().any(|(name, _)| *name == plugin));
+    let points: Vec<String> = points.map(|(point, _)| point.to_string()).collect();
+    if points.is_empty() { Err(EvalError::NotFound("enabled plugin", plugin.to_owned())) } else { Ok(points) }
 }
 
 fn argument(args: &[String], at: usize) -> Result<&str, EvalError> {

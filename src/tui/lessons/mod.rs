@@ -3,7 +3,7 @@
 //!
 //! A lesson file ([`mod@file`]) defines a cluster and the questions. The correct answer is never hard-coded:
 //! it is an [`expression`] evaluated over a run of the real scheduler on the lesson's cluster ([`mod@play`]).
-//! The author's expected answer is only checked against it ([`mod@check`]). [`course`] tracks the learner's
+//! The author's expected answer is only checked against it ([`crate::lesson_check`]). [`course`] tracks the learner's
 //! current question and answers, with [`feedback`] derived from the cycle traces, and [`progress`].
 //!
 //! This module does no rendering and reads no clock, file or environment variable. The caller passes in file
@@ -11,18 +11,17 @@
 
 pub mod answer;
 pub mod bundled;
-pub mod check;
 pub mod course;
 pub mod expression;
 pub mod feedback;
 pub mod file;
 pub mod functions;
+mod internals;
 pub mod play;
 pub mod progress;
 pub mod script;
 
 pub use answer::Answer;
-pub use check::{LessonProblem, check};
 pub use course::{Block, Course, CourseError, CourseStep, MenuItem};
 pub use expression::{Expression, LessonState};
 pub use file::{Lesson, LessonError, Question};

@@ -7,7 +7,8 @@ use std::sync::Arc;
 
 use schedscope_api::manifest::{ManifestErrors, load};
 use schedscope_api::{Duration, NamespacedName, Time};
-use schedscope_debugger::{Operation, OperationResult};
+use schedscope_debugger::calls::call_log;
+use schedscope_debugger::{Debugger, Operation, OperationResult};
 use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::controllers::Controllers;
 use schedscope_sandbox::edit::EditError;
@@ -18,7 +19,7 @@ use schedscope_scheduler::config::{
 };
 use schedscope_scheduler::framework::runtime::{ProfileError, Registry, build_profiles};
 use schedscope_scheduler::pod_group_trace::PlacementTrace;
-use schedscope_scheduler::trace::CycleTrace;
+use schedscope_scheduler::trace::{CycleTrace, Phase};
 use schedscope_scheduler::{SchedulerError, SchedulerOptions};
 
 use super::answer::Answer;
@@ -75,6 +76,8 @@ enum RunError {
     AttemptNotReached(u64),
     #[error("pod {0} is never attempted")]
     PodNotAttempted(NamespacedName),
+    #[error("phase {0} is never reached")]
+    PhaseNotReached(Phase),
     #[error(transparent)]
     Edit(#[from] EditError),
     #[error(transparent)]
@@ -99,6 +102,8 @@ pub struct PlayedQuestion {
     pub posed_at: usize,
     /// The number of operations before the answer is evaluated.
     pub answered_at: usize,
+    /// The scheduler's digests at these two positions.
+    pub(crate) digests: [u64; 2],
     /// The correct answer.
     pub answer: Answer,
     /// The state against which the answer was evaluated.
@@ -166,6 +171,7 @@ fn store_trace(attempts: &mut Vec<Arc<CycleTrace>>, trace: Arc<CycleTrace>) {
 }
 
 struct Run {
+    initial: Sandbox,
     sandbox: Sandbox,
     ops: Vec<Operation>,
     attempts: Vec<Arc<CycleTrace>>,
@@ -196,6 +202,7 @@ impl Run {
     fn script_step(&mut self, script_step: &ScriptStep) -> Result<(), RunError> {
         match script_step {
             ScriptStep::Wait(time) => self.advance_to(self.sandbox.now() + *time),
+            ScriptStep::Run(until) => self.run_until(until),
             ScriptStep::Edit(edit) => match self.apply(Operation::Edit(edit.clone()))? {
                 OperationResult::Edited(result) => result.map(drop).map_err(RunError::Edit),
                 OperationResult::Moved(_) | OperationResult::Responded(_) => Ok(()),
@@ -232,6 +239,15 @@ impl Run {
                     break;
                 }
             },
+            Until::Phase(phase) => loop {
+                if !self.sandbox.can_step() {
+                    return Err(RunError::PhaseNotReached(*phase));
+                }
+                self.apply(Operation::StepPhase)?;
+                if self.sandbox.scheduler().newest_trace().is_some_and(|trace| trace.phase == *phase) {
+                    break;
+                }
+            },
             Until::Elapsed(time) => {
                 let to = self.sandbox.start() + *time;
                 loop {
@@ -259,7 +275,7 @@ impl Run {
 
     /// Runs until the simulation is idle. Repeated retries that change nothing also count as idle.
     fn run_until_idle(&mut self) -> Result<(), RunError> {
-        let Self { sandbox, ops, attempts } = self;
+        let Self { sandbox, ops, attempts, .. } = self;
         let has_ended = run_with_observer(sandbox, Duration::ZERO, &mut |sandbox, step| {
             if step == RunStep::Cycle {
                 store_latest_traces(attempts, sandbox);
@@ -278,7 +294,12 @@ impl Run {
         {
             attempts[at] = Arc::clone(trace);
         }
+        let mut debugger = Debugger::new(self.initial.clone());
+        for op in &self.ops {
+            debugger.apply(op.clone());
+        }
         LessonState {
+            calls: call_log(&debugger).map(Arc::new),
             start: self.sandbox.start(),
             view: Arc::new(view),
             objects: self.sandbox.api().objects().clone(),
@@ -302,11 +323,12 @@ impl Run {
         for script_step in &question.script_steps {
             self.script_step(script_step).map_err(|reason| error("do", &reason))?;
         }
-        let posed_at = self.ops.len();
+        let (posed_at, posed) = (self.ops.len(), self.sandbox.scheduler().digest());
         self.run_until(&question.until).map_err(|reason| error("until", &reason))?;
         let lesson_state = self.state();
         let answer = question.answer.evaluate(&lesson_state).map_err(|reason| error("answer", &reason))?;
-        Ok(PlayedQuestion { posed_at, answered_at: self.ops.len(), answer, lesson_state })
+        let digests = [posed, self.sandbox.scheduler().digest()];
+        Ok(PlayedQuestion { posed_at, answered_at: self.ops.len(), digests, answer, lesson_state })
     }
 }
 
@@ -317,10 +339,10 @@ impl Run {
 pub fn play(lesson: &Lesson, registry: &Registry) -> Result<Played, PlayError> {
     let initial = build_sandbox(&lesson.setup, registry)
         .map_err(|reason| PlayError::Setup { file: lesson.file.clone(), reason: Box::new(reason) })?;
-    let mut run = Run { sandbox: initial.clone(), ops: Vec::new(), attempts: Vec::new() };
+    let mut run = Run { sandbox: initial.clone(), initial, ops: Vec::new(), attempts: Vec::new() };
     let mut questions = Vec::new();
     for (i, question) in lesson.questions.iter().enumerate() {
         questions.push(run.question(lesson, i + 1, question)?);
     }
-    Ok(Played { initial, ops: run.ops, questions })
+    Ok(Played { initial: run.initial, ops: run.ops, questions })
 }

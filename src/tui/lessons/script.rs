@@ -7,6 +7,7 @@ use schedscope_api::time::parse_human_duration;
 use schedscope_api::{Duration, Kind, NamespacedName, Str};
 use schedscope_sandbox::edit::Edit;
 use schedscope_sandbox::faults::{FaultChange, FaultSyntaxError};
+use schedscope_scheduler::trace::Phase;
 
 /// A step in a lesson script.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -15,6 +16,8 @@ pub enum ScriptStep {
     Edit(Edit),
     /// Advances time.
     Wait(Duration),
+    /// Runs the scheduler.
+    Run(Until),
 }
 
 /// The condition at which the simulation stops.
@@ -31,6 +34,8 @@ pub enum Until {
     Attempt(u64),
     /// Run until the pod's next attempt has finished.
     Tried(NamespacedName),
+    /// Run phase by phase until this phase has run, and stop inside the cycle.
+    Phase(Phase),
     /// Run until this time after the start, including all scheduling cycles on the way.
     Elapsed(Duration),
 }
@@ -39,11 +44,11 @@ pub enum Until {
 const DURATION_MAX: Duration = Duration::from_secs(1_000_000_000);
 
 /// The syntax of a stop condition, for error messages.
-pub const UNTIL: &str =
-    "`rest`, `settled`, `now`, `attempt N`, `tried POD`, or a time after the start such as `10s`";
+pub const UNTIL: &str = "`rest`, `settled`, `now`, `attempt N`, `tried POD`, `phase PHASE`, or a time after the start such as `10s`";
 /// The syntax of a step, for error messages.
 pub const STEP_NAMES: &str = "`wait TIME`, `delete pod POD`, `delete node NODE`, `delete KIND NAME`, `cordon NODE`, `uncordon NODE`, \
-     `taint NODE KEY=VALUE:EFFECT`, `label NODE KEY=VALUE`, `allow POD`, `reject POD`, `fault ...`, or a manifest";
+     `taint NODE KEY=VALUE:EFFECT`, `label NODE KEY=VALUE`, `allow POD`, `reject POD`, `fault ...`, \
+     `add N like NODE`, `run UNTIL`, or a manifest";
 
 /// An invalid script step or stop condition.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -63,6 +68,9 @@ pub enum ScriptError {
     /// The object kind is unknown.
     #[error("unknown kind {0:?}")]
     UnknownKind(String),
+    /// The phase is unknown.
+    #[error("unknown phase {0:?}; valid phases: {names}", names = Phase::ALL.map(Phase::as_str).join(", "))]
+    UnknownPhase(String),
     /// The arguments of `fault` are invalid.
     #[error(transparent)]
     Fault(#[from] FaultSyntaxError),
@@ -98,6 +106,10 @@ impl Until {
                 Self::Attempt(number.parse().map_err(|_| ScriptError::AttemptNumber((*number).to_owned()))?)
             }
             ["tried", pod] => Self::Tried(object_name(pod)),
+            ["phase", name] => {
+                let phase = Phase::ALL.into_iter().find(|phase| phase.as_str() == *name);
+                Self::Phase(phase.ok_or_else(|| ScriptError::UnknownPhase((*name).to_owned()))?)
+            }
             [time] => Self::Elapsed(parse_duration(time).map_err(|_| ScriptError::Until(text.to_owned()))?),
             _ => return Err(ScriptError::Until(text.to_owned())),
         })
@@ -114,7 +126,12 @@ impl ScriptStep {
             return Ok(Self::Edit(Edit::Apply { source: source.to_owned(), text: text.to_owned() }));
         }
         let words: Vec<&str> = text.split_whitespace().collect();
+        let invalid = || ScriptError::Step(text.to_owned());
         let edit = match words.as_slice() {
+            ["run", until @ ..] => return Ok(Self::Run(Until::parse(&until.join(" "))?)),
+            ["add", count, "like", node] => {
+                Edit::AddNodes { like: Str::from(*node), count: count.parse().map_err(|_| invalid())? }
+            }
             ["wait", time] => return Ok(Self::Wait(parse_duration(time)?)),
             ["delete", "pod", pod] => Edit::DeletePod(object_name(pod)),
             ["delete", "node", node] => Edit::DeleteNode(Str::from(*node)),
@@ -131,7 +148,7 @@ impl ScriptStep {
             ["allow", pod] => Edit::Allow(object_name(pod)),
             ["reject", pod] => Edit::Reject(object_name(pod)),
             ["fault", arguments @ ..] => Edit::Fault(FaultChange::parse(arguments)?),
-            _ => return Err(ScriptError::Step(text.to_owned())),
+            _ => return Err(invalid()),
         };
         Ok(Self::Edit(edit))
     }

@@ -528,6 +528,9 @@ fn long_job_is_shown_with_its_cancel_key() {
 #[test]
 fn every_pane_name_allowed_in_lessons_exists() {
     for name in crate::lessons::file::PANES {
-        assert!(pane_named(name).is_some(), "{name}");
+        match name.strip_prefix("inspector/") {
+            Some(panel) => assert!(crate::panes::inspector::PANEL_NAMES.contains(&panel), "{name}"),
+            None => assert!(pane_named(name).is_some(), "{name}"),
+        }
     }
 }

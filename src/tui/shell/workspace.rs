@@ -107,6 +107,13 @@ impl Workspace {
         })
     }
 
+    /// Replaces the pane with the same ID, and so discards its selection.
+    pub(super) fn replace_pane(&mut self, mut pane: Box<dyn Pane>) {
+        let id = pane.id();
+        pane.set_filter(self.filter(id));
+        self.panes[id.index()] = pane;
+    }
+
     /// Lets the panes that are not visible drop their prepared data.
     pub(super) fn release_hidden_panes(&mut self) {
         for pane in self.panes.iter_mut().filter(|pane| !self.visible.contains(&pane.id())) {

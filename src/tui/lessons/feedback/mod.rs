@@ -5,6 +5,7 @@
 //! besides the result itself, it gets the explanation of the correct answer.
 
 mod allocation;
+mod internals;
 mod nodes;
 mod preemption;
 mod queue;
@@ -56,7 +57,18 @@ fn contradiction(call: &Call, state: &LessonState, answer: &str) -> Option<Vec<S
         | Evidence::Attempts
         | Evidence::NodePods
         | Evidence::Volume
-        | Evidence::Objects => None,
+        | Evidence::Objects
+        | Evidence::Calls
+        | Evidence::NodeOrder
+        | Evidence::Signature
+        | Evidence::Requests
+        | Evidence::Reprieves
+        | Evidence::Keys
+        | Evidence::Entry
+        | Evidence::Snapshot
+        | Evidence::WatchEvent
+        | Evidence::Heaps
+        | Evidence::CallOrder => None,
     }
 }
 
@@ -64,6 +76,7 @@ fn contradiction(call: &Call, state: &LessonState, answer: &str) -> Option<Vec<S
 fn evidence(call: &Call, state: &LessonState) -> Option<Vec<String>> {
     let trace = || last_attempt(call, state);
     let node = || call.argument("NODE");
+    let log = || state.call_log().ok();
     match call.function.evidence {
         Evidence::Selection => Some(nodes::selection(trace()?)),
         Evidence::Placement | Evidence::Domain => Some(nodes::placement(state, &pod(call)?)),
@@ -84,6 +97,17 @@ fn evidence(call: &Call, state: &LessonState) -> Option<Vec<String>> {
         Evidence::NodePods => nodes::pods(state, node()?),
         Evidence::Volume => allocation::volume(state, &object_name(call.argument("NAME")?)),
         Evidence::Devices => allocation::devices(state, &object_name(call.argument("CLAIM")?), None),
+        Evidence::Calls => Some(internals::calls(log()?, call.argument("PLUGIN")?)),
+        Evidence::NodeOrder => Some(internals::order(log()?, &state.view)),
+        Evidence::Signature => Some(vec![internals::signature(log()?)]),
+        Evidence::Requests => Some(internals::requests(log()?)),
+        Evidence::Reprieves => Some(internals::reprieves(log()?)),
+        Evidence::Keys => Some(internals::keys(log()?)),
+        Evidence::Entry => internals::entry(log()?, call.argument("KEY")?, call.argument("FIELD")),
+        Evidence::Snapshot => Some(internals::snapshot(&state.view)),
+        Evidence::WatchEvent => internals::watch_event(&state.view),
+        Evidence::Heaps => Some(internals::heaps(state)),
+        Evidence::CallOrder => internals::call_order(&state.view, call.argument("PLUGIN")?),
         Evidence::Objects => {
             let (kind, count) = (call.argument("KIND")?, call.evaluate(state).ok()?);
             Some(vec![format!("Objects of kind {kind} in the cluster: {count}.")])
@@ -107,7 +131,7 @@ fn cycle<'a>(call: &Call, state: &'a LessonState) -> Option<&'a CycleTrace> {
 fn limited(mut lines: Vec<String>) -> Vec<String> {
     if lines.len() > LINES_MAX {
         let n_more = lines.split_off(LINES_MAX - 1).len();
-        lines.push(format!("{n_more} more results are in the cycle and matrix panes."));
+        lines.push(format!("{n_more} more results are in the panes."));
     }
     lines
 }

@@ -34,6 +34,8 @@ const GUTTER: u16 = 2;
 const EXPANDED_FROM: u16 = 56;
 /// The index of the panel of calls. It shares the pane with the one before it while the user steps through calls.
 const CALLS: usize = 1;
+/// The names by which lessons refer to the panels, in their order.
+pub(crate) const PANEL_NAMES: [&str; 6] = ["state", "calls", "cache", "queue", "order", "framework"];
 
 /// A panel with its selection.
 struct Slot {
@@ -85,6 +87,12 @@ impl Default for InspectorPane {
 }
 
 impl InspectorPane {
+    /// Creates the pane with the space given to the panel of this name, or shared if there is no such panel.
+    pub(crate) fn showing(panel: &str) -> Self {
+        let index = PANEL_NAMES.iter().position(|name| *name == panel);
+        Self { focus: index.unwrap_or(0), is_chosen: index.is_some(), ..Self::default() }
+    }
+
     /// Returns the width of a panel's lines.
     fn width(&self) -> u16 {
         self.area.width.saturating_sub(GUTTER + 1)

@@ -16,34 +16,40 @@ use schedscope_tui::settings::Appearance;
 use schedscope_tui::shell::{Effect, MouseInput, Shell};
 use schedscope_tui::theme::{ColorDepth, Theme};
 
-struct Console {
+pub struct Console {
     shell: Shell,
     session: SessionHandle,
 }
 
 impl Console {
-    fn open(id: &str) -> Self {
+    pub fn of_session(session: SessionHandle) -> Self {
+        Self { shell: Shell::new(session.view(), Appearance::with_theme(dark(), false)), session }
+    }
+
+    pub fn open(id: &str) -> Self {
         Self::with_appearance(id, Appearance::with_theme(dark(), false))
     }
 
     fn with_appearance(id: &str, appearance: Appearance) -> Self {
         let lessons = bundled::course().unwrap();
-        let at = lessons.iter().position(|lesson| lesson.id == id).unwrap();
+        let at = lessons.iter().position(|lesson| lesson.is_named(id)).unwrap();
         let course = Course::open(lessons.into(), at, in_tree_registry(), Progress::default(), None).unwrap();
         let session = spawn_sandbox(course.initial(), "lesson".into(), None, None).unwrap();
         let mut shell = Shell::new(session.view(), appearance);
-        shell.open_course(course);
-        Self { shell, session }
+        let effects = shell.open_course(course);
+        let mut console = Self { shell, session };
+        console.apply(effects);
+        console
     }
 
-    fn keys(&mut self, keys: &str) {
+    pub fn keys(&mut self, keys: &str) {
         for key in keys.split(' ') {
             let effects = self.shell.on_key(Key::parse(key).unwrap());
             self.apply(effects);
         }
     }
 
-    fn command(&mut self, line: &str) {
+    pub fn command(&mut self, line: &str) {
         self.keys(":");
         self.shell.on_paste(line);
         self.keys("enter");
@@ -74,7 +80,7 @@ impl Console {
         self.shell.on_view(Arc::clone(&view));
     }
 
-    fn screen(&mut self, width: u16, height: u16) -> String {
+    pub fn screen(&mut self, width: u16, height: u16) -> String {
         let mut buffer = Buffer::empty(Rect::new(0, 0, width, height));
         self.shell.draw(&mut buffer);
         // Draw twice, because the second frame uses state computed by the first.
@@ -121,11 +127,33 @@ fn lesson_shows_its_cluster_beside_the_question() {
 }
 
 #[test]
-fn every_lesson_opens_with_the_map() {
+fn every_lesson_opens_with_the_map_or_the_inspector() {
     for lesson in bundled::course().unwrap() {
         let screen = Console::open(&lesson.id).screen(120, 36);
-        assert!(screen.contains("├ nodes ") || screen.contains("╭ nodes "), "{screen}");
+        let pane = if lesson.course == "internals" { "inspector" } else { "nodes" };
+        assert!(screen.contains(&format!("├ {pane} ")) || screen.contains(&format!("╭ {pane} ")), "{screen}");
     }
+}
+
+#[test]
+fn the_steps_of_the_first_question_are_applied_when_a_lesson_opens() {
+    let mut console = Console::open("binding");
+    console.keys("n");
+    let view = console.session.view();
+    assert!(
+        view.scheduler.internals.nodes.get(&"node-1".into()).assumed.iter().any(|pod| &*pod.name == "web")
+    );
+}
+
+#[test]
+fn an_answer_shows_its_panel_of_the_inspector_and_the_keys_of_the_pane_work_at_once() {
+    let mut console = Console::open("internals");
+    console.command("lesson reveal");
+    let screen = console.screen(120, 36);
+    assert!(screen.contains("PreFilterResult restricts the search"), "{screen}");
+    console.keys("S");
+    let screen = console.screen(120, 36);
+    assert!(screen.contains("call 1 of"), "{screen}");
 }
 
 #[test]

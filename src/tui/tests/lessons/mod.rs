@@ -1,6 +1,7 @@
 //! Tests that the engine computes the expected answer to every lesson question, and that a learner can
 //! complete a course.
 
+mod checklist;
 mod console;
 mod reasons;
 
@@ -11,9 +12,10 @@ use std::sync::{Arc, Mutex};
 
 use schedscope_scheduler::framework::runtime::Registry;
 use schedscope_scheduler::plugins::registry::in_tree_registry;
+use schedscope_tui::lesson_check::check;
 use schedscope_tui::lessons::functions::FUNCTIONS;
 use schedscope_tui::lessons::script::{STEP_NAMES, UNTIL};
-use schedscope_tui::lessons::{Block, Course, Lesson, Progress, ProgressStore, bundled, check, play};
+use schedscope_tui::lessons::{Block, Course, Lesson, Progress, ProgressStore, bundled, play};
 
 fn course() -> Vec<Lesson> {
     bundled::course().unwrap_or_else(|errors| panic!("{errors:#?}"))

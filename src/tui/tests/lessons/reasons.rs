@@ -90,6 +90,11 @@ fn reasons_state_the_facts_of_the_lessons_manifests() {
         ("hints", 3, "UnschedulableTimeout", &["at 40s", "no UnschedulableTimeout event"]),
         ("reading", 2, "NodePorts, NodeAffinity", &["NodePorts rejects no node", "rejects node-4"]),
         ("reading", 2, "Taint", &["Taint is not the full name"]),
+        ("skip", 1, "4", &["NodeAffinity restricts the search to node-1 and node-3"]),
+        ("skip", 2, "2", &["Its PreFilter returns Skip"]),
+        ("cycle-state", 1, "3500m", &["2 + 500m", "1500m"]),
+        ("heaps", 2, "checkout", &["checkout (priority 100) is in podErrorBackoffQ"]),
+        ("dry-run", 1, "batch", &["With batch added back: Insufficient cpu"]),
         ("reading", 3, "yes", &["NodeResourcesFit rejects node-1"]),
     ];
     let mut missing = Vec::new();
@@ -119,6 +124,9 @@ fn every_function_explains_every_value_that_it_returns() {
                         "NAME" => "db-data",
                         "CLAIM" => "trainer-gpu",
                         "KIND" => "Pod",
+                        "METHOD" => "Filter",
+                        "KEY" => "PreFilterNodeResourcesFit",
+                        "FIELD" => "cpu",
                         other => panic!("no sample value for {other}"),
                     });
                     let text = format!("{}({})", function.name, arguments.collect::<Vec<_>>().join(", "));

@@ -1,10 +1,17 @@
-//! Checks a lesson's expected answers against the scheduler's actual results.
+//! Checks a lesson's expected answers against the scheduler's actual results, and that the console shows the
+//! states from which they were computed.
+
+use std::sync::Arc;
 
 use schedscope_scheduler::framework::runtime::Registry;
+use schedscope_session::{Backend as _, SandboxBackend};
 
-use super::answer::Answer;
-use super::file::{Lesson, LessonError, Question};
-use super::play::{PlayError, play};
+use crate::lessons::{
+    Answer, Course, CourseError, Lesson, LessonError, PlayError, Played, Progress, Question, play,
+};
+use crate::settings::Appearance;
+use crate::shell::{Effect, Shell};
+use crate::theme::{ColorDepth, Theme};
 
 /// A problem in a lesson that parsed successfully.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -12,6 +19,9 @@ pub enum LessonProblem {
     /// The lesson failed to run.
     #[error(transparent)]
     Play(#[from] PlayError),
+    /// The console cannot open the lesson.
+    #[error(transparent)]
+    Course(#[from] CourseError),
     /// The expected answer differs from the actual one, or the choices do not contain exactly one correct
     /// answer.
     #[error(transparent)]
@@ -31,11 +41,42 @@ pub fn check(lesson: &Lesson, registry: &Registry) -> Result<Vec<Answer>, Vec<Le
             lesson.diagnostic(question.place, format!("question {}, {field}", i + 1), reason).into()
         }));
     }
+    found.extend(take_in_console(lesson, &played, registry).err());
     if found.is_empty() {
         Ok(played.questions.into_iter().map(|question| question.answer).collect())
     } else {
         Err(found)
     }
+}
+
+/// Takes the lesson in a console without a terminal, and compares its session with each question and answer.
+fn take_in_console(lesson: &Lesson, played: &Played, registry: &Registry) -> Result<(), LessonProblem> {
+    let course = Course::open(Arc::from([lesson.clone()]), 0, registry.clone(), Progress::default(), None)?;
+    let mut session = SandboxBackend::new(course.initial());
+    let mut shell = Shell::new(
+        Arc::new(session.view(0)),
+        Appearance::with_theme(Theme::dark(ColorDepth::TrueColor), false),
+    );
+    let mut effects = shell.open_course(course);
+    for (i, (question, played)) in lesson.questions.iter().zip(&played.questions).enumerate() {
+        let stages = [("do", played.posed_at, "lesson reveal"), ("until", played.answered_at, "answer")];
+        for ((field, n_operations, next_line), digest) in stages.into_iter().zip(played.digests) {
+            for effect in effects {
+                if let Effect::Session(command) = effect {
+                    session.command(command);
+                }
+            }
+            if (session.position().index, session.target().scheduler().digest()) != (n_operations, digest) {
+                let reason =
+                    "the console shows a different state than the answer is computed from".to_owned();
+                return Err(lesson
+                    .diagnostic(question.place, format!("question {}, {field}", i + 1), reason)
+                    .into());
+            }
+            effects = shell.run_line(next_line);
+        }
+    }
+    Ok(())
 }
 
 fn compare(question: &Question, answer: &Answer) -> Vec<(&'static str, String)> {

@@ -1,0 +1,80 @@
+//! Queries about the scheduler's internal structures, from the data that the inspector displays.
+
+use std::any::TypeId;
+use std::collections::BTreeSet;
+
+use schedscope_api::{NamespacedName, Str};
+use schedscope_debugger::calls::{ApiRequest, CallLog, CallResult, PluginCall};
+use schedscope_scheduler::framework::StateDescription;
+use schedscope_scheduler::framework::call_observer::Method;
+use schedscope_scheduler::internals::{HeapName, ProfileView, QueueEntry, SnapshotCopy};
+use schedscope_scheduler::trace::Phase;
+use schedscope_scheduler::view::View;
+
+/// Iterates over the listed calls of a cycle.
+pub(super) fn calls(log: &CallLog) -> impl Iterator<Item = &PluginCall> {
+    log.phases.values().flat_map(|phase| &phase.calls)
+}
+
+/// Returns the first listed nodes in the order in which Filter evaluated them.
+pub(super) fn visited(log: &CallLog) -> &[Str] {
+    log.phases.get(&Phase::Filter).map_or(&[], |filter| &filter.listed_nodes)
+}
+
+/// Returns the plugin that could not sign the pod.
+pub(super) fn unsigned(log: &CallLog) -> Option<&'static str> {
+    calls(log).find(|call| call.result == CallResult::Signature(None))?.plugin
+}
+
+/// Iterates over the requests to the API server, each with the phase that sent it.
+pub(super) fn requests(log: &CallLog) -> impl Iterator<Item = (Phase, &ApiRequest)> {
+    log.phases.iter().flat_map(|(phase, listed)| {
+        listed.calls.iter().filter_map(move |call| match &call.result {
+            CallResult::Sent(request) => Some((*phase, request)),
+            _ => None,
+        })
+    })
+}
+
+/// Iterates over the pods that a dry run added back, each with its call. A pod stays if the call has no result.
+pub(super) fn reprieves(log: &CallLog) -> impl Iterator<Item = (NamespacedName, &PluginCall)> {
+    let calls = calls(log).filter(|call| call.method == Method::Reprieve);
+    calls.filter_map(|call| Some((call.other_pod.as_ref()?.key(), call)))
+}
+
+/// Iterates over the entries of the CycleState.
+pub(super) fn entries(log: &CallLog) -> impl Iterator<Item = (TypeId, StateDescription)> {
+    log.trace.cycle_state.entries().map(|entry| (entry.id(), log.trace.describe(&entry)))
+}
+
+/// Returns the keys of the entries that a plugin changed in a copy of the CycleState.
+pub(super) fn copied_keys(log: &CallLog) -> impl Iterator<Item = String> {
+    let changed: BTreeSet<&TypeId> =
+        calls(log).filter(|call| call.is_on_copy()).flat_map(|call| &call.written).collect();
+    entries(log).filter(move |(id, _)| changed.contains(id)).map(|(_, entry)| entry.key)
+}
+
+/// Iterates over the rows of an entry, as the labels that lead to a row and its value.
+pub(super) fn fields(entry: &StateDescription) -> impl Iterator<Item = (String, String)> {
+    entry.rows.iter().scan(Vec::new(), |path, row| {
+        path.truncate(row.depth);
+        path.push(row.label.as_str());
+        Some((path.join(" "), row.count.map_or_else(|| row.value.clone(), |count| count.to_string())))
+    })
+}
+
+/// Iterates over the recently changed nodes that the last Pop copied to the snapshot.
+pub(super) fn copied_nodes(view: &View) -> impl Iterator<Item = &Str> {
+    let nodes = &view.internals.nodes;
+    nodes.recent().filter(|name| nodes.get(name).copy == Some(SnapshotCopy::Copied))
+}
+
+/// Iterates over the first pods of each structure of the queue.
+pub(super) fn queued(view: &View) -> impl Iterator<Item = (HeapName, &QueueEntry)> {
+    view.internals.queue.heaps.iter().flat_map(|heap| heap.first.iter().map(|entry| (heap.name, entry)))
+}
+
+/// Returns the profile of the last cycle.
+pub(super) fn profile(view: &View) -> Option<ProfileView> {
+    view.internals.profiles.get(&view.cycle.as_ref()?.profile)
+}
