@@ -12,7 +12,6 @@ mod compare;
 mod cycle_state;
 mod dump;
 mod explain;
-mod guide;
 mod incomplete;
 mod profiles;
 mod releases;

@@ -23,7 +23,8 @@ pub(super) fn overview(page: &mut Page, trace: &CycleTrace, cx: &Cx<'_>) {
     }
     for entry in in_tree {
         let StateDescription { key, summary, .. } = trace.describe(&entry);
-        page.item(key, summary);
+        page.text(key, Role::Label);
+        page.note(summary, Role::Text);
     }
 }
 

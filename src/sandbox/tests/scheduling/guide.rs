@@ -1,10 +1,10 @@
-//! Temporary.
+//! The example of the plugin guide.
 use std::any::Any;
 use std::sync::Arc;
 
-use schedscope::framework::runtime::PluginDefinition;
-use schedscope::framework::*;
-use schedscope::testkit::{Rig, node, pod};
+use schedscope_scheduler::framework::runtime::PluginDefinition;
+use schedscope_scheduler::framework::*;
+use schedscope_sandbox::testkit::{Rig, node, pod};
 
 #[derive(Debug)]
 struct OnePerTeam;
@@ -80,8 +80,10 @@ impl ExplainPlugin for OnePerTeam {
 
 #[test]
 fn guide_example() {
-    let configuration = "{apiVersion: kubescheduler.config.k8s.io/v1, kind: KubeSchedulerConfiguration,
-        profiles: [{plugins: {multiPoint: {enabled: [{name: OnePerTeam}]}}}]}";
+    let configuration = "
+        apiVersion: kubescheduler.config.k8s.io/v1
+        kind: KubeSchedulerConfiguration
+        profiles: [{plugins: {multiPoint: {enabled: [{name: OnePerTeam}]}}}]";
     let mut rig = Rig::with_plugins([PluginDefinition::new("OnePerTeam", |_, _| Ok(OnePerTeam))], configuration);
     rig.add_node(node("n1"));
     rig.add_pod(pod("old").label("team", "red").on("n1")).add_pod(pod("other").label("team", "blue").on("n1"));
