@@ -7,7 +7,6 @@ mod determinism;
 mod extenders;
 mod faults;
 mod fixture;
-mod guide;
 mod plugin_writes;
 mod pre_bind;
 mod preemption;
