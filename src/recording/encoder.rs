@@ -56,7 +56,7 @@ impl<W: Write> Encoder<W> {
         redact_with: Option<&Registry>,
     ) -> Result<Self, EncodeError> {
         let redaction = redact_with.map(|registry| RedactionVerifier::for_session(header, registry));
-        let (verifier, redacted_header) = redaction.transpose().map_err(RedactError::Header)?.unzip();
+        let (verifier, redacted_header) = redaction.transpose()?.unzip();
         let header = redacted_header.as_ref().unwrap_or(header);
         let writer = RecordingWriter::new(sink, compression, header, masking)?;
         Ok(Self { writer, verifier, rewind_log: None })

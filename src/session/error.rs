@@ -85,7 +85,7 @@ pub enum CommandError {
     #[error("the cluster is not synced yet: not every kind has been listed")]
     NotSynced,
     #[error(
-        "cannot arm: this session uses a preset or an adapted configuration; restart it with --operate and --config"
+        "cannot arm: this session uses a preset, rules or an adapted configuration; restart it with --operate and --config"
     )]
     AnalysisOnly,
     #[error("pods cannot be evaluated without nodes: grant list and watch on nodes")]

@@ -21,6 +21,7 @@ use schedscope_recording::recorder::RecorderStats;
 use schedscope_sandbox::controllers::RunningControllers;
 use schedscope_sandbox::controllers::manager::ControllersView;
 use schedscope_sandbox::faults::FaultsView;
+use schedscope_scheduler::config::Rule;
 use schedscope_scheduler::view::View;
 
 use crate::causes::Diagnoser;
@@ -78,6 +79,8 @@ pub struct SessionView {
     pub controllers: Option<Arc<ControllersView>>,
     /// The injected faults of a sandbox.
     pub faults: FaultsView,
+    /// The rules of the scheduler's configuration.
+    pub rules: Vec<Rule>,
     /// Plugin latencies so far, if they are measured.
     pub latency: Option<Arc<LatencyView>>,
     /// The result of the latest inspection.
@@ -122,6 +125,7 @@ impl SessionView {
             outputs: Vec::new(),
             controllers: None,
             faults: FaultsView::default(),
+            rules: Vec::new(),
             latency: None,
             inspected: None,
             diagnoser: None,

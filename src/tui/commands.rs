@@ -25,6 +25,7 @@ mod live;
 mod manifest;
 mod parsed;
 mod requirement;
+mod rule;
 #[cfg(test)]
 #[expect(clippy::unwrap_used, reason = "a test may fail loudly")]
 mod tests;
@@ -39,6 +40,7 @@ use invocation::{Invocation, ParseResult};
 pub use manifest::ManifestError;
 pub use parsed::{FileKind, LessonCommand, ParsedCommand, Setting};
 pub(crate) use requirement::{ConsoleFeatures, Requirement};
+pub(crate) use rule::report as rule_report;
 
 /// The type of an argument, for completion.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -64,6 +66,7 @@ enum Arg {
     Condition,
     File,
     Weight,
+    Rule,
     Marker,
     Change,
     Fault,
@@ -169,6 +172,8 @@ pub const COMMANDS: &[CommandInfo] = commands! {
     "fault" "[bind fail | down NODE | clear | ...]" [Fault] if Sandbox "Inject a fault, or list the faults"
         => fault::fault;
     "weight" "PLUGIN N" [Plugin Weight] if Sandbox "Change the weight of a Score plugin" => edit::weight;
+    "rule" "[filter|score NAME CEL | delete NAME]" [Word Rule] if Sandbox
+        "Add a plugin written in CEL, or list the rules" => rule::rule;
     "config" "FILE" [File] if Sandbox "Restart the scheduler with another configuration"
         => |call| Ok(ParsedCommand::LoadFile(FileKind::Config, call.text()?));
     "permit" "allow | reject [POD]" [Word WaitingPod] if WaitingPods "Allow or reject a pod that waits at Permit"

@@ -200,12 +200,12 @@ fn applies(action: Action, footer: &Footer<'_>, cx: &ChromeCx<'_>) -> bool {
             footer.overlay_hints.is_none()
                 && cx.session_role.is_none()
                 && can_control
-                && matches!(
-                    footer.selected,
-                    Some(
+                && footer.selected.is_some_and(|subject| {
+                    matches!(
+                        subject,
                         Subject::Pod(_) | Subject::Node(_) | Subject::Workload(..) | Subject::Evaluation(..)
-                    )
-                )
+                    ) || subject.rule(view).is_some()
+                })
         }
         Action::ToggleCordon | Action::Drain => {
             can_control && matches!(footer.selected, Some(Subject::Node(_)))

@@ -667,6 +667,9 @@ impl Shell {
             ParsedCommand::Faults => {
                 self.overlays.open_message("faults", crate::faults::report(&self.model.view.faults))
             }
+            ParsedCommand::Rules => {
+                self.overlays.open_message("rules", commands::rule_report(&self.model.view.rules))
+            }
             ParsedCommand::Input => self.overlays.open_message("input", input::report(&self.model.view)),
             ParsedCommand::List(list) => self.workspace.open_list(&list, &self.model),
         }

@@ -365,3 +365,50 @@ fn recordings_with_adapted_configurations_replay() {
         assert_eq!(done.code, 0, "{flags}: {done:?}");
     }
 }
+
+fn with_rule(expression: &str) -> String {
+    format!(
+        "{HEAD}profiles:\n- plugins: {{multiPoint: {{enabled: [{{name: Shared}}]}}}}\n  \
+         pluginConfig: [{{name: Shared, args: {{kind: CELRule, filter: '{expression}'}}}}]\n"
+    )
+}
+
+#[test]
+fn rule_in_a_configuration_is_recorded_and_replayed_but_not_redacted() {
+    let dir = dir("default-scheduler");
+    dir.write("rule.yaml", with_rule("size(node.pods) > 0"));
+    assert_eq!(place(&dir, "--config rule.yaml --record a.rec").0, "busy");
+    let typed = ["sandbox", "--plain", "-f", "cluster.json", "--record", "b.rec"];
+    let done = dir.run_with(&typed, "rule filter Shared node.metadata.name == 'busy'\ncycle\n");
+    assert!(done.stdout.contains("rule Shared added"), "{done:?}");
+    for file in ["a.rec", "b.rec"] {
+        let done = dir.run(&["recording", "check", file]);
+        assert_eq!(done.code, 0, "{done:?}");
+        let done = dir.run(&["recording", "redact", file, "-o", "redacted.rec"]);
+        assert!(done.code != 0 && done.stderr.contains("with rules cannot be redacted"), "{done:?}");
+        assert!(!dir.path().join("redacted.rec").exists());
+    }
+}
+
+#[test]
+fn invalid_rule_in_a_configuration_is_reported_with_its_column() {
+    let dir = TestDir::with(&[("rule.yaml", &with_rule("size(node.pod) > 0"))]);
+    let done = dir.run(&["config", "validate", "rule.yaml"]);
+    let output = format!("{}{}", done.stdout, done.stderr);
+    assert!(done.code != 0 && output.contains("column 10, at `.pod) > 0`: undefined field"), "{done:?}");
+}
+
+#[test]
+fn serve_refuses_a_rule() {
+    let dir = TestDir::with(&[("rule.yaml", &with_rule("true"))]);
+    let done = dir.run(&["serve", "--config", "rule.yaml"]);
+    assert!(done.code != 0 && done.stderr.contains("enables the rule Shared"), "{done:?}");
+}
+
+#[test]
+fn rule_in_the_configuration_of_a_snapshot_is_omitted() {
+    let mut snapshot: Value = serde_json::from_str(&cluster("default-scheduler")).unwrap();
+    snapshot["items"].as_array_mut().unwrap().push(config_map("kube-system", "a", &with_rule("false")));
+    let (node, done) = place(&TestDir::with(&[("cluster.json", &snapshot.to_string())]), "");
+    assert!(node == "empty" && format!("{}{}", done.stdout, done.stderr).contains("Shared"), "{done:?}");
+}

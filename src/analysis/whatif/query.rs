@@ -146,7 +146,7 @@ impl Experiment<'_> {
 fn validate(start: &Sandbox, edits: &[Edit]) -> Result<DrainPlan, AnalysisError> {
     let (mut trial, mut plan) = (start.clone(), DrainPlan::default());
     for edit in edits {
-        if matches!(edit, Edit::Configure { .. } | Edit::Preset(_) | Edit::Weight { .. }) {
+        if matches!(edit, Edit::Configure { .. } | Edit::Preset(_) | Edit::Weight { .. } | Edit::Rule(_)) {
             return Err(AnalysisError::ConfiguresScheduler(edit.to_string()));
         }
         if let Edit::Drain { nodes, .. } = edit {

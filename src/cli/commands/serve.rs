@@ -53,6 +53,7 @@ use tracing_subscriber::util::SubscriberInitExt as _;
 
 use crate::cli::commands::serve::args::{LogArgs, ServeArgs};
 use crate::cli::commands::serve::https::listen;
+use crate::cli::configuration::config_file;
 use crate::cli::configuration::config_request::ConfigRequest;
 use crate::cli::flags::GateArgs;
 use crate::cli::logging::klog::{Klog, LogFormat};
@@ -86,6 +87,7 @@ pub(super) fn run(
     let request = ConfigRequest::strict(args.config.as_deref(), &gates(args)?)?;
     // The configuration names the cluster, whose version determines the configuration's defaults.
     let provisional = with_flags(request.select_any(program)?.config, args);
+    config_file::refuse_rules(&provisional)?;
     let election = election(&provisional)?;
     let lease_name = election.as_ref().map(|(lease, _)| lease.name.clone()).unwrap_or_default();
     start_log(&args.log)?;

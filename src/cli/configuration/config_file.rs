@@ -62,7 +62,21 @@ pub(crate) fn parse(
     Ok(config)
 }
 
-/// Validates the args of out-of-tree plugins, which only their factories can do, by building the profiles.
+/// Returns the name of an enabled rule, if there is one.
+pub(crate) fn first_rule(config: &SchedulerConfig) -> Option<&str> {
+    config.profiles.iter().find_map(|profile| profile.rule_names().next())
+}
+
+/// Fails if a configuration for a scheduler that writes to a cluster has a rule.
+pub(crate) fn refuse_rules(config: &SchedulerConfig) -> anyhow::Result<()> {
+    let Some(name) = first_rule(config) else { return Ok(()) };
+    anyhow::bail!(
+        "the configuration enables the rule {name}, and rules never schedule pods in a cluster: remove it, or \
+         write it as a plugin"
+    )
+}
+
+/// Validates rules and the args of out-of-tree plugins, which only their factories can do, by building the profiles.
 pub(crate) fn check_profiles(
     config: &SchedulerConfig,
     name: &str,
@@ -70,7 +84,7 @@ pub(crate) fn check_profiles(
 ) -> Result<(), ConfigError> {
     // Unsupported gates are valid in a configuration. They are reported when a scheduler is built.
     if config.gates.check_supported().is_ok()
-        && program.registry.catalog(&config.gates).has_out_of_tree_plugins()
+        && (first_rule(config).is_some() || program.registry.catalog(&config.gates).has_out_of_tree_plugins())
     {
         build_profiles(&config.profiles, &program.registry, &config.gates)
             .map_err(|error| ConfigError::Profiles { name: name.to_owned(), error })?;

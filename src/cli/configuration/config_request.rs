@@ -8,7 +8,7 @@ use schedscope_api::{ClusterVersion, SelectedVersion, VersionSource};
 use schedscope_input::InputError;
 use schedscope_recording::files::BaseDirectory;
 use schedscope_sandbox::sample;
-use schedscope_scheduler::config::{FeatureGates, Release};
+use schedscope_scheduler::config::{FeatureGates, Release, UnknownPlugins};
 
 use crate::cli::configuration::config_file::{self, ConfigError};
 use crate::cli::configuration::embedded_config::TrustArgs;
@@ -112,7 +112,9 @@ impl ConfigRequest {
                 selection
             }
             ConfigText::File(source, directory) => {
-                let imported = import(source, &gates, flags.omit.ignore_unknown_plugins, program)?;
+                let omits = flags.omit.ignore_unknown_plugins;
+                let unknown = if omits { UnknownPlugins::Omit } else { UnknownPlugins::Reject };
+                let imported = import(source, &gates, unknown, program)?;
                 config_file::check_profiles(&imported.config, &source.name, program)?;
                 let is_embedded = imported.is_embedded;
                 let mut selection = ConfigSelection::imported(imported, source, version, flags);

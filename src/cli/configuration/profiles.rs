@@ -411,7 +411,7 @@ impl ConfigSelection {
                 ));
                 continue;
             }
-            match import(source, self.gates(), true, program) {
+            match import(source, self.gates(), UnknownPlugins::OmitWithRules, program) {
                 Ok(imported) => candidates.push((source, imported)),
                 Err(error) => {
                     self.notes.push(format!("an invalid scheduler configuration is not used: {error}"))
@@ -447,12 +447,11 @@ impl ConfigSelection {
 pub(crate) fn import(
     source: &Source,
     gates: &FeatureGates,
-    omits_unknown_plugins: bool,
+    unknown: UnknownPlugins,
     program: &Program,
 ) -> Result<ImportedConfig, ImportError> {
     let catalog = program.registry.catalog(gates);
     let options = ReadOptions { source: &source.name, gates, catalog: &catalog };
-    let unknown = if omits_unknown_plugins { UnknownPlugins::Omit } else { UnknownPlugins::Reject };
     ImportedConfig::read(&source.text, options, unknown)
 }
 

@@ -8,6 +8,7 @@ use serde_json::Value;
 use schedscope_api::objects::{Condition, Pod};
 use schedscope_api::{NamespacedName, Object, Str, Time};
 use schedscope_scheduler::Scheduler;
+use schedscope_scheduler::config::Rule;
 use schedscope_scheduler::effect::{Effect, EffectKind};
 use schedscope_scheduler::framework::api_write::ApiFailure;
 use schedscope_scheduler::framework::extender::ExtenderResponse;
@@ -61,6 +62,9 @@ pub enum RedactError {
         "a snapshot has data of an out-of-tree plugin, which cannot be redacted: record from the start of the session with --record"
     )]
     PluginData,
+    /// The configuration has a rule. An expression can apply any function to a name, so no pseudonym is equivalent.
+    #[error("a session with rules cannot be redacted, because their expressions contain and compare names")]
+    Rules,
     /// The redacted snapshot is not a valid state.
     #[error("with pseudonyms a snapshot cannot be restored: {0}")]
     Restore(#[from] RestoreFailure),
@@ -297,6 +301,12 @@ impl Redactor {
     }
 }
 
+fn refuse_rules(configuration: &Value) -> Result<(), RedactError> {
+    let profiles = configuration["profiles"].as_array().into_iter().flatten();
+    let mut plugins = profiles.filter_map(|profile| profile["pluginConfig"].as_array()).flatten();
+    if plugins.any(|plugin| Rule::is_defined_by(&plugin["args"])) { Err(RedactError::Rules) } else { Ok(()) }
+}
+
 fn failure(failure: &ApiFailure) -> ApiFailure {
     ApiFailure { reason: failure.reason, message: "redacted".to_owned() }
 }
@@ -313,8 +323,8 @@ impl RedactionVerifier {
     /// Creates the verifier for a running session and returns it with the redacted header.
     ///
     /// # Errors
-    /// Returns an error if a scheduler cannot be built from the header.
-    pub(crate) fn for_session(header: &Header, registry: &Registry) -> Result<(Self, Header), HeaderError> {
+    /// Returns an error if a scheduler cannot be built from the header, or it has rules.
+    pub(crate) fn for_session(header: &Header, registry: &Registry) -> Result<(Self, Header), RedactError> {
         Self::new(Names::default(), header, registry)
     }
 
@@ -328,7 +338,8 @@ impl RedactionVerifier {
         names: Names,
         header: &Header,
         registry: &Registry,
-    ) -> Result<(Self, Header), HeaderError> {
+    ) -> Result<(Self, Header), RedactError> {
+        refuse_rules(&header.configuration)?;
         let mut redactor = Redactor { names };
         let header = redactor.header(header);
         let replayer = Replayer::new(&header, registry, false)?;
@@ -347,6 +358,10 @@ impl RedactionVerifier {
         original_effects: &[Effect],
     ) -> Result<(Input, Option<u32>), RedactError> {
         let number = self.replayer.inputs() + 1;
+        if let Input::Command(Command::Configure { configuration }) = input {
+            let invalid = |reason| RedactError::Object { input: number, reason };
+            refuse_rules(&serde_json::from_str(configuration).map_err(invalid)?)?;
+        }
         let redacted =
             self.redactor.input(input).map_err(|reason| RedactError::Object { input: number, reason })?;
         self.replayer.input(at, redacted.clone());
@@ -368,6 +383,7 @@ impl RedactionVerifier {
     /// # Errors
     /// Returns an error if the state cannot be saved or redacted.
     pub fn restore(&mut self, at: Time, original: &Scheduler) -> Result<(), RedactError> {
+        refuse_rules(&original.configuration().to_document())?;
         let state = original.save()?;
         if state.has_plugin_data {
             return Err(RedactError::PluginData);

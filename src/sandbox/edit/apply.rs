@@ -6,7 +6,7 @@ use schedscope_api::workloads::WorkloadKind;
 
 use super::{
     DrainMode, Edit, EditError, EditOutcome, EditTarget, WorkloadSelector, cluster, kubectl, new_node,
-    replace, restart, scheduler,
+    replace, restart, rule, scheduler,
 };
 use crate::controllers::Controllers;
 use crate::controllers::manager::workloads;
@@ -40,6 +40,7 @@ fn dispatch(sandbox: &mut Sandbox, edit: &Edit) -> Result<EditOutcome, EditError
         Edit::Replace { target: EditTarget::Configuration, text } => {
             restart::with_edited_configuration(sandbox, replace::SOURCE, text)
         }
+        Edit::Replace { target: EditTarget::Rule(name), text } => rule::replace(sandbox, name, text),
         Edit::Replace { target, text } => {
             let loaded =
                 sandbox.load_manifest(&Source { name: replace::SOURCE.to_owned(), text: text.clone() })?;
@@ -121,6 +122,7 @@ fn dispatch(sandbox: &mut Sandbox, edit: &Edit) -> Result<EditOutcome, EditError
         Edit::Weight { plugin, weight } => {
             send(scheduler::set_weight(sandbox.scheduler(), plugin, *weight), sandbox)
         }
+        Edit::Rule(change) => rule::apply(sandbox, change),
         Edit::Configure { source, text } => restart::with_configuration(sandbox, source, text),
         Edit::Preset(preset) => restart::with_preset(sandbox, *preset),
         Edit::Allow(pod) => send(scheduler::allow(sandbox.scheduler(), pod), sandbox),

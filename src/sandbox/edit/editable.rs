@@ -13,6 +13,7 @@ use schedscope_scheduler::config::view::yaml_documents;
 
 use super::WorkloadSelector;
 use super::outcome::EditError;
+use super::rule;
 use super::target::EditTarget;
 use crate::declared_spec::declared_spec;
 use crate::store::{ApiError, SandboxApi, not_found};
@@ -45,6 +46,8 @@ pub enum EditNote {
     Inferred,
     /// A change to the template recreates the Job with all of its pods.
     RecreatesJob,
+    /// The text is the expression of a rule.
+    IsExpression,
     /// A change restarts the scheduler.
     RestartsScheduler,
 }
@@ -57,6 +60,10 @@ impl EditableManifest {
         api: &SandboxApi,
         workloads: Workloads<'_>,
     ) -> Result<Self, EditError> {
+        if let EditTarget::Rule(name) = target {
+            let notes = vec![EditNote::IsExpression, EditNote::RestartsScheduler];
+            return Ok(Self { target: target.clone(), yaml: rule::editable(scheduler, name)?, notes });
+        }
         let (target, document, notes) = match Original::find(target, api, workloads)? {
             Some(Original::Pod(pod)) => {
                 let mut notes = vec![EditNote::RecreatesPod];
@@ -100,7 +107,7 @@ pub(super) enum Original<'a> {
 }
 
 impl<'a> Original<'a> {
-    /// Looks up a target. Returns `None` for the configuration, which is not an object.
+    /// Looks up a target. Returns `None` for the configuration and its rules, which are not objects.
     pub(super) fn find(
         target: &EditTarget,
         api: &'a SandboxApi,
@@ -108,7 +115,7 @@ impl<'a> Original<'a> {
     ) -> Result<Option<Self>, EditError> {
         let pod = |key: &NamespacedName| api.objects().pods.get(key).ok_or_else(|| not_found(Kind::Pod, key));
         Ok(Some(match target {
-            EditTarget::Configuration => return Ok(None),
+            EditTarget::Configuration | EditTarget::Rule(_) => return Ok(None),
             EditTarget::Pod(key) => Self::Pod(pod(key)?),
             EditTarget::WorkloadOf(key) => {
                 let pod: &Pod = pod(key)?;

@@ -17,6 +17,7 @@ pub mod patch;
 mod recreate;
 mod replace;
 mod restart;
+mod rule;
 pub mod scheduler;
 mod target;
 
@@ -31,6 +32,7 @@ use crate::faults::FaultChange;
 pub use editable::{EditNote, EditableManifest};
 pub use node_selection::NodeSelection;
 pub use outcome::{ApplySummary, EditError, EditOutcome};
+pub use rule::RuleChange;
 pub use target::EditTarget;
 
 /// A change to a sandbox. `Display` formats it in the imperative, such as `drain node-1`.
@@ -129,6 +131,8 @@ pub enum Edit {
         /// The new weight, at least 1.
         weight: i64,
     },
+    /// Restarts the scheduler with a rule added, replaced or deleted.
+    Rule(RuleChange),
     /// Restarts the scheduler with a new configuration.
     Configure {
         /// Origin of the text, such as a file name.
@@ -210,6 +214,10 @@ impl Edit {
     pub fn past_tense(&self) -> String {
         let (verb, arguments) = match self {
             Self::Weight { plugin, weight } => return format!("set {plugin} weight to {weight}"),
+            Self::Rule(RuleChange::Set(rule)) => {
+                return format!("set rule {} to {}", rule.name, rule.expression);
+            }
+            Self::Rule(RuleChange::Delete(name)) => return format!("deleted rule {name}"),
             Self::NodeDown(node) => return format!("took {node} down"),
             Self::NodeUp(node) => return format!("brought {node} back"),
             Self::Fault(FaultChange::Inject(fault)) => return format!("injected the fault {fault}"),
@@ -250,6 +258,7 @@ impl Edit {
                 ("switch", format!("{controller} {}", on_or_off(*is_enabled)))
             }
             Self::Weight { plugin, weight } => ("weight", format!("{plugin}={weight}")),
+            Self::Rule(change) => ("rule", change.to_string()),
             Self::Configure { source, .. } => ("config", source.clone()),
             Self::Preset(preset) => ("preset", preset.to_string()),
             Self::Allow(pod) => ("allow", pod.to_string()),

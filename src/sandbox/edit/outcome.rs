@@ -9,7 +9,7 @@ use schedscope_api::time::go_duration;
 use schedscope_api::workloads::WorkloadKind;
 use schedscope_api::{Duration, NamespacedName, Str};
 use schedscope_scheduler::ReconfigureError;
-use schedscope_scheduler::config::{AddProfileError, ImportError};
+use schedscope_scheduler::config::{AddProfileError, ImportError, RuleError};
 
 use super::target::EditTarget;
 use super::{WorkloadSelector, on_or_off};
@@ -78,6 +78,8 @@ pub enum EditOutcome {
     WeightChanged(Str, i64, i64),
     /// The plugin already had this weight.
     WeightUnchanged(Str, i64),
+    /// The scheduler restarted after this operation, such as `added`, on the rule with this name.
+    RuleChanged(String, &'static str),
     /// The scheduler restarted with a new configuration.
     Configured {
         /// Origin of the configuration, such as a file name.
@@ -162,6 +164,7 @@ impl fmt::Display for EditOutcome {
             Self::ControllerUnchanged(kind, is_on) => write!(f, "{kind} is already {}", on_or_off(*is_on)),
             Self::WeightChanged(plugin, from, to) => write!(f, "{plugin} now has weight {to} (was {from})"),
             Self::WeightUnchanged(plugin, weight) => write!(f, "{plugin} already has weight {weight}"),
+            Self::RuleChanged(name, operation) => write!(f, "rule {name} {operation}, scheduler restarted"),
             Self::Configured { source, warnings } => {
                 write!(f, "scheduler restarted with {source}")?;
                 warnings.iter().try_for_each(|warnings| write!(f, "; {warnings}"))
@@ -339,6 +342,12 @@ pub enum EditError {
     /// The plugin is not one of these Score plugins.
     #[error("{0:?} is not a Score plugin; Score plugins are {names}", names = .1.join(", "))]
     NotScorePlugin(Str, Vec<&'static str>),
+    /// The rule with this name is invalid.
+    #[error("rule {0}: {1}")]
+    InvalidRule(String, RuleError),
+    /// No rule has this name.
+    #[error("there is no rule {0:?}; `:rule` lists the rules")]
+    RuleNotFound(String),
     /// The scheduler rejected the configuration.
     #[error(transparent)]
     Configuration(#[from] ReconfigureError),

@@ -3,14 +3,14 @@
 //!
 //! `schedscope whatif`, the console's `:whatif` and scenario steps share this syntax. Each form consumes a
 //! fixed number of words, or for `drain` those up to the next verb, so several changes can be written in
-//! sequence. Files are read through a callback from the caller.
+//! sequence. `rule` consumes all remaining words. Files are read through a callback from the caller.
 
 use schedscope_api::selector::SelectorSyntaxError;
 use schedscope_api::workloads::WorkloadKind;
 use schedscope_api::{Kind, NamespacedName, Selector, Str};
 use schedscope_scheduler::config::UnknownPreset;
 
-use super::{DrainMode, Edit, NodeSelection, WorkloadSelector};
+use super::{DrainMode, Edit, NodeSelection, RuleChange, WorkloadSelector};
 
 /// An error from a caller's callback for reading files.
 pub type ReadError = Box<dyn std::error::Error + Send + Sync>;
@@ -72,7 +72,13 @@ pub const FORMS: [(&str, &str); 15] = [
 ];
 
 /// The syntax of the changes to the scheduler's configuration, which only scenarios and lessons make.
-const SCHEDULER_FORMS: [&str; 3] = ["config FILE", "preset NAME", "weight PLUGIN=N"];
+const SCHEDULER_FORMS: [&str; 5] = [
+    "config FILE",
+    "preset NAME",
+    "weight PLUGIN=N",
+    "rule filter|score NAME EXPRESSION",
+    "rule delete NAME",
+];
 
 /// The flags of `kubectl drain` that a simulated drain always has.
 const IMPLIED_DRAIN_FLAGS: [&str; 3] = ["--ignore-daemonsets", "--delete-emptydir-data", "--force"];
@@ -187,6 +193,7 @@ fn parse_one<'w, 't>(
             (Edit::Configure { source, text }, 2)
         }
         "preset" => (Edit::Preset(word(1)?.parse()?), 2),
+        "rule" => (Edit::Rule(RuleChange::parse(&words[1..]).ok_or_else(usage)?), words.len()),
         "weight" => {
             let (plugin, weight, n) = match word(1)?.split_once('=') {
                 Some((plugin, weight)) => (plugin, weight, 2),

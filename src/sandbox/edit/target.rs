@@ -25,6 +25,8 @@ pub enum EditTarget {
     Node(Str),
     /// The `KubeSchedulerConfiguration`.
     Configuration,
+    /// The expression of a rule, which is CEL instead of YAML.
+    Rule(Str),
 }
 
 impl EditTarget {
@@ -46,6 +48,7 @@ impl fmt::Display for EditTarget {
             }
             Self::Node(name) => write!(f, "node {name}"),
             Self::Configuration => f.write_str("config"),
+            Self::Rule(name) => write!(f, "rule {name}"),
         }
     }
 }

@@ -28,6 +28,7 @@ use schedscope_debugger::inspect::Inspector;
 use schedscope_recording::MarkKind;
 use schedscope_sandbox::edit::{self, Edit};
 use schedscope_sandbox::job::JobHandle;
+use schedscope_scheduler::config::Rule;
 use schedscope_scheduler::effect::EffectId;
 use schedscope_scheduler::input::Input;
 use schedscope_scheduler::view::View;
@@ -670,6 +671,7 @@ impl Backend for LiveBackend {
         let view = SessionView {
             input: Arc::clone(&self.review.input),
             loaded: self.review.loaded.clone(),
+            rules: Rule::all_in(&scheduler.configuration()),
             n_processed: n_processed.saturating_sub(n_waiting),
             run_state: self.stepping.run_state,
             now,

@@ -26,6 +26,7 @@ use schedscope_sandbox::controllers::RunningControllers;
 use schedscope_sandbox::edit::Edit;
 use schedscope_sandbox::job::JobHandle;
 use schedscope_scheduler::Scheduler;
+use schedscope_scheduler::config::Rule;
 use schedscope_scheduler::framework::meter::Meter;
 
 use self::analyses::Analyses;
@@ -339,7 +340,13 @@ impl SandboxBackend {
     fn edit(&mut self, edit: Edit) -> Result<Reply, CommandError> {
         let n_branches = self.position().n_branches;
         let start = self.debugger.begin_move().filter(|_| self.playback.is_running());
-        self.debugger.validate_edit(&edit)?;
+        if matches!(edit, Edit::Rule(_)) {
+            // A valid rule always starts a branch, so that it can be compared with the branch without it.
+            self.debugger.target().to_sandbox().edit(&edit)?;
+            self.debugger.begin_branch();
+        } else {
+            self.debugger.validate_edit(&edit)?;
+        }
         let OperationResult::Edited(result) = self.debugger.apply(Operation::Edit(edit)) else {
             return Ok(Reply::Done);
         };
@@ -554,6 +561,7 @@ impl Backend for SandboxBackend {
             replay: self.replay_view().map(Arc::new),
             recorder: self.recorder_view(),
             controllers: target.sandbox().and_then(Sandbox::controllers_view).map(Arc::new),
+            rules: Rule::all_in(&target.scheduler().configuration()),
             faults: target.sandbox().map(Sandbox::faults).unwrap_or_default(),
             latency: self.latencies.as_ref().map(|latencies| Arc::new(latencies.view())),
             inspected,

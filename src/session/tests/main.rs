@@ -9,6 +9,7 @@ mod helpers;
 mod jobs;
 mod pod_groups;
 mod rewind;
+mod rules;
 mod run_control;
 mod scenarios;
 mod step_pod;

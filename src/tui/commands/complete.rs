@@ -105,6 +105,7 @@ fn complete_argument(info: &CommandInfo, rest: &str, cx: &CommandCx<'_>) -> Vec<
         }
         ("delete" | "describe" | "edit", ["node"]) | ("fault", [_]) => Some(Arg::Node),
         ("describe", ["plugin"]) => Some(Arg::Plugin),
+        ("edit", ["rule"]) => Some(Arg::Rule),
         ("edit", [_]) => Some(Arg::Editable),
         ("break" | "watch", _) | ("run" | "back", ["to", ..]) => Some(Arg::Condition),
         ("whatif", ["drain" | "remove" | "cordon" | "uncordon" | "taint" | "label" | "down" | "up"]) => {
@@ -138,6 +139,7 @@ fn complete_argument(info: &CommandInfo, rest: &str, cx: &CommandCx<'_>) -> Vec<
             action: Action::parse(&format!("{prefix} {word}")),
             is_complete: match (kind, n_previous) {
                 (Arg::Editable, 0) => matches!(word.as_str(), "config" | "workload"),
+                (Arg::Rule, _) => matches!(previous, "delete" | "rule"),
                 (Arg::Word, _) if takes_argument(info, &word) => false,
                 _ => is_last && !is_template(kind) && !word.ends_with('/'),
             },
@@ -213,6 +215,7 @@ fn words(info: &CommandInfo, kind: Arg, previous: &[&str], typed: &str, cx: &Com
         Arg::Pod => best_pods(&cx.view.scheduler, typed),
         Arg::Condition => condition_words(previous, typed, cx),
         Arg::File => paths(typed),
+        Arg::Rule => cx.view.rules.iter().map(|rule| rule.name.clone()).collect(),
         Arg::Weight => owned(&["1", "2", "5", "10"]),
         Arg::Marker => {
             let markers = cx.view.timeline.marks.iter().filter(|mark| !mark.is_note);

@@ -15,6 +15,7 @@ pub(super) fn edit(call: &Invocation<'_>) -> ParseResult {
     Ok(ParsedCommand::Edit(match call.args {
         [] => selection(call).ok_or(CommandLineError::SelectionNotEditable)?,
         ["config"] => EditTarget::Configuration,
+        ["rule", name] => EditTarget::Rule(Str::from(*name)),
         ["workload", pod @ ..] => EditTarget::WorkloadOf(call.pod_or_selected(pod)?),
         args => {
             let (kind, name) = kind_and_name(args).ok_or(call.usage())?;
@@ -24,6 +25,9 @@ pub(super) fn edit(call: &Invocation<'_>) -> ParseResult {
 }
 
 fn selection(call: &Invocation<'_>) -> Option<EditTarget> {
+    if let Some(rule) = call.selected.and_then(|subject| subject.rule(call.view)) {
+        return Some(EditTarget::Rule(rule.name.as_str().into()));
+    }
     match call.selected {
         Some(Subject::Profile(_) | Subject::Plugin { .. }) => {
             Some(EditTarget::Configuration)
@@ -57,7 +61,7 @@ fn named(call: &Invocation<'_>, kind: &str, name: &str) -> ParseResult<EditTarge
 /// Returns the completions of the first argument.
 pub(super) fn kinds() -> Vec<String> {
     let workloads = WorkloadKind::ALL.iter().map(|kind| kind.as_str().to_lowercase());
-    ["config", "workload", "pod", "node"].map(str::to_owned).into_iter().chain(workloads).collect()
+    ["config", "workload", "pod", "node", "rule"].map(str::to_owned).into_iter().chain(workloads).collect()
 }
 
 /// Returns the listed workloads of a kind as `NAMESPACE/NAME`.

@@ -73,6 +73,10 @@ pub enum CommandLineError {
     NotLive,
     #[error("faults can only be injected into a sandbox: run :fork first")]
     LiveFault,
+    #[error("rules can only be changed in a sandbox: run :fork first")]
+    LiveRule,
+    #[error("{message}{excerpt}")]
+    InvalidExpression { message: String, excerpt: String },
     #[error(transparent)]
     Fault(#[from] FaultSyntaxError),
     #[error(transparent)]

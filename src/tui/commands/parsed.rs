@@ -58,6 +58,8 @@ pub enum ParsedCommand {
     List(ResourceList),
     /// Lists the injected faults.
     Faults,
+    /// Lists the rules.
+    Rules,
     /// Shows the load summary and the warnings about the input.
     Input,
 }

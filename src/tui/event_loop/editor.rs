@@ -105,7 +105,8 @@ impl Editor {
         }
         let program = Program::from_environment()?;
         let manifest = request(session, |responder| EditorCommand::Open(target, responder)).await?;
-        let file = tempfile::Builder::new().prefix("schedscope-edit-").suffix(".yaml").tempfile();
+        let suffix = if matches!(manifest.target, EditTarget::Rule(_)) { ".cel" } else { ".yaml" };
+        let file = tempfile::Builder::new().prefix("schedscope-edit-").suffix(suffix).tempfile();
         Ok(Self {
             program,
             manifest,

@@ -13,6 +13,7 @@ use ratatui::text::Line;
 use schedscope_api::workloads::WorkloadKind;
 use schedscope_api::{Kind, NamespacedName, Str};
 use schedscope_debugger::inspect::Inspect;
+use schedscope_scheduler::config::Rule;
 use schedscope_scheduler::trace::Phase;
 use schedscope_scheduler::view::ObjectEvent;
 use schedscope_session::{Command, NoticeLevel, RunState, SessionView};
@@ -220,6 +221,12 @@ pub enum Subject {
 }
 
 impl Subject {
+    /// Returns the rule that a plugin or a matrix cell belongs to, if any.
+    pub(crate) fn rule<'v>(&self, view: &'v SessionView) -> Option<&'v Rule> {
+        let (Self::Plugin { plugin, .. } | Self::Cell { plugin, .. }) = self else { return None };
+        view.rules.iter().find(|rule| *rule.name == **plugin)
+    }
+
     /// Returns the display title, such as `pod shop/web-1`. The result is not sanitized.
     pub fn title(&self, glyphs: &Glyphs) -> String {
         match self {

@@ -25,6 +25,7 @@ mod overlays;
 mod panes;
 mod pending;
 mod prepared;
+mod rules;
 mod sandbox_pages;
 mod scheduling_features;
 mod stepping;

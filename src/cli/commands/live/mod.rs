@@ -31,6 +31,7 @@ use serde_json::json;
 use tokio::runtime::Builder;
 
 use crate::cli::commands::live::config::{LiveConfig, LiveSchedulers};
+use crate::cli::configuration::config_file;
 use crate::cli::configuration::config_request::{ConfigRequest, ConfigText};
 use crate::cli::configuration::embedded_config::TrustArgs;
 use crate::cli::configuration::profiles::ProfileArgs;
@@ -335,6 +336,10 @@ async fn prepare(
         scheduler_configuration: resolved.origin.clone(),
     };
     let configuration = &resolved.config;
+    if args.operate {
+        config_file::refuse_rules(configuration)?;
+    }
+    let is_analysis_only = !resolved.is_verbatim || config_file::first_rule(configuration).is_some();
     let extenders = Extender::all_from_config(&configuration.extenders);
     let transport = Arc::new(HttpTransport::new(&extenders)?);
     let options = setup::options(configuration, connection::random_seed(), RunMode::Console);
@@ -369,7 +374,7 @@ async fn prepare(
         headless: None,
         flight,
         has_console: args.output.is_none(),
-        operator: OperatorSettings { is_analysis_only: !resolved.is_verbatim, default_audit, ..operator },
+        operator: OperatorSettings { is_analysis_only, default_audit, ..operator },
     };
     Ok((setup, provenance, client))
 }

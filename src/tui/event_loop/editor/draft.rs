@@ -67,6 +67,7 @@ fn note_text(note: &EditNote) -> String {
         EditNote::RecreatesJob => {
             "A change to the template recreates the Job with all of its pods.".to_owned()
         }
+        EditNote::IsExpression => "This is a CEL expression over pod and node.".to_owned(),
         EditNote::RestartsScheduler => {
             "The scheduler restarts, which resets its queues and backoffs.".to_owned()
         }

@@ -88,6 +88,9 @@ pub(super) fn node_outcome(page: &mut Page, trace: &CycleTrace, node: &str, labe
 }
 
 pub(super) fn plugin(page: &mut Page, plugin: &Str, phase: Phase, cx: &Cx<'_>) {
+    if let Some(rule) = cx.view.rules.iter().find(|rule| *rule.name == **plugin) {
+        page.code(&rule.expression);
+    }
     let Some(trace) = &cx.view.scheduler.cycle else {
         page.text(NO_ATTEMPT, Role::Muted);
         blocked_pods::plugin(page, plugin, cx);

@@ -1,0 +1,49 @@
+//! Tests for `:rule`.
+
+use schedscope_sandbox::edit::Edit;
+use schedscope_scheduler::config::{Rule, RulePoint};
+use schedscope_session::{Command, SessionView};
+use schedscope_tui::shell::Effect;
+
+use super::console::{dark_shell, screen, session, type_command};
+use super::live_view::on_live;
+
+/// Returns the changes that a command line sends, and the screen.
+fn run(view: SessionView, line: &str) -> (Vec<String>, String) {
+    let mut shell = dark_shell(view);
+    let sent = type_command(&mut shell, line).into_iter().filter_map(|effect| match effect {
+        Effect::Session(Command::Edit(Edit::Rule(change))) => Some(change.to_string()),
+        _ => None,
+    });
+    (sent.collect(), screen(&mut shell, (80, 24)))
+}
+
+#[test]
+fn rule_is_sent_as_typed_but_never_to_a_live_cluster() {
+    for arguments in ["filter A node.metadata.name != 'a b'", "score B 100 - size(node.pods)", "delete A"] {
+        let line = format!("rule {arguments}");
+        assert_eq!(run(session(1), &line).0, [arguments]);
+        let (sent, screen) = run(on_live(session(1), true, ""), &line);
+        assert!(sent.is_empty() && screen.contains(":fork first"), "{screen}");
+    }
+}
+
+#[test]
+fn caret_is_under_the_error_in_a_long_expression() {
+    let (sent, screen) = run(session(1), &format!("rule filter A {}nod.spec", "true && ".repeat(20)));
+    assert_eq!(sent, [""; 0]);
+    let position = |needle: &str| {
+        let mut lines = screen.lines().enumerate().filter(|(_, line)| line.contains("| "));
+        lines.find_map(|(y, line)| Some((line.split_once(needle)?.0.chars().count(), y)))
+    };
+    let (x, y) = position("nod.spec").expect(&screen);
+    assert_eq!(position("^"), Some((x, y + 1)), "{screen}");
+}
+
+#[test]
+fn rule_without_arguments_lists_the_rules_or_shows_examples() {
+    assert!(run(session(1), "rule").1.contains(":rule score Emptiest"));
+    let rule = Rule { name: "Mine".to_owned(), point: RulePoint::Score, expression: "40 + 2".to_owned() };
+    let (_, screen) = run(SessionView { rules: vec![rule], ..session(1) }, "rule");
+    assert!(screen.contains("Mine  Score   40 + 2"), "{screen}");
+}
