@@ -382,9 +382,9 @@ fn rule_in_a_configuration_is_recorded_and_replayed_but_not_redacted() {
     let done = dir.run_with(&typed, "rule filter Shared node.metadata.name == 'busy'\ncycle\n");
     assert!(done.stdout.contains("rule Shared added"), "{done:?}");
     for file in ["a.rec", "b.rec"] {
-        let done = dir.run(&["recording", "check", file]);
+        let done = dir.run(&["replay", "--check", file]);
         assert_eq!(done.code, 0, "{done:?}");
-        let done = dir.run(&["recording", "redact", file, "-o", "redacted.rec"]);
+        let done = dir.run(&["recording", "redact", file, "redacted.rec"]);
         assert!(done.code != 0 && done.stderr.contains("with rules cannot be redacted"), "{done:?}");
         assert!(!dir.path().join("redacted.rec").exists());
     }

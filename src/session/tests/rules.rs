@@ -1,6 +1,7 @@
 //! Tests for rules: plugins that are written as CEL expressions.
 
 use schedscope_api::NamespacedName;
+use schedscope_recording::comparison::DifferenceCause;
 use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::edit::{Edit, EditOutcome, EditTarget, RuleChange};
 use schedscope_sandbox::testkit::sandboxes::{drain, events, node, node_of, pod, pod_of, sandbox};
@@ -85,7 +86,7 @@ fn rule_starts_a_branch_that_can_be_compared() {
     let comparison = session.comparison().unwrap().1.clone();
     let [difference] = comparison.difference.pods.as_slice() else { panic!("{comparison:?}") };
     assert_eq!(difference.pod, NamespacedName::new("default", "web"));
-    assert_eq!(format!("{:?}", difference.causes()[0]), "Plugin(\"Busy\")");
+    assert_eq!(difference.causes()[0], DifferenceCause::Plugin("Busy"));
 }
 
 #[test]
