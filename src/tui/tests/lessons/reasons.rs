@@ -94,7 +94,7 @@ fn reasons_state_the_facts_of_the_lessons_manifests() {
         ("skip", 2, "2", &["Its PreFilter returns Skip"]),
         ("cycle-state", 1, "3500m", &["2 + 500m", "1500m"]),
         ("heaps", 2, "checkout", &["checkout (priority 100) is in podErrorBackoffQ"]),
-        ("dry-run", 1, "batch", &["With batch added back: Insufficient cpu"]),
+        ("dry-run", 1, "batch, indexer", &["With batch added back: Insufficient cpu"]),
         ("reading", 3, "yes", &["NodeResourcesFit rejects node-1"]),
     ];
     let mut missing = Vec::new();
