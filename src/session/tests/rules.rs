@@ -36,7 +36,7 @@ fn filter_rule_reads_the_pod_the_node_and_its_pods() {
         "node.allocatable.milliCPU == 4000 && node.allocatable.allowedPodNumber == 110",
         "quantity(node.status.allocatable.cpu).isLessThan(quantity('5'))",
         "has(node.pods) && pod.spec.containers[0].resources.requests.cpu == '500m'",
-        "has(node.pods) && !has(pod.spec.affinity) && size(pod.spec.affinity.podAffinity) == 0",
+        "has(node.pods) && !has(pod.spec.affinity) && !has(pod.spec.affinity.podAffinity)",
         "has(node.pods) && size(node.spec.taints) == 0 && !node.spec.unschedulable",
     ] {
         let sandbox = scheduled_with(&format!("filter Mine {expression}"), "");
