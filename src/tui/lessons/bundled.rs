@@ -50,6 +50,7 @@ const INTERNALS: &[(&str, &str)] = files! {
     "volume-phases"
     "batching"
     "multipoint"
+    "rules"
 };
 
 /// Parses the built-in lessons. The courses follow each other, and share one numbering.

@@ -5,7 +5,7 @@
 
 use schedscope_api::time::parse_human_duration;
 use schedscope_api::{Duration, Kind, NamespacedName, Str};
-use schedscope_sandbox::edit::Edit;
+use schedscope_sandbox::edit::{Edit, RuleChange};
 use schedscope_sandbox::faults::{FaultChange, FaultSyntaxError};
 use schedscope_scheduler::trace::Phase;
 
@@ -48,7 +48,7 @@ pub const UNTIL: &str = "`rest`, `settled`, `now`, `attempt N`, `tried POD`, `ph
 /// The syntax of a step, for error messages.
 pub const STEP_NAMES: &str = "`wait TIME`, `delete pod POD`, `delete node NODE`, `delete KIND NAME`, `cordon NODE`, `uncordon NODE`, \
      `taint NODE KEY=VALUE:EFFECT`, `label NODE KEY=VALUE`, `allow POD`, `reject POD`, `fault ...`, \
-     `add N like NODE`, `run UNTIL`, or a manifest";
+     `add N like NODE`, `rule ...`, `run UNTIL`, or a manifest";
 
 /// An invalid script step or stop condition.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -132,6 +132,7 @@ impl ScriptStep {
             ["add", count, "like", node] => {
                 Edit::AddNodes { like: Str::from(*node), count: count.parse().map_err(|_| invalid())? }
             }
+            ["rule", arguments @ ..] => Edit::Rule(RuleChange::parse(arguments).ok_or_else(invalid)?),
             ["wait", time] => return Ok(Self::Wait(parse_duration(time)?)),
             ["delete", "pod", pod] => Edit::DeletePod(object_name(pod)),
             ["delete", "node", node] => Edit::DeleteNode(Str::from(*node)),
