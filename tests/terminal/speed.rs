@@ -46,6 +46,8 @@ fn a_frame_writes_what_has_changed_and_nothing_else() {
     let mut terminal = PtyCommand::new(&[]).size(200, 60).start();
     terminal.wait_console();
     let whole = terminal.n_bytes();
+    // The first key also closes the welcome text, which moves every pane.
+    terminal.press("g");
     for keys in ["j", "k", "j"] {
         let before = terminal.n_bytes();
         terminal.press(keys);
