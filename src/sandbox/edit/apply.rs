@@ -40,7 +40,12 @@ fn dispatch(sandbox: &mut Sandbox, edit: &Edit) -> Result<EditOutcome, EditError
         Edit::Replace { target: EditTarget::Configuration, text } => {
             restart::with_edited_configuration(sandbox, replace::SOURCE, text)
         }
-        Edit::Replace { target: EditTarget::Rule(name), text } => rule::replace(sandbox, name, text),
+        Edit::Replace { target: EditTarget::Rule(name), text } => {
+            match rule::edited(sandbox.scheduler(), name, text)? {
+                Some(change) => dispatch(sandbox, &Edit::Rule(change)),
+                None => Ok(EditOutcome::Unchanged),
+            }
+        }
         Edit::Replace { target, text } => {
             let loaded =
                 sandbox.load_manifest(&Source { name: replace::SOURCE.to_owned(), text: text.clone() })?;
@@ -122,7 +127,11 @@ fn dispatch(sandbox: &mut Sandbox, edit: &Edit) -> Result<EditOutcome, EditError
         Edit::Weight { plugin, weight } => {
             send(scheduler::set_weight(sandbox.scheduler(), plugin, *weight), sandbox)
         }
-        Edit::Rule(change) => rule::apply(sandbox, change),
+        Edit::Rule(change) => {
+            let (text, outcome) = rule::configuration(sandbox.scheduler(), change)?;
+            restart::with_edited_configuration(sandbox, "the rules", &text)?;
+            Ok(outcome)
+        }
         Edit::Configure { source, text } => restart::with_configuration(sandbox, source, text),
         Edit::Preset(preset) => restart::with_preset(sandbox, *preset),
         Edit::Allow(pod) => send(scheduler::allow(sandbox.scheduler(), pod), sandbox),

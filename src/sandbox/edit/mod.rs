@@ -18,6 +18,7 @@ mod recreate;
 mod replace;
 mod restart;
 mod rule;
+mod rule_change;
 pub mod scheduler;
 mod target;
 
@@ -32,7 +33,7 @@ use crate::faults::FaultChange;
 pub use editable::{EditNote, EditableManifest};
 pub use node_selection::NodeSelection;
 pub use outcome::{ApplySummary, EditError, EditOutcome};
-pub use rule::RuleChange;
+pub use rule_change::RuleChange;
 pub use target::EditTarget;
 
 /// A change to a sandbox. `Display` formats it in the imperative, such as `drain node-1`.

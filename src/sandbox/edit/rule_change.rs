@@ -1,0 +1,40 @@
+//! The syntax of changes to rules.
+
+use std::fmt;
+
+use schedscope_scheduler::config::{Rule, RulePoint};
+
+/// A change to the rules of every profile. `Display` formats it as the arguments of `:rule`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum RuleChange {
+    /// Adds a rule, or replaces the one with its name.
+    Set(Rule),
+    /// Deletes the rule with this name.
+    Delete(String),
+}
+
+impl RuleChange {
+    /// Parses `filter NAME EXPRESSION`, `score NAME EXPRESSION` or `delete NAME`.
+    pub fn parse(words: &[&str]) -> Option<Self> {
+        match *words {
+            ["delete", name] => Some(Self::Delete(name.to_owned())),
+            [point, name, ref expression @ ..] if !expression.is_empty() => Some(Self::Set(Rule {
+                name: name.to_owned(),
+                point: RulePoint::from_field_name(point)?,
+                expression: expression.join(" "),
+            })),
+            _ => None,
+        }
+    }
+}
+
+impl fmt::Display for RuleChange {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Set(Rule { name, point, expression }) => {
+                write!(f, "{} {name} {expression}", point.extension_point().field_name())
+            }
+            Self::Delete(name) => write!(f, "delete {name}"),
+        }
+    }
+}
