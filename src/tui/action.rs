@@ -293,8 +293,8 @@ impl Action {
     /// Returns whether the palette lists the action by itself. The others have a key, which the help shows, or are a
     /// form of a command.
     pub(crate) const fn is_listed(self) -> bool {
-        use Action::{Fork, OpenFinder, Pause, StepCycle, StepPhase};
-        matches!(self, StepCycle | StepPhase | Pause | Fork | OpenFinder)
+        use Action::{Fork, OpenFinder, Pause, StepCycle};
+        matches!(self, StepCycle | Pause | Fork | OpenFinder)
     }
 
     /// Returns the action's row in the table.

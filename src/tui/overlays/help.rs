@@ -37,6 +37,7 @@ const LEFT: [Group; 2] = [
         &[
             (&[Action::StepCycle, Action::BackCycle], "next, previous cycle"),
             (&[Action::StepPhase, Action::BackPhase], "next, previous phase"),
+            (&[Action::StepInto], "step into the phase"),
             (&[Action::ToggleRun], "run or pause"),
             (&[Action::Faster, Action::Slower], "faster, slower"),
             (&[Action::AdvanceToTimeout], "skip to next timer"),

@@ -556,6 +556,8 @@ impl QueuesPane {
             viewport.select(local, |local| rows.key(section, local));
             // A page is as high as the section that has the selection.
             self.table.cursor.set_height(n_rows);
+        } else {
+            viewport.select(0, |local| rows.key(section, local));
         }
         self.anchors[section as usize] =
             viewport.index().and_then(|local| rows.pod(section, local)).map(Arc::clone);

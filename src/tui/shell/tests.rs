@@ -180,7 +180,7 @@ fn focus_cycles_with_tab_and_jumps_by_number() {
     console.press("backtab backtab");
     assert_eq!(console.shell.focused(), PaneId::Pending);
     console.press("backtab");
-    assert_eq!(console.shell.focused(), PaneId::Timeline);
+    assert_eq!(console.shell.focused(), PaneId::Inspector);
     console.press("5");
     assert_eq!(console.shell.focused(), PaneId::Nodes);
     assert_eq!(console.shell.selected(), Some(&Subject::Node(Str::from("node-1"))));
