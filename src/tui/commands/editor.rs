@@ -29,9 +29,7 @@ fn selection(call: &Invocation<'_>) -> Option<EditTarget> {
         return Some(EditTarget::Rule(rule.name.as_str().into()));
     }
     match call.selected {
-        Some(Subject::Profile(_) | Subject::Plugin { .. }) => {
-            Some(EditTarget::Configuration)
-        }
+        Some(Subject::Profile(_) | Subject::Plugin { .. }) => Some(EditTarget::Configuration),
         Some(Subject::Workload(kind, key)) => Some(EditTarget::workload(*kind, key.clone())),
         None => None,
         Some(Subject::Phase(_)) => call.view.scheduler.cycle.as_ref().map(|it| EditTarget::Pod(it.pod_key())),

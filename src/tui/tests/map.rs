@@ -183,6 +183,7 @@ fn load_of_the_selected_node_includes_the_pod_that_was_bound() {
 }
 
 #[test]
+#[expect(clippy::disallowed_methods, reason = "the wait has a deadline")]
 fn what_if_shows_the_nodes_that_lose_and_gain_pods() {
     let owner =
         ", ownerReferences: [{apiVersion: apps/v1, kind: ReplicaSet, name: web, uid: u, controller: true}]";

@@ -384,10 +384,9 @@ fn full_evaluation_subject(subject: &Subject, cx: &Cx<'_>) -> Option<Subject> {
         Subject::Node(node) | Subject::Cell { node, .. } => {
             Some(Subject::Evaluation(cycle_pod()?, Some(node.clone())))
         }
-        Subject::Evaluation(..)
-        | Subject::Object(..)
-        | Subject::Workload(..)
-        | Subject::Profile(_) => Some(subject.clone()),
+        Subject::Evaluation(..) | Subject::Object(..) | Subject::Workload(..) | Subject::Profile(_) => {
+            Some(subject.clone())
+        }
         Subject::Attempt(number) => {
             let cycle = cx.view.scheduler.cycle.as_ref().filter(|cycle| cycle.number == *number)?;
             Some(Subject::Evaluation(cycle.pod_key(), None))

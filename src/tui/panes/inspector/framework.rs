@@ -43,7 +43,7 @@ impl Panel for FrameworkPanel {
         let points: Vec<_> = POINTS.into_iter().filter(|(point, _)| !profile.at(*point).is_empty()).collect();
         let mut columns = vec![Column::name("PLUGIN"), Column::left("FROM")];
         columns.extend(points.iter().map(|(point, short)| {
-            Column::right(if width >= FULL_NAMES_FROM { point.as_str() } else { *short })
+            Column::right(if width >= FULL_NAMES_FROM { point.as_str() } else { short })
         }));
         let cells = |plugin: &PluginInstance| {
             let source = match plugin.enabled_by {
