@@ -1,6 +1,6 @@
 //! The table that every list uses: its selection, filter and sort order, and what a click hits.
 //!
-//! A pane describes its [`Item`]s. A [`Query`] filters and sorts them into [`Rows`], in a job if they are many. Only the
+//! A pane describes its `Item`s. A `Query` filters and sorts them into `Rows`, in a job if they are many. Only the
 //! visible rows are built and measured, so the cost of a frame is independent of their number.
 
 use std::cmp::Reverse;
