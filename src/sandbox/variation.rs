@@ -1,4 +1,4 @@
-//! The choices that a real cluster makes by chance, and that a prediction therefore has to vary.
+//! The choices that are random in a real cluster, and that a prediction therefore has to vary.
 
 use std::collections::BTreeMap;
 

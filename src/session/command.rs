@@ -188,7 +188,7 @@ pub enum RecordTo {
 /// Starts an analysis or applies its result. An analysis does not change the session.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum AnalysisCommand {
-    /// Inspects the scheduler: every plugin's result for a pod, or its internal state.
+    /// Inspects the scheduler: every plugin's result for a pod, or the plugin calls of a cycle.
     Inspect(Inspect),
     /// Stops repeating the last inspection after each step.
     StopInspecting,

@@ -217,7 +217,7 @@ enum Resolved<'a> {
 }
 
 fn resolve(line: &str) -> Result<Resolved<'_>, CommandLineError> {
-    let mut words = line.split_whitespace();
+    let mut words = schedscope_sandbox::edit::command_words(line).into_iter();
     let typed = words.next().ok_or(CommandLineError::Empty)?;
     let mut head = resolve_alias(typed).unwrap_or(typed).split(' ');
     let name = head.next().unwrap_or(typed);

@@ -73,12 +73,10 @@ pub struct ResourceList {
     pub owner: Option<(WorkloadKind, Str)>,
 }
 
-/// Returns the pods of a workload.
-pub(crate) fn pods_of(kind: WorkloadKind, key: &NamespacedName, view: &SessionView) -> Vec<Arc<Pod>> {
-    let Some(cluster) = view.diagnoser.as_ref().map(|diagnoser| diagnoser.cluster()) else {
-        return Vec::new();
-    };
+/// Returns the pods of a workload, or `None` if the workload is not known.
+pub(crate) fn pods_of(kind: WorkloadKind, key: &NamespacedName, view: &SessionView) -> Option<Vec<Arc<Pod>>> {
+    let cluster = view.diagnoser.as_ref()?.cluster();
     let all = cluster.workloads();
     let owner = all.iter().find(|it| it.workload.kind() == kind && it.workload.key() == *key);
-    owner.map(|owner| all.pods(owner.workload)).unwrap_or_default()
+    owner.map(|owner| all.pods(owner.workload))
 }

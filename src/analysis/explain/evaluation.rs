@@ -67,9 +67,11 @@ fn one_change(evaluation: &PodEvaluation, node: &Str, rejection: &Rejection) -> 
     };
     let message = rejection.status.message();
     let tainted = info.and_then(|info| info.node()).filter(|_| plugin == names::TAINT_TOLERATION);
-    let mut reason = if let Some(node) = tainted {
-        let taints = untolerated_taints(&evaluation.trace.pod_info.pod, node).map(ToString::to_string);
-        format!("untolerated taint {}", listed(&taints.collect::<Vec<_>>(), 4))
+    let taints =
+        tainted.into_iter().flat_map(|node| untolerated_taints(&evaluation.trace.pod_info.pod, node));
+    let taints: Vec<String> = taints.map(ToString::to_string).collect();
+    let mut reason = if !taints.is_empty() {
+        format!("untolerated taint {}", listed(&taints, 4))
     } else if missing.is_empty() {
         if message.is_empty() { rejection.status.code().to_string() } else { message }
     } else {

@@ -56,7 +56,10 @@ pub(super) fn score_lines(call: &ExtenderTrace, raw: i64, normalized: i64) -> Ve
     match &call.error {
         Some(_) => vec![describe_extender_call(call), String::from("a failed call adds nothing")],
         None => vec![
-            format!("{} returned {raw} of 10", call.url),
+            match raw {
+                0 => format!("{} returned 0 of 10, or no score for this node", call.url),
+                _ => format!("{} returned {raw} of 10", call.url),
+            },
             format!("normalized: {raw} x 100 / 10 (MaxExtenderPriority) = {normalized}"),
         ],
     }

@@ -27,9 +27,13 @@ impl Scale {
         scale.unwrap_or(Self { size: 1, suffix: smallest })
     }
 
-    /// Formats an amount, rounded down to about three digits. A negative amount counts as 0.
+    /// Formats an amount, rounded down to about three digits. A negative amount counts as 0. A sum too large to
+    /// read in millicores has its own unit.
     pub(crate) fn show(self, amount: i64) -> String {
         let amount = amount.max(0);
+        if self.suffix == "m" && amount >= 100_000 {
+            return format!("{} cpu", amount / 1000);
+        }
         let whole = amount / self.size;
         let mut decimals = format!("{:03}", amount % self.size * 1000 / self.size);
         decimals.truncate(match whole {

@@ -322,7 +322,7 @@ pub fn note_message(note: &DrainNote, pods: &[NamespacedName]) -> String {
     let names = names(pods);
     match note {
         DrainNote::NotReached => format!(
-            "kubectl does not get to the later nodes, which stay cordoned. These pods are not evicted: {names}."
+            "While the drain is blocked, the later nodes stay cordoned and these pods are not evicted: {names}."
         ),
         DrainNote::EmptyDir => {
             format!(

@@ -42,6 +42,7 @@ pub fn call_log(debugger: &Debugger) -> Result<CallLog, CallsError> {
     let start = before.map_or(history.start(), |position| position + 1);
     let (from, mut copy) = history.copy_before(branch, start).ok_or(CallsError::NotInHistory)?;
     let recorder = CallRecorder::new(trace);
+    copy.scheduler_mut().disable_metrics();
     copy.set_lean(true);
     for position in from..=end {
         if position == start {

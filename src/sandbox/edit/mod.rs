@@ -33,7 +33,7 @@ use crate::faults::FaultChange;
 pub use editable::{EditNote, EditableManifest};
 pub use node_selection::NodeSelection;
 pub use outcome::{ApplySummary, EditError, EditOutcome};
-pub use rule_change::RuleChange;
+pub use rule_change::{RuleChange, command_words};
 pub use target::EditTarget;
 
 /// A change to a sandbox. `Display` formats it in the imperative, such as `drain node-1`.

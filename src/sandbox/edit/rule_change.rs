@@ -13,6 +13,21 @@ pub enum RuleChange {
     Delete(String),
 }
 
+/// Splits a command into words. The expression of a `rule` command is one word, because its whitespace can be part of a
+/// string or end a comment.
+pub fn command_words(line: &str) -> Vec<&str> {
+    let mut words = Vec::new();
+    let mut rest = line.trim();
+    while !rest.is_empty() {
+        let is_expression = matches!(words[..], ["rule", _, _]);
+        let (word, after) =
+            rest.split_once(char::is_whitespace).filter(|_| !is_expression).unwrap_or((rest, ""));
+        words.push(word);
+        rest = after.trim_start();
+    }
+    words
+}
+
 impl RuleChange {
     /// Parses `filter NAME EXPRESSION`, `score NAME EXPRESSION` or `delete NAME`.
     pub fn parse(words: &[&str]) -> Option<Self> {

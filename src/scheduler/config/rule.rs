@@ -93,8 +93,9 @@ impl Rule {
         if !is_identifier || name.len() > MAX_NAME_LEN {
             return Err(RuleError::InvalidName);
         }
-        // Rejections by extenders are attributed to `Extender`.
-        if is_in_tree(name) || name == "Extender" { Err(RuleError::NameTaken) } else { Ok(()) }
+        // Rejections by extenders are attributed to `Extender`, and their scores to `Extender1` and so on.
+        let is_extender = name.trim_end_matches(|c: char| c.is_ascii_digit()) == "Extender";
+        if is_in_tree(name) || is_extender { Err(RuleError::NameTaken) } else { Ok(()) }
     }
 
     /// Returns the valid rules of all profiles. Equal ones are returned once.

@@ -27,7 +27,7 @@ pub(super) struct WhatIf {
 impl WhatIf {
     /// Parses `text` as a list of edits and starts a query for them.
     pub fn start(&mut self, target: &Target, text: &str) -> Result<(), CommandError> {
-        let arguments: Vec<&str> = text.split_whitespace().collect();
+        let arguments = schedscope_sandbox::edit::command_words(text);
         let edits = parse(&arguments, &read_file)?;
         if edits.is_empty() {
             return Err(CommandError::EmptyWhatIf);

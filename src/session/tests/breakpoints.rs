@@ -342,6 +342,6 @@ fn condition_on_an_unknown_plugin_produces_a_warning() {
 #[test]
 fn condition_on_an_unknown_pod_produces_a_warning() {
     let mut session = session();
-    set_breakpoint(&mut session, "pod == shop/nobody");
-    assert!(notice(&session).contains("there is no pod shop/nobody"), "{}", notice(&session));
+    set_breakpoint(&mut session, "pod == shop/unknown");
+    assert!(notice(&session).contains("there is no pod shop/unknown"), "{}", notice(&session));
 }

@@ -31,9 +31,11 @@ fn current_pod(call: &Invocation<'_>) -> ParseResult<NamespacedName> {
             cycle.map(|cycle| cycle.pod_key())
         }
         Some(Subject::Attempt(number)) => cycle.filter(|it| it.number == *number).map(|it| it.pod_key()),
-        Some(Subject::Workload(kind, key)) => {
-            pods_of(*kind, key, call.view).iter().find(|pod| !pod.is_assigned()).map(|pod| pod.key())
-        }
+        Some(Subject::Workload(kind, key)) => pods_of(*kind, key, call.view)
+            .iter()
+            .flatten()
+            .find(|pod| !pod.is_assigned())
+            .map(|pod| pod.key()),
         _ => return call.selected_pod(),
     };
     pod.ok_or(CommandLineError::NotSelected { kind: "Pending pod" })
@@ -126,7 +128,10 @@ pub(super) fn describe(call: &Invocation<'_>) -> ParseResult {
         ("plugin", _) => plugin(call, name)?,
         (_, Some(Kind::Pod)) => Subject::Pod(call.pod(name)),
         (_, Some(Kind::Node)) => Subject::Node(Str::from(name)),
-        (_, Some(kind)) => Subject::Object(kind, object_key(kind, name)),
+        (_, Some(kind)) => match WorkloadKind::from_name(kind.as_str()) {
+            Some(workload) => Subject::Workload(workload, namespaced_name(name)),
+            None => Subject::Object(kind, object_key(kind, name)),
+        },
         (_, None) => {
             let unknown = CommandLineError::UnknownKind { kind: kind.to_owned(), synopsis: call.synopsis };
             Subject::Workload(WorkloadKind::from_name(kind).ok_or(unknown)?, namespaced_name(name))

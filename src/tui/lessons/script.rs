@@ -125,7 +125,7 @@ impl ScriptStep {
         if text.contains("kind:") || text.trim_start().starts_with('{') {
             return Ok(Self::Edit(Edit::Apply { source: source.to_owned(), text: text.to_owned() }));
         }
-        let words: Vec<&str> = text.split_whitespace().collect();
+        let words = schedscope_sandbox::edit::command_words(text);
         let invalid = || ScriptError::Step(text.to_owned());
         let edit = match words.as_slice() {
             ["run", until @ ..] => return Ok(Self::Run(Until::parse(&until.join(" "))?)),

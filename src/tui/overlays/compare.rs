@@ -23,7 +23,7 @@ const COLUMNS: [Column; 5] = [
     Column::name("FIRST"),
     Column::name("SECOND"),
     Column::right("ATTEMPT").optional(1),
-    Column::text("CAUSE"),
+    Column::text("CAUSE").optional(1),
 ];
 /// Rows reserved for the explanation of the selected pod.
 const REASONS: u16 = 6;
@@ -134,7 +134,7 @@ impl Overlay for CompareOverlay {
         let names = names(comparison);
         let width = screen.width.saturating_sub(6);
         let n_rows = text::length(comparison.difference.pods.len()).max(1);
-        let title = Line::from(format!("{} and {}", names[0], names[1]));
+        let title = Line::from(format!("{} (first) and {} (second)", names[0], names[1]));
         let height =
             if comparison.difference.pods.is_empty() { 4 } else { n_rows.saturating_add(REASONS + 6) };
         let size = (width + 2, height);

@@ -212,6 +212,31 @@ fn an_error_does_not_outlast_the_list_that_it_is_about() {
 }
 
 #[test]
+fn compare_drops_other_columns_before_it_cuts_names() {
+    let names = ["general-purpose-a-001", "memory-optimized-b-02"];
+    let name = "checkout-7d9c6b5f4";
+    let manifest = node(names[0], "8") + &node(names[1], "2") + &pod(name, "1", "", "");
+    let mut backend = SandboxBackend::new(sandbox(&manifest));
+    backend.command(RunCommand::StepCycle);
+    backend.command(NavigateCommand::Back(BackTo::Start));
+    backend.command(Edit::Cordon(names[0].into()));
+    let mut shell = dark_shell(backend.view(0));
+    backend.command(AnalysisCommand::Compare(0, 1));
+    shell.on_view(Arc::new(backend.view(1)));
+    let text = screen(&mut shell, (80, 24));
+    let is_whole = |line: &str| line.contains(name) && names.iter().all(|node| line.contains(node));
+    assert!(text.lines().any(is_whole), "{text}");
+}
+
+#[test]
+fn workload_that_does_not_exist_is_not_found() {
+    let mut shell = dark_shell(SandboxBackend::new(sandbox(&node("a", "4"))).view(0));
+    super::console::type_command(&mut shell, "describe deploy/nope");
+    let text = screen(&mut shell, (120, 36));
+    assert!(text.contains("default/nope not found."), "{text}");
+}
+
+#[test]
 fn compare_counts_tie_breaks_and_pods_of_one_branch_apart() {
     let nodes: String = (0..8).map(|n| node(&format!("n{n}"), "4")).collect();
     let compared = |edit: Edit| {

@@ -20,7 +20,7 @@ fn run(view: SessionView, line: &str) -> (Vec<String>, String) {
 
 #[test]
 fn rule_is_sent_as_typed_but_never_to_a_live_cluster() {
-    for arguments in ["filter A node.metadata.name != 'a b'", "score B 100 - size(node.pods)", "delete A"] {
+    for arguments in ["filter A node.metadata.name != 'a  b'", "score B 100 - size(node.pods)", "delete A"] {
         let line = format!("rule {arguments}");
         assert_eq!(run(session(1), &line).0, [arguments]);
         let (sent, screen) = run(on_live(session(1), true, ""), &line);

@@ -27,7 +27,7 @@ fn read_step(field: &Field<'_>, sources: ExternalSources<'_>) -> Vec<Step> {
         n_kinds += 1;
         for line in field.one_or_more() {
             let Some(text) = line.text() else { continue };
-            let split: Vec<&str> = text.split_whitespace().collect();
+            let split = crate::edit::command_words(&text);
             if let ["fault", arguments @ ..] = split.as_slice() {
                 match FaultChange::parse(arguments) {
                     Ok(change) => actions.push((StepAction::Edit(Edit::Fault(change)), line.line())),

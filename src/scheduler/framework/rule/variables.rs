@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, LazyLock};
+use std::sync::{Arc, LazyLock, OnceLock};
 
 use schedscope_api::objects::{
     Affinity, Condition, Container, ContainerImage, ContainerPort, LabelSelector, LabelSelectorRequirement,
@@ -45,6 +45,8 @@ impl Variables {
         const FIELDS: &[&str] = &["metadata", "spec", "status", "allocatable", "requested", "pods"];
         let were_pods_read = Arc::new(AtomicBool::new(false));
         let (info, flag) = (node.clone(), Arc::clone(&were_pods_read));
+        // A read costs one unit, so a nested comprehension must not convert the pods each time.
+        let pods = OnceLock::new();
         let node = Data::object(FIELDS, move |field| {
             flag.fetch_or(matches!(field, "requested" | "pods"), Ordering::Relaxed);
             Some(match field {
@@ -53,7 +55,7 @@ impl Variables {
                 "status" => info.node()?.status.data(),
                 "allocatable" => info.allocatable().data(),
                 "requested" => info.requested().data(),
-                "pods" => Data::list(info.pods().iter().map(|pod| pod.data())),
+                "pods" => pods.get_or_init(|| Data::list(info.pods().iter().map(|pod| pod.data()))).clone(),
                 _ => return None,
             })
         });

@@ -838,8 +838,9 @@ let mut outcome = Status::skip();
             let name = plugin.name();
             let since = self.metering.stamp_if(state.is_sample);
             state.begin_call();
-let (result, status) = pre_bind.pre_bind_pre_flight(handle, state, pod, node_name);
-state.end_call(|| Call::new(Method::PreBindPreFlight, name, Returned::PreFlight(&status, result.allow_parallel)));
+            let (result, status) = pre_bind.pre_bind_pre_flight(handle, state, pod, node_name);
+            let returned = Returned::PreFlight(&status, result.allow_parallel);
+            state.end_call(|| Call::new(Method::PreBindPreFlight, name, returned));
             self.metering.plugin(name, "PreBindPreFlight", status.code(), since);
             verdicts.push(PluginVerdict::new(name, &status));
             if result.allow_parallel {

@@ -50,7 +50,10 @@ pub(super) fn object(page: &mut Page, kind: Kind, key: &NamespacedName, cx: &Cx<
 }
 
 pub(super) fn workload(page: &mut Page, kind: WorkloadKind, key: &NamespacedName, cx: &Cx<'_>) {
-    let mut pods = pods_of(kind, key, cx.view);
+    let Some(mut pods) = pods_of(kind, key, cx.view) else {
+        page.text(format!("{kind} {key} not found."), Role::Muted);
+        return;
+    };
     pods.sort_by_key(|pod| pod.is_assigned());
     let n_pending = pods.partition_point(|pod| !pod.is_assigned());
     page.text(format!("{}, {n_pending} Pending.", explain::counted(pods.len(), "pod")), Role::Text);

@@ -9,7 +9,7 @@ use schedscope_scheduler::framework::{Code, Status};
 use schedscope_scheduler::trace::Phase;
 use schedscope_session::RunState;
 
-use super::panel::{Body, Panel, PanelRow, labeled, span, table};
+use super::panel::{Body, Panel, PanelRow, is_predicted, labeled, span, table};
 use super::stepper::{CurrentCall, call_log, why_unavailable};
 use crate::action::{Action, Context};
 use crate::panes::{Cx, Subject, names};
@@ -117,7 +117,7 @@ fn savings(log: &CallLog, phase: Phase, calls: &PhaseCalls) -> Vec<String> {
             filter.verdicts.len().saturating_sub(calls.listed_nodes.len() + calls.omitted_nodes.len());
         let why = match &filter.nominated_node {
             Some(node) if filter.node_hint.as_ref() == Some(node) => {
-                format!("{node} of the last ranking passed")
+                format!("{node}, from the previous pod's ranking, passed")
             }
             Some(node) => format!("the nominated node {node} passed"),
             None if trace.verdicts(Phase::PreFilter).iter().any(|it| it.node_names.is_some()) => {
@@ -233,6 +233,9 @@ fn result(call: &PluginCall, cx: &Cx<'_>) -> (String, Role) {
             coded(Code::Success, first_of(fragments.iter().map(|it| it.key.to_owned())))
         }
         (CallResult::Blocked, _) => coded(Code::Wait, "waits for the API server".to_owned()),
+        (CallResult::Sent(request), _) if is_predicted(cx) => {
+            (format!("not sent: {}", request_text(request)), Role::Accent)
+        }
         (CallResult::Sent(request), _) => (request_text(request), Role::Accent),
     }
 }

@@ -25,7 +25,7 @@ use crate::theme::Role;
 use crate::widgets::cursor::Cursor;
 use crate::widgets::share::{Demand, grow, share};
 use crate::widgets::{frame, table, text};
-use panel::{Body, Panel, PanelRow, span};
+use panel::{Body, Panel, PanelRow, is_predicted, span};
 use stepper::CallStepper;
 
 /// The columns before a line, for the mark of a change.
@@ -281,12 +281,13 @@ impl Pane for InspectorPane {
 
     fn title(&self, cx: &Cx<'_>) -> Line<'static> {
         let dot = cx.glyphs.dot;
+        let kind = if is_predicted(cx) { "predicted cycle" } else { "cycle" };
         let cycle = cx
             .view
             .scheduler
             .cycle
             .as_ref()
-            .map(|it| format!(" {dot} cycle {}, {}", it.number, it.pod_key()));
+            .map(|it| format!(" {dot} {kind} {}, {}", it.number, it.pod_key()));
         let key = cx.key_in(Action::NextMode, self.contexts());
         Line::from(vec![
             text::span(format!("inspector{}", cycle.unwrap_or_default()), Style::new()),

@@ -52,7 +52,7 @@ impl Panel for OrderPanel {
         rows.extend(result.map(|line| PanelRow::new(line).changed(has_just_run)));
 
         let summary = match filter.and_then(|filter| filter.nominated_node.as_ref()) {
-            Some(node) => format!("no search: {node} was tried first and passed"),
+            Some(node) => format!("no search: {node} was evaluated first and passed"),
             None => format!(
                 "start at index {start}, find {} of {}",
                 sampling.n_to_find(),

@@ -3,6 +3,9 @@
 use ratatui::layout::Rect;
 use ratatui::text::{Line, Span};
 
+use schedscope_analysis::explain::Decision;
+
+use crate::panes::predicted::cycle_decision;
 use crate::panes::{Cx, Subject};
 use crate::theme::Role;
 use crate::widgets::grid::{self, Cell, Column, Grid};
@@ -100,4 +103,9 @@ pub(super) fn table(
     let grid = Grid::fit(columns, &rows.iter().collect::<Vec<_>>(), area);
     let lines = rows.iter().map(|row| PanelRow::new(grid.line(row, cx)));
     (PanelRow::new(grid.heading_line(cx)), lines.collect())
+}
+
+/// Returns whether the cycle on screen is a prediction, which writes nothing to the cluster.
+pub(super) fn is_predicted(cx: &Cx<'_>) -> bool {
+    cx.view.scheduler.cycle.as_ref().is_some_and(|it| cycle_decision(it.number, cx) == Decision::Predicted)
 }

@@ -64,7 +64,7 @@ impl Panel for QueuePanel {
         let info = &entry.info;
         let statuses = [
             ("Unschedulable", &info.unschedulable_plugins, "a Queue hint leads to backoff"),
-            ("Pending", &info.pending_plugins, "a Queue hint skips backoff"),
+            ("Pending", &info.pending_plugins, "a Queue hint would skip backoff"),
         ];
         if statuses.iter().all(|(_, plugins, _)| plugins.is_empty()) {
             let n_errors = info.consecutive_errors_count;

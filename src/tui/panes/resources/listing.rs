@@ -211,7 +211,7 @@ fn pods(list: &ResourceList, cluster: Option<&Sandbox>, cx: &Cx<'_>) -> Listing 
         owner.map(|((kind, name), namespace)| (*kind, NamespacedName::new(namespace.clone(), name.clone())));
     let pods: Vec<Arc<Pod>> = match (cluster, &owner, &list.namespace) {
         (None, ..) => Vec::new(),
-        (_, Some((kind, key)), _) => pods_of(*kind, key, cx.view),
+        (_, Some((kind, key)), _) => pods_of(*kind, key, cx.view).unwrap_or_default(),
         (Some(cluster), None, Some(namespace)) => {
             cluster.api().objects().pods_in(namespace).cloned().collect()
         }
