@@ -12,8 +12,7 @@ FROM ${BUILD_IMAGE} AS build
 RUN apk add --no-cache ca-certificates musl-dev make
 WORKDIR /src
 COPY . .
-# Link statically against musl.
-ENV RUSTFLAGS="-C target-feature=+crt-static"
+# The musl targets link statically by default. RUSTFLAGS must not request it, because they also apply to procedural macros.
 RUN --mount=type=cache,target=/usr/local/cargo/registry \
     --mount=type=cache,target=/src/target \
     cargo build --profile dist --locked --bin schedscope \

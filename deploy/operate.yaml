@@ -1,5 +1,5 @@
 # Permissions to run as a scheduler (`schedscope serve`, `schedscope live --operate`): the read permissions from
-# observe.yaml and the write permissions below.
+# base/observe.yaml and the write permissions below.
 apiVersion: v1
 kind: ServiceAccount
 metadata:

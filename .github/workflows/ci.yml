@@ -44,4 +44,6 @@ jobs:
         with:
           path: ~/.cache/schedscope-ci
           key: go-programs-${{ runner.arch }}-${{ steps.go.outputs.go-version }}-${{ hashFiles('.ci/run', 'tests/**/peer/**') }}
+      - name: Update the package lists, from which promtool is downloaded
+        run: sudo apt-get update
       - run: .ci/run

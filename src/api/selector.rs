@@ -130,6 +130,7 @@ impl fmt::Display for Requirement {
         let values = values.join(",");
         let key = &self.key;
         match self.operator {
+            Operator::In if self.values.len() == 1 => write!(f, "{key}={values}"),
             Operator::In => write!(f, "{key} in ({values})"),
             Operator::NotIn => write!(f, "{key} notin ({values})"),
             Operator::Exists => f.write_str(key),
@@ -404,6 +405,6 @@ mod tests {
         let mut selector = requirement("tier", "In", &["front", "back"]);
         selector.match_labels = labels(&[("app", "web")]);
         let parsed = Selector::from_label_selector(Some(&selector)).unwrap();
-        assert_eq!(parsed.to_string(), "app in (web),tier in (back,front)");
+        assert_eq!(parsed.to_string(), "app=web,tier in (back,front)");
     }
 }

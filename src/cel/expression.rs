@@ -43,7 +43,7 @@ impl Expression {
             let (offset, message) = match failure {
                 Failure::Issues(issues) => {
                     let first = issues.into_iter().min_by_key(|issue| issue.position);
-                    first.map(|issue| (issue.position, issue.message)).unwrap_or_default()
+                    first.map(|issue| (issue.position, without_token_list(issue.message))).unwrap_or_default()
                 }
                 Failure::ResultType(found) => (None, format!("must evaluate to {expected}, not {found}")),
                 Failure::Plan(error) => (None, error.to_string()),
@@ -76,6 +76,14 @@ impl Expression {
 
     fn evaluate(&self, variables: &[(&str, Data)]) -> Result<Value, RuntimeError> {
         evaluate(&self.0, variables, MAX_COST).0.map_err(RuntimeError)
+    }
+}
+
+/// Shortens a syntax error that lists every token that can start an expression, as those of device selectors must.
+fn without_token_list(message: String) -> String {
+    match message.rsplit_once(" expecting {") {
+        Some((found, tokens)) if tokens.contains("NUM_FLOAT") => format!("{found} expecting an expression"),
+        _ => message,
     }
 }
 

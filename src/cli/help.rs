@@ -113,6 +113,7 @@ const EXAMPLES: &[(&str, &[Example])] = &[
     ("serve", &[
         ("Run with kube-scheduler's flags", "serve --config scheduler.yaml --kubeconfig scheduler.conf"),
         ("Allow consoles on this machine to attach", "serve --config scheduler.yaml --console-socket"),
+        ("Record a day of the cluster's own scheduler, without writing", "serve --observe --history-duration 24h --history-dir history"),
     ]),
     ("attach", &[
         ("View a scheduler that was started with --console-socket", "attach"),

@@ -12,6 +12,7 @@ mod exit_code;
 mod flags;
 mod help;
 mod history;
+mod live_session;
 mod logging;
 mod output;
 mod program;

@@ -11,6 +11,7 @@ use schedscope_api::inventory::Inventory;
 use schedscope_api::objects::Pod;
 use schedscope_api::watch::WatchEvent;
 use schedscope_api::{Kind, NamespacedName, Object, Str, Time, Uid};
+use schedscope_observation::Delivery;
 use schedscope_recording::{InputSink, MarkKind, handle_input};
 use schedscope_scheduler::effect::{ApiFailure, ApiFailureReason, Effect, EffectId, EffectKind};
 use schedscope_scheduler::framework::Framework;
@@ -20,7 +21,7 @@ use schedscope_scheduler::trace::{CycleOutcome, CycleTrace};
 use schedscope_scheduler::{Scheduler, SchedulerError, SchedulerOptions};
 
 use crate::alternatives::{Alternative, BestMatch};
-use crate::disagreement::{Analyzer, Delivery};
+use crate::disagreement::Analyzer;
 use crate::heartbeat::Heartbeat;
 use crate::informers::{Informers, Report};
 use crate::observer::{Decision, Observer};
@@ -384,13 +385,25 @@ impl Engine {
     }
 
     fn predict_failure(&mut self) {
-        let Some(trace) = self.scheduler.newest_trace() else { return };
-        let (CycleOutcome::Unschedulable { message, .. } | CycleOutcome::Error { message }) = &trace.outcome
-        else {
-            return;
-        };
-        let decision = Decision::Unschedulable(message.as_str().into());
-        self.observer.predict(&trace.pod_info.pod, decision, self.now);
+        // A headless session has summaries, but no traces.
+        let Some(cycle) = self.scheduler.history().back() else { return };
+        if let CycleOutcome::Unschedulable { message, .. } | CycleOutcome::Error { message } = &cycle.outcome
+            && let Some(pod) = self.informers.objects().pods.get(&cycle.pod)
+        {
+            self.observer.predict(pod, Decision::Unschedulable(message.as_str().into()), self.now);
+        }
+    }
+
+    /// Removes the prediction of a deleted pod, and fails its bind.
+    fn forget(&mut self, uid: &Uid, now: Time) {
+        self.observer.forget(uid);
+        let deleted = failure(ApiFailureReason::NotFound, "the pod is gone");
+        if let Some(position) = self.to_confirm.iter().position(|bind| bind.uid == *uid)
+            && let Some(bind) = self.to_confirm.remove(position)
+        {
+            self.input(Input::EffectDone { id: bind.id, result: Err(deleted.clone()) }, now);
+        }
+        self.complete_predicted_bind(uid, Err(deleted), now);
     }
 
     /// Compares a watch event with the predictions. Must run before the verifier receives the event.
@@ -398,25 +411,19 @@ impl Engine {
         let (old, new) = match input {
             Input::Updated { old: Object::Pod(old), new: Object::Pod(new) } => (Some(old), new),
             Input::Added(Object::Pod(new)) => (None, new),
-            Input::Deleted(Object::Pod(pod)) => {
-                self.observer.forget(pod.uid());
-                let deleted = failure(ApiFailureReason::NotFound, "the pod is gone");
-                if let Some(position) = self.to_confirm.iter().position(|bind| bind.uid == *pod.uid())
-                    && let Some(bind) = self.to_confirm.remove(position)
-                {
-                    self.input(Input::EffectDone { id: bind.id, result: Err(deleted.clone()) }, now);
-                }
-                self.complete_predicted_bind(pod.uid(), Err(deleted), now);
-                return;
-            }
+            Input::Deleted(Object::Pod(pod)) => return self.forget(pod.uid(), now),
             _ => return,
         };
+        // A relist reports a pod that was replaced under the same name as an update.
+        if let Some(old) = old.filter(|old| old.uid() != new.uid()) {
+            self.forget(old.uid(), now);
+        }
         if self.mode != Mode::Observe || !self.informers.can_evaluate() {
             return;
         }
         // A pod that is first seen with a node or a failure was decided at an unknown time.
-        if let Some(old) = old.filter(|old| old.uid() == new.uid() && !old.is_assigned() && self.is_ours(new))
-            && let Some(theirs) = decision_between(old, new)
+        if let Some(old) = old.filter(|_| self.is_ours(new))
+            && let Some(theirs) = Decision::between(old, new)
         {
             let case = self.observer.observe(new, theirs, now);
             self.analyzer.submit(case, old, &mut self.verifier);
@@ -508,20 +515,4 @@ pub fn event_of(input: &Input) -> Option<WatchEvent> {
 
 fn failure(reason: ApiFailureReason, message: &str) -> ApiFailure {
     ApiFailure { reason, message: message.to_owned() }
-}
-
-/// Returns the decision that an update of a pending pod reveals, if any.
-fn decision_between(old: &Pod, new: &Pod) -> Option<Decision> {
-    if new.is_assigned() {
-        return Some(Decision::Node(new.spec.node_name.clone()));
-    }
-    let message = unschedulable_message(new)?;
-    (unschedulable_message(old).as_ref() != Some(&message)).then_some(Decision::Unschedulable(message))
-}
-
-/// Returns the message of the pod's `PodScheduled` condition if it is `Unschedulable`.
-fn unschedulable_message(pod: &Pod) -> Option<Str> {
-    pod.condition("PodScheduled")
-        .filter(|condition| condition.status == "False" && condition.reason == "Unschedulable")
-        .map(|condition| condition.message.as_str().into())
 }

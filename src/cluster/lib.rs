@@ -31,6 +31,7 @@ pub mod observer;
 pub mod pod_ordering;
 pub mod preflight;
 pub mod rbac;
+pub mod read_only;
 pub mod reflector;
 pub mod reload;
 pub mod requests;

@@ -17,6 +17,7 @@ use crate::connect::Target;
 use crate::leadership::Leadership;
 use crate::mutation::{Mutation, MutationRow, Outcome};
 use crate::preflight::{PreflightCheck, UserIdentity};
+use crate::read_only::ReadOnly;
 
 const MAX_MUTATIONS: usize = 200;
 
@@ -40,9 +41,6 @@ pub struct OperatorSettings {
     pub write_verbosity: Option<u64>,
     /// Whether to serve scheduler names that the holder of another Lease already serves.
     pub serves_anyway: bool,
-    /// Whether arming is refused, because the configuration was adapted for analysis. It may then have profiles
-    /// for scheduler names that the user did not configure.
-    pub is_analysis_only: bool,
     /// Whether to delay listing until this instance is the leader (`delayCacheUntilActive`).
     pub delays_caches: bool,
     /// The name of the console's user, for the audit file.
@@ -54,6 +52,8 @@ pub struct OperatorSettings {
 /// The arming state and recent writes, for display.
 #[derive(Clone, Debug)]
 pub struct OperatorView {
+    /// Why the session cannot be armed, if it has no client that can write.
+    pub read_only: Option<ReadOnly>,
     /// This instance's progress toward becoming the active scheduler.
     pub leadership: Leadership,
     /// The election's Lease, as `namespace/name`. `None` without leader election.
@@ -262,6 +262,7 @@ impl MutationLog {
         let (is_from_server, name) = (reported.is_some(), reported.unwrap_or_else(|| self.user.clone()));
         let audit = self.settings.audit.as_ref();
         OperatorView {
+            read_only: None,
             leadership: leadership.clone(),
             lease,
             user: UserIdentity { is_from_server, name },

@@ -9,25 +9,9 @@ use std::fmt;
 use schedscope_api::objects::Pod;
 use schedscope_api::{Duration, NamespacedName, Str, Time, Uid};
 
+pub use schedscope_observation::Decision;
+
 const MAX_COMPARISONS: usize = 1_000;
-
-/// A scheduler's decision for a pod.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Decision {
-    /// The pod is scheduled on this node.
-    Node(Str),
-    /// The pod is unschedulable, with this message.
-    Unschedulable(Str),
-}
-
-impl fmt::Display for Decision {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Node(node) => f.write_str(node),
-            Self::Unschedulable(_) => f.write_str("unschedulable"),
-        }
-    }
-}
 
 /// The classification of a prediction against the cluster's decision.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

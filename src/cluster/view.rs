@@ -8,7 +8,7 @@ use schedscope_scheduler::effect::EffectId;
 use crate::alternatives::BestMatch;
 use crate::connect::Target;
 use crate::engine::{ArmedPeriod, Engine, Mode};
-use crate::informers::{InformerState, PartialView};
+use crate::informers::{InformerState, Informers, PartialView};
 use crate::mutation_log::OperatorView;
 use crate::observer::{Agreement, Comparison, Decision, Share};
 
@@ -39,6 +39,30 @@ pub struct InformerRow {
     pub n_lists: u64,
     /// Number of watch events received.
     pub n_changes: u64,
+}
+
+impl InformerRow {
+    /// Returns the status of each informer.
+    pub fn all(informers: &Informers) -> Vec<Self> {
+        let objects = informers.objects();
+        let rows = informers.iter().map(|(kind, informer)| Self {
+            kind,
+            state: informer.state.clone(),
+            namespace: informer.namespace.clone(),
+            n_objects: objects.count(kind),
+            n_unreadable: informer.unreadable.len(),
+            unreadable: informer
+                .unreadable
+                .iter()
+                .take(MAX_UNREADABLE)
+                .map(|(key, error)| (key.clone(), error.as_str().into()))
+                .collect(),
+            last_report: informer.last_report,
+            n_lists: informer.n_lists,
+            n_changes: informer.n_changes,
+        });
+        rows.collect()
+    }
 }
 
 /// A bind that awaits confirmation.
@@ -107,23 +131,6 @@ impl LiveView {
     /// Creates a snapshot of the session.
     pub fn new(engine: &Engine, target: &Target, operator: OperatorView) -> Self {
         let observer = engine.observer();
-        let objects = engine.informers().objects();
-        let informers = engine.informers().iter().map(|(kind, informer)| InformerRow {
-            kind,
-            state: informer.state.clone(),
-            namespace: informer.namespace.clone(),
-            n_objects: objects.count(kind),
-            n_unreadable: informer.unreadable.len(),
-            unreadable: informer
-                .unreadable
-                .iter()
-                .take(MAX_UNREADABLE)
-                .map(|(key, error)| (key.clone(), error.as_str().into()))
-                .collect(),
-            last_report: informer.last_report,
-            n_lists: informer.n_lists,
-            n_changes: informer.n_changes,
-        });
         let to_confirm = engine.to_confirm().map(|bind| ConfirmRow {
             id: bind.id,
             pod: bind.pod.clone(),
@@ -138,7 +145,7 @@ impl LiveView {
             mode: engine.mode(),
             is_confirming: engine.is_confirming(),
             to_confirm: to_confirm.collect(),
-            informers: informers.collect(),
+            informers: InformerRow::all(engine.informers()),
             has_started: engine.informers().has_started(),
             comparisons: Arc::new(observer.comparisons().rev().cloned().collect()),
             counts: Agreement::ALL.iter().map(|agreement| (*agreement, observer.count(*agreement))).collect(),

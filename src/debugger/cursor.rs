@@ -342,7 +342,7 @@ impl Cursor {
         self.seek_in(self.history.branch(), to + 1).then_some(op)
     }
 
-    pub fn back_to_start(&mut self) -> bool {
+    fn back_to_start(&mut self) -> bool {
         let is_elsewhere = self.mid_cycle.is_some() || self.history.position() > self.history.start();
         self.seek_in(self.history.branch(), self.history.start());
         is_elsewhere

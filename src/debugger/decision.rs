@@ -1,10 +1,9 @@
 //! Finds a pod's last scheduling cycle in a recording.
 
 use std::ops::Range;
-use std::sync::Arc;
 
+use schedscope_api::Object;
 use schedscope_api::objects::Pod;
-use schedscope_api::{Object, Time};
 use schedscope_scheduler::input::Input;
 use schedscope_scheduler::trace::{CycleOutcome, CycleTrace};
 
@@ -29,28 +28,6 @@ struct FoundCycle {
     /// The positions from the checkpoint to the start of the cycle.
     lead_in: Range<usize>,
     trace: CycleTrace,
-}
-
-/// A pod that was deleted in a recording.
-#[derive(Clone, Debug)]
-pub struct DeletedPod {
-    /// The last version of the pod.
-    pub pod: Arc<Pod>,
-    /// The time of the deletion.
-    pub at: Time,
-}
-
-/// Returns the pod with this name that was deleted last before the current position. Without `namespace`, it may be in
-/// any namespace.
-pub fn find_deleted_pod(debugger: &Debugger, namespace: Option<&str>, name: &str) -> Option<DeletedPod> {
-    inputs_backward(debugger.history()).find_map(|(at, input)| match input {
-        Input::Deleted(Object::Pod(pod))
-            if *pod.metadata.name == *name && namespace.is_none_or(|it| *pod.metadata.namespace == *it) =>
-        {
-            Some(DeletedPod { pod: Arc::clone(pod), at })
-        }
-        _ => None,
-    })
 }
 
 /// Returns the last scheduling cycle of `pod` before the current position of a replay, or `None` if the recording has
@@ -96,13 +73,6 @@ fn find_cycle(
         end = from;
     }
     None
-}
-
-/// Returns the inputs before the current position, latest first, each with the time of its operation.
-fn inputs_backward(history: &History<Target>) -> impl Iterator<Item = (Time, &Input)> {
-    let groups =
-        (history.start()..history.position()).rev().filter_map(|at| history.entry(at)?.op.input_group());
-    groups.flat_map(|group| group.inputs().rev().map(|input| (group.at, input)))
 }
 
 /// Returns the position after the last operation before which the pod may have been pending.

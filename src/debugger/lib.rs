@@ -23,6 +23,7 @@ pub mod save;
 pub mod search;
 mod target;
 pub mod timeline;
+pub mod watch_log;
 
 pub use cursor::{Position, Step};
 pub use debugger::{Debugger, MoveStart, StepOutcome};

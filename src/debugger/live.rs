@@ -98,6 +98,11 @@ impl LiveCapture {
         Self { open: None, current: None, n_inputs: 0, pending: PendingEffects::default(), inventory }
     }
 
+    /// Returns the current coverage.
+    pub const fn inventory(&self) -> &Arc<Inventory> {
+        &self.inventory
+    }
+
     /// Sets the coverage of the open entry and of all later ones.
     pub fn set_inventory(&mut self, inventory: Arc<Inventory>) {
         self.inventory = inventory;

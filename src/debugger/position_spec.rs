@@ -6,6 +6,8 @@ use std::str::FromStr;
 use schedscope_api::time::{human_duration, parse_human_duration};
 use schedscope_api::{Duration, Time};
 
+const SECONDS_PER_DAY: u64 = 24 * 60 * 60;
+
 /// A position as the user specifies it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum PositionSpec {
@@ -23,6 +25,8 @@ pub enum PositionSpec {
     Elapsed(Duration),
     /// At this time.
     Time(Time),
+    /// At the latest occurrence of this time of day, in seconds since midnight UTC.
+    TimeOfDay(u64),
     /// After this percentage of the operations.
     Percent(u8),
 }
@@ -34,8 +38,33 @@ pub struct InvalidPosition(String);
 
 impl PositionSpec {
     /// An example of each form, for help and errors.
-    pub const FORMS: &str = "12 or cycle:12 (after that cycle), 2m14s (since the start), 50%, 2026-01-01T03:10:00Z, \
-                             input:345, start, end, or a marker as NAME or marker:NAME";
+    pub const FORMS: &str = "12 or cycle:12 (after that cycle), 2m14s (since the start), 50%, 03:10 (UTC), \
+                             2026-01-01T03:10:00Z, input:345, start, end, or a marker as NAME or marker:NAME";
+
+    /// Returns the time that a `Time` or a `TimeOfDay` stands for in a recording from `first` to `last`. Returns `None`
+    /// if the recording does not cover it, and for other positions.
+    pub fn time_within(&self, (first, last): (Time, Time)) -> Option<Time> {
+        let time = match *self {
+            Self::Time(time) => time,
+            Self::TimeOfDay(seconds) => {
+                let days = whole_seconds(last).checked_sub(seconds)? / SECONDS_PER_DAY;
+                Time::from_secs(days * SECONDS_PER_DAY + seconds)
+            }
+            _ => return None,
+        };
+        (first.truncate_to_second()..=last).contains(&time).then_some(first.max(time))
+    }
+}
+
+const fn whole_seconds(time: Time) -> u64 {
+    time.saturating_since(Time::ZERO).as_secs()
+}
+
+/// Parses `HH:MM` or `HH:MM:SS`, optionally followed by `Z` or an offset, as seconds since midnight UTC.
+fn parse_time_of_day(hour: &str, rest: &str) -> Option<u64> {
+    let zone = if rest.contains(['Z', 'z', '+', '-']) { "" } else { "Z" };
+    let time = Time::parse_rfc3339(&format!("2000-01-01T{hour:0>2}:{rest}{zone}"))?;
+    Some(whole_seconds(time) % SECONDS_PER_DAY)
 }
 
 impl FromStr for PositionSpec {
@@ -47,6 +76,9 @@ impl FromStr for PositionSpec {
             (Some(("cycle", number)), _) => number.parse().ok().map(Self::Cycle),
             (Some(("input", number)), _) => number.parse().ok().map(Self::Input),
             (Some(("marker", name)), _) => Some(Self::Marker(name.to_owned())),
+            (Some((hour, rest)), _) if matches!(hour.len(), 1 | 2) && is_number(hour) => {
+                parse_time_of_day(hour, rest).map(Self::TimeOfDay)
+            }
             (_, Some(number)) if is_number(number) => {
                 number.parse().ok().filter(|percent| *percent <= 100).map(Self::Percent)
             }
@@ -73,6 +105,9 @@ impl fmt::Display for PositionSpec {
             Self::Marker(name) => write!(f, "marker {name:?}"),
             Self::Elapsed(elapsed) => f.write_str(&human_duration(*elapsed)),
             Self::Time(time) => write!(f, "time {}", time.to_rfc3339()),
+            Self::TimeOfDay(seconds) => {
+                write!(f, "time {:02}:{:02}:{:02} UTC", seconds / 3600, seconds / 60 % 60, seconds % 60)
+            }
             Self::Percent(percent) => write!(f, "{percent}%"),
         }
     }

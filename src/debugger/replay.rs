@@ -11,7 +11,7 @@ use schedscope_api::Time;
 use schedscope_api::inventory::Inventory;
 use schedscope_recording::input_group::{InputGroup, InputGroupKind};
 use schedscope_recording::lazy::LazyRecord;
-use schedscope_recording::{Divergence, Header, Record, Replayer};
+use schedscope_recording::{Divergence, Header, HeaderError, Record, Replayer};
 use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::controllers::{ClusterInput, Controllers};
 use schedscope_sandbox::store::object_limit::ObjectLimit;
@@ -67,9 +67,17 @@ impl Replay {
             pending: PendingEffects::default(),
             divergence: None,
             object_limit: ObjectLimit::default(),
-            inventory: Arc::new(Inventory { version: header.version(), ..Inventory::default() }),
+            inventory: Arc::new(header.inventory()),
             seed: header.seed,
         }
+    }
+
+    /// Returns a replay whose scheduler has the same objects, and has made no decision. No input can follow.
+    pub(crate) fn without_predictions(&self) -> Result<Self, HeaderError> {
+        let (header, predictor) = (self.replayer.header(), self.replayer.scheduler());
+        let scheduler = header.scheduler_with(predictor.registry(), predictor.objects(), self.now)?;
+        let replayer = Replayer::with_scheduler(scheduler, header);
+        Ok(Self { replayer, pending: PendingEffects::default(), ..self.clone() })
     }
 
     /// Adopts the coverage of the informers during an operation of a live session.

@@ -94,11 +94,8 @@ fn resolve(cursor: &mut Cursor, marks: &Marks, spec: &PositionSpec) -> Option<us
         PositionSpec::End => end,
         PositionSpec::Percent(percent) => start + (end - start) * usize::from(*percent.min(&100)) / 100,
         PositionSpec::Elapsed(elapsed) => cursor.position_at(cursor.target().start() + *elapsed),
-        PositionSpec::Time(time) => {
-            let (first, last) = cursor.time_span();
-            (first.truncate_to_second()..=last)
-                .contains(time)
-                .then(|| cursor.position_at(first.max(*time)))?
+        PositionSpec::Time(_) | PositionSpec::TimeOfDay(_) => {
+            cursor.position_at(spec.time_within(cursor.time_span())?)
         }
         PositionSpec::Input(number) => {
             let starts_by = |entry: &StoredOperation<Target>| {
@@ -126,12 +123,13 @@ pub(crate) fn has_passed_unscanned(cursor: &Cursor, found: Option<usize>) -> boo
 }
 
 /// Seeks to a position that `find` returned.
-pub(crate) fn go_to(cursor: &mut Cursor, position: usize) -> SeekResult {
+pub(crate) fn go_to(cursor: &mut Cursor, position: usize, is_observed: bool) -> SeekResult {
     if cursor.history.job().check().is_err() || !cursor.go_to_position(position) {
         return SeekResult::NotFound;
     }
     let summary = summary_before(&cursor.history, position);
-    SeekResult::Found(summary.and_then(|summary| summary.attempt.as_deref()).map(cycle_text))
+    let text = summary.and_then(|summary| summary.attempt.as_deref()).map(cycle_text);
+    SeekResult::Found(text.map(|text| if is_observed { format!("predicted {text}") } else { text }))
 }
 
 fn summary_before(history: &History<Target>, position: usize) -> Option<&OperationSummary> {

@@ -6,7 +6,7 @@ use schedscope_api::inventory::Inventory;
 use schedscope_api::watch::WatchEvent;
 use schedscope_api::{Duration, Str, Time};
 use schedscope_recording::input_group::changed_object;
-use schedscope_recording::{Divergence, Record};
+use schedscope_recording::{Divergence, HeaderError, Record};
 use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::store::object_limit::ObjectLimit;
 use schedscope_scheduler::Scheduler;
@@ -131,6 +131,18 @@ impl Target {
                 *self = self.to_sandbox().into();
                 self.fork()
             }
+        }
+    }
+
+    /// Returns a replay's objects as the watches reported them, without the recorded scheduler's assumed pods and
+    /// nominations. Returns a clone of a sandbox.
+    ///
+    /// # Errors
+    /// Returns an error if no scheduler can be built from the recording's header.
+    pub fn without_predictions(&self) -> Result<Self, HeaderError> {
+        match self {
+            Self::Replay(replay) => replay.without_predictions().map(Self::Replay),
+            Self::Sandbox(_) => Ok(self.clone()),
         }
     }
 

@@ -13,6 +13,7 @@ use schedscope_api::{Duration, Str, Time};
 use schedscope_recording::MarkKind;
 use schedscope_sandbox::scenario::plan::{Step, StepAction};
 use schedscope_scheduler::Scheduler;
+use schedscope_scheduler::input::Input;
 use schedscope_scheduler::pod_stages::PodStage;
 
 use crate::history::{BranchId, History};
@@ -21,7 +22,7 @@ use crate::operation::{LogLengths, Operation, OperationSummary};
 use crate::target::Target;
 use lanes::LaneBuilder;
 pub use lanes::{LANES_MAX, Lane, Lanes, Point};
-pub use series::{Bin, Depths, Series, WaitHistogram};
+pub use series::{Bin, Depths, ObservedCounts, Series, WaitHistogram};
 
 /// Maximum number of edits on a timeline. The oldest are dropped first.
 const EDITS_MAX: usize = 256;
@@ -90,8 +91,15 @@ impl TimelineCache {
         Self { origin, counter: Counter::default(), counted: None, marks_key: None, timeline: Arc::default() }
     }
 
-    /// Counts the new operations up to position `scanned_to` and returns the timeline.
-    pub fn update(&mut self, history: &History<Target>, scanned_to: usize, marks: &Marks) -> Arc<Timeline> {
+    /// Counts the new operations up to position `scanned_to` and returns the timeline. `is_observed` is whether the
+    /// recorded inputs are those of a scheduler that only observes.
+    pub fn update(
+        &mut self,
+        history: &History<Target>,
+        scanned_to: usize,
+        marks: &Marks,
+        is_observed: bool,
+    ) -> Arc<Timeline> {
         let (branch, start, begin) = (history.branch(), history.start(), history.machine().start());
         let mut has_changed = self.timeline.end.position != history.end() - start;
         if self.counted != Some((branch, start))
@@ -109,6 +117,9 @@ impl TimelineCache {
             let at = Point { position: position + 1 - start, elapsed: entry.summary.at - begin };
             if entry.op.is_restore() {
                 self.counter.totals = Some(totals(&entry.summary));
+            }
+            if let Some(group) = entry.op.input_group().filter(|_| is_observed) {
+                group.timed_inputs().for_each(|(time, input, _)| self.counter.observed.add(time, input));
             }
             self.counter.add(at, &entry.summary);
             if let (Operation::Edit(edit), true) = (&entry.op, entry.summary.is_edit) {
@@ -152,6 +163,11 @@ pub struct TimelineBuilder {
 }
 
 impl TimelineBuilder {
+    /// Adds what an input of an observed cluster reveals to the next step.
+    pub fn add_cluster_input(&mut self, at: Time, input: &Input) {
+        self.counter.observed.add(at, input);
+    }
+
     /// Adds what the scheduler has done since the last call, as one step of a session that began at `start`.
     pub fn observe(&mut self, scheduler: &Scheduler, start: Time, now: Time) {
         let before = self.seen.replace(LogLengths::of(scheduler));
@@ -174,6 +190,8 @@ struct Counter {
     lanes: LaneBuilder,
     /// The totals of the last summary, if there is one.
     totals: Option<[u64; 4]>,
+    /// What the cluster did since the last summary.
+    observed: ObservedCounts,
     /// Number of steps of the scenario that have run.
     n_steps: usize,
 }
@@ -196,7 +214,9 @@ impl Counter {
             }
         }
         let (peak, last) = (summary.depths, summary.depths);
-        let bin = Bin { attempts, failed, preempted, bound, waits, peak, last, position: at.position };
+        let observed = std::mem::take(&mut self.observed);
+        let bin =
+            Bin { attempts, failed, preempted, bound, observed, waits, peak, last, position: at.position };
         if bin.n_queued() > timeline.total.n_queued() {
             timeline.peak_at = at;
         }

@@ -17,12 +17,13 @@ pub struct MetricFilter {
 }
 
 impl MetricFilter {
-    pub(crate) fn is_disabled(&self, family: &Family) -> bool {
+    /// Returns whether a metric is not served.
+    pub fn is_disabled(&self, family: &Family) -> bool {
         self.disabled.iter().any(|name| name == family.name)
     }
 
     /// Replaces the label values that are not allowed. Returns `None` if the metric is not restricted.
-    pub(crate) fn restrict<'a>(&self, family: &Family, values: &[&'a str]) -> Option<Vec<&'a str>> {
+    pub fn restrict<'a>(&self, family: &Family, values: &[&'a str]) -> Option<Vec<&'a str>> {
         let by_label = self.allowed_values.get(family.name)?;
         let restrict = |(label, value): (&&str, &&'a str)| {
             let is_allowed = by_label.get(*label).is_none_or(|allowed| allowed.iter().any(|it| it == value));

@@ -1,4 +1,4 @@
-//! Measures the latency of plugins and extension points for the console, with a [`Meter`] that reads the wall
+//! Measures the latency of plugins for the console, with a [`Meter`] that reads the wall
 //! clock. Measuring does not affect scheduling decisions.
 
 #![expect(clippy::disallowed_methods, reason = "latency is measured by the wall clock")]
@@ -65,8 +65,6 @@ impl Histogram {
 /// A snapshot of the measurements.
 #[derive(Clone, Debug, Default)]
 pub struct LatencyView {
-    /// Latency of whole extension points, by name.
-    pub points: BTreeMap<&'static str, Histogram>,
     /// Latency by plugin and extension point, in the sampled cycles.
     pub plugins: BTreeMap<(String, &'static str), Histogram>,
     /// Recent scheduling cycles per wall-clock second. `None` until two cycles have run.
@@ -123,22 +121,11 @@ impl Meter for Latencies {
     }
 
     fn take(&self, measurement: Measurement<'_>) {
-        let (plugin, point, since, n) = match measurement {
-            Measurement::Point { point, since, .. } => (None, point, since, NonZeroU64::MIN),
-            Measurement::Plugin { plugin, point, since, calls } => {
-                let Some(n_calls) = NonZeroU64::new(calls.iter().map(|(_, n)| *n as u64).sum()) else {
-                    return;
-                };
-                (Some(plugin), point, since, n_calls)
-            }
-            _ => return,
-        };
+        let Measurement::Plugin { plugin, point, since, calls } = measurement else { return };
+        let Some(n) = NonZeroU64::new(calls.iter().map(|(_, n)| *n as u64).sum()) else { return };
         let duration = Duration::from_nanos(self.stamp().0.saturating_sub(since.0));
         let view = &mut self.samples.lock().unwrap_or_else(PoisonError::into_inner).view;
-        match plugin {
-            None => view.points.entry(point).or_default().add(duration, n),
-            Some(plugin) => view.plugins.entry((plugin.to_owned(), point)).or_default().add(duration, n),
-        }
+        view.plugins.entry((plugin.to_owned(), point)).or_default().add(duration, n);
     }
 }
 
@@ -165,14 +152,6 @@ mod tests {
         let samples: Vec<bool> = (0..100).map(|_| meter.is_sample()).collect();
         assert!(samples[..64].iter().all(|is_sample| *is_sample));
         assert_eq!(samples[64..].iter().filter(|is_sample| **is_sample).count(), 3);
-        meter.take(Measurement::Point {
-            profile: "default-scheduler",
-            point: "Filter",
-            code: schedscope_scheduler::framework::Code::Success,
-            since: meter.stamp(),
-        });
-        let view = meter.view();
-        assert_eq!(view.points.get("Filter").map(|histogram| histogram.n), Some(1));
-        assert!(view.attempts_per_second.is_some_and(|rate| rate > 0.0));
+        assert!(meter.view().attempts_per_second.is_some_and(|rate| rate > 0.0));
     }
 }

@@ -13,7 +13,7 @@ const DIGITS: usize = 8;
 const SEAL_LEN: usize = CHECKSUM_PREFIX.len() + DIGITS + CHECKSUM_SUFFIX.len();
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(super) struct Chain(u32);
+pub(super) struct Chain(pub u32);
 
 /// The cause of a checksum mismatch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -161,6 +161,11 @@ fn input_prefix(line: &[u8]) -> Option<(Time, &[u8])> {
     rest.starts_with(b"\"").then_some((time_text::parse(std::str::from_utf8(time).ok()?)?, name))
 }
 
+/// Returns false if the line of an input is certainly not a watch event.
+pub(super) fn may_be_watch_event(line: &[u8]) -> bool {
+    input_prefix(line).is_none_or(|(_, name)| matches!(name, b"added" | b"updated" | b"deleted"))
+}
+
 const fn group_kind(input: &[u8]) -> InputGroupKind {
     match input {
         b"added" => InputGroupKind::Load,

@@ -12,6 +12,7 @@ use schedscope_scheduler::input::{Command, Input};
 use schedscope_scheduler::state::Text;
 use schedscope_scheduler::tasks::BackgroundTask;
 
+use super::checksum::unsealed;
 use super::header::time_text;
 use super::lossless_json::Exact;
 use super::mask::Masking;
@@ -27,6 +28,11 @@ impl Line {
     fn begin(&mut self) -> &mut Self {
         self.bytes.clear();
         self
+    }
+
+    /// Takes the text of a verified line from another recording.
+    pub(super) fn copy(&mut self, line: &[u8]) {
+        self.begin().bytes.extend_from_slice(unsealed(line));
     }
 
     fn key(&mut self, key: &str) -> &mut Self {

@@ -2,7 +2,8 @@
 //!
 //! A frame holds about 1 MiB of lines. Flushed data is readable even if its frame is unfinished. The checksum
 //! is stored in a skippable frame, so any zstd tool can read the file. It detects corruption that does not
-//! change the decompressed data.
+//! change the decompressed data. The index of a segment is a skippable frame with a checksum of its own, so reading
+//! verifies it like a frame without lines.
 
 use std::io::{self, BufRead, Read, Write};
 
@@ -11,10 +12,15 @@ use zstd::stream::read::Decoder;
 use zstd::stream::write::Encoder;
 
 use super::checksum::flipped_byte;
+use super::files::InputBudget;
 
 pub(super) const ZSTD_MAGIC: [u8; 4] = [0x28, 0xb5, 0x2f, 0xfd];
 /// The header of the skippable frame that holds the checksum: magic number and length.
 const CHECKSUM_FRAME_HEADER: [u8; 8] = [0x50, 0x2a, 0x4d, 0x18, 4, 0, 0, 0];
+/// Length in bytes of that frame.
+const CHECKSUM_FRAME_BYTES: u64 = 12;
+/// The magic number of the other skippable frames.
+const SKIPPABLE_MAGIC: [u8; 4] = [0x51, 0x2a, 0x4d, 0x18];
 /// Uncompressed size in bytes after which a frame ends, at the next line boundary.
 const FRAME_BYTES: u64 = 1 << 20;
 /// The compression level: fast, and within a few percent of higher levels in size.
@@ -35,8 +41,8 @@ struct Checked<T> {
 }
 
 impl<T> Checked<T> {
-    fn new(inner: T) -> Self {
-        Self { inner, hasher: Hasher::new(), frame_bytes: Vec::new(), offset: 0 }
+    fn new(inner: T, offset: u64) -> Self {
+        Self { inner, hasher: Hasher::new(), frame_bytes: Vec::new(), offset }
     }
 }
 
@@ -85,6 +91,8 @@ impl<R: BufRead> BufRead for Checked<R> {
 pub(super) struct FrameWriter<W: Write> {
     state: Option<WriterState<W>>,
     in_frame: u64,
+    /// The file offset after the last finished frame.
+    offset: u64,
 }
 
 enum WriterState<W: Write> {
@@ -94,14 +102,14 @@ enum WriterState<W: Write> {
 
 impl<W: Write> FrameWriter<W> {
     pub(super) fn new(inner: W) -> Self {
-        Self { state: Some(WriterState::BetweenFrames(inner)), in_frame: 0 }
+        Self { state: Some(WriterState::BetweenFrames(inner)), in_frame: 0, offset: 0 }
     }
 
     pub(super) fn write_line(&mut self, line: &[u8]) -> io::Result<()> {
         let mut encoder = match self.state.take() {
             Some(WriterState::InFrame(encoder)) => encoder,
             Some(WriterState::BetweenFrames(inner)) => {
-                let checked = Checked::new(inner);
+                let checked = Checked::new(inner, self.offset);
                 let mut encoder = Encoder::new(checked, LEVEL)?;
                 encoder.include_checksum(true)?;
                 Box::new(encoder)
@@ -126,11 +134,10 @@ impl<W: Write> FrameWriter<W> {
     pub(super) fn end_frame(&mut self) -> io::Result<()> {
         match self.state.take() {
             Some(WriterState::InFrame(encoder)) => {
-                let Checked { mut inner, hasher, .. } = encoder.finish()?;
-                inner.write_all(&CHECKSUM_FRAME_HEADER)?;
-                inner.write_all(&hasher.finalize().to_le_bytes())?;
+                let Checked { mut inner, hasher, offset, .. } = encoder.finish()?;
+                inner.write_all(&checksum_frame(hasher.finalize()))?;
                 inner.flush()?;
-                self.in_frame = 0;
+                (self.in_frame, self.offset) = (0, offset + CHECKSUM_FRAME_BYTES);
                 self.state = Some(WriterState::BetweenFrames(inner));
                 Ok(())
             }
@@ -141,6 +148,44 @@ impl<W: Write> FrameWriter<W> {
             None => Err(earlier_failure()),
         }
     }
+
+    /// Finishes the frame, and writes a skippable one with `content`. Returns the file offset of that frame.
+    pub(super) fn write_skippable(&mut self, content: &[u8]) -> io::Result<u64> {
+        self.end_frame()?;
+        let Some(WriterState::BetweenFrames(mut inner)) = self.state.take() else {
+            return Err(earlier_failure());
+        };
+        let size = u32::try_from(content.len()).map_err(io::Error::other)?;
+        let mut frame = [SKIPPABLE_MAGIC.as_slice(), size.to_le_bytes().as_slice(), content].concat();
+        let checksum = checksum_frame(crc32fast::hash(&frame));
+        frame.extend(checksum);
+        inner.write_all(&frame)?;
+        let start = self.offset;
+        self.offset += frame.len() as u64;
+        self.state = Some(WriterState::BetweenFrames(inner));
+        Ok(start)
+    }
+}
+
+fn checksum_frame(checksum: u32) -> Vec<u8> {
+    CHECKSUM_FRAME_HEADER.into_iter().chain(checksum.to_le_bytes()).collect()
+}
+
+/// Reads a frame of [`FrameWriter::write_skippable`] and its checksum. Returns its content, or `None` if it is
+/// invalid or exceeds the budget.
+pub(super) fn read_skippable(file: &mut impl Read, budget: &InputBudget) -> io::Result<Option<Vec<u8>>> {
+    let mut read = |n_bytes: u64| {
+        let mut bytes = Vec::new();
+        file.by_ref().take(n_bytes).read_to_end(&mut bytes).map(|_| bytes)
+    };
+    let header = read(8)?;
+    let size = header.strip_prefix(&SKIPPABLE_MAGIC).and_then(|size| <[u8; 4]>::try_from(size).ok());
+    let size = size.map(|size| u64::from(u32::from_le_bytes(size)));
+    let Some(size) = size.filter(|size| budget.spend(*size).is_ok()) else { return Ok(None) };
+    let content = read(size)?;
+    let mut hasher = Hasher::new_with_initial(crc32fast::hash(&header));
+    hasher.update(&content);
+    Ok((read(CHECKSUM_FRAME_BYTES)? == checksum_frame(hasher.finalize())).then_some(content))
 }
 
 /// Returns the error for writes that follow a partially failed write.
@@ -183,9 +228,10 @@ enum ReaderState<R: BufRead> {
 }
 
 impl<R: BufRead> FrameReader<R> {
-    pub(super) fn new(inner: R) -> Self {
-        let checked = Checked::new(inner);
-        Self { state: Some(ReaderState::BetweenFrames(checked)), frame_start: 0, end: 0 }
+    /// Creates a reader for a file that is positioned at `offset`, between two frames.
+    pub(super) fn new(inner: R, offset: u64) -> Self {
+        let checked = Checked::new(inner, offset);
+        Self { state: Some(ReaderState::BetweenFrames(checked)), frame_start: offset, end: offset }
     }
 
     /// Reads decompressed bytes. Returns 0 at the end of the file and after any error.
@@ -245,37 +291,28 @@ impl<R: BufRead> FrameReader<R> {
     }
 
     fn check_frame(&self, inner: &mut Checked<R>) -> Result<(), FrameError> {
-        let found = std::mem::take(&mut inner.hasher).finalize();
-        let n_frame = inner.frame_bytes.len();
-        let expected: Vec<u8> = CHECKSUM_FRAME_HEADER.into_iter().chain(found.to_le_bytes()).collect();
-        for (i, expected) in expected.into_iter().enumerate() {
-            let Some(byte) = inner.fill_buf().map_err(FrameError::Io)?.first().copied() else {
-                return Err(FrameError::Truncated { at: inner.offset });
-            };
-            if byte != expected {
-                let (from, to) = (self.frame_start, inner.offset + 1);
-                let is_in_header = i < CHECKSUM_FRAME_HEADER.len();
-                let flipped = if is_in_header {
-                    ((byte ^ expected).count_ones() == 1).then_some(inner.offset)
-                } else {
-                    inner.frame_bytes.truncate(n_frame);
-                    // Restore the checksum bytes that were consumed, so that the search can read the rest.
-                    inner.frame_bytes.extend(CHECKSUM_FRAME_HEADER);
-                    inner
-                        .frame_bytes
-                        .extend(found.to_le_bytes().into_iter().take(i - CHECKSUM_FRAME_HEADER.len()));
-                    find_flipped(inner, from)
-                };
-                let reason = if is_in_header {
-                    "the frame checksum is missing"
-                } else {
-                    "the frame checksum does not match"
-                };
-                return Err(FrameError::Corrupt { from, to, flipped, reason: reason.to_owned() });
-            }
-            inner.consume(1);
+        let expected = checksum_frame(std::mem::take(&mut inner.hasher).finalize());
+        let (start, mut found) = (inner.offset, Vec::new());
+        inner.by_ref().take(CHECKSUM_FRAME_BYTES).read_to_end(&mut found).map_err(FrameError::Io)?;
+        if found == expected {
+            return Ok(());
         }
-        Ok(())
+        if expected.starts_with(&found) {
+            return Err(FrameError::Truncated { at: inner.offset });
+        }
+        let (from, to) = (self.frame_start, inner.offset);
+        let bits: Vec<u32> = found.iter().zip(&expected).map(|(a, b)| (a ^ b).count_ones()).collect();
+        let flipped = if found.len() == expected.len() && bits.iter().sum::<u32>() == 1 {
+            bits.iter().position(|n| *n == 1).map(|at| start + at as u64)
+        } else {
+            find_flipped(inner, from)
+        };
+        let reason = if found.starts_with(&CHECKSUM_FRAME_HEADER) {
+            "the frame checksum does not match"
+        } else {
+            "the frame checksum is missing"
+        };
+        Err(FrameError::Corrupt { from, to, flipped, reason: reason.to_owned() })
     }
 }
 

@@ -4,12 +4,18 @@ use indexmap::IndexMap;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use schedscope_api::{ClusterVersion, Duration, KubernetesVersion, SelectedVersion, Time, VersionSource};
+use schedscope_api::inventory::Inventory;
+use schedscope_api::{
+    ClusterVersion, Duration, KubernetesVersion, Object, ObjectStore, SelectedVersion, Time, VersionSource,
+};
 use schedscope_scheduler::config::{FeatureGates, LoadOptions, Release, SchedulerConfig};
 use schedscope_scheduler::framework::extender::Extender;
 use schedscope_scheduler::framework::runtime::{Registry, build_profiles};
+use schedscope_scheduler::input::Input;
 use schedscope_scheduler::tasks::TaskMode;
 use schedscope_scheduler::{QueueOptions, Scheduler, SchedulerOptions, TieBreak};
+
+use crate::inventory::RecordedInventory;
 
 /// The version of the format that is written and read.
 pub const FORMAT_VERSION: u64 = 4;
@@ -64,6 +70,13 @@ pub struct Header {
     /// Whether names are pseudonyms.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub redacted: bool,
+    /// Whether the scheduler ran beside the cluster's own. Its cycles are then predictions, and only the watch events
+    /// show what happened.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub observed: bool,
+    /// What the objects cover, if they were read from a cluster. See [`Header::inventory`].
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub coverage: Option<RecordedInventory>,
     /// The seed of the random number generator.
     pub seed: u64,
     /// How ties between the highest-scoring nodes are broken: `random` or `byName`.
@@ -121,6 +134,8 @@ impl Header {
             start,
             source: source.to_owned(),
             redacted: false,
+            observed: false,
+            coverage: None,
             seed: options.seed,
             tie_break: tie_break_text(options.tie_break).to_owned(),
             turns: task_mode_text(options.task_mode).to_owned(),
@@ -151,6 +166,24 @@ impl Header {
     pub fn with_version(self, selected: Option<SelectedVersion>) -> Self {
         let unsupported = selected.filter(|selected| !selected.is_supported());
         Self { cluster_version: unsupported.map(|selected| selected.cluster.version.to_string()), ..self }
+    }
+
+    /// Marks the recording as that of a session that only observes.
+    #[must_use]
+    pub fn as_observed(self) -> Self {
+        Self { observed: true, ..self }
+    }
+
+    /// Stores what the objects cover.
+    #[must_use]
+    pub fn with_coverage(self, inventory: &Inventory) -> Self {
+        Self { coverage: RecordedInventory::of(inventory), ..self }
+    }
+
+    /// Returns what is known about the objects. Without a stored coverage, they are the whole cluster.
+    pub fn inventory(&self) -> Inventory {
+        let stored = self.coverage.as_ref().map(RecordedInventory::to_inventory);
+        Inventory { version: self.version(), ..stored.unwrap_or_default() }
     }
 
     /// Returns the release.
@@ -261,6 +294,27 @@ impl Header {
             build_profiles(&config.profiles, registry, &config.gates).map_err(|error| profiles(&error))?;
         let options = SchedulerOptions { is_tracing, ..self.options()? };
         Scheduler::new(frameworks.into_values().collect(), options).map_err(|error| profiles(&error))
+    }
+
+    /// Builds a scheduler that has listed `objects` at the time `now`, and has run no cycle.
+    ///
+    /// # Errors
+    /// See [`Self::scheduler`].
+    pub fn scheduler_with(
+        &self,
+        registry: &Registry,
+        objects: &ObjectStore,
+        now: Time,
+    ) -> Result<Scheduler, HeaderError> {
+        let mut scheduler = self.scheduler(registry, false)?;
+        let is_pending = |object: &Object| matches!(object, Object::Pod(pod) if !pod.is_assigned());
+        let (mut pending, settled): (Vec<_>, Vec<_>) = objects.iter().partition(is_pending);
+        pending.sort_by_key(|object| object.metadata().creation_timestamp);
+        for object in settled.into_iter().chain(pending) {
+            scheduler.handle(now, Input::Added(object));
+        }
+        while scheduler.poll_effect().is_some() {}
+        Ok(scheduler)
     }
 
     /// Encodes the header line without its closing brace.

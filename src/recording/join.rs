@@ -96,9 +96,12 @@ pub fn join<R: BufRead, W: Write>(
     };
     let mut n_before_last = joiner.report.damage.len();
     joiner.append(name, reader)?;
+    let is_same_session = |other: &Header| {
+        header == Header { start: header.start, coverage: header.coverage.clone(), ..other.clone() }
+    };
     for part in parts {
         match open(part, &mut joiner.report.damage) {
-            Some((name, reader)) if header == (Header { start: header.start, ..reader.header().clone() }) => {
+            Some((name, reader)) if is_same_session(reader.header()) => {
                 n_before_last = joiner.report.damage.len();
                 joiner.append(name, reader)?;
             }
@@ -167,7 +170,7 @@ impl<W: Write> Joiner<W> {
             match entry {
                 Entry::Input((at, _)) => {
                     self.report.last = at;
-                    self.writer.copy_input(&line)?;
+                    self.writer.copy_input(at, &line)?;
                 }
                 Entry::Other(Record::Snapshot(snapshot)) => {
                     let gap = snapshot.gap.or(std::mem::take(&mut self.is_cut).then_some(Gap::Unknown));

@@ -57,8 +57,9 @@ impl LazyRecord {
 /// Reads all remaining records. Also returns the error that ended the reading, if any.
 pub fn read_lazily<R: BufRead>(reader: &mut RecordingReader<R>) -> (Vec<LazyRecord>, Result<(), ReadError>) {
     let (mut records, mut pending, budget) = (Vec::new(), Pending::default(), InputBudget::default());
+    let start = reader.bytes_read();
     let result = loop {
-        if let Err(error) = budget.check(reader.bytes_read()) {
+        if let Err(error) = budget.check(reader.bytes_read() - start) {
             break Err(ReadError::Io(error.into()));
         }
         match reader.next_encoded(&mut pending.text) {

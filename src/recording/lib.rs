@@ -6,7 +6,7 @@
 //! each of which can be replayed alone. Every line has a checksum that is chained to the previous one.
 //! `docs/recording.md` describes the format field by field.
 //!
-//! The format itself uses no files, threads or clocks; those are confined to `files`, `secret_file` and
+//! The format itself uses no files, threads or clocks; those are confined to `files`, `index`, `secret_file` and
 //! `recorder`. The writer takes any [`std::io::Write`], the reader any [`std::io::BufRead`].
 
 mod branch;
@@ -19,7 +19,9 @@ mod encoder;
 pub mod files;
 mod frames;
 mod header;
+mod index;
 pub mod input_group;
+mod inventory;
 mod join;
 pub mod lazy;
 mod lossless_json;
@@ -40,6 +42,8 @@ pub use encoder::{EncodeError, Encoder};
 pub use header::{
     DIGEST_VERSION, FORMAT_VERSION, Header, HeaderError, MAGIC, QueueHeader, without_connection_settings,
 };
+pub use index::{IndexedSegment, RecordingIndex, Segment, read_segments};
+pub use inventory::RecordedInventory;
 pub use join::{Damage, JoinError, JoinReport, Part, join};
 pub use mask::{Masking, READ_ANNOTATIONS};
 pub use reader::{Location, Open, ReadError, RecordLine, RecordingReader};

@@ -92,6 +92,17 @@ pub(super) enum Entry<I> {
     Other(Record),
 }
 
+/// A position between two records at which reading can start.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct SeekPoint {
+    /// The file offset.
+    pub offset: u64,
+    /// Number of lines before it.
+    pub lines: u64,
+    /// The checksum of the last of them.
+    pub checksum: u32,
+}
+
 enum Source<R: BufRead> {
     Plain(R),
     Zstd(FrameReader<R>),
@@ -120,12 +131,21 @@ struct Lines<R: BufRead> {
 }
 
 impl<R: BufRead> Lines<R> {
+    fn new(mut reader: R, SeekPoint { offset, lines, checksum }: SeekPoint) -> io::Result<Self> {
+        let prefix = reader.fill_buf()?;
+        let is_zstd =
+            !prefix.is_empty() && prefix.iter().zip(ZSTD_MAGIC).all(|(actual, expected)| *actual == expected);
+        let source =
+            if is_zstd { Source::Zstd(FrameReader::new(reader, offset)) } else { Source::Plain(reader) };
+        Ok(Self { source, buffer: Vec::new(), at: 0, offset, count: lines, chain: Chain(checksum) })
+    }
+
     /// Returns the next line. Its bytes stay in the buffer until `advance`.
     fn next(&mut self) -> Result<RawLine, ReadError> {
         let mut searched = self.at;
         loop {
             let unread = self.buffer.get(searched..).unwrap_or_default();
-            if let Some(found) = find_line_feed(unread) {
+            if let Some(found) = memchr::memchr(b'\n', unread) {
                 return Ok(RawLine::Terminated(self.at..searched + found));
             }
             searched = self.buffer.len();
@@ -209,6 +229,8 @@ pub struct RecordingReader<R: BufRead> {
     state: State,
     /// Whether no input or snapshot leads to the current position.
     is_at_origin: bool,
+    /// The number of the line after which reading ends.
+    last_line: u64,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -239,13 +261,36 @@ impl<R: BufRead> RecordingReader<R> {
             let reason = "one bit of the zstd frame header is corrupted".to_owned();
             return Err(ReadError::Corrupt { line: 1, location: Location::Byte(at), reason });
         }
-        let is_zstd =
-            !prefix.is_empty() && prefix.iter().zip(ZSTD_MAGIC).all(|(actual, expected)| *actual == expected);
-        let source = if is_zstd { Source::Zstd(FrameReader::new(reader)) } else { Source::Plain(reader) };
-        let mut lines =
-            Lines { source, buffer: Vec::new(), at: 0, offset: 0, count: 0, chain: Chain::default() };
+        let mut lines = Lines::new(reader, SeekPoint::default())?;
         let header = read_header(&mut lines)?;
-        Ok(Self { lines, header, objects: ObjectStore::default(), state: State::Reading, is_at_origin: true })
+        Ok(Self::of_lines(lines, header))
+    }
+
+    /// Creates a reader for a file that is positioned at `point`.
+    pub(super) fn resume(reader: R, header: Header, point: SeekPoint) -> Result<Self, ReadError> {
+        Ok(Self::of_lines(Lines::new(reader, point)?, header))
+    }
+
+    fn of_lines(lines: Lines<R>, header: Header) -> Self {
+        let objects = ObjectStore::default();
+        Self { lines, header, objects, state: State::Reading, is_at_origin: true, last_line: u64::MAX }
+    }
+
+    /// Returns the position of the next record, or `None` if the file is compressed.
+    pub(super) fn seek_point(&self) -> Option<SeekPoint> {
+        let Lines { source, offset, count, chain, .. } = &self.lines;
+        matches!(source, Source::Plain(_)).then_some(SeekPoint {
+            offset: *offset,
+            lines: *count,
+            checksum: chain.0,
+        })
+    }
+
+    /// Restricts reading to the lines after the first `lines.start`, as if they were a whole recording.
+    pub(super) fn select_lines(&mut self, lines: Range<u64>) -> Result<(), ReadError> {
+        while self.lines.count < lines.start && self.next_with(|_, _, _| Ok(()))?.is_some() {}
+        (self.is_at_origin, self.last_line) = (true, lines.end);
+        Ok(())
     }
 
     /// Returns the header.
@@ -308,7 +353,7 @@ impl<R: BufRead> RecordingReader<R> {
         &mut self,
         read_input: impl FnOnce(&[u8], (Time, InputGroupKind), &mut ObjectStore) -> Result<I, DecodeError>,
     ) -> Result<Option<Entry<I>>, ReadError> {
-        if self.state == State::Done {
+        if self.state == State::Done || self.lines.count >= self.last_line {
             return Ok(None);
         }
         let entry = self.read_entry(read_input);
@@ -412,12 +457,6 @@ impl<R: BufRead> RecordingReader<R> {
         self.lines.advance(if is_terminated { line.end + 1 } else { line.end });
         Ok(Some((parsed, is_terminated)))
     }
-}
-
-/// Returns the offset of the first line feed. `BufRead` searches many bytes at a time, unlike an iterator.
-fn find_line_feed(bytes: &[u8]) -> Option<usize> {
-    let last = { bytes }.skip_until(b'\n').ok()?.checked_sub(1)?;
-    (bytes.get(last) == Some(&b'\n')).then_some(last)
 }
 
 fn read_header<R: BufRead>(lines: &mut Lines<R>) -> Result<Header, ReadError> {

@@ -174,6 +174,11 @@ impl Replayer {
         self.header.digest_version == DIGEST_VERSION
     }
 
+    /// Returns the header of the recording.
+    pub fn header(&self) -> &Header {
+        &self.header
+    }
+
     /// Returns the scheduler.
     pub fn scheduler(&self) -> &Scheduler {
         &self.scheduler
@@ -350,6 +355,8 @@ pub(crate) fn object_changes(before: &ObjectStore, after: &ObjectStore) -> Vec<I
 pub struct CheckReport {
     /// The version of the recorded cluster, once the header is read.
     pub version: Option<SelectedVersion>,
+    /// Whether the recorded cycles are predictions. See [`Header::observed`].
+    pub is_observed: bool,
     /// Number of lines read, including the header.
     pub lines: u64,
     /// Number of inputs passed to the scheduler.
@@ -389,6 +396,7 @@ pub fn check<R: BufRead>(
     let mut replayer = Replayer::new(reader.header(), registry, false)?;
     report.lines = 1;
     report.version = reader.header().version();
+    report.is_observed = reader.header().observed;
     report.compares_digests = replayer.compares_digests();
     let mut tree = InputTree::default();
     while let Some(entry) = reader.next_entry()? {

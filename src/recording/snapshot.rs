@@ -6,8 +6,11 @@
 use std::fmt;
 
 use indexmap::IndexMap;
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
 
-use schedscope_api::Time;
+use schedscope_api::{ObjectStore, Time};
+use schedscope_scheduler::input::Input;
 use schedscope_scheduler::state::StateSnapshot;
 
 use super::decode;
@@ -17,7 +20,8 @@ use super::files::InputBudget;
 const PARSED_SIZE_FACTOR: u64 = 32;
 
 /// Inputs that are missing from a recording.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
 pub enum Gap {
     /// This number of inputs was lost.
     Lost(u64),
@@ -91,6 +95,26 @@ impl RecordedSnapshot {
         InputBudget::default().check(parsed_size).map_err(|error| self.invalid(&error))?;
         snapshot.state = serde_json::from_str(&state).map_err(|error| self.invalid(&error))?;
         Ok(snapshot)
+    }
+
+    /// Decodes the objects as the watches last reported them, without the other versions that the state refers to.
+    pub(crate) fn objects(&self) -> Result<ObjectStore, InvalidRecord> {
+        let StateSnapshot { objects, state, inputs, .. } = self.decode()?;
+        let invalid = || self.invalid(&"its list of objects is invalid");
+        let mut store = ObjectStore::default();
+        for index in state.get("objects").and_then(Value::as_array).ok_or_else(invalid)? {
+            let object = index.as_u64().and_then(|index| objects.get(usize::try_from(index).ok()?));
+            store.insert(object.ok_or_else(invalid)?.clone());
+        }
+        // The state is that at the start of an unfinished cycle.
+        for (_, input) in inputs {
+            match input {
+                Input::Added(object) | Input::Updated { new: object, .. } => store.insert(object),
+                Input::Deleted(object) => store.remove(object.kind(), &object.key()),
+                _ => None,
+            };
+        }
+        Ok(store)
     }
 
     /// Returns the lines after the first, without their line feeds.

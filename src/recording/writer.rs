@@ -9,10 +9,11 @@ use schedscope_scheduler::Scheduler;
 use schedscope_scheduler::input::Input;
 use schedscope_scheduler::state::{SaveError, StateSnapshot};
 
-use super::checksum::{Chain, unsealed};
+use super::checksum::Chain;
 use super::encode::Line;
 use super::frames::FrameWriter;
 use super::header::Header;
+use super::index::summary::{IndexFrame, Summary};
 use super::mask::Masking;
 use super::record::Record;
 use super::snapshot::{Gap, RecordedSnapshot};
@@ -63,6 +64,11 @@ pub struct RecordingWriter<W: Write> {
     masking: Masking,
     inputs: u64,
     bytes: u64,
+    lines: u64,
+    /// The summary of the current segment.
+    summary: Summary,
+    /// The file offset of the index of the previous segment.
+    last_index: Option<u64>,
 }
 
 impl<W: Write> std::fmt::Debug for RecordingWriter<W> {
@@ -89,6 +95,9 @@ impl<W: Write> RecordingWriter<W> {
             masking,
             inputs: 0,
             bytes: 0,
+            lines: 0,
+            summary: Summary::default(),
+            last_index: None,
         };
         writer.line.bytes = header.line();
         writer.write_line()?;
@@ -112,6 +121,11 @@ impl<W: Write> RecordingWriter<W> {
     /// Returns an error if writing to the sink fails.
     pub fn input(&mut self, at: Time, input: &Input, decided: Option<u32>) -> io::Result<()> {
         self.line.input(at, input, decided, &mut self.objects, &self.masking);
+        self.write_input(at)
+    }
+
+    fn write_input(&mut self, at: Time) -> io::Result<()> {
+        self.summary.add_input(at, &self.line.bytes);
         self.write_line()?;
         self.inputs += 1;
         Ok(())
@@ -183,6 +197,8 @@ impl<W: Write> RecordingWriter<W> {
         n_lines: u64,
         digest: &[(&str, u64)],
     ) -> io::Result<()> {
+        self.end_segment()?;
+        self.summary.add_snapshot(at, gap);
         if let Some(gap) = gap {
             self.line.gap(at, gap);
             self.write_line()?;
@@ -191,6 +207,20 @@ impl<W: Write> RecordingWriter<W> {
         self.objects = ObjectStore::default();
         self.line.snapshot(at, n_lines, self.inputs, digest);
         self.write_line()
+    }
+
+    /// Writes the index of the current segment, unless it is empty or the recording is not compressed.
+    fn end_segment(&mut self) -> io::Result<()> {
+        if self.summary.span().is_none() {
+            return Ok(());
+        }
+        let segment = std::mem::take(&mut self.summary);
+        if let Sink::Zstd(frames) = &mut self.sink {
+            let frame =
+                IndexFrame { previous: self.last_index, lines: self.lines, checksum: self.chain.0, segment };
+            self.last_index = Some(frames.write_skippable(&frame.encode()?)?);
+        }
+        Ok(())
     }
 
     /// Writes a record that was read from a recording. Counts of inputs become those of this recording.
@@ -212,19 +242,16 @@ impl<W: Write> RecordingWriter<W> {
     /// Writes the lines of a snapshot from another recording, after `gap`.
     pub(super) fn copy_snapshot(&mut self, snapshot: &RecordedSnapshot, gap: Option<Gap>) -> io::Result<()> {
         self.begin_snapshot(snapshot.at, gap, snapshot.n_lines, &borrowed(&snapshot.digest))?;
-        snapshot.lines().try_for_each(|line| self.copy_line(line))
+        snapshot.lines().try_for_each(|line| {
+            self.line.copy(line);
+            self.write_line()
+        })
     }
 
     /// Writes the line of an input from another recording. All inputs of its segment must be written this way.
-    pub(super) fn copy_input(&mut self, line: &[u8]) -> io::Result<()> {
-        self.inputs += 1;
-        self.copy_line(line)
-    }
-
-    fn copy_line(&mut self, line: &[u8]) -> io::Result<()> {
-        self.line.bytes.clear();
-        self.line.bytes.extend_from_slice(unsealed(line));
-        self.write_line()
+    pub(super) fn copy_input(&mut self, at: Time, line: &[u8]) -> io::Result<()> {
+        self.line.copy(line);
+        self.write_input(at)
     }
 
     /// Writes a marker.
@@ -250,6 +277,7 @@ impl<W: Write> RecordingWriter<W> {
     /// # Errors
     /// Returns an error if writing to the sink fails.
     pub fn rewind(&mut self, input: u64) -> io::Result<()> {
+        self.summary.has_rewinds = true;
         self.line.rewind(input);
         self.write_line()?;
         self.objects = ObjectStore::default();
@@ -272,6 +300,8 @@ impl<W: Write> RecordingWriter<W> {
     /// # Errors
     /// Returns an error if writing to the sink fails.
     pub fn end(&mut self, reason: &str) -> io::Result<()> {
+        // The end record follows the last index, so a file that is cut anywhere is recognized as truncated.
+        self.end_segment()?;
         self.line.end(self.inputs, reason);
         self.write_line()?;
         match &mut self.sink {
@@ -282,6 +312,7 @@ impl<W: Write> RecordingWriter<W> {
 
     fn write_line(&mut self) -> io::Result<()> {
         self.chain.seal(&mut self.line.bytes);
+        self.lines += 1;
         self.bytes += self.line.bytes.len() as u64;
         match &mut self.sink {
             Sink::Plain(sink) => sink.write_all(&self.line.bytes),

@@ -29,6 +29,8 @@ pub(super) struct DiagnosticLog {
     pub last_trace: Option<Arc<CycleTrace>>,
     /// The trace of the most recent finished pod group cycle.
     pub last_group: Option<Arc<GroupTrace>>,
+    /// The number of cycles that had started when the scheduler last restarted.
+    pub n_cycles_at_restart: Option<u64>,
     /// The pod that started the most recent preemption.
     pub last_preemptor: Option<NamespacedName>,
     /// The history of each pod.

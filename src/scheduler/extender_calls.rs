@@ -4,11 +4,11 @@
 //! `pkg/scheduler/schedule_one.go`. `external_calls.rs` describes how a phase waits for the responses.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
 use crate::framework::extender::{EXTENDER_NAME, Extender, ExtenderResponse};
 use crate::framework::runtime::PluginScores;
-use crate::framework::{Framework, NodeInfo, PodInfo, Status};
+use crate::framework::{Framework, NodeInfo, PodInfo, Status, static_name};
 use schedscope_api::Str;
 
 use super::Scheduler;
@@ -183,14 +183,9 @@ fn traced_call<'a>(
     ExtenderTrace { column, url, nodes: names(nodes), rejected: BTreeSet::new(), error: None }
 }
 
-/// Returns `Extender1` for the first extender of a configuration, and so on. Plugin names are static, so each of
-/// these is allocated once and never freed.
+/// Returns `Extender1` for the first extender of a configuration, and so on.
 fn numbered(index: usize) -> &'static str {
-    static NAMES: Mutex<BTreeMap<usize, &'static str>> = Mutex::new(BTreeMap::new());
-    let mut names = NAMES.lock().unwrap_or_else(PoisonError::into_inner);
-    let name: &'static str =
-        names.entry(index).or_insert_with(|| format!("{EXTENDER_NAME}{}", index + 1).leak());
-    name
+    static_name(&format!("{EXTENDER_NAME}{}", index + 1)).unwrap_or(EXTENDER_NAME)
 }
 
 fn record_statuses(cycle: &mut Cycle, trace: &mut FilterTrace, statuses: BTreeMap<Str, Status>) {

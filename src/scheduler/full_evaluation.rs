@@ -136,7 +136,7 @@ impl Scheduler {
             n_feasible,
             scores,
             trace: CycleTrace {
-                nominated: NominatedPass::by_node(&evaluator.handle, &evaluator.state, &evaluator.pod),
+                nominated: NominatedPass::by_node(&scheduler.shared, &evaluator.state, &evaluator.pod),
                 filter_state: evaluator.state.clone(),
                 cycle_state: evaluator.state,
                 ..trace

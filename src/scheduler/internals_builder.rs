@@ -1,9 +1,8 @@
-//! Collects [`Internals`], and switches the metrics on and off.
+//! Collects [`Internals`].
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use crate::framework::meter::{Meter, Metering};
 use crate::framework::{QueuedPodInfo, Snapshot};
 use crate::queue::{PendingPods, QueueMove, QueueName};
 use schedscope_api::{NamespacedName, Object, Time};
@@ -18,39 +17,6 @@ use super::internals::{
 const EVENTS_MAX: usize = 4;
 
 impl Scheduler {
-    /// Enables metrics for every profile.
-    pub fn measure(&mut self, meter: &Arc<dyn Meter>) {
-        for profile in Arc::make_mut(&mut self.shared.profiles).values_mut() {
-            profile.framework = profile.framework.clone().with_meter(Arc::clone(meter));
-        }
-    }
-
-    /// Enables metrics with the meter of `other`, if it has one.
-    pub(super) fn inherit_meter(&mut self, other: &Self) {
-        if let Some(meter) = other.shared.metering().meter() {
-            self.measure(&meter);
-        }
-    }
-
-    /// Disables metrics, so that dry runs on a clone are not counted as work of the scheduler.
-    pub fn disable_metrics(&mut self) {
-        if self.has_metrics() {
-            for profile in Arc::make_mut(&mut self.shared.profiles).values_mut() {
-                profile.framework.metering = Metering::default();
-            }
-        }
-    }
-
-    /// Returns whether metrics are enabled.
-    pub fn has_metrics(&self) -> bool {
-        self.shared.metering().is_enabled()
-    }
-
-    /// Returns the time of the last input.
-    pub fn now(&self) -> Time {
-        self.shared.now
-    }
-
     /// Starts a step, from which [`Internals`] counts changes.
     pub(super) fn mark_step_start(&mut self) {
         self.log.step_start = StepStart {
@@ -67,8 +33,10 @@ impl Scheduler {
         let nodes = NodeStores::new(&self.shared.objects, &self.cache, snapshot);
         let profile = self.newest_trace().and_then(|trace| self.shared.profile(&trace.profile));
         let framework = profile.map_or_else(|| self.shared.any_framework(), |profile| &profile.framework);
+        // The next cycle searches the nodes of the cache.
+        let n_nodes = if self.is_in_cycle() { nodes.snapshot().num_nodes() } else { nodes.n_cached() };
         Internals {
-            sampling: self.node_sampling(framework, nodes.n_cached()),
+            sampling: self.node_sampling(framework, n_nodes),
             nodes,
             queue: self.queue_internals(pending),
             profiles: Profiles::new(&self.shared.profiles, &self.options),
@@ -88,25 +56,25 @@ impl Scheduler {
         let moves = self.moves_after(self.log.step_start.n_moves);
         let entered = moves.filter(|it| matches!(it.entry, QueueMove::Entered { .. }));
         let moved: BTreeSet<&NamespacedName> = entered.map(|it| &it.pod).collect();
-        let entry = |(info, flush_at): (&Arc<QueuedPodInfo>, Option<Time>)| QueueEntry {
+        let entry = |info: &Arc<QueuedPodInfo>, flush_at: Option<Time>| QueueEntry {
             info: Arc::clone(info),
             backoff: self.queue.backoff_of(info),
             flush_at,
             has_moved: moved.contains(&info.pod().key()),
         };
         let heap = |name| {
-            let pods: Vec<_> = match name {
-                HeapName::Active => pending.active.iter().map(|info| (info, None)).collect(),
+            let (len, first) = match name {
+                HeapName::Active => listed(pending.active.iter(), |info| entry(info, None)),
                 HeapName::Backoff | HeapName::ErrorBackoff => {
                     let is_error = name == HeapName::ErrorBackoff;
                     let pods = pending.backoff.iter().filter(|pod| pod.is_error == is_error);
-                    pods.map(|pod| (&pod.info, None)).collect()
+                    listed(pods, |pod| entry(&pod.info, None))
                 }
                 HeapName::Unschedulable => {
-                    pending.unschedulable.iter().map(|pod| (&pod.info, pod.flush_at)).collect()
+                    listed(pending.unschedulable.iter(), |pod| entry(&pod.info, pod.flush_at))
                 }
             };
-            Heap { name, len: pods.len(), first: pods.into_iter().take(LISTED_MAX).map(&entry).collect() }
+            Heap { name, len, first }
         };
         let pops = self.queue.in_flight_pops().map(|(at, pod)| (at, InFlightEntry::Pod(pod.key())));
         let events = self.queue.in_flight_events().rev().take(LISTED_MAX);
@@ -157,4 +125,10 @@ impl Scheduler {
             in_flight_events: self.queue.n_in_flight_events(),
         }
     }
+}
+
+/// Returns the number of pods, and the entries of the first ones.
+fn listed<T>(mut pods: impl Iterator<Item = T>, entry: impl Fn(T) -> QueueEntry) -> (usize, Vec<QueueEntry>) {
+    let first: Vec<QueueEntry> = pods.by_ref().take(LISTED_MAX).map(entry).collect();
+    (first.len() + pods.count(), first)
 }

@@ -44,6 +44,7 @@ pub mod gauges;
 pub mod input;
 pub mod internals;
 mod internals_builder;
+mod metrics_switch;
 mod named_enum;
 mod nominated_pass;
 mod options;

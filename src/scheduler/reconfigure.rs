@@ -10,7 +10,7 @@ use std::sync::Arc;
 use super::input::{Command, Input};
 use super::{Scheduler, SchedulerError, SchedulerOptions};
 use crate::config::v1::KubeSchedulerConfiguration;
-use crate::config::{Diagnostics, ExtensionPoint, LoadOptions, SchedulerConfig};
+use crate::config::{Diagnostics, ExtensionPoint, LoadOptions, Rule, SchedulerConfig};
 use crate::framework::runtime::{ProfileError, build_profiles};
 use schedscope_api::{Duration, Object, Str};
 
@@ -53,6 +53,11 @@ impl Scheduler {
                 weight: scored.weight,
             })
         })
+    }
+
+    /// Returns the rules of the configuration.
+    pub fn rules(&self) -> Vec<Rule> {
+        self.options.configuration.as_deref().map(Rule::all_in).unwrap_or_default()
     }
 
     /// Returns the configuration with all defaults and the current weights of the Score plugins.
@@ -139,6 +144,9 @@ impl Scheduler {
         restarted.counts = self.counts;
         restarted.n_outcomes = self.n_outcomes;
         restarted.log = self.log.clone();
+        // The traces name the old plugins, and are not those of the last cycle if the restart abandons one.
+        (restarted.log.last_trace, restarted.log.last_group) = (None, None);
+        restarted.log.n_cycles_at_restart = Some(self.counts.cycles);
         restarted.mark_step_start();
         restarted.queue.set_move_log_level(self.queue.move_log_level());
         // The new profiles determine which pods belong to other schedulers.

@@ -281,8 +281,7 @@ impl Scheduler {
         if cycle.trace.is_some() {
             evidence.plugins = framework.plugins.filter.iter().map(|plugin| plugin.name()).collect();
             evidence.plugins.extend(self.has_filter_extender(cycle).then_some(EXTENDER_NAME));
-            let passes =
-                NominatedPass::by_node(&self.shared.handle(framework), &cycle.state, cycle.pod_info());
+            let passes = NominatedPass::by_node(&self.shared, &cycle.state, cycle.pod_info());
             cycle.update_trace(|trace| trace.nominated = passes);
             evidence.skipped = cycle.state.skip_filter_plugins.clone();
             evidence.verdicts = (0..self.shared.snapshot.num_nodes())

@@ -14,7 +14,7 @@ use crate::framework::meter::Measurement;
 use crate::framework::runtime::{QueueingHintMap, Registry};
 use crate::framework::{CallResult, ExternalCall, Framework, HandleRequest, NominatingInfo, Snapshot};
 use crate::queue::{
-    HintResult, MoveLogLevel, PluginHint, QueueMove, QueueName, QueueOptions, QueueProfile, SchedulingQueue,
+    HintResult, MoveLogLevel, PluginHint, QueueMove, QueueOptions, QueueProfile, SchedulingQueue,
 };
 use schedscope_api::objects::Pod;
 use schedscope_api::{ObjectStore, Rng, SharedHashMap, Str, Time, Uid};
@@ -218,6 +218,11 @@ impl Scheduler {
         if !self.is_in_cycle() {
             self.cycle_origin = None;
         }
+    }
+
+    /// Returns the time of the last input.
+    pub fn now(&self) -> Time {
+        self.shared.now
     }
 
     /// Returns the next effect to execute.
@@ -548,7 +553,7 @@ impl Scheduler {
             }
             let (pod, text) = match &entry {
                 QueueMove::Entered { pod, queue, event } => {
-                    (pod.clone(), format!("to {} by {}", queue_name(*queue), event.label()))
+                    (pod.clone(), format!("to {} by {}", queue.label(), event.label()))
                 }
                 QueueMove::HintsEvaluated { pod, event, object, answers, strategy, .. } => {
                     let object = object.as_ref().map(|object| format!(" {object}")).unwrap_or_default();
@@ -566,15 +571,6 @@ impl Scheduler {
             }
             self.log.add_move(QueueMoveRecord { at, pod, text, entry });
         }
-    }
-}
-
-/// Returns the queue's display name.
-const fn queue_name(queue: QueueName) -> &'static str {
-    match queue {
-        QueueName::Active => "activeQ",
-        QueueName::Backoff => "backoffQ",
-        QueueName::Unschedulable => "unschedulablePods",
     }
 }
 

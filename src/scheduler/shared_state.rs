@@ -21,6 +21,7 @@ use crate::queue::{Nominator, QueueEnv, QueueProfile};
 use schedscope_api::objects::Pod;
 use schedscope_api::{ObjectStore, Rng, Str, Time};
 
+use super::nominated_pass::HandleSource;
 use super::options::SchedulerOptions;
 use super::view::{OutOfTreePlugin, RegisteredEvents};
 
@@ -139,6 +140,12 @@ impl SharedState {
     pub fn pod_info(&self, pod: Arc<Pod>) -> Arc<PodInfo> {
         let class = self.pod_classes.key_of(&pod);
         Arc::new(PodInfo::with_class(pod, self.request_options, class))
+    }
+}
+
+impl HandleSource for SharedState {
+    fn handle_for(&self, pod: &PodInfo) -> Option<Handle<'_>> {
+        Some(self.handle(&self.profile(&pod.pod.spec.scheduler_name)?.framework))
     }
 }
 

@@ -251,6 +251,8 @@ pub struct View {
     pub nodes: Vec<Arc<NodeInfo>>,
     /// The current cycle, or the last one.
     pub cycle: Option<Arc<CycleTrace>>,
+    /// Whether no cycle has started since a restart with another configuration.
+    pub has_just_restarted: bool,
     /// The current pod group cycle, or the last one. `None` if there has been none.
     pub group: Option<Arc<GroupTrace>>,
     /// A bounded history of finished cycles, oldest first.

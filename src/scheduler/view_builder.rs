@@ -82,6 +82,7 @@ impl Scheduler {
             in_flight: pending.in_flight.iter().map(|in_flight| Arc::clone(&in_flight.pod)).collect(),
             nodes,
             cycle: self.current_trace(),
+            has_just_restarted: self.log.n_cycles_at_restart == Some(self.counts.cycles),
             group: self.group_trace(),
             foreign_pods: self.log.foreign_pods.clone(),
             history: Arc::clone(&self.log.history),

@@ -66,6 +66,14 @@ enum Cluster {
 }
 
 impl Cluster {
+    fn of_target(target: &Target) -> Self {
+        let of_replay = || {
+            let scheduler = Box::new(target.scheduler().clone());
+            Self::Scheduler(scheduler, Arc::clone(target.inventory()), target.now())
+        };
+        target.sandbox().map_or_else(of_replay, |it| Self::Sandbox(Box::new(it.clone())))
+    }
+
     /// Adds to the inventory of a watched cluster what a dump would state about its pods, unless that is done.
     fn complete_inventory(&mut self) {
         let Self::Scheduler(scheduler, inventory, now) = self else { return };
@@ -107,6 +115,8 @@ fn as_listed(pod: &Pod) -> PendingPod {
 #[derive(Debug)]
 pub struct Diagnoser {
     cluster: Mutex<Cluster>,
+    /// An observed replay, whose state without predictions replaces `cluster` on first use, because that takes time.
+    predictor: Mutex<Option<Target>>,
     /// The latest results, newest first, because a page is built again for every view.
     recent: Mutex<VecDeque<(NamespacedName, Arc<Diagnosis>)>>,
     /// The pods that [`Self::pending`] has found to fit only alone.
@@ -117,12 +127,36 @@ pub struct Diagnoser {
 impl Diagnoser {
     fn new(cluster: Cluster, budget: Arc<Budget>) -> Arc<Self> {
         let cluster = Mutex::new(cluster);
-        Arc::new(Self { cluster, recent: Mutex::default(), displaced: Mutex::default(), budget })
+        Arc::new(Self {
+            cluster,
+            predictor: Mutex::default(),
+            recent: Mutex::default(),
+            displaced: Mutex::default(),
+            budget,
+        })
+    }
+
+    fn lock_cluster(&self) -> MutexGuard<'_, Cluster> {
+        let mut cluster = lock(&self.cluster);
+        let predictor = lock(&self.predictor).take();
+        match predictor.map(|target| self.budget.spend(|| target.without_predictions())) {
+            Some(Ok(observed)) => *cluster = Cluster::of_target(&observed),
+            Some(Err(error)) => {
+                tracing::warn!(target: "replay", "the causes include predicted pods: {error}")
+            }
+            None => {}
+        }
+        cluster
     }
 
     /// Creates a diagnoser for a replayed scheduler at the time `now`.
     pub fn of_scheduler(scheduler: &Scheduler, now: Time) -> Arc<Self> {
         Self::new(Cluster::Scheduler(Box::new(scheduler.clone()), Arc::default(), now), Arc::default())
+    }
+
+    /// Creates a diagnoser for a watched cluster at the time `now`.
+    pub(crate) fn of_cluster(scheduler: &Scheduler, inventory: Inventory, now: Time) -> Arc<Self> {
+        Self::new(Cluster::Scheduler(Box::new(scheduler.clone()), Arc::new(inventory), now), Arc::default())
     }
 
     /// Returns whether a diagnosis is in progress, or recent ones have used the session's share of a CPU for them.
@@ -135,7 +169,7 @@ impl Diagnoser {
     ///
     /// Costs one full evaluation, unless the pod was diagnosed recently.
     pub fn diagnose(&self, pod: &Pod) -> Option<Arc<Diagnosis>> {
-        let mut cluster = lock(&self.cluster);
+        let mut cluster = self.lock_cluster();
         cluster.complete_inventory();
         let state = match &*cluster {
             Cluster::Sandbox(sandbox) => ClusterState::of(sandbox),
@@ -161,13 +195,18 @@ impl Diagnoser {
     /// # Errors
     /// Returns the error of the analysis.
     pub fn pending(&self) -> Result<PendingReport, AnalysisError> {
-        let cluster = lock(&self.cluster).clone();
+        self.pending_in(&JobHandle::default())
+    }
+
+    /// Like [`Self::pending`], in a job that can be canceled.
+    pub(crate) fn pending_in(&self, job: &JobHandle) -> Result<PendingReport, AnalysisError> {
+        let cluster = self.lock_cluster().clone();
         let (mut sandbox, now) = cluster.into_sandbox();
         // The cycles of the analysis must not count toward the session's plugin latencies.
         let discarded: Arc<dyn Meter> = Latencies::new();
         sandbox.scheduler_mut().measure(&discarded);
         let query = PendingQuery { now, ..PendingQuery::default() };
-        let report = self.budget.spend(|| query.run(&sandbox, &JobHandle::default()))?;
+        let report = self.budget.spend(|| query.run(&sandbox, job))?;
         let pods = report.groups.iter().flat_map(|group| &group.pods);
         let displaced = pods.filter(|pod| matches!(*pod.reason, Reason::Displaced(_)));
         *lock(&self.displaced) = displaced.map(|pod| (pod.key.clone(), Arc::clone(&pod.reason))).collect();
@@ -176,7 +215,7 @@ impl Diagnoser {
 
     /// Returns a copy of the cluster without predictions. The workloads of a live or replayed cluster are inferred.
     pub fn cluster(&self) -> Sandbox {
-        let cluster = lock(&self.cluster).clone();
+        let cluster = self.lock_cluster().clone();
         if let Cluster::Sandbox(sandbox) = cluster {
             return *sandbox;
         }
@@ -213,18 +252,18 @@ struct Current {
 
 impl Diagnosers {
     /// Returns the diagnoser for a sandbox or a replay. `position` is `None` while the session runs.
-    pub(crate) fn of_target(&mut self, target: &Target, position: Option<Position>) -> Arc<Diagnoser> {
+    pub(crate) fn of_target(
+        &mut self,
+        target: &Target,
+        position: Option<Position>,
+        is_observed: bool,
+    ) -> Arc<Diagnoser> {
         self.expire();
         self.current.take_if(|current| current.position != position);
         let current = self.current.get_or_insert_with(|| {
-            let of_replay = || {
-                let scheduler = Box::new(target.scheduler().clone());
-                Cluster::Scheduler(scheduler, Arc::clone(target.inventory()), target.now())
-            };
-            let cluster =
-                target.sandbox().map_or_else(of_replay, |it| Cluster::Sandbox(Box::new(it.clone())));
             let lifetime = position.is_none().then_some(REFRESH_INTERVAL);
-            let diagnoser = Diagnoser::new(cluster, Arc::clone(&self.budget));
+            let diagnoser = Diagnoser::new(Cluster::of_target(target), Arc::clone(&self.budget));
+            *lock(&diagnoser.predictor) = is_observed.then(|| target.clone());
             Current { diagnoser, position, made: Instant::now(), lifetime }
         });
         Arc::clone(&current.diagnoser)

@@ -14,6 +14,7 @@ use schedscope_sandbox::edit::Edit;
 use schedscope_scheduler::effect::EffectId;
 
 use crate::editor::EditorCommand;
+use crate::sandbox::explained::HistorySubject;
 
 /// A command for a session. Each group converts into it with [`From`].
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -155,8 +156,6 @@ pub enum BackTo {
     Cycle,
     /// Just after the Pop phase of the scheduling cycle with this number.
     Pop(u64),
-    /// The start of the history.
-    Start,
     /// Just after the last change of an object.
     Change(Kind, NamespacedName),
 }
@@ -192,6 +191,9 @@ pub enum AnalysisCommand {
     Inspect(Inspect),
     /// Stops repeating the last inspection after each step.
     StopInspecting,
+    /// Explains what the cluster did in an observed history, and pauses. Until the next command, views have the
+    /// reconstructed cycle in place of the predicted one.
+    Explain(HistorySubject),
     /// Compares two branches.
     Compare(usize, usize),
     /// Finds changes that make a pod schedulable.

@@ -3,8 +3,10 @@
 use schedscope_analysis::AnalysisError;
 use schedscope_api::{NamespacedName, Str};
 use schedscope_cluster::informers::PartialView;
+use schedscope_cluster::read_only::ReadOnly;
 use schedscope_debugger::CannotStep;
 use schedscope_debugger::breakpoints::BreakpointError;
+use schedscope_recording::HeaderError;
 use schedscope_recording::recorder::RecorderError;
 use schedscope_sandbox::edit::EditError;
 use schedscope_sandbox::edit::parse::ParseError;
@@ -38,6 +40,8 @@ pub enum CommandError {
 
     #[error(transparent)]
     Analysis(#[from] AnalysisError),
+    #[error("cannot build the observed state of the cluster: {0}")]
+    ObservedState(#[source] HeaderError),
     #[error("pod {0} not found")]
     PodNotFound(NamespacedName),
     #[error("no fixes yet: run :fix first")]
@@ -84,10 +88,8 @@ pub enum CommandError {
     LiveWhatIf,
     #[error("the cluster is not synced yet: not every kind has been listed")]
     NotSynced,
-    #[error(
-        "cannot arm: this session uses a preset, rules or an adapted configuration; restart it with --operate and --config"
-    )]
-    AnalysisOnly,
+    #[error(transparent)]
+    ReadOnly(#[from] ReadOnly),
     #[error("pods cannot be evaluated without nodes: grant list and watch on nodes")]
     NodesNotListed,
     #[error("cannot arm on a partial view: {0}. A scheduler requires cluster-wide read access")]

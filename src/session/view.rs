@@ -16,6 +16,7 @@ use schedscope_debugger::breakpoints::DebugView;
 use schedscope_debugger::inspect::Inspected;
 use schedscope_debugger::recorded::Ending;
 use schedscope_debugger::timeline::Timeline;
+use schedscope_observation::Certainty;
 use schedscope_recording::Divergence;
 use schedscope_recording::recorder::RecorderStats;
 use schedscope_sandbox::controllers::RunningControllers;
@@ -28,6 +29,7 @@ use crate::causes::Diagnoser;
 use crate::command::Speed;
 use crate::flight::OutputStatus;
 use crate::input::{InputView, LoadMessages};
+use crate::sandbox::explained::Explained;
 
 /// A result with its sequence number, starting at 1, by which the UI recognizes a new result.
 pub type Numbered<T> = (u64, Arc<T>);
@@ -71,6 +73,12 @@ pub struct SessionView {
     pub fork_view: Option<ForkView>,
     /// Set while a recording is being replayed.
     pub replay: Option<Arc<ReplayView>>,
+    /// Whether the history was recorded beside the cluster's own scheduler, so that its cycles are predictions.
+    pub is_observed: bool,
+    /// The latest explanation of what the cluster did in an observed history.
+    pub explained: Option<Arc<Explained>>,
+    /// Set if the cycle in `scheduler` is the reconstruction of a decision of the cluster's scheduler.
+    pub certainty: Option<Certainty>,
     /// Set while the session is being recorded.
     pub recorder: Option<RecorderView>,
     /// The states of a live session's outputs to disk.
@@ -121,6 +129,9 @@ impl SessionView {
             live: None,
             fork_view: None,
             replay: None,
+            is_observed: false,
+            explained: None,
+            certainty: None,
             recorder: None,
             outputs: Vec::new(),
             controllers: None,

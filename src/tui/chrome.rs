@@ -8,13 +8,14 @@ use ratatui::layout::Rect;
 use ratatui::text::{Line, Span};
 
 use schedscope_api::time::human_duration;
-use schedscope_api::{Duration, Kind};
+use schedscope_api::{Duration, Kind, Time};
 use schedscope_cluster::engine::Mode;
 use schedscope_cluster::leadership::Leadership;
 use schedscope_session::{ForkView, RunState, SessionView, Speed};
 
 use crate::input;
 use crate::panes::PaneId;
+use crate::panes::predicted::{is_all_predicted, observes_in};
 use crate::theme::{Role, Theme};
 use crate::widgets::glyphs::Glyphs;
 use crate::widgets::text;
@@ -171,11 +172,12 @@ fn left_segments(cluster: Segment, cx: &ChromeCx<'_>) -> Vec<Segment> {
         (None, RunState::RunningToOutcome) => (cx.glyphs.running, "to outcome", Role::Running),
     };
     let times = cx.glyphs.times;
+    let time = if shows_observed_recording(view) { time_of_day(view.now) } else { clock(view.elapsed) };
     let mut segments = vec![
         Segment { rank: 9, line: Line::styled("schedscope", style(Role::StatusBarName)) },
         cluster,
         Segment { rank: 0, line: Line::styled(format!("{glyph} {word}"), style(role)) },
-        labeled(if view.live.is_some() { 4 } else { 3 }, clock_label(view), &clock(view.elapsed), cx),
+        labeled(if view.live.is_some() { 4 } else { 3 }, clock_label(view), &time, cx),
         Segment {
             rank: if view.speed == Speed::Times(1) || view.live.is_some() { 6 } else { 1 },
             line: Line::styled(view.speed.to_string().replace('×', times), style(Role::StatusBarValue)),
@@ -244,6 +246,7 @@ fn left_segments(cluster: Segment, cx: &ChromeCx<'_>) -> Vec<Segment> {
 /// Returns the label for the kind of session on the screen.
 fn session_label(view: &SessionView) -> &'static str {
     match (&view.replay, view.position.is_recorded) {
+        _ if shows_observed_recording(view) => "OBSERVED",
         (Some(_), true) => "replay",
         _ if matches!(view.fork_view, Some(ForkView::Past { .. })) => "PAST of",
         _ if view.fork_view == Some(ForkView::Fork) => "FORK of",
@@ -255,10 +258,22 @@ fn session_label(view: &SessionView) -> &'static str {
 
 fn clock_label(view: &SessionView) -> &'static str {
     match (&view.live, view.fork_view) {
+        _ if shows_observed_recording(view) => "at",
         (None, _) | (_, Some(ForkView::Fork)) => "sim",
         (Some(_), None) => "up",
         (Some(_), Some(ForkView::Past { .. })) => "at",
     }
+}
+
+/// Returns whether the screen is a replay or an export of an observed recording, and not a fork of it.
+const fn shows_observed_recording(view: &SessionView) -> bool {
+    view.is_observed && view.live.is_none() && (view.position.is_recorded || view.replay.is_none())
+}
+
+/// Formats a time as `:goto` accepts it: `03:10:04Z`.
+pub(crate) fn time_of_day(time: Time) -> String {
+    const DAY_SECS: u64 = 24 * 3600;
+    format!("{}Z", clock(Duration::from_secs(time.saturating_since(Time::ZERO).as_secs() % DAY_SECS)))
 }
 
 fn whole_secs(duration: Duration) -> Duration {
@@ -320,13 +335,18 @@ pub(crate) fn bound_count(view: &SessionView) -> (&'static str, u64) {
     match view.live.as_ref().filter(|_| view.fork_view.is_none()) {
         Some(live) if live.armed_periods.is_empty() => ("predicted", counts.bound + counts.binding as u64),
         Some(live) => ("newly bound", live.operator.n_bound),
+        None if view.is_observed => ("predicted", counts.bound + counts.binding as u64),
         None => ("newly bound", counts.bound),
     }
 }
 
 fn right_segments(n_log_dropped: u64, cx: &ChromeCx<'_>) -> Vec<Segment> {
     let counts = &cx.view.scheduler.counts;
-    let pending = counts.active + counts.backoff + counts.unschedulable;
+    // A pod with a predicted node has left the queues, and is still Pending in the cluster.
+    let is_cluster = cx.view.fork_view != Some(ForkView::Fork) && cx.view.live.is_some();
+    let has_predictions = is_cluster && observes_in(cx.view) || shows_observed_recording(cx.view);
+    let n_predicted = if has_predictions { counts.waiting + counts.binding } else { 0 };
+    let pending = counts.active + counts.backoff + counts.unschedulable + n_predicted;
     let (bound, n_bound) = bound_count(cx.view);
     let mut segments = vec![
         labeled(1, "cycle", &counts.cycles.to_string(), cx),
@@ -340,7 +360,8 @@ fn right_segments(n_log_dropped: u64, cx: &ChromeCx<'_>) -> Vec<Segment> {
         segments.insert(3, labeled(rank, "not evaluated", &n.to_string(), cx));
     }
     if counts.preempted > 0 {
-        segments.push(labeled(8, "preempted", &counts.preempted.to_string(), cx));
+        let label = if is_all_predicted(cx.view) { "would preempt" } else { "preempted" };
+        segments.push(labeled(8, label, &counts.preempted.to_string(), cx));
     }
     if n_log_dropped > 0 {
         let line = Line::styled(format!("{n_log_dropped} log lines dropped"), cx.theme.style(Role::Warning));
@@ -363,7 +384,7 @@ fn clock(elapsed: Duration) -> String {
     format!("{:02}:{:02}:{:02}", secs / 3600, secs / 60 % 60, secs % 60)
 }
 
-/// Draws the tabs and returns their areas. If space is short, the longest names are truncated first.
+/// Draws the tabs and returns their areas. If space is short, the last tabs have only their keys.
 pub(crate) fn tabs(
     area: Rect,
     buf: &mut Buffer,
@@ -378,22 +399,25 @@ pub(crate) fn tabs(
     {
         all.retain(|id| *id != PaneId::Inspector || *id == focus);
     }
-    let name = |id: PaneId, max: usize| {
-        let name = if id == PaneId::Timeline && max < usize::MAX { "time" } else { id.as_str() };
-        text::truncate(name, if id == focus { usize::MAX } else { max }, cx.glyphs)
-    };
-    let width = |(gap, max): (u16, usize)| {
-        let tab = |id: &PaneId| match text::width(&name(*id, max)) {
-            0 => id.label().len(),
-            width => id.label().len() + 1 + width,
+    // A form is the gap between tabs, and the number of tabs with names if those are short.
+    let label = |at: usize, id: PaneId, n_named: Option<usize>| {
+        let name = match n_named {
+            Some(n_named) if at >= n_named && id != focus => "",
+            Some(_) if id == PaneId::Timeline => "time",
+            _ => id.as_str(),
         };
-        all.iter().map(|id| tab(id) + usize::from(gap)).sum::<usize>().saturating_sub(usize::from(gap))
+        format!("{} {name}", id.label()).trim().to_owned()
     };
-    let mut forms = [(2, usize::MAX), (1, usize::MAX), (1, 9), (1, 7), (1, 6), (1, 5)].into_iter();
-    let (gap, max) = forms.find(|form| width(*form) + 2 <= usize::from(area.width)).unwrap_or((2, 0));
+    let fits = |(gap, n_named): &(u16, Option<usize>)| {
+        let widths =
+            all.iter().enumerate().map(|(at, id)| label(at, *id, *n_named).len() + usize::from(*gap));
+        widths.sum::<usize>() + 2 <= usize::from(area.width) + usize::from(*gap)
+    };
+    let mut forms = [(2, None), (1, None)].into_iter().chain((0..=all.len()).rev().map(|n| (1, Some(n))));
+    let (gap, n_named) = forms.find(fits).unwrap_or((1, Some(0)));
     let mut areas = Vec::new();
     let mut x = area.x + 1;
-    for id in all.iter().copied() {
+    for (at, id) in all.iter().copied().enumerate() {
         let role = if id == focus {
             Role::TabFocused
         } else if visible.contains(&id) {
@@ -401,8 +425,7 @@ pub(crate) fn tabs(
         } else {
             Role::Tab
         };
-        let label = format!("{} {}", id.label(), name(id, max));
-        let end = cx.put(buf, x, area.y, area.right().saturating_sub(x), label.trim(), role);
+        let end = cx.put(buf, x, area.y, area.right().saturating_sub(x), &label(at, id, n_named), role);
         areas.push((id, Rect { x, y: area.y, width: end.saturating_sub(x), height: 1 }));
         x = end.saturating_add(gap);
     }

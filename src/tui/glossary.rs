@@ -48,6 +48,7 @@ pub(crate) fn of_subject(view: &View, subject: Option<&Subject>) -> Vec<(String,
         Some(
             Subject::Object(..)
             | Subject::Workload(..)
+            | Subject::WorkloadHistory(..)
             | Subject::Node(_)
             | Subject::Event(_)
             | Subject::Evaluation(..),

@@ -14,7 +14,7 @@ use schedscope_cluster::view::{InformerRow, LiveView};
 use schedscope_sandbox::controllers::RunningControllers;
 use schedscope_sandbox::controllers::manager::ControllerKind;
 use schedscope_scheduler::config::NotEvaluated;
-use schedscope_session::SessionView;
+use schedscope_session::{InputView, SessionView};
 
 use crate::widgets::text::clean;
 
@@ -38,7 +38,13 @@ pub(crate) fn why_unknown(view: &SessionView, kind: Kind) -> Option<String> {
 
 /// Returns a few words about what the displayed cluster lacks, if anything.
 pub fn incompleteness(view: &SessionView) -> Option<String> {
-    view.live.as_deref().and_then(live_headline).or_else(|| view.input.warnings.headline())
+    let of_informers = view.live.as_ref().and_then(|live| live_headline(&live.informers, live.has_started));
+    of_informers.or_else(|| view.input.warnings.headline())
+}
+
+/// Like [`incompleteness`], for a headless session whose informers have started.
+pub fn live_incompleteness(informers: &[InformerRow], input: &InputView) -> Option<String> {
+    live_headline(informers, true).or_else(|| input.warnings.headline())
 }
 
 /// Returns the header's warning: the disagreements with the cluster's scheduler, and what the input lacks.
@@ -158,7 +164,7 @@ fn controllers_sentence(running: &RunningControllers) -> Option<String> {
 /// Describes the kinds that are restricted, forbidden or failing, with the consequences.
 fn informer_sections(live: &LiveView) -> Vec<Vec<String>> {
     let (mut partial, mut forbidden, mut unsynced) = (Vec::new(), Vec::new(), Vec::new());
-    for row in sorted_rows(live) {
+    for row in sorted_rows(&live.informers) {
         let resource = row.kind.resource();
         match (&row.state, &row.namespace) {
             (InformerState::Forbidden { .. }, _) => {
@@ -205,15 +211,15 @@ pub(crate) fn suggestion(purpose: &str, command: ShellCommand, live: &LiveView) 
 }
 
 /// Returns the informers, starting with pods and nodes.
-fn sorted_rows(live: &LiveView) -> Vec<&InformerRow> {
-    let mut rows: Vec<&InformerRow> = live.informers.iter().collect();
+fn sorted_rows(informers: &[InformerRow]) -> Vec<&InformerRow> {
+    let mut rows: Vec<&InformerRow> = informers.iter().collect();
     rows.sort_by_key(|row| (row.kind != Kind::Pod, row.kind != Kind::Node));
     rows
 }
 
 /// Names the kinds that are restricted to a namespace, forbidden, not synced or stale.
-fn live_headline(live: &LiveView) -> Option<String> {
-    let rows = sorted_rows(live);
+fn live_headline(informers: &[InformerRow], has_started: bool) -> Option<String> {
+    let rows = sorted_rows(informers);
     let mut parts = Vec::new();
     let restricted = rows.iter().filter(|row| !matches!(row.state, InformerState::Forbidden { .. }));
     if let Some(namespace) = restricted.filter_map(|row| row.namespace.as_ref()).next() {
@@ -221,7 +227,7 @@ fn live_headline(live: &LiveView) -> Option<String> {
     }
     let label_of = |state: &InformerState| match state {
         InformerState::Forbidden { .. } => Some("forbidden"),
-        InformerState::Lagging { .. } if live.has_started => Some("stale"),
+        InformerState::Lagging { .. } if has_started => Some("stale"),
         InformerState::Starting | InformerState::Listing | InformerState::Lagging { .. } => {
             Some("not synced")
         }

@@ -247,7 +247,7 @@ impl Planner<'_> {
         let (lines, minimum) = match content {
             Content::Empty(_) if is_focused => (FOCUSED_EMPTY, 1),
             Content::Empty(_) => (0, 0),
-            Content::Lines(lines) => (lines.max(1), USEFUL),
+            Content::Lines(lines) | Content::Shrinking { lines, .. } => (lines.max(1), USEFUL),
             Content::AtLeast(lines) => (u16::MAX, lines),
             Content::Fill => (u16::MAX, USEFUL),
         };
@@ -266,8 +266,9 @@ impl Planner<'_> {
         let (pending, nodes) = (self.growing_slot(Pending, body, 2), self.growing_slot(Nodes, body, 3));
         let timeline = self.growing_slot(Timeline, body, 2);
         let without_preview = [pending, nodes, timeline];
+        let stack = || tight_column(body, &fitting(body, &without_preview, &[Timeline, Nodes, Pending]));
         if !self.contents.has_selection {
-            return column(body, &fitting(body, &without_preview, &[Timeline, Nodes, Pending]));
+            return stack();
         }
         if body.width >= WIDE_FROM && body.height >= 3 * RESULT && !timeline.is_empty() {
             let above = pending.demand.lines.saturating_add(nodes.height()).saturating_add(1);
@@ -283,7 +284,7 @@ impl Planner<'_> {
         if fits(body, &with_preview) {
             return column(body, &with_preview);
         }
-        column(body, &fitting(body, &without_preview, &[Timeline, Nodes, Pending]))
+        stack()
     }
 
     fn alone(&self, pane: PaneId, area: Rect) -> Vec<Place> {
@@ -419,6 +420,17 @@ fn column(area: Rect, slots: &[Slot]) -> Vec<Place> {
         y += height;
     }
     places
+}
+
+/// Like `column`. A pane that is too low for its full form leaves the lines that its smaller form cannot fill.
+fn tight_column(area: Rect, slots: &[Slot]) -> Vec<Place> {
+    let shrunk = slots.iter().zip(column(area, slots)).map(|(slot, place)| match slot.content {
+        Content::Shrinking { from, small, .. } if place.inner().height < from => {
+            slot.at_most(small.max(USEFUL))
+        }
+        _ => *slot,
+    });
+    column(area, &shrunk.collect::<Vec<_>>())
 }
 
 fn split_rows(area: Rect, top: u16) -> (Rect, Rect) {

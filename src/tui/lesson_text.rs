@@ -73,6 +73,9 @@ impl Writer<'_> {
             Block::Incorrect(answer, reason) => {
                 let mark = (Role::StatusUnschedulable, glyphs.failure);
                 self.result(mark, &format!("Incorrect: {answer}"), reason);
+                if reason.is_empty() {
+                    self.paragraph((Role::Text, "  "), "Step forward to see why, or try again.", Role::Text);
+                }
             }
             Block::Correct(answer, evidence) => {
                 self.result((Role::StatusSuccess, glyphs.success), &format!("Correct: {answer}"), evidence);

@@ -493,6 +493,10 @@ impl Printed {
             self.cycle = None;
             return lines;
         };
+        // The report that a reconstruction belongs to states its result.
+        if view.certainty.is_some() {
+            return lines;
+        }
         let last = self.cycle.as_ref().map_or(0, |(number, _)| *number);
         for past in
             view.scheduler.history.iter().filter(|past| past.number > last && past.number < cycle.number)

@@ -201,6 +201,9 @@ impl Shell {
     pub fn on_view(&mut self, view: Arc<SessionView>) {
         let old = self.model.replace_view(view);
         self.overlays.on_view(&old, &self.model.view);
+        if let Some(lesson) = &mut self.lesson {
+            lesson.set_n_operations(self.model.view.position.end);
+        }
         if model::is_step(&old, &self.model.view) {
             self.workspace.follow_step(&old, &self.model);
             self.workspace.arrangement.is_stepping = true;
@@ -438,6 +441,14 @@ impl Shell {
             .extend(query.map(|query| Effect::Session(Command::Analyze(AnalysisCommand::Inspect(query)))));
     }
 
+    /// Sends the queries whose results the details of a subject show.
+    fn query(&mut self, subject: &Subject) {
+        self.inspect(subject.inspect());
+        if let Some(in_history) = subject.in_history(&self.model.view) {
+            self.send(AnalysisCommand::Explain(in_history));
+        }
+    }
+
     /// Ends an input. The calls of a cycle are queried only for the inspector, because each step runs the cycle again.
     fn take_effects(&mut self) -> Vec<Effect> {
         let may_query = self.model.session_role != Some(SessionRole::Observer);
@@ -467,7 +478,7 @@ impl Shell {
     }
 
     fn open_details(&mut self, subject: Subject) {
-        self.inspect(subject.inspect());
+        self.query(&subject);
         self.workspace.open_details(subject, &self.model);
     }
 
@@ -767,8 +778,9 @@ impl Shell {
     fn jump_back(&mut self) {
         if let Some(target) = self.workspace.jump_back(&self.model)
             && target.pane == PaneId::Details
+            && let Some(subject) = &target.selected
         {
-            self.inspect(target.selected.and_then(|subject| subject.inspect()));
+            self.query(subject);
         }
     }
 

@@ -46,11 +46,12 @@ fn check_reports_custom_lesson_results_through_exit_codes() {
 #[test]
 fn lesson_runs_in_plain_mode_and_saves_progress() {
     let dir = TestDir::new();
-    let done = dir.learn(&["--plain", "filter"], "answer 3\nanswer 1\nanswer\nanswer no\nquit\n");
+    let done = dir.learn(&["--plain", "filter"], "answer 3\ncycle\nanswer 1\nanswer\nanswer no\nquit\n");
     assert_eq!(done.code, 0, "{}", done.stderr);
     for words in [
         "Filtering by resource requests",
         "Incorrect: 3",
+        "Step forward to see why",
         "NodeResourcesFit rejects node-1",
         "answer yes | answer no",
         "Correct: 1",

@@ -7,6 +7,7 @@ mod dump;
 mod explain;
 mod export;
 mod help;
+mod history;
 mod input;
 mod input_admission;
 mod input_files;

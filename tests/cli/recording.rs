@@ -377,3 +377,50 @@ fn explain_finds_a_pod_that_was_deleted() {
     assert!(done.stdout.contains("It was deleted at "), "{done:?}");
     assert_eq!(dir.run(&["explain", "other", "--rec", "a.rec"]).code, 2);
 }
+
+#[test]
+fn a_history_directory_is_read_at_a_time_of_day_across_a_restart() {
+    use schedscope_recording::Compression;
+    use schedscope_sandbox::testkit::sandboxes::START;
+
+    let dir = TestDir::new();
+    fs::create_dir(dir.path().join("history")).unwrap();
+    for start in [START, START + std::time::Duration::from_secs(4 * 3_600)] {
+        let name = format!("history/segment-{0}-000000-{0}.rec.zst", start.as_nanos());
+        fs::write(dir.path().join(name), crate::recordings::index::three_hours(start, Compression::Zstd))
+            .unwrap();
+    }
+    let pending = |location: &str| dir.run(&["pending", "--rec", location]);
+    for (location, pod) in
+        [("history@01:00:30", "web-1-x"), ("history@06:00", "web-2-x"), ("history@4h", "web-0-x")]
+    {
+        let done = pending(location);
+        assert!(done.stderr.contains("(1 pending)"), "{location}: {done:?}");
+        let done = dir.run(&["explain", pod, "--rec", location]);
+        assert!(
+            done.stdout.contains(pod) && done.stdout.contains("observed recording"),
+            "{location}: {done:?}"
+        );
+    }
+    let done = pending("history@03:10");
+    assert!(done.stderr.contains("gap from 2026-01-01T02:02:00Z to 2026-01-01T04:00:00Z"), "{done:?}");
+    let done = pending("history@07:00");
+    assert!(done.stderr.contains("covers 2026-01-01T00:00:00Z to 2026-01-01T06:02:00Z"), "{done:?}");
+    let done = dir.run(&["replay", "--check", "history"]);
+    assert!(done.code == 2 && done.stderr.contains("recording save --from DIR"), "{done:?}");
+}
+
+#[test]
+fn reports_call_the_cycles_of_an_observed_recording_predictions() {
+    let start = schedscope_sandbox::testkit::sandboxes::START;
+    let dir = TestDir::new();
+    dir.write("a.rec", crate::recordings::index::three_hours(start, schedscope_recording::Compression::None));
+    assert_eq!(dir.run(&["recording", "redact", "a.rec", "b.rec"]).code, 0);
+    for command in
+        ["replay --check b.rec", "recording diff a.rec a.rec", "compare --configs default --rec a.rec"]
+    {
+        let done = dir.run(&command.split(' ').collect::<Vec<_>>());
+        let report = done.stdout.split_whitespace().collect::<Vec<_>>().join(" ");
+        assert!(report.contains("its cycles are predictions"), "{command}: {done:?}");
+    }
+}

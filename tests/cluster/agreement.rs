@@ -17,14 +17,14 @@ const WAVE_SIZE: usize = 70;
 const N_CLIENTS: usize = 4;
 
 /// A running kube-scheduler, killed on drop.
-struct KubeScheduler {
+pub struct KubeScheduler {
     process: Process,
     configuration: NamedTempFile,
 }
 
 impl KubeScheduler {
     /// Creates nodes, starts `program` with `profile`, and waits until it binds pods.
-    fn start(cluster: &ControlPlane, program: &Path, arguments: &[&str], profile: Value) -> Self {
+    pub fn start(cluster: &ControlPlane, program: &Path, arguments: &[&str], profile: Value) -> Self {
         (0..N_NODES).for_each(|i| cluster.create_node(&format!("n{i}"), &format!("z{}", i % 3)));
         let configuration = NamedTempFile::new().unwrap();
         let document = json!({

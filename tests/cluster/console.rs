@@ -161,7 +161,6 @@ fn pods_of_a_preset_are_predicted_but_the_session_cannot_be_armed() {
     terminal.wait_text("observes only").wait_text("pending 1");
     one_cycle(&mut terminal);
     terminal.wait_text("would bind to n0");
-    terminal.send(":arm\r").wait_text("Type test to arm.");
-    terminal.send("test\r").wait_text("cannot arm: this session uses a preset");
+    terminal.send(":arm\r").wait_text("cannot arm: this session uses a preset");
     assert_eq!(node_of(&cluster, "one"), None);
 }

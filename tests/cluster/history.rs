@@ -13,7 +13,9 @@ use schedscope_cluster::engine::{Engine, Mode};
 use schedscope_cluster::exec_auth::Terminal;
 use schedscope_cluster::extender::HttpTransport;
 use schedscope_cluster::mutation_log::OperatorSettings;
+use schedscope_cluster::read_only::ReadOnlyClient;
 use schedscope_debugger::breakpoints::{Condition, DebugCommand};
+use schedscope_debugger::search::SeekTo;
 use schedscope_recording::{Header, Masking};
 use schedscope_sandbox::edit::Edit;
 use schedscope_scheduler::SchedulerOptions;
@@ -21,7 +23,7 @@ use schedscope_scheduler::config::{FeatureGates, LoadOptions, SchedulerConfig};
 use schedscope_scheduler::framework::runtime::build_profiles;
 use schedscope_scheduler::plugins::registry::in_tree_registry;
 use schedscope_session::flight::{AutosaveSettings, FlightRecorder, FlightSettings, RecordingFormat};
-use schedscope_session::live::{HeadlessHooks, LiveSetup, SessionThread, spawn};
+use schedscope_session::live::{Headless, LiveSetup, SessionThread, WriteAccess, spawn};
 use schedscope_session::{
     BackTo, Command, ForkView, LiveCommand, NavigateCommand, RecordCommand, RecordTo, RunCommand, RunState,
     SessionHandle, SessionView,
@@ -38,7 +40,7 @@ fn session(cluster: &ControlPlane) -> (SessionHandle, SessionThread) {
 
 fn session_with(
     cluster: &ControlPlane,
-    headless: Option<HeadlessHooks>,
+    headless: Option<Headless>,
     autosave: AutosaveSettings,
 ) -> (SessionHandle, SessionThread) {
     let registry = in_tree_registry();
@@ -57,20 +59,28 @@ fn session_with(
     let engine = Engine::new(profiles(), profiles(), options, &kinds, Mode::Observe).unwrap();
     let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build().unwrap();
     let connection = Connection { kubeconfig: Some(cluster.kubeconfig()), ..Connection::default() };
-    let (client, target) = runtime.block_on(async {
+    let (reader, client, target) = runtime.block_on(async {
         let (config, target) = connect::configure(&connection).await.unwrap();
         let terminal = Terminal::default();
         let client = tokio::time::timeout(DEADLINE, connect::client(config, &connection, &terminal)).await;
-        (client.unwrap().unwrap(), target)
+        let client = client.unwrap().unwrap();
+        (ReadOnlyClient::new(client.clone()), client, target)
     });
     let format = RecordingFormat { header, masking: Masking::default(), redact_with: None };
     let settings =
         FlightSettings { format, memory: 64 << 20, duration: Duration::from_secs(900), disk: None, autosave };
+    // A headless scheduler runs no cycles on standby.
+    let is_armed = headless.is_some();
     let setup = LiveSetup {
         flight: Some(FlightRecorder::start(settings, &engine).unwrap()),
-        has_console: headless.is_none(),
-        // A headless scheduler runs no cycles on standby.
-        is_armed: headless.is_some(),
+        client: reader,
+        writes: Ok(WriteAccess {
+            client,
+            election: None,
+            watchdog: Arc::default(),
+            registry: None,
+            is_armed,
+        }),
         headless,
         operator: OperatorSettings::default(),
         engine,
@@ -82,9 +92,8 @@ fn session_with(
         host: "test".to_owned(),
         transport: Arc::new(HttpTransport::new(&[]).unwrap()),
         is_running: true,
-        election: None,
     };
-    spawn(setup, &client, runtime).unwrap()
+    spawn(setup, runtime).unwrap()
 }
 
 fn until(session: &SessionHandle, what: &str, holds: impl Fn(&SessionView) -> bool) -> Arc<SessionView> {
@@ -124,7 +133,7 @@ fn editing_a_fork_does_not_change_the_live_cluster() {
     assert!(past.position.is_past() && past.live.is_some());
     session.send(RunCommand::StepPhase);
     session.send(RunCommand::StepCycle);
-    session.send(NavigateCommand::Back(BackTo::Start));
+    session.send(NavigateCommand::Seek(SeekTo::Position(0)));
     until(&session, "the beginning", |view| view.scheduler.counts.cycles == 0 && view.fork_view.is_some());
     session.send(NavigateCommand::ToEnd);
     until(&session, "the live cluster", |view| view.fork_view.is_none() && view.scheduler.counts.cycles >= 3);
@@ -190,7 +199,7 @@ fn a_breakpoint_pauses_an_armed_scheduler_before_anything_is_bound() {
     assert_eq!(view.run_state, RunState::Paused);
     // The queue fills up while paused, and rewinding still works.
     until(&session, "the queue fills", |view| view.scheduler.counts.active >= 1);
-    session.send(NavigateCommand::Back(BackTo::Start));
+    session.send(NavigateCommand::Seek(SeekTo::Position(0)));
     until(&session, "the past", |view| matches!(view.fork_view, Some(ForkView::Past { .. })));
     session.send(RunCommand::StepCycle);
     session.send(RunCommand::StepCycle);
@@ -239,14 +248,13 @@ fn a_panic_of_the_scheduler_thread_saves_the_history() {
     cluster.create_node("n0", "z0");
     cluster.create_pod("one", "ours", "1");
     let directory = tempfile::tempdir().unwrap();
-    let (inspect, inspections) = tokio::sync::mpsc::unbounded_channel();
-    let leadership = tokio::sync::watch::Sender::new(schedscope_cluster::leadership::Leadership::None);
-    let hooks = HeadlessHooks { registry: Arc::default(), inspections, leadership, watchdog: Arc::default() };
+    let (headless, monitor) = Headless::new(false);
     let autosave =
         AutosaveSettings { directory: Some(directory.path().to_owned()), files_max: 1, ..Default::default() };
-    let (_session, thread) = session_with(&cluster, Some(hooks), autosave);
+    let (_session, thread) = session_with(&cluster, Some(headless), autosave);
     wait_for("the session has panicked", || {
-        inspect.send(Box::new(|engine: &Engine| assert_eq!(engine.scheduler().counts().cycles, 0))).is_err()
+        let check = |engine: &Engine| assert_eq!(engine.scheduler().counts().cycles, 0);
+        cluster.runtime().block_on(monitor.engine.inspect(check)).is_none()
     });
     assert!(!within_deadline("the session to end", move || thread.wait()));
     let saved = std::fs::read_dir(directory.path()).unwrap().next().unwrap().unwrap().path();

@@ -4,8 +4,11 @@ use std::path::Path;
 
 use serde_json::{Value, json};
 
-use super::harness::{ControlPlane, Options};
+use super::harness::{ControlPlane, Options, kubectl};
 use crate::support::process::Command;
+use crate::support::wait::wait_for;
+
+const OBSERVER: &str = "observer/observer.yaml";
 
 fn directory() -> std::path::PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("deploy")
@@ -17,15 +20,23 @@ pub fn objects(file: &str) -> Vec<Value> {
     text.split("\n---\n").map(|document| serde_saphyr::from_str(document).unwrap()).collect()
 }
 
-/// Returns the resources listed in `kustomization.yaml`, in order.
-fn files() -> Vec<String> {
-    let kustomization = objects("kustomization.yaml").remove(0);
-    kustomization["resources"]
-        .as_array()
-        .unwrap()
-        .iter()
-        .map(|file| file.as_str().unwrap().to_owned())
-        .collect()
+/// Returns the files of a kustomization and of its bases, in order. `prefix` is empty or ends with a slash.
+fn files(prefix: &str) -> Vec<String> {
+    let kustomization = objects(&format!("{prefix}kustomization.yaml")).remove(0);
+    let mut paths = Vec::new();
+    for resource in kustomization["resources"].as_array().unwrap() {
+        let path = format!("{prefix}{}", resource.as_str().unwrap());
+        if directory().join(&path).is_dir() {
+            paths.extend(files(&format!("{path}/")));
+        } else {
+            paths.push(path);
+        }
+    }
+    paths
+}
+
+fn kustomized(prefix: &str) -> Vec<Value> {
+    files(prefix).iter().flat_map(|file| objects(file)).collect()
 }
 
 /// Returns the scheduler configuration in `deploy/config.yaml`.
@@ -68,7 +79,7 @@ pub fn apply(cluster: &ControlPlane, object: &Value) -> Value {
 
 /// Applies everything that `kubectl apply -k deploy` does.
 pub fn apply_all(cluster: &ControlPlane) {
-    for object in files().iter().flat_map(|file| objects(file)) {
+    for object in kustomized("") {
         apply(cluster, &object);
     }
 }
@@ -113,16 +124,107 @@ fn deployed_configuration_is_valid() {
 }
 
 #[test]
-fn the_network_policy_restricts_only_ingress_and_allows_only_the_serving_port() {
-    assert!(files().iter().any(|file| file == "network-policy.yaml"));
-    let policy = objects("network-policy.yaml").remove(0);
-    let deployment = objects("scheduler.yaml").remove(0);
-    assert_eq!(policy["metadata"]["namespace"], deployment["metadata"]["namespace"]);
-    assert_eq!(policy["spec"]["podSelector"], deployment["spec"]["selector"]);
-    assert_eq!(policy["spec"]["policyTypes"], json!(["Ingress"]));
-    let port = &deployment["spec"]["template"]["spec"]["containers"][0]["ports"][0]["containerPort"];
-    for rule in policy["spec"]["ingress"].as_array().unwrap() {
-        assert_eq!(rule["ports"], json!([{"protocol": "TCP", "port": port}]));
-        assert!(!rule["from"].as_array().unwrap().is_empty(), "an empty list allows every source");
+fn each_network_policy_restricts_only_ingress_and_allows_only_the_serving_port() {
+    for (prefix, workload) in [("", "scheduler.yaml"), ("observer/", OBSERVER)] {
+        let policy = kustomized(prefix).into_iter().find(|object| object["kind"] == "NetworkPolicy").unwrap();
+        let workload = objects(workload).remove(0);
+        assert_eq!(policy["metadata"]["namespace"], workload["metadata"]["namespace"]);
+        assert_eq!(policy["spec"]["podSelector"], workload["spec"]["selector"]);
+        assert_eq!(policy["spec"]["policyTypes"], json!(["Ingress"]));
+        let port = &workload["spec"]["template"]["spec"]["containers"][0]["ports"][0]["containerPort"];
+        for rule in policy["spec"]["ingress"].as_array().unwrap() {
+            assert_eq!(rule["ports"], json!([{"protocol": "TCP", "port": port}]));
+            assert!(!rule["from"].as_array().unwrap().is_empty(), "an empty list allows every source");
+        }
     }
+}
+
+#[test]
+fn observer_and_scheduler_share_only_identical_objects_and_select_different_pods() {
+    let scheduler = kustomized("");
+    for object in kustomized("observer/") {
+        let identity = |it: &Value| (it["kind"].clone(), it["metadata"]["name"].clone());
+        assert!(scheduler.iter().all(|it| identity(it) != identity(&object) || *it == object), "{object}");
+    }
+    let [scheduler, observer] =
+        ["scheduler.yaml", OBSERVER].map(|file| objects(file)[0]["spec"]["selector"]["matchLabels"].clone());
+    assert_ne!(scheduler["app.kubernetes.io/name"], observer["app.kubernetes.io/name"]);
+}
+
+#[test]
+fn observer_has_valid_arguments_and_keeps_its_history_within_its_volume() {
+    let spec = objects(OBSERVER)[0]["spec"].clone();
+    let container = &spec["template"]["spec"]["containers"][0];
+    let arguments: Vec<&str> =
+        container["args"].as_array().unwrap().iter().map(|it| it.as_str().unwrap()).collect();
+    schedscope::cli::command().try_get_matches_from(["schedscope"].iter().chain(&arguments)).unwrap();
+    assert!(arguments.contains(&"--observe"));
+
+    let value = |flag: &str| arguments.iter().find_map(|it| it.strip_prefix(flag)).unwrap().to_owned();
+    let claim = &spec["volumeClaimTemplates"][0];
+    let mounts = container["volumeMounts"].as_array().unwrap();
+    let mount = mounts.iter().find(|mount| mount["name"] == claim["metadata"]["name"]).unwrap();
+    assert!(Path::new(&value("--history-dir=")).starts_with(mount["mountPath"].as_str().unwrap()));
+    let gibibytes = |size: &str| size.strip_suffix("Gi").unwrap().parse::<u32>().unwrap();
+    let volume = claim["spec"]["resources"]["requests"]["storage"].as_str().unwrap();
+    assert!(gibibytes(&value("--history-disk=")) < gibibytes(volume));
+}
+
+#[test]
+fn commands_that_the_guide_runs_in_the_observer_are_valid_and_name_its_pod_and_directory() {
+    let observer = objects(OBSERVER).remove(0);
+    let [namespace, name] = ["namespace", "name"].map(|key| observer["metadata"][key].as_str().unwrap());
+    let prefix = format!("kubectl exec -n {namespace} {name}-0 -- /");
+    let guide = include_str!("../../docs/observer.md");
+    for line in guide.lines().filter(|line| line.starts_with("kubectl exec")) {
+        let words = line.strip_prefix(&prefix).unwrap().split(' ').take_while(|word| *word != ">");
+        schedscope::cli::command().try_get_matches_from(words).unwrap();
+    }
+    let arguments = observer["spec"]["template"]["spec"]["containers"][0]["args"].as_array().unwrap();
+    let history = arguments.iter().find_map(|it| it.as_str()?.strip_prefix("--history-dir=")).unwrap();
+    assert!(guide.contains(&format!("{prefix}schedscope explain POD -n NAMESPACE --rec {history}\n")));
+}
+
+#[test]
+#[ignore = "needs a real control plane, built with Go"]
+fn observer_applies_alone_is_admitted_and_its_roles_allow_no_more_than_documented() {
+    let cluster = ControlPlane::start(Options::default());
+    let cache = tempfile::tempdir().unwrap();
+    let run = |arguments: &str| {
+        let mut command = Command::new(kubectl());
+        command.arg("--kubeconfig").arg(cluster.kubeconfig()).arg("--cache-dir").arg(cache.path());
+        command.args(arguments.split(' ')).current_dir(directory());
+        command.output().unwrap()
+    };
+    let succeed = |arguments: &str| {
+        let output = run(arguments);
+        assert!(output.status.success(), "{arguments}: {output:?}");
+    };
+    succeed("apply --server-side -k observer");
+
+    let template = objects(OBSERVER)[0]["spec"]["template"].clone();
+    let mut pod = json!({
+        "apiVersion": "v1", "kind": "Pod", "metadata": {"name": "schedscope-observer-0"}, "spec": template["spec"],
+    });
+    // The StatefulSet controller adds this volume.
+    let volume = json!({"name": "history", "persistentVolumeClaim": {"claimName": "history"}});
+    pod["spec"]["volumes"].as_array_mut().unwrap().push(volume);
+    cluster.send("POST", "/api/v1/namespaces/schedscope/pods?dryRun=All", "application/json", &pod).unwrap();
+
+    succeed("create rolebinding dev -n schedscope --role schedscope-history --user dev");
+    let can = |user: &str, request: &str| {
+        let output = run(&format!("auth can-i -n schedscope --as {user} {request}"));
+        assert!(output.stdout.starts_with(b"yes") || output.stdout.starts_with(b"no"), "{output:?}");
+        output.status.success()
+    };
+    wait_for("the role is in effect", || can("dev", "create pods/schedscope-observer-0 --subresource exec"));
+    assert!(!can("dev", "create pods/schedscope-5d8f7-x2x4q --subresource exec"));
+    let observer = "system:serviceaccount:schedscope:schedscope-observe";
+    assert!(can(observer, "watch pods") && can(observer, "create tokenreviews"));
+    for request in ["create pods --subresource binding", "delete pods", "create events", "get secrets"] {
+        assert!(!can(observer, request), "{request}");
+    }
+
+    // The scheduler can be added without a conflict.
+    succeed("apply --server-side -k .");
 }

@@ -142,7 +142,7 @@ fn tokens(prefix: &str, n: usize) -> String {
 #[test]
 #[ignore = "needs a real control plane, built with Go"]
 fn observe_mode_uses_every_rule_of_its_role_and_reports_missing_rules() {
-    let all = rules(&role("observe.yaml", "ClusterRole"));
+    let all = rules(&role("base/observe.yaml", "ClusterRole"));
     let resources: BTreeSet<(String, String)> =
         all.iter().map(|rule| (rule.group.clone(), rule.resource.clone())).collect();
     let tokens = tokens("without", resources.len());
@@ -394,7 +394,7 @@ fn operate_mode_works_with_its_role_and_uses_every_rule() {
     wait_for("a claim is deleted", || used(&cluster, user).contains(&delete));
     let output_lines = program.end();
     assert!(!output_lines.iter().any(|line| line.contains("forbidden")), "{output_lines:#?}");
-    let mut allowed: BTreeSet<Rule> = rules(&role("observe.yaml", "ClusterRole")).into_iter().collect();
+    let mut allowed: BTreeSet<Rule> = rules(&role("base/observe.yaml", "ClusterRole")).into_iter().collect();
     allowed.extend(rules(&role("operate.yaml", "ClusterRole")));
     allowed.extend(rules(&role("operate.yaml", "Role")));
     // The API server checks this permission itself when an object is written.
@@ -405,7 +405,7 @@ fn operate_mode_works_with_its_role_and_uses_every_rule() {
 #[test]
 #[ignore = "needs a real control plane, built with Go"]
 fn operate_mode_reports_each_missing_rule() {
-    let reading = rules(&role("observe.yaml", "ClusterRole"));
+    let reading = rules(&role("base/observe.yaml", "ClusterRole"));
     let writing = rules(&role("operate.yaml", "ClusterRole"));
     let leasing = rules(&role("operate.yaml", "Role"));
     let tokens = tokens("without", writing.len()) + &tokens("lease", leasing.len());

@@ -112,7 +112,8 @@ impl Audit {
                     format!("{plugin} scores {node} {}: {raw:?}", scores.raw[at])
                 });
                 self.require(
-                    normalization.is_empty() || ends_with(&normalization, scores.normalized[at]),
+                    normalization.is_empty() && scores.raw[at] == scores.normalized[at]
+                        || ends_with(&normalization, scores.normalized[at]),
                     || format!("{plugin} normalizes {node} to {}: {normalization:?}", scores.normalized[at]),
                 );
                 self.check_lines(format!("Score {plugin}"), &raw);

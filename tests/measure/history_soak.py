@@ -2,6 +2,7 @@
 """Checks that `live` and `serve` keep --history-memory, against a real control plane under churn.
 
     tests/measure/history_soak.py target/dist/schedscope PEER [--minutes 30] [--memory 256]
+    tests/measure/history_soak.py target/dist/schedscope PEER --observe [--minutes 4] [--memory 16] [--disk 1]
 
 PEER is a directory with `controlplane` and `kubelets` (see tests/peer). Pods are created and deleted all the
 time, and one in ten fits nowhere. Each program runs twice on the same cluster: with the budget, and with
@@ -9,6 +10,10 @@ time, and one in ten fits nowhere. Each program runs twice on the same cluster: 
 terminal and steps back regularly, and the history of `serve` is saved regularly.
 
 Exits with code 1 if a difference ever exceeds the budget, or if a process without a history still grows at the end.
+
+With --observe, one `serve --observe` keeps a day of history within small budgets, and its metrics are scraped. Exits with
+code 1 if its memory still grows at the end, if the directory exceeds its limit, if the history has a gap, or if memory
+and disk were not both replaced at least three times. For that, a slow machine gets up to three times --minutes.
 """
 
 import argparse
@@ -18,8 +23,10 @@ import http.client
 import itertools
 import json
 import os
+import pathlib
 import pty
 import re
+import socket as sockets
 import ssl
 import struct
 import subprocess
@@ -33,20 +40,24 @@ SCHEDULERS = ["default-scheduler", "with-history", "without-history"]
 SAMPLE_SECONDS = 2
 
 
-def pod(i):
+def pod(i, schedulers):
     app = f"app-{i % 20}"
     resources = {"requests": {"cpu": "64" if i % 10 == 0 else "100m", "memory": "128Mi"}, "limits": {"memory": "256Mi"}}
     spread = {"maxSkew": 1, "topologyKey": "topology.kubernetes.io/zone", "whenUnsatisfiable": "ScheduleAnyway", "labelSelector": {"matchLabels": {"app": app}}}
     return {
         "metadata": {"name": f"{app}-{i}", "labels": {"app": app, "pod-template-hash": "5d8f7c9b4"}, "annotations": {"checksum/config": f"{i:064}"}},
-        "spec": {"schedulerName": SCHEDULERS[i % 3], "terminationGracePeriodSeconds": 0, "topologySpreadConstraints": [spread],
+        "spec": {"schedulerName": schedulers[i % len(schedulers)], "terminationGracePeriodSeconds": 0, "topologySpreadConstraints": [spread],
                  "containers": [{"name": name, "image": f"example.com/{name}:v1", "resources": resources} for name in ("app", "sidecar")]},
     }
 
 
-def churn(kubeconfig, options, created, stop):
+def address_and_token(kubeconfig):
     text = open(kubeconfig, encoding="utf-8").read()
-    address, token = re.search(r"https://([\d.:]+)", text).group(1), re.search(r"token\"?: *\"?([\w-]+)", text).group(1)
+    return re.search(r"https://([\d.:]+)", text).group(1), re.search(r"token\"?: *\"?([\w-]+)", text).group(1)
+
+
+def churn(kubeconfig, options, created, stop):
+    address, token = address_and_token(kubeconfig)
     connection = http.client.HTTPSConnection(address, context=ssl._create_unverified_context())
 
     def send(method, path, body=None):
@@ -55,13 +66,14 @@ def churn(kubeconfig, options, created, stop):
         answer = response.read()
         assert response.status < 300, answer
 
+    schedulers = SCHEDULERS[:1] if options.observe else SCHEDULERS
     start = time.time()
     for i in itertools.count():
         if stop.wait(max(0, start + i / options.rate - time.time())):
             return
-        send("POST", "", json.dumps(pod(i)))
+        send("POST", "", json.dumps(pod(i, schedulers)))
         if i >= options.pods:
-            send("DELETE", "/" + pod(i - options.pods)["metadata"]["name"])
+            send("DELETE", "/" + pod(i - options.pods, schedulers)["metadata"]["name"])
         created[0] = i + 1
 
 
@@ -84,16 +96,73 @@ def console(arguments, env):
     return subprocess.Popen(arguments, stdin=follower, stdout=follower, stderr=follower, start_new_session=True, env=env), leader
 
 
+def scrape(port, token):
+    connection = http.client.HTTPSConnection("127.0.0.1", port, context=ssl._create_unverified_context())
+    connection.request("GET", "/metrics", headers={"Authorization": f"Bearer {token}"})
+    lines = connection.getresponse().read().decode().splitlines()
+    return {name: float(value) for name, value in (line.rsplit(" ", 1) for line in lines if line.startswith("schedscope_"))}
+
+
+def segments(directory):
+    """Returns the size in MiB of each segment in a history directory, by its number."""
+    sizes = {}
+    for path in pathlib.Path(directory).glob("segment-*"):
+        with contextlib.suppress(FileNotFoundError):
+            sizes[int(path.name.split("-")[2])] = path.stat().st_size / 2**20
+    return sizes
+
+
+def soak_observer(options, directory, start):
+    kubeconfig, history = f"{directory}/kubeconfig", f"{directory}/history"
+    with sockets.create_server(("127.0.0.1", 0)) as probe:
+        port = probe.getsockname()[1]
+    observer = start(options.program, "serve", "--observe", "--bind-address=127.0.0.1", f"--secure-port={port}",
+                     *(f"--{flag}={kubeconfig}" for flag in ("kubeconfig", "authentication-kubeconfig", "authorization-kubeconfig")),
+                     "--history-duration=24h", f"--history-memory={options.memory}Mi", f"--history-dir={history}", f"--history-disk={options.disk}Mi")
+    created, stop = [0], threading.Event()
+    churning = threading.Thread(target=churn, args=(kubeconfig, options, created, stop), daemon=True)
+    churning.start()
+    memory, disk, written, began = [], [], {}, time.time()
+    print("SECONDS   PODS  RESIDENT  DISK (MiB)  IN MEMORY (s)  DECISIONS")
+    memory_wraps = disk_wraps = 0
+    while time.time() - began < options.minutes * 60 * (1 if min(memory_wraps, disk_wraps) >= 3 else 3):
+        time.sleep(SAMPLE_SECONDS * 2)
+        assert churning.is_alive()
+        metrics, sizes = scrape(port, address_and_token(kubeconfig)[1]), segments(history)
+        written.update(sizes)
+        memory.append(resident(observer))
+        disk.append(sum(sizes.values()))
+        in_memory = metrics["schedscope_history_age_seconds"]
+        memory_wraps, disk_wraps = (time.time() - began) / in_memory - 1, sum(written.values()) / max(disk) - 1
+        if len(memory) % 5 == 0:
+            decisions = sum(value for name, value in metrics.items() if name.startswith("schedscope_decisions_total"))
+            print("%7d %6d %9d %11.2f %14d %10d" % (time.time() - began, created[0], memory[-1], disk[-1], in_memory, decisions), flush=True)
+    stop.set()
+    churning.join()
+    third = len(memory) // 3
+    middle, last = max(memory[third:2 * third]), max(memory[2 * third:])
+    gaps = metrics['schedscope_history_gaps_total{output="disk"}']
+    print(f"memory: {middle:.0f} MiB in the second third and {last:.0f} MiB in the last, replaced {memory_wraps:.1f} times")
+    print(f"disk: at most {max(disk):.2f} of {options.disk / 2} MiB, replaced {disk_wraps:.1f} times, {gaps:.0f} gaps")
+    # A process uses half of the limit, and can exceed that by one segment.
+    is_bounded = last <= middle * 1.1 + 2 and max(disk) <= options.disk / 2 + max(written.values())
+    return 0 if is_bounded and gaps == 0 and min(memory_wraps, disk_wraps) >= 3 else 1
+
+
 def main():
     parser = argparse.ArgumentParser()
     parser.add_argument("program")
     parser.add_argument("peer")
-    parser.add_argument("--minutes", type=float, default=30)
-    parser.add_argument("--memory", type=int, default=256, metavar="MiB")
+    parser.add_argument("--minutes", type=float)
+    parser.add_argument("--memory", type=int, metavar="MiB")
+    parser.add_argument("--observe", action="store_true")
+    parser.add_argument("--disk", type=int, default=1, metavar="MiB")
     parser.add_argument("--nodes", type=int, default=30)
     parser.add_argument("--pods", type=int, default=300)
     parser.add_argument("--rate", type=float, default=30, help="pods that are replaced per second")
     options = parser.parse_args()
+    options.minutes = options.minutes or (4 if options.observe else 30)
+    options.memory = options.memory or (16 if options.observe else 256)
     children = []
 
     def start(*arguments, **more):
@@ -106,6 +175,8 @@ def main():
             plane.stdout.readline()
             kubeconfig, socket = f"{directory}/kubeconfig", f"{directory}/console.sock"
             start(f"{options.peer}/kubelets", "--kubeconfig", kubeconfig, "--nodes", str(options.nodes))
+            if options.observe:
+                return soak_observer(options, directory, start)
             env = {**os.environ, "TERM": "xterm-256color", "XDG_STATE_HOME": directory, "XDG_CONFIG_HOME": directory}
             live, serve, terminals = [], [], []
             for name, memory in (("with-history", f"{options.memory}Mi"), ("without-history", "0")):

@@ -86,7 +86,7 @@ fn a_console_that_falls_behind_the_ring_continues_at_its_oldest_segment() {
     cluster.send(NavigateCommand::Back(BackTo::Cycle));
     // Simulated minutes pass between two reads of the history thread.
     cluster.churn(1..30);
-    let view = cluster.send(NavigateCommand::Back(BackTo::Start));
+    let view = cluster.send(NavigateCommand::Seek(SeekTo::Position(0)));
     let shown = view.shown.as_ref().unwrap();
     assert!((27..=28).contains(&shown.scheduler.counts.cycles), "{:?}", shown.scheduler.counts);
     let view = cluster.send(NavigateCommand::Seek(SeekTo::At(PositionSpec::Percent(95))));
@@ -157,6 +157,18 @@ fn assert_one_gap(mut cluster: Cluster, disk: &Disk, loss: Loss) {
     cluster.assert_replays_to_its_state(&bytes);
     let gap = |record: Record| if let Record::Snapshot(snapshot) = record { snapshot.gap } else { None };
     assert_eq!(records(&bytes).into_iter().filter_map(gap).collect::<Vec<_>>(), [Gap::Lost(loss.inputs)]);
+}
+
+#[test]
+fn a_cluster_that_exceeds_the_memory_budget_is_recorded_without_gaps() {
+    let mut cluster = cluster(settings(1 << 10));
+    cluster.flight.start_segment(cluster.now, cluster.engine.scheduler());
+    cluster.flight.record_to("a.rec".into(), Disk::default(), Compression::None).unwrap();
+    for n in 1..=3 {
+        cluster.create(&pod(&format!("pod-{n}"), "1m", "", ""));
+        assert_eq!(cluster.flight.recording().unwrap().loss, Loss::default());
+        cluster.poll_until("the pod is written", |it| it.flight.recording().unwrap().stats.inputs >= n);
+    }
 }
 
 #[test]
@@ -319,6 +331,26 @@ fn joined(directory: &Path, n_previous: usize) -> Vec<u8> {
     join(open_segments(directory, n_previous, Duration::MAX).unwrap(), &mut bytes, Compression::None, "")
         .unwrap();
     bytes
+}
+
+#[test]
+fn a_stream_includes_the_segments_that_are_only_on_disk() {
+    let directory = tempfile::tempdir().unwrap();
+    let disk = Some(DiskSettings { directory: directory.path().to_owned(), bytes_max: 1 << 30 });
+    let mut cluster =
+        cluster(FlightSettings { disk, duration: Duration::from_secs(80), ..settings(256 << 20) });
+    for i in 1..=40 {
+        cluster.flight.start_segment(cluster.now, cluster.engine.scheduler());
+        cluster.churn(i..i + 1);
+        if i % 10 == 0 {
+            cluster.poll_until("the segments are on disk", |_| files(directory.path()).len() >= i);
+        }
+    }
+    let bytes = close_and_stream(&cluster);
+    cluster.flight.finish().unwrap();
+    cluster.assert_replays_to_its_state(&bytes);
+    let is_deletion = |record: &&Record| matches!(record, Record::Input { input, .. } if matches!(**input, Input::Deleted(_)));
+    assert_eq!(records(&bytes).iter().filter(is_deletion).count(), 40);
 }
 
 #[test]

@@ -197,7 +197,7 @@ fn old_history_is_dropped_but_its_fork_is_kept() {
         cluster.create(&pod(&name, "1m", "", ""));
         cluster.report(Kind::Pod, Report::Deleted(NamespacedName::new("default", &*name)));
     }
-    let view = cluster.send(NavigateCommand::Back(BackTo::Start));
+    let view = cluster.send(NavigateCommand::Seek(SeekTo::Position(0)));
     let position = view.shown.as_ref().unwrap().position.clone();
     assert!(position.end < 300, "{position:?}");
     let (_, bytes) = view.checkpoints;
@@ -294,7 +294,7 @@ fn a_fork_that_keeps_running_stays_within_its_share_of_the_memory() {
     });
     assert!(is_trimmed, "all {n_sent} operations are retained");
     cluster.send_to_history(HistoryCommand::ShowLive);
-    let view = cluster.send(NavigateCommand::Back(BackTo::Start));
+    let view = cluster.send(NavigateCommand::Seek(SeekTo::Position(0)));
     assert!(!view.is_fork && view.shown.is_some(), "the live branch is intact");
 }
 

@@ -9,9 +9,11 @@ mod extender_responses;
 mod flight;
 mod fuzz;
 mod golden;
+pub mod index;
 mod leaks;
 mod live_cluster;
 mod live_history;
+mod observed_console;
 mod player;
 mod privacy;
 mod recorder;
@@ -49,16 +51,16 @@ fn header_of(config: &SchedulerConfig) -> Header {
     Header::new(config, &SchedulerOptions::default(), START, "test").unwrap()
 }
 
-fn header() -> Header {
+pub fn header() -> Header {
     header_of(&default_configuration())
 }
 
 /// An in-memory writer whose contents can be inspected while it is in use.
 #[derive(Clone, Debug, Default)]
-struct MemoryWriter(Arc<Mutex<Vec<u8>>>);
+pub struct MemoryWriter(Arc<Mutex<Vec<u8>>>);
 
 impl MemoryWriter {
-    fn bytes(&self) -> Vec<u8> {
+    pub fn bytes(&self) -> Vec<u8> {
         self.0.lock().unwrap().clone()
     }
 }

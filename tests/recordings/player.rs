@@ -143,7 +143,7 @@ fn seek_by_marker_failure_pod_text_and_time() {
     assert_eq!(cycles(&backend), 2);
     backend.command(NavigateCommand::Seek(SeekTo::Next(SearchQuery::Text("insufficient CPU".to_owned()))));
     assert_eq!(cycles(&backend), 3);
-    backend.command(NavigateCommand::Back(BackTo::Start));
+    backend.command(NavigateCommand::Seek(SeekTo::Position(0)));
     assert_eq!(backend.target().scheduler().objects().len(), 0, "no objects exist at the start");
     backend.command(NavigateCommand::SearchNext);
     assert_eq!(cycles(&backend), 3);
@@ -475,7 +475,7 @@ fn replay_supports_breakpoints_run_to_and_run_back_to() {
     );
     backend.command(DebugCommand::RunBackTo(parse_condition("chosen ~ \"*\"")));
     assert!(notice(&backend).starts_with("back: here at "), "{}", notice(&backend));
-    backend.command(NavigateCommand::Back(BackTo::Start));
+    backend.command(NavigateCommand::Seek(SeekTo::Position(0)));
     backend.command(DebugCommand::DeleteAll);
     backend.command(DebugCommand::RunTo(parse_condition("outcome == Unschedulable")));
     backend.tick(Duration::from_secs(1), || false);
@@ -520,7 +520,7 @@ fn fork_of_a_replay_is_recorded_and_is_saved_with_the_history_leading_to_it() {
     let file = |name: &str| RecordTo::File(directory.path().join(name));
     let mut backend = open_replay(&three_pod_recording(), true);
     backend.set_recording_control(RecordingControl::new(header(), Masking::default(), None));
-    backend.command(NavigateCommand::Back(BackTo::Start));
+    backend.command(NavigateCommand::Seek(SeekTo::Position(0)));
     backend.command(RunCommand::StepCycle);
     backend.command(RunCommand::StepCycle);
     backend.command(NavigateCommand::Fork);
@@ -582,7 +582,7 @@ fn recording_follows_a_rewind_past_its_start_also_with_redaction() {
         backend.command(NavigateCommand::Back(BackTo::Cycle));
         backend.command(RecordCommand::Start(RecordTo::File(path("record"))));
         cycles(&mut backend, 2);
-        backend.command(NavigateCommand::Back(BackTo::Start));
+        backend.command(NavigateCommand::Seek(SeekTo::Position(0)));
         backend.command(Edit::Cordon("a".into()));
         cycles(&mut backend, 3);
         backend.command(NavigateCommand::Back(BackTo::Cycle));

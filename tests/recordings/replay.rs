@@ -2,6 +2,7 @@
 
 use proptest::prelude::*;
 
+use schedscope_debugger::search::SeekTo;
 use schedscope_recording::recorder::RecorderOptions;
 use schedscope_recording::{Compression, Divergence, Record, ReplayError};
 use schedscope_sandbox::edit::Edit;
@@ -159,19 +160,19 @@ fn session_with_rewinds_and_branches_is_one_recording() {
         Command::Run(RunCommand::StepCycle),
         Command::Run(RunCommand::StepCycle),
         // Rewinding and repeating the same steps records nothing.
-        Command::Navigate(NavigateCommand::Back(BackTo::Start)),
+        Command::Navigate(NavigateCommand::Seek(SeekTo::Position(0))),
         Command::Run(RunCommand::StepCycle),
         Command::Navigate(NavigateCommand::Back(BackTo::Phase)),
         // Start a new branch from inside a cycle.
         Command::Edit(Edit::Cordon("n1".into())),
         Command::Run(RunCommand::StepCycle),
         Command::Run(RunCommand::StepCycle),
-        Command::Navigate(NavigateCommand::Back(BackTo::Start)),
+        Command::Navigate(NavigateCommand::Seek(SeekTo::Position(0))),
         Command::Edit(Edit::Cordon("n2".into())),
         Command::Run(RunCommand::StepCycle),
-        Command::Navigate(NavigateCommand::Back(BackTo::Start)),
+        Command::Navigate(NavigateCommand::Seek(SeekTo::Position(0))),
         Command::Edit(Edit::Label { node: "n2".into(), label: "a=b".to_owned() }),
-        Command::Navigate(NavigateCommand::Back(BackTo::Start)),
+        Command::Navigate(NavigateCommand::Seek(SeekTo::Position(0))),
         Command::Edit(Edit::Label { node: "n2".into(), label: "a=c".to_owned() }),
         Command::Run(RunCommand::StepCycle),
         Command::Navigate(NavigateCommand::Back(BackTo::Phase)),

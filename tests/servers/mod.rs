@@ -4,9 +4,11 @@
 
 #![allow(clippy::disallowed_methods, clippy::print_stderr, reason = "real processes are timed")]
 
+mod alerts;
 mod client;
 mod console;
 mod floods;
 mod logs;
+mod observer;
 mod process;
 mod timeouts;

@@ -85,13 +85,24 @@ impl Sandbox {
         watch
     }
 
+    pub fn kubeconfig(&self) -> PathBuf {
+        self.dir.path().join("kubeconfig")
+    }
+
     pub fn create_pod(&self, name: &str) {
         let spec = json!({"containers": [{"name": "app", "image": "app:1"}]});
-        let pod =
-            json!({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": name}, "spec": spec}).to_string();
+        self.create(
+            PODS,
+            &json!({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": name}, "spec": spec}),
+        );
+    }
+
+    pub fn create(&self, path: &str, object: &Value) {
+        let body = object.to_string();
         let mut stream = self.client.tls(Version::Http1, b"");
         let headers = format!("host: localhost\r\nauthorization: Bearer {}\r\n", self.token);
-        let request = format!("POST {PODS} HTTP/1.1\r\n{headers}content-length: {}\r\n\r\n{pod}", pod.len());
+        let request =
+            format!("POST {path} HTTP/1.1\r\n{headers}content-length: {}\r\n\r\n{body}", body.len());
         stream.write_all(request.as_bytes()).unwrap();
         read_until(&mut stream, b"201 Created");
     }
@@ -130,7 +141,7 @@ impl Scheduler {
         command.args(["--authentication-kubeconfig=reviews", "--authorization-kubeconfig=reviews"]);
         command.args(["--authentication-skip-lookup", "--console-socket=./console.sock"]);
         command.arg(format!("--secure-port={}", address.port())).args(arguments);
-        command.arg("--kubeconfig").arg(sandbox.dir.path().join("kubeconfig"));
+        command.arg("--kubeconfig").arg(sandbox.kubeconfig());
         let process = command.spawn().unwrap();
         wait_for("the scheduler to start", || {
             assert_eq!(process.status(), None);

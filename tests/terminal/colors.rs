@@ -177,6 +177,6 @@ fn linux_console_gets_only_code_page_437_characters() {
     terminal.send("nnnn5").wait_text("esc shows the load").wait_text("x DefaultPreemption");
     let written = String::from_utf8_lossy(&terminal.bytes()).into_owned();
     let others: String =
-        written.chars().filter(|c| !c.is_ascii() && !"─│┌┐└┘├┤┴║░▒▓█■▲►▼◄○•«»·→≈".contains(*c)).collect();
+        written.chars().filter(|c| !c.is_ascii() && !"─│┌┐└┘├┤┴║░▒▓█■▲►▼◄○•«»·→≈≡".contains(*c)).collect();
     assert_eq!(others, "");
 }

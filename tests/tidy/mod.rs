@@ -32,6 +32,7 @@ const ONLY_IN: &[(&str, &[&str])] = &[
             "https/certs",
             "input",
             "recording/files",
+            "recording/index",
             "recording/recorder",
             "recording/secret_file",
             "runner/bench",
@@ -198,7 +199,7 @@ fn dependencies(name: &str) -> toml::Table {
 }
 
 const CRATES_WITHOUT_IO: &[&str] =
-    &["api", "cel", "scheduler", "metrics", "recording", "sandbox", "debugger", "analysis"];
+    &["api", "cel", "scheduler", "metrics", "observation", "recording", "sandbox", "debugger", "analysis"];
 
 #[test]
 fn crates_without_io_do_not_depend_on_a_runtime_a_client_or_a_terminal() {

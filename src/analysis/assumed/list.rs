@@ -78,6 +78,15 @@ impl Warnings {
         (!summaries.is_empty()).then(|| summaries.join(", "))
     }
 
+    /// Declares whether the input is an observed recording, which has other remedies than a dump.
+    #[must_use]
+    pub fn with_observed_input(mut self, is_observed: bool) -> Self {
+        for warning in &mut self.warnings {
+            warning.is_observed = is_observed;
+        }
+        self
+    }
+
     /// Adds the warnings of another answer about the same input, unless they are present.
     pub fn merge(&mut self, other: Self) {
         for warning in other.warnings {
@@ -245,11 +254,23 @@ impl Findings {
             let effect = effects.reduce(|a, b| if a == b { a } else { Effect::MayDiffer });
             let effect = effect.unwrap_or(Effect::MayDiffer);
             let severity = if is_certain { severity.max(Severity::Warning) } else { severity };
-            warnings.push(Warning { severity, subject, effect, pods: pods.into_iter().collect() });
+            warnings.push(Warning {
+                severity,
+                subject,
+                effect,
+                pods: pods.into_iter().collect(),
+                is_observed: false,
+            });
         }
         if !absent.is_empty() {
             let (subject, pods) = (Subject::Absent(absent), absent_pods.into_iter().collect());
-            warnings.push(Warning { severity: Severity::Note, subject, effect: Effect::MayDiffer, pods });
+            warnings.push(Warning {
+                severity: Severity::Note,
+                subject,
+                effect: Effect::MayDiffer,
+                pods,
+                is_observed: false,
+            });
         }
         // A note repeats a disagreement that has its kind as the likely reason.
         let disagreements = warnings.iter().filter(|it| matches!(it.subject, Subject::Disagreement(..)));

@@ -124,6 +124,8 @@ pub struct Warning {
     pub effect: Effect,
     /// The affected pods of the answer, sorted. Empty if the warning is about the answer as a whole.
     pub pods: Vec<NamespacedName>,
+    /// Whether the input is a recording of a cluster's watches, to which no dump or configuration can be added.
+    pub is_observed: bool,
 }
 
 impl Warning {
@@ -338,6 +340,11 @@ impl Warning {
             names.join(",")
         };
         Some(match &self.subject {
+            Subject::Disagreement(..) if self.is_observed => {
+                "The cluster's message may be older than this state. The explain command reports the rejection on \
+                 the state of its time."
+                    .to_owned()
+            }
             Subject::Doubt(doubt) => doubt.remedy().to_owned(),
             Subject::Missing(kind, Evidence::Forbidden) => {
                 format!(
@@ -375,6 +382,9 @@ impl Warning {
                 "Create a new dump, and specify the scheduler's configuration with --config.".to_owned()
             }
             _ if kinds.is_empty() => return None,
+            _ if self.is_observed => {
+                format!("A recording has only what was watched. To include all {}, read the cluster: omit --rec.", resources())
+            }
             _ if self.severity == Severity::Note => {
                 format!("To include them, add the output of: kubectl get {} -A -o yaml", resources())
             }

@@ -82,7 +82,7 @@ pub enum Outcome {
 }
 
 /// Why preemption does not make room for a pod.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub enum NoPreemption {
     /// The pod's `preemptionPolicy` is `Never`.
     PolicyNever,
@@ -93,6 +93,8 @@ pub enum NoPreemption {
     },
     /// Evicting all pods of lower priority is not enough on any node.
     NotEnough,
+    /// Like `NotEnough`, but these pods of equal or higher priority are nominated to the nodes in question.
+    Nominated(Vec<NamespacedName>),
 }
 
 impl fmt::Display for Outcome {
@@ -116,6 +118,11 @@ impl fmt::Display for NoPreemption {
             Self::PolicyNever => f.write_str("the pod has preemptionPolicy Never"),
             Self::NoLowerPriority { priority } => write!(f, "no pod there has a priority below {priority}"),
             Self::NotEnough => f.write_str("evicting all pods of lower priority is not enough on any node"),
+            Self::Nominated(pods) => write!(
+                f,
+                "evicting all pods of lower priority is not enough beside {}, nominated there with equal or higher priority",
+                keys(pods)
+            ),
         }
     }
 }
@@ -407,6 +414,13 @@ fn no_preemption(assessment: &Assessment<'_>, root: &Obstacle, nodes: &Nodes<'_>
         Some(NoPreemption::NoLowerPriority { priority })
     } else {
         // Without evidence, preemption is disabled or was not evaluated.
-        assessment.evaluation.trace.post_filter.as_ref()?.evidence.as_ref().map(|_| NoPreemption::NotEnough)
+        assessment.evaluation.trace.post_filter.as_ref()?.evidence.as_ref()?;
+        let nominated = assessment.cluster.scheduler.nominations().filter(|(name, other)| {
+            other.priority() >= priority
+                && other.uid() != assessment.pod.uid()
+                && nodes.iter().any(|node| node.node.metadata.name == **name)
+        });
+        let nominated: Vec<NamespacedName> = nominated.map(|(_, other)| other.key()).collect();
+        Some(if nominated.is_empty() { NoPreemption::NotEnough } else { NoPreemption::Nominated(nominated) })
     }
 }

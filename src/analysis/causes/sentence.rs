@@ -213,7 +213,9 @@ impl Wording {
             (1, 0) => format!("node {node} has none free"),
             (1, _) => format!("node {node} has {most} free"),
             (n, 0) => format!("none is free on {n} nodes"),
-            (n, _) if is_fragmented => format!("{total} is free across {n} nodes but at most {most} on one"),
+            (n, _) if is_fragmented => {
+                format!("at most {most} is free on one node and {total} across {n} nodes")
+            }
             (n, _) => format!("at most {most} is free on any of {n} nodes"),
         };
         let holders =

@@ -56,7 +56,7 @@ pub fn since_last_attempt(view: &View, log: &PodLog) -> Vec<EventLine> {
                     })
                     .flatten();
                 let to = match to.map(|to| &to.entry) {
-                    Some(QueueMove::Entered { queue, .. }) => format!("moved to {}", queue_name(*queue)),
+                    Some(QueueMove::Entered { queue, .. }) => format!("moved to {}", queue.label()),
                     _ if has_moved => "requeued".to_owned(),
                     _ => "stayed".to_owned(),
                 };
@@ -85,16 +85,8 @@ fn describe_hint(view: &View, event: ClusterEvent, hint: &PluginHint) -> (Str, &
     (hint.plugin.into(), result, hint_reason(view, hint.plugin, event, &hint.result))
 }
 
-const fn queue_name(queue: QueueName) -> &'static str {
-    match queue {
-        QueueName::Active => "activeQ",
-        QueueName::Backoff => "backoffQ",
-        QueueName::Unschedulable => "unschedulablePods",
-    }
-}
-
 fn entered(queue: QueueName, event: ClusterEvent) -> String {
-    let queue = queue_name(queue);
+    let queue = queue.label();
     let by = event.label();
     if event == ClusterEvent::SCHEDULE_ATTEMPT_FAILURE {
         format!("back to {queue} after the attempt")

@@ -2,6 +2,7 @@
 //! victims.
 
 use schedscope_api::time::human_duration;
+use schedscope_observation::RECONSTRUCTED_CYCLE;
 use schedscope_scheduler::framework::preemption::{Candidate, Criterion, PreemptionEvidence};
 use schedscope_scheduler::trace::{
     CycleOutcome, CycleTrace, FilterTrace, NodeVerdict, Phase, SelectionReason, SelectionTrace,
@@ -44,13 +45,17 @@ pub fn cycle_status_line(trace: &CycleTrace, decision: Decision) -> String {
         }
         CycleOutcome::Binding { node } => format!("placed on {node}; the binding cycle runs"),
         CycleOutcome::Bound { node } => match &trace.selection {
-            Some(selection) => format!("{bound} to {node}: {}", selection_text(selection, node)),
+            Some(selection) => format!("{bound} to {node}: {}", selection_text(trace, selection, node)),
             None => format!("{bound} to {node}"),
         },
         CycleOutcome::Unschedulable { message, nominated_node } => {
             let cause = why_unschedulable(trace).unwrap_or_else(|| message.clone());
             match nominated_node {
+                Some(node) if is_predicted => {
+                    format!("would be nominated to {node}{}; {cause}", preempted(trace))
+                }
                 Some(node) => format!("nominated to {node}{}; {cause}", preempted(trace)),
+                None if is_predicted => format!("predicted: {cause}"),
                 None => cause,
             }
         }
@@ -169,11 +174,11 @@ pub fn leader(trace: &CycleTrace) -> String {
 /// Explains why the node was selected, or returns `None` before selection.
 pub fn selection(trace: &CycleTrace) -> Option<String> {
     let selection = trace.selection.as_ref()?;
-    Some(selection_text(selection, ""))
+    Some(selection_text(trace, selection, ""))
 }
 
 /// Explains a selection. `named` is the node that the enclosing sentence already mentions.
-fn selection_text(selection: &SelectionTrace, named: &str) -> String {
+fn selection_text(trace: &CycleTrace, selection: &SelectionTrace, named: &str) -> String {
     let host = if selection.host.as_ref() == named { "it" } else { &selection.host };
     match selection.reason {
         SelectionReason::OnlyFeasible if named.is_empty() => {
@@ -197,9 +202,12 @@ fn selection_text(selection: &SelectionTrace, named: &str) -> String {
         },
         SelectionReason::Tie => {
             let n = counted(selection.ties.len(), "node");
-            match selection.total {
-                Some(total) => format!("{n} tie at {total}; {host} was chosen at random (seeded)"),
-                None => format!("{n} tie; {host} was chosen at random (seeded)"),
+            let total = selection.total.map(|total| format!(" at {total}")).unwrap_or_default();
+            // A dry run before the first cycle has the same number, but is never bound.
+            if trace.number == RECONSTRUCTED_CYCLE && matches!(trace.outcome, CycleOutcome::Bound { .. }) {
+                format!("{n} tie{total}; the cluster's scheduler chose {host}")
+            } else {
+                format!("{n} tie{total}; {host} was chosen at random (seeded)")
             }
         }
     }

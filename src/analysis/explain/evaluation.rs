@@ -62,7 +62,9 @@ fn one_change(evaluation: &PodEvaluation, node: &Str, rejection: &Rejection) -> 
     let plugin = rejection.plugin;
     let info = evaluation.trace.snapshot.get(node);
     let missing = match (plugin, info) {
-        (names::NODE_RESOURCES_FIT, Some(info)) => shortages(&evaluation.trace.pod_info, info),
+        (names::NODE_RESOURCES_FIT, Some(info)) => {
+            shortages(&evaluation.trace.pod_info, info, &rejection.status)
+        }
         _ => Vec::new(),
     };
     let message = rejection.status.message();

@@ -40,7 +40,7 @@ pub use attempts::{
 };
 pub use cycle::{Decision, cycle_status_line, leader, margins, next_phase, preemption, selection, victims};
 pub use demands::requests;
-pub(crate) use demands::{amount_of, shortages};
+pub(crate) use demands::{Demand, amount_of, shortages};
 pub use devices::{ClaimEvaluation, DeviceEvaluation, RequestEvaluation, allocates_devices, devices};
 pub(crate) use evaluation::failure_message;
 pub use evaluation::{

@@ -93,7 +93,8 @@ pub(super) fn explain_filter_result(
     };
     let mut own = explain(&trace.filter_state, node);
     if let Some(pass) = nominated {
-        let first = explain(pass.state.as_ref().unwrap_or(&trace.filter_state), &pass.added_to(node));
+        let state = pass.state_on(node);
+        let first = explain(state.as_ref().unwrap_or(&trace.filter_state), &pass.added_to(node));
         if first != own {
             own = both_passes(pass, first, own, rejection.is_some());
         }

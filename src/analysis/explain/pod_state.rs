@@ -148,7 +148,11 @@ pub fn describe_pod(view: &View, key: &NamespacedName, decision: Decision) -> Op
     Some(match locate_pod(view, key)? {
         PodLocation::Active(position, row) => active(view, position, row),
         PodLocation::Backoff(row) => backoff(view, row),
-        PodLocation::Unschedulable(row) => unschedulable(view, row),
+        PodLocation::Unschedulable(row) if decision == Decision::Predicted && row.gated_by.is_none() => {
+            let PodDescription { headline, next } = unschedulable(view, row, decision);
+            PodDescription::new(format!("Predicted: {headline}"), next)
+        }
+        PodLocation::Unschedulable(row) => unschedulable(view, row, decision),
         PodLocation::InCycle(_) => {
             let phase = view.cycle.as_ref().map_or("", |cycle| cycle.phase.as_str());
             let headline = format!("Being scheduled; {phase} is done.");
@@ -241,7 +245,7 @@ fn backoff(view: &View, row: &QueueRow) -> PodDescription {
     PodDescription { headline, next: format!("{when}{early}.") }
 }
 
-fn unschedulable(view: &View, row: &QueueRow) -> PodDescription {
+fn unschedulable(view: &View, row: &QueueRow, decision: Decision) -> PodDescription {
     if let Some(gate) = &row.gated_by {
         return gated(view, row, gate);
     }
@@ -255,6 +259,9 @@ fn unschedulable(view: &View, row: &QueueRow) -> PodDescription {
         ),
     };
     let headline = match &row.nominated_node {
+        Some(node) if decision == Decision::Predicted => {
+            format!("It would be nominated to {node}; this scheduler evicts nothing. {headline}")
+        }
         Some(node) => format!("Nominated to {node}: waiting for capacity to be freed. {headline}"),
         None => headline,
     };

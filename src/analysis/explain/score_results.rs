@@ -97,13 +97,19 @@ fn normalization(scores: &PluginScores, index: usize) -> Option<String> {
         return None;
     }
     let (raw, normalized) = (scores.raw.get(index)?, scores.normalized.get(index)?);
-    let (min, max) = (*scores.raw.iter().min()?, *scores.raw.iter().max()?);
-    let all = |rule: &dyn Fn(i64) -> i64| {
-        scores.raw.iter().zip(&scores.normalized).all(|(raw, normalized)| rule(*raw) == *normalized)
-    };
+    // A raw score of 0 is the best for PodTopologySpread, unless it ignores the node.
+    let is_ignored = |pair: (i64, i64)| scores.plugin == names::POD_TOPOLOGY_SPREAD && pair == (0, 0);
+    if is_ignored((*raw, *normalized)) {
+        return Some(String::from("normalized: the node lacks a topology key, so it is ignored and gets 0"));
+    }
+    let pairs = scores.raw.iter().copied().zip(scores.normalized.iter().copied());
+    let pairs = pairs.filter(|pair| !is_ignored(*pair));
+    let raws = pairs.clone().map(|(raw, _)| raw);
+    let (min, max) = (raws.clone().min()?, raws.max()?);
+    let all = |rule: &dyn Fn(i64) -> i64| pairs.clone().all(|(raw, normalized)| rule(raw) == normalized);
     if min == max && (max == 0 || scores.plugin == names::INTER_POD_AFFINITY) {
         return all(&|_| *normalized)
-            .then(|| format!("normalized: every raw score is {raw}, so all nodes get {normalized}"));
+            .then(|| format!("normalized: every raw score is {raw}, so the node gets {normalized}"));
     }
     if scores.plugin == names::INTER_POD_AFFINITY {
         // This plugin divides in floating point.

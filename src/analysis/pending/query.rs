@@ -59,6 +59,7 @@ impl Analysis for PendingQuery {
         let _guard = job.begin("diagnosing the Pending pods");
         let mut entries = self.diagnose(base, job)?;
         fit_together(base, &mut entries, job)?;
+        mark_assumed(base, &mut entries);
         let mut missing = missing_pods(base, self.namespace.as_deref());
         missing.retain(|it| self.selector.matches(&it.labels));
         let warnings = self.warnings(base, &entries, !missing.is_empty());
@@ -129,7 +130,9 @@ impl PendingQuery {
                 Reason::Blocked(_) | Reason::Displaced(_) | Reason::WithoutNodes(_) => {
                     assumed::Outcome::Unschedulable
                 }
-                Reason::Fits { .. } | Reason::FitsAlone | Reason::Preempts(_) => assumed::Outcome::Scheduled,
+                Reason::Fits { .. } | Reason::FitsAlone | Reason::Assumed(_) | Reason::Preempts(_) => {
+                    assumed::Outcome::Scheduled
+                }
             };
             // Reviewing a pod may evaluate it again, so one stands for all that are identical.
             if seen.insert((*identity, reason.code())) {
@@ -227,6 +230,17 @@ fn fit_together(base: &Sandbox, entries: &mut [DiagnosedPod<'_>], job: &JobHandl
     Ok(())
 }
 
+/// Corrects the reasons of the fitting pods for which the scheduler has already selected a node.
+fn mark_assumed(base: &Sandbox, entries: &mut [DiagnosedPod<'_>]) {
+    let nodes: BTreeMap<_, _> =
+        base.scheduler().assumed_pods().map(|pod| (pod.uid(), &pod.spec.node_name)).collect();
+    for entry in entries.iter_mut().filter(|it| it.reason.is_schedulable() || it.reason.simply_fits()) {
+        if let Some(&node) = nodes.get(entry.pod.uid()) {
+            entry.reason = Arc::new(Reason::Assumed(node.clone()));
+        }
+    }
+}
+
 /// Returns the age of a pod at `now`, or else at the time of the dump.
 fn age(base: &Sandbox, pod: &Pod, now: Option<Time>) -> Option<Duration> {
     if let Some(now) = now {
@@ -253,7 +267,8 @@ fn group(
     let mut groups: BTreeMap<(WorkloadName, &str, u8, bool), PendingGroup> = BTreeMap::new();
     for DiagnosedPod { pod, workload, reason, .. } in entries {
         let (age, node) = (age(base, pod, now), pod.is_assigned().then(|| pod.spec.node_name.clone()));
-        let key = (workload.clone(), reason.code(), reason.rank(), matches!(*reason, Reason::Displaced(_)));
+        let has_shared_code = matches!(*reason, Reason::Displaced(_) | Reason::Assumed(_));
+        let key = (workload.clone(), reason.code(), reason.rank(), has_shared_code);
         let new = || PendingGroup {
             workload,
             reason: Arc::clone(&reason),

@@ -102,6 +102,8 @@ pub enum Reason {
     },
     /// The pod fits alone. Too many pods do to simulate all of them together.
     FitsAlone,
+    /// The pod fits, and the scheduler has assumed it on this node.
+    Assumed(Str),
     /// The pod fits after preempting this number of pods.
     Preempts(usize),
     /// The input has no nodes to evaluate. This is the message of the cluster's scheduler, if there is one.
@@ -118,7 +120,7 @@ impl Reason {
     pub fn code(&self) -> &'static str {
         match self {
             Self::Blocked(cause) | Self::Displaced(cause) => cause.code(),
-            Self::Fits { .. } => "fits",
+            Self::Fits { .. } | Self::Assumed(_) => "fits",
             Self::FitsAlone => "fits-alone",
             Self::Preempts(_) => "fits-by-preemption",
             Self::WithoutNodes(_) => Cause::NodesUnknown.code(),
@@ -128,7 +130,7 @@ impl Reason {
 
     /// Returns whether the simulation finds a node for the pod.
     pub const fn is_schedulable(&self) -> bool {
-        matches!(self, Self::Fits { .. } | Self::Preempts(_))
+        matches!(self, Self::Fits { .. } | Self::Assumed(_) | Self::Preempts(_))
     }
 
     /// Returns whether the pod only waits for its turn, so that a list may sum it up with others.
@@ -148,7 +150,7 @@ impl Reason {
             | Self::Displaced(_)
             | Self::WithoutNodes(_)
             | Self::Fits { is_rejected: true } => 0,
-            Self::Fits { is_rejected: false } | Self::FitsAlone | Self::Preempts(_) => 2,
+            Self::Fits { is_rejected: false } | Self::FitsAlone | Self::Assumed(_) | Self::Preempts(_) => 2,
         }
     }
 }
@@ -169,6 +171,7 @@ impl fmt::Display for Reason {
             Self::FitsAlone => {
                 f.write_str("Fits alone, and is not simulated together with the other pods that fit")
             }
+            Self::Assumed(node) => write!(f, "Assumed on {node}, and not bound yet"),
             Self::Preempts(n) => write!(f, "Fits after preempting {}", counted(*n, "pod")),
             Self::WithoutNodes(Some(message)) => {
                 write!(f, "The cluster's scheduler reports: {}", message.trim_end_matches('.'))

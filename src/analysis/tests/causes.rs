@@ -161,7 +161,7 @@ fn capacity_of_a_cordoned_node_is_not_free() {
     assert_causes(
         &[node("a"), node("b"), cordoned, used, pod("p", "2500m", "", "")],
         &[
-            "fragmented: Insufficient cpu: requests 2500m, 4000m is free across 2 nodes but at most 2000m on one",
+            "fragmented: Insufficient cpu: requests 2500m, at most 2000m is free on one node and 4000m across 2 nodes",
         ],
     );
 }
@@ -248,7 +248,7 @@ fn too_large_fragmented_and_full_are_distinguished() {
     );
     assert_causes(
         &with("3", "2", ""),
-        &["fragmented: Insufficient cpu: requests 3, 4 is free across 2 nodes but at most 2 on one"],
+        &["fragmented: Insufficient cpu: requests 3, at most 2 is free on one node and 4 across 2 nodes"],
     );
     assert_causes(
         &with("3", "3", ""),

@@ -252,6 +252,11 @@ fn compare_recording(
     let gates = recorded_release::gates(&header.feature_gates().with_context(context)?, version, flags)?;
     let RunSummary { totals, outcome } =
         recorded_summary(&mut || recorded.open(), registry).with_context(context)?;
+    if header.observed {
+        print_notice(
+            "as recorded: the placements are the cluster's, and the attempts and preemptions are predictions",
+        );
+    }
     let mut results =
         vec![ConfigResult { name: "as recorded".to_owned(), totals, outcome, warnings: Warnings::default() }];
     let schedulers = ClusterSchedulers::recorded(&mut || recorded.open()).with_context(context)?;
@@ -285,7 +290,7 @@ fn compare_recording(
         let warnings = cluster_warnings(&ObjectStore::default(), &omissions);
         results.push(ConfigResult { name, totals, outcome, warnings });
     }
-    Ok((results, Provenance::recorded(recorded.name(), version)))
+    Ok((results, Provenance::recorded(recorded.name(), header.observed, version)))
 }
 
 /// The placements of the pods that all runs have to schedule.

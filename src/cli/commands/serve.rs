@@ -1,71 +1,62 @@
-//! `schedscope serve`: runs as a headless scheduler.
+//! `schedscope serve`: runs as a headless scheduler, or as an observer of the cluster's own.
 //!
 //! Follows `cmd/kube-scheduler/app`: leader election is on by default, health and metrics endpoints are
 //! served, and the process exits when it loses the lease.
 
 pub(super) mod args;
 mod https;
+mod log_reporter;
 mod metric_flags;
 
 use std::collections::BTreeMap;
 use std::io::Write as _;
 use std::path::{Path, PathBuf};
-use std::sync::atomic::Ordering;
-use std::sync::{Arc, Mutex, PoisonError};
-use std::time::Duration;
+use std::sync::Arc;
 
 use anyhow::{Context as _, bail};
-use kube::Client;
 use schedscope_analysis::assumed::cluster_warnings;
 use schedscope_api::inventory::Inventory;
 use schedscope_api::{KubernetesVersion, ObjectStore};
 use schedscope_cluster::clock::now;
-use schedscope_cluster::connect::{self, Connection, Target};
-use schedscope_cluster::engine::{Engine, Mode};
+use schedscope_cluster::connect::Connection;
 use schedscope_cluster::exec_auth::Terminal;
-use schedscope_cluster::extender::HttpTransport;
-use schedscope_cluster::heartbeat::Heartbeat;
 use schedscope_cluster::leader_election::LeaseName;
-use schedscope_cluster::leadership::Leadership;
 use schedscope_cluster::lease::ElectionOptions;
 use schedscope_cluster::metrics::families::Metric;
-use schedscope_cluster::metrics::meter::SchedulerMeter;
 use schedscope_cluster::metrics::registry::Registry;
 use schedscope_cluster::mutation_log::OperatorSettings;
-use schedscope_cluster::version::read_versions;
-use schedscope_recording::{Header, secret_file};
+use schedscope_cluster::read_only::ReadOnly;
+use schedscope_recording::secret_file;
 use schedscope_scheduler::config::view::yaml_documents;
 use schedscope_scheduler::config::{FeatureGates, SchedulerConfig};
 use schedscope_scheduler::framework::RequestOptions;
-use schedscope_scheduler::framework::extender::Extender;
-use schedscope_session::live::{HeadlessHooks, LiveSetup, SessionThread, spawn};
+use schedscope_session::live::{Headless, WriteAccess};
+use schedscope_session::serving::cluster_metrics::ClusterMetrics;
 use schedscope_session::serving::health::{Health, ProcessState};
 use schedscope_session::serving::http::Endpoints;
 use schedscope_session::serving::zpages::ZPages;
-use schedscope_session::{Command, RunCommand, SessionHandle};
 #[cfg(unix)]
 use schedscope_tui::remote;
 use serde_json::json;
-use tokio::runtime::{Builder, Runtime};
-use tokio::sync::{mpsc, watch};
 use tracing_subscriber::layer::SubscriberExt as _;
 use tracing_subscriber::util::SubscriberInitExt as _;
 
 use crate::cli::commands::serve::args::{LogArgs, ServeArgs};
 use crate::cli::commands::serve::https::listen;
+use crate::cli::commands::serve::log_reporter::LogReporter;
 use crate::cli::configuration::config_file;
-use crate::cli::configuration::config_request::ConfigRequest;
+use crate::cli::configuration::config_request::{ConfigRequest, ConfigText};
 use crate::cli::flags::GateArgs;
+use crate::cli::live_session::config::{LiveConfig, LiveSchedulers};
+use crate::cli::live_session::headless::{Ending, HeadlessSession};
+use crate::cli::live_session::{Cluster, SessionPlan, runtime};
 use crate::cli::logging::klog::{Klog, LogFormat};
 use crate::cli::output::{print, queued_output};
 use crate::cli::program::Program;
-use crate::cli::signals::StopSignals;
 use crate::cli::sources::connection;
 use crate::cli::sources::setup::{self, RunMode};
 use crate::cli::{exit_code, history};
 
-/// Maximum time to wait for in-flight writes at shutdown.
-const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(5);
 /// The factor by which `renewDeadline` must exceed `retryPeriod` (`JitterFactor`).
 const JITTER: f64 = 1.2;
 
@@ -81,13 +72,25 @@ pub(super) fn run(
         return Ok(exit_code::OK);
     }
     queued_output::queue_streams()?;
+    args.check_mode()?;
     history::validate(&args.history, &args.record)?;
     let heartbeat = args.stall.heartbeat()?;
     let started = now();
-    let request = ConfigRequest::strict(args.config.as_deref(), &gates(args)?)?;
+    let request = if args.observe {
+        ConfigRequest::new(
+            ConfigText::read(args.config.as_deref())?,
+            &gates(args)?,
+            &args.profiles,
+            args.trust,
+        )
+    } else {
+        ConfigRequest::strict(args.config.as_deref(), &gates(args)?)?
+    };
     // The configuration names the cluster, whose version determines the configuration's defaults.
     let provisional = with_flags(request.select_any(program)?.config, args);
-    config_file::refuse_rules(&provisional)?;
+    if !args.observe {
+        config_file::refuse_rules(&provisional)?;
+    }
     let election = election(&provisional)?;
     let lease_name = election.as_ref().map(|(lease, _)| lease.name.clone()).unwrap_or_default();
     start_log(&args.log)?;
@@ -101,69 +104,100 @@ pub(super) fn run(
     let metric_filter = args.metrics.filter()?;
     let serving = runtime("serve")?;
     let network = runtime("network")?;
-    let mut cluster = network.block_on(Cluster::connect(args, &provisional))?;
-    let selection = request.select(cluster.inventory.detected_version(), program)?;
-    let (version, configuration) = (selection.version, with_flags(selection.config, args));
-    cluster.inventory.version = Some(version);
+    let kubeconfig = PathBuf::from(&provisional.document.client_connection.kubeconfig);
+    let connection = Connection {
+        kubeconfig: Some(kubeconfig).filter(|path| !path.as_os_str().is_empty()),
+        server: args.master.clone(),
+        ..Connection::default()
+    };
+    let (cluster, client) = network.block_on(Cluster::connect(&connection, &Terminal::default()))?;
+    let (version, configuration, inventory, alternatives) = if args.observe {
+        let schedulers = network.block_on(LiveSchedulers::read(&cluster.client, None, &request, program))?;
+        let LiveConfig { resolved, inventory, alternatives } =
+            schedulers.resolve(&request, &cluster.versions, program)?;
+        resolved.notes.iter().for_each(|note| tracing::info!("{note}"));
+        (resolved.version, resolved.config, inventory, alternatives)
+    } else {
+        let selection = request.select(cluster.versions.detected_version(), program)?;
+        let inventory = Inventory { version: Some(selection.version), ..cluster.versions.clone() };
+        (selection.version, selection.config, inventory, Vec::new())
+    };
+    let configuration = with_flags(configuration, args);
+    let role = if args.observe { "Observer of the Kubernetes Scheduler" } else { "Kubernetes Scheduler" };
     tracing::info!(
         version = env!("CARGO_PKG_VERSION"),
         kubernetes = %version.release,
         clusterVersion = %version.cluster.version,
         versionSource = version.cluster.source.code(),
-        "Starting Kubernetes Scheduler"
+        "Starting {role}"
     );
-    for warning in cluster_warnings(&ObjectStore::default(), &cluster.inventory).iter() {
+    for warning in cluster_warnings(&ObjectStore::default(), &inventory).iter() {
         tracing::warn!("{}", warning.message());
     }
 
-    let registry = Arc::new(Registry::new(metric_filter));
+    let registry = Arc::new(Registry::new(metric_filter.clone()));
     set_static_metrics(&registry, &configuration.gates);
     let state = Arc::new(ProcessState { heartbeat: heartbeat.clone(), ..ProcessState::default() });
-    let (inspection_sender, inspections) = mpsc::unbounded_channel();
-    let (leadership_sender, leadership) = watch::channel(Leadership::None);
-
-    let watchdog = Arc::clone(&state.watchdog);
-    let hooks = HeadlessHooks {
-        registry: Arc::clone(&registry),
-        inspections,
-        leadership: leadership_sender,
-        watchdog,
-    };
     let is_elected = election.is_some();
     if let Some((lease, _)) = &election {
         let lock = format!("{}/{}", lease.namespace, lease.name);
         tracing::info!(lock, "Attempting to acquire leader lease...");
         registry.set(Metric::LeaderElectionMasterStatus, &[&lease_name], 0.0);
     }
-    let prepared = prepare(args, (&configuration, program), cluster, &registry, election, hooks, heartbeat);
-    let (setup, client) = network.block_on(prepared)?;
-    let flight = setup.flight.clone();
-    let target = setup.target.clone();
+    let target = &cluster.target;
     if target.is_insecure {
         tracing::warn!(server = target.server, "The API server certificate is not verified");
     }
+    let access = WriteAccess {
+        client,
+        election,
+        watchdog: Arc::clone(&state.watchdog),
+        registry: Some(Arc::clone(&registry)),
+        is_armed: true,
+    };
+    let kubectl = connection::kubectl_flags(&connection, target);
+    let operator = connection::operator_settings(&args.audit, args.serve_anyway, &configuration, kubectl)?;
+    // Tracing starts disabled and is enabled only while a console is attached.
+    let mut options = setup::options(&configuration, connection::random_seed(), RunMode::Headless);
+    options.queue.pod_max_in_unschedulable_pods_duration = args.client.pod_max_in_unschedulable_pods_duration;
+    let plan = SessionPlan {
+        config: &configuration,
+        inventory,
+        alternatives,
+        options,
+        // An observer drops the only client that can write.
+        writes: (!args.observe).then_some(access).ok_or(ReadOnly::Observer),
+        operator: OperatorSettings { write_verbosity: Some(3), ..operator },
+        fallback_namespace: None,
+        is_running: true,
+        heartbeat,
+        history: &args.history,
+        record: &args.record,
+    };
+    let setup = plan.build(cluster, program)?;
+    let (headless, monitor) = Headless::new(args.observe);
     let audit = setup.operator.audit.as_ref().map(|audit| ("audit", audit.dropped()));
     let endpoints = Arc::new(Endpoints {
         health: Health::new(Arc::clone(&state), Arc::clone(&registry), is_elected),
         state,
         registry,
+        cluster_metrics: ClusterMetrics::new(args.observe, metric_filter),
         configz: configz(&configuration),
         zpages: ZPages { started, gates: configuration.gates, flags: with_defaults(flags, &configuration) },
-        flight: flight.clone(),
+        flight: setup.flight.clone(),
         dropped_lines: audit.into_iter().chain(queued_output::dropped_lines()).collect(),
-        inspections: inspection_sender,
+        engine: monitor.engine.clone(),
         requests: RequestOptions::from_gates(&configuration.gates),
     });
     serving.block_on(listen(&args.server, &endpoints))?;
-    let (session, thread) = spawn(setup, &client, network).context("starting the session")?;
-    let session = Arc::new(Mutex::new(session));
+    let session = HeadlessSession::start(setup, headless, monitor, network)?;
     #[cfg(unix)]
     let _consoles = match &args.console_socket {
         None => None,
         Some(path) => {
             let path = crate::cli::console::socket::path(path.as_ref())?;
             let _context = serving.enter();
-            let server = remote::server::open(&path, Arc::clone(&session), flight.clone())
+            let server = remote::server::open(&path, Arc::clone(&session.handle), endpoints.flight.clone())
                 .with_context(|| format!("--console-socket: {}", path.display()))?;
             tracing::info!(socket = %path.display(), "Consoles may attach");
             Some(server)
@@ -171,10 +205,15 @@ pub(super) fn run(
     };
     let watching = Arc::clone(&endpoints);
     serving.spawn(async move { watching.watch_for_sync().await });
-    let end = serving.block_on(wait_for_shutdown(leadership, &endpoints, &lease_name));
-    let code = finish(&serving, end?, &session, thread, &endpoints);
-    history::finish(flight.as_ref())?;
-    code
+    match serving.block_on(session.run(&mut LogReporter::new(&endpoints, lease_name)))? {
+        (Ending::Signal, true) => return Ok(exit_code::OK),
+        (Ending::LeaseLost, _) => tracing::error!("Leaderelection lost"),
+        (Ending::Stalled, _) => {
+            tracing::error!("Exiting, because the scheduler made no progress for --stall-timeout");
+        }
+        (_, is_clean) => tracing::error!(panicked = !is_clean, "The session has ended"),
+    }
+    Ok(exit_code::LEASE_LOST)
 }
 
 fn start_log(args: &LogArgs) -> anyhow::Result<()> {
@@ -235,16 +274,11 @@ fn with_defaults(
     flags
 }
 
-fn runtime(name: &str) -> anyhow::Result<Runtime> {
-    let built = Builder::new_multi_thread().worker_threads(2).thread_name(name).enable_all().build();
-    built.with_context(|| format!("starting the threads of {name}"))
-}
-
 /// Applies the flags that override fields of the configuration.
 fn with_flags(mut configuration: SchedulerConfig, args: &ServeArgs) -> SchedulerConfig {
     let leader = &mut configuration.document.leader_election;
     let flags = &args.election;
-    leader.leader_elect = flags.leader_elect.or(leader.leader_elect).or(Some(true));
+    leader.leader_elect = Some(!args.observe && flags.leader_elect.or(leader.leader_elect).unwrap_or(true));
     for (flag, field) in [
         (&flags.leader_elect_resource_name, &mut leader.resource_name),
         (&flags.leader_elect_resource_namespace, &mut leader.resource_namespace),
@@ -265,6 +299,10 @@ fn with_flags(mut configuration: SchedulerConfig, args: &ServeArgs) -> Scheduler
     }
     let (document, flags) = (&mut configuration.document, &args.client);
     let client = &mut document.client_connection;
+    // The configuration of an observer is that of another scheduler, and names that scheduler's credentials.
+    if args.observe {
+        client.kubeconfig.clear();
+    }
     // DIVERGES: kube-scheduler ignores `--kubeconfig` if `--config` is set; here it applies if the configuration names no
     // kubeconfig.
     if let Some(path) = flags.kubeconfig.as_ref().filter(|_| client.kubeconfig.is_empty()) {
@@ -321,185 +359,4 @@ fn set_static_metrics(registry: &Registry, gates: &FeatureGates) {
 /// Returns the response body of `/configz`.
 fn configz(configuration: &SchedulerConfig) -> String {
     json!({"componentconfig": configuration.document.to_document()}).to_string()
-}
-
-/// A cluster that responds.
-struct Cluster {
-    connection: Connection,
-    client: Client,
-    target: Target,
-    /// The cluster's version.
-    inventory: Inventory,
-}
-
-impl Cluster {
-    async fn connect(args: &ServeArgs, configuration: &SchedulerConfig) -> anyhow::Result<Self> {
-        let configured = PathBuf::from(&configuration.document.client_connection.kubeconfig);
-        let connection = Connection {
-            kubeconfig: Some(configured).filter(|path| !path.as_os_str().is_empty()),
-            server: args.master.clone(),
-            ..Connection::default()
-        };
-        let (client, target) = connection::open(&connection, &Terminal::default()).await?;
-        let inventory = read_versions(&client).await;
-        Ok(Self { connection, client, target, inventory })
-    }
-}
-
-async fn prepare(
-    args: &ServeArgs,
-    (configuration, program): (&SchedulerConfig, &Program),
-    Cluster { connection, client, target, inventory }: Cluster,
-    registry: &Arc<Registry>,
-    election: Option<(LeaseName, ElectionOptions)>,
-    hooks: HeadlessHooks,
-    heartbeat: Heartbeat,
-) -> anyhow::Result<(LiveSetup, Client)> {
-    let configured = &configuration.document.client_connection;
-    let extenders = Extender::all_from_config(&configuration.extenders);
-    let transport = Arc::new(HttpTransport::new(&extenders)?);
-    // Tracing starts disabled and is enabled only while a console is attached.
-    let mut options = setup::options(configuration, connection::random_seed(), RunMode::Headless);
-    options.queue.pod_max_in_unschedulable_pods_duration = args.client.pod_max_in_unschedulable_pods_duration;
-    let kinds = connection::watched_kinds(configuration);
-    let header = Header::new(configuration, &options, now(), &target.context)
-        .map(|it| it.with_version(inventory.version));
-    let meter = Arc::new(SchedulerMeter::new(Arc::clone(registry)));
-    let mut profiles = Vec::new();
-    for profile in setup::profiles(configuration, program)? {
-        meter.init_profile_metrics(&profile);
-        profiles.push(profile.with_meter(Arc::<SchedulerMeter>::clone(&meter)));
-    }
-    let engine =
-        Engine::new(profiles, setup::profiles(configuration, program)?, options, &kinds, Mode::Observe)
-            .context("building the scheduler")?
-            .with_heartbeat(heartbeat)
-            .with_inventory(inventory);
-    let flight = history::start(&args.history, &args.record, header, &engine, program)?;
-    let kubectl = connection::kubectl_flags(&connection, &target);
-    let setup = LiveSetup {
-        engine,
-        kinds,
-        fallback_namespace: None,
-        target,
-        qps: f64::from(configured.qps),
-        burst: u32::try_from(configured.burst).unwrap_or(100),
-        host: connect::host_name(),
-        transport,
-        is_running: true,
-        election,
-        is_armed: true,
-        flight,
-        has_console: false,
-        operator: OperatorSettings {
-            write_verbosity: Some(3),
-            ..connection::operator_settings(&args.audit, args.serve_anyway, configuration, kubectl)?
-        },
-        headless: Some(hooks),
-    };
-    Ok((setup, client))
-}
-
-/// The reason for shutting down.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum ShutdownReason {
-    /// A stop signal was received.
-    Signal,
-    /// The leader election lease was lost.
-    LeaseLost,
-    /// The scheduler's thread has stalled.
-    Stalled,
-    /// The session ended on its own.
-    SessionEnded,
-}
-
-async fn wait_for_shutdown(
-    mut leadership: watch::Receiver<Leadership>,
-    endpoints: &Endpoints,
-    lease: &str,
-) -> anyhow::Result<ShutdownReason> {
-    let mut signals = StopSignals::new().context("waiting for signals")?;
-    let mut has_led = false;
-    loop {
-        tokio::select! {
-            () = signals.next() => return Ok(ShutdownReason::Signal),
-            () = endpoints.state.heartbeat.stalled() => return Ok(ShutdownReason::Stalled),
-            changed = leadership.changed() => {
-                if changed.is_err() {
-                    return Ok(ShutdownReason::SessionEnded);
-                }
-                let leadership = leadership.borrow_and_update().clone();
-                match leadership {
-                    Leadership::Leading => {
-                        has_led = true;
-                        endpoints.set_leader_gauge(lease, true);
-                        tracing::info!(lock = lease, "Successfully acquired lease");
-                    }
-                    Leadership::Waiting { holder } if !holder.is_empty() => {
-                        tracing::info!(lock = lease, holder, "Another instance holds the lease");
-                    }
-                    Leadership::Refused { reason } => bail!("not started: {reason}; use --serve-anyway to override"),
-                    Leadership::None if has_led => {
-                        endpoints.set_leader_gauge(lease, false);
-                        endpoints.state.has_lost_lease.store(true, Ordering::Relaxed);
-                        return Ok(ShutdownReason::LeaseLost);
-                    }
-                    _ => {}
-                }
-            }
-        }
-    }
-}
-
-/// Shuts down the session, releases the lease and returns the exit code. After a stop signal, first waits for
-/// in-flight writes.
-fn finish(
-    serving: &Runtime,
-    end: ShutdownReason,
-    session: &Mutex<SessionHandle>,
-    thread: SessionThread,
-    endpoints: &Endpoints,
-) -> anyhow::Result<u8> {
-    let send = |command| session.lock().unwrap_or_else(PoisonError::into_inner).send(command);
-    endpoints.state.is_shutting_down.store(true, Ordering::Relaxed);
-    if end == ShutdownReason::Signal {
-        tracing::info!("Requested to terminate, exiting");
-        let is_finished = serving.block_on(async {
-            let mut signals = StopSignals::new()?;
-            send(Command::Run(RunCommand::Pause));
-            let cluster_effects = async {
-                while endpoints.has_pending_effects().await {
-                    tokio::time::sleep(Duration::from_millis(20)).await;
-                }
-            };
-            tokio::select! {
-                () = signals.next() => return Ok::<_, std::io::Error>(false),
-                ended = tokio::time::timeout(SHUTDOWN_TIMEOUT, cluster_effects) => if ended.is_err() {
-                    tracing::warn!("Timed out waiting for in-flight API calls");
-                }
-            }
-            send(Command::Quit);
-            let waiting = tokio::task::spawn_blocking(move || thread.wait());
-            tokio::select! {
-                () = signals.next() => Ok(false),
-                exited_cleanly = waiting => Ok(exited_cleanly.unwrap_or(false)),
-            }
-        });
-        if !is_finished.context("waiting for signals")? {
-            // A second signal, or the thread has failed.
-            queued_output::flush_before_abort();
-            std::process::exit(1);
-        }
-        return Ok(exit_code::OK);
-    }
-    send(Command::Quit);
-    let exited_cleanly = thread.wait();
-    match end {
-        ShutdownReason::LeaseLost => tracing::error!("Leaderelection lost"),
-        ShutdownReason::Stalled => {
-            tracing::error!("Exiting, because the scheduler made no progress for --stall-timeout")
-        }
-        _ => tracing::error!(panicked = !exited_cleanly, "The session has ended"),
-    }
-    Ok(exit_code::LEASE_LOST)
 }

@@ -24,6 +24,8 @@ pub(crate) enum ClusterSource {
     /// Files, named after the first.
     Files(String),
     Recording(String),
+    /// A recording of a session that ran beside the cluster's own scheduler.
+    ObservedRecording(String),
     Sample(&'static str),
     Scenario(String),
 }
@@ -56,9 +58,13 @@ pub(crate) struct VersionDocument {
 
 impl Provenance {
     /// Describes a recording that is replayed with its own configuration.
-    pub const fn recorded(name: String, kubernetes: SelectedVersion) -> Self {
+    pub const fn recorded(name: String, is_observed: bool, kubernetes: SelectedVersion) -> Self {
         Self {
-            source: ClusterSource::Recording(name),
+            source: if is_observed {
+                ClusterSource::ObservedRecording(name)
+            } else {
+                ClusterSource::Recording(name)
+            },
             kubernetes,
             scheduler_configuration: ConfigurationSource::Recording,
         }
@@ -70,7 +76,10 @@ impl ClusterSource {
     pub fn short_name(&self) -> String {
         match self {
             Self::Context(_) => self.to_string(),
-            Self::Files(name) | Self::Recording(name) | Self::Scenario(name) => name.clone(),
+            Self::Files(name)
+            | Self::Recording(name)
+            | Self::ObservedRecording(name)
+            | Self::Scenario(name) => name.clone(),
             Self::Sample(name) => (*name).to_owned(),
         }
     }
@@ -88,6 +97,9 @@ impl fmt::Display for ClusterSource {
             Self::Context(name) => write!(f, "context {name}"),
             Self::Files(name) => f.write_str(name),
             Self::Recording(name) => write!(f, "recording {name}"),
+            Self::ObservedRecording(name) => {
+                write!(f, "observed recording {name} (its cycles are predictions)")
+            }
             Self::Sample(name) => write!(f, "built-in {name}"),
             Self::Scenario(name) => write!(f, "scenario {name}"),
         }

@@ -12,7 +12,7 @@ use serde::Serialize;
 use serde_json::{Value, json};
 
 use crate::cli::exit_code;
-use crate::cli::output::provenance::Provenance;
+use crate::cli::output::provenance::{ClusterSource, Provenance};
 use crate::cli::output::{json_text, print, print_warnings, visible, visible_lines};
 use crate::cli::sources::analysis_target::TextOrJson;
 
@@ -26,6 +26,7 @@ pub(crate) fn print_text(
     provenance: &Provenance,
     format: TextFormat,
 ) -> anyhow::Result<()> {
+    let warnings = &for_source(warnings, provenance);
     let mut before = assumed::preamble(&warnings.without_quoted(report), format);
     match format {
         TextFormat::Text => print_warnings(&assumed::details(warnings)),
@@ -38,13 +39,18 @@ pub(crate) fn print_text(
 
 /// Prints the warnings and the provenance to standard error, for output that other programs read line by line.
 pub(crate) fn print_context(warnings: &Warnings, provenance: &Provenance) {
-    let format = TextFormat::Text;
+    let (warnings, format) = (&for_source(warnings, provenance), TextFormat::Text);
     let context = [
         assumed::details(warnings),
         assumed::preamble(warnings, format),
         visible(&provenance.to_string()) + "\n",
     ];
     print_warnings(&context.concat());
+}
+
+/// Returns the warnings with the remedies that apply to the source of the cluster.
+fn for_source(warnings: &Warnings, provenance: &Provenance) -> Warnings {
+    warnings.clone().with_observed_input(matches!(provenance.source, ClusterSource::ObservedRecording(_)))
 }
 
 /// Prints what a simulation took for granted to standard error, if `is_verbose`.
@@ -94,6 +100,7 @@ pub(crate) fn json_document(
         #[serde(flatten)]
         warnings: WarningsDocument<'a>,
     }
+    let warnings = &for_source(warnings, provenance);
     let mut report = serde_json::to_value(report)?;
     if !warnings.is_empty() {
         reword(&mut report, warnings);

@@ -11,7 +11,7 @@ use schedscope_api::manifest::{LoadOptions, Source};
 use schedscope_api::shell::{ConnectionFlags, ShellCommand};
 use schedscope_api::summary::LoadSummary;
 use schedscope_cluster::connect::ConnectError;
-use schedscope_debugger::{Debugger, Target};
+use schedscope_debugger::Target;
 use schedscope_input::LoadedInput;
 use schedscope_sandbox::run::run_until_idle;
 use schedscope_scheduler::config::Release;
@@ -23,9 +23,10 @@ use crate::cli::flags::{ConnectionArgs, GateArgs, InputArgs, RecordArgs};
 use crate::cli::output::print_summary_of_report;
 use crate::cli::output::provenance::{ClusterSource, Provenance};
 use crate::cli::program::Program;
+use crate::cli::sources::recorded_state::RecordedPosition;
 use crate::cli::sources::setup::{self, RunMode, SandboxInputs, Setup};
 use crate::cli::sources::subject::{self, ResolvedPod};
-use crate::cli::sources::{connection, dump, recorded_state};
+use crate::cli::sources::{connection, dump};
 
 /// The flags that select something other than the cluster of the kubeconfig.
 pub(crate) const OFFLINE_SOURCES: [&str; 3] = ["filenames", "rec", "sample"];
@@ -40,7 +41,7 @@ pub struct AnalysisArgs {
     /// Read the kubeconfig's cluster once, without writing to it; this is the default
     #[arg(long, conflicts_with_all = OFFLINE_SOURCES)]
     pub live: bool,
-    /// Load a recording at its end, or at a position T such as 12 (a cycle), 2m14s, 50% or a marker
+    /// Load a recording or a --history-dir at its end, or at a position T such as 03:10, 2m14s or 12 (a cycle)
     #[arg(long, value_name = "FILE[@T]", conflicts_with_all = ["filenames", "sample"])]
     pub rec: Option<String>,
     /// Namespace of the pod or workload, and of added objects that have none
@@ -59,6 +60,13 @@ impl AnalysisArgs {
     pub(crate) fn whole_recording(&self) -> Option<&Path> {
         let location = self.rec.as_deref()?;
         Some(Path::new(location)).filter(|path| path.exists() || !location.contains('@'))
+    }
+
+    /// Resolves the value of `--rec`, if there is one.
+    pub(crate) fn recording(&self) -> anyhow::Result<Option<RecordedPosition>> {
+        let Some(location) = &self.rec else { return Ok(None) };
+        self.check_recording_flags()?;
+        RecordedPosition::find(location).map(Some)
     }
 
     /// Fails if a flag selects a configuration, which a recording already has.
@@ -156,8 +164,6 @@ pub(crate) struct AnalysisTarget {
     pub configuration_source: Option<Source>,
     /// The cluster's scheduler pods, if the input lists them.
     pub schedulers: Vec<SchedulerPod>,
-    /// The recording of `--rec`, at the selected position.
-    pub recording: Option<Debugger>,
 }
 
 impl AnalysisTarget {
@@ -170,7 +176,6 @@ impl AnalysisTarget {
             kubectl,
             configuration_source,
             schedulers,
-            recording: None,
         }
     }
 
@@ -178,18 +183,28 @@ impl AnalysisTarget {
     ///
     /// It is never freed: the process exits after the command, and freeing 100,000 pods takes longer than most analyses.
     pub fn load(args: &AnalysisArgs, program: &Program) -> anyhow::Result<&'static mut Self> {
-        let mut target = if let Some(location) = &args.rec {
-            args.check_recording_flags()?;
-            let recording = recorded_state::open(location, program)?;
-            let cluster = load_recording(recording.target().clone(), location, &args.input.gates, program)?;
+        Self::load_with(args, args.recording()?.as_ref(), program)
+    }
+
+    /// Like [`Self::load`], if the caller has already resolved `--rec`.
+    pub fn load_with(
+        args: &AnalysisArgs,
+        recording: Option<&RecordedPosition>,
+        program: &Program,
+    ) -> anyhow::Result<&'static mut Self> {
+        let mut target = if let Some((location, recording)) = args.rec.as_ref().zip(recording) {
+            // Like the target, the replay is never freed.
+            let replay = Box::leak(Box::new(recording.replay(program)?));
+            let state = replay.target();
+            let state = if recording.is_observed() { state.without_predictions()? } else { state.clone() };
+            let cluster = load_recording(state, location, &args.input.gates, program)?;
             let version = Release::select(cluster.inventory().version.map(|version| version.cluster));
             Self {
                 cluster,
-                provenance: Provenance::recorded(location.clone(), version),
+                provenance: Provenance::recorded(location.clone(), recording.is_observed(), version),
                 kubectl: ConnectionFlags::default(),
                 configuration_source: None,
                 schedulers: Vec::new(),
-                recording: Some(recording),
             }
         } else if args.input.filenames.is_empty() && args.input.controllers.sample.is_none() {
             load_live(args, program)?

@@ -40,7 +40,6 @@ pub(crate) fn operator_settings(
         default_audit: None,
         write_verbosity: None,
         serves_anyway,
-        is_analysis_only: false,
         delays_caches: configuration.document.delay_cache_until_active,
         operator: format!("{operator}@{}", connect::host_name()),
         kubectl,

@@ -1,5 +1,6 @@
-//! Opens the value of `--rec`: a recording at a position.
+//! Opens the value of `--rec`: a recording or a history directory, at a position.
 
+use std::ops::RangeInclusive;
 use std::path::Path;
 
 use anyhow::{Context as _, anyhow, bail};
@@ -8,60 +9,150 @@ use schedscope_debugger::history::HistoryLimits;
 use schedscope_debugger::recorded::{Ending, RecordedSession};
 use schedscope_debugger::search::{SeekResult, SeekTo};
 use schedscope_debugger::{Debugger, PositionSpec};
-use schedscope_recording::Divergence;
+use schedscope_recording::{Divergence, ReadError, RecordingIndex};
+use schedscope_scheduler::config::Release;
 
 use crate::cli::output::print_notice;
+use crate::cli::output::provenance::Provenance;
 use crate::cli::program::Program;
 use crate::cli::sources::recording_source::RecordingSource;
 
-/// Opens a recording at the position given as `FILE@POSITION`, or at its end for `FILE`.
-pub(crate) fn open(location: &str, program: &Program) -> anyhow::Result<Debugger> {
-    // The file name itself may contain an `@`.
-    let (file, position) = match location.rsplit_once('@') {
-        Some((file, at)) if !Path::new(location).exists() => {
-            (file, at.parse::<PositionSpec>().context("--rec")?)
-        }
-        _ => (location, PositionSpec::End),
-    };
-    let recorded = RecordingSource::find(Path::new(file))?;
-    let session = recorded.open().and_then(RecordedSession::read).with_context(|| recorded.name())?;
-    match &session.ending {
-        Ending::Complete(_) => {}
-        Ending::Truncated(reason) => print_notice(&format!("{}: {reason}", recorded.name())),
-        Ending::Corrupt(reason) => {
-            print_notice(&format!("{}: {reason}; the rest is ignored", recorded.name()))
-        }
-    }
-    let mut debugger = Debugger::of_recording(&session, &program.registry, HistoryLimits::default())
-        .with_context(|| recorded.name())?;
-    if debugger.seek(&SeekTo::At(position.clone())) == SeekResult::NotFound {
-        return Err(not_found(&debugger, &position, file));
-    }
-    match debugger.divergence().map(AsRef::as_ref) {
-        Some(error @ (Divergence::Invalid { .. } | Divergence::Snapshot { .. })) => {
-            bail!("{}: {error}", recorded.name())
-        }
-        Some(divergence) => {
-            print_notice(&format!("{}: the replay differs and ends at {divergence}", recorded.name()));
-        }
-        None => {}
-    }
-    if !matches!(session.ending, Ending::Complete(_))
-        && debugger.target().scheduler().objects().nodes.is_empty()
-    {
-        bail!("{}: the readable part of the recording has no Nodes", recorded.name());
-    }
-    Ok(debugger)
+/// A position in a recording, of which only the index has been read.
+#[derive(Debug)]
+pub(crate) struct RecordedPosition {
+    /// The name of the recording, for messages.
+    pub name: String,
+    pub index: RecordingIndex,
+    pub position: PositionSpec,
+    /// The time of the position. `None` if finding it requires a replay, as for a cycle, or if there are rewinds.
+    pub time: Option<Time>,
 }
 
-/// Describes a position that the recording does not have.
-fn not_found(debugger: &Debugger, position: &PositionSpec, file: &str) -> anyhow::Error {
-    let (first, last) = debugger.time_span();
-    match position {
-        PositionSpec::Time(time) => {
-            let [time, first, last] = [*time, first, last].map(Time::to_rfc3339);
-            anyhow!("{time} is not in {file}, which covers {first} to {last}")
+impl RecordedPosition {
+    /// Resolves `FILE@POSITION`, or `FILE` for its end. Prints a notice about damage, and if the position is in a gap.
+    pub fn find(location: &str) -> anyhow::Result<Self> {
+        // The file name itself may contain an `@`.
+        let (file, position) = match location.rsplit_once('@') {
+            Some((file, at)) if !Path::new(location).exists() => {
+                (file, at.parse::<PositionSpec>().context("--rec")?)
+            }
+            _ => (location, PositionSpec::End),
+        };
+        let source = RecordingSource::find(Path::new(file))?;
+        let mut found = Self { name: source.name(), index: source.index()?, position, time: None };
+        for damage in found.index.damage() {
+            match damage.error {
+                ReadError::Truncated { .. } => print_notice(&damage.to_string()),
+                _ => print_notice(&format!("{damage}; the rest is ignored")),
+            }
         }
-        _ => anyhow!("{file} has no {position}. A position is {}", PositionSpec::FORMS),
+        found.time = found.resolve_time()?;
+        if let Some(time) = found.time
+            && let Some([before, after, ..]) = found.index.segments().get(found.segment()..)
+            && after.gap.is_some()
+            && time > before.end
+        {
+            let [from, to] = [before.end, after.start].map(Time::to_rfc3339);
+            print_notice(&format!("{} has a gap from {from} to {to}: using the state before it", found.name));
+        }
+        Ok(found)
+    }
+
+    fn resolve_time(&self) -> anyhow::Result<Option<Time>> {
+        let span = self.index.span();
+        let start = self.index.segments().first().map_or(span.0, |first| first.header().start);
+        Ok(match self.position {
+            _ if self.index.has_rewinds() => None,
+            PositionSpec::End => Some(span.1),
+            PositionSpec::Elapsed(elapsed) => Some(start.saturating_add(elapsed).min(span.1)),
+            PositionSpec::Time(_) | PositionSpec::TimeOfDay(_) => {
+                Some(self.position.time_within(span).ok_or_else(|| self.not_found(span))?)
+            }
+            _ => None,
+        })
+    }
+
+    /// Returns the number of the last segment that has to be read to reach the position.
+    pub fn segment(&self) -> usize {
+        match (self.time, &self.position) {
+            (None, PositionSpec::Start) if !self.index.has_rewinds() => 0,
+            (None, _) | (_, PositionSpec::End) => self.index.segments().len().saturating_sub(1),
+            (Some(time), _) => self.index.segment_at(time),
+        }
+    }
+
+    /// Returns whether the cycles at the position are predictions.
+    pub fn is_observed(&self) -> bool {
+        self.index.segments().get(self.segment()).is_some_and(|segment| segment.header().observed)
+    }
+
+    /// Returns what a report about the recording as it was recorded is based on.
+    pub fn provenance(&self, location: &str) -> Provenance {
+        let version = self.index.segments().get(self.segment()).and_then(|it| it.header().version());
+        let version = Release::select(version.map(|version| version.cluster));
+        Provenance::recorded(location.to_owned(), self.is_observed(), version)
+    }
+
+    /// Replays the recording up to the position. Reads only one segment if the position has a time.
+    pub fn replay(&self, program: &Program) -> anyhow::Result<Debugger> {
+        let (first, last) = (if self.time.is_some() { self.segment() } else { 0 }, self.segment());
+        let position = match (self.time, self.index.segments().get(first)) {
+            // The time may be after the last input of its segment, which an offset allows.
+            (Some(time), Some(segment)) if self.position != PositionSpec::End => {
+                PositionSpec::Elapsed(time.saturating_since(segment.header().start))
+            }
+            _ => self.position.clone(),
+        };
+        let debugger = self.replay_segments(first..=last, position, program)?;
+        if let Some(divergence) = debugger.divergence() {
+            print_notice(&format!("{}: the replay differs and ends at {divergence}", self.name));
+        }
+        Ok(debugger)
+    }
+
+    /// Replays some segments, or those after their last restart, up to a position in them. A divergence is left to the
+    /// caller.
+    pub fn replay_segments(
+        &self,
+        segments: RangeInclusive<usize>,
+        position: PositionSpec,
+        program: &Program,
+    ) -> anyhow::Result<Debugger> {
+        let name = &self.name;
+        let segments = self.index.segments().get(segments).unwrap_or_default();
+        let session = RecordedSession::of_segments(segments).with_context(|| name.clone())?;
+        let is_damaged = match &session.ending {
+            Ending::Complete(_) => !self.index.damage().is_empty(),
+            Ending::Truncated(reason) | Ending::Corrupt(reason) => {
+                print_notice(&format!("{name}: {reason}; the rest is ignored"));
+                true
+            }
+        };
+        let mut debugger = Debugger::of_recording(&session, &program.registry, HistoryLimits::default())
+            .with_context(|| name.clone())?;
+        if debugger.seek(&SeekTo::At(position)) == SeekResult::NotFound {
+            return Err(self.not_found(debugger.time_span()));
+        }
+        if let Some(error @ (Divergence::Invalid { .. } | Divergence::Snapshot { .. })) =
+            debugger.divergence().map(AsRef::as_ref)
+        {
+            bail!("{name}: {error}");
+        }
+        if is_damaged && debugger.target().scheduler().objects().nodes.is_empty() {
+            bail!("{name}: the readable part of the recording has no Nodes");
+        }
+        Ok(debugger)
+    }
+
+    /// Describes a position that a recording from `first` to `last` does not have.
+    fn not_found(&self, (first, last): (Time, Time)) -> anyhow::Error {
+        let Self { name, position, .. } = self;
+        match position {
+            PositionSpec::Time(_) | PositionSpec::TimeOfDay(_) => {
+                let [first, last] = [first, last].map(Time::to_rfc3339);
+                anyhow!("{position} is not in {name}, which covers {first} to {last}")
+            }
+            _ => anyhow!("{name} has no {position}. A position is {}", PositionSpec::FORMS),
+        }
     }
 }

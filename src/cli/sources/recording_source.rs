@@ -1,15 +1,19 @@
 //! Resolves the name of a recording to a file or a bundled recording.
 
 use std::fs::File;
-use std::io::{BufRead, BufReader};
+use std::io::{self, BufRead, BufReader};
 use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
 use schedscope_debugger::recorded::bundled::{self, Bundled};
-use schedscope_recording::{Header, ReadError, RecordingReader};
+use schedscope_recording::{Header, ReadError, RecordingIndex, RecordingReader};
 use schedscope_scheduler::config::Release;
+use schedscope_session::flight::history_paths;
 
 use crate::cli::output::provenance::Provenance;
+
+const NEEDS_A_FILE: &str = "it is a directory, and this command requires a file. Create one with: schedscope recording \
+                            save --from DIR -o history.rec.zst";
 
 /// The name is neither a file nor a bundled recording.
 #[derive(Debug, thiserror::Error)]
@@ -24,12 +28,17 @@ fn built_in_names() -> String {
 #[derive(Clone, Debug)]
 pub(crate) enum RecordingSource {
     File(PathBuf),
+    /// A `--history-dir`, which can only be read through its index.
+    History(PathBuf),
     Bundled(&'static Bundled),
 }
 
 impl RecordingSource {
-    /// Resolves `name` to a file, or else to a bundled recording.
+    /// Resolves `name` to a file or a history directory, or else to a bundled recording.
     pub(crate) fn find(name: &Path) -> Result<Self, RecordingNotFound> {
+        if name.is_dir() {
+            return Ok(Self::History(name.to_owned()));
+        }
         if name.exists() {
             return Ok(Self::File(name.to_owned()));
         }
@@ -42,8 +51,21 @@ impl RecordingSource {
     pub(crate) fn open(&self) -> Result<Box<dyn BufRead>, ReadError> {
         Ok(match self {
             Self::File(path) => Box::new(BufReader::new(File::open(path)?)),
+            Self::History(_) => return Err(io::Error::new(io::ErrorKind::IsADirectory, NEEDS_A_FILE).into()),
             Self::Bundled(bundled) => Box::new(bundled.bytes),
         })
+    }
+
+    /// Finds the segments. An error has the name of the recording.
+    pub(crate) fn index(&self) -> anyhow::Result<RecordingIndex> {
+        let index = match self {
+            Self::File(path) => RecordingIndex::of_file(path),
+            Self::History(path) => {
+                RecordingIndex::of_history(history_paths(path).with_context(|| self.name())?)
+            }
+            Self::Bundled(bundled) => RecordingIndex::of_bytes(bundled.name, bundled.bytes.into()),
+        };
+        index.with_context(|| self.name())
     }
 
     /// Reads the header. An error has the name of the recording.
@@ -57,13 +79,14 @@ impl RecordingSource {
         header.release().with_context(|| self.name())?;
         Ok(Provenance::recorded(
             self.name(),
+            header.observed,
             Release::select(header.version().map(|version| version.cluster)),
         ))
     }
 
     pub(crate) fn name(&self) -> String {
         match self {
-            Self::File(path) => match path.file_name() {
+            Self::File(path) | Self::History(path) => match path.file_name() {
                 Some(name) => name.to_string_lossy().into_owned(),
                 None => path.display().to_string(),
             },

@@ -274,8 +274,8 @@ pub(crate) fn assemble(
         ));
     }
     let options = SchedulerOptions { is_grouping, ..options(&configuration, args.seed, mode) };
-    let header =
-        Header::new(&configuration, &options, start, &name).map(|it| it.with_version(inventory.version));
+    let header = Header::new(&configuration, &options, start, &name)
+        .map(|it| it.with_version(inventory.version).with_coverage(&inventory));
     let (recorder, input_log) = start_recording(record, &header, mode, program)?.unzip();
     let (input_log, recording_control) = match (mode, header) {
         (RunMode::Console, Ok(header)) => {

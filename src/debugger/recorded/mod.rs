@@ -14,7 +14,9 @@ use std::sync::Arc;
 use schedscope_api::{Str, Time};
 use schedscope_recording::input_group::{InputGroup, InputGroupKind};
 use schedscope_recording::lazy::{LazyRecord, read_lazily};
-use schedscope_recording::{Header, HeaderError, MarkKind, ReadError, Record, RecordingReader};
+use schedscope_recording::{
+    Header, HeaderError, IndexedSegment, MarkKind, ReadError, Record, RecordingReader, read_segments,
+};
 use schedscope_scheduler::framework::runtime::Registry;
 
 use crate::history::{BranchId, History, HistoryLimits, StoredOperation};
@@ -22,6 +24,9 @@ use crate::marks::Mark;
 use crate::operation::{ExternalInput, Operation, OperationSummary};
 use crate::replay::Replay;
 use crate::target::Target;
+
+/// Upper bound of the input number in a snapshot. Counting on from it cannot overflow.
+const INPUTS_MAX: u64 = 1 << 48;
 
 /// How a recording ends.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -72,6 +77,27 @@ impl RecordedSession {
     pub fn read(reader: impl BufRead) -> Result<Self, ReadError> {
         let mut reader = RecordingReader::new(reader)?;
         let (records, result) = read_lazily(&mut reader);
+        Self::of_records(reader.header(), records, result)
+    }
+
+    /// Reads consecutive segments of an index. If they contain a restart, only those of the last process are read.
+    ///
+    /// # Errors
+    /// Returns an error if there is no segment, or the segments cannot be read or exceed `--max-input-size`.
+    pub fn of_segments(segments: &[IndexedSegment]) -> Result<Self, ReadError> {
+        let last_process = segments.chunk_by(|_, next| !next.is_restart).next_back().unwrap_or_default();
+        let first = last_process.first().ok_or_else(|| ReadError::NotARecording("it is empty".to_owned()))?;
+        let mut records = Vec::new();
+        let result = read_segments(last_process, &mut records);
+        Self::of_records(first.header(), records, result)
+    }
+
+    /// Groups the records that were read until `result`.
+    fn of_records(
+        header: &Header,
+        records: Vec<LazyRecord>,
+        result: Result<(), ReadError>,
+    ) -> Result<Self, ReadError> {
         let ending = match result {
             Ok(()) => Ending::Complete(String::new()),
             Err(error @ ReadError::Truncated { .. }) => Ending::Truncated(error.to_string()),
@@ -96,7 +122,7 @@ impl RecordedSession {
             (Ending::Complete(_), Some(reason)) => Ending::Complete(reason),
             (ending, _) => ending,
         };
-        Ok(Self { header: reader.header().clone(), branches, marks, ending, n_inputs })
+        Ok(Self { header: header.clone(), branches, marks, ending, n_inputs })
     }
 
     /// Returns a replay that is positioned before the first input.
@@ -198,6 +224,10 @@ impl InputGrouper {
                 }
             }
             LazyRecord::Decoded(Record::Snapshot(snapshot)) if !snapshot.is_continuous() => {
+                if snapshot.is_first {
+                    // The preceding segments may not have been read.
+                    self.number = snapshot.inputs.min(INPUTS_MAX);
+                }
                 self.begin(snapshot.at, InputGroupKind::Restore);
                 gap = snapshot.gap_marker().map(|text| (snapshot.at, text));
             }

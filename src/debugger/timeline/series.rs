@@ -3,7 +3,9 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-use schedscope_api::Duration;
+use schedscope_api::{Duration, Time};
+use schedscope_observation::{PodEvent, PodEventKind};
+use schedscope_scheduler::input::Input;
 
 /// When a series would have more bins, adjacent pairs are merged.
 const BINS_MAX: u64 = 1_024;
@@ -33,6 +35,25 @@ impl WaitHistogram {
     }
 }
 
+/// What an observed cluster did, according to its watch events.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct ObservedCounts {
+    /// Pods bound by any scheduler.
+    pub bound: u64,
+    /// Pods that got a `DisruptionTarget` condition, by preemption or for another reason.
+    pub evicted: u64,
+}
+
+impl ObservedCounts {
+    pub(super) fn add(&mut self, at: Time, input: &Input) {
+        for event in PodEvent::of_input(at, input) {
+            self.bound += u64::from(event.kind == PodEventKind::Bound);
+            self.evicted +=
+                u64::from(matches!(event.kind, PodEventKind::Preempted | PodEventKind::Disrupted(_)));
+        }
+    }
+}
+
 /// Scheduling activity in one interval.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Bin {
@@ -44,6 +65,8 @@ pub struct Bin {
     pub preempted: u64,
     /// Pods bound.
     pub bound: u64,
+    /// What the cluster did, if it is only observed. The other counts are then predictions.
+    pub observed: ObservedCounts,
     /// The waits of the bound pods.
     pub waits: WaitHistogram,
     /// The queues when they last held the most pods.
@@ -66,6 +89,8 @@ impl Bin {
         self.failed += next.failed;
         self.preempted += next.preempted;
         self.bound += next.bound;
+        self.observed.bound += next.observed.bound;
+        self.observed.evicted += next.observed.evicted;
         for (millis, n) in &next.waits.0 {
             *self.waits.0.entry(*millis).or_default() += n;
         }

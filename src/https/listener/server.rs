@@ -50,11 +50,17 @@ enum ConnectionError {
 /// A request's view of its connection.
 #[derive(Debug)]
 pub struct RequestContext {
+    peer: SocketAddr,
     certificates: Arc<[CertificateDer<'static>]>,
     request: Arc<TrackedRequest>,
 }
 
 impl RequestContext {
+    /// Returns the client's address.
+    pub const fn peer(&self) -> SocketAddr {
+        self.peer
+    }
+
     /// Returns the certificate chain that the client presented, if any. The caller must verify it.
     pub fn client_certificates(&self) -> &[CertificateDer<'static>] {
         &self.certificates
@@ -134,6 +140,7 @@ where
     B: Body<Data = Bytes, Error = Infallible> + Send + Unpin + 'static,
 {
     stream.set_nodelay(true).map_err(ConnectionError::Socket)?;
+    let peer = stream.peer_addr().map_err(ConnectionError::Socket)?;
     let handshake = timeout(limits.handshake_timeout, acceptor.accept(stream)).await;
     let stream = handshake.map_err(|_| Timeout::Handshake)?.map_err(ConnectionError::Tls)?;
     let certificates: Arc<[CertificateDer<'static>]> =
@@ -144,7 +151,7 @@ where
     let service = service_fn(move |request: Request<Incoming>| {
         let tracked = requests.start_request();
         let context =
-            RequestContext { certificates: Arc::clone(&certificates), request: Arc::clone(&tracked) };
+            RequestContext { peer, certificates: Arc::clone(&certificates), request: Arc::clone(&tracked) };
         let response = handler(request.map(|body| RequestBody::new(body, Arc::clone(&tracked))), context);
         async move { Ok::<_, Infallible>(response.await.map(|body| ResponseBody::new(body, tracked))) }
     });

@@ -22,6 +22,7 @@ use super::fields;
 use super::names::Names;
 use crate::decisions::{decisions_checksum, describe_all};
 use crate::header::{Header, HeaderError};
+use crate::inventory::RecordedInventory;
 use crate::reader::ReadError;
 use crate::replay::{Divergence, Replayer, RestoreFailure};
 use crate::writer::SnapshotError;
@@ -93,6 +94,7 @@ impl Redactor {
     fn header(&mut self, header: &Header) -> Header {
         let mut header = header.clone();
         header.redacted = true;
+        header.coverage.iter_mut().for_each(RecordedInventory::redact);
         header.source = "redacted".to_owned();
         fields::configuration(&mut self.names, &mut header.configuration);
         header

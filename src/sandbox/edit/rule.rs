@@ -57,6 +57,6 @@ fn check(scheduler: &Scheduler, rule: &Rule) -> Result<(), EditError> {
 }
 
 fn find(scheduler: &Scheduler, name: &str) -> Result<Rule, EditError> {
-    let found = Rule::all_in(&scheduler.configuration()).into_iter().find(|rule| rule.name == name);
+    let found = scheduler.rules().into_iter().find(|rule| rule.name == name);
     found.ok_or_else(|| EditError::RuleNotFound(name.to_owned()))
 }

@@ -41,6 +41,7 @@ pub mod saved;
 mod scheduling_properties;
 mod snapshot;
 mod state_description;
+mod static_name;
 mod status;
 pub mod testing;
 pub mod topology;
@@ -84,6 +85,7 @@ pub use saved::{RestoreError, SaveError, Saved, StateReader, StateWriter, Text};
 pub use scheduling_properties::{node_scheduling_properties_change, pod_scheduling_properties_change};
 pub use snapshot::Snapshot;
 pub use state_description::{StateContext, StateDescription, StateRow};
+pub(crate) use static_name::static_name;
 pub use status::{Code, Status};
 
 /// How Filter and Score are called. Does not affect any decision.

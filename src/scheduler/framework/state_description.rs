@@ -107,6 +107,15 @@ impl StateDescription {
         self.rows.extend(nested.rows.into_iter().map(|row| StateRow { depth: row.depth + 1, ..row }));
     }
 
+    /// Iterates over the rows, each with the labels that lead to it.
+    pub fn paths(&self) -> impl Iterator<Item = (Vec<&str>, &StateRow)> {
+        self.rows.iter().scan(Vec::new(), |path, row| {
+            path.truncate(row.depth);
+            path.push(row.label.as_str());
+            Some((path.clone(), row))
+        })
+    }
+
     fn note_omitted(&mut self, n: usize) {
         if n > 0 {
             self.field(format!("and {n} more"), "");

@@ -1,22 +1,22 @@
 //! The three versions of each node: as the watches report it, in the cache, and in the snapshot.
 
 use std::fmt;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use super::LISTED_MAX;
 use crate::cache::{Cache, SnapshotUpdate};
 use crate::framework::{NodeInfo, Snapshot};
 use schedscope_api::{NamespacedName, ObjectStore, Str};
 
-/// The watched objects, the cache and the snapshot. No method takes time in proportion to the cluster.
+/// The watched objects, the cache and the snapshot. Only the first comparison of the cache with the snapshot
+/// takes time in proportion to the cluster.
 #[derive(Clone, Default)]
 pub struct NodeStores {
     objects: ObjectStore,
     cache: Cache,
     snapshot: Snapshot,
-    /// The first nodes of the snapshot that the cache no longer has.
-    removed: Vec<Str>,
-    n_outdated: usize,
+    /// The first nodes of the snapshot that the cache no longer has, and the number of all outdated nodes.
+    outdated: OnceLock<(Vec<Str>, usize)>,
 }
 
 impl fmt::Debug for NodeStores {
@@ -63,13 +63,18 @@ pub struct Zone<'a> {
 }
 
 impl NodeStores {
-    /// Takes time linear in the number of nodes.
     pub(crate) fn new(objects: &ObjectStore, cache: &Cache, snapshot: Snapshot) -> Self {
-        let names = snapshot.list().iter().map(|node| node.name());
-        let mut removed: Vec<Str> = names.filter(|name| !cache.has_entry(name)).cloned().collect();
-        let n_outdated = removed.len() + cache.changed_after(snapshot.generation()).count();
-        removed.truncate(LISTED_MAX);
-        Self { objects: objects.clone(), cache: cache.clone(), snapshot, removed, n_outdated }
+        Self { objects: objects.clone(), cache: cache.clone(), snapshot, outdated: OnceLock::new() }
+    }
+
+    fn outdated(&self) -> &(Vec<Str>, usize) {
+        self.outdated.get_or_init(|| {
+            let names = self.snapshot.list().iter().map(|node| node.name());
+            let mut removed: Vec<Str> = names.filter(|name| !self.cache.has_entry(name)).cloned().collect();
+            let n_outdated = removed.len() + self.cache.changed_after(self.snapshot.generation()).count();
+            removed.truncate(LISTED_MAX);
+            (removed, n_outdated)
+        })
     }
 
     /// Returns the generation of the cache, which counts the changes to its nodes.
@@ -93,8 +98,8 @@ impl NodeStores {
     }
 
     /// Returns the number of nodes that were added, changed or removed since the last update of the snapshot.
-    pub const fn n_outdated(&self) -> usize {
-        self.n_outdated
+    pub fn n_outdated(&self) -> usize {
+        self.outdated().1
     }
 
     /// Returns the zones of the cache, in the order in which the snapshot interleaves them.
@@ -124,6 +129,6 @@ impl NodeStores {
     /// Returns the names of a bounded number of nodes: those that only the snapshot still has, and then those that
     /// changed most recently.
     pub fn recent(&self) -> impl Iterator<Item = &Str> {
-        self.removed.iter().chain(self.cache.changed_after(0).rev()).take(LISTED_MAX)
+        self.outdated().0.iter().chain(self.cache.changed_after(0).rev()).take(LISTED_MAX)
     }
 }

@@ -104,6 +104,17 @@ named_enum! {
     }
 }
 
+impl QueueName {
+    /// Returns the name of the structure in kube-scheduler's queue.
+    pub const fn label(self) -> &'static str {
+        match self {
+            Self::Active => "activeQ",
+            Self::Backoff => "backoffQ",
+            Self::Unschedulable => "unschedulablePods",
+        }
+    }
+}
+
 named_enum! {
     /// How to requeue a pod after an event, combining the hints of all plugins.
     #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

@@ -146,6 +146,18 @@ impl DiskRing {
         others.iter().find(has_successor).map_or(Ok(()), SegmentFile::remove)
     }
 
+    /// Returns the paths of the segments of this process that precede segment `next` and are needed to cover the `since`
+    /// before `now`. `None` stands for missing segments.
+    pub fn paths_before(&self, next: u64, now: Time, since: Duration) -> io::Result<Vec<Option<PathBuf>>> {
+        let mut files = if_present(segment_files(&self.settings.directory))?.unwrap_or_default();
+        files.retain(|file| file.process == self.process.as_nanos() && file.number < next);
+        let mut paths = paths(covering(&files, now, since));
+        if files.last().is_some_and(|last| last.number + 1 < next) {
+            paths.push(None);
+        }
+        Ok(paths)
+    }
+
     /// Prunes the directory and creates the file of a segment.
     ///
     /// The segments of other processes are removed only by size. A process uses at most half of the size limit, which
@@ -200,26 +212,54 @@ pub fn open_segments(
     n_previous: usize,
     since: Duration,
 ) -> Result<impl Iterator<Item = Part<Box<dyn BufRead>>> + use<>, DirectoryError> {
-    let mut files = segment_files(directory)?;
-    // A process that was killed before its first write has no history.
-    files.retain(|file| file.bytes > 0);
-    let processes: BTreeSet<u64> = files.iter().map(|file| file.process).collect();
-    let process = processes.iter().nth_back(n_previous).ok_or(match processes.len() {
-        0 => DirectoryError::Empty,
-        n => DirectoryError::NoSuchProcess(n),
-    })?;
-    files.retain(|file| file.process == *process);
+    let mut processes = files_by_process(directory)?;
+    let n_processes = processes.len();
+    processes.truncate(n_processes.saturating_sub(n_previous));
+    let files = processes.pop().ok_or(DirectoryError::NoSuchProcess(n_processes))?;
     let end = files.last().map_or(Time::ZERO, |last| last.end);
-    let first = files.iter().rposition(|file| end.saturating_since(file.start) >= since).unwrap_or(0);
+    Ok(open_parts(paths(covering(&files, end, since))))
+}
+
+/// Returns the paths of the segments of each process that has used a directory, oldest first. `None` stands for missing
+/// segments.
+///
+/// # Errors
+/// Returns an error if the directory cannot be listed, or has no history.
+pub fn history_paths(directory: &Path) -> Result<Vec<Vec<Option<PathBuf>>>, DirectoryError> {
+    Ok(files_by_process(directory)?.iter().map(|files| paths(files)).collect())
+}
+
+fn files_by_process(directory: &Path) -> Result<Vec<Vec<SegmentFile>>, DirectoryError> {
+    let mut processes = BTreeMap::<u64, Vec<SegmentFile>>::new();
+    // A process that was killed before its first write has no history.
+    for file in segment_files(directory)?.into_iter().filter(|file| file.bytes > 0) {
+        processes.entry(file.process).or_default().push(file);
+    }
+    if processes.is_empty() { Err(DirectoryError::Empty) } else { Ok(processes.into_values().collect()) }
+}
+
+/// Returns the files of a process that cover the `since` before `end`.
+fn covering(files: &[SegmentFile], end: Time, since: Duration) -> &[SegmentFile] {
+    let first = files.iter().rposition(|file| end.saturating_since(file.start) >= since);
+    files.get(first.unwrap_or(0)..).unwrap_or_default()
+}
+
+/// Returns the paths of the files of a process, with `None` where files are missing.
+fn paths(files: &[SegmentFile]) -> Vec<Option<PathBuf>> {
     let mut paths = Vec::new();
     let mut previous = None;
-    for file in files.into_iter().skip(first) {
+    for file in files {
         if previous.replace(file.number).is_some_and(|previous| file.number - previous > 1) {
             paths.push(None);
         }
-        paths.push(Some(file.path));
+        paths.push(Some(file.path.clone()));
     }
-    Ok(paths.into_iter().map(|path| {
+    paths
+}
+
+/// Opens each file when the iterator reaches it. An empty reader stands for missing segments.
+pub(super) fn open_parts(paths: Vec<Option<PathBuf>>) -> impl Iterator<Item = Part<Box<dyn BufRead>>> {
+    paths.into_iter().map(|path| {
         let name = path.as_deref().map(|path| path.display().to_string()).unwrap_or_default();
         // A running process may just have pruned its oldest segments.
         let file = path.map_or(Ok(None), |path| if_present(File::open(path)));
@@ -230,7 +270,7 @@ pub fn open_segments(
             }
         });
         Part { name, source }
-    }))
+    })
 }
 
 const fn autosave_prefix(cause: &SaveCause) -> &'static str {

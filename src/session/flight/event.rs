@@ -8,8 +8,8 @@ use std::sync::{Arc, Mutex};
 use tracing::Level;
 
 use schedscope_api::Str;
-use schedscope_recording::EncodeError;
 use schedscope_recording::recorder::RecorderError;
+use schedscope_recording::{EncodeError, JoinError};
 
 use super::ring::{Ring, lock};
 
@@ -23,6 +23,10 @@ pub enum FlightError {
     File { path: PathBuf, error: io::Error },
     #[error("writing the recording: {0}")]
     Write(#[from] EncodeError),
+    #[error("listing --history-dir: {0}")]
+    ListDirectory(io::Error),
+    #[error("adding the history on disk: {0}")]
+    Join(#[from] JoinError),
     #[error("starting a thread: {0}")]
     Thread(io::Error),
     #[error("this instance keeps no history: restart it without --history-memory=0")]

@@ -6,6 +6,7 @@
 
 mod autosave;
 mod directory;
+mod download;
 mod event;
 mod metrics;
 mod output;
@@ -32,7 +33,8 @@ use schedscope_sandbox::job::JobHandle;
 use schedscope_scheduler::Scheduler;
 
 pub use self::autosave::AutosaveSettings;
-pub use self::directory::{DirectoryError, DiskSettings, open_segments};
+pub use self::directory::{DirectoryError, DiskSettings, history_paths, open_segments};
+pub use self::download::Download;
 pub use self::event::{FlightError, FlightEvent, SaveCause};
 pub use self::output::OutputStatus;
 pub use self::reader::Loss;
@@ -93,6 +95,7 @@ pub struct FlightRecorder {
     autosave: Arc<Autosave>,
     outputs: Arc<Mutex<Outputs>>,
     streams: Arc<Semaphore>,
+    disk_ring: Option<DiskRing>,
 }
 
 impl FlightRecorder {
@@ -113,13 +116,13 @@ impl FlightRecorder {
             counts: AutosaveCounts::default(),
         });
         let (outputs, streams) = (Arc::default(), Arc::new(Semaphore::new(STREAMS_MAX)));
-        let recorder = Self { ring, memory, format, events, autosave, outputs, streams };
-        if let Some(settings) = disk {
-            let path = settings.directory.clone();
+        let disk_ring = disk.map(|settings| DiskRing { settings, age_max: duration, process: start });
+        let recorder = Self { ring, memory, format, events, autosave, outputs, streams, disk_ring };
+        if let Some(disk) = &recorder.disk_ring {
+            let path = disk.settings.directory.clone();
             let name = path.to_string_lossy().as_ref().into();
             create_directory(&path).map_err(|error| FlightError::File { path, error })?;
-            let disk = Destination::Disk(DiskRing { settings, age_max: duration, process: start });
-            let output = recorder.start_output(name, disk)?;
+            let output = recorder.start_output(name, Destination::Disk(disk.clone()))?;
             lock(&recorder.outputs).disk = Some(output);
         }
         Ok(recorder)
@@ -248,18 +251,25 @@ impl FlightRecorder {
         segment_writer::save_file(&self.reader(), &self.format, path, job)
     }
 
-    /// Starts a thread that writes the segments which cover the last `since`. Dropping the stream ends the thread.
+    /// Starts a thread that writes the segments which cover the last `since`, including those that are only on disk.
+    /// Dropping the stream ends the thread.
     ///
     /// # Errors
     /// Returns an error if too many streams are open or a thread cannot be spawned.
     pub fn stream(&self, since: Duration) -> Result<RecordingStream, FlightError> {
         let permit = Arc::clone(&self.streams).try_acquire_owned().map_err(|_| FlightError::Busy)?;
-        let (reader, format) = (Reader::since(&self.ring, now(), since), Arc::clone(&self.format));
+        let now = now();
+        let (reader, format) = (Reader::since(&self.ring, now, since), Arc::clone(&self.format));
+        let is_covered = now.saturating_since(self.oldest_checkpoint().at) >= since;
+        let disk = self.disk_ring.clone().filter(|_| !is_covered);
         let (sender, stream) = mpsc::channel(CHUNKS_MAX);
         let spawned = std::thread::Builder::new().name("save".to_owned()).spawn(move || {
             let sink = BufWriter::with_capacity(CHUNK_BYTES, ChunkSink(sender.clone()));
-            let result =
-                segment_writer::save(&reader, &format, sink, Compression::Zstd, &JobHandle::default());
+            let next = reader.position().segment;
+            let result = match disk.map_or(Ok(Vec::new()), |disk| disk.paths_before(next, now, since)) {
+                Ok(older) => segment_writer::save_after(older, &reader, &format, sink),
+                Err(error) => Err(FlightError::ListDirectory(error)),
+            };
             drop(permit);
             if let Err(error) = result {
                 tracing::warn!(target: "live", "cannot send a recording: {error}");

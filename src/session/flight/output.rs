@@ -213,6 +213,10 @@ impl OutputThread {
         let ring = self.reader.ring().clone();
         let (mut next_digest, mut digested) = (Instant::now(), ring.end());
         let mut ending = None;
+        // The header stores what the lists cover.
+        while ending.is_none() && ring.awaits_lists() {
+            ending = self.shared.wait();
+        }
         loop {
             let is_due = ending.is_some() || (Instant::now() >= next_digest && ring.end() != digested);
             let state = is_due.then(|| ring.state(STATE_TIMEOUT)).flatten();

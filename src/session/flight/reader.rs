@@ -2,6 +2,7 @@
 
 use std::sync::{Arc, Mutex};
 
+use schedscope_api::inventory::Inventory;
 use schedscope_api::{Duration, Time};
 use schedscope_debugger::live::{LiveCheckpoint, LiveEntry};
 
@@ -20,6 +21,8 @@ pub struct Loss {
 pub(crate) struct SegmentStart {
     pub number: u64,
     pub checkpoint: Arc<LiveCheckpoint>,
+    /// The coverage when the segment is read. That of the first checkpoint precedes the lists.
+    pub inventory: Arc<Inventory>,
     /// Number of inputs that the reader has missed just before the segment.
     pub n_lost: u64,
 }
@@ -130,6 +133,7 @@ impl Reader {
             let start = (!std::mem::replace(&mut cursor.has_started, true)).then(|| SegmentStart {
                 number: segment.number,
                 checkpoint: Arc::clone(&segment.start),
+                inventory: Arc::clone(segments.inventory()),
                 n_lost: std::mem::take(&mut cursor.n_lost),
             });
             if start.is_none() && entries.is_empty() {

@@ -8,7 +8,7 @@ use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 
 use tokio::sync::Notify;
 
-use schedscope_api::inventory::Inventory;
+use schedscope_api::inventory::{Coverage, Inventory};
 use schedscope_api::{Duration, Time};
 use schedscope_debugger::live::{LiveCapture, LiveCheckpoint, LiveEntry};
 use schedscope_recording::{InputSink, MarkKind};
@@ -21,6 +21,9 @@ use super::size::SegmentSize;
 /// A segment ends when it has this fraction of the ring's age limit, or when it is [full](SegmentSize::is_full) for
 /// this fraction of the size limit.
 const SEGMENTS: u32 = 8;
+/// How long the last complete segment outlasts the size limit. If two checkpoints exceed the limit, it would otherwise
+/// be evicted as it ends, before the outputs have read its last entries.
+const READ_GRACE: Duration = Duration::from_secs(2);
 
 /// Locks a mutex even if a thread panicked while holding it: the ring is saved after a panic.
 pub(super) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
@@ -72,6 +75,10 @@ pub(super) struct Segments {
 }
 
 impl Segments {
+    pub const fn inventory(&self) -> &Arc<Inventory> {
+        self.capture.inventory()
+    }
+
     /// Iterates over the segments, oldest first.
     pub fn iter(&self) -> impl DoubleEndedIterator<Item = &Segment> {
         self.sealed.iter().chain([&self.open])
@@ -158,6 +165,13 @@ impl Ring {
         self.lock().end()
     }
 
+    /// Returns whether nothing has been captured because the informers are still listing.
+    pub(super) fn awaits_lists(&self) -> bool {
+        let segments = self.lock();
+        segments.end() == Position { segment: 0, n_entries: 0 }
+            && *segments.inventory().coverage("Pod") == Coverage::Unavailable
+    }
+
     /// Returns the number of the oldest segment.
     pub(crate) fn oldest_segment(&self) -> u64 {
         self.lock().oldest().number
@@ -183,9 +197,11 @@ impl Ring {
             self.0.state_stored.notify_all();
         }
         let mut evicted = Vec::new();
-        while let Some(ended) = segments.end_of_oldest()
-            && (now.saturating_since(ended) >= age_max || segments.bytes() > bytes_max)
-        {
+        while let Some(age) = segments.end_of_oldest().map(|ended| now.saturating_since(ended)) {
+            let may_be_unread = segments.sealed.len() == 1 && age < READ_GRACE;
+            if age < age_max && (may_be_unread || segments.bytes() <= bytes_max) {
+                break;
+            }
             evicted.extend(segments.sealed.pop_front());
         }
         drop(segments);

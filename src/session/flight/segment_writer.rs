@@ -1,17 +1,20 @@
 //! Passes the segments of the ring to an encoder. Runs on the thread of a reader, never on the scheduler's.
 
-use std::io::{self, BufWriter, Write};
-use std::path::Path;
+use std::io::{self, BufRead, BufWriter, Cursor, Write};
+use std::path::{Path, PathBuf};
 
 use schedscope_api::{Duration, Time};
 use schedscope_debugger::live::{LiveCheckpoint, LiveEntry};
 use schedscope_recording::recorder::{create_file, remove_partial_file};
-use schedscope_recording::{Compression, EncodeError, Encoder, Gap, Header, Masking, RedactError};
+use schedscope_recording::{
+    Compression, EncodeError, Encoder, Gap, Header, Masking, Part, RedactError, join,
+};
 use schedscope_sandbox::job::JobHandle;
 use schedscope_scheduler::Scheduler;
 use schedscope_scheduler::framework::runtime::Registry;
 use schedscope_scheduler::input::Input;
 
+use super::directory::open_parts;
 use super::event::FlightError;
 use super::reader::{Batch, Reader, SegmentStart};
 
@@ -49,7 +52,8 @@ impl<W: Write> SegmentWriter<W> {
         format: &RecordingFormat,
         start: &SegmentStart,
     ) -> Result<Self, EncodeError> {
-        let header = Header { start: start.checkpoint.at, ..format.header.clone() };
+        let header =
+            Header { start: start.checkpoint.at, ..format.header.clone() }.with_coverage(&start.inventory);
         let redact_with = format.redact_with.as_ref();
         let mut writer = Self {
             encoder: Encoder::new(sink, compression, &header, format.masking.clone(), redact_with)?,
@@ -150,6 +154,29 @@ pub(super) fn save(
     }
     writer.encoder.end(SAVED)?;
     Ok(writer.encoder.inputs())
+}
+
+/// Like [`save`], but compressed, and preceded by the segments in the files `older`.
+pub(super) fn save_after(
+    older: Vec<Option<PathBuf>>,
+    reader: &Reader,
+    format: &RecordingFormat,
+    sink: impl Write,
+) -> Result<u64, FlightError> {
+    let job = JobHandle::default();
+    if older.is_empty() {
+        return save(reader, format, sink, Compression::Zstd, &job);
+    }
+    // The ring is saved first, because it would be evicted while the files are sent.
+    let mut recent = Vec::new();
+    save(reader, format, &mut recent, Compression::Zstd, &job)?;
+    let recent: Box<dyn BufRead> = Box::new(Cursor::new(recent));
+    let recent = Part { name: "the history in memory".to_owned(), source: Ok(recent) };
+    let report = join(open_parts(older).chain([recent]), sink, Compression::Zstd, SAVED)?;
+    for damage in &report.damage {
+        tracing::warn!(target: "live", "a saved recording has a gap: {damage}");
+    }
+    Ok(report.inputs)
 }
 
 /// Like [`save`], to a new file, which is removed after an error.

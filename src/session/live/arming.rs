@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use kube::Client;
 use tokio::runtime::Handle;
+use tokio::sync::RwLock;
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
-use tokio::sync::{RwLock, watch};
 use tokio::task::JoinHandle;
 
 use schedscope_cluster::clock::now;
@@ -18,6 +18,8 @@ use schedscope_cluster::mutation_log::{MutationLog, OperatorView};
 use schedscope_cluster::preflight::{PreflightCheck, run_preflight};
 
 use super::effects::{EffectExecutor, profile_names};
+use super::headless::HeadlessEvent;
+use super::setup::WriteAccess;
 use crate::error::CommandError;
 use crate::reply::Reply;
 
@@ -66,19 +68,20 @@ pub(super) struct Arming {
     leadership: Leadership,
     /// Number of disarm commands so far. Each cancels the requests to arm whose check is still running.
     n_disarms: u64,
+    watchdog: Arc<Watchdog>,
     /// Set in a headless session.
-    monitor: Option<(watch::Sender<Leadership>, Arc<Watchdog>)>,
+    monitor: Option<UnboundedSender<HeadlessEvent>>,
     check_sender: UnboundedSender<ArmingEvent>,
     checks: UnboundedReceiver<ArmingEvent>,
 }
 
 impl Arming {
     pub fn new(
-        client: Client,
+        access: WriteAccess,
         runtime: Handle,
-        election: Option<(LeaseName, ElectionOptions)>,
-        monitor: Option<(watch::Sender<Leadership>, Arc<Watchdog>)>,
+        monitor: Option<UnboundedSender<HeadlessEvent>>,
     ) -> Self {
+        let WriteAccess { client, election, watchdog, .. } = access;
         let (check_sender, checks) = unbounded_channel();
         let leadership = Leadership::None;
         Self {
@@ -89,6 +92,7 @@ impl Arming {
             tasks: ElectionTasks::default(),
             leadership,
             n_disarms: 0,
+            watchdog,
             monitor,
             check_sender,
             checks,
@@ -111,9 +115,6 @@ impl Arming {
     pub fn arm(&self, engine: &Engine, log: &MutationLog, is_forced: bool) -> Result<Reply, CommandError> {
         if engine.mode() == Mode::Operate || matches!(self.leadership, Leadership::Waiting { .. }) {
             return Err(CommandError::AlreadyArmed);
-        }
-        if log.settings().is_analysis_only {
-            return Err(CommandError::AnalysisOnly);
         }
         let is_forced = is_forced || log.settings().serves_anyway;
         self.start_preflight(engine, Purpose::Arm { is_forced, n_disarms: self.n_disarms });
@@ -195,7 +196,7 @@ impl Arming {
         };
         self.leadership = Leadership::Waiting { holder: String::new() };
         let reply = Reply::WaitingForLease { lease: lease.to_string() };
-        let watchdog = self.monitor.as_ref().map(|(_, watchdog)| Arc::clone(watchdog)).unwrap_or_default();
+        let watchdog = Arc::clone(&self.watchdog);
         let (sender, events) = unbounded_channel();
         let election =
             elect(self.client.clone(), lease, options, sender, watchdog, engine.heartbeat().clone());
@@ -243,8 +244,9 @@ impl Arming {
     }
 
     fn publish(&self, leadership: Leadership) {
-        if let Some((sender, _)) = &self.monitor {
-            sender.send_replace(leadership);
+        if let Some(monitor) = &self.monitor {
+            // The receiver is gone only while the process exits.
+            let _ = monitor.send(HeadlessEvent::Leadership(leadership));
         }
     }
 

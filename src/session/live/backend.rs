@@ -7,9 +7,8 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use kube::Client;
 use tokio::runtime::Handle;
-use tokio::sync::mpsc::{self, UnboundedReceiver};
+use tokio::sync::mpsc;
 
 use schedscope_api::{Kind, NamespacedName, Str, Time};
 use schedscope_cluster::cache_dump::{self, DumpSignal};
@@ -17,9 +16,11 @@ use schedscope_cluster::clock::now;
 use schedscope_cluster::connect::Target;
 use schedscope_cluster::engine::{Engine, Mode};
 use schedscope_cluster::informers::Report;
+use schedscope_cluster::leadership::Leadership;
 use schedscope_cluster::metrics::plugin_latency::Latencies;
-use schedscope_cluster::mutation_log::MutationLog;
+use schedscope_cluster::mutation_log::{MutationLog, OperatorView};
 use schedscope_cluster::observer::Decision;
+use schedscope_cluster::read_only::ReadOnly;
 use schedscope_cluster::reflector::reflect;
 use schedscope_cluster::view::LiveView;
 use schedscope_cluster::writer::Writer;
@@ -28,16 +29,16 @@ use schedscope_debugger::inspect::Inspector;
 use schedscope_recording::MarkKind;
 use schedscope_sandbox::edit::{self, Edit};
 use schedscope_sandbox::job::JobHandle;
-use schedscope_scheduler::config::Rule;
 use schedscope_scheduler::effect::EffectId;
 use schedscope_scheduler::input::Input;
 use schedscope_scheduler::view::View;
 
 use super::arming::{Arming, ArmingEvent, ElectionTasks, Purpose};
 use super::effects::{EVENT_REFRESH, EffectExecutor};
+use super::headless::{Headless, Inspection};
 use super::history::{HistoryCommand, HistoryHandle, HistoryView};
 use super::review::Review;
-use super::setup::{Inspection, LiveSetup};
+use super::setup::LiveSetup;
 use super::stepping::{Stepping, TIME_SLICE};
 use crate::backend::{Backend, Notices, Refresh};
 use crate::causes::Diagnosers;
@@ -52,8 +53,8 @@ use crate::view::{NoticeLevel, RecorderView, RunState, SessionView};
 const REPORT_CHANNEL_CAPACITY: usize = 4_096;
 /// The refresh after the scheduler's state has changed.
 const CHANGED: Refresh = Refresh::After(Duration::from_millis(100));
-/// The refresh while only the clock changes.
-const TICK: Refresh = Refresh::After(Duration::from_secs(1));
+/// The time between two views while only the clock changes.
+const TICK: Duration = Duration::from_secs(1);
 
 /// The events of a live session, in order of priority.
 pub(super) enum LiveEvent {
@@ -79,7 +80,7 @@ pub(super) struct LiveBackend {
     target: Target,
     started: Time,
     stepping: Stepping,
-    arming: Arming,
+    arming: Result<Arming, ReadOnly>,
     effects: EffectExecutor,
     dump_signal: DumpSignal,
     /// Starts the reflectors. `None` once they are running.
@@ -104,21 +105,12 @@ pub(super) struct LiveBackend {
     headless: Option<Headless>,
 }
 
-struct Headless {
-    inspections: UnboundedReceiver<Inspection>,
-    /// Whether a console is attached. Traces and views are built only then.
-    has_console: bool,
-}
-
 impl LiveBackend {
     /// Starts the reflectors, the history if there is a console, and arming if requested.
-    pub fn start(
-        setup: LiveSetup,
-        client: &Client,
-        runtime: &Handle,
-        job: JobHandle,
-    ) -> std::io::Result<Self> {
-        let LiveSetup { mut engine, target, kinds, fallback_namespace, flight, .. } = setup;
+    pub fn start(setup: LiveSetup, runtime: &Handle, job: JobHandle) -> std::io::Result<Self> {
+        let LiveSetup {
+            mut engine, client, writes, target, kinds, fallback_namespace, flight, headless, ..
+        } = setup;
         let started = flight.as_ref().map_or_else(now, |flight| flight.format().header.start);
         if let Some(flight) = &flight {
             engine = engine.with_capture(flight.sink());
@@ -127,20 +119,22 @@ impl LiveBackend {
         if let Some(latencies) = &latencies {
             attach_meter(engine.scheduler_mut(), latencies);
         }
-        let mut writer = {
+        let access = writes.as_ref().ok();
+        let writer = access.map(|access| {
             let _context = runtime.enter();
-            Writer::new(client.clone(), setup.qps, setup.burst, &setup.host)
+            let writer = Writer::new(access.client.clone(), setup.qps, setup.burst, &setup.host)
                 .with_gates(*engine.scheduler().gates())
-                .with_heartbeat(engine.heartbeat().clone())
-        };
-        let (mut monitor, mut headless) = (None, None);
-        if let Some(hooks) = setup.headless {
-            writer = writer.with_metrics(hooks.registry, &target.server);
-            monitor = Some((hooks.leadership, hooks.watchdog));
-            headless = Some(Headless { inspections: hooks.inspections, has_console: true });
-        }
+                .with_heartbeat(engine.heartbeat().clone());
+            match &access.registry {
+                Some(registry) => writer.with_metrics(Arc::clone(registry), &target.server),
+                None => writer,
+            }
+        });
+        let is_armed = access.is_some_and(|access| access.is_armed);
+        let is_elected = access.is_some_and(|access| access.election.is_some());
         // A standby instance may delay its caches if configured to; an observing session always needs them.
-        let delays_caches = setup.is_armed && setup.election.is_some() && setup.operator.delays_caches;
+        let delays_caches = is_armed && is_elected && setup.operator.delays_caches;
+        let monitor = headless.as_ref().map(|headless| headless.events.clone());
         let log = MutationLog::new(setup.operator, &target);
         if log.logs_withheld() {
             engine.retain_withheld();
@@ -148,7 +142,7 @@ impl LiveBackend {
         let may_be_partial = fallback_namespace.is_some();
         let (report_sender, reports) = mpsc::channel(REPORT_CHANNEL_CAPACITY);
         let mut start_reflectors: Option<Box<dyn FnOnce() + Send>> = Some(Box::new({
-            let (client, runtime) = (client.clone(), runtime.clone());
+            let (client, runtime) = (client.as_client().clone(), runtime.clone());
             move || {
                 for kind in kinds {
                     runtime.spawn(reflect(
@@ -170,7 +164,7 @@ impl LiveBackend {
             target,
             started,
             stepping: Stepping { run_state, breakpoints: Breakpoints::default(), stop: None },
-            arming: Arming::new(client.clone(), runtime.clone(), setup.election, monitor),
+            arming: writes.map(|access| Arming::new(access, runtime.clone(), monitor)),
             effects: EffectExecutor::new(log, writer, setup.transport, runtime.clone()),
             dump_signal: DumpSignal::listen(runtime)?,
             start_reflectors,
@@ -188,17 +182,19 @@ impl LiveBackend {
             latencies,
             headless,
         };
-        if setup.has_console {
+        if backend.has_viewers() {
             backend.start_history()?;
+        } else {
+            backend.update_tracing();
         }
-        if setup.is_armed {
+        if is_armed {
             backend.command(LiveCommand::Arm);
         }
         Ok(backend)
     }
 
     pub(crate) fn election_tasks(&self) -> ElectionTasks {
-        self.arming.tasks.clone()
+        self.arming.as_ref().map(|arming| arming.tasks.clone()).unwrap_or_default()
     }
 
     /// Waits for in-flight writes, closes the flight recorder and releases the Lease.
@@ -207,7 +203,9 @@ impl LiveBackend {
         if let Some(flight) = &self.flight {
             flight.close(now(), self.engine.scheduler());
         }
-        runtime.block_on(self.arming.resign());
+        if let Ok(arming) = &mut self.arming {
+            runtime.block_on(arming.resign());
+        }
         if let Some(history) = self.history {
             history.shut_down();
         }
@@ -215,11 +213,13 @@ impl LiveBackend {
 
     /// Stops all writes, and saves the inputs that led to the panic.
     pub(crate) fn shut_down_after_panic(self, runtime: &Handle) {
-        let Self { engine, flight, effects, mut arming, .. } = self;
+        let Self { engine, flight, effects, arming, headless, .. } = self;
         effects.abort();
         // The Lease is released first, so that another instance takes over during the save.
-        runtime.block_on(arming.resign());
-        drop(arming);
+        if let Ok(mut arming) = arming {
+            runtime.block_on(arming.resign());
+        }
+        drop(headless);
         if let Some(flight) = flight {
             flight.close_after_panic(now(), engine.scheduler());
         }
@@ -282,16 +282,19 @@ impl LiveBackend {
     }
 
     fn control(&mut self, command: LiveCommand) -> Result<Reply, CommandError> {
-        if matches!(command, LiveCommand::Arm | LiveCommand::ForceArm) {
+        if self.arming.is_ok() && matches!(command, LiveCommand::Arm | LiveCommand::ForceArm) {
             self.check_view_is_complete()?;
         }
         let Self { engine, arming, effects, .. } = self;
+        let arming = arming.as_mut().map_err(|reason| *reason);
         match command {
-            LiveCommand::Arm => arming.arm(engine, &effects.log, false),
-            LiveCommand::ForceArm => arming.arm(engine, &effects.log, true),
-            LiveCommand::Disarm => Ok(arming.disarm(engine, effects)),
+            LiveCommand::Arm => arming?.arm(engine, &effects.log, false),
+            LiveCommand::ForceArm => arming?.arm(engine, &effects.log, true),
+            LiveCommand::Disarm => {
+                Ok(arming.map_or(Reply::Disarmed, |arming| arming.disarm(engine, effects)))
+            }
             LiveCommand::PreflightCheck => {
-                arming.start_preflight(engine, Purpose::Display);
+                arming?.start_preflight(engine, Purpose::Display);
                 Ok(Reply::Done)
             }
             LiveCommand::SetConfirming(is_confirming) => {
@@ -375,18 +378,43 @@ impl LiveBackend {
         }
         let before = self.stepping.begin_move(&mut self.engine);
         self.engine.report(kind, report, now());
+        if let Some(headless) = &mut self.headless {
+            headless.send_comparisons(&self.engine);
+        }
         self.notices.reply(&self.stepping.check_breakpoints(&mut self.engine, before));
     }
 
     fn can_run(&self) -> bool {
         // A headless scheduler on standby has no use for predictions.
-        let is_needed = self.engine.mode() == Mode::Operate || self.has_viewers();
+        let is_needed = self.engine.mode() == Mode::Operate || self.is_observing();
         is_needed && self.stepping.can_run(&self.engine) && !self.effects.is_saturated()
     }
 
-    /// Returns whether views are built, without which the review is not needed.
+    /// Returns whether views are built.
     fn has_viewers(&self) -> bool {
         self.headless.as_ref().is_none_or(|headless| headless.has_console)
+    }
+
+    /// Returns whether anything shows the predictions and the review.
+    fn is_observing(&self) -> bool {
+        self.headless.as_ref().is_none_or(|headless| headless.has_console || headless.is_observing)
+    }
+
+    /// Makes a headless scheduler keep only as much of each cycle as something reads.
+    fn update_tracing(&mut self) {
+        let is_tracing = self.has_viewers() || self.flight.as_ref().is_some_and(FlightRecorder::has_triggers);
+        // Searches of the history and predictions use the cycle summaries that lean mode keeps.
+        let is_lean = !is_tracing && (self.flight.is_some() || self.is_observing());
+        self.engine.scheduler_mut().set_lean(is_lean);
+        self.engine.scheduler_mut().set_tracing(is_tracing);
+    }
+
+    fn operator_view(&self) -> OperatorView {
+        let log = &self.effects.log;
+        match &self.arming {
+            Ok(arming) => arming.view(log),
+            Err(reason) => OperatorView { read_only: Some(*reason), ..log.view(&Leadership::None, None) },
+        }
     }
 
     /// Returns the scheduler's view, showing the cycle of the bind that awaits confirmation unless the user
@@ -394,6 +422,8 @@ impl LiveBackend {
     fn scheduler_view(&self) -> View {
         let scheduler = self.engine.scheduler();
         let mut view = scheduler.view();
+        // Ages grow between inputs too.
+        view.now = view.now.max(now());
         let is_stepping = self.stepping.run_state == RunState::Paused
             && (scheduler.is_in_cycle() || scheduler.has_stepped_binding_cycle());
         if !is_stepping
@@ -516,7 +546,7 @@ impl Backend for LiveBackend {
         tokio::select! {
             biased;
             Some(result) = self.effects.results.recv() => Some(LiveEvent::EffectResult(result)),
-            Some(event) = self.arming.next_event() => Some(LiveEvent::Arming(event)),
+            Some(event) = async { self.arming.as_mut().ok()?.next_event().await } => Some(LiveEvent::Arming(event)),
             Some(()) = async { self.history.as_mut()?.views.changed().await.ok() } => Some(LiveEvent::HistoryChanged),
             Some(()) = async { self.flight.as_ref()?.poll_requested().await; Some(()) } => Some(LiveEvent::PollRequested),
             Some(inspection) = async { self.headless.as_mut()?.inspections.recv().await } => {
@@ -539,7 +569,9 @@ impl Backend for LiveBackend {
                 CHANGED
             }
             LiveEvent::Arming(event) => {
-                self.notices.reply(&self.arming.handle_event(event, &mut self.engine, &mut self.effects));
+                if let Ok(arming) = &mut self.arming {
+                    self.notices.reply(&arming.handle_event(event, &mut self.engine, &mut self.effects));
+                }
                 if let Some(start) = self.start_reflectors.take_if(|_| self.engine.mode() == Mode::Operate) {
                     start();
                 }
@@ -588,7 +620,7 @@ impl Backend for LiveBackend {
 
     fn poll(&mut self, _elapsed: Duration, _has_message: impl FnMut() -> bool) -> Refresh {
         self.engine.heartbeat().beat();
-        let mut refresh = if self.has_viewers() { TICK } else { Refresh::Never };
+        let mut refresh = if self.has_viewers() { Refresh::After(TICK) } else { Refresh::Never };
         if self.engine.scheduler().poll_timeout().is_some_and(|at| at <= now()) {
             self.engine.input(Input::Timeout, now());
             refresh = CHANGED;
@@ -601,7 +633,10 @@ impl Backend for LiveBackend {
             self.notices.reply(&self.stepping.run(&mut self.engine));
             refresh = CHANGED;
         }
-        if self.has_viewers() && self.review.update(&self.engine, &self.target.context) {
+        let has_console = self.has_viewers();
+        let is_reviewed =
+            self.is_observing() && self.review.update(&self.engine, &self.target.context, has_console);
+        if is_reviewed {
             refresh = CHANGED;
         }
         if self.diagnosers.expire() {
@@ -620,6 +655,13 @@ impl Backend for LiveBackend {
             refresh = refresh.min(CHANGED);
         }
         log_internal_errors(self.engine.scheduler_mut());
+        if let Some(headless) = &mut self.headless {
+            headless.send_changes(
+                &self.engine,
+                is_reviewed.then_some(&self.review.input),
+                self.notices.latest(),
+            );
+        }
         refresh
     }
 
@@ -628,10 +670,11 @@ impl Backend for LiveBackend {
             return Some(Duration::ZERO);
         }
         let timers = self.engine.scheduler().poll_timeout().into_iter().chain(self.engine.next_analysis_at());
-        let review = self.review.due_in().filter(|_| self.has_viewers());
+        let review = self.review.due_in().filter(|_| self.is_observing());
         timers
             .map(|at| at.saturating_since(now()))
             .chain(review)
+            .chain(self.has_viewers().then_some(TICK))
             .chain(self.diagnosers.due_in())
             .chain(self.flight.as_ref().map(|flight| flight.next_poll(now())))
             .chain([EVENT_REFRESH, self.engine.heartbeat().idle_interval()])
@@ -645,10 +688,9 @@ impl Backend for LiveBackend {
         if std::mem::replace(&mut headless.has_console, has_console) == has_console {
             return has_console;
         }
-        let is_tracing = has_console || self.flight.as_ref().is_some_and(FlightRecorder::has_triggers);
-        // The history is searched by the cycle summaries that lean mode keeps.
-        self.engine.scheduler_mut().set_lean(!is_tracing && self.flight.is_some());
-        self.engine.scheduler_mut().set_tracing(is_tracing);
+        self.update_tracing();
+        // The last review may lack the verdicts.
+        self.review.invalidate(&self.engine);
         // Dropping the handle ends the thread and frees its forks.
         self.history = None;
         if !has_console {
@@ -671,18 +713,14 @@ impl Backend for LiveBackend {
         let view = SessionView {
             input: Arc::clone(&self.review.input),
             loaded: self.review.loaded.clone(),
-            rules: Rule::all_in(&scheduler.configuration()),
+            rules: scheduler.rules(),
             n_processed: n_processed.saturating_sub(n_waiting),
             run_state: self.stepping.run_state,
             now,
             elapsed: now - self.started,
             next_timeout: scheduler.next_timeout_reason().map(|(at, timer)| (at - now, timer)),
             debug: self.stepping.breakpoints.view(self.stepping.stop.as_ref()),
-            live: Some(Arc::new(LiveView::new(
-                &self.engine,
-                &self.target,
-                self.arming.view(&self.effects.log),
-            ))),
+            live: Some(Arc::new(LiveView::new(&self.engine, &self.target, self.operator_view()))),
             recorder: self.recorder_view(),
             outputs: self
                 .flight

@@ -30,7 +30,8 @@ const MAX_PENDING_WRITES: usize = 1_024;
 /// Executes effects on the runtime and collects their results.
 pub(super) struct EffectExecutor {
     pub log: MutationLog,
-    writer: Writer,
+    /// `None` in a session that cannot be armed, whose engine emits no writes.
+    writer: Option<Writer>,
     write_order: PodWriteOrder,
     transport: Arc<dyn ExtenderTransport>,
     runtime: Handle,
@@ -43,7 +44,7 @@ pub(super) struct EffectExecutor {
 impl EffectExecutor {
     pub fn new(
         log: MutationLog,
-        writer: Writer,
+        writer: Option<Writer>,
         transport: Arc<dyn ExtenderTransport>,
         runtime: Handle,
     ) -> Self {
@@ -75,8 +76,7 @@ impl EffectExecutor {
         }
         if self.last_event_refresh.elapsed() >= EVENT_REFRESH {
             self.last_event_refresh = Instant::now();
-            if engine.mode() == Mode::Operate {
-                let writer = self.writer.clone();
+            if let Some(writer) = self.writer.clone().filter(|_| engine.mode() == Mode::Operate) {
                 self.runtime.spawn(async move { writer.refresh_events(now()).await });
             }
         }
@@ -104,7 +104,7 @@ impl EffectExecutor {
             },
             _ => EffectContext::default(),
         };
-        let writer = self.writer.clone();
+        let Some(writer) = self.writer.clone() else { return };
         // The ticket is held until the write has completed.
         let mut ticket = self.write_order.enqueue(&effect.kind);
         self.runtime.spawn(async move {
@@ -124,11 +124,17 @@ impl EffectExecutor {
         engine.confirm(id, is_approved, now())
     }
 
+    fn set_writer_enabled(&self, is_enabled: bool) {
+        if let Some(writer) = &self.writer {
+            writer.set_enabled(is_enabled);
+        }
+    }
+
     pub(crate) fn enable_writes(&mut self, engine: &mut Engine) -> Reply {
         if let Some(warning) = self.log.open_audit() {
             tracing::warn!(target: "live", "{warning}");
         }
-        self.writer.set_enabled(true);
+        self.set_writer_enabled(true);
         engine.set_mode(Mode::Operate, now());
         let reply = Reply::Armed { profiles: profile_names(engine) };
         tracing::info!(target: "live", "{reply}");
@@ -138,7 +144,7 @@ impl EffectExecutor {
 
     /// Stops all writes, including those that are already queued.
     pub(crate) fn disable_writes(&mut self, engine: &mut Engine, reason: &str) {
-        self.writer.set_enabled(false);
+        self.set_writer_enabled(false);
         if engine.mode() == Mode::Operate {
             for bind in engine.to_confirm() {
                 self.log.record_withheld(&bind_effect(bind), engine.informers().objects(), now());
@@ -151,7 +157,7 @@ impl EffectExecutor {
 
     /// Stops all writes without touching the engine.
     pub fn abort(self) {
-        self.writer.set_enabled(false);
+        self.set_writer_enabled(false);
     }
 
     /// Waits for the results of in-flight writes, so that their outcomes are logged, and disables the writer.
@@ -169,7 +175,7 @@ impl EffectExecutor {
         if mode == Mode::Operate {
             self.log.record_session_event("disarm", "done", "the session has ended", now());
         }
-        self.writer.set_enabled(false);
+        self.set_writer_enabled(false);
     }
 }
 

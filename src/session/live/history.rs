@@ -24,6 +24,7 @@ use crate::error::CommandError;
 use crate::flight::{self, FlightRecorder, Reader};
 use crate::recording::{RecordingControl, SESSION_CLOSED};
 use crate::reply::Reply;
+use crate::sandbox::explained::Explained;
 use crate::sandbox::{SandboxBackend, VIEW_INTERVAL};
 use crate::view::{AnalysisResult, ForkView, Notice, Numbered, SessionView};
 
@@ -65,6 +66,10 @@ pub struct HistoryView {
     pub comparison: Option<Numbered<BranchComparison>>,
     /// The latest analysis result.
     pub analysis: Option<Numbered<AnalysisResult>>,
+    /// Whether the live scheduler only observes.
+    pub is_observed: bool,
+    /// The latest explanation of what the cluster did.
+    pub explained: Option<Arc<Explained>>,
     /// The latest notice.
     pub notice: Option<Notice>,
     /// The number of checkpoints and their estimated size in bytes.
@@ -99,6 +104,7 @@ impl HistoryView {
             (view.timeline, view.position) = live_tail;
         }
         let (comparison, analysis) = (self.comparison.clone(), self.analysis.clone());
+        (view.is_observed, view.explained) = (self.is_observed, self.explained.clone());
         SessionView { branches: Arc::clone(&self.branches), comparison, analysis, ..view }
     }
 }
@@ -352,6 +358,8 @@ impl Backend for HistoryBackend {
             branches: debugger.branch_views(),
             comparison: self.sandbox.comparison().cloned(),
             analysis: self.sandbox.analysis().cloned(),
+            is_observed: debugger.is_observed(),
+            explained: self.sandbox.explained.clone(),
             notice: self.sandbox.notice().cloned(),
             checkpoints: (debugger.history().n_checkpoints(), debugger.history().checkpoint_bytes()),
         }

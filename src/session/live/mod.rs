@@ -6,6 +6,7 @@
 mod arming;
 mod backend;
 mod effects;
+mod headless;
 pub mod history;
 mod review;
 mod setup;
@@ -17,13 +18,13 @@ use std::sync::mpsc;
 use std::thread::JoinHandle;
 use std::time::Duration;
 
-use kube::Client;
 use tokio::runtime::Runtime;
 
 use schedscope_cluster::heartbeat::Heartbeat;
 use schedscope_sandbox::job::JobHandle;
 
-pub use self::setup::{HeadlessHooks, Inspection, LiveSetup};
+pub use self::headless::{EngineHandle, Headless, HeadlessEvent, Monitor};
+pub use self::setup::{LiveSetup, WriteAccess};
 
 use self::backend::LiveBackend;
 use crate::backend::SessionLoop;
@@ -70,14 +71,10 @@ impl SessionThread {
 ///
 /// # Errors
 /// Returns an error if the thread cannot be spawned.
-pub fn spawn(
-    setup: LiveSetup,
-    client: &Client,
-    runtime: Runtime,
-) -> io::Result<(SessionHandle, SessionThread)> {
+pub fn spawn(setup: LiveSetup, runtime: Runtime) -> io::Result<(SessionHandle, SessionThread)> {
     let job = JobHandle::default();
     let heartbeat = setup.engine.heartbeat().clone();
-    let mut backend = LiveBackend::start(setup, client, runtime.handle(), job.clone())?;
+    let mut backend = LiveBackend::start(setup, runtime.handle(), job.clone())?;
     let (mut session, sender) = SessionLoop::new(&mut backend)?;
     let handle = SessionHandle::new(sender, session.views.subscribe(), job);
     // Sending fails only if nothing waits for the thread.

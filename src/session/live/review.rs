@@ -52,20 +52,20 @@ impl Review {
         self.is_outdated.then(|| self.not_before.saturating_duration_since(Instant::now()))
     }
 
-    /// Reviews the cache again if that is due, and returns whether it was.
-    pub fn update(&mut self, engine: &Engine, source: &str) -> bool {
+    /// Reviews the cache again if that is due, and returns whether it was. Verdicts are compared only for a console.
+    pub fn update(&mut self, engine: &Engine, source: &str, has_console: bool) -> bool {
         if self.due_in() != Some(Duration::ZERO) {
             return false;
         }
         let (start, now, objects) = (Instant::now(), now(), engine.informers().objects());
         self.input = Arc::new(match engine.mode() {
-            Mode::Observe => {
+            Mode::Observe if has_console => {
                 let inventory = Inventory { captured_at: Some(now), ..Inventory::clone(&self.inventory) };
                 let sandbox = Sandbox::resume(engine.verifier().clone(), now, now, []);
                 InputView::of_sandbox(&sandbox.with_inventory(inventory))
             }
-            // The verdicts in the cluster are this scheduler's own.
-            Mode::Operate => InputView::of_objects(objects, Arc::clone(&self.inventory)),
+            // While the session is armed, the verdicts in the cluster are its own.
+            _ => InputView::of_objects(objects, Arc::clone(&self.inventory)),
         });
         if self.loaded.is_none() && !self.input.is_unknown(Kind::Pod) && !self.input.is_unknown(Kind::Node) {
             let summary = LoadSummary::new(Str::from(source), objects, &self.inventory);

@@ -2,35 +2,39 @@
 
 use std::sync::Arc;
 
-use tokio::sync::mpsc::UnboundedReceiver;
-use tokio::sync::watch;
+use kube::Client;
 
 use schedscope_api::{Kind, Str};
 use schedscope_cluster::connect::Target;
 use schedscope_cluster::engine::Engine;
 use schedscope_cluster::leader_election::LeaseName;
-use schedscope_cluster::leadership::Leadership;
 use schedscope_cluster::lease::{ElectionOptions, Watchdog};
 use schedscope_cluster::metrics::registry::Registry;
 use schedscope_cluster::mutation_log::OperatorSettings;
+use schedscope_cluster::read_only::{ReadOnly, ReadOnlyClient};
 use schedscope_scheduler::transport::ExtenderTransport;
 
+use super::headless::Headless;
 use crate::flight::FlightRecorder;
 
-/// A callback that inspects the engine between two steps.
-pub type Inspection = Box<dyn FnOnce(&Engine) + Send>;
-
-/// The hooks through which a headless session is monitored.
-#[derive(Debug)]
-pub struct HeadlessHooks {
-    /// The metrics registry in which API requests are counted.
-    pub registry: Arc<Registry>,
-    /// Incoming inspection requests.
-    pub inspections: UnboundedReceiver<Inspection>,
-    /// Receives every change of leadership.
-    pub leadership: watch::Sender<Leadership>,
+/// What a session requires to be armed.
+pub struct WriteAccess {
+    /// The client for writes, Leases and the pre-flight check.
+    pub client: Client,
+    /// The leader election settings. `None` if the user guarantees that no other instance writes.
+    pub election: Option<(LeaseName, ElectionOptions)>,
     /// The health check, which is updated at every step of the election.
     pub watchdog: Arc<Watchdog>,
+    /// The registry of kube-scheduler's metrics, if they are served.
+    pub registry: Option<Arc<Registry>>,
+    /// Whether to arm the session at startup.
+    pub is_armed: bool,
+}
+
+impl std::fmt::Debug for WriteAccess {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("WriteAccess").field("is_armed", &self.is_armed).finish_non_exhaustive()
+    }
 }
 
 /// The components and settings of a live session.
@@ -38,6 +42,10 @@ pub struct HeadlessHooks {
 pub struct LiveSetup {
     /// The scheduler.
     pub engine: Engine,
+    /// The client that lists and watches.
+    pub client: ReadOnlyClient,
+    /// The only means of writing to the cluster, or why the session has none.
+    pub writes: Result<WriteAccess, ReadOnly>,
     /// The kinds that are watched.
     pub kinds: Vec<Kind>,
     /// The namespace in which the kinds that are forbidden cluster-wide are watched.
@@ -54,16 +62,10 @@ pub struct LiveSetup {
     pub transport: Arc<dyn ExtenderTransport>,
     /// Whether the session starts running rather than paused.
     pub is_running: bool,
-    /// The leader election settings. `None` if the user guarantees that no other instance writes.
-    pub election: Option<(LeaseName, ElectionOptions)>,
     /// The flight recorder, which was created for `engine`. `None` if no history is kept.
     pub flight: Option<FlightRecorder>,
-    /// Whether a console shows the session from its start.
-    pub has_console: bool,
-    /// Whether to arm the session at startup.
-    pub is_armed: bool,
     /// The settings for arming and auditing.
     pub operator: OperatorSettings,
-    /// Set for a headless session, which publishes views only while a client is attached.
-    pub headless: Option<HeadlessHooks>,
+    /// Set unless a console shows the session from its start. Views are then published only while one is attached.
+    pub headless: Option<Headless>,
 }

@@ -1,6 +1,7 @@
 //! The backend of a sandbox or a replay.
 
 mod analyses;
+pub(crate) mod explained;
 mod navigation;
 mod playback;
 mod retry;
@@ -20,16 +21,18 @@ use schedscope_debugger::inspect::{Inspected, Inspector};
 use schedscope_debugger::recorded::Ending;
 use schedscope_debugger::timeline::Timeline;
 use schedscope_debugger::{Debugger, Operation, OperationResult, Position, Target};
+use schedscope_observation::Certainty;
 use schedscope_recording::MarkKind;
 use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::controllers::RunningControllers;
 use schedscope_sandbox::edit::Edit;
 use schedscope_sandbox::job::JobHandle;
 use schedscope_scheduler::Scheduler;
-use schedscope_scheduler::config::Rule;
 use schedscope_scheduler::framework::meter::Meter;
+use schedscope_scheduler::trace::CycleTrace;
 
 use self::analyses::Analyses;
+use self::explained::{Explained, HistorySubject};
 use self::playback::Playback;
 use self::what_if::WhatIf;
 use crate::backend::{Backend, Notices, Refresh};
@@ -68,6 +71,9 @@ pub struct SandboxBackend {
     inspector: Inspector,
     diagnosers: Diagnosers,
     analyses: Analyses,
+    pub(crate) explained: Option<Arc<Explained>>,
+    /// The cycle of `explained`, while views show it.
+    reconstruction: Option<(Arc<CycleTrace>, Certainty)>,
     what_if: WhatIf,
     job: JobHandle,
     latencies: Option<Arc<Latencies>>,
@@ -111,6 +117,8 @@ impl SandboxBackend {
             inspector: Inspector::default(),
             diagnosers: Diagnosers::default(),
             analyses: Analyses::default(),
+            explained: None,
+            reconstruction: None,
             what_if: WhatIf::default(),
             job: JobHandle::default(),
             latencies: None,
@@ -413,26 +421,48 @@ impl SandboxBackend {
     }
 
     fn analyze(&mut self, command: AnalysisCommand) -> Result<Reply, CommandError> {
-        let target = self.debugger.target();
         match command {
             AnalysisCommand::Compare(a, b) => return self.analyses.compare(&self.debugger, a, b),
-            AnalysisCommand::Fix(query) => return self.analyses.find_fixes(target, query, &self.job),
+            AnalysisCommand::Fix(query) => {
+                let target = self.analyzed_target()?;
+                return self.analyses.find_fixes(&target, query, &self.job);
+            }
             AnalysisCommand::Capacity { pod, may_preempt } => {
-                return self.analyses.capacity(target, pod, may_preempt, &self.job);
+                let target = self.analyzed_target()?;
+                return self.analyses.capacity(&target, pod, may_preempt, &self.job);
             }
             AnalysisCommand::TryFix(index) => return self.try_fix(index),
             AnalysisCommand::ApplyWhatIf => {
                 return self.what_if.apply(&mut self.debugger, &mut self.playback);
             }
             AnalysisCommand::WhatIf(text) => {
+                let target = self.analyzed_target()?;
                 self.what_if.start(target, &text)?;
                 self.playback.pause();
             }
             AnalysisCommand::DiscardWhatIf => self.what_if.discard(),
             AnalysisCommand::Inspect(query) => self.inspector.set_query(query),
+            AnalysisCommand::Explain(subject) => self.explain(subject),
             AnalysisCommand::StopInspecting => self.inspector.clear(),
         }
         Ok(Reply::Done)
+    }
+
+    /// Returns the state from which an analysis starts. In an observed history, that has no predictions.
+    fn analyzed_target(&self) -> Result<Target, CommandError> {
+        if !(self.debugger.is_observed() && self.position().is_recorded) {
+            return Ok(self.target().clone());
+        }
+        let mut observed = self.target().without_predictions().map_err(CommandError::ObservedState)?;
+        observed.scheduler_mut().set_tracing(true);
+        Ok(observed)
+    }
+
+    fn explain(&mut self, subject: HistorySubject) {
+        self.playback.pause();
+        let explained = Explained::new(&self.debugger, subject);
+        self.reconstruction = explained.cycle();
+        self.explained = Some(Arc::new(explained));
     }
 
     /// Applies a fix on a new branch and runs until the pods of its workload are bound.
@@ -491,6 +521,7 @@ impl Backend for SandboxBackend {
         {
             self.debugger.breakpoints_mut().run_to(None);
         }
+        self.reconstruction = None;
         let job = job_label(&command).map(|label| self.job.begin(label));
         let reports_cancellation =
             matches!(command, Command::Run(RunCommand::Advance(_)) | Command::Record(RecordCommand::Save(_)));
@@ -540,9 +571,12 @@ impl Backend for SandboxBackend {
             self.input = Arc::new(InputView::of_target(self.target()));
         }
         let position = (!self.playback.is_running()).then(|| self.position());
-        let target = self.debugger.target();
+        let (target, is_observed) = (self.debugger.target(), self.debugger.is_observed());
+        let mut scheduler = target.scheduler().view();
+        let (reconstructed, certainty) = self.reconstruction.clone().unzip();
+        scheduler.cycle = reconstructed.or(scheduler.cycle);
         SessionView {
-            diagnoser: Some(self.diagnosers.of_target(target, position)),
+            diagnoser: Some(self.diagnosers.of_target(target, position, is_observed)),
             now: target.now(),
             input: Arc::clone(&self.input),
             loaded: self.loaded.clone(),
@@ -559,9 +593,12 @@ impl Backend for SandboxBackend {
             branches: self.debugger.branch_views(),
             debug: self.debug_view(),
             replay: self.replay_view().map(Arc::new),
+            is_observed,
+            explained: self.explained.clone(),
+            certainty,
             recorder: self.recorder_view(),
             controllers: target.sandbox().and_then(Sandbox::controllers_view).map(Arc::new),
-            rules: Rule::all_in(&target.scheduler().configuration()),
+            rules: target.scheduler().rules(),
             faults: target.sandbox().map(Sandbox::faults).unwrap_or_default(),
             latency: self.latencies.as_ref().map(|latencies| Arc::new(latencies.view())),
             inspected,
@@ -569,7 +606,7 @@ impl Backend for SandboxBackend {
             analysis: self.analysis().cloned(),
             what_if,
             notice: self.notice().cloned(),
-            ..SessionView::new(self.source.clone(), Arc::new(target.scheduler().view()))
+            ..SessionView::new(self.source.clone(), Arc::new(scheduler))
         }
     }
 
@@ -599,6 +636,7 @@ fn job_label(command: &Command) -> Option<String> {
         Command::Analyze(AnalysisCommand::Capacity { pod, .. }) => {
             format!("computing the capacity for {pod}")
         }
+        Command::Analyze(AnalysisCommand::Explain(_)) => "searching the history".to_owned(),
         Command::Analyze(AnalysisCommand::Compare(a, b)) => format!("comparing branches {a} and {b}"),
         Command::Debug(DebugCommand::RunBackTo(condition)) => format!("rewinding to {condition}"),
         Command::Run(RunCommand::Advance(_)) => "advancing time".to_owned(),

@@ -33,7 +33,6 @@ fn back(debugger: &mut Debugger, to: BackTo) -> Reply {
         BackTo::Phase => debugger.back_phase(),
         BackTo::Cycle => debugger.back_cycle(),
         BackTo::Pop(cycle) => debugger.back_to_cycle(cycle) && debugger.step_unchecked(Step::Phase),
-        BackTo::Start => debugger.back_to_start(),
         BackTo::Change(kind, key) => {
             let Some(cause) = debugger.back_to_change(kind, &key) else {
                 return Reply::NoEarlierChange(kind, key);
@@ -96,7 +95,6 @@ pub(super) fn job_label(command: &NavigateCommand) -> Option<String> {
         NavigateCommand::Back(BackTo::Phase) => "rewinding one phase".to_owned(),
         NavigateCommand::Back(BackTo::Cycle) => "rewinding one cycle".to_owned(),
         NavigateCommand::Back(BackTo::Pop(cycle)) => format!("rewinding to cycle {cycle}"),
-        NavigateCommand::Back(BackTo::Start) => "rewinding to the start".to_owned(),
         NavigateCommand::Back(BackTo::Change(kind, key)) => {
             format!("rewinding to the last change of {} {key}", kind.as_str().to_lowercase())
         }

@@ -26,13 +26,13 @@ pub(super) struct WhatIf {
 
 impl WhatIf {
     /// Parses `text` as a list of edits and starts a query for them.
-    pub fn start(&mut self, target: &Target, text: &str) -> Result<(), CommandError> {
+    pub fn start(&mut self, target: Target, text: &str) -> Result<(), CommandError> {
         let arguments = schedscope_sandbox::edit::command_words(text);
         let edits = parse(&arguments, &read_file)?;
         if edits.is_empty() {
             return Err(CommandError::EmptyWhatIf);
         }
-        let (target, job) = (target.clone(), JobHandle::default());
+        let job = JobHandle::default();
         let thread = std::thread::Builder::new().name("what-if".to_owned()).spawn({
             let job = job.clone();
             move || WhatIfQuery { edits }.run(&target.to_sandbox(), &job)

@@ -70,22 +70,26 @@ impl ReviewQueue {
     }
 }
 
-/// The result of authenticating and authorizing a request.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Verdict {
-    /// The request is allowed.
-    Allowed,
+/// Why a request is not served. The text is the message for the client.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum Denial {
     /// The credentials are invalid.
+    #[error("Unauthorized")]
     Unauthorized,
     /// The user is not authorized.
+    #[error("{message}")]
     Forbidden {
-        /// The message for the client.
+        /// The message, which names the user.
         message: String,
     },
     /// The request needs a review, and too many reviews are pending.
+    #[error("Too many requests, please try again later.")]
     Overloaded,
     /// The access review failed.
+    #[error("Internal Server Error: {path:?}: {message}")]
     Failed {
+        /// The requested path.
+        path: String,
         /// The error message.
         message: String,
     },
@@ -157,17 +161,20 @@ impl Guard {
         Self { options, users: Cache::default(), verdicts: Cache::default(), reviews: ReviewQueue::new() }
     }
 
-    /// Authenticates and authorizes a request.
+    /// Authenticates and authorizes a request, and returns the name of its user.
+    ///
+    /// # Errors
+    /// Returns why the request must not be served.
     pub async fn check(
         &self,
         certs: &[CertificateDer<'static>],
         headers: &HeaderMap,
         method: &str,
         path: &str,
-    ) -> Verdict {
+    ) -> Result<String, Denial> {
         let user = match self.authenticate(certs, headers).await {
             Ok(user) => user,
-            Err(ReviewError::Overloaded) => return Verdict::Overloaded,
+            Err(ReviewError::Overloaded) => return Err(Denial::Overloaded),
             Err(error) => {
                 tracing::error!(err = error.to_string(), "Unable to review a token");
                 None
@@ -178,23 +185,23 @@ impl Guard {
                 err = "invalid bearer token or certificate",
                 "Unable to authenticate the request"
             );
-            return Verdict::Unauthorized;
+            return Err(Denial::Unauthorized);
         };
         if (self.is_always_allowed(path) && path != RECORDING_PATH)
             || user.groups.iter().any(|group| group == "system:masters")
         {
-            return Verdict::Allowed;
+            return Ok(user.name);
         }
         let verb = method.to_ascii_lowercase();
         match self.authorize(&user, &verb, path).await {
-            Ok((true, _)) => Verdict::Allowed,
+            Ok((true, _)) => Ok(user.name),
             Ok((false, reason)) => {
                 let reason = if reason.is_empty() { reason } else { format!(": {reason}") };
                 let message = format!("forbidden: User {:?} cannot {verb} path {path:?}{reason}", user.name);
-                Verdict::Forbidden { message }
+                Err(Denial::Forbidden { message })
             }
-            Err(ReviewError::Overloaded) => Verdict::Overloaded,
-            Err(error) => Verdict::Failed { message: error.to_string() },
+            Err(ReviewError::Overloaded) => Err(Denial::Overloaded),
+            Err(error) => Err(Denial::Failed { path: path.to_owned(), message: error.to_string() }),
         }
     }
 

@@ -13,9 +13,6 @@ use hyper::body::Bytes;
 use rustls::ServerConfig;
 use serde_json::json;
 use tokio::net::TcpListener;
-use tokio::sync::mpsc::UnboundedSender;
-use tokio::sync::oneshot;
-use tokio::time::timeout;
 
 use schedscope_cluster::clock::now;
 use schedscope_cluster::engine::{Engine, Mode};
@@ -27,14 +24,13 @@ use schedscope_https::listener;
 use schedscope_https::listener::{Limits, RequestBody, RequestContext};
 use schedscope_scheduler::framework::RequestOptions;
 
-use super::auth::{Guard, Verdict};
+use super::auth::{Denial, Guard};
+use super::cluster_metrics::{ClusterMetrics, ClusterSample};
 use super::health::{Health, ProcessState};
 use super::recording::{self, RECORDING_PATH};
 use super::zpages::{Page, PageError, ZPages};
 use crate::flight::FlightRecorder;
-use crate::live::Inspection;
-
-const INSPECTION_TIMEOUT: Duration = Duration::from_secs(10);
+use crate::live::EngineHandle;
 
 /// The state behind the endpoints.
 #[derive(Debug)]
@@ -45,6 +41,8 @@ pub struct Endpoints {
     pub state: Arc<ProcessState>,
     /// The metrics registry.
     pub registry: Arc<Registry>,
+    /// The metrics about the cluster.
+    pub cluster_metrics: ClusterMetrics,
     /// The response body of `/configz`.
     pub configz: String,
     /// The pages `/statusz` and `/flagz`.
@@ -53,8 +51,8 @@ pub struct Endpoints {
     pub flight: Option<FlightRecorder>,
     /// The counters of the log and the audit file, each with its label in the metric.
     pub dropped_lines: Vec<(&'static str, DroppedLines)>,
-    /// Channel for queries to the scheduler.
-    pub inspections: UnboundedSender<Inspection>,
+    /// Queries the scheduler.
+    pub engine: EngineHandle,
     /// Options for computing pod resource requests.
     pub requests: RequestOptions,
 }
@@ -104,6 +102,20 @@ fn failure(code: u16, reason: &str, message: &str, has_details: bool) -> HttpRes
     respond(code, "application/json", serde_json::to_string_pretty(&status).unwrap_or_default())
 }
 
+fn deny(denial: &Denial) -> HttpResponse {
+    let message = denial.to_string();
+    match denial {
+        Denial::Unauthorized => failure(401, "Unauthorized", &message, false),
+        Denial::Forbidden { .. } => failure(403, "Forbidden", &message, true),
+        Denial::Overloaded => {
+            let mut response = failure(429, "TooManyRequests", &message, true);
+            response.headers_mut().insert(RETRY_AFTER, HeaderValue::from_static("1"));
+            response
+        }
+        Denial::Failed { .. } => failure(500, "InternalError", &message, true),
+    }
+}
+
 async fn handle(
     context: &RequestContext,
     guard: &Guard,
@@ -112,22 +124,17 @@ async fn handle(
 ) -> HttpResponse {
     let path = request.uri().path();
     // For non-resource URLs, the authorization verb is the HTTP method.
-    match guard.check(context.client_certificates(), request.headers(), request.method().as_str(), path).await
-    {
-        Verdict::Allowed => {}
-        Verdict::Unauthorized => return failure(401, "Unauthorized", "Unauthorized", false),
-        Verdict::Forbidden { message } => return failure(403, "Forbidden", &message, true),
-        Verdict::Overloaded => {
-            let mut response =
-                failure(429, "TooManyRequests", "Too many requests, please try again later.", true);
-            response.headers_mut().insert(RETRY_AFTER, HeaderValue::from_static("1"));
-            return response;
+    let check =
+        guard.check(context.client_certificates(), request.headers(), request.method().as_str(), path);
+    let user = match check.await {
+        Ok(user) => user,
+        Err(denial) => {
+            if path == RECORDING_PATH {
+                tracing::warn!(address = %context.peer(), err = %denial, "Refused a recording");
+            }
+            return deny(&denial);
         }
-        Verdict::Failed { message } => {
-            let message = format!("Internal Server Error: {path:?}: {message}");
-            return failure(500, "InternalError", &message, true);
-        }
-    }
+    };
     let query = request.uri().query().unwrap_or_default();
     if let Some((status, text)) = endpoints.health.respond(path, query) {
         return respond(status, PLAIN, text);
@@ -137,13 +144,7 @@ async fn handle(
         return respond(405, PLAIN, "Method Not Allowed\n".to_owned());
     }
     match path {
-        "/metrics" => {
-            endpoints.update_gauges().await;
-            let history = endpoints.flight.as_ref().map(FlightRecorder::metrics).unwrap_or_default();
-            let dropped = line_queue::metrics(&endpoints.dropped_lines);
-            let text = endpoints.registry.text(|family| !has_own_endpoint(family));
-            respond(200, PROMETHEUS, text + &dropped + &history)
-        }
+        "/metrics" => respond(200, PROMETHEUS, endpoints.metrics().await),
         "/metrics/slis" => {
             let text = endpoints.registry.text(|family| family.name.starts_with("kubernetes_healthcheck"));
             respond(200, PROMETHEUS, text)
@@ -152,7 +153,7 @@ async fn handle(
             Some(text) => respond(200, PROMETHEUS, text),
             None => respond(503, PLAIN, "the scheduler is not responding\n".to_owned()),
         },
-        RECORDING_PATH => match recording::body(endpoints.flight.as_ref(), query) {
+        RECORDING_PATH => match recording::body(endpoints.flight.as_ref(), query, user, context.peer()) {
             Ok(body) => respond(200, "application/zstd", String::new()).map(|_| body),
             Err(error) => respond(error.status().as_u16(), PLAIN, format!("{error}\n")),
         },
@@ -183,30 +184,27 @@ fn has_own_endpoint(family: &Family) -> bool {
 }
 
 impl Endpoints {
-    /// Runs a closure on the engine between two scheduler steps.
-    async fn inspect<T: Send + 'static>(
-        &self,
-        query: impl FnOnce(&Engine) -> T + Send + 'static,
-    ) -> Option<T> {
-        let (sender, receiver) = oneshot::channel();
-        let inspection: Inspection = Box::new(move |engine| {
-            // The receiver may have timed out.
-            let _ = sender.send(query(engine));
-        });
-        self.inspections.send(inspection).ok()?;
-        timeout(INSPECTION_TIMEOUT, receiver).await.ok()?.ok()
-    }
-
-    async fn update_gauges(&self) {
+    /// Renders `/metrics`.
+    async fn metrics(&self) -> String {
         scrape::set_process_metrics(&self.registry);
-        if let Some(gauges) = self.inspect(|engine| engine.scheduler().gauges()).await {
+        let is_observer = self.cluster_metrics.is_observer;
+        let sample =
+            move |engine: &Engine| (engine.scheduler().gauges(), ClusterSample::new(engine, is_observer));
+        let mut cluster = String::new();
+        if let Some((gauges, sample)) = self.engine.inspect(sample).await {
             scrape::set_scheduler_gauges(&self.registry, &gauges);
+            cluster = self.cluster_metrics.text(sample).await;
         }
+        let history = self.flight.as_ref().map(FlightRecorder::metrics).unwrap_or_default();
+        // The cycles and queues of an observer would be mistaken for those of the cluster's scheduler.
+        let is_predicted = |family: &Family| is_observer && family.name.starts_with("scheduler_");
+        let text = self.registry.text(|family| !has_own_endpoint(family) && !is_predicted(family));
+        text + &cluster + &line_queue::metrics(&self.dropped_lines) + &history
     }
 
     /// Renders `/metrics/resources`. Only the leader reports pods, so that they are not counted twice.
     async fn resources(&self) -> Option<String> {
-        let pods = self.inspect(|engine| {
+        let pods = self.engine.inspect(|engine| {
             let pods = &engine.informers().objects().pods;
             let is_leading = engine.mode() == Mode::Operate;
             if is_leading { pods.values().cloned().collect() } else { Vec::new() }
@@ -219,16 +217,11 @@ impl Endpoints {
     pub async fn watch_for_sync(&self) {
         let has_synced =
             |engine: &Engine| engine.informers().has_started() && engine.informers().partial_view().is_none();
-        while !self.inspect(has_synced).await.unwrap_or(false) {
+        while !self.engine.inspect(has_synced).await.unwrap_or(false) {
             tokio::time::sleep(Duration::from_millis(200)).await;
         }
         self.state.has_synced.store(true, Ordering::Relaxed);
         tracing::info!(v = 3, "Handlers synced");
-    }
-
-    /// Whether the scheduler has effects in flight. False if the query fails.
-    pub async fn has_pending_effects(&self) -> bool {
-        self.inspect(|engine| engine.scheduler().has_pending_effects()).await.unwrap_or(false)
     }
 
     /// Sets the leader election gauge.

@@ -4,6 +4,7 @@
 
 pub mod auth;
 pub mod authorities;
+pub mod cluster_metrics;
 pub mod health;
 pub mod http;
 pub mod recording;

@@ -1,6 +1,7 @@
 //! The endpoint that sends the recent history as a compressed recording.
 
 use std::convert::Infallible;
+use std::net::SocketAddr;
 
 use http::StatusCode;
 use http_body_util::combinators::UnsyncBoxBody;
@@ -10,7 +11,7 @@ use hyper::body::{Bytes, Frame};
 use schedscope_api::Duration;
 use schedscope_api::time::parse_human_duration;
 
-use crate::flight::{FlightError, FlightRecorder};
+use crate::flight::{Download, FlightError, FlightRecorder};
 
 /// The path of the endpoint. It always requires authorization, because a recording contains the cluster's objects.
 pub const RECORDING_PATH: &str = "/debug/recording";
@@ -38,14 +39,20 @@ impl RequestError {
 pub(super) fn body(
     flight: Option<&FlightRecorder>,
     query: &str,
+    user: String,
+    address: SocketAddr,
 ) -> Result<UnsyncBoxBody<Bytes, Infallible>, RequestError> {
     let since = match query {
-        "" => Duration::MAX,
-        _ => query.strip_prefix("since=").and_then(parse_human_duration).ok_or(RequestError::Query)?,
+        "" => Some(Duration::MAX),
+        _ => query.strip_prefix("since=").and_then(parse_human_duration),
     };
-    let mut chunks = flight.ok_or(FlightError::Disabled)?.stream(since)?;
+    let Some(since) = since else {
+        tracing::warn!(user, %address, err = %RequestError::Query, "Refused a recording");
+        return Err(RequestError::Query);
+    };
+    let mut download = Download::start(flight, since, user, address.to_string())?;
     let frames = futures::stream::poll_fn(move |context| {
-        chunks.poll_recv(context).map(|chunk| Some(Ok(Frame::data(Bytes::from(chunk?.ok()?)))))
+        download.poll_chunk(context).map(|chunk| Some(Ok(Frame::data(Bytes::from(chunk?.ok()?)))))
     });
     Ok(StreamBody::new(frames).boxed_unsync())
 }

@@ -1,5 +1,6 @@
 //! Tests for comparing branches, and for branches that start with a change of weights or configuration.
 
+use schedscope_debugger::search::SeekTo;
 use schedscope_recording::comparison::{DifferenceCause, NodeResult};
 use schedscope_sandbox::edit::Edit;
 use schedscope_sandbox::testkit::sandboxes::{node, pod, sandbox};
@@ -19,7 +20,7 @@ fn branches_are_compared_pod_by_pod_without_changing_them() {
     let mut session = session();
     step_cycles(&mut session, 12);
     let first = digest(&session);
-    session.command(NavigateCommand::Back(BackTo::Start));
+    session.command(NavigateCommand::Seek(SeekTo::Position(0)));
     session.command(Edit::Cordon("big".into()));
     // The comparison runs the new branch forward, even though it has not been stepped.
     let second = digest(&session);
@@ -55,7 +56,7 @@ fn branches_are_compared_pod_by_pod_without_changing_them() {
 fn comparison_names_the_plugin_that_changes_a_decision() {
     let mut session = session();
     step_cycles(&mut session, 12);
-    session.command(NavigateCommand::Back(BackTo::Start));
+    session.command(NavigateCommand::Seek(SeekTo::Position(0)));
     session.command(Edit::Weight { plugin: "ImageLocality".into(), weight: 3 });
     assert_notice_starts_with(&session, "ImageLocality now has weight 3 (was 1); now on branch 1");
     for (plugin, weight, message) in [
@@ -71,7 +72,7 @@ fn comparison_names_the_plugin_that_changes_a_decision() {
     assert!(session.comparison().unwrap().1.difference.pods.is_empty(), "no images, no difference");
     // In a third branch, a PreferNoSchedule taint on the large node changes the decision.
     session.command(NavigateCommand::ToBranch(0));
-    session.command(NavigateCommand::Back(BackTo::Start));
+    session.command(NavigateCommand::Seek(SeekTo::Position(0)));
     let taint = Edit::Taint { node: "big".into(), taint: "slow=yes:PreferNoSchedule".to_owned() };
     session.command(taint);
     session.command(AnalysisCommand::Compare(0, 2));
@@ -111,7 +112,7 @@ fn new_configuration_restarts_the_scheduler_on_a_new_branch() {
     let configure = |text: &str| Edit::Configure { source: "packing.yaml".to_owned(), text: text.to_owned() };
     session.command(configure("kind: Nothing"));
     assert!(session.notice().is_some_and(|notice| notice.level == NoticeLevel::Error));
-    session.command(NavigateCommand::Back(BackTo::Start));
+    session.command(NavigateCommand::Seek(SeekTo::Position(0)));
     session.command(configure(MOST_ALLOCATED));
     assert_notice_starts_with(&session, "scheduler restarted with packing.yaml; now on branch");
     let branch = session.position().branch;

@@ -5,11 +5,12 @@ use proptest::prelude::*;
 
 use schedscope_api::{Duration, NamespacedName};
 use schedscope_debugger::breakpoints::{Condition, DebugCommand, WatchExpression};
+use schedscope_debugger::search::SeekTo;
 use schedscope_sandbox::edit::Edit;
 use schedscope_sandbox::testkit::sandboxes::{node, pod, sandbox};
 use schedscope_scheduler::trace::Phase;
 use schedscope_session::{
-    Advance, BackTo, Backend, Command, NavigateCommand, RunCommand, RunState, SandboxBackend, Speed,
+    Advance, Backend, Command, NavigateCommand, RunCommand, RunState, SandboxBackend, Speed,
 };
 
 use crate::helpers::{assert_notice_starts_with, digest, notice};
@@ -198,7 +199,7 @@ fn stepping_stops_at_breakpoints() {
     }
     assert_eq!(hits(&session), [1]);
     // Replaying the same history hits the breakpoint again.
-    session.command(NavigateCommand::Back(BackTo::Start));
+    session.command(NavigateCommand::Seek(SeekTo::Position(0)));
     session.command(RunCommand::Continue);
     session.tick(Duration::from_secs(60), || false);
     assert_eq!((current_phase(&session).1, hits(&session)[0]), (Phase::Filter, 2));

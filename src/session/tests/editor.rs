@@ -4,12 +4,13 @@ use schedscope_api::manifest::{Source, load};
 use schedscope_api::objects::Pod;
 use schedscope_api::workloads::WorkloadKind;
 use schedscope_api::{NamespacedName, Str};
+use schedscope_debugger::search::SeekTo;
 use schedscope_sandbox::controllers::{ClusterInput, Controllers};
 use schedscope_sandbox::edit::{Edit, EditNote, EditOutcome, EditTarget, EditableManifest};
 use schedscope_sandbox::testkit::sandboxes::{drain, node, pod, sandbox};
 use schedscope_sandbox::{Sandbox, sample};
 use schedscope_session::{
-    AnalysisCommand, BackTo, Backend, CommandError, EditorCommand, NavigateCommand, NoticeLevel, Responder,
+    AnalysisCommand, Backend, CommandError, EditorCommand, NavigateCommand, NoticeLevel, Responder,
     RunCommand, SandboxBackend,
 };
 
@@ -96,7 +97,7 @@ fn corrected_pod_is_scheduled_at_once_on_a_branch_that_can_be_compared() {
     assert_eq!(ends, [(key("web"), [None, Some(Str::from("node-1"))])]);
 
     let after = digest(&session);
-    session.command(NavigateCommand::Back(BackTo::Start));
+    session.command(NavigateCommand::Seek(SeekTo::Position(0)));
     session.command(NavigateCommand::ToBranch(1));
     assert_eq!(digest(&session), after);
     session.command(NavigateCommand::ToBranch(0));

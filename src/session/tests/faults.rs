@@ -1,6 +1,7 @@
 //! Tests that faults are part of a session's history and stay out of its analyses.
 
 use schedscope_api::Duration;
+use schedscope_debugger::search::SeekTo;
 use schedscope_sandbox::edit::Edit;
 use schedscope_sandbox::faults::FaultChange;
 use schedscope_sandbox::run::run_until_idle;
@@ -27,7 +28,7 @@ fn rewind_restores_a_used_fault_and_undoes_its_injection() {
     step_cycles(&mut session, 1);
     assert_eq!((digest(&session), session.target().scheduler().counts().bound), (failed, 0));
 
-    session.command(NavigateCommand::Back(BackTo::Start));
+    session.command(NavigateCommand::Seek(SeekTo::Position(0)));
     assert!(session.view(0).faults.is_empty());
 }
 
@@ -60,4 +61,13 @@ fn faults_do_not_change_the_causes_of_pending_pods() {
     let report = session.view(0).diagnoser.unwrap().pending().unwrap();
     let n_fitting = report.groups.iter().filter(|group| group.reason.is_schedulable()).count();
     assert_eq!((report.groups.len(), n_fitting), (2, 1));
+}
+
+#[test]
+fn pod_in_its_binding_cycle_is_listed_as_assumed() {
+    let mut session = session_with(&["bind", "hang"]);
+    step_cycles(&mut session, 1);
+    let report = session.view(0).diagnoser.unwrap().pending().unwrap();
+    let causes: Vec<String> = report.groups.iter().map(|group| group.reason.to_string()).collect();
+    assert_eq!(causes, ["Assumed on a, and not bound yet"]);
 }

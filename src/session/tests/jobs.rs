@@ -21,7 +21,7 @@ fn session() -> SandboxBackend {
     let pods: String = (0..6).map(|n| pod(&format!("web-{n}"), "1", "", "")).collect();
     let mut session = SandboxBackend::new(sandbox(&(nodes + &pods + &pod("zz-huge", "100", "", ""))));
     step_cycles(&mut session, 8);
-    session.command(NavigateCommand::Back(BackTo::Start));
+    session.command(NavigateCommand::Seek(SeekTo::Position(0)));
     session.command(Edit::Cordon("a".into()));
     step_cycles(&mut session, 8);
     session
@@ -42,7 +42,7 @@ fn canceled_seek_keeps_the_current_position() {
     let navigations = [
         NavigateCommand::Back(BackTo::Phase),
         NavigateCommand::Back(BackTo::Cycle),
-        NavigateCommand::Back(BackTo::Start),
+        NavigateCommand::Seek(SeekTo::Position(0)),
         NavigateCommand::Back(BackTo::Change(Kind::Pod, NamespacedName::new("default", "web-1"))),
         NavigateCommand::Seek(SeekTo::At(PositionSpec::Elapsed(Duration::ZERO))),
         NavigateCommand::ToBranch(0),
@@ -83,7 +83,7 @@ fn canceled_seek_keeps_the_current_position() {
 fn repeating_a_canceled_seek_reaches_the_same_state() {
     let mut session = session();
     let end = digest(&session);
-    session.command(NavigateCommand::Back(BackTo::Start));
+    session.command(NavigateCommand::Seek(SeekTo::Position(0)));
     let start = digest(&session);
     canceled(&mut session, Command::Navigate(NavigateCommand::ToEnd));
     assert_eq!(digest(&session), start);

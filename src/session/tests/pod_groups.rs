@@ -4,6 +4,7 @@
 use schedscope_api::NamespacedName;
 use schedscope_api::objects::PodGroup;
 use schedscope_debugger::breakpoints::{Condition, DebugCommand};
+use schedscope_debugger::search::SeekTo;
 use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::edit::Edit;
 use schedscope_sandbox::testkit::plugins::Calls;
@@ -13,7 +14,7 @@ use schedscope_sandbox::testkit::sandboxes::{
 use schedscope_scheduler::config::FeatureGates;
 use schedscope_scheduler::pod_group_trace::{GroupOutcome, GroupStep, GroupTrace, MemberVerdict};
 use schedscope_scheduler::{SchedulerOptions, TieBreak};
-use schedscope_session::{AnalysisCommand, BackTo, Backend, NavigateCommand, RunCommand, SandboxBackend};
+use schedscope_session::{AnalysisCommand, Backend, NavigateCommand, RunCommand, SandboxBackend};
 
 use crate::helpers::{assert_notice_starts_with, digest};
 
@@ -287,7 +288,7 @@ fn branch_comparison_covers_the_cycle_of_every_member() {
     let manifest = node("a", "4") + &node("b", "4") + &gang(3) + &members;
     let mut session = SandboxBackend::new(gang_sandbox(&manifest));
     session.command(RunCommand::StepCycle);
-    session.command(NavigateCommand::Back(BackTo::Start));
+    session.command(NavigateCommand::Seek(SeekTo::Position(0)));
     session.command(Edit::Cordon("a".into()));
     session.command(RunCommand::StepCycle);
     session.command(AnalysisCommand::Compare(0, 1));

@@ -106,7 +106,7 @@ fn edit_in_the_past_starts_a_branch_and_keeps_the_original() {
     let mut session = session();
     step_cycles(&mut session, 4);
     let first_branch = digest(&session);
-    session.command(NavigateCommand::Back(BackTo::Start));
+    session.command(NavigateCommand::Seek(SeekTo::Position(0)));
     session.command(Edit::Cordon("a".into()));
     assert!(session.notice().unwrap().text.contains("branch 1"), "{:?}", session.notice());
     step_cycles(&mut session, 4);
@@ -123,7 +123,7 @@ fn edit_in_the_past_starts_a_branch_and_keeps_the_original() {
 fn edit_inside_a_past_cycle_branches_at_that_phase() {
     let mut session = session();
     session.command(RunCommand::StepCycle);
-    session.command(NavigateCommand::Back(BackTo::Start));
+    session.command(NavigateCommand::Seek(SeekTo::Position(0)));
     session.command(RunCommand::StepPhase);
     session.command(RunCommand::StepPhase);
     let phase_before = phase(&session);
@@ -138,7 +138,7 @@ fn running_in_the_past_replays_history_and_then_continues_live() {
     let mut session = session();
     step_cycles(&mut session, 2);
     let expected = digest(&session);
-    session.command(NavigateCommand::Back(BackTo::Start));
+    session.command(NavigateCommand::Seek(SeekTo::Position(0)));
     session.command(RunCommand::Continue);
     session.tick(Duration::from_secs(1), || false);
     assert_eq!(digest(&session), expected, "the history is replayed first");
@@ -151,7 +151,7 @@ fn running_in_the_past_replays_history_and_then_continues_live() {
 #[test]
 fn reaching_the_start_or_end_of_history_is_reported() {
     let mut session = session();
-    for to in [BackTo::Phase, BackTo::Cycle, BackTo::Start] {
+    for to in [BackTo::Phase, BackTo::Cycle] {
         session.command(NavigateCommand::Back(to));
         assert_eq!(session.notice().unwrap().text, "this is the start of the history");
     }
@@ -170,7 +170,7 @@ fn command() -> impl Strategy<Value = Command> {
         1 => Just(Command::Edit(Edit::DeletePod(NamespacedName::new("default", "one")))),
         3 => Just(Command::Navigate(NavigateCommand::Back(BackTo::Phase))),
         2 => Just(Command::Navigate(NavigateCommand::Back(BackTo::Cycle))),
-        1 => Just(Command::Navigate(NavigateCommand::Back(BackTo::Start))),
+        1 => Just(Command::Navigate(NavigateCommand::Seek(SeekTo::Position(0)))),
         1 => Just(Command::Navigate(NavigateCommand::ToEnd)),
         1 => (0_u64..60).prop_map(|secs| Command::Navigate(NavigateCommand::Seek(SeekTo::At(PositionSpec::Elapsed(Duration::from_secs(secs)))))),
         1 => (0_usize..3).prop_map(|branch| Command::Navigate(NavigateCommand::ToBranch(branch))),

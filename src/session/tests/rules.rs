@@ -77,6 +77,21 @@ fn preemption_helps_only_against_a_rule_that_reads_the_pods_of_the_node() {
 }
 
 #[test]
+fn changed_rule_leaves_no_cycle_of_the_old_plugins_on_display() {
+    let mut sandbox = scheduled_with("score Mine 150", "");
+    sandbox.edit(&rule("filter Mine true")).unwrap();
+    let shown = |sandbox: &Sandbox| {
+        let view = sandbox.scheduler().view();
+        (view.cycle.as_ref().map(|trace| trace.number), view.has_just_restarted)
+    };
+    assert_eq!(shown(&sandbox), (None, true));
+    sandbox.step_phase();
+    assert_eq!(shown(&sandbox), (Some(2), false));
+    sandbox.edit(&rule("score Mine 10")).unwrap();
+    assert_eq!(shown(&sandbox), (None, true));
+}
+
+#[test]
 fn rule_starts_a_branch_that_can_be_compared() {
     let mut session = SandboxBackend::new(cluster(""));
     session.command(rule("score Busy 100 * size(node.pods)"));
@@ -99,7 +114,10 @@ fn invalid_rule_starts_no_branch() {
         ),
         ("filter A node.pods.all(p, p.spec.prio > 1)", "rule A: column 24, at `.prio > 1)`: undefined field"),
         ("filter A device.driver == ''", "rule A: column 1, at `device.driver == ''`: undeclared reference"),
-        ("filter A 1 +", "rule A: column 4, at the end: Syntax error"),
+        (
+            "filter A 1 +",
+            "rule A: column 4, at the end: Syntax error: mismatched input '<EOF>' expecting an expression",
+        ),
         ("filter A 1", "rule A: must evaluate to bool, not int"),
         ("score A 0.5", "rule A: must evaluate to int, not double"),
         ("filter NodeName true", "rule NodeName: a plugin with this name already exists"),

@@ -17,7 +17,7 @@ use schedscope_sandbox::testkit::plugins::Calls;
 use schedscope_sandbox::testkit::sandboxes::{build, sandbox};
 use schedscope_scheduler::SchedulerOptions;
 use schedscope_scheduler::config::FeatureGates;
-use schedscope_session::{Advance, BackTo, Backend, NavigateCommand, RunCommand, SandboxBackend};
+use schedscope_session::{Advance, Backend, NavigateCommand, RunCommand, SandboxBackend};
 
 use crate::helpers::step_cycles;
 
@@ -149,7 +149,7 @@ steps:
         digests.push((session.position().index, session.target().scheduler().digest()));
     }
     assert!(session.target().sandbox().unwrap().scenario().unwrap().arrival_counts().any(|(_, n)| n > 30));
-    session.command(NavigateCommand::Back(BackTo::Start));
+    session.command(NavigateCommand::Seek(SeekTo::Position(0)));
     let expected = digests.last().copied().unwrap();
     session.command(NavigateCommand::ToEnd);
     assert_eq!((session.position().index, session.target().scheduler().digest()), expected);

@@ -6,7 +6,7 @@ use schedscope_analysis::explain::glossary::{first_phase, session_entries};
 use schedscope_analysis::fix::FixQuery;
 use schedscope_api::workloads::WorkloadKind;
 use schedscope_api::{Kind, NamespacedName, Str};
-use schedscope_sandbox::edit::parse::kind_named;
+use schedscope_sandbox::edit::parse::{kind_named, workload_kind};
 use schedscope_scheduler::trace::Phase;
 use schedscope_scheduler::view::View;
 use schedscope_session::AnalysisCommand;
@@ -18,7 +18,7 @@ use super::invocation::{
 use super::parsed::ParsedCommand;
 use crate::action::Action;
 use crate::glossary;
-use crate::panes::Subject;
+use crate::panes::{Subject, predicted};
 use crate::resource_list::pods_of;
 use crate::suggest::nearest;
 
@@ -27,7 +27,7 @@ use crate::suggest::nearest;
 fn current_pod(call: &Invocation<'_>) -> ParseResult<NamespacedName> {
     let cycle = call.view.scheduler.cycle.as_ref();
     let pod = match call.selected {
-        Some(Subject::Cell { .. } | Subject::Plugin { .. } | Subject::Phase(_) | Subject::Node(_)) => {
+        Some(Subject::Cell { .. } | Subject::Plugin { .. } | Subject::Phase(_)) => {
             cycle.map(|cycle| cycle.pod_key())
         }
         Some(Subject::Attempt(number)) => cycle.filter(|it| it.number == *number).map(|it| it.pod_key()),
@@ -77,20 +77,51 @@ pub(super) fn what_if(call: &Invocation<'_>) -> ParseResult {
     }))
 }
 
-/// A selected plugin or phase is explained by its glossary entry.
+/// A selected plugin or phase is explained by its glossary entry, and a node by its page.
 pub(super) fn explain(call: &Invocation<'_>) -> ParseResult {
     if let ([], Some(Subject::Plugin { .. } | Subject::Phase(_))) = (call.args, call.selected) {
         return Ok(ParsedCommand::Glossary(None));
     }
-    let (pod, node) = pod_and_node(call)?;
+    if let ([], Some(node @ Subject::Node(_))) = (call.args, call.selected) {
+        return Ok(ParsedCommand::Open(node.clone()));
+    }
+    let has_history = predicted::has_real_history(call.view);
+    if let Some((kind, key)) = workload(call).filter(|_| has_history) {
+        return Ok(ParsedCommand::Open(Subject::WorkloadHistory(kind, key)));
+    }
+    let (mut pod, node) = pod_and_node(call)?;
     if let [word] = call.args
         && !call.view.scheduler.pods.contains_key(&pod)
         && glossary::meaning(&call.view.scheduler, word).is_some()
     {
         return Ok(ParsedCommand::Glossary(Some((*word).to_owned())));
     }
+    if let Some((name, _)) = split_name(Kind::Pod, call.args)
+        && has_history
+        && !call.view.scheduler.pods.contains_key(&pod)
+    {
+        pod = key_in_history(name);
+    }
     let node = if call.args.is_empty() { call.selected.and_then(Subject::node).cloned() } else { node };
     Ok(ParsedCommand::Open(Subject::Evaluation(pod, node)))
+}
+
+/// Returns the workload that the arguments name, or else the selected one.
+fn workload(call: &Invocation<'_>) -> Option<(WorkloadKind, NamespacedName)> {
+    if let ([], Some(Subject::Workload(kind, key) | Subject::WorkloadHistory(kind, key))) =
+        (call.args, call.selected)
+    {
+        return Some((*kind, key.clone()));
+    }
+    let (kind, name) = kind_and_name(call.args)?;
+    // A namespace may have the name of a kind.
+    let is_pod = call.view.scheduler.pods.contains_key(&NamespacedName::new(kind, name));
+    Some((workload_kind(kind).filter(|_| !is_pod)?, key_in_history(name)))
+}
+
+/// Parses `[NAMESPACE/]NAME`, and leaves it to the history to find a missing namespace.
+fn key_in_history(name: &str) -> NamespacedName {
+    if name.contains('/') { namespaced_name(name) } else { NamespacedName::cluster(name) }
 }
 
 fn plugin(call: &Invocation<'_>, name: &str) -> ParseResult<Subject> {

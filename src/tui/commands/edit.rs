@@ -83,7 +83,7 @@ pub(super) fn delete(call: &Invocation<'_>) -> ParseResult {
 }
 
 fn delete_pod(pod: NamespacedName) -> ParseResult {
-    let detail = "It is removed from its node or queue immediately. Undo with :back.";
+    let detail = "A pod on a node terminates after its grace period. Undo with :back.";
     confirm(format!("Delete pod {pod}?"), detail, Edit::DeletePod(pod))
 }
 

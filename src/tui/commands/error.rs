@@ -4,6 +4,7 @@ use thiserror::Error;
 
 use schedscope_api::NamespacedName;
 use schedscope_cluster::informers::PartialView;
+use schedscope_cluster::read_only::ReadOnly;
 use schedscope_debugger::InvalidPosition;
 use schedscope_debugger::breakpoints::ParseError;
 use schedscope_debugger::breakpoints::expr::Field;
@@ -23,6 +24,8 @@ pub struct DurationError(pub(super) String);
 pub enum CommandLineError {
     #[error("{}", schedscope_session::CommandError::from(.0.clone()))]
     PartialView(PartialView),
+    #[error(transparent)]
+    ReadOnly(ReadOnly),
     #[error("no command entered")]
     Empty,
     #[error("unknown command {name:?}{hint}")]
@@ -75,6 +78,8 @@ pub enum CommandLineError {
     LiveFault,
     #[error("rules can only be changed in a sandbox: run :fork first")]
     LiveRule,
+    #[error("usage: :rule filter|score NAME CEL; {0:?} is not a NAME of up to 40 letters and digits")]
+    InvalidRuleName(String),
     #[error("{message}{excerpt}")]
     InvalidExpression { message: String, excerpt: String },
     #[error(transparent)]

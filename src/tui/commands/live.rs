@@ -13,7 +13,11 @@ fn require_live<'a>(call: &Invocation<'a>) -> ParseResult<&'a LiveView> {
 }
 
 pub(super) fn arm(call: &Invocation<'_>) -> ParseResult {
-    if let Some(partial) = &require_live(call)?.partial {
+    let live = require_live(call)?;
+    if let Some(reason) = live.operator.read_only {
+        return Err(CommandLineError::ReadOnly(reason));
+    }
+    if let Some(partial) = &live.partial {
         return Err(CommandLineError::PartialView(partial.clone()));
     }
     match call.args {

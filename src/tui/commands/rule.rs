@@ -15,6 +15,8 @@ A rule is a plugin written as a CEL expression over pod and node:
 
 :rule filter SsdOnly node.metadata.labels[?'disk'].orValue('') == 'ssd'
 :rule score Emptiest 100 - size(node.pods)";
+const QUANTITY_HINT: &str =
+    "\n\nQuantities are strings: use quantity(), or a number such as node.allocatable.milliCPU.";
 /// Number of characters that an error shows before its position, and from it on.
 const EXCERPT: (usize, usize) = (36, 22);
 
@@ -26,14 +28,21 @@ pub(super) fn rule(call: &Invocation<'_>) -> ParseResult {
     if shows_live_cluster(call.view) {
         return Err(CommandLineError::LiveRule);
     }
-    if let RuleChange::Set(rule) = &change
-        && let Err(RuleError::Expression(error)) = RulePlugin::new(rule)
-    {
-        let excerpt = error.offset().map(|offset| excerpt(&rule.expression, offset));
-        return Err(CommandLineError::InvalidExpression {
-            message: error.message().to_owned(),
-            excerpt: excerpt.unwrap_or_default(),
-        });
+    if let RuleChange::Set(rule) = &change {
+        match RulePlugin::new(rule) {
+            Err(RuleError::InvalidName) => return Err(CommandLineError::InvalidRuleName(rule.name.clone())),
+            Err(RuleError::Expression(error)) => {
+                let excerpt = error.offset().map(|offset| excerpt(&rule.expression, offset));
+                let is_about_quantity =
+                    ["(string, int)", "(int, string)"].iter().any(|it| error.message().contains(it));
+                let hint = if is_about_quantity { QUANTITY_HINT } else { "" };
+                return Err(CommandLineError::InvalidExpression {
+                    message: error.message().to_owned(),
+                    excerpt: excerpt.unwrap_or_default() + hint,
+                });
+            }
+            _ => {}
+        }
     }
     session(Edit::Rule(change))
 }

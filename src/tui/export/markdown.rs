@@ -43,8 +43,15 @@ pub fn markdown(
     options: &MarkdownOptions,
     out: &mut dyn Write,
 ) -> Result<(), ExportError> {
-    let mut report =
-        Report { options, out, start: outline.header.start, in_progress: None, seen: 0, summary: Vec::new() };
+    let mut report = Report {
+        options,
+        out,
+        start: outline.header.start,
+        is_observed: outline.header.observed,
+        in_progress: None,
+        seen: 0,
+        summary: Vec::new(),
+    };
     report.header(outline)?;
     let mut cycles = None;
     play_range(outline, reader, registry, &options.range, &mut |point| {
@@ -71,6 +78,7 @@ struct Report<'a> {
     options: &'a MarkdownOptions,
     out: &'a mut dyn Write,
     start: Time,
+    is_observed: bool,
     in_progress: Option<InProgressCycle>,
     /// The number of the last cycle seen, before or within the range.
     seen: u64,
@@ -94,6 +102,13 @@ impl Report<'_> {
             escape(&range.from.to_string()),
             escape(&range.to.to_string()),
         )?;
+        if self.is_observed {
+            writeln!(
+                self.out,
+                "Observed beside the cluster's own scheduler: every cycle is a prediction, and nothing was written. \
+                 `schedscope explain POD --rec FILE` shows what the cluster did.\n"
+            )?;
+        }
         if header.redacted {
             writeln!(self.out, "Names are pseudonyms.\n")?;
         }
@@ -135,7 +150,7 @@ impl Report<'_> {
         let Some(InProgressCycle { trace, outcome, events }) = self.in_progress.take() else { return Ok(()) };
         self.seen = trace.number;
         let pod = trace.pod_key().to_string();
-        let outcome_text = outcome_text(&outcome);
+        let outcome_text = outcome_text(&outcome, self.is_observed);
         self.summary.push((trace.number, trace.started, pod.clone(), outcome_text.clone()));
         writeln!(self.out, "## Cycle {}: {}, {}\n", trace.number, escape(&pod), escape(&outcome_text))?;
         self.attempt(&trace, &outcome)?;
@@ -154,7 +169,8 @@ impl Report<'_> {
         {
             self.verdicts(phase, trace.verdicts(phase))?;
         }
-        for event in events {
+        // The Events of a prediction were never written.
+        for event in events.iter().filter(|_| !self.is_observed) {
             writeln!(
                 self.out,
                 "- Event {} {} at {}: {}",

@@ -152,6 +152,9 @@ fn available_positions(outline: &Outline, position: &PositionSpec, cycles: u64) 
         PositionSpec::Time(time) if *time < outline.header.start => {
             format!("it starts at {}", outline.header.start.to_rfc3339())
         }
+        PositionSpec::TimeOfDay(_) => {
+            format!("it covers {} to {}", outline.header.start.to_rfc3339(), outline.last.to_rfc3339())
+        }
         _ => "it ends earlier".to_owned(),
     }
 }
@@ -176,8 +179,13 @@ fn attempts_since(view: &View, number: u64) -> Vec<CycleSummary> {
     view.history.iter().filter(|line| line.number > number).cloned().collect()
 }
 
-fn outcome_text(outcome: &CycleOutcome) -> String {
+/// Describes an outcome. `is_observed` is whether it is from an observed recording, in which it is a prediction.
+fn outcome_text(outcome: &CycleOutcome, is_observed: bool) -> String {
     match outcome {
+        CycleOutcome::Binding { node } | CycleOutcome::Bound { node } if is_observed => {
+            format!("predicted for {node}")
+        }
+        _ if is_observed => format!("predicted: {}", outcome_text(outcome, false)),
         CycleOutcome::InProgress => "in progress".to_owned(),
         CycleOutcome::Tried { node } => format!("fits on {node}"),
         CycleOutcome::Waiting { node } => format!("waiting on {node}"),

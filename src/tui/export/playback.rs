@@ -54,6 +54,8 @@ pub struct Outline {
     pub end: Option<String>,
     /// The read error message, if the recording is truncated.
     pub cut: Option<String>,
+    /// The latest time of an input or a snapshot.
+    pub(super) last: Time,
     /// Ranges of the inputs on the final branch, in order.
     final_branch: Vec<RangeInclusive<u64>>,
     /// The first input of each input group on the final branch, which is what a percentage counts.
@@ -74,6 +76,7 @@ impl Outline {
             inputs: 0,
             end: None,
             cut: None,
+            last: reader.header().start,
             final_branch: Vec::new(),
             group_starts: Vec::new(),
             marks: BTreeMap::new(),
@@ -104,6 +107,7 @@ impl Outline {
                     if previous != outline.inputs {
                         forks.insert(outline.inputs + 1, previous);
                     }
+                    outline.last = outline.last.max(at);
                     outline.inputs += 1;
                     previous = outline.inputs;
                 }
@@ -186,8 +190,11 @@ impl Outline {
             if next.is_some() && player.observe(&replay, next, observer).is_break() {
                 return Ok(());
             }
-            if matches!(record, Record::Input { .. }) {
+            if let Record::Input { at, input, .. } = &record {
                 player.at = next_number;
+                if self.header.observed {
+                    player.timeline.add_cluster_input(*at, input);
+                }
             }
             replay.skip_to(next_number);
             replay.apply(record)?;
@@ -286,10 +293,9 @@ impl PlaybackPoint<'_> {
             }
             PositionSpec::Input(number) => self.input >= *number,
             PositionSpec::Elapsed(elapsed) => self.next_at.is_none_or(|next| next > start + *elapsed),
-            PositionSpec::Time(time) => {
-                *time >= start.truncate_to_second()
-                    && self.next_at.map_or(*time <= self.now(), |next| next > start.max(*time))
-            }
+            PositionSpec::Time(_) | PositionSpec::TimeOfDay(_) => position
+                .time_within((start, self.outline.last))
+                .is_some_and(|time| self.next_at.map_or(time <= self.now(), |next| next > time)),
             PositionSpec::Percent(percent) => {
                 let starts = &self.outline.group_starts;
                 let next = starts.get(starts.len() * usize::from(*percent) / 100);
@@ -309,6 +315,7 @@ impl PlaybackPoint<'_> {
         SessionView {
             position: Position { index, end: index, ..view.position },
             timeline,
+            is_observed: self.outline.header.observed,
             run_state,
             speed,
             elapsed: self.elapsed(),

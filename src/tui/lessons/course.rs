@@ -74,7 +74,7 @@ pub enum Block {
     Question(usize, usize, String),
     /// A hint.
     Hint(String),
-    /// An incorrect answer and the reason why it is incorrect.
+    /// An incorrect answer and the reason why it is incorrect, which is empty until the learner has stepped.
     Incorrect(String, Vec<String>),
     /// The learner's correct answer and its explanation.
     Correct(String, Vec<String>),
@@ -153,6 +153,8 @@ pub struct Course {
     played: Rc<Played>,
     question: usize,
     state: QuestionState,
+    /// The length of the session's history.
+    n_operations: usize,
     n_correct: usize,
     progress: Progress,
     store: Option<Arc<dyn ProgressStore>>,
@@ -179,6 +181,7 @@ impl Course {
             played,
             question: 0,
             state: QuestionState::default(),
+            n_operations: 0,
             n_correct: 0,
             progress,
             store,
@@ -230,6 +233,19 @@ impl Course {
         self.at + 1 < self.lessons.len()
     }
 
+    /// Notes the length of the session's history. Returns whether that changes the [`Self::blocks`].
+    pub fn set_n_operations(&mut self, n_operations: usize) -> bool {
+        let was_withheld = self.is_reason_withheld();
+        self.n_operations = n_operations;
+        was_withheld != self.is_reason_withheld()
+    }
+
+    /// Whether the reason for an incorrect answer would reveal the results of steps that the learner has not run.
+    fn is_reason_withheld(&self) -> bool {
+        let is_ahead = |it: &PlayedQuestion| it.answered_at > it.posed_at && self.n_operations <= it.posed_at;
+        !self.is_revealed() && !self.state.wrong.is_empty() && self.played_question().is_some_and(is_ahead)
+    }
+
     fn played_question(&self) -> Option<&PlayedQuestion> {
         self.played.questions.get(self.question)
     }
@@ -237,7 +253,11 @@ impl Course {
     /// Returns the step that moves the session to the point at which the current question is posed.
     pub fn step(&self) -> CourseStep {
         let n_ops = self.played_question().map_or(0, |question| question.posed_at);
-        let look = self.lesson().and_then(|lesson| lesson.look.clone());
+        let look = self.lesson().and_then(|lesson| lesson.look.as_deref());
+        // If no step leads to the answer, the inspector already shows it.
+        let is_known = self.played_question().is_some_and(|question| question.answered_at == n_ops);
+        let look = look
+            .map(|look| if is_known && look.starts_with("inspector") { "nodes" } else { look }.to_owned());
         CourseStep { preset: Some(self.preset(n_ops)), look, ..CourseStep::default() }
     }
 
@@ -280,6 +300,7 @@ impl Course {
             }
             Some(false) => {
                 let reason = feedback::explain_incorrect(&question.answer, &played.lesson_state, &typed);
+                let reason = reason.iter().map(|line| feedback::conceal(line, &played.answer)).collect();
                 self.state.wrong.retain(|before| before.typed != typed);
                 self.state.wrong.push(Wrong { typed, reason, n_hints: self.state.n_hints });
                 Ok(CourseStep::default())
@@ -413,7 +434,8 @@ impl Course {
             let mut hints = question.hints.iter().take(self.state.n_hints).cloned().map(Block::Hint);
             if let Some(wrong) = self.state.wrong.last() {
                 blocks.extend(hints.by_ref().take(wrong.n_hints));
-                blocks.push(Block::Incorrect(wrong.typed.clone(), wrong.reason.clone()));
+                let reason = if self.is_reason_withheld() { Vec::new() } else { wrong.reason.clone() };
+                blocks.push(Block::Incorrect(wrong.typed.clone(), reason));
             }
             blocks.extend(hints);
             return blocks;

@@ -56,11 +56,9 @@ pub(super) fn copied_keys(log: &CallLog) -> impl Iterator<Item = String> {
 
 /// Iterates over the rows of an entry, as the labels that lead to a row and its value.
 pub(super) fn fields(entry: &StateDescription) -> impl Iterator<Item = (String, String)> {
-    entry.rows.iter().scan(Vec::new(), |path, row| {
-        path.truncate(row.depth);
-        path.push(row.label.as_str());
-        Some((path.join(" "), row.count.map_or_else(|| row.value.clone(), |count| count.to_string())))
-    })
+    entry
+        .paths()
+        .map(|(path, row)| (path.join(" "), row.count.map_or_else(|| row.value.clone(), |n| n.to_string())))
 }
 
 /// Iterates over the recently changed nodes that the last Pop copied to the snapshot.

@@ -98,10 +98,11 @@ fn explanation(difference: &PodDifference, names: &[String; 2]) -> Vec<String> {
     }
     for ((decision, end), name) in difference.decisions.iter().zip(&difference.ends).zip(names) {
         if decision.is_none() {
-            lines.push(format!(
-                "{name}: the pod {}",
-                if end.is_some() { "is not retried" } else { "does not exist" }
-            ));
+            lines.push(match end.as_ref().map(|end| &end.node) {
+                Some(Some(node)) => format!("{name}: the pod is on {node} without a further attempt"),
+                Some(None) => format!("{name}: the pod is not retried"),
+                None => format!("{name}: the pod does not exist"),
+            });
         }
     }
     lines
@@ -178,5 +179,5 @@ fn summary(comparison: &BranchComparison) -> String {
     let apart = apart.into_iter().filter(|(n, _)| *n > 0);
     let apart: Vec<String> = apart.map(|(n, why)| format!("{} {why}", counted(n, "pod"))).collect();
     let apart = if apart.is_empty() { String::new() } else { format!(" Not counted: {}.", apart.join("; ")) };
-    format!("{n} of {total} placed differently; newly bound {bound_a} and {bound_b}.{apart}")
+    format!("{n} of {total} placed differently; newly bound: first {bound_a}, second {bound_b}.{apart}")
 }

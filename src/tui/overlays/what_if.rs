@@ -150,7 +150,9 @@ impl WhatIfOverlay {
         let has_moves = report.pods.iter().any(|effect| effect.from.is_some() || effect.to.is_some());
         match cx.with_pane_cx(|cx| self.map.content(width, cx)) {
             _ if !has_moves || screen.width <= screen.height => 0,
-            Content::Lines(lines) => lines.saturating_add(1).min(screen.height / 2),
+            Content::Lines(lines) | Content::Shrinking { lines, .. } => {
+                lines.saturating_add(1).min(screen.height / 2)
+            }
             Content::Empty(_) | Content::AtLeast(_) | Content::Fill => screen.height / 2,
         }
     }

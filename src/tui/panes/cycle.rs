@@ -213,7 +213,7 @@ impl Pane for CyclePane {
         let Some(trace) = self.tally.get().map(|tally| &tally.trace) else { return Line::from("cycle") };
         let muted = cx.theme.style(Role::Muted);
         let dot = format!(" {} ", cx.glyphs.dot);
-        let number = format!("cycle {}", trace.number);
+        let number = predicted::cycle_name(cx.view, trace.number);
         let priority = format!("prio {}", names::priority(trace.pod_info.pod.priority()));
         let pod = text::clean(&trace.pod_key().to_string()).into_owned();
         // Truncate the pod name so that the rest of the title stays visible. The frame also holds two spaces
@@ -239,7 +239,9 @@ impl Pane for CyclePane {
             Span::styled(dot.clone(), muted),
             Span::styled(pod, cx.theme.style(Role::Name)),
         ];
-        for part in [priority, attempt].into_iter().chain(has_profile.then_some(profile)) {
+        // The attempts of the cluster's scheduler are not observable.
+        let attempt = cx.view.certainty.is_none().then_some(attempt);
+        for part in [Some(priority), attempt, has_profile.then_some(profile)].into_iter().flatten() {
             spans.push(Span::styled(dot.clone(), muted));
             spans.push(text::span(part, muted));
         }
@@ -255,6 +257,8 @@ impl Pane for CyclePane {
             let n_group = u16::from(group_of(trace, cx).is_some());
             // The pipeline is the first line.
             Content::AtLeast(1 + text::length(n_verdict).clamp(2, MAX_VERDICT_LINES) + n_group)
+        } else if cx.view.scheduler.has_just_restarted {
+            Content::Empty("no cycle since the restart")
         } else if cx.view.scheduler.counts.cycles > 0 {
             // A snapshot has no traces, and neither has a scheduler that ran without a console.
             Content::Empty("no trace of the last cycle")
@@ -443,6 +447,8 @@ fn no_cycle_message(cx: &Cx<'_>) -> String {
     if let Some(why) = [Kind::Pod, Kind::Node].into_iter().find_map(|kind| input::why_unknown(cx.view, kind))
     {
         format!("No pod can be evaluated. {why}")
+    } else if cx.view.scheduler.active_q.is_empty() && cx.view.live.is_some() && cx.view.fork_view.is_none() {
+        format!("{}, and activeQ is empty.", why_no_cycle(cx))
     } else if cx.view.scheduler.active_q.is_empty() {
         let (add, advance) = (cx.key(Action::AddPod), cx.key(Action::AdvanceToTimeout));
         format!("{}, and activeQ is empty. {add} adds a pod, {advance} advances the clock.", why_no_cycle(cx))
@@ -458,7 +464,9 @@ pub(super) fn step_hint(cx: &Cx<'_>) -> String {
 }
 
 fn why_no_cycle(cx: &Cx<'_>) -> &'static str {
-    if cx.view.scheduler.counts.cycles > 0 {
+    if cx.view.scheduler.has_just_restarted {
+        "No cycle since the scheduler restarted"
+    } else if cx.view.scheduler.counts.cycles > 0 {
         "The last cycle has no trace"
     } else {
         "No scheduling attempts yet"
@@ -477,7 +485,7 @@ fn render_pipeline(mut area: Rect, buf: &mut Buffer, trace: Option<&CycleTrace>,
     if area.height > 1 {
         let Rect { x, y, width, .. } = take_line(&mut area);
         let width = width.saturating_sub(2);
-        text::put_line(buf, x + 1, y, width, &pipeline::line(trace, usize::from(width), cx), cx.glyphs);
+        text::put_line(buf, x + 1, y, width, &pipeline::line(trace, None, usize::from(width), cx), cx.glyphs);
     }
     area
 }
@@ -628,6 +636,9 @@ impl TreeDrawer<'_> {
     fn summary(&self, phase: Phase) -> Option<(String, Role)> {
         let trace = self.trace;
         match phase {
+            Phase::Pop if self.cx.view.certainty.is_some() => {
+                Some((String::from("not observable"), Role::Muted))
+            }
             Phase::Pop => {
                 let after = human_duration(trace.queued_for);
                 Some((format!("from {} after {after}", trace.popped_from.as_str()), Role::Muted))
@@ -652,7 +663,11 @@ impl TreeDrawer<'_> {
             }
             Phase::PostFilter => {
                 let post_filter = trace.post_filter.as_ref()?;
+                let decision = predicted::cycle_decision(trace.number, self.cx);
                 Some(match &post_filter.nominated_node {
+                    Some(node) if decision == explain::Decision::Predicted => {
+                        (format!("would be nominated to {node}"), Role::StatusSuccess)
+                    }
                     Some(node) => (format!("nominated to {node}"), Role::StatusSuccess),
                     None => (String::from("no node nominated"), Role::StatusUnschedulable),
                 })
@@ -702,7 +717,11 @@ impl TreeDrawer<'_> {
                     Some((text, Role::StatusSuccess))
                 }
                 CycleOutcome::Binding { .. } => {
-                    Some((String::from("waiting for the response"), Role::StatusWait))
+                    let text = match predicted::cycle_decision(trace.number, self.cx) {
+                        explain::Decision::Applied => "waiting for the response",
+                        explain::Decision::Predicted => "not sent",
+                    };
+                    Some((String::from(text), Role::StatusWait))
                 }
                 _ => summarize_verdicts(trace.bind.as_deref()?),
             },

@@ -161,8 +161,7 @@ impl Item for Entry<'_> {
 
     fn row(&self, cx: &Cx<'_>) -> Row {
         let style = |role| cx.theme.style(role);
-        let secs =
-            cx.view.elapsed.saturating_sub(cx.view.scheduler.now.saturating_since(self.key.0)).as_secs();
+        let secs = cx.view.elapsed.saturating_sub(cx.view.now.saturating_since(self.key.0)).as_secs();
         let time = format!("{:02}:{:02}:{:02}", secs / 3600, secs / 60 % 60, secs % 60);
         let ((kind, role), parts) = self.source.parts(cx);
         let parts =
@@ -258,6 +257,7 @@ impl Pane for LogPane {
             parts.push_str(&format!(" {dot} following"));
         }
         let mut spans = vec![Span::raw("log"), Span::styled(parts, muted)];
+        spans.extend(predicted::history_mark(cx));
         let n_dropped = cx.view.scheduler.n_dropped.saturating_add(cx.log.n_dropped);
         if n_dropped > 0 {
             let dropped = format!(" {dot} {n_dropped} old lines dropped");
@@ -350,6 +350,9 @@ pub(crate) fn outcome_text(outcome: &CycleOutcome, decision: Decision) -> String
         CycleOutcome::Bound { node } if is_predicted => format!("would bind to {node}"),
         CycleOutcome::Binding { node } => format!("being bound to {node}"),
         CycleOutcome::Bound { node } => format!("bound to {node}"),
+        CycleOutcome::Unschedulable { .. } if is_predicted => {
+            format!("would be {}", outcome_text(outcome, Decision::Applied))
+        }
         CycleOutcome::Unschedulable { message, nominated_node: Some(node) } => {
             format!("nominated to {node}: {message}")
         }

@@ -16,7 +16,7 @@ use schedscope_debugger::inspect::Inspect;
 use schedscope_scheduler::config::Rule;
 use schedscope_scheduler::trace::Phase;
 use schedscope_scheduler::view::ObjectEvent;
-use schedscope_session::{Command, NoticeLevel, RunState, SessionView};
+use schedscope_session::{Command, HistorySubject, NoticeLevel, RECONSTRUCTED_CYCLE, RunState, SessionView};
 
 use crate::action::{Action, Context};
 use crate::changes::Changes;
@@ -216,6 +216,8 @@ pub enum Subject {
     Object(Kind, NamespacedName),
     /// A workload.
     Workload(WorkloadKind, NamespacedName),
+    /// What happened to the pods of a workload in an observed history.
+    WorkloadHistory(WorkloadKind, NamespacedName),
     /// A profile with its plugins.
     Profile(Str),
 }
@@ -241,12 +243,14 @@ impl Subject {
             }
             Self::Plugin { plugin, phase } => format!("{plugin} at {phase}"),
             Self::Phase(phase) => phase.to_string(),
+            Self::Attempt(RECONSTRUCTED_CYCLE) => String::from("real decision"),
             Self::Attempt(number) => format!("cycle {number}"),
             Self::Event(event) => format!("event {}", event.reason),
             Self::Evaluation(pod, None) => format!("explain {pod}"),
             Self::Evaluation(pod, Some(node)) => format!("explain {pod} {} {node}", glyphs.times),
             Self::Object(kind, key) => format!("{} {key}", schedscope_analysis::explain::kind_label(*kind)),
             Self::Workload(kind, key) => format!("{} {key}", kind.as_str().to_lowercase()),
+            Self::WorkloadHistory(kind, key) => format!("explain {} {key}", kind.as_str().to_lowercase()),
             Self::Profile(name) => format!("profile {name}"),
         }
     }
@@ -264,6 +268,23 @@ impl Subject {
     pub fn node(&self) -> Option<&Str> {
         match self {
             Self::Node(node) | Self::Cell { node, .. } | Self::Evaluation(_, Some(node)) => Some(node),
+            _ => None,
+        }
+    }
+
+    /// Returns what to look up in an observed history for the subject's page, if anything.
+    pub(crate) fn in_history(&self, view: &SessionView) -> Option<HistorySubject> {
+        let is_pending = |pod| view.scheduler.pods.get(pod).is_some_and(|pod| !pod.is_assigned());
+        match self {
+            _ if !predicted::has_real_history(view) => None,
+            // The page of a pod that is Pending now already has the cluster's verdict.
+            Self::Evaluation(pod, _)
+                if view.live.is_some() && view.fork_view.is_none() && is_pending(pod) =>
+            {
+                None
+            }
+            Self::Evaluation(pod, node) => Some(HistorySubject::Pod(pod.clone(), node.clone())),
+            Self::WorkloadHistory(kind, key) => Some(HistorySubject::Workload(*kind, key.clone())),
             _ => None,
         }
     }
@@ -421,6 +442,15 @@ pub enum Content {
     Empty(&'static str),
     /// At most this many lines.
     Lines(u16),
+    /// At most this many lines, or a smaller form if the pane is too low for them.
+    Shrinking {
+        /// The lines of the full form.
+        lines: u16,
+        /// The fewest lines with which the full form is drawn.
+        from: u16,
+        /// The lines of the smaller form.
+        small: u16,
+    },
     /// Any number of lines, of which this many show a result that must not be cut.
     AtLeast(u16),
     /// Any number of lines.

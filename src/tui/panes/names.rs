@@ -17,11 +17,7 @@ pub(super) const ZONE_LABEL: &str = "topology.kubernetes.io/zone";
 
 /// Returns a plugin's abbreviation, or the name of a plugin that has none.
 pub fn short(plugin: &str) -> &str {
-    match in_tree_explainers().about(plugin).abbreviation {
-        // The volume plugins differ only in their last word, which cannot be guessed from three letters.
-        Some(_) if plugin.contains("Volume") => plugin.trim_start_matches("Node"),
-        abbreviation => abbreviation.unwrap_or(plugin),
-    }
+    in_tree_explainers().about(plugin).abbreviation.unwrap_or(plugin)
 }
 
 /// Returns whether a word is the abbreviation of the plugin's name, ignoring case.

@@ -37,6 +37,12 @@ const COLUMNS: [Column; 5] = [
     Column::message("CAUSE", 36).or_below(),
 ];
 
+/// The columns for one line per workload, in which only the selected one has its whole cause.
+const COMPACT_COLUMNS: [Column; 5] =
+    [COLUMNS[0], COLUMNS[1], COLUMNS[2], COLUMNS[3].optional(1), Column::message("CAUSE", 36)];
+/// The number of workloads that must fit with their whole causes, or else the table is compact.
+const N_WHOLE_MIN: usize = 4;
+
 /// The workload of a row and the row's ordinal among those of the workload, so that the selection stays with a workload
 /// whose cause changes. `None` for the row that sums up the workloads that fit.
 type Key = Option<(WorkloadName, usize)>;
@@ -103,11 +109,6 @@ impl Listing {
             groups,
             folded,
         }
-    }
-
-    /// Returns the number of lines that take priority over the footnote.
-    const fn min_height(&self) -> usize {
-        if self.groups.is_empty() { 1 } else { 4 }
     }
 
     /// Returns the lines above the table: the answer, and why it may be wrong.
@@ -244,6 +245,15 @@ impl PendingPane {
         self.listing.get().and_then(|listing| listing.as_ref().as_ref().ok())
     }
 
+    /// Returns the lines of the preamble and of all rows, which take priority over the footnote.
+    fn answer_height(&self, listing: &Listing, width: u16, cx: &Cx<'_>) -> usize {
+        let text_width = usize::from(width.saturating_sub(2));
+        let preamble = listing.preamble(cx.view).into_iter();
+        let n_above: usize = preamble.map(|(text, _)| text::wrap(&text, text_width).len()).sum();
+        let n_least = if listing.groups.is_empty() { 1 } else { 4 };
+        (n_above + table::height(&COLUMNS, self.groups(), width, cx)).max(n_least)
+    }
+
     fn selected_group(&self) -> Option<&Group> {
         self.table.selected(&self.shown.as_ref()?.1).map(AsRef::as_ref)
     }
@@ -278,8 +288,10 @@ impl Pane for PendingPane {
     fn title(&self, cx: &Cx<'_>) -> Line<'static> {
         let Some((_, rows)) = &self.shown else { return Line::from("pending") };
         let visible = self.table.cursor.visible();
-        let range = (visible.len() < rows.len())
-            .then(|| format!("rows {}-{} of {}", visible.start + 1, visible.end, rows.len()));
+        let n_hidden = rows.len().saturating_sub(visible.len());
+        let range = (n_hidden > 0).then(|| {
+            format!("rows {}-{} of {}, {n_hidden} hidden", visible.start + 1, visible.end, rows.len())
+        });
         let filtered = (rows.len() < rows.n_all()).then(|| format!("{} match", rows.count()));
         let notes = range.into_iter().chain(filtered);
         let notes =
@@ -289,12 +301,8 @@ impl Pane for PendingPane {
 
     fn content(&self, width: u16, cx: &Cx<'_>) -> Content {
         let Some(listing) = self.listing() else { return Content::Lines(3) };
-        let n_table = table::height(&COLUMNS, self.groups(), width, cx);
-        let width = width.saturating_sub(2);
-        let preamble = listing.preamble(cx.view).into_iter();
-        let n_above: usize = preamble.map(|(text, _)| text::wrap(&text, usize::from(width)).len()).sum();
-        let n_answer = (n_above + n_table).max(listing.min_height());
-        Content::lines(n_answer + footnote(cx.view, width).len())
+        let n_footnote = footnote(cx.view, width.saturating_sub(2)).len();
+        Content::lines(self.answer_height(listing, width, cx) + n_footnote)
     }
 
     fn contexts(&self) -> &'static [Context] {
@@ -348,7 +356,9 @@ impl Pane for PendingPane {
         let (x, width) = (area.x + 1, area.width.saturating_sub(2));
         let footnote = footnote(cx.view, width);
         // A part of a command could select another cluster, so all lines are shown or none.
-        if usize::from(area.height) >= footnote.len() + listing.min_height() {
+        if !footnote.is_empty()
+            && usize::from(area.height) >= footnote.len() + self.answer_height(listing, area.width, cx)
+        {
             for line in footnote.iter().rev() {
                 area.height -= 1;
                 cx.put(buf, x, area.bottom(), width, line, Role::Muted);
@@ -363,7 +373,16 @@ impl Pane for PendingPane {
             }
         }
         if let Some((_, rows)) = &self.shown {
-            self.table.render(area, buf, (&COLUMNS, rows), "", cx);
+            let is_compact = rows.len() > N_WHOLE_MIN
+                && table::height(&COLUMNS, &rows[..N_WHOLE_MIN], area.width, cx) > usize::from(area.height);
+            self.table.wraps_only_selection = is_compact;
+            self.table.render(
+                area,
+                buf,
+                (if is_compact { &COMPACT_COLUMNS } else { &COLUMNS }, rows),
+                "",
+                cx,
+            );
         }
     }
 

@@ -1,12 +1,14 @@
 //! Identifies decisions that were not written to the cluster.
 //!
 //! In observe mode, the scheduler proceeds as if its binds had succeeded, so that later decisions account for
-//! them. The panes present those decisions as predictions.
+//! them. The panes present those decisions as predictions, in the live session and in its recordings.
+
+use ratatui::text::Span;
 
 use schedscope_analysis::explain::Decision;
 use schedscope_cluster::engine::Mode;
 use schedscope_scheduler::view::ObjectEvent;
-use schedscope_session::SessionView;
+use schedscope_session::{RECONSTRUCTED_CYCLE, SessionView};
 
 use super::Cx;
 
@@ -17,8 +19,39 @@ pub fn cycle_decision(number: u64, cx: &Cx<'_>) -> Decision {
 
 /// Like [`cycle_decision`], for callers without a drawing context.
 pub(crate) fn decision_in(view: &SessionView, number: u64) -> Decision {
-    let is_predicted = view.live.as_ref().is_some_and(|live| live.is_predicted(number));
+    let is_predicted = view.live.as_ref().map_or(view.is_observed, |live| live.is_predicted(number))
+        && real_name(view, number).is_none();
     if is_predicted { Decision::Predicted } else { Decision::Applied }
+}
+
+/// Returns the name of a cycle in a title, such as `predicted cycle 12`.
+pub(crate) fn cycle_name(view: &SessionView, number: u64) -> String {
+    match decision_in(view, number) {
+        Decision::Applied => real_name(view, number).unwrap_or_else(|| format!("cycle {number}")),
+        Decision::Predicted => format!("predicted cycle {number}"),
+    }
+}
+
+/// Returns the name of a cycle that reconstructs a decision of the cluster's scheduler, with its certainty.
+pub(super) fn real_name(view: &SessionView, number: u64) -> Option<String> {
+    view.certainty
+        .filter(|_| number == RECONSTRUCTED_CYCLE)
+        .map(|certainty| format!("real decision, {certainty}"))
+}
+
+/// Returns the part of a title that marks a history of cycles as predicted, if no cycle was applied.
+pub(super) fn history_mark(cx: &Cx<'_>) -> Option<Span<'static>> {
+    is_all_predicted(cx.view).then(|| Span::raw(format!(" {} predicted", cx.glyphs.dot)))
+}
+
+/// Returns whether the displayed branch has the decisions of the cluster's scheduler. A fork has its own.
+pub(crate) const fn has_real_history(view: &SessionView) -> bool {
+    view.is_observed && view.position.is_recorded
+}
+
+/// Returns whether every cycle of the session is a prediction.
+pub(crate) fn is_all_predicted(view: &SessionView) -> bool {
+    view.live.as_ref().map_or(view.is_observed, |live| live.armed_periods.is_empty())
 }
 
 /// Returns whether the session's current decisions are applied or are predictions.
@@ -33,10 +66,15 @@ pub fn note(event: &ObjectEvent, cx: &Cx<'_>) -> String {
 
 /// Returns whether the Event was not written to the cluster.
 pub(crate) fn is_unwritten(event: &ObjectEvent, cx: &Cx<'_>) -> bool {
-    cx.view.live.as_ref().is_some_and(|live| !live.was_writing(event.at))
+    cx.view.live.as_ref().map_or(cx.view.is_observed, |live| !live.was_writing(event.at))
 }
 
-/// Returns whether the session is live and read-only.
+/// Returns whether the session is live and read-only, or replays one that was.
 pub fn observes(cx: &Cx<'_>) -> bool {
-    cx.view.live.as_ref().is_some_and(|live| live.mode == Mode::Observe)
+    observes_in(cx.view)
+}
+
+/// Like [`observes`], for callers without a drawing context.
+pub(crate) fn observes_in(view: &SessionView) -> bool {
+    view.live.as_ref().map_or(view.is_observed, |live| live.mode == Mode::Observe)
 }

@@ -19,6 +19,7 @@ use schedscope_debugger::timeline::{LANES_MAX, Point};
 use schedscope_session::{Command, NavigateCommand, SessionView};
 
 use super::find::Find;
+use super::predicted::is_all_predicted;
 use super::{Content, Cx, Outcome, Pane, PaneId, Request, Subject};
 use crate::action::{Action, Context};
 use crate::theme::Role;
@@ -39,6 +40,8 @@ const SPOKEN_MAX: usize = 20;
 /// Widths of the labels to the left of the plots and of the remarks to their right.
 const LABELS: u16 = 10;
 const REMARKS: u16 = 21;
+/// Width of the labels if they mark predictions, which must be clear without the remarks.
+const PREDICTED_LABELS: u16 = 14;
 
 /// The timeline pane.
 #[derive(Debug, Default)]
@@ -145,8 +148,9 @@ impl TimelinePane {
                 false => Role::Text,
             };
             lanes::draw(chart, buf, y, &key.name, lane, role);
-            self.sentences
-                .push(text::clean(&format!("{key}: {}.", lanes::status(lane, chart.current).0)).into_owned());
+            self.sentences.push(
+                text::clean(&format!("{key}: {}.", lanes::status(lane, chart.current, cx).0)).into_owned(),
+            );
         }
     }
 
@@ -185,9 +189,10 @@ fn sentences(axis: Axis, view: &SessionView) -> Vec<String> {
     let (timeline, counts) = (&view.timeline, &view.scheduler.counts);
     let depths = QUEUES.iter().zip([counts.active, counts.backoff, counts.unschedulable]);
     let depths: Vec<String> = depths.map(|((name, _), n)| format!("{n} {name}")).collect();
-    let queues = format!("Queues: {}; {}.", depths.join(", "), peak(axis, view));
+    let subject = if is_all_predicted(view) { "Predicted queues" } else { "Queues" };
+    let queues = format!("{subject}: {}; {}.", depths.join(", "), peak(axis, view));
     let tracks = Track::of(&timeline.total).into_iter();
-    let tracks = tracks.map(|track| format!("{}: {}.", track.name(), track.summary(&timeline.total)));
+    let tracks = tracks.map(|track| format!("{}: {}.", track.name(view), track.summary(view)));
     let marks = timeline
         .edits
         .iter()
@@ -258,6 +263,7 @@ impl Pane for TimelinePane {
         if view.position.is_past() {
             spans.push(Span::raw(format!(" of {end}")));
         }
+        spans.extend(is_all_predicted(view).then(|| Span::raw(format!(" {dot} predicted queues"))));
         if let Some(replay) = &view.replay {
             if replay.divergence.is_some() {
                 spans.push(Span::styled(format!(" {dot} replay diverges here"), cx.theme.style(Role::Error)));
@@ -329,7 +335,10 @@ impl Pane for TimelinePane {
         }
         if view.timeline.end.position == 0 {
             let step = cx.key(Action::StepCycle);
-            let why = format!("Nothing has happened yet: press {step} to run the first cycle.");
+            let why = match view.scheduler.counts.active {
+                0 => "Nothing has happened yet, and no pod is queued.".to_owned(),
+                _ => format!("Nothing has happened yet: press {step} to run the first cycle."),
+            };
             return frame::empty(area, buf, &why, cx);
         }
         let area = Rect { x: area.x + 1, width: area.width - 2, ..area };
@@ -337,8 +346,9 @@ impl Pane for TimelinePane {
         let workload = may_have_lanes.then(|| Workload::selected(&self.find, cx));
         let workload = workload.filter(|it| self.shows_lanes || it.name.is_some() || self.find.is_on());
         let rows = self.rows(area.height, workload.as_ref().map_or(0, |it| it.lanes.len()), view);
+        let least = if is_all_predicted(view) { PREDICTED_LABELS } else { LABELS };
         let labels =
-            if rows.lanes > 0 { (area.width / 6).clamp(LABELS, 32) } else { LABELS }.min(area.width / 3);
+            if rows.lanes > 0 { (area.width / 6).clamp(least, 32) } else { least }.min(area.width / 3);
         let remarks = if area.width >= 3 * REMARKS { REMARKS } else { 0 };
         let (axis, width) = (self.axis(view), area.width - labels - remarks);
         let scale = Scale { timeline: &view.timeline, axis, end: end(view), width };

@@ -2,6 +2,7 @@
 
 #![expect(clippy::disallowed_methods, reason = "frames have a clock")]
 
+use std::future::poll_fn;
 use std::io::{Cursor, Write};
 use std::os::unix::fs::{DirBuilderExt as _, FileTypeExt as _, MetadataExt as _, PermissionsExt as _};
 use std::path::{Path, PathBuf};
@@ -25,7 +26,7 @@ use tokio::net::{UnixListener, UnixStream};
 use tokio::time::timeout;
 
 use schedscope_https::listener::{ConnectionTable, Peer};
-use schedscope_session::flight::{FlightError, FlightRecorder};
+use schedscope_session::flight::{Download, FlightError, FlightRecorder};
 use schedscope_session::{Command, LiveCommand, NoticeLevel, SessionHandle};
 
 use super::save::SaveRequest;
@@ -157,9 +158,11 @@ async fn accept(listener: UnixListener, own_uid: u32, session: Session, flight: 
         tokio::spawn(async move {
             match slot.run(read_hello(stream, HANDSHAKE_TIMEOUT)).await {
                 Some(Ok(client)) => {
-                    if let Ok(request) = serde_json::from_str(&client.hello) {
+                    if let Ok(SaveRequest { save_since }) = serde_json::from_str(&client.hello) {
+                        let (user, address) = (format!("uid {own_uid}"), format!("pid {pid}"));
+                        let download = Download::start(flight.as_ref(), save_since, user, address);
                         // A client closes the connection as soon as it has read the last record.
-                        if let Err(error) = send_recording(client.stream, request, flight).await
+                        if let Err(error) = send_recording(client.stream, download).await
                             && error.kind() != io::ErrorKind::BrokenPipe
                         {
                             tracing::warn!(pid, err = %error, "Unable to send a recording");
@@ -192,14 +195,13 @@ async fn read_hello(stream: UnixStream, limit: Duration) -> io::Result<Client> {
 
 async fn send_recording(
     mut stream: BufReader<UnixStream>,
-    request: SaveRequest,
-    flight: Option<FlightRecorder>,
+    download: Result<Download, FlightError>,
 ) -> io::Result<()> {
-    let mut chunks = match flight.ok_or(FlightError::Disabled).and_then(|it| it.stream(request.save_since)) {
-        Ok(chunks) => chunks,
+    let mut download = match download {
+        Ok(download) => download,
         Err(error) => return send(&mut stream, FrameKind::End, error.to_string().as_bytes()).await,
     };
-    while let Some(chunk) = chunks.recv().await {
+    while let Some(chunk) = poll_fn(|context| download.poll_chunk(context)).await {
         match chunk {
             Ok(bytes) => send(&mut stream, FrameKind::Recording, &bytes).await?,
             Err(error) => return send(&mut stream, FrameKind::End, error.to_string().as_bytes()).await,

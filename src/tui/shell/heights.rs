@@ -17,7 +17,7 @@ impl HeldHeights {
     pub(super) fn hold(&self, id: PaneId, content: Content, now: Duration) -> Content {
         let lines = match content {
             Content::Empty(_) => 0,
-            Content::Lines(lines) => lines,
+            Content::Lines(lines) | Content::Shrinking { lines, .. } => lines,
             Content::AtLeast(_) | Content::Fill => u16::MAX,
         };
         let peak = &self.0[id.index()];

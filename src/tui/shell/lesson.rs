@@ -105,6 +105,11 @@ impl LessonPanel {
         self.is_focused = true;
     }
 
+    /// Passes the length of the session's history to the course.
+    pub(super) fn set_n_operations(&mut self, n_operations: usize) {
+        self.has_unread_text |= self.course.set_n_operations(n_operations);
+    }
+
     /// Returns the panel's key contexts if it has the focus.
     pub(super) fn contexts(&self) -> Option<&'static [Context]> {
         self.is_focused.then_some(CONTEXTS)
@@ -237,10 +242,11 @@ impl LessonPanel {
         (lesson_text::lines(&self.course.blocks(), width, glyphs), menu)
     }
 
-    /// Returns the question alone, for a panel of this width that has shrunk.
+    /// Returns only the question, or else the takeaway with its instructions, for a panel of this width that has shrunk.
     fn question(&self, width: u16, glyphs: &Glyphs) -> Vec<LessonLine> {
         let mut blocks = self.course.blocks();
-        blocks.retain(|block| matches!(block, Block::Question(..)));
+        blocks.retain(|block| matches!(block, Block::Question(..) | Block::Because(_)));
+        let blocks = blocks.split_off(blocks.len().saturating_sub(1));
         lesson_text::lines(&blocks, usize::from(width.saturating_sub(2 * MARGIN.horizontal)), glyphs)
     }
 
@@ -264,7 +270,14 @@ impl LessonPanel {
             if available < needed.min(TOP_PANEL_MIN_HEIGHT) {
                 return (Rect { height: screen.height.saturating_sub(1), ..screen }, screen);
             }
-            needed.min(available)
+            // Feedback takes the place of the text before the question, rather than that of the panes.
+            let mut anchors = (0..text.len()).filter(|at| text[*at].is_anchor);
+            let question = anchors.next().filter(|_| anchors.next().is_some()).unwrap_or(0);
+            let newest = newest_text(&text, usize::from(available).saturating_sub(3 + menu.len()));
+            let is_tight =
+                self.scroll.requested.is_none() && needed > screen.height.saturating_sub(PANES_HEIGHT);
+            let n_skipped = if is_tight && question > 0 { question.max(newest) } else { 0 };
+            (needed - text::length(n_skipped)).min(available)
         } else if needed <= screen.height.saturating_sub(PANES_HEIGHT) {
             needed
         } else {

@@ -4,10 +4,10 @@ use std::sync::Arc;
 
 use schedscope_analysis::fix::FixQuery;
 use schedscope_api::NamespacedName;
+use schedscope_debugger::search::SeekTo;
 use schedscope_sandbox::testkit::sandboxes::{node, node_of, pod, sandbox};
 use schedscope_session::{
-    AnalysisCommand, AnalysisResult, BackTo, Backend as _, Command, NavigateCommand, SandboxBackend,
-    SessionView,
+    AnalysisCommand, AnalysisResult, Backend as _, Command, NavigateCommand, SandboxBackend, SessionView,
 };
 use schedscope_tui::shell::Effect;
 
@@ -55,7 +55,7 @@ fn fixes_are_listed_by_risk_and_can_be_applied() {
     assert_eq!(node_of(backend.target().sandbox().unwrap(), "web"), "a-1-new-1");
     assert_eq!((backend.position().branch, backend.position().n_branches), (1, 2));
     // A fix can be rewound like any other step.
-    backend.command(NavigateCommand::Back(BackTo::Start));
+    backend.command(NavigateCommand::Seek(SeekTo::Position(0)));
     assert_eq!(node_of(backend.target().sandbox().unwrap(), "web"), "");
     // Applying a fix in the past starts a branch and keeps the original.
     backend.command(AnalysisCommand::TryFix(1));

@@ -2,11 +2,12 @@
 
 use std::sync::Arc;
 
+use schedscope_analysis::explain::{ResultPhase, plugin_result};
 use schedscope_sandbox::testkit::sandboxes::{node, pod, sandbox};
 use schedscope_session::{Backend as _, SandboxBackend};
 use schedscope_tui::shell::{Effect, Shell};
 
-use super::console::{dark_shell, press, screen};
+use super::console::{dark_shell, press, screen, snapshot};
 
 struct Console {
     backend: SandboxBackend,
@@ -90,6 +91,42 @@ fn filter_runs_node_by_node_and_ends_at_the_first_rejection() {
     let position = console.backend.position();
     assert_has(&console.keys("s"), &["S steps in"]);
     assert_eq!(console.backend.position(), position, "stepping out runs no phase");
+}
+
+#[test]
+fn the_phase_line_follows_the_calls_and_signing_is_one_step() {
+    let mut console = Console::new(&two_nodes());
+    console.keys("s s s");
+    assert_has(&console.keys("S"), &["[Filter]", "▶ SignPod PodTopologySpread"]);
+    assert_has(&console.keys("S"), &["▶ a Filter NodeUnschedulable"]);
+    assert_has(&console.keys("backspace backspace"), &["[PreFilter]"]);
+}
+
+#[test]
+fn the_last_call_of_a_cycle_stays_on_the_screen() {
+    let mut console = Console::new(&two_nodes());
+    console.keys("n");
+    console.step_to("has no more calls");
+    assert_has(&console.keys("S S"), &["create Binding of web to a"]);
+}
+
+#[test]
+fn inspector_screen() {
+    let mut console = Console::new(&two_nodes());
+    console.keys("s s s");
+    snapshot("inspector_80x24", &screen(&mut console.shell, (80, 24)));
+}
+
+#[test]
+fn a_rule_that_rejects_only_with_a_nominated_pod_names_it() {
+    let nominated = pod("third", "1", "", ", priority: 100, nodeSelector: {never: here}")
+        .replace("\n---", "\nstatus: {nominatedNodeName: a}\n---");
+    let mut console =
+        Console::new(&(node("a", "4") + &pod("second", "1", "", ", priority: 100") + &nominated));
+    console.keys(":rule_filter_Empty_size(node.pods)==0 s s s");
+    let trace = console.backend.view(0).scheduler.cycle.clone().unwrap();
+    let sentence = plugin_result(&trace, ResultPhase::Filter, "a", "Empty").sentence;
+    assert_has(&sentence, &["is false. This counts the nominated pod default/third."]);
 }
 
 #[test]

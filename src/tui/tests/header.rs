@@ -97,3 +97,12 @@ fn overlay_that_fills_the_screen_does_not_cover_the_header() {
         assert!(words.iter().chain(&["prod"]).all(|word| header.contains(*word)), "{screen}");
     }
 }
+
+#[test]
+fn pods_with_a_predicted_node_count_as_pending() {
+    let mut view = session(0);
+    let counts = &mut Arc::make_mut(&mut view.scheduler).counts;
+    (counts.active, counts.backoff, counts.unschedulable, counts.waiting, counts.binding) = (0, 0, 13, 0, 3);
+    assert!(header(on_live(view.clone(), false, ""), 200).contains("pending 16"));
+    assert!(header(on_live(view, true, ""), 200).contains("pending 13"));
+}

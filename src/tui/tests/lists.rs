@@ -9,11 +9,12 @@ use schedscope_api::NamespacedName;
 use schedscope_api::manifest::{Source, load};
 use schedscope_api::workloads::WorkloadKind;
 use schedscope_debugger::inspect::Inspect;
+use schedscope_debugger::search::SeekTo;
 use schedscope_sandbox::controllers::{ClusterInput, Controllers};
 use schedscope_sandbox::edit::Edit;
 use schedscope_sandbox::testkit::sandboxes::{node, pod, sandbox};
 use schedscope_session::{
-    AnalysisCommand, BackTo, Backend as _, Command, NavigateCommand, RunCommand, SandboxBackend,
+    AnalysisCommand, Backend as _, Command, NavigateCommand, RunCommand, SandboxBackend,
 };
 use schedscope_tui::panes::{PaneId, Subject};
 use schedscope_tui::shell::{Effect, MouseInput, Shell};
@@ -218,7 +219,7 @@ fn compare_drops_other_columns_before_it_cuts_names() {
     let manifest = node(names[0], "8") + &node(names[1], "2") + &pod(name, "1", "", "");
     let mut backend = SandboxBackend::new(sandbox(&manifest));
     backend.command(RunCommand::StepCycle);
-    backend.command(NavigateCommand::Back(BackTo::Start));
+    backend.command(NavigateCommand::Seek(SeekTo::Position(0)));
     backend.command(Edit::Cordon(names[0].into()));
     let mut shell = dark_shell(backend.view(0));
     backend.command(AnalysisCommand::Compare(0, 1));
@@ -242,7 +243,7 @@ fn compare_counts_tie_breaks_and_pods_of_one_branch_apart() {
     let compared = |edit: Edit| {
         let mut backend = SandboxBackend::new(sandbox(&(nodes.clone() + &pod("web", "1", "", ""))));
         backend.command(RunCommand::StepCycle);
-        backend.command(NavigateCommand::Back(BackTo::Start));
+        backend.command(NavigateCommand::Seek(SeekTo::Position(0)));
         backend.command(edit);
         let mut shell = dark_shell(backend.view(0));
         backend.command(AnalysisCommand::Compare(0, 1));

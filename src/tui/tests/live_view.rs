@@ -22,6 +22,7 @@ pub fn live(is_armed: bool, suffix: &str) -> LiveView {
     let name = |name: &str| Str::from(format!("{name}{suffix}").as_str());
     let pod = |pod: &str| NamespacedName::new("shop", name(pod));
     let operator = OperatorView {
+        read_only: None,
         leadership: if is_armed { Leadership::Unguarded } else { Leadership::None },
         lease: None,
         user: UserIdentity { name: name("ann").to_string(), is_from_server: true },

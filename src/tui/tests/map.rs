@@ -13,6 +13,7 @@ use schedscope_tui::action::Action::{self, NextMode, Open, ScrollRight, SelectNe
 use schedscope_tui::panes::map::{Grouping, MapOrTable};
 use schedscope_tui::panes::matrix::MatrixPane;
 use schedscope_tui::panes::{Outcome, Request, Subject};
+use schedscope_tui::theme::Theme;
 
 use super::console::{dark_shell, press, screen};
 use super::harness::{Screen, check};
@@ -81,7 +82,7 @@ fn load_shows_which_pool_is_full() {
 fn selected_pod_shows_why_each_node_rejects_it() {
     let mut screen = map(cluster("3200m").view(0), web(), (120, 20));
     let text = screen.text();
-    assert_has(&text, &["why each node rejects default/web", "■ 24 ", "closest: cpu 200m short"]);
+    assert_has(&text, &["why each node rejects default/web", "■ 24 ", "closest: cpu 0.2 short"]);
     assert_has(row(&text, "compute"), &["■", "◆", "Insufficient cpu"]);
     assert_has(row(&text, "general"), &["·", "selector mismatch"]);
     check!("map_rejections", screen);
@@ -156,12 +157,24 @@ fn few_nodes_are_bars_with_the_victims_of_a_preemption() {
 }
 
 #[test]
+fn without_color_each_pod_of_a_bar_has_an_edge_that_the_legend_names() {
+    let pods = ["a", "b", "c"].map(|name| pod(name, "1", "", ", nodeName: general-0000")).concat();
+    let mut backend = SandboxBackend::new(sandbox(&(pool("general", 8, "4", "") + &pods)));
+    let mut screen = map(backend.view(0), None, (80, 14));
+    screen.theme = Theme::mono();
+    let text = screen.text();
+    let bar = text.lines().find(|line| line.contains("general-0000")).unwrap();
+    assert_eq!(bar.matches("▐▆").count(), 3, "{text}");
+    assert_has(&text, &["▐▆ pod  ▁ free"]);
+}
+
+#[test]
 fn cordon_is_marked_whatever_else_rejects_the_pod() {
     let selective = pod("web", "1", "", ", nodeSelector: {karpenter.sh/nodepool: new}");
     let manifest = pool("old", 1, "4", "unschedulable: true") + &pool("spot", 20, "4", "") + &selective;
     let text = map(SandboxBackend::new(sandbox(&manifest)).view(0), web(), (120, 20)).text();
-    assert_has(row(&text, "old"), &["⊘", "cordoned"]);
-    assert_has(&text, &["⊘ 1 cordoned"]);
+    assert_has(row(&text, "old"), &["≡", "cordoned"]);
+    assert_has(&text, &["≡ 1 cordoned"]);
 }
 
 #[test]
@@ -214,8 +227,8 @@ fn five_thousand_nodes_fit_a_small_screen_and_a_single_cordon_stays_visible() {
     let mut backend = SandboxBackend::new(sandbox(&manifest));
     let mut screen = map(backend.view(0), None, (80, 21));
     let text = screen.text();
-    assert_has(&text, &["nodes 5000", "1 cell = ", "⊘ 1 cordoned"]);
-    assert_has(row(&text, "old"), &["⊘"]);
+    assert_has(&text, &["nodes 5000", "1 cell = ", "≡ 1 cordoned"]);
+    assert_has(row(&text, "old"), &["≡"]);
     assert_has(row(&text, "spot"), &["▁"]);
     screen.act(&[Action::SelectLast]);
     assert!(screen.subject().unwrap().node().unwrap().starts_with("spot-"));
@@ -289,7 +302,7 @@ fn screen_readers_get_sentences() {
     let mut screen = map(cluster("3200m").view(0), web(), (120, 20));
     screen.draw();
     let text = screen.pane.accessible_text().unwrap().join("\n");
-    assert_has(&text, &["compute: 24 nodes, Insufficient cpu, cpu 74%", "compute-0007: cpu 200m short"]);
+    assert_has(&text, &["compute: 24 nodes, Insufficient cpu, cpu 74%", "compute-0007: cpu 0.2 short"]);
 }
 
 #[test]

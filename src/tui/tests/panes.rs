@@ -211,6 +211,8 @@ fn cycle_pane_shows_why_it_has_no_cycle() {
     view.cycle = None;
     let mut screen = Screen::new(CyclePane::new(), view, 70, 8);
     assert!(screen.text().contains("The last cycle has no trace."));
+    screen.show(View { has_just_restarted: true, ..fixture::empty_view() });
+    assert!(screen.text().contains("No cycle since the scheduler restarted"));
     screen.show(fixture::empty_view());
     assert!(screen.text().contains("No scheduling attempts yet, and activeQ is empty"));
 }

@@ -222,6 +222,24 @@ fn a_long_table_scrolls_to_the_selection_and_a_click_selects_a_row() {
 }
 
 #[test]
+fn hidden_rows_are_counted_and_get_the_lines_of_the_footnote_and_those_that_the_map_leaves() {
+    // Twelve bars do not fit, and twelve cells are one line.
+    let nodes: String = (0..12).map(|n| node(&format!("node-{n}"), "4")).collect();
+    let pods: String = (10..40).map(|n| pod(&format!("big-{n}"), "40", "", "")).collect();
+    let mut backend = SandboxBackend::new(sandbox(&(nodes + &pods)));
+    let summary = LoadSummary { source: "a.yaml".into(), ..LoadSummary::default() };
+    backend.set_load_messages(Some(LoadMessages { summary, notes: Vec::new() }));
+    let mut shell = open(&mut backend);
+    press(&mut shell, "0");
+    let text = screen(&mut shell, SMALL);
+    let line_of = |part: &str| text.lines().position(|line| line.contains(part)).unwrap();
+    assert!(line_of("╰ timeline") - line_of("├ nodes") <= 5 && !text.contains("│ Loaded"), "{text}");
+    let (_, title) = text.split_once("rows 1-").unwrap();
+    let n_shown: usize = title.split(' ').next().unwrap().parse().unwrap();
+    assert!(title.contains(&format!(" of 30, {} hidden", 30 - n_shown)), "{text}");
+}
+
+#[test]
 fn an_empty_table_differs_from_an_unknown_one() {
     let empty = words(&mut open(&mut dump(&[])), SMALL);
     assert!(empty.contains("No pod is Pending.") && empty.contains(" 5 ┤"), "{empty}");

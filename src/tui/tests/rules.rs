@@ -47,3 +47,14 @@ fn rule_without_arguments_lists_the_rules_or_shows_examples() {
     let (_, screen) = run(SessionView { rules: vec![rule], ..session(1) }, "rule");
     assert!(screen.contains("Mine  Score   40 + 2"), "{screen}");
 }
+
+#[test]
+fn errors_show_the_usage_for_a_missing_name_and_how_to_compare_a_quantity() {
+    for (line, part) in [
+        ("rule filter node.metadata.name == 'a'", "usage: :rule filter|score NAME"),
+        ("rule filter A node.status.allocatable.cpu > 2", "Quantities are strings"),
+    ] {
+        let (sent, screen) = run(session(1), line);
+        assert!(sent.is_empty() && screen.contains(part), "{screen}");
+    }
+}

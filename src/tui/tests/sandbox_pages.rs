@@ -77,7 +77,7 @@ fn cordon_and_its_taint_are_one_change_and_the_map_marks_it() {
     let mut console = Console::new();
     assert_has(&console.command("explain big"), &["2 are one change away"]);
     assert_has(&console.command("explain big closed"), &["only because it is cordoned"]);
-    assert_has(&console.keys("5 z"), &["⊘ closed", "cordoned"]);
+    assert_has(&console.keys("5 z"), &["≡ closed", "cordoned"]);
 }
 
 #[test]

@@ -119,6 +119,8 @@ fn styles(buf: &Buffer) -> String {
 fn every_pane_and_overlay_matches_snapshots_in_every_theme_and_size() {
     let cases = cases();
     let mut texts: BTreeMap<(usize, usize), String> = BTreeMap::new();
+    // Without colors, pods and the layers of a chart differ by their glyphs.
+    let mut other_lines = String::new();
     for theme in themes() {
         let name = theme.name().to_owned();
         let mut report = String::new();
@@ -130,7 +132,13 @@ fn every_pane_and_overlay_matches_snapshots_in_every_theme_and_size() {
                 report.push_str(&styles(&buf));
                 let text = text_plane(&buf);
                 let first = texts.entry((at, size_index)).or_insert_with(|| text.clone());
-                assert_eq!(*first, text, "{}: the theme changes the text", case.name);
+                if theme.depth() == ColorDepth::None {
+                    for (_, line) in first.lines().zip(text.lines()).filter(|(usual, line)| usual != line) {
+                        writeln!(other_lines, "{} {}x{} {line}", case.name, size.0, size.1).ok();
+                    }
+                } else {
+                    assert_eq!(*first, text, "{}: the theme changes the text", case.name);
+                }
             }
         }
         snapshot(format!("theme_{name}"), &report);
@@ -143,6 +151,7 @@ fn every_pane_and_overlay_matches_snapshots_in_every_theme_and_size() {
         })
         .collect();
     snapshot("screens", &text);
+    snapshot("screens_without_color", &other_lines);
 }
 
 /// Returns the relative luminance of an RGB color, as defined by the W3C accessibility guidelines.

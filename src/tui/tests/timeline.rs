@@ -19,6 +19,7 @@ use schedscope_session::{
 use schedscope_tui::action::Action::{NextMode, Open, ScrollLeft, ScrollRight, SelectNext, SelectPrevious};
 use schedscope_tui::panes::timeline::TimelinePane;
 use schedscope_tui::panes::{Outcome, Request, Subject};
+use schedscope_tui::theme::Theme;
 
 use super::harness::{Screen, check};
 
@@ -128,10 +129,24 @@ fn charts_have_the_numbers_of_the_counters_and_the_metrics() {
 }
 
 #[test]
+fn without_color_the_queues_have_only_the_signs_of_the_legend() {
+    let mut session = SandboxBackend::new(cluster());
+    (0..4).for_each(|_| session.command(RunCommand::StepCycle));
+    // The queues have three rows, so each of the four pods is less than a row.
+    let mut screen = screen(&mut session, 100, 6);
+    screen.theme = Theme::mono();
+    let text = screen.text();
+    assert!(!text.contains(['▁', '▂', '▃', '▄', '▅', '▆', '▇']), "{text}");
+    for part in ["░░", "██", "░ active", "▒ backoff", "█ unschedulable"] {
+        assert!(text.contains(part), "{part}:\n{text}");
+    }
+}
+
+#[test]
 fn timeline_is_the_same_after_a_rewind_and_a_visit_to_another_branch() {
     let mut session = session(cluster());
     let before = session.timeline();
-    session.command(NavigateCommand::Back(BackTo::Start));
+    session.command(NavigateCommand::Seek(SeekTo::Position(0)));
     assert_eq!(session.timeline(), before);
     session.command(Command::Edit(Edit::Cordon("a".into())));
     assert_eq!(session.timeline().total.bound, 0);

@@ -85,6 +85,11 @@ impl Theme {
         self.depth
     }
 
+    /// Returns whether colors can distinguish roles.
+    pub(crate) fn has_colors(&self) -> bool {
+        self.depth != ColorDepth::None
+    }
+
     /// Returns a role's style. Patch it onto the underlying style: roles without a background are
     /// transparent.
     pub fn style(&self, role: Role) -> Style {
@@ -149,6 +154,7 @@ fn mono_modifier(role: Role) -> Modifier {
         | Role::Paused
         | Role::Running
         | Role::StatusUnschedulable
+        | Role::Winner
         | Role::Tie
         | Role::ScoreHighest
         | Role::LogWarn => Modifier::BOLD,
@@ -168,9 +174,11 @@ fn mono_modifier(role: Role) -> Modifier {
         Role::Error | Role::Danger | Role::Armed | Role::StatusError | Role::LogError => {
             Modifier::BOLD.union(Modifier::REVERSED)
         }
-        Role::SelectionUnfocused | Role::StatusPending | Role::Match => Modifier::UNDERLINED,
-        Role::Lit | Role::StatusUnresolvable | Role::Winner => Modifier::BOLD.union(Modifier::UNDERLINED),
+        Role::SelectionUnfocused | Role::Match => Modifier::UNDERLINED,
+        Role::Lit => Modifier::BOLD.union(Modifier::UNDERLINED),
         Role::StatusWait => Modifier::ITALIC,
+        Role::StatusPending => Modifier::DIM.union(Modifier::ITALIC),
+        Role::StatusUnresolvable => Modifier::BOLD.union(Modifier::ITALIC),
         Role::Screen
         | Role::Text
         | Role::Name

@@ -9,6 +9,8 @@ mod shell;
 mod state;
 mod testbed;
 
+pub use testbed::CONTROLLER_MANAGER_FLAGS;
+
 use std::collections::BTreeMap;
 use std::time::Instant;
 

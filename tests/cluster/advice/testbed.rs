@@ -14,7 +14,7 @@ use crate::cluster::harness::{ControlPlane, Options, controller_manager, kubelet
 use crate::support::process::{Command, Process};
 use crate::support::wait::{holds_within, wait_for_with};
 
-const CONTROLLER_MANAGER_FLAGS: &[&str] = &[
+pub const CONTROLLER_MANAGER_FLAGS: &[&str] = &[
     "--leader-elect=false",
     "--secure-port=0",
     "--kube-api-qps=1000",

@@ -7,7 +7,7 @@ use schedscope_api::objects::Pod;
 use schedscope_api::{NamespacedName, Str};
 use schedscope_scheduler::Scheduler;
 use schedscope_scheduler::config::NotEvaluated;
-use schedscope_scheduler::framework::{Code, NodeInfo, PodInfo, RequestOptions};
+use schedscope_scheduler::framework::{Code, NodeInfo, PodInfo, RequestOptions, Status};
 use schedscope_scheduler::full_evaluation::{NodeEvaluation, PodEvaluation, Rejection};
 use schedscope_scheduler::plugins::names;
 use schedscope_scheduler::trace::{CycleOutcome, CycleTrace, NodeVerdict};
@@ -137,7 +137,7 @@ fn other_scheduler(pod: &Pod, scheduler: &Scheduler) -> String {
 }
 
 /// Builds the report for a pod that no profile has evaluated.
-fn empty_report(pod: &Pod) -> Explanation {
+pub(super) fn empty_report(pod: &Pod) -> Explanation {
     Explanation {
         schema: SCHEMA,
         pod: pod.key().to_string(),
@@ -191,6 +191,7 @@ fn headline(pod: &Pod, status: PodStatus, evaluation: &PodEvaluation) -> String 
         PodStatus::Pending => format!("Pod {key} is pending: {outcome}"),
         PodStatus::Error => format!("Scheduling pod {key} fails with an error: {outcome}"),
         PodStatus::Ignored => format!("Pod {key} is for another scheduler."),
+        PodStatus::Evicted | PodStatus::Deleted => format!("Pod {key} was {}.", status.as_str()),
     }
 }
 
@@ -303,7 +304,7 @@ fn changes(evaluation: &PodEvaluation) -> Vec<OneChangeReport> {
             why,
             shortfalls: match info {
                 Some(info) if change.plugin == names::NODE_RESOURCES_FIT => {
-                    shortfalls(&evaluation.trace.pod_info, info)
+                    shortfalls(&evaluation.trace.pod_info, info, &status)
                 }
                 _ => Vec::new(),
             },
@@ -313,8 +314,8 @@ fn changes(evaluation: &PodEvaluation) -> Vec<OneChangeReport> {
 }
 
 /// Returns the resources that are insufficient on a node.
-fn shortfalls(pod: &PodInfo, node: &NodeInfo) -> Vec<Shortfall> {
-    let shortfalls = shortages(pod, node).into_iter().map(|demand| Shortfall {
+fn shortfalls(pod: &PodInfo, node: &NodeInfo, rejection: &Status) -> Vec<Shortfall> {
+    let shortfalls = shortages(pod, node, rejection).into_iter().map(|demand| Shortfall {
         requested: demand.requested,
         free: demand.free(),
         allocatable: demand.allocatable,

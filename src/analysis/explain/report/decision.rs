@@ -1,6 +1,8 @@
 //! Builds the explanation report for a scheduling cycle of a recording.
 
-use schedscope_api::{Str, Time};
+use schedscope_api::Str;
+use schedscope_sandbox::Sandbox;
+use schedscope_scheduler::Scheduler;
 use schedscope_scheduler::trace::{CycleOutcome, CycleTrace};
 
 use super::build::explain_with_trace;
@@ -10,33 +12,33 @@ use crate::analysis::AnalysisError;
 use crate::causes::{ClusterState, as_clause};
 use crate::explain::cycle;
 
-/// The state of a pod at the end of a recording.
-#[derive(Clone, Debug, Default)]
-pub struct FinalPodState {
-    /// The node that the pod was bound to.
-    pub node: Option<Str>,
-    /// The time at which the pod was deleted.
-    pub deleted_at: Option<Time>,
+/// A scheduling cycle of a recording.
+#[derive(Clone, Copy, Debug)]
+pub struct RecordedCycle<'a> {
+    /// The scheduler just before the cycle.
+    pub scheduler: &'a Scheduler,
+    /// A fork of that state, for its workloads and its inventory.
+    pub sandbox: &'a Sandbox,
+    /// The trace of the cycle.
+    pub trace: &'a CycleTrace,
+    /// An earlier cycle that selected victims for the pod.
+    pub preemption: Option<&'a CycleTrace>,
 }
 
-/// Explains the recorded cycle `trace`. `before` is the cluster just before that cycle, and `preemption` is an earlier
-/// cycle that selected victims for the pod. If `node` is given, also evaluates the pod against that node.
-///
-/// # Errors
-/// Returns an error if the pod or the node does not exist in `before`.
-pub fn explain_decision(
-    before: ClusterState<'_>,
-    trace: &CycleTrace,
-    preemption: Option<&CycleTrace>,
-    end: &FinalPodState,
+/// Explains a recorded cycle. `bound_to` is the pod's last node. If `node` is given, also evaluates the pod against it.
+pub(super) fn explain_decision(
+    recorded: &RecordedCycle<'_>,
+    bound_to: Option<&Str>,
     node: Option<&Str>,
 ) -> Result<Explanation, AnalysisError> {
+    let RecordedCycle { scheduler, sandbox, trace, preemption } = *recorded;
+    let before = ClusterState { scheduler, ..ClusterState::of(sandbox) };
     let key = trace.pod_key();
     let mut explanation = explain_with_trace(before, &key, node, Some(trace))?;
     let when = format!("in cycle {} at {}", trace.number, trace.started.to_rfc3339());
     let selected = trace.selected_node();
     // The trace of a binding cycle ends early if a snapshot or another binding follows it at once.
-    let is_bound = selected.is_some() && selected == end.node.as_ref();
+    let is_bound = selected.is_some() && selected == bound_to;
     let summary = &mut explanation.diagnosis;
     let (outcome, status, headline) = match (&trace.outcome, selected) {
         (CycleOutcome::Unschedulable { message, .. }, _) => {
@@ -69,7 +71,7 @@ pub fn explain_decision(
         let (feasible, funnel) = (summary.feasible, std::mem::take(&mut summary.funnel));
         *summary = Summary { feasible, funnel, ..Summary::default() };
     }
-    (summary.headline, summary.is_placed) = (sentence(headline), has_selected && end.node.is_some());
+    (summary.headline, summary.is_placed) = (sentence(headline), has_selected && bound_to.is_some());
     let victims = |trace: &CycleTrace| {
         let evidence = trace.preemption()?;
         evidence.selected.is_some().then(|| cycle::preemption(evidence))
@@ -80,31 +82,20 @@ pub fn explain_decision(
         let (number, time) = (earlier.number, earlier.started.to_rfc3339());
         summary.remarks.push(format!("It was nominated in cycle {number} at {time}: {victims}."));
     }
-    if has_selected && end.node.is_none() {
+    if has_selected && bound_to.is_none() {
         summary.remarks.push("The recording has no binding of it.".to_owned());
     }
     if let CycleOutcome::Unschedulable { nominated_node: Some(node), .. } = &trace.outcome {
         let victims = victims(trace).map(|victims| format!(": {victims}")).unwrap_or_default();
         summary.remarks.push(format!("It was nominated to {node}{victims}."));
     }
-    if let Some(node) = end.node.as_ref().filter(|_| outcome != "bound") {
-        summary.remarks.push(format!("It was later bound to {node}, but not by a recorded cycle."));
-    }
-    summary.remarks.extend(end.deleted_at.map(|at| format!("It was deleted at {}.", at.to_rfc3339())));
     let decision = DecisionReport {
-        cycle: trace.number,
+        cycle: Some(trace.number),
         time: trace.started.to_rfc3339_nanos(),
-        attempt: trace.attempt,
+        attempt: Some(trace.attempt),
         outcome,
         node: selected.map(ToString::to_string),
-        deleted_at: end.deleted_at.map(Time::to_rfc3339_nanos),
+        ..DecisionReport::default()
     };
-    Ok(Explanation {
-        status,
-        headline: explanation.diagnosis.headline.clone(),
-        next: String::new(),
-        assigned_to: end.node.as_ref().map(ToString::to_string),
-        decision: Some(decision),
-        ..explanation
-    })
+    Ok(Explanation { status, next: String::new(), decision: Some(decision), ..explanation })
 }

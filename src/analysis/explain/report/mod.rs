@@ -8,12 +8,14 @@
 mod build;
 mod comparison;
 mod decision;
+mod history;
 mod model;
 mod render;
 mod summary;
 
 pub use build::{EXTENDERS_NOTE, explain, reasons};
-pub use decision::{FinalPodState, explain_decision};
+pub use decision::RecordedCycle;
+pub use history::{FoundPod, HistoryError, HistoryQuery, HistoryReport, explain_workload};
 pub use model::*;
-pub use render::{TextFormat, escape_markdown, render, render_choice, render_comparison, render_summary};
+pub use render::{TextFormat, escape_markdown, render, render_comparison, render_history, render_summary};
 pub use summary::{CauseReport, FunnelReport, Summary};

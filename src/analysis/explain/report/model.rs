@@ -27,6 +27,10 @@ pub enum PodStatus {
     Ignored,
     /// A scheduling cycle for the pod fails with an error.
     Error,
+    /// In a recording, the pod was preempted.
+    Evicted,
+    /// In a recording, the pod was deleted or has finished.
+    Deleted,
 }
 
 impl PodStatus {
@@ -45,20 +49,24 @@ impl PodStatus {
             Self::WaitingAtPermit => "waiting at Permit",
             Self::Ignored => "not evaluated",
             Self::Error => "in error",
+            Self::Evicted => "evicted",
+            Self::Deleted => "deleted",
         }
     }
 }
 
-/// A scheduling cycle of a recording.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+/// A decision in a recording: a recorded scheduling cycle, or a reconstructed one.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct DecisionReport {
-    /// The cycle number.
-    pub cycle: u64,
-    /// The start of the cycle, in RFC 3339 format.
+    /// The number of a recorded cycle.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub cycle: Option<u64>,
+    /// The start of a recorded cycle, or when the decision was observed, in RFC 3339 format.
     pub time: String,
-    /// The pod's attempt count, including this attempt.
-    pub attempt: u32,
+    /// The pod's attempt count, including this attempt, for a recorded cycle.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub attempt: Option<u32>,
     /// `bound`, `assigned`, `waitingAtPermit`, `unschedulable` or `error`.
     pub outcome: &'static str,
     /// The selected node.
@@ -67,6 +75,54 @@ pub struct DecisionReport {
     /// The time at which the pod was deleted, in RFC 3339 format.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub deleted_at: Option<String>,
+    /// How sure a reconstruction is.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub certainty: Option<CertaintyReport>,
+    /// For a reconstruction, the pods that were evicted by the pod's preemptions.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub victims: Vec<VictimReport>,
+}
+
+/// How sure it is that a reconstruction shows the reasons for a decision.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub struct CertaintyReport {
+    /// `reproduced`, `tied`, `sampled` or `notReproduced`.
+    pub level: &'static str,
+    /// The number of tied nodes, or the size of the sample.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub nodes: Option<usize>,
+    /// The level as a phrase, with what contradicts the decision.
+    pub message: String,
+}
+
+/// The preemption that evicted a pod.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub struct EvictionReport {
+    /// When the pod was marked as a victim, in RFC 3339 format.
+    pub time: String,
+    /// The pod's node.
+    pub node: String,
+    /// The preemptor. If the preemption is not reproduced, all pods that can have been it.
+    pub preemptors: Vec<String>,
+    /// How sure the reconstruction of the preemption is.
+    pub certainty: CertaintyReport,
+}
+
+/// Something that happened to a pod in a recording.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct EventReport {
+    /// When it was observed, in RFC 3339 format.
+    pub time: String,
+    /// The start of the gap in which it happened. The gap ends at `time`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub gap_start: Option<String>,
+    /// Namespace and name.
+    pub pod: String,
+    /// One of the kinds in the schema, such as `bound` or `preempted`.
+    pub kind: &'static str,
+    /// What happened.
+    pub message: String,
 }
 
 /// The complete report for a pod.
@@ -100,6 +156,12 @@ pub struct Explanation {
     /// The recorded scheduling cycle that the report is about, if any. The remaining fields then describe that cycle.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub decision: Option<DecisionReport>,
+    /// The preemption that evicted the pod in a recording.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub eviction: Option<EvictionReport>,
+    /// What happened to the pod, or to the pods of the workload, in a recording. Oldest first.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub events: Vec<EventReport>,
     /// The pod's state in the scheduling queue, if it is queued.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub queue: Option<QueueReport>,

@@ -1,10 +1,14 @@
 //! Renders the explanation report as plain text, or as Markdown for an issue or a chat.
 
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+
+use schedscope_api::Time;
 use schedscope_api::hidden::one_line;
 
 use super::model::{
-    ChoiceReport, Explanation, NodeComparisonReport, PluginScorePair, Points, PreemptionReport, QueueReport,
-    RejectorReport,
+    ChoiceReport, EventReport, Explanation, NodeComparisonReport, PluginScorePair, Points, PreemptionReport,
+    QueueReport, RejectorReport,
 };
 use super::summary::{FunnelReport, Summary, sentence};
 use crate::causes::as_clause;
@@ -28,6 +32,7 @@ const MAX_DETAILED_NODES: usize = 5;
 const N_RANKED: usize = 5;
 const N_CANDIDATES: usize = 5;
 const N_FUNNEL_ROWS: usize = 10;
+pub(super) const N_EVENTS: usize = 30;
 
 /// Renders the root cause, the funnel and kube-scheduler's message, or one line for a pod that is not blocked.
 /// Names from the cluster are not sanitized, so the caller must do that before printing.
@@ -102,11 +107,52 @@ fn render_funnel(page: &mut Page, funnel: &[FunnelReport]) {
     }
 }
 
-/// Renders why a node was selected. The text is not sanitized.
-pub fn render_choice(choice: &ChoiceReport, format: TextFormat) -> String {
+/// Renders what happened to a pod or a workload in a recording. The text is not sanitized.
+pub fn render_history(explanation: &Explanation, format: TextFormat, is_verbose: bool) -> String {
     let mut page = Page { format, text: String::new() };
-    render_selection(&mut page, choice);
+    if is_verbose && explanation.decision.is_some() {
+        page.text = render(explanation, format);
+    } else {
+        page.text = render_summary(&explanation.diagnosis, format);
+        explanation.choice.iter().for_each(|choice| render_selection(&mut page, choice, explanation));
+        explanation.against.iter().for_each(|against| add_comparison(&mut page, against));
+    }
+    render_events(&mut page, explanation, if is_verbose { usize::MAX } else { N_EVENTS });
     page.text
+}
+
+fn render_events(page: &mut Page, explanation: &Explanation, limit: usize) {
+    let events = &explanation.events;
+    if events.is_empty() {
+        return;
+    }
+    // A long list keeps the evictions, then the decisions and deletions, and of each the latest.
+    let importance = |event: &EventReport| match event.kind {
+        "preempted" | "disrupted" => 2,
+        "created" | "listed" | "terminating" => 0,
+        _ => 1,
+    };
+    let mut shown: Vec<(usize, &EventReport)> = events.iter().enumerate().collect();
+    shown.sort_by_key(|(position, event)| Reverse((importance(event), *position)));
+    let mut omitted: BTreeMap<&str, usize> = BTreeMap::new();
+    for (_, event) in shown.drain(limit.min(events.len())..) {
+        *omitted.entry(event.kind).or_default() += 1;
+    }
+    shown.sort_by_key(|(position, _)| *position);
+    let rows = shown.iter().map(|(_, event)| {
+        let time = Time::parse_rfc3339(&event.time).map_or_else(|| event.time.clone(), Time::to_rfc3339);
+        [time, event.pod.rsplit('/').next().unwrap_or_default().to_owned(), event.message.clone()]
+    });
+    page.heading("Events");
+    if events.iter().all(|event| event.pod == explanation.pod) {
+        page.table(["TIME", "EVENT"], rows.map(|[time, _, message]| [time, message]));
+    } else {
+        page.table(["TIME", "POD", "EVENT"], rows);
+    }
+    if events.len() > limit {
+        let counts: Vec<String> = omitted.iter().map(|(kind, n)| format!("{n} {kind}")).collect();
+        page.line(&format!("Omitted, the earliest of each kind: {} (-v lists them).", counts.join(", ")));
+    }
 }
 
 /// Renders the comparison with one node. The text is not sanitized.
@@ -148,7 +194,7 @@ pub fn render(explanation: &Explanation, format: TextFormat) -> String {
     }
     render_rejections(&mut page, explanation);
     if let Some(choice) = &explanation.choice {
-        render_selection(&mut page, choice);
+        render_selection(&mut page, choice, explanation);
     }
     if let Some(against) = &explanation.against {
         add_comparison(&mut page, against);
@@ -315,8 +361,9 @@ fn render_rejections(page: &mut Page, explanation: &Explanation) {
     }
 }
 
-fn render_selection(page: &mut Page, choice: &ChoiceReport) {
-    page.heading(&format!("Why {}", choice.node));
+fn render_selection(page: &mut Page, choice: &ChoiceReport, explanation: &Explanation) {
+    let earlier = if explanation.eviction.is_some() { "it had been bound to " } else { "" };
+    page.heading(&format!("Why {earlier}{}", choice.node));
     let decisive = choice.decisive.map(|plugin| format!(" {plugin} decides.")).unwrap_or_default();
     page.line(&format!("{}{decisive}", choice.sentence));
     if choice.ties.len() > 1 {

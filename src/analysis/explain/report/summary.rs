@@ -124,7 +124,7 @@ impl Summary {
             Outcome::Bound { .. } => format!("Pod {key} is {clause}"),
             Outcome::Finished => format!("Pod {key} has finished"),
         };
-        let preemption = diagnosis.preemption.map(|it| format!("{it}."));
+        let preemption = diagnosis.preemption.as_ref().map(|it| format!("{it}."));
         Self {
             headline: sentence(headline),
             cause: diagnosis.cause().map(CauseReport::from),

@@ -6,9 +6,10 @@ use std::sync::Arc;
 use schedscope_api::objects::{Node, NodeSelectorRequirement, Pod, PodSpec};
 use schedscope_api::{NamespacedName, ObjectStore, Str};
 use schedscope_scheduler::framework::{NodeInfo, PodInfo, RequestOptions};
-use schedscope_scheduler::full_evaluation::PodEvaluation;
+use schedscope_scheduler::full_evaluation::{PodEvaluation, Rejection};
 
 use crate::causes::{ClusterState, Diagnosis, WorkloadName};
+use crate::explain::{Demand, shortages};
 
 /// A Pending pod with its diagnosis.
 pub(crate) struct Situation<'a> {
@@ -34,8 +35,8 @@ pub(super) struct Context<'a> {
     pub pod_info: PodInfo,
     /// `None` if the pod is bound or no profile is responsible for it.
     evaluation: Option<PodEvaluation>,
-    /// The plugins that reject each node.
-    rejections: BTreeMap<Str, Vec<&'static str>>,
+    /// The rejections of each node.
+    rejections: BTreeMap<Str, Vec<Rejection>>,
 }
 
 impl<'a> Context<'a> {
@@ -43,7 +44,7 @@ impl<'a> Context<'a> {
         let Situation { cluster, pod, diagnosis, template, n_pending } = *situation;
         let evaluation = if pod.is_assigned() { None } else { cluster.scheduler.evaluate_fully(pod, None) };
         let rejections = (evaluation.iter().flat_map(|evaluation| &evaluation.nodes))
-            .map(|node| (node.node.clone(), node.rejections.iter().map(|it| it.plugin).collect()))
+            .map(|node| (node.node.clone(), node.rejections.clone()))
             .collect();
         Self {
             cluster,
@@ -84,8 +85,14 @@ impl<'a> Context<'a> {
 
     /// Counts the plugins that reject the node, other than `ignored`.
     pub(crate) fn n_rejections(&self, node: &str, ignored: &[&str]) -> usize {
-        let plugins = self.rejections.get(node).into_iter().flatten();
-        plugins.filter(|plugin| !ignored.contains(*plugin)).count()
+        let rejections = self.rejections.get(node).into_iter().flatten();
+        rejections.filter(|it| !ignored.contains(&it.plugin)).count()
+    }
+
+    /// Returns the resources for which the node was rejected, and which it still lacks in this state.
+    pub(crate) fn shortages(&self, node: &NodeInfo) -> Vec<Demand> {
+        let rejections = self.rejections.get(node.name()).into_iter().flatten();
+        rejections.flat_map(|it| shortages(&self.pod_info, node, &it.status)).collect()
     }
 
     pub(crate) fn is_daemon(&self) -> bool {

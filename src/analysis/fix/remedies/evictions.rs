@@ -14,7 +14,7 @@ use super::context::Context;
 use super::policy;
 use super::proposal::{Proposal, Remedies};
 use crate::causes::untolerated_taints;
-use crate::explain::{amount_of, shortages};
+use crate::explain::amount_of;
 use crate::fix::change::{Change, Risk};
 
 /// Maximum number of pods that one proposal evicts.
@@ -28,7 +28,7 @@ pub(super) fn defragment(cx: &Context<'_>, names: &[Str], out: &mut Remedies) {
     let only_full = names.iter().filter(|name| cx.n_rejections(name, &[NODE_RESOURCES_FIT]) == 0);
     let mut nodes: Vec<&NodeInfo> = only_full.filter_map(|name| cx.node_info(name)).collect();
     nodes.sort_by_cached_key(|node| {
-        let missing = shortages(&cx.pod_info, node);
+        let missing = cx.shortages(node);
         (missing.len(), missing.first().map(|demand| demand.shortfall()))
     });
     let mut options: Vec<_> = nodes.iter().take(MAX_NODES).filter_map(|node| victims(cx, node)).collect();
@@ -45,7 +45,7 @@ fn victims(cx: &Context<'_>, node: &NodeInfo) -> Option<Vec<Arc<PodInfo>>> {
         .collect();
     let mut remaining = node.clone();
     let mut victims = Vec::new();
-    while let Some(demand) = shortages(&cx.pod_info, &remaining).into_iter().next() {
+    while let Some(demand) = cx.shortages(&remaining).into_iter().next() {
         let frees = |info: &PodInfo| match demand.resource.as_str() {
             PODS => 1,
             resource => amount_of(&info.resources.requests, resource),

@@ -202,7 +202,7 @@ fn anti_affinity_of_running_pods_is_reported_by_domain() {
         .map(|view| (view.kind.as_str(), view.pods, view.domains))
         .collect();
     let domain = &reported[0].2[0].0;
-    assert_eq!(reported[0], ("avoids", "app in (web)".to_owned(), vec![(domain.clone(), 1)]));
+    assert_eq!(reported[0], ("avoids", "app=web".to_owned(), vec![(domain.clone(), 1)]));
     assert_eq!(reported[1], ("is excluded", "default/web-0".to_owned(), vec![(domain.clone(), 1)]));
 }
 

@@ -13,7 +13,8 @@ const TERMS: &str = "PreEnqueue, QueueSort, activeQ, backoffQ, unschedulablePods
     candidate, feasible, PreScore, NormalizeScore, raw score, weights, tie-break, LeastAllocated, MostAllocated, \
     RequestedToCapacityRatio, signature, batching, Reserve, Unreserve, podVolumesByNode, assume cache, Permit, Allow, \
     waiting pods, binding cycle, scheduling cycle, PreBindPreFlight, PreBind, Bind, profiles, MultiPoint, registry, \
-    factory, Handle, plugin latency, extenders, Extender2, startup, leader election, extension point, framework, Status";
+    factory, Handle, plugin latency, extenders, Extender2, startup, leader election, extension point, framework, Status, \
+    non-zero, NewVolumes";
 
 #[test]
 fn every_term_of_the_internals_is_defined_with_its_upstream_name() {

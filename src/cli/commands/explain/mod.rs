@@ -1,37 +1,42 @@
 //! `schedscope explain`: reports the root cause of a Pending pod, or where a pod is placed.
 
-mod decision;
+mod history;
 
 use std::sync::Arc;
+use std::time::Duration;
 
-use anyhow::Context as _;
+use anyhow::{Context as _, ensure};
 use clap::Args;
 use schedscope_analysis::assumed::{Answer, Outcome};
 use schedscope_analysis::causes::{ClusterState, MissingPods, diagnose, missing_pods};
 use schedscope_analysis::explain::report::{
-    EXTENDERS_NOTE, Explanation, PodStatus, SCHEMA, Summary, TextFormat, explain, render, render_choice,
-    render_comparison, render_summary,
+    EXTENDERS_NOTE, Explanation, HistoryQuery, HistoryReport, PodStatus, SCHEMA, Summary, TextFormat,
+    explain, render, render_comparison, render_history, render_summary,
 };
 use schedscope_api::objects::Pod;
 use schedscope_api::shell::{ConnectionFlags, ShellCommand};
+use schedscope_api::{NamespacedName, Str, Time};
 use schedscope_sandbox::edit::parse::node_name;
 
-use crate::cli::commands::explain::decision::ExplainedDecision;
 use crate::cli::exit_code;
 use crate::cli::flags::SubjectArgs;
+use crate::cli::flags::go_flags::parse_duration;
 use crate::cli::output::provenance::Provenance;
-use crate::cli::output::{print, report, visible_lines};
+use crate::cli::output::{print, print_notice, report, visible_lines};
 use crate::cli::program::Program;
 use crate::cli::sources::analysis_target::{AnalysisArgs, AnalysisTarget, ReportFormat};
 use crate::cli::sources::subject::{ResolvedPod, Subject};
 
+const NOTHING_TO_COMPARE: &str =
+    "--against requires the evaluation of one pod, and this report has none. Omit it to see the report";
+
 /// Arguments of `schedscope explain`.
 #[derive(Clone, Debug, Args)]
 #[command(after_help = "Without -f, --rec or --sample, the current kubeconfig context is read. \
-                  With --rec FILE, the pod's last scheduling cycle is explained, even if the pod was deleted later. \
+                  With --rec FILE, the pod's real decision and eviction are explained, even if it was deleted later, and a workload's events are listed. \
                   -v adds the queue, every plugin's results and the scores. \
                   See docs/explain.md for the causes and the JSON format.\n\n\
-                  Exit codes: 0 the pod is scheduled or schedulable; 1 it is not; 2 invalid input; 3 inconclusive: the input is incomplete, or something relevant is not simulated.")]
+                  Exit codes: 0 the pod is scheduled or schedulable; 1 it is not; 2 invalid input; 3 inconclusive: the input is incomplete, something relevant is not simulated, or a decision is not reproduced.")]
 pub struct ExplainArgs {
     /// The pod or workload.
     #[command(flatten)]
@@ -39,6 +44,9 @@ pub struct ExplainArgs {
     /// Show why this node was not selected: its rejections, or its scores next to the selected node's
     #[arg(long, value_name = "NODE")]
     pub against: Option<String>,
+    /// With --rec, list only the events of this period before its position, such as 1h
+    #[arg(long, value_name = "DURATION", requires = "rec", value_parser = parse_duration)]
+    pub since: Option<Duration>,
     /// Output format
     #[arg(short = 'o', long, value_enum, default_value_t = ReportFormat::Text)]
     pub output: ReportFormat,
@@ -51,29 +59,48 @@ pub struct ExplainArgs {
 pub(super) fn run(args: &ExplainArgs, program: &Program) -> anyhow::Result<u8> {
     let name = args.subject.name()?;
     let against = args.against.as_deref().map(node_name);
-    let target = AnalysisTarget::load(&args.target, program)?;
-    // Resolving a workload may create a pod for it.
-    let loaded = target.cluster.sandbox().cloned();
     let format = match args.output {
         ReportFormat::Text => Some(TextFormat::Text),
         ReportFormat::Markdown => Some(TextFormat::Markdown),
         ReportFormat::Json => None,
     };
+    let recording = args.target.recording()?;
     let is_as_recorded = !args.target.run && !args.target.input.gates.is_set();
-    if let (Some(recording), Some(pod)) = (&target.recording, &name)
+    if let (Some((location, recording)), Some(name)) =
+        (args.target.rec.as_ref().zip(recording.as_ref()), &name)
         && is_as_recorded
-        && args.target.whole_recording().is_some()
-        && let Some(decision) = decision::find(recording, pod, args.target.namespace.as_deref(), against)?
     {
-        return print_decision(decision, &target.provenance, args, format);
+        let query = HistoryQuery {
+            namespace: args.target.namespace.clone(),
+            since: args.since,
+            against: against.map(Str::from),
+            ..HistoryQuery::default()
+        };
+        if let Some(report) = history::find(recording, name, &query, program)? {
+            return print_history(report, &recording.provenance(location), args, format);
+        }
+        if args.target.whole_recording().is_some() {
+            print_notice(&format!("the recording has no decision for {name}: using the state at its end"));
+        }
     }
+    ensure!(
+        args.since.is_none(),
+        "--since requires a recorded decision or the events of a workload, but this query evaluates one state of the \
+         cluster. Omit it, or see docs/explain.md#recorded-decisions"
+    );
+    let target = AnalysisTarget::load_with(&args.target, recording.as_ref(), program)?;
+    // Resolving a workload may create a pod for it.
+    let loaded = target.cluster.sandbox().cloned();
     let ResolvedPod { key, is_hypothetical, .. } = match Subject::of(target.resolve_pod(
         name.as_deref(),
         args.subject.pod_file.as_deref(),
         &args.target,
     ))? {
         Subject::Pod(resolved) => resolved,
-        Subject::Missing(missing) => return print_missing_pods(*missing, target, format),
+        Subject::Missing(missing) => {
+            ensure!(against.is_none(), NOTHING_TO_COMPARE);
+            return print_missing_pods(*missing, target, format);
+        }
     };
     let against = against.map(|node| target.node(node)).transpose()?;
     let sandbox = target.cluster.to_sandbox_without_controllers();
@@ -88,6 +115,7 @@ pub(super) fn run(args: &ExplainArgs, program: &Program) -> anyhow::Result<u8> {
     } else {
         Explanation { diagnosis: Summary::new(pod, &diagnose(cluster, pod)), ..Explanation::default() }
     };
+    ensure!(against.is_none() || explanation.against.is_some(), NOTHING_TO_COMPARE);
     let outcome = match explanation.diagnosis.is_placed {
         _ if pod.is_assigned() => Outcome::Unchanged,
         true => Outcome::Scheduled,
@@ -104,6 +132,14 @@ pub(super) fn run(args: &ExplainArgs, program: &Program) -> anyhow::Result<u8> {
         *headline = headline.replacen(" is Pending: ", " would be Pending: ", 1);
     } else if !is_pod_named {
         explanation.diagnosis.extend_to_workload(cluster, pod);
+    }
+    if recording.is_some_and(|it| it.is_observed()) && !pod.is_assigned() {
+        explanation
+            .diagnosis
+            .remarks
+            .push("This is a prediction, not a decision of the cluster's scheduler.".to_owned());
+        // The text labels it as the scheduler's message. The real one is printed with the warnings.
+        explanation.diagnosis.message.take_if(|_| format.is_some());
     }
     if let Some(loaded) = loaded.filter(|_| name.is_some() && !is_pod_named) {
         let workload = cluster.workload_of(pod);
@@ -142,36 +178,42 @@ pub(super) fn run(args: &ExplainArgs, program: &Program) -> anyhow::Result<u8> {
     Ok(code)
 }
 
-/// Prints the report on a recorded scheduling cycle, and returns the exit code.
-fn print_decision(
-    decision: ExplainedDecision,
+/// Prints the report on what happened in a recording, and returns the exit code.
+fn print_history(
+    found: HistoryReport,
     provenance: &Provenance,
     args: &ExplainArgs,
     format: Option<TextFormat>,
 ) -> anyhow::Result<u8> {
-    let ExplainedDecision { explanation, warnings, pending } = decision;
-    let code = exit_code::from_answer(explanation.diagnosis.is_placed, &warnings);
+    let HistoryReport { explanation, warnings, is_inconclusive, pending, related, .. } = found;
+    ensure!(args.against.is_none() || explanation.against.is_some(), NOTHING_TO_COMPARE);
+    let code = if is_inconclusive {
+        exit_code::INCONCLUSIVE
+    } else {
+        exit_code::from_answer(explanation.diagnosis.is_placed, &warnings)
+    };
     let Some(format) = format else {
         report::print_json(&explanation, &warnings, provenance)?;
         return Ok(code);
     };
-    let text = if args.target.input.verbose {
-        render(&explanation, format)
-    } else {
-        let choice = explanation.choice.as_ref().map(|choice| render_choice(choice, format));
-        let comparison = explanation.against.as_ref().map(|against| render_comparison(against, format));
-        render_summary(&explanation.diagnosis, format)
-            + &choice.unwrap_or_default()
-            + &comparison.unwrap_or_default()
-    };
+    let text = render_history(&explanation, format, args.target.input.verbose);
     report::print_text(&visible_lines(&text), &warnings, provenance, format)?;
-    let blocked = pending.zip(explanation.diagnosis.cause);
-    let kubectl = ConnectionFlags::default();
-    print_next(
-        blocked.and_then(|(pod, cause)| next_command(args, &kubectl, &pod, cause.code, false)),
-        format,
-    )?;
+    let cause = explanation.diagnosis.cause.map(|cause| cause.code).or(is_inconclusive.then_some(""));
+    let fix = pending
+        .zip(cause)
+        .and_then(|(pod, cause)| next_command(args, &ConnectionFlags::default(), &pod, cause, false));
+    print_next(fix, format)?;
+    print_next(related.and_then(|(pod, at)| explain_command(&args.target, &pod, at)), format)?;
     Ok(code)
+}
+
+/// Returns the command that explains a pod at a time of the same recording.
+fn explain_command(args: &AnalysisArgs, pod: &NamespacedName, at: Time) -> Option<String> {
+    let location = args.rec.as_deref()?;
+    let file = if args.whole_recording().is_some() { location } else { location.rsplit_once('@')?.0 };
+    let args = AnalysisArgs { rec: Some(format!("{file}@{}", at.to_rfc3339_nanos())), ..args.clone() };
+    let command = ShellCommand::new("schedscope").arg("explain").name(&pod.name).namespace(&pod.namespace);
+    args.command_line(command, &ConnectionFlags::default(), false)
 }
 
 /// Prints the report for a workload whose pods are not created, and returns the exit code.

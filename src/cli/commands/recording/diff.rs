@@ -46,12 +46,13 @@ pub(super) fn run(args: &DiffArgs, program: &Program) -> anyhow::Result<u8> {
     let (a, b) = (RecordingSource::find(&args.a)?, RecordingSource::find(&args.b)?);
     let comparison = compare(&mut || a.open(), &mut || b.open(), &program.registry)
         .with_context(|| format!("comparing {} with {}", args.a.display(), args.b.display()))?;
-    let releases = [a.header()?.release()?, b.header()?.release()?];
+    let headers = [a.header()?, b.header()?];
+    let releases = [headers[0].release()?, headers[1].release()?];
     let (a, b) = (a.provenance()?, b.provenance()?);
     let text = match args.output {
         OutputFormat::Table => {
             let sources = format!("\nA: {}\nB: {}\n", clean(&a.to_string()), clean(&b.to_string()));
-            table(&comparison, releases) + &sources
+            table(&comparison, releases, headers.map(|header| header.observed)) + &sources
         }
         OutputFormat::Json => {
             let mut document = document(&comparison, releases);
@@ -63,7 +64,8 @@ pub(super) fn run(args: &DiffArgs, program: &Program) -> anyhow::Result<u8> {
     Ok(if comparison.pods.is_empty() { exit_code::OK } else { exit_code::DIFFERENT })
 }
 
-fn table(comparison: &RunDifference, [release_a, release_b]: [Release; 2]) -> String {
+fn table(comparison: &RunDifference, [release_a, release_b]: [Release; 2], is_observed: [bool; 2]) -> String {
+    let labels = is_observed.map(|is_observed| if is_observed { "predicted: " } else { "" });
     let mut text = String::new();
     if release_a != release_b {
         text.push_str(&format!("A is Kubernetes {release_a}, and B is {release_b}\n\n"));
@@ -74,12 +76,13 @@ fn table(comparison: &RunDifference, [release_a, release_b]: [Release; 2]) -> St
             text.push_str(&format!("  {name}: {}\n", clean(&outcome_text(moved.ends[side].as_ref()))));
             if let Some(decision) = &moved.decisions[side] {
                 for line in reason_lines(decision, moved.final_node(1 - side)) {
-                    text.push_str(&format!("     {}\n", clean(&line)));
+                    text.push_str(&format!("     {}{}\n", labels[side], clean(&line)));
                 }
             }
         }
         if let Some(causes) = causes(moved) {
-            text.push_str(&format!("  Cause: {}\n", clean(&causes.join(", "))));
+            let title = if is_observed.contains(&true) { "Predicted cause" } else { "Cause" };
+            text.push_str(&format!("  {title}: {}\n", clean(&causes.join(", "))));
         }
     }
     if !comparison.nodes.is_empty() {

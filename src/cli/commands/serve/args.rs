@@ -4,11 +4,14 @@ use std::net::IpAddr;
 use std::path::PathBuf;
 use std::time::Duration;
 
+use anyhow::{bail, ensure};
 use clap::{Args, value_parser};
 use schedscope_https::policy::TlsVersion;
 use schedscope_https::sni::NamedCertKey;
 
 use crate::cli::commands::serve::metric_flags::MetricArgs;
+use crate::cli::configuration::embedded_config::TrustArgs;
+use crate::cli::configuration::profiles::ProfileArgs;
 use crate::cli::flags::go_flags::{parse_duration, with_optional_bool};
 use crate::cli::flags::{AuditArgs, GateArgs, HistoryArgs, RecordArgs, StallArgs};
 use crate::cli::logging::klog::LogFormat;
@@ -21,6 +24,9 @@ use crate::cli::logging::klog::LogFormat;
     after_help = "Exit codes: 0 stopped by SIGTERM or SIGINT; 1 the lease was lost, the scheduler stalled, or a second signal was received; 2 invalid input or usage."
 )]
 pub struct ServeArgs {
+    /// Record and predict the decisions of the cluster's own scheduler, and never write to the cluster
+    #[arg(long)]
+    pub observe: bool,
     /// Use this KubeSchedulerConfiguration instead of the default
     #[arg(long, value_name = "FILE")]
     pub config: Option<PathBuf>,
@@ -30,6 +36,12 @@ pub struct ServeArgs {
     /// Address of the API server; overrides the kubeconfig
     #[arg(long, value_name = "URL")]
     pub master: Option<String>,
+    /// Flags that adapt the configuration of an observer to the cluster's own scheduler.
+    #[command(flatten)]
+    pub profiles: ProfileArgs,
+    /// Whether an observer calls the extenders in a ConfigMap.
+    #[command(flatten)]
+    pub trust: TrustArgs,
     /// Feature gate flags.
     #[command(flatten)]
     pub gates: GateArgs,
@@ -81,6 +93,35 @@ pub struct ServeArgs {
 }
 
 impl ServeArgs {
+    /// Fails if a flag does not apply with or without `--observe`. clap cannot check that, because it would take
+    /// `--observe=false` for `--observe`.
+    pub(super) fn check_mode(&self) -> anyhow::Result<()> {
+        if !self.observe {
+            ensure!(
+                !self.profiles.is_set() && !self.trust.allow_extenders,
+                "--preset, --scheduler-profile, --ignore-unknown-plugins, --ignore-extenders and --allow-extenders \
+                 require --observe: a scheduler runs its configuration as it is written"
+            );
+            return Ok(());
+        }
+        let election = &self.election;
+        let write_flags = [
+            ("--leader-elect", election.leader_elect == Some(true)),
+            ("--leader-elect-lease-duration", election.leader_elect_lease_duration.is_some()),
+            ("--leader-elect-renew-deadline", election.leader_elect_renew_deadline.is_some()),
+            ("--leader-elect-retry-period", election.leader_elect_retry_period.is_some()),
+            ("--leader-elect-resource-lock", election.leader_elect_resource_lock.is_some()),
+            ("--leader-elect-resource-name", election.leader_elect_resource_name.is_some()),
+            ("--leader-elect-resource-namespace", election.leader_elect_resource_namespace.is_some()),
+            ("--serve-anyway", self.serve_anyway),
+            ("--audit", self.audit.path.is_some()),
+        ];
+        if let Some((flag, _)) = write_flags.iter().find(|(_, is_set)| *is_set) {
+            bail!("{flag} cannot be used with --observe, which never writes to the cluster");
+        }
+        Ok(())
+    }
+
     /// Returns the flags that are set although they have no effect, each with the reason.
     pub(super) fn without_effect(&self) -> Vec<(&'static str, &'static str)> {
         const NO_PROFILER: &str = "/debug/pprof is never served";

@@ -66,7 +66,7 @@ fn spread_counts_include_empty_domains_and_the_critical_paths_are_the_two_smalle
         pod("new").label("app", "web").with("spec.topologySpreadConstraints", spread("DoNotSchedule")),
     );
     let expected = [
-        "Constraints[0]: zone, maxSkew 1, app in (web)",
+        "Constraints[0]: zone, maxSkew 1, app=web",
         "TpValueToMatchNum[0]: 3 domains",
         "  a: 2",
         "  b: 1",
@@ -84,7 +84,7 @@ fn pre_score_counts_only_the_domains_of_feasible_nodes() {
         pod("new").label("app", "web").with("spec.topologySpreadConstraints", spread("ScheduleAnyway")),
     );
     let expected = [
-        "Constraints[0]: zone, maxSkew 1, app in (web)",
+        "Constraints[0]: zone, maxSkew 1, app=web",
         "TopologyValueToPodCounts[0]: 3 domains",
         "  a: 2",
         "  b: 1",
@@ -108,7 +108,7 @@ fn anti_affinity_counts_the_matching_pods_of_each_topology_pair() {
         "  zone=b: 1",
         "existingAntiAffinityCounts: none",
         "RequiredAntiAffinityTerms:",
-        "  zone: app in (web)",
+        "  zone: app=web",
     ];
     assert_eq!(rows_after(&mut rig, Phase::PreFilter, "PreFilterInterPodAffinity"), expected);
 }

@@ -5,9 +5,6 @@
 
 mod variables;
 
-use std::collections::BTreeSet;
-use std::sync::{Mutex, PoisonError};
-
 use schedscope_cel::{Expression, ResultType, RuntimeError};
 
 use super::cycle_state::CycleState;
@@ -16,6 +13,7 @@ use super::handle::Handle;
 use super::node_info::NodeInfo;
 use super::plugin::{FilterPlugin, Plugin, ScorePlugin};
 use super::pod_info::PodInfo;
+use super::static_name::static_name;
 use super::status::{Code, Status};
 use crate::config::{Rule, RuleError, RulePoint};
 use variables::{DECLARATIONS, Variables};
@@ -43,24 +41,9 @@ impl RulePlugin {
         };
         let expression = Expression::compile(&rule.expression, &DECLARATIONS, result)?;
         let text = schedscope_cel::without_comments(&rule.expression);
-        Ok(Self { name: intern(&rule.name)?, point: rule.point, text, expression })
+        let name = static_name(&rule.name).ok_or(RuleError::TooManyNames)?;
+        Ok(Self { name, point: rule.point, text, expression })
     }
-}
-
-/// Returns a name that lives as long as the process, as plugin names must.
-fn intern(name: &str) -> Result<&'static str, RuleError> {
-    const MAX_NAMES: usize = 4096;
-    static NAMES: Mutex<BTreeSet<&'static str>> = Mutex::new(BTreeSet::new());
-    let mut names = NAMES.lock().unwrap_or_else(PoisonError::into_inner);
-    if let Some(interned) = names.get(name).copied() {
-        return Ok(interned);
-    }
-    if names.len() >= MAX_NAMES {
-        return Err(RuleError::TooManyNames);
-    }
-    let interned: &'static str = name.to_owned().leak();
-    names.insert(interned);
-    Ok(interned)
 }
 
 fn failure(node: &NodeInfo, error: &RuntimeError) -> Status {
@@ -123,12 +106,13 @@ impl ExplainPlugin for RulePlugin {
 
     fn explain_filter(
         &self,
-        _: &ExplainContext<'_>,
+        context: &ExplainContext<'_>,
         rejection: Option<&Status>,
     ) -> Option<PluginExplanation> {
-        let is_evaluated = !rejection.is_some_and(Status::is_error);
-        is_evaluated
-            .then(|| PluginExplanation::new(format!("The rule is {}: {}", rejection.is_none(), self.text)))
+        // With nominated pods, only one of the two passes may account for the result.
+        let value = self.expression.to_bool(Variables::new(context.pod, context.node).values()).ok()?;
+        let is_cause = value == rejection.is_none() && !rejection.is_some_and(Status::is_error);
+        is_cause.then(|| PluginExplanation::new(format!("The rule {} is {value}.", self.text)))
     }
 
     fn explain_score(&self, _: &ExplainContext<'_>, raw: i64) -> Vec<String> {

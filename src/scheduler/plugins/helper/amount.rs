@@ -12,6 +12,13 @@ pub fn cpu(milli: i64) -> String {
     if milli % 1000 == 0 { format!("{}", milli / 1000) } else { format!("{milli}m") }
 }
 
+/// Formats millicores exactly, always in cores: `0.25`, `1.5`, `4`.
+pub fn cores(milli: i64) -> String {
+    let (sign, magnitude) = (if milli < 0 { "-" } else { "" }, milli.unsigned_abs());
+    let text = format!("{sign}{}.{:03}", magnitude / 1000, magnitude % 1000);
+    text.trim_end_matches('0').trim_end_matches('.').to_owned()
+}
+
 /// Formats bytes exactly, in the largest unit that divides them: `3Gi`, `2560Mi`, `1000`.
 pub fn bytes(amount: i64) -> String {
     if amount == 0 {
@@ -54,6 +61,11 @@ pub fn short(resource: &str, amount: i64) -> String {
         _ if is_bytes(resource) => bytes_short(amount),
         _ => format!("{amount}"),
     }
+}
+
+/// Like [`short`], for one of several amounts in a column or a chart. CPU is always in cores.
+pub fn in_series(resource: &str, amount: i64) -> String {
+    if resource == names::CPU { cores(amount) } else { short(resource, amount) }
 }
 
 /// Formats millicores, rounded toward zero, in at most five columns up to 99999 cores: `1500m`, `4`, `16.1`.
@@ -132,6 +144,12 @@ mod tests {
         assert_eq!(bytes(16_374_028 * 1024), "16374028Ki");
         assert_eq!(bytes(1000), "1000");
         assert_eq!(bytes(0), "0");
+    }
+
+    #[test]
+    fn cpu_in_a_series_has_one_unit() {
+        let formatted = [0, 1, 250, 1_500, 2_000, 10_000, 19_230, -500].map(|milli| in_series("cpu", milli));
+        assert_eq!(formatted, ["0", "0.001", "0.25", "1.5", "2", "10", "19.23", "-0.5"]);
     }
 
     #[test]

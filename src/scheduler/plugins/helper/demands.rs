@@ -1,7 +1,7 @@
 //! Compares a pod's requests with a node's free capacity, as NodeResourcesFit does.
 
 use crate::framework::resource::names as resources;
-use crate::framework::{NodeInfo, PodInfo, Resource};
+use crate::framework::{NodeInfo, PodInfo, Reason, Resource, Status};
 
 use super::amount::{comparable, exact, for_arithmetic};
 use super::text::counted;
@@ -35,6 +35,12 @@ impl Demand {
     /// Whether the request is within the free amount.
     pub const fn fits(&self) -> bool {
         self.requested <= self.free()
+    }
+
+    /// Whether NodeResourcesFit returned `rejection` because of this demand. It does not compare ignored resources,
+    /// or those that DRA provides.
+    pub(crate) fn causes(&self, rejection: &Status) -> bool {
+        !self.fits() && rejection.reasons().contains(&Reason::insufficient(&self.resource))
     }
 
     /// Formats a shortage: `cpu 1500m requested, 1200m free of 4000m (2800m requested by 9 pods)`.
@@ -124,7 +130,7 @@ pub fn demands(requests: &Resource, node: &NodeInfo) -> Vec<Demand> {
     std::iter::once(pod_count).chain(others).collect()
 }
 
-/// Returns the demands that the node cannot satisfy.
-pub fn shortages(pod: &PodInfo, node: &NodeInfo) -> Vec<Demand> {
-    demands(&pod.resources.requests, node).into_iter().filter(|demand| !demand.fits()).collect()
+/// Returns the demands that the node cannot satisfy, among those for which NodeResourcesFit returned `rejection`.
+pub fn shortages(pod: &PodInfo, node: &NodeInfo, rejection: &Status) -> Vec<Demand> {
+    demands(&pod.resources.requests, node).into_iter().filter(|demand| demand.causes(rejection)).collect()
 }

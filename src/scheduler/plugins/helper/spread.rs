@@ -100,7 +100,7 @@ mod tests {
             service("d", "other", "{app: web, tier: front}"),
             service("e", "ns", "{}"),
         ];
-        assert_eq!(selector("", &services), "app in (web),tier in (front)");
+        assert_eq!(selector("", &services), "app=web,tier=front");
         assert_eq!(selector("", &services[2..]), "");
     }
 
@@ -114,8 +114,8 @@ mod tests {
             parse::<ReplicaSet>(&yaml("{matchLabels: {rs: x}}")).into(),
             parse::<StatefulSet>(&yaml("{matchExpressions: [{key: ss, operator: Exists}]}")).into(),
         ];
-        assert_eq!(selector(&owner("v1", "ReplicationController"), &controllers), "rc in (x)");
-        assert_eq!(selector(&owner("apps/v1", "ReplicaSet"), &controllers), "rs in (x)");
+        assert_eq!(selector(&owner("v1", "ReplicationController"), &controllers), "rc=x");
+        assert_eq!(selector(&owner("apps/v1", "ReplicaSet"), &controllers), "rs=x");
         assert_eq!(selector(&owner("apps/v1", "StatefulSet"), &controllers), "ss");
         assert_eq!(selector(&owner("apps/v1beta1", "ReplicaSet"), &controllers), "", "another version");
         assert_eq!(selector(&owner("batch/v1", "Job"), &controllers), "", "another kind");

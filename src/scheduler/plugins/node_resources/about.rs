@@ -5,7 +5,7 @@ use std::any::Any;
 use super::{BalancedAllocation, Fit, calculations};
 use crate::framework::resource::names as resources;
 use crate::framework::{
-    About, ActionType, EventResource, ExplainContext, ExplainPlugin, HintMeaning, PluginExplanation, Reason,
+    About, ActionType, EventResource, ExplainContext, ExplainPlugin, HintMeaning, PluginExplanation,
     StateContext, StateDescription, Status,
 };
 use crate::plugins::helper::demands::{Demand, demands};
@@ -123,10 +123,7 @@ fn passed(demands: &[Demand]) -> PluginExplanation {
 
 /// Returns `None` if the demands do not account for the rejection.
 fn rejected(demands: &[Demand], status: &Status) -> Option<PluginExplanation> {
-    let insufficient: Vec<&Demand> = demands
-        .iter()
-        .filter(|demand| !demand.fits() && status.reasons().contains(&Reason::insufficient(&demand.resource)))
-        .collect();
+    let insufficient: Vec<&Demand> = demands.iter().filter(|demand| demand.causes(status)).collect();
     if insufficient.is_empty() {
         return None;
     }

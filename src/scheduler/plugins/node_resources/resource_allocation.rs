@@ -145,6 +145,10 @@ impl ResourceAllocationScorer {
                 .filter(|_| containers.any(|it| !it.resources.requests.contains_key(name)))
             {
                 Some(default) => {
+                    let default = exact(
+                        name,
+                        if **name == *names::CPU { default.milli_value() } else { default.value() },
+                    );
                     rows.field(name, format!("{amount} (a container without a request counts {default})"))
                 }
                 None => rows.field(name, amount),

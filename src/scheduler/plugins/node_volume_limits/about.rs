@@ -43,7 +43,7 @@ impl ExplainPlugin for NodeVolumeLimits {
             text: "Rejects nodes that would exceed the CSINode limit on attached volumes of a CSI driver. \
                    A volume that is already attached counts once.",
             see: "Storage / Node-specific Volume Limits",
-            abbreviation: Some("VolLim"),
+            abbreviation: Some("VolumeLimits"),
             skips_filter_if: Some("the pod has no relevant volumes"),
             requeued_by: Some("a deleted pod with volumes, a detached volume, a higher limit"),
             hints: HINTS,

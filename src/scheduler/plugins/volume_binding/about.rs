@@ -53,7 +53,7 @@ impl ExplainPlugin for VolumeBinding {
                    volumes in Reserve, and waits in PreBind until the claims are bound.",
             see: "Storage / Storage Classes (Volume Binding Mode), Storage / Storage Capacity; KEP-1472, \
                    KEP-4049 (scoring)",
-            abbreviation: Some("VolBin"),
+            abbreviation: None,
             skips_filter_if: Some("the pod has no relevant volumes"),
             skips_score_if: Some("the pod has no volume that is scored by capacity"),
             requeued_by: Some("any PersistentVolume, its own claim, a new or relabeled node"),

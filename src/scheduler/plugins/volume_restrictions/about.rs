@@ -34,7 +34,7 @@ impl ExplainPlugin for VolumeRestrictions {
                    disk. Rejects all nodes while another pod uses a ReadWriteOncePod claim; preemption can \
                    resolve this.",
             see: "Storage / Persistent Volumes (Access Modes); KEP-2485 (ReadWriteOncePod)",
-            abbreviation: Some("VolRes"),
+            abbreviation: None,
             skips_filter_if: Some("the pod has no relevant volumes"),
             requeued_by: Some("a pod that releases its volume, its own claim, a new node"),
             hints: HINTS,

@@ -37,7 +37,7 @@ impl ExplainPlugin for VolumeZone {
             text: "Rejects nodes outside the zone or region of the pod's volumes. Zones and regions come \
                    from the PersistentVolume's labels.",
             see: "Best practices / Running in multiple zones (Storage access)",
-            abbreviation: Some("VolZon"),
+            abbreviation: None,
             skips_filter_if: Some("the pod has no relevant volumes"),
             requeued_by: Some("a PersistentVolume in another zone, its own claim, a new or relabeled node"),
             hints: HINTS,

@@ -15,7 +15,8 @@ const NAMES_MAX: usize = 6;
 /// Lists the calls of a plugin, and the results of others that save calls.
 pub(super) fn calls(log: &CallLog, plugin: &str) -> Vec<String> {
     let counts = log.counts();
-    let made = Method::ALL.into_iter().map(|method| (method, counts.n_calls(method, Some(plugin))));
+    let methods = Method::ALL.into_iter().filter(|method| *method != Method::SignPod);
+    let made = methods.map(|method| (method, counts.n_calls(method, Some(plugin))));
     let made: Vec<String> = made.filter(|(_, n)| *n > 0).map(|(method, n)| format!("{method} {n}")).collect();
     let total = if made.is_empty() { "none".to_owned() } else { made.join(", ") };
     let savings = internals::calls(log).filter_map(|call| match &call.result {
@@ -71,10 +72,15 @@ pub(super) fn keys(log: &CallLog) -> Vec<String> {
     let has_copy = internals::calls(log).any(|call| call.is_on_copy());
     let keys = internals::entries(log).map(|(_, entry)| match (has_copy, copied.contains(&entry.key)) {
         (true, true) => format!("{} is changed in a copy.", entry.key),
-        (true, false) => format!("{} is only read.", entry.key),
+        (true, false) => format!("{} is not changed.", entry.key),
         (false, _) => format!("{}: {}.", entry.key, entry.summary),
     });
-    keys.chain([format!("The last phase of cycle {} was {}.", log.trace.number, log.trace.phase)]).collect()
+    let keys: Vec<String> = keys.collect();
+    if keys.is_empty() {
+        vec![format!("No plugin has written a key by the end of {}.", log.trace.phase)]
+    } else {
+        keys
+    }
 }
 
 /// Describes an entry of the CycleState: the rows that share the first label of `field`, or else its readers.

@@ -2,7 +2,7 @@
 //!
 //! Every function of the expression language declares its kind of `Evidence`, so every question has an
 //! explanation. An incorrect answer gets the facts that contradict that particular answer. If there are none
-//! besides the result itself, it gets the explanation of the correct answer.
+//! besides the result itself, it gets the explanation of the correct answer, in which that answer is hidden.
 
 mod allocation;
 mod internals;
@@ -13,6 +13,7 @@ mod queue;
 use schedscope_api::NamespacedName;
 use schedscope_scheduler::trace::CycleTrace;
 
+use super::answer::Answer;
 use super::expression::{Call, Expression, LessonState};
 use super::functions::Evidence;
 use super::script::object_name;
@@ -25,6 +26,25 @@ pub fn explain_incorrect(expression: &Expression, state: &LessonState, answer: &
     let lines =
         if expression.is_comparison() { None } else { contradiction(expression.call(), state, answer) };
     lines.filter(|lines| !lines.is_empty()).map_or_else(|| explain_correct(expression, state), limited)
+}
+
+/// Replaces the correct answer wherever a line has it as a word, because the question is still open.
+pub(super) fn conceal(line: &str, correct: &Answer) -> String {
+    let (word, lower) = (correct.to_string().to_ascii_lowercase(), line.to_ascii_lowercase());
+    // Evidence uses these words only in other senses.
+    if ["yes", "no", "none"].contains(&word.as_str()) {
+        return line.to_owned();
+    }
+    let is_in_word = |character: char| character.is_alphanumeric() || character == '-';
+    let (mut concealed, mut start) = (String::new(), 0);
+    for (at, _) in lower.match_indices(&word) {
+        let end = at + word.len();
+        if !line[..at].ends_with(is_in_word) && !line[end..].starts_with(is_in_word) {
+            concealed = concealed + &line[start..at] + "[?]";
+            start = end;
+        }
+    }
+    concealed + &line[start..]
 }
 
 /// Returns the explanation of the correct answer.

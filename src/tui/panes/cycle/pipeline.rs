@@ -35,13 +35,26 @@ pub(super) fn phases(trace: &CycleTrace) -> Vec<Phase> {
         .collect()
 }
 
+/// Returns the phase in which the pod's binding cycle waits for the API server, or else the last one that ran.
+pub(in crate::panes) fn current(trace: &CycleTrace, cx: &Cx<'_>) -> Phase {
+    let mut bindings = cx.view.scheduler.binding.iter();
+    let waiting = bindings.find(|row| !row.waits.is_empty() && row.pod.uid() == trace.uid());
+    waiting.map_or(trace.phase, |row| row.phase)
+}
+
 /// Returns the pipeline of a cycle, or the usual one before the first cycle, in at most `width` columns.
 ///
-/// If it is too wide, the arrows are omitted, and then the phases at one end.
-pub(in crate::panes) fn line(trace: Option<&CycleTrace>, width: usize, cx: &Cx<'_>) -> Line<'static> {
+/// `entered` is the phase whose calls the user steps through. If the line is too wide, the arrows are omitted,
+/// and then the phases at one end.
+pub(in crate::panes) fn line(
+    trace: Option<&CycleTrace>,
+    entered: Option<Phase>,
+    width: usize,
+    cx: &Cx<'_>,
+) -> Line<'static> {
     let usual = Phase::ALL.into_iter().filter(|it| !matches!(it, Phase::PostFilter | Phase::WaitOnPermit));
     let usual: Vec<Phase> = usual.collect();
-    let current = trace.map(|trace| trace.phase);
+    let current = entered.or_else(|| Some(current(trace?, cx)));
     let arrow = format!(" {} ", cx.glyphs.more_right);
     // The form depends only on the width, so that it does not change from one step to the next.
     let separator = if width_of(&usual, &arrow) + BRACKETS <= width { arrow.as_str() } else { " " };

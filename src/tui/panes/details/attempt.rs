@@ -235,7 +235,7 @@ fn phase_outcome(page: &mut Page, trace: &CycleTrace, phase: Phase, cx: &Cx<'_>)
     }
     if !trace.verdicts(phase).is_empty() {
         page.heading("results");
-        results(page, trace, phase);
+        results(page, trace, phase, cx);
     }
 }
 
@@ -262,7 +262,11 @@ pub(super) fn margins(page: &mut Page, trace: &CycleTrace) {
 }
 
 /// Adds the status that each plugin returned in a phase.
-pub(super) fn results(page: &mut Page, trace: &CycleTrace, phase: Phase) {
+pub(super) fn results(page: &mut Page, trace: &CycleTrace, phase: Phase, cx: &Cx<'_>) {
+    if phase == Phase::Bind && predicted::cycle_decision(trace.number, cx) == explain::Decision::Predicted {
+        page.text("Not sent: this scheduler only observes.", Role::StatusWait);
+        return;
+    }
     for verdict in trace.verdicts(phase) {
         let code = verdict.status.code();
         let label = match verdict.status.message() {
@@ -289,7 +293,7 @@ pub(super) const fn phase_description(phase: Phase) -> &'static str {
         Phase::Permit => "Plugins approve the pod, make it wait, or reject it.",
         Phase::WaitOnPermit => "The pod waits until all Permit plugins allow it.",
         Phase::PreBind => "Plugins do the work required before binding, such as provisioning volumes.",
-        Phase::Bind => "The binding is written to the API.",
+        Phase::Bind => "A Bind plugin creates the Binding, unless the scheduler only observes.",
         Phase::PostBind => "Plugins are notified that the pod is bound.",
     }
 }

@@ -43,7 +43,7 @@ fn current(page: &mut Page, trace: &CycleTrace, cx: &Cx<'_>) {
     if !trace.outcome.is_final() {
         page.heading(trace.phase.as_str());
         page.text(attempt::phase_description(trace.phase), Role::Muted);
-        attempt::results(page, trace, trace.phase);
+        attempt::results(page, trace, trace.phase, cx);
     }
     pod::group(page, &trace.pod_info.pod, view);
     if let Some(evidence) = trace.preemption().filter(|evidence| evidence.selected.is_some()) {

@@ -14,7 +14,7 @@ use super::attempt::code_parts;
 use super::input;
 use super::page::Page;
 use crate::action::{Action, Context};
-use crate::panes::Cx;
+use crate::panes::{Cx, predicted};
 use crate::theme::Role;
 
 /// Maximum number of entries for nodes that are one change away from fitting.
@@ -81,7 +81,8 @@ pub(super) fn evaluation(page: &mut Page, pod: &NamespacedName, node: Option<&St
     // Filter plugins do not report scheduling gates or victims that are still terminating.
     let row = explain::locate_pod(&cx.view.scheduler, pod).and_then(|location| location.queue_row());
     if row.is_some_and(|row| row.gated_by.is_some() || row.nominated_node.is_some())
-        && let Some(description) = explain::describe_pod(&cx.view.scheduler, pod, Decision::Applied)
+        && let Some(description) =
+            explain::describe_pod(&cx.view.scheduler, pod, predicted::current_decision(cx))
     {
         page.text(description.headline, Role::Strong);
     }

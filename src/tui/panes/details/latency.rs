@@ -22,7 +22,7 @@ pub(in crate::panes) fn latency_summary(histogram: &Histogram) -> String {
     let (mean, longest) = (short(histogram.mean()), short(histogram.longest));
     format!(
         "mean {mean}, max {longest}, {}",
-        explain::counted(usize::try_from(histogram.n).unwrap_or(usize::MAX), "time")
+        explain::counted(usize::try_from(histogram.n).unwrap_or(usize::MAX), "sample")
     )
 }
 

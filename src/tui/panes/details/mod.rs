@@ -9,6 +9,7 @@ mod cycle;
 mod cycle_state;
 mod devices;
 mod evaluation;
+mod history;
 mod input;
 pub(super) mod latency;
 mod links;
@@ -26,7 +27,7 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::{Position, Rect};
 use ratatui::text::{Line, Span};
 
-use schedscope_session::NoticeLevel;
+use schedscope_session::{HistorySubject, NoticeLevel};
 
 use super::{Cx, Outcome, Pane, PaneId, Request, Subject};
 use crate::action::{Action, Context};
@@ -236,6 +237,8 @@ impl Pane for DetailsPane {
         if let Some(PageKey { subject, .. }) = self.rendered.query() {
             spans.push(Span::styled(format!(" {dot} "), muted));
             spans.push(text::span(subject.title(cx.glyphs), muted));
+            let cycle = cx.view.scheduler.cycle.as_ref().filter(|it| *subject == Subject::Attempt(it.number));
+            spans.extend(cycle.map(|trace| text::span(format!(" {dot} {}", trace.pod_key()), muted)));
         }
         match self.mode {
             Mode::Page => {}
@@ -384,9 +387,11 @@ fn full_evaluation_subject(subject: &Subject, cx: &Cx<'_>) -> Option<Subject> {
         Subject::Node(node) | Subject::Cell { node, .. } => {
             Some(Subject::Evaluation(cycle_pod()?, Some(node.clone())))
         }
-        Subject::Evaluation(..) | Subject::Object(..) | Subject::Workload(..) | Subject::Profile(_) => {
-            Some(subject.clone())
-        }
+        Subject::Evaluation(..)
+        | Subject::Object(..)
+        | Subject::Workload(..)
+        | Subject::WorkloadHistory(..)
+        | Subject::Profile(_) => Some(subject.clone()),
         Subject::Attempt(number) => {
             let cycle = cx.view.scheduler.cycle.as_ref().filter(|cycle| cycle.number == *number)?;
             Some(Subject::Evaluation(cycle.pod_key(), None))
@@ -409,7 +414,19 @@ fn page_of(subject: &Subject, cx: &Cx<'_>) -> Page {
         Subject::Plugin { plugin, phase } => attempt::plugin(&mut page, plugin, *phase, cx),
         Subject::Phase(phase) => attempt::phase(&mut page, *phase, cx),
         Subject::Attempt(number) => cycle::cycle(&mut page, *number, cx),
-        Subject::Evaluation(pod, node) => evaluation::evaluation(&mut page, pod, node.as_ref(), cx),
+        Subject::Evaluation(pod, node) => {
+            if let Some(in_history) = subject.in_history(cx.view) {
+                let has_report = history::history(&mut page, &in_history, cx);
+                if cx.view.scheduler.pods.get(pod).is_none_or(|pod| has_report && pod.is_assigned()) {
+                    return page;
+                }
+                page.heading("prediction at this position");
+            }
+            evaluation::evaluation(&mut page, pod, node.as_ref(), cx);
+        }
+        Subject::WorkloadHistory(kind, key) => {
+            history::history(&mut page, &HistorySubject::Workload(*kind, key.clone()), cx);
+        }
         Subject::Object(kind, key) => object::object(&mut page, *kind, key, cx),
         Subject::Workload(kind, key) => {
             object::workload(&mut page, *kind, key, cx);

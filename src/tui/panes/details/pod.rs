@@ -115,7 +115,8 @@ pub(super) fn pod(page: &mut Page, key: &NamespacedName, cx: &Cx<'_>) {
     if let Some(row) = location.queue_row() {
         page.item("attempts", row.attempts.to_string());
         page.item("in the queue", human_duration(view.now.saturating_since(row.since)));
-        page.item("nominated to", row.nominated_node.as_deref().unwrap_or_default());
+        let label = if predicted::observes(cx) { "predicted node" } else { "nominated to" };
+        page.item(label, row.nominated_node.as_deref().unwrap_or_default());
     }
     object::named_by(page, pod, cx);
     page.item("created", pod.metadata.creation_timestamp.map(Time::to_rfc3339).unwrap_or_default());
@@ -301,9 +302,12 @@ pub(super) fn group(page: &mut Page, pod: &Pod, view: &View) {
 }
 
 pub(super) fn short_outcome(outcome: &CycleOutcome, decision: Decision) -> String {
+    let mood = if decision == Decision::Predicted { "would be " } else { "" };
     match outcome {
-        CycleOutcome::Unschedulable { nominated_node: Some(node), .. } => format!("nominated to {node}"),
-        CycleOutcome::Unschedulable { .. } => String::from("unschedulable"),
+        CycleOutcome::Unschedulable { nominated_node: Some(node), .. } => {
+            format!("{mood}nominated to {node}")
+        }
+        CycleOutcome::Unschedulable { .. } => format!("{mood}unschedulable"),
         other => outcome_text(other, decision),
     }
 }

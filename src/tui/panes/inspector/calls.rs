@@ -12,6 +12,7 @@ use schedscope_session::RunState;
 use super::panel::{Body, Panel, PanelRow, is_predicted, labeled, span, table};
 use super::stepper::{CurrentCall, call_log, why_unavailable};
 use crate::action::{Action, Context};
+use crate::panes::cycle::pipeline;
 use crate::panes::{Cx, Subject, names};
 use crate::theme::{Role, code_role};
 use crate::widgets::grid::{Cell, Column, cell};
@@ -66,15 +67,16 @@ impl Panel for CallsPanel {
 }
 
 fn overview(log: &CallLog, key: &str, cx: &Cx<'_>) -> Body {
+    let current = pipeline::current(&log.trace, cx);
     let mut rows = Vec::new();
     for (phase, calls) in &log.phases {
         let lines = [counts(calls, cx)].into_iter().chain(savings(log, *phase, calls));
         rows.extend(lines.enumerate().map(|(index, line)| {
             let label = if index == 0 { phase.as_str() } else { "" };
-            PanelRow::new(labeled(label, line, cx)).of(Subject::Phase(*phase))
+            PanelRow::new(labeled(label, line, cx)).of(Subject::Phase(*phase)).changed(*phase == current)
         }));
     }
-    let last = match log.phases.get(&log.trace.phase) {
+    let last = match log.phases.get(&current) {
         Some(calls) => format!(" {} {}", cx.glyphs.dot, counts(calls, cx)),
         None => String::new(),
     };
@@ -113,11 +115,11 @@ fn savings(log: &CallLog, phase: Phase, calls: &PhaseCalls) -> Vec<String> {
         lines.push(format!("no {method} for {} that returned Skip at {earlier}", counted(skipped, "plugin")));
     }
     if let Some(filter) = trace.filter.as_ref().filter(|_| phase == Phase::Filter) {
-        let n_saved =
-            filter.verdicts.len().saturating_sub(calls.listed_nodes.len() + calls.omitted_nodes.len());
+        let n_called = calls.listed_nodes.len() + calls.omitted_nodes.len();
+        let n_saved = filter.verdicts.len().saturating_sub(n_called);
         let why = match &filter.nominated_node {
             Some(node) if filter.node_hint.as_ref() == Some(node) => {
-                format!("{node}, from the previous pod's ranking, passed")
+                format!("the hint {node} passed")
             }
             Some(node) => format!("the nominated node {node} passed"),
             None if trace.verdicts(Phase::PreFilter).iter().any(|it| it.node_names.is_some()) => {
@@ -129,6 +131,14 @@ fn savings(log: &CallLog, phase: Phase, calls: &PhaseCalls) -> Vec<String> {
             None => "the search ended before them".to_owned(),
         };
         lines.extend((n_saved > 0).then(|| format!("no Filter on {}: {why}", counted(n_saved, "node"))));
+        if filter.node_hint.is_some() {
+            lines.push("the previous pod's node is full, so its ranking gives a hint".to_owned());
+        } else if filter
+            .search
+            .is_some_and(|it| it.n_feasible == filter.n_to_find && n_called > it.n_processed)
+        {
+            lines.push("one more node than needed ends the search, and is not counted".to_owned());
+        }
     }
     let signing = calls.calls.iter().rfind(|call| call.method == Method::SignPod);
     lines.extend(signing.map(|call| match (&call.result, call.plugin) {
@@ -179,7 +189,7 @@ fn cells(call: &PluginCall, is_current: bool, width: usize, cx: &Cx<'_>) -> Vec<
         (None, None) => call.method.to_string(),
     };
     let plugin = match (call.plugin, call.method) {
-        (Some(plugin), _) => text(names::plugin(plugin, width / 4), Role::Text),
+        (Some(plugin), _) => text(names::plugin(plugin, width / 3), Role::Text),
         (None, Method::AddPod | Method::RemovePod) => text("(NodeInfo)", Role::Muted),
         (None, _) => Cell::default(),
     };
@@ -209,7 +219,7 @@ fn result(call: &PluginCall, cx: &Cx<'_>) -> (String, Role) {
         (CallResult::Nothing, Method::Clone) => ("a copy for the dry run".to_owned(), Role::Text),
         (CallResult::Nothing, _) => match &call.node {
             Some(node) => {
-                let [used, allocatable] = [node.milli_cpu, node.allocatable_milli_cpu].map(amount::cpu);
+                let [used, allocatable] = [node.milli_cpu, node.allocatable_milli_cpu].map(amount::cores);
                 (format!("{}, cpu {used} of {allocatable}", counted(node.n_pods, "pod")), Role::Text)
             }
             None => coded(Code::Success, "done".to_owned()),
@@ -274,7 +284,9 @@ fn purpose(call: &PluginCall) -> Option<&'static str> {
         (Method::Filter, _) if is_failure => "The first rejection ends Filter on this node.",
         (_, Some(FilterPass::WithNominatedPods)) => "Pass 1: the pod must fit if the nominated pods arrive.",
         (_, Some(FilterPass::WithoutNominatedPods)) => "Pass 2: the pod must also fit if they never arrive.",
-        (Method::Clone, _) => "An entry is shared with the original until a plugin changes it.",
+        (Method::Clone, _) => {
+            "Each entry decides what to copy. Here, shared means that no plugin has changed it."
+        }
         (Method::AddPod | Method::RemovePod, _) if call.plugin.is_some() => {
             "The plugin updates its entry, so that PreFilter need not run again."
         }

@@ -21,9 +21,9 @@ use crate::widgets::grid::{Cell, Column, cell};
 use crate::widgets::{bar, text};
 
 const COLUMNS: [Column; 4] =
-    [Column::text("KEY"), Column::text("VALUE"), Column::text("WRITTEN"), Column::text("READ")];
+    [Column::left("KEY"), Column::text("VALUE"), Column::text("WRITTEN"), Column::text("READ")];
 const COLUMNS_OF_COPY: [Column; 4] =
-    [Column::text("KEY"), Column::text("ORIGINAL"), Column::text("COPY"), Column::text("READ").optional(1)];
+    [Column::left("KEY"), Column::text("ORIGINAL"), Column::text("COPY"), Column::text("READ").optional(1)];
 const BAR_WIDTH: u16 = 8;
 /// The width up to which the labels of an entry's rows are aligned.
 const LABEL_WIDTH_MAX: usize = 30;
@@ -60,8 +60,11 @@ impl Described {
             let copy = copy.map(|copy| trace.describe(&copy));
             Entry { id: entry.id(), plugin: entry.plugin(), original: trace.describe(&entry), copy }
         };
-        *self =
-            Self { trace: Arc::downgrade(trace), call, entries: original.entries().map(describe).collect() };
+        // Where only a few rows fit, they are the newest, and not those of plugins that have nothing to do.
+        let mut entries: Vec<Entry> = original.entries().map(describe).collect();
+        entries.reverse();
+        entries.sort_by_key(|entry| trace.cycle_state.skip_filter_plugins.contains(entry.plugin));
+        *self = Self { trace: Arc::downgrade(trace), call, entries };
     }
 }
 
@@ -150,15 +153,6 @@ fn cells(entry: &Entry, counts: &CallCounts, has_copy: bool, cx: &Cx<'_>) -> Vec
     ]
 }
 
-/// Returns each row with the labels that lead to it.
-fn with_paths(rows: &[StateRow]) -> impl Iterator<Item = (Vec<&str>, &StateRow)> {
-    rows.iter().scan(Vec::new(), |path, row| {
-        path.truncate(row.depth);
-        path.push(row.label.as_str());
-        Some((path.clone(), row))
-    })
-}
-
 fn value_of(row: &StateRow) -> String {
     row.count
         .map_or_else(|| row.value.clone(), |count| format!("{count} {}", row.value).trim_end().to_owned())
@@ -167,9 +161,10 @@ fn value_of(row: &StateRow) -> String {
 /// Returns the lines of an entry. Where a copy differs, they have both values. If `is_brief`, the other lines of a
 /// copy are omitted.
 fn contents(entry: &Entry, is_brief: bool, cx: &Cx<'_>) -> Vec<PanelRow> {
-    let rows = &entry.copy.as_ref().unwrap_or(&entry.original).rows;
+    let shown = entry.copy.as_ref().unwrap_or(&entry.original);
+    let rows = &shown.rows;
     let mut originals: BTreeMap<Vec<&str>, &StateRow> =
-        with_paths(&entry.original.rows).filter(|_| entry.copy.is_some()).collect();
+        entry.original.paths().filter(|_| entry.copy.is_some()).collect();
     let label_of = |row: &StateRow| format!("{}{}", "  ".repeat(row.depth + 1), text::clean(&row.label));
     let label_width =
         rows.iter().map(|row| text::width(&label_of(row))).max().unwrap_or(0).min(LABEL_WIDTH_MAX);
@@ -182,7 +177,7 @@ fn contents(entry: &Entry, is_brief: bool, cx: &Cx<'_>) -> Vec<PanelRow> {
         let values = span(format!("{before} {} {after}", cx.glyphs.arrow), Role::Accent, cx);
         changes.push(PanelRow::new(vec![label, values]));
     };
-    for (path, row) in with_paths(rows) {
+    for (path, row) in shown.paths() {
         let original = originals.remove(&path);
         if entry.copy.is_some() && original != Some(row) {
             add_change(&path, original, Some(row));

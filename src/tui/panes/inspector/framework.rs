@@ -49,7 +49,7 @@ impl Panel for FrameworkPanel {
             let source = match plugin.enabled_by {
                 EnabledBy::Default => "default",
                 EnabledBy::MultiPoint => "multiPoint",
-                EnabledBy::Points => "its points",
+                EnabledBy::Points => "per point",
             };
             let named = [(plugin.name, Role::Name), (source, Role::Muted)];
             let named = named.map(|(text, role)| cell(text, cx.theme.style(role)));
@@ -69,6 +69,10 @@ impl Panel for FrameworkPanel {
         let mut notes = vec![startup(cx.view.live.as_deref(), cx), span(legend, Role::Muted, cx).into()];
         if !profile.disabled_defaults.is_empty() {
             notes.push(labeled("disabled", listed(&profile.disabled_defaults, 6), cx));
+        }
+        if width < FULL_NAMES_FROM {
+            let names: Vec<String> = points.iter().map(|(point, short)| format!("{short} {point}")).collect();
+            notes.extend(names.chunks(4).map(|names| Line::from(span(names.join(", "), Role::Muted, cx))));
         }
         notes.push(labeled("latency", latency(cx), cx));
         let instances = counted(profile.instances.len(), "instance");

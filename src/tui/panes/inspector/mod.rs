@@ -21,17 +21,22 @@ use super::cycle::pipeline;
 use super::find::Find;
 use super::{Cx, Outcome, Pane, PaneId, Subject};
 use crate::action::{Action, Context};
+use crate::panes::predicted::cycle_name;
 use crate::theme::Role;
 use crate::widgets::cursor::Cursor;
 use crate::widgets::share::{Demand, grow, share};
 use crate::widgets::{frame, table, text};
-use panel::{Body, Panel, PanelRow, is_predicted, span};
-use stepper::CallStepper;
+use panel::{Body, Panel, PanelRow, span};
+use stepper::{CallStepper, CurrentCall};
 
 /// The columns before a line, for the mark of a change.
 const GUTTER: u16 = 2;
 /// The height from which there is room to expand every panel.
 const EXPANDED_FROM: u16 = 56;
+/// The number of lines below which panels that share them would show little but their headings.
+const SHARED_FROM: u16 = 12;
+/// The number of rows that stay visible while the details of one unfold.
+const ROWS_KEPT: usize = 3;
 /// The index of the panel of calls. It shares the pane with the one before it while the user steps through calls.
 const CALLS: usize = 1;
 /// The names by which lessons refer to the panels, in their order.
@@ -41,7 +46,7 @@ pub(crate) const PANEL_NAMES: [&str; 6] = ["state", "calls", "cache", "queue", "
 struct Slot {
     panel: Box<dyn Panel>,
     cursor: Cursor<usize>,
-    /// Whether the user has moved the cursor. Until then it is on the first row that has a subject.
+    /// Whether the user has moved the cursor. Until then it is on the first row with a subject, a changed one if any.
     has_moved: bool,
 }
 
@@ -121,7 +126,10 @@ impl InspectorPane {
             return rows.len().checked_sub(1);
         }
         let Slot { cursor, has_moved, .. } = &self.slots[index];
-        let first = || rows.iter().position(|row| row.subject.is_some());
+        let with_subject = |is_changed: bool| {
+            rows.iter().position(|row| row.subject.is_some() && row.is_changed == is_changed)
+        };
+        let first = || with_subject(true).or_else(|| with_subject(false));
         let row = if *has_moved { cursor.index() } else { first() };
         Some(row.unwrap_or(0).min(rows.len().checked_sub(1)?))
     }
@@ -183,11 +191,21 @@ impl InspectorPane {
             needs.iter().enumerate().map(demand).collect()
         };
         let is_primary = |index: usize| self.find.is_on() || self.slots[index].panel.is_primary();
+        if total < SHARED_FROM {
+            // One panel after the other, from the focus on.
+            let mut heights = vec![0; needs.len()];
+            let others = (0..needs.len()).filter(|index| *index != self.focus && is_primary(*index));
+            for index in [self.focus].into_iter().chain(others) {
+                let (need, free) = (text::length(needs[index]), total - heights.iter().sum::<u16>());
+                heights[index] = if need > free && free <= 2 { free.min(1) } else { need.min(free) };
+            }
+            return heights;
+        }
         let first = demands(&|index, need| match (index == self.focus, is_primary(index)) {
             (true, _) => need,
             (false, true) if self.is_chosen => 1,
             (false, true) => need,
-            (false, false) => 0,
+            (false, false) => u16::from(total >= 2 * SHARED_FROM),
         });
         let mut heights = share(total, &first);
         grow(&mut heights, total, &demands(&|_, _| 1));
@@ -214,13 +232,18 @@ impl InspectorPane {
         let lengths = [(body.heading.len(), 3), (body.rows.len() + details.len(), 3), (body.notes.len(), 1)];
         let demands = lengths.map(|(len, weight)| Demand { lines: text::length(len), weight });
         let heights: Vec<usize> = share(area.height - 1, &demands).into_iter().map(usize::from).collect();
-        let details = &details[..details.len().min(heights[1].saturating_sub(1))];
+        let details =
+            &details[..details.len().min(heights[1].saturating_sub(body.rows.len().min(ROWS_KEPT)))];
         let cursor = &mut self.slots[index].cursor;
         cursor.set_height(heights[1] - details.len());
         let selected = cursor.index().filter(|_| index == self.focus);
 
         let mut lines: Vec<(&PanelRow, Option<usize>)> = Vec::new();
-        lines.extend(body.heading[..heights[0]].iter().map(|line| (line, None)));
+        // The last line of a heading names the columns of the rows, so it is the last to be omitted.
+        let n_last = heights[0].min(heights[1]).min(1);
+        let heading =
+            body.heading[..heights[0] - n_last].iter().chain(body.heading.iter().rev().take(n_last));
+        lines.extend(heading.map(|line| (line, None)));
         for row in cursor.visible().take(heights[1]) {
             lines.push((&body.rows[row], Some(row)));
             lines.extend(details.iter().filter(|_| Some(row) == selected).map(|line| (line, None)));
@@ -281,13 +304,12 @@ impl Pane for InspectorPane {
 
     fn title(&self, cx: &Cx<'_>) -> Line<'static> {
         let dot = cx.glyphs.dot;
-        let kind = if is_predicted(cx) { "predicted cycle" } else { "cycle" };
         let cycle = cx
             .view
             .scheduler
             .cycle
             .as_ref()
-            .map(|it| format!(" {dot} {kind} {}, {}", it.number, it.pod_key()));
+            .map(|it| format!(" {dot} {}, {}", cycle_name(cx.view, it.number), it.pod_key()));
         let key = cx.key_in(Action::NextMode, self.contexts());
         Line::from(vec![
             text::span(format!("inspector{}", cycle.unwrap_or_default()), Style::new()),
@@ -331,7 +353,9 @@ impl Pane for InspectorPane {
         }
         let area = self.area;
         let mut target = Target { buf, cx };
-        let phases = pipeline::line(cx.view.scheduler.cycle.as_deref(), self.width().into(), cx);
+        let entered =
+            self.stepper.sync(cx).and_then(|n_before| CurrentCall::at(n_before, cx)).map(|it| it.phase);
+        let phases = pipeline::line(cx.view.scheduler.cycle.as_deref(), entered, self.width().into(), cx);
         target.row(&PanelRow::new(phases), false, Rect { height: 1, ..area });
 
         let bodies: Vec<Body> = (0..self.slots.len()).map(|index| self.body(index, cx)).collect();

@@ -127,7 +127,7 @@ fn cells(node: &NodeVersions<'_>, stores: &NodeStores, cx: &Cx<'_>) -> Vec<Cell>
         };
         let generation =
             Some(info.generation()).filter(|it| *it > 0).map_or("?".to_owned(), |it| it.to_string());
-        [pods, text(&amount::cpu(info.requested().milli_cpu), Role::Number), text(&generation, Role::Muted)]
+        [pods, text(&amount::cores(info.requested().milli_cpu), Role::Number), text(&generation, Role::Muted)]
     };
     let reported = match node.n_reported_pods {
         Some(n) => text(&counted(n, "pod"), Role::Text),
@@ -184,11 +184,7 @@ fn list(items: Vec<String>) -> String {
 /// Names a watch event, and the structures that its handlers updated.
 fn describe_event(event: &HandledEvent, cx: &Cx<'_>) -> String {
     let (before, after) = (event.queue_before, event.queue_after);
-    let queues = QueueName::ALL.map(|queue| match queue {
-        QueueName::Active => "activeQ",
-        QueueName::Backoff => "backoffQ",
-        QueueName::Unschedulable => "unschedulablePods",
-    });
+    let queues = QueueName::ALL.map(QueueName::label);
     let sizes = queues.into_iter().zip(before.pods.into_iter().zip(after.pods));
     let sizes = sizes.chain([("in-flight events", (before.in_flight_events, after.in_flight_events))]);
     let mut updates: Vec<String> = sizes

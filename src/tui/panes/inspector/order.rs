@@ -7,7 +7,7 @@ use schedscope_api::Str;
 use schedscope_scheduler::framework::Snapshot;
 use schedscope_scheduler::internals::Zone;
 use schedscope_scheduler::sampling::{NodeSampling, SamplingRule};
-use schedscope_scheduler::trace::{Phase, SearchExtent};
+use schedscope_scheduler::trace::{NodeVerdict, Phase, SearchExtent};
 
 use super::panel::{Body, Panel, PanelRow, labeled, span};
 use crate::panes::Cx;
@@ -40,12 +40,19 @@ impl Panel for OrderPanel {
             rows.push(PanelRow::new(labeled("zone", format!("{} more", n_zones - N_ZONES), cx)));
         }
         // A search among the nodes that PreFilter names has an order of its own.
-        let is_narrowed = search.is_some() && sampling.n_nodes != snapshot.num_nodes();
-        rows.push(PanelRow::new(order(snapshot, start, available, cx)));
-        if is_narrowed {
-            let nodes = counted(sampling.n_nodes, "node");
-            rows.push(PanelRow::new(labeled("", format!("Filter searches only {nodes} of these."), cx)));
-        }
+        let narrowed = filter.filter(|_| search.is_some() && sampling.n_nodes != snapshot.num_nodes());
+        rows.push(PanelRow::new(match narrowed {
+            Some(filter) => {
+                let nodes = snapshot.list().iter().zip(&filter.verdicts);
+                let searched = nodes.filter(|(_, verdict)| !matches!(verdict, NodeVerdict::Excluded));
+                labeled(
+                    "only",
+                    fitting(searched.map(|(node, _)| node.name()), sampling.n_nodes, available, cx),
+                    cx,
+                )
+            }
+            None => order(snapshot, start, available, cx),
+        }));
         rows.extend(calculation(sampling, cx).into_iter().map(PanelRow::new));
         let has_just_run = view.cycle.as_ref().is_some_and(|trace| trace.phase == Phase::Filter);
         let result = search.into_iter().flat_map(|search| result(search, start, snapshot.num_nodes(), cx));

@@ -46,6 +46,11 @@ impl Panel for QueuePanel {
             };
             body.heading.push(heading);
             body.rows = lines.into_iter().zip(&entries).map(row).collect();
+            let is_backoff = |heap: &Heap| matches!(heap.name, HeapName::Backoff | HeapName::ErrorBackoff);
+            if queue.heaps.iter().any(|heap| is_backoff(heap) && heap.len > 0) {
+                let text = "A pod leaves its backoff heap at the first whole second after its backoff.";
+                body.notes.push(PanelRow::new(span(text, Role::Muted, cx)));
+            }
             let n_pods: usize = queue.heaps.iter().map(|heap| heap.len).sum();
             if entries.len() < n_pods {
                 let text = format!("The first {} of {}", entries.len(), counted(n_pods, "pod"));
@@ -64,7 +69,7 @@ impl Panel for QueuePanel {
         let info = &entry.info;
         let statuses = [
             ("Unschedulable", &info.unschedulable_plugins, "a Queue hint leads to backoff"),
-            ("Pending", &info.pending_plugins, "a Queue hint would skip backoff"),
+            ("Pending", &info.pending_plugins, "a Queue hint skips backoff"),
         ];
         if statuses.iter().all(|(_, plugins, _)| plugins.is_empty()) {
             let n_errors = info.consecutive_errors_count;
@@ -73,10 +78,9 @@ impl Panel for QueuePanel {
         }
         let line = |(status, plugins, effect): (&str, &BTreeSet<Str>, &str)| {
             let plugins: Vec<&Str> = plugins.iter().collect();
-            let plugins = if plugins.is_empty() { "no plugin".to_owned() } else { listed(&plugins, 3) };
-            labeled(&format!("  {status:<13}"), format!("{plugins}: {effect}"), cx)
+            labeled(&format!("  {status:<13}"), format!("{}: {effect}", listed(&plugins, 3)), cx)
         };
-        statuses.map(line).into()
+        statuses.into_iter().filter(|(_, plugins, _)| !plugins.is_empty()).map(line).collect()
     }
 }
 

@@ -2,10 +2,12 @@
 
 use schedscope_debugger::calls::{CallLog, PluginCall};
 use schedscope_debugger::inspect::{Inspect, InspectResult};
+use schedscope_scheduler::framework::call_observer::Method;
 use schedscope_scheduler::trace::{CycleOutcome, Phase};
 use schedscope_session::{NoticeLevel, RunCommand, RunState};
 
 use crate::action::Action;
+use crate::panes::cycle::pipeline;
 use crate::panes::{Cx, Outcome, Request};
 
 fn result<'a>(cx: &Cx<'a>) -> Option<&'a InspectResult> {
@@ -65,28 +67,31 @@ pub(super) enum CallStepper {
     Out,
     /// The user has stepped into a phase, and this many calls further, before the log arrived.
     Entering { phase: Option<Phase>, n_steps: usize },
-    /// At the call with this many calls before it. If there is none, the last phase called no plugin.
-    At { cycle: u64, n_before: usize },
+    /// At the stop with this index. If there is none, the last phase called no plugin.
+    At { cycle: u64, stop: usize },
 }
 
 impl CallStepper {
     /// Brings the position up to date with the view, and returns the number of calls before the current one.
     pub(super) fn sync(&mut self, cx: &Cx<'_>) -> Option<usize> {
         let log = call_log(cx)?;
-        let n_before = match *self {
+        let stops = stops(log);
+        let stop = match *self {
             Self::Entering { phase, n_steps } => {
                 // The last phases of a bound pod have nothing to step into.
                 let is_bound =
                     matches!(log.trace.outcome, CycleOutcome::Bound { .. }) && log.trace.next.is_none();
-                let phase = phase.unwrap_or(if is_bound { Phase::Pop } else { log.trace.phase });
-                Some(log.phases.range(..phase).map(|(_, it)| it.calls.len()).sum::<usize>() + n_steps)
+                let phase = phase
+                    .unwrap_or_else(|| if is_bound { Phase::Pop } else { pipeline::current(&log.trace, cx) });
+                let n_earlier: usize = log.phases.range(..phase).map(|(_, it)| it.calls.len()).sum();
+                Some(stops.partition_point(|n_before| *n_before < n_earlier) + n_steps)
             }
-            Self::At { cycle, n_before } if cycle == log.trace.number => Some(n_before),
+            Self::At { cycle, stop } if cycle == log.trace.number => Some(stop),
             Self::At { .. } | Self::Out => None,
         };
-        let n_before = n_before.map(|n| n.min(n_calls(log)));
-        *self = n_before.map_or(Self::Out, |n_before| Self::At { cycle: log.trace.number, n_before });
-        n_before
+        let stop = stop.map(|stop| stop.min(stops.len()));
+        *self = stop.map_or(Self::Out, |stop| Self::At { cycle: log.trace.number, stop });
+        stop.map(|stop| stops.get(stop).copied().unwrap_or_else(|| n_calls(log)))
     }
 
     /// Handles the keys of the stepper. A step into a phase enters `selected`, or else the last phase.
@@ -94,7 +99,7 @@ impl CallStepper {
         let is_in = self.sync(cx).is_some();
         match (action, &mut *self) {
             (Action::StepInto, _) => return self.step_forward(selected, cx),
-            (Action::BackPhase, Self::At { n_before, .. }) if *n_before > 0 => *n_before -= 1,
+            (Action::BackPhase, Self::At { stop, .. }) if *stop > 0 => *stop -= 1,
             (Action::BackPhase | Action::StepPhase | Action::Back, _) if is_in => *self = Self::Out,
             (
                 Action::StepCycle
@@ -121,7 +126,7 @@ impl CallStepper {
         match self {
             Self::Out => *self = Self::Entering { phase: selected, n_steps: 0 },
             Self::Entering { n_steps, .. } => *n_steps += 1,
-            Self::At { n_before, .. } => *n_before += 1,
+            Self::At { stop, .. } => *stop += 1,
         }
         if cx.view.scheduler.cycle.is_none() {
             return next_phase;
@@ -132,10 +137,18 @@ impl CallStepper {
         } else if log.trace.next.is_some() {
             next_phase
         } else {
-            *self = Self::Out;
+            let last = stops(log).len().checked_sub(1);
+            *self = last.map_or(Self::Out, |stop| Self::At { cycle: log.trace.number, stop });
             notice(&format!("Cycle {} has no more calls.", log.trace.number))
         }
     }
+}
+
+/// Returns the calls at which a step ends, each as the number of calls before it. Signing the pod is one step.
+fn stops(log: &CallLog) -> Vec<usize> {
+    let calls = log.phases.values().flat_map(|phase| &phase.calls);
+    let signs: Vec<bool> = calls.map(|call| call.method == Method::SignPod).collect();
+    (0..signs.len()).filter(|at| !signs[*at..].starts_with(&[true, true])).collect()
 }
 
 fn n_calls(log: &CallLog) -> usize {

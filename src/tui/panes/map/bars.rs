@@ -19,6 +19,8 @@ use crate::theme::Role;
 use crate::widgets::text::{self, length};
 
 pub(super) const MAX_NODES: usize = 16;
+/// The width from which twice as many nodes are bars, because their cells would leave the screen empty.
+const WIDE_FROM: u16 = 160;
 /// The number of nodes up to which the blocks have names even without space between the bars.
 const FEW_NODES: usize = 4;
 const MIN_WIDTH: u16 = 40;
@@ -32,6 +34,8 @@ const REJECTED_POD_ROLES: [Role; 2] = [Role::Scrollbar, Role::BarFree];
 const MIN_NAMED: u16 = 5;
 /// The columns of the sign of a pod that arrives or leaves.
 const SIGN_WIDTH: u16 = 2;
+/// The fewest columns from one label of the axis to the next.
+const TICK_DISTANCE: u16 = 8;
 
 /// The geometry of the bars.
 pub(super) struct Bars<'a> {
@@ -52,7 +56,8 @@ impl<'a> Bars<'a> {
     /// Returns the lines for the bars of the nodes, of a Pending pod and of the axis, if there are few enough.
     pub(super) fn preferred_height(n_nodes: usize, width: u16) -> Option<u16> {
         let pitch = if n_nodes <= FEW_NODES { 2 } else { 1 };
-        (n_nodes <= MAX_NODES && width >= MIN_WIDTH).then(|| length((n_nodes + 1) * pitch + 1))
+        let max_nodes = if width >= WIDE_FROM { 2 * MAX_NODES } else { MAX_NODES };
+        (n_nodes <= max_nodes && width >= MIN_WIDTH).then(|| length((n_nodes + 1) * pitch + 1))
     }
 
     /// Returns the bars for an area, or `None` if they do not fit.
@@ -109,6 +114,10 @@ impl<'a> Bars<'a> {
         let notes = bar_at(area.y).right() + 2;
         if self.has_axis {
             self.draw_axis(bar_at(area.y), buf, cx);
+            if !cx.theme.has_colors() {
+                let x = bar_at(area.y).right() + TICK_DISTANCE;
+                cx.put(buf, x, area.y, area.right().saturating_sub(x), &self.legend(cx), Role::Label);
+            }
         }
         let mut lines = (area.y + u16::from(self.has_axis)..area.bottom()).step_by(usize::from(self.pitch));
         let by_column = groups.by_column().map(|(column, node)| (&groups.columns[column], node));
@@ -144,7 +153,8 @@ impl<'a> Bars<'a> {
             let block = Rect { width: self.columns(request).max(1), ..bar_at(y) };
             let label = self.label(pod, block.width);
             draw_block(block, buf, None, &label, Role::StatusUnschedulable, cx);
-            let mut words = format!("requests {} {}", self.resource, amount::short(self.resource, request));
+            let mut words =
+                format!("requests {} {}", self.resource, amount::in_series(self.resource, request));
             if text::width(&label) >= usize::from(block.width) {
                 words = format!("{} {words}", pod.pod.metadata.name);
             }
@@ -152,6 +162,21 @@ impl<'a> Bars<'a> {
             cx.put(buf, x, y, area.right().saturating_sub(x), &words, Role::Muted);
         }
         spots
+    }
+
+    /// Returns the glyph of free capacity.
+    fn track(&self, cx: &Cx<'_>) -> &'static str {
+        match (cx.glyphs.is_ascii, self.is_slim()) {
+            (true, _) => ".",
+            (false, true) => "▁",
+            (false, false) => "░",
+        }
+    }
+
+    /// Names the glyphs of a bar. Blocks of full height have the names of their pods.
+    fn legend(&self, cx: &Cx<'_>) -> String {
+        let free = format!("{} free", self.track(cx));
+        if self.is_slim() { format!("{} pod  {free}", slim_block(2, cx)) } else { free }
     }
 
     /// Returns the width of an amount.
@@ -162,18 +187,17 @@ impl<'a> Bars<'a> {
 
     /// Labels the multiples of a round step.
     fn draw_axis(&self, area: Rect, buf: &mut Buffer, cx: &Cx<'_>) {
-        const MIN_DISTANCE: u16 = 8;
         let unit: i64 = match (self.resource, self.scale) {
             (resources::CPU, 2_000..) => 1_000,
             (resources::CPU, _) => 100,
             _ => 1,
         };
         let mut steps = std::iter::successors(Some(unit), |step| step.checked_mul(2));
-        let Some(step) = steps.find(|step| self.columns(*step) >= MIN_DISTANCE) else { return };
+        let Some(step) = steps.find(|step| self.columns(*step) >= TICK_DISTANCE) else { return };
         for tick in (0..=self.scale / step).map(|n| n * step) {
-            let label = amount::short(self.resource, tick);
+            let label = amount::in_series(self.resource, tick);
             let words = if tick == 0 { self.resource.rsplit('/').next().unwrap_or(&label) } else { &label };
-            cx.put(buf, area.x + self.columns(tick), area.y, MIN_DISTANCE - 1, words, Role::Muted);
+            cx.put(buf, area.x + self.columns(tick), area.y, TICK_DISTANCE - 1, words, Role::Muted);
         }
     }
 
@@ -181,18 +205,18 @@ impl<'a> Bars<'a> {
         let layer = &self.picture.layer;
         let info = &layer.nodes[node];
         let size = self.columns(amount_of(info.allocatable(), self.resource));
-        let (track, slim) = match (cx.glyphs.is_ascii, self.is_slim()) {
-            (true, _) => (".", "="),
-            (false, true) => ("▁", "▆"),
-            (false, false) => ("░", ""),
-        };
+        let track = self.track(cx);
         let class = layer.class_of(node);
         let is_rejected =
             class.is_some_and(|it| !it.is_result && !matches!(it.sign, Sign::Load | Sign::Circle));
         let roles = if is_rejected && self.is_slim() { REJECTED_POD_ROLES } else { POD_ROLES };
         // The victims on a candidate that was not chosen are removed only in the dry run.
         let is_dry_run = class.is_some_and(|it| it.sign == Sign::Diamond);
-        let removal = if is_dry_run { Role::StatusPending } else { Role::StatusUnresolvable };
+        let removal = if is_dry_run {
+            ("?", Role::StatusPending)
+        } else {
+            (cx.glyphs.failure, Role::StatusUnresolvable)
+        };
         cx.put(buf, area.x, area.y, size, &track.repeat(usize::from(size)), Role::BarFree);
         // Pods that leave are next to the free part, which they add to.
         let (leaving, staying): (Vec<_>, Vec<_>) =
@@ -200,7 +224,7 @@ impl<'a> Bars<'a> {
         let arriving = layer.arriving.iter().filter(|(to, _)| *to == node);
         let blocks = (staying.into_iter().map(|pod| (pod, None)))
             .chain(arriving.map(|(_, pod)| (pod, Some(("+", Role::StatusSuccess)))))
-            .chain(leaving.into_iter().map(|pod| (pod, Some((cx.glyphs.failure, removal)))));
+            .chain(leaving.into_iter().map(|pod| (pod, Some(removal))));
         let (mut sum, mut start, mut n_drawn) = (0_i64, 0, 0);
         for (pod, change) in blocks {
             sum = sum.saturating_add(amount_of(&pod.resources.requests, self.resource));
@@ -219,14 +243,7 @@ impl<'a> Bars<'a> {
                         cx,
                     ),
                     None if self.is_slim() => {
-                        _ = cx.put(
-                            buf,
-                            block.x,
-                            block.y,
-                            block.width,
-                            &slim.repeat(usize::from(block.width)),
-                            role,
-                        )
+                        cx.put(buf, block.x, block.y, block.width, &slim_block(block.width, cx), role);
                     }
                     None => draw_block(block, buf, None, &self.label(pod, block.width), role, cx),
                 }
@@ -245,6 +262,13 @@ impl<'a> Bars<'a> {
 
 fn longest<'n>(names: impl Iterator<Item = &'n str>) -> u16 {
     length(names.map(text::width).max().unwrap_or(0))
+}
+
+/// Returns a pod as a low block. Without colors, an edge separates it from the one before.
+fn slim_block(width: u16, cx: &Cx<'_>) -> String {
+    let (edge, fill) = if cx.glyphs.is_ascii { ("|", "=") } else { ("▐", "▆") };
+    let first = if cx.theme.has_colors() { fill } else { edge };
+    format!("{first}{}", fill.repeat(usize::from(width.saturating_sub(1))))
 }
 
 /// Draws a pod. Reversed text is a block also without color, and the edge separates it from the one before.

@@ -175,7 +175,7 @@ impl Grid {
             cx.put(buf, cell.x, cell.y, 1, cx.glyphs.next, Role::Selection);
             return;
         }
-        cx.put(buf, cell.x.saturating_sub(1), cell.y, 1, "[", Role::Selection);
-        cx.put(buf, cell.right() - 1, cell.y, u16::from(cell.width > 1), "]", Role::Selection);
+        cx.put(buf, cell.x.saturating_sub(1), cell.y, 1, "[", Role::Accent);
+        cx.put(buf, cell.right() - 1, cell.y, u16::from(cell.width > 1), "]", Role::Accent);
     }
 }

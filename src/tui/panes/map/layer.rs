@@ -18,14 +18,14 @@ use schedscope_session::{SessionView, WhatIfStatus};
 
 use super::sign::Sign;
 use crate::panes::names;
-use crate::panes::predicted::decision_in;
+use crate::panes::predicted::{decision_in, real_name};
 
 /// A state of a node, with its sign, its name and its test.
 type State = (Sign, &'static str, fn(&Node) -> bool);
 
 /// The states that every layer shows.
 pub(super) const STATES: [State; 2] = [
-    (Sign::Cross, "not ready", |node| {
+    (Sign::NotReady, "not ready", |node| {
         node.status.conditions.iter().any(|it| it.type_ == "Ready" && it.status != "True")
     }),
     (Sign::Cordon, "cordoned", |node| node.spec.unschedulable),
@@ -258,14 +258,16 @@ impl Layer {
                 Class::new(Sign::Feasible, Some(feasible.len()), "feasible").result("feasible"),
             );
         }
+        if let Some(row) = funnel.rows.last().filter(|_| funnel.n_feasible == 0)
+            && let Obstacle::Insufficient(resource) | Obstacle::TooSmall(resource) = &row.reason
+        {
+            self.paint_closest(&self.indexes(&row.nodes), pod, resource);
+        }
         self.paint_states();
-        for (at, row) in funnel.rows.iter().rev().enumerate() {
+        for row in funnel.rows.iter().rev() {
             let (nodes, reason) = (self.indexes(&row.nodes), &row.reason);
             if let Obstacle::Insufficient(resource) | Obstacle::TooSmall(resource) = reason {
                 self.resource.get_or_insert_with(|| resource.clone());
-                if at == 0 && funnel.n_feasible == 0 {
-                    self.paint_closest(&nodes, pod, resource);
-                }
             }
             let (sign, label) = match reason {
                 Obstacle::Insufficient(resource) => (Sign::Square, format!("Insufficient {resource}")),
@@ -287,7 +289,7 @@ impl Layer {
             Some((request.saturating_sub(free), *at)).filter(|(shortage, _)| *shortage > 0)
         };
         let shortages: Vec<(i64, usize)> = nodes.iter().filter_map(shortage).collect();
-        let words = |shortage: i64| format!("{resource} {} short", amount::short(resource, shortage));
+        let words = |shortage: i64| format!("{resource} {} short", amount::in_series(resource, shortage));
         self.details.extend(shortages.iter().map(|(shortage, at)| (*at, words(*shortage))));
         let (least, most) = (shortages.iter().min(), shortages.iter().max());
         if let Some((shortage, at)) = least.filter(|least| most.is_some_and(|most| most.0 > least.0)) {
@@ -305,11 +307,16 @@ impl Layer {
             (None, _) => "Filter",
         };
         let prefix = if is_predicted { "predicted " } else { "" };
-        let title = format!("{prefix}{subject} for {}, cycle {}", trace.pod_key(), trace.number);
+        let title = match real_name(view, trace.number) {
+            Some(name) => format!("{name}: {subject} for {}", trace.pod_key()),
+            None => format!("{prefix}{subject} for {}, cycle {}", trace.pod_key(), trace.number),
+        };
         let mut layer = Self { pod: Some(Arc::clone(&trace.pod_info)), ..Self::blank(nodes, title) };
         if let Some(node) = trace.selected_node() {
             layer.paint_winner(node, &format!("selected {node}"), "selected");
-            layer.selected = view.scheduler.nodes.iter().find(|it| it.name() == node).cloned();
+            // A reconstruction is of another time than the view's nodes.
+            let current = view.scheduler.nodes.iter().find(|it| it.name() == node);
+            layer.selected = current.filter(|_| view.certainty.is_none()).cloned();
             if !matches!(trace.outcome, CycleOutcome::Unschedulable { .. } | CycleOutcome::Error { .. }) {
                 layer.arriving.extend(layer.index_of(node).zip(layer.pod.take()));
             }

@@ -131,8 +131,10 @@ fn topic(cx: &Cx<'_>) -> Topic {
         return Topic::WhatIf;
     }
     let is_paused = cx.view.run_state == RunState::Paused;
-    // Cycles that follow each other at the rate of frames would flicker.
-    let trace = cx.view.scheduler.cycle.as_ref().filter(|_| is_paused);
+    // Cycles that follow each other at the rate of frames would flicker. A live session runs even while it is idle.
+    let is_idle =
+        cx.view.live.is_some() && cx.view.fork_view.is_none() && cx.view.scheduler.counts.active == 0;
+    let trace = cx.view.scheduler.cycle.as_ref().filter(|_| is_paused || is_idle);
     // After a preemption, the pod fits where its victims were, which would contradict the cycle beside the map.
     let is_current = |trace: &CycleTrace| {
         !trace.outcome.is_final() || trace.preemption().is_some_and(|evidence| evidence.selected.is_some())
@@ -140,6 +142,7 @@ fn topic(cx: &Cx<'_>) -> Topic {
     match (cx.selected, cx.selected.and_then(Subject::pod), trace) {
         (Some(Subject::Attempt(number)), _, Some(trace)) if *number == trace.number => Topic::Cycle,
         (Some(Subject::Cell { .. } | Subject::Plugin { .. } | Subject::Phase(_)), _, Some(_)) => Topic::Cycle,
+        (Some(Subject::Evaluation(..)), _, Some(_)) if cx.view.certainty.is_some() => Topic::Cycle,
         (_, Some(pod), Some(trace)) if *pod == trace.pod_key() && is_current(trace) => Topic::Cycle,
         (_, Some(pod), _) => Topic::Pod(pod.clone()),
         _ => Topic::Load,
@@ -188,14 +191,18 @@ impl Pane for NodeMap {
         if nodes.len() >= FILLS_FROM {
             return Content::Fill;
         }
-        let lines = Bars::preferred_height(nodes.len(), width).unwrap_or_else(|| {
+        let grid = {
             let mut measured = self.measured.borrow_mut();
             if measured.0 != nodes.len() {
                 *measured = (nodes.len(), Groups::new(nodes, &self.grouping, Grid::limits(width, u16::MAX)));
             }
-            Grid::preferred(&measured.1, width).height(&measured.1)
-        });
-        Content::Lines(lines.saturating_add(FOOT))
+            Grid::preferred(&measured.1, width).height(&measured.1).saturating_add(FOOT)
+        };
+        Bars::preferred_height(nodes.len(), width).map_or(Content::Lines(grid), |bars| Content::Shrinking {
+            lines: bars + FOOT,
+            from: text::length(nodes.len()),
+            small: grid,
+        })
     }
 
     fn contexts(&self) -> &'static [Context] {

@@ -30,7 +30,7 @@ pub(super) enum Sign {
     Right,
     Bullet,
     Cordon,
-    Cross,
+    NotReady,
     Gain,
 }
 
@@ -72,8 +72,8 @@ impl Sign {
             Self::Left => ("◄", "<", Role::StatusWait),
             Self::Right => ("►", ">", Role::Accent),
             Self::Bullet => ("•", "%", Role::Warning),
-            Self::Cordon => ("⊘", "X", Role::StatusPending),
-            Self::Cross => ("✗", "x", Role::StatusUnresolvable),
+            Self::Cordon => ("≡", "C", Role::StatusPending),
+            Self::NotReady => ("N", "N", Role::StatusUnresolvable),
             Self::Gain => ("▲", "^", Role::StatusSuccess),
         }
     }

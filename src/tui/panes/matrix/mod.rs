@@ -18,13 +18,13 @@ use ratatui::layout::{Position, Rect};
 use ratatui::text::{Line, Span};
 use rustc_hash::FxHashMap;
 
-use schedscope_analysis::explain;
+use schedscope_analysis::explain::{self, Decision};
 use schedscope_api::Str;
 use schedscope_scheduler::framework::runtime::PluginScores;
 use schedscope_scheduler::trace::{CycleTrace, NodeVerdict};
 
 use super::cycle::step_hint;
-use super::{CellKind, Content, Cx, Outcome, Pane, PaneId, Subject};
+use super::{CellKind, Content, Cx, Outcome, Pane, PaneId, Subject, predicted};
 use crate::action::{Action, Context};
 use crate::prepared::{Freshness, Prepared};
 use crate::theme::Role;
@@ -106,6 +106,8 @@ pub struct MatrixPane {
     rejected_area: Rect,
     cache: Prepared<Settings, Cache>,
     pending_selection: Option<PendingSelection>,
+    /// Whether the cycle is a prediction.
+    is_predicted: bool,
 }
 
 /// A node to select once the rows are available.
@@ -244,6 +246,7 @@ impl MatrixPane {
             self.cache = Prepared::default();
             return None;
         };
+        self.is_predicted = predicted::cycle_decision(trace.number, cx) == Decision::Predicted;
         let options = self.options(trace);
         // The cache key is `settings`, not `options`: a newer cycle can change the view options without any user input.
         let cache = self.cache.update(&self.settings, cx.job_request(freshness), |before| {
@@ -461,6 +464,9 @@ impl Pane for MatrixPane {
         let dot = cx.glyphs.dot;
         let mut spans = vec![Span::raw("matrix")];
         if let Some(Cache { trace, options, .. }) = self.cache.get().map(Arc::as_ref) {
+            if self.is_predicted || cx.view.certainty.is_some() {
+                spans.push(Span::raw(format!(" {dot} {}", predicted::cycle_name(cx.view, trace.number))));
+            }
             // The pod name is redundant when the cycle pane is visible.
             if !cx.shown.contains(&PaneId::Cycle) {
                 spans.push(text::span(format!(" of {}", trace.pod_key()), cx.theme.style(Role::Name)));
@@ -624,7 +630,8 @@ impl Pane for MatrixPane {
         let head = if options.kind == CellKind::Score {
             stats.choice.clone()
         } else {
-            explain::cycle_status_line(trace, explain::Decision::Applied)
+            let decision = if self.is_predicted { Decision::Predicted } else { Decision::Applied };
+            explain::cycle_status_line(trace, decision)
         };
         Some(self.settings.query.error.clone().into_iter().chain([head]).chain(rows).collect())
     }

@@ -6,6 +6,7 @@ use rustc_hash::FxHashMap;
 
 use schedscope_analysis::explain;
 use schedscope_api::Str;
+use schedscope_scheduler::config::plugin_names::is_in_tree;
 use schedscope_scheduler::framework::NodeInfo;
 use schedscope_scheduler::trace::{CycleTrace, NodeVerdict, ScoreTrace};
 
@@ -117,20 +118,27 @@ impl CycleStats {
     /// Returns for each column whether it is folded because it does not distinguish between nodes. If none does,
     /// only those of skipped plugins are folded.
     pub(super) fn folded(&self, trace: &CycleTrace, kind: CellKind) -> &[bool] {
+        // The author of a rule or of another plugin looks for its column, even if it changes nothing.
+        let is_custom = |plugin: &str| !is_in_tree(plugin) && trace.explainers.get(plugin).is_some();
         self.by_kind[kind as usize].folded.get_or_init(|| match (kind, &trace.filter, &trace.score) {
             (CellKind::Filter, Some(filter), _) => {
                 let rejects = |plugin: &str| self.rejections.iter().any(|(other, _)| *other == plugin);
                 let has_rejections = filter.plugins.iter().any(|plugin| rejects(plugin));
                 let is_folded = |plugin: &&'static str| {
-                    if has_rejections { !rejects(plugin) } else { filter.skipped.contains(plugin) }
+                    if has_rejections {
+                        !rejects(plugin) && !is_custom(plugin)
+                    } else {
+                        filter.skipped.contains(plugin)
+                    }
                 };
                 filter.plugins.iter().map(is_folded).collect()
             }
             (CellKind::Score, _, Some(score)) => {
                 let is_constant = |values: &[i64]| values.iter().all(|value| Some(value) == values.first());
                 let plugins = score.scores.plugins.iter();
-                let equal: Vec<bool> =
-                    plugins.map(|it| is_constant(&it.raw) && is_constant(&it.normalized)).collect();
+                let equal: Vec<bool> = plugins
+                    .map(|it| !is_custom(it.plugin) && is_constant(&it.raw) && is_constant(&it.normalized))
+                    .collect();
                 if equal.contains(&false) { equal } else { vec![false; equal.len()] }
             }
             _ => Vec::new(),

@@ -117,7 +117,8 @@ impl RowBuilder<'_> {
             parts.push(vec![self.span(format!("{backoff} ends in {left}"), Role::QueueBackoff)]);
         }
         if let Some(node) = &row.nominated_node {
-            parts.push(vec![self.span(format!("Nominated to {node}"), Role::Tie)]);
+            let verb = if predicted::observes(self.cx) { "Would be nominated" } else { "Nominated" };
+            parts.push(vec![self.span(format!("{verb} to {node}"), Role::Tie)]);
         } else if let Some(plugin) = &row.gated_by {
             let gates: Vec<&str> = row.pod.spec.scheduling_gates.iter().map(|gate| &*gate.name).collect();
             let gates = if gates.is_empty() { String::new() } else { format!(": {}", gates.join(", ")) };

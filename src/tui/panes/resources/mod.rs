@@ -71,8 +71,10 @@ impl Pane for ResourcesPane {
             (Some(namespace), Some((kind, name))) => {
                 format!(" of {} {namespace}/{name}", kind.as_str().to_lowercase())
             }
-            (Some(namespace), None) => format!(" in {namespace}"),
-            (None, _) => String::new(),
+            (Some(namespace), None) if self.list.kind != ResourceKind::Namespaces => {
+                format!(" in {namespace}")
+            }
+            _ => String::new(),
         };
         let mut title = Line::from(text::clean(&format!("{}{scope}", self.list.kind.plural())).into_owned());
         let count = self.rows.get().map(|prepared| format!(" {}", prepared.1.count()));

@@ -8,9 +8,11 @@ use ratatui::style::Style;
 
 use schedscope_api::Duration;
 use schedscope_debugger::timeline::{Bin, Point, TimelineMark};
+use schedscope_session::SessionView;
 
 use super::scale::{Axis, Column, Scale, short_duration};
 use crate::panes::Cx;
+use crate::panes::predicted::is_all_predicted;
 use crate::theme::Role;
 use crate::widgets::text;
 
@@ -50,6 +52,8 @@ const ASCII_EIGHTHS: [&str; 7] = ["_", "_", ".", ".", "-", "=", "="];
 /// A small chart below the queues.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Track {
+    ObservedBound,
+    ObservedEvicted,
     Bound,
     Failed,
     Preempted,
@@ -60,7 +64,15 @@ pub(super) enum Track {
 impl Track {
     /// Returns the tracks that have something to show, the most important first.
     pub fn of(total: &Bin) -> Vec<Self> {
-        let all = [Self::Bound, Self::Wait(99), Self::Failed, Self::Preempted, Self::Wait(50)];
+        let all = [
+            Self::ObservedBound,
+            Self::ObservedEvicted,
+            Self::Bound,
+            Self::Wait(99),
+            Self::Failed,
+            Self::Preempted,
+            Self::Wait(50),
+        ];
         let is_shown = |track: &Self| match track {
             Self::Wait(_) => Self::Wait(100).value(total) > 0,
             _ => track.value(total) > 0,
@@ -71,6 +83,8 @@ impl Track {
     /// Returns a count, or a wait in milliseconds.
     fn value(self, bin: &Bin) -> u64 {
         match self {
+            Self::ObservedBound => bin.observed.bound,
+            Self::ObservedEvicted => bin.observed.evicted,
             Self::Bound => bin.bound,
             Self::Failed => bin.failed,
             Self::Preempted => bin.preempted,
@@ -81,9 +95,13 @@ impl Track {
         }
     }
 
-    pub fn name(self) -> String {
+    pub fn name(self, view: &SessionView) -> String {
         match self {
-            Self::Bound => "bound".to_owned(),
+            Self::Bound if is_all_predicted(view) => "would bind".to_owned(),
+            Self::Failed if is_all_predicted(view) => "would fail".to_owned(),
+            Self::Preempted if is_all_predicted(view) => "would preempt".to_owned(),
+            Self::ObservedBound | Self::Bound => "bound".to_owned(),
+            Self::ObservedEvicted => "evicted".to_owned(),
             Self::Failed => "failed".to_owned(),
             Self::Preempted => "preempted".to_owned(),
             Self::Wait(percent) => format!("wait p{percent}"),
@@ -91,18 +109,22 @@ impl Track {
     }
 
     /// Describes the track over the whole timeline.
-    pub fn summary(self, total: &Bin) -> String {
+    pub fn summary(self, view: &SessionView) -> String {
+        let total = &view.timeline.total;
         match self {
             Self::Wait(_) => format!("{} overall", short_duration(Duration::from_millis(self.value(total)))),
+            Self::ObservedBound | Self::ObservedEvicted => format!("{} observed", self.value(total)),
+            _ if is_all_predicted(view) => format!("{} predicted", self.value(total)),
             _ => format!("{} in total", self.value(total)),
         }
     }
 
-    const fn role(self) -> Role {
+    fn role(self, view: &SessionView) -> Role {
         match self {
-            Self::Bound => Role::Accent,
+            Self::Bound | Self::Failed | Self::Preempted if is_all_predicted(view) => Role::Muted,
+            Self::ObservedBound | Self::Bound => Role::Accent,
             Self::Failed => Role::StatusUnschedulable,
-            Self::Preempted => Role::StatusUnresolvable,
+            Self::ObservedEvicted | Self::Preempted => Role::StatusUnresolvable,
             Self::Wait(_) => Role::QueueGated,
         }
     }
@@ -187,8 +209,9 @@ impl Chart<'_> {
         let max = values.iter().copied().max().unwrap_or(0).max(1);
         // An eighth of a row stays free, so that the tracks do not touch.
         let top = max.saturating_add(max.div_ceil((u64::from(height) * 8).max(2) - 1));
+        let role = track.role(self.cx.view);
         for (x, value) in (self.x..).zip(values) {
-            self.bar(buf, Rect::new(x, y, 1, height), &[(value, Ink("█", "#", track.role()))], top);
+            self.bar(buf, Rect::new(x, y, 1, height), &[(value, Ink("█", "#", role))], top);
         }
         let bottom = y + height.saturating_sub(1);
         if height > 1 {
@@ -197,25 +220,29 @@ impl Chart<'_> {
                 self.label(buf, y, &short_duration(Duration::from_millis(peak)));
             } else {
                 self.label(buf, y, &peak.to_string());
-                self.remark(buf, y, 0, "at most in a column", Role::Muted);
             }
         }
-        self.label(buf, bottom, &track.name());
-        self.remark(buf, bottom, 0, &track.summary(&self.scale.timeline.total), track.role());
+        self.label(buf, bottom, &track.name(self.cx.view));
+        self.remark(buf, bottom, 0, &track.summary(self.cx.view), role);
     }
 
     /// Draws values on top of each other. Each that is not zero is at least an eighth of a row high.
     fn bar(&self, buf: &mut Buffer, area: Rect, layers: &[(u64, Ink)], max: u64) {
+        // Only its color shows which layer a partial cell belongs to, so without colors a stack has whole cells.
+        let step = if layers.len() > 1 && !self.cx.theme.has_colors() { 8 } else { 1 };
+        let n_steps = usize::from(area.height) * 8 / step;
+        let shown = || layers.iter().filter(|(value, _)| *value > 0);
         let (mut sum, mut top) = (0_u128, 0);
         let mut tops = Vec::new();
-        for (value, ink) in layers.iter().filter(|(value, _)| *value > 0) {
+        for ((value, ink), n_above) in shown().zip((0..shown().count()).rev()) {
             sum += u128::from(*value);
-            let scaled = (sum * u128::from(area.height) * 8 + u128::from(max / 2)) / u128::from(max);
-            top = usize::try_from(scaled).unwrap_or(usize::MAX).max(top + 1);
-            tops.push((top, *ink));
+            let scaled = (sum * n_steps as u128 + u128::from(max / 2)) / u128::from(max);
+            let highest = n_steps.saturating_sub(n_above);
+            top = usize::try_from(scaled).unwrap_or(usize::MAX).min(highest).max(top + 1);
+            tops.push((top * step, *ink));
         }
         let eighths = if self.cx.glyphs.is_ascii { ASCII_EIGHTHS } else { EIGHTHS };
-        for (y, floor) in (area.y..area.bottom()).rev().zip((0..top).step_by(8)) {
+        for (y, floor) in (area.y..area.bottom()).rev().zip((0..top * step).step_by(8)) {
             let mut above = tops.iter().filter(|(top, _)| *top > floor);
             let Some((end, ink)) = above.next() else { break };
             let (glyph, style) = match eighths.get(end - floor - 1) {

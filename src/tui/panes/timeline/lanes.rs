@@ -13,7 +13,7 @@ use schedscope_scheduler::queue::QueueName;
 use super::chart::{Chart, Ink};
 use super::scale::short_duration;
 use crate::panes::find::Find;
-use crate::panes::{Cx, Subject, names};
+use crate::panes::{Cx, Subject, names, predicted};
 use crate::theme::Role;
 use crate::widgets::text;
 
@@ -27,7 +27,7 @@ const LEGEND: [PodStage; 7] = [
     PodStage::Bound(Duration::ZERO),
 ];
 
-const fn appearance(stage: PodStage) -> (&'static str, Ink) {
+fn appearance(stage: PodStage, cx: &Cx<'_>) -> (&'static str, Ink) {
     match stage {
         PodStage::Queued(QueueName::Active) => ("active", Ink("═", ":", Role::QueueActive)),
         PodStage::Queued(QueueName::Backoff) => ("backoff", Ink("≈", "+", Role::QueueBackoff)),
@@ -36,6 +36,9 @@ const fn appearance(stage: PodStage) -> (&'static str, Ink) {
         }
         PodStage::Scheduling => ("cycle", Ink("●", "o", Role::Text)),
         PodStage::Permit => ("Permit", Ink("◔", "w", Role::StatusWait)),
+        PodStage::Binding if predicted::is_all_predicted(cx.view) => {
+            ("predicted", Ink("»", ">", Role::Accent))
+        }
         PodStage::Binding => ("binding", Ink("»", ">", Role::Accent)),
         PodStage::Bound(_) => ("bound", Ink("✓", "v", Role::StatusSuccess)),
         PodStage::Removed => ("removed", Ink("×", "x", Role::Muted)),
@@ -75,11 +78,11 @@ impl<'a> Workload<'a> {
 }
 
 /// Describes the stage of a pod at a point.
-pub(super) fn status(lane: &Lane, at: Point) -> (String, Role) {
+pub(super) fn status(lane: &Lane, at: Point, cx: &Cx<'_>) -> (String, Role) {
     let Some((_, stage)) = lane.steps.iter().rfind(|(since, _)| since.position <= at.position) else {
         return ("arrives later".to_owned(), Role::Muted);
     };
-    let (name, ink) = appearance(*stage);
+    let (name, ink) = appearance(*stage, cx);
     match stage {
         PodStage::Bound(wait) => (format!("bound after {}", short_duration(*wait)), ink.2),
         _ => (name.to_owned(), ink.2),
@@ -90,7 +93,7 @@ pub(super) fn status(lane: &Lane, at: Point) -> (String, Role) {
 pub(super) fn draw_legend(chart: &Chart<'_>, buf: &mut Buffer, y: u16, heading: &str) {
     let cx = chart.cx;
     cx.put(buf, chart.area.x, y, chart.label_width(), heading, Role::Heading);
-    let entries = LEGEND.into_iter().map(appearance).flat_map(|(name, ink)| {
+    let entries = LEGEND.into_iter().map(|stage| appearance(stage, cx)).flat_map(|(name, ink)| {
         let name = Span::styled(format!(" {name} "), cx.theme.style(Role::Label));
         [Span::styled(ink.glyph(cx), cx.theme.style(ink.2)), name]
     });
@@ -119,9 +122,9 @@ pub(super) fn draw(chart: &Chart<'_>, buf: &mut Buffer, y: u16, name: &str, lane
     }
     for (x, stage) in (chart.x..).zip(cells) {
         if let Some(stage) = stage {
-            appearance(stage).1.put(buf, x, y, cx);
+            appearance(stage, cx).1.put(buf, x, y, cx);
         }
     }
-    let (status, role) = status(lane, chart.current);
+    let (status, role) = status(lane, chart.current, cx);
     chart.remark(buf, y, 0, &status, role);
 }

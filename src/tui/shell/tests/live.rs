@@ -18,6 +18,7 @@ use super::*;
 
 fn live() -> LiveView {
     let operator = OperatorView {
+        read_only: None,
         leadership: Leadership::None,
         lease: None,
         user: UserIdentity { name: "ann".to_owned(), is_from_server: true },

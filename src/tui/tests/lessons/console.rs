@@ -130,7 +130,9 @@ fn lesson_shows_its_cluster_beside_the_question() {
 fn every_lesson_opens_with_the_map_or_the_inspector() {
     for lesson in bundled::course().unwrap() {
         let screen = Console::open(&lesson.id).screen(120, 36);
-        let pane = if lesson.course == "internals" { "inspector" } else { "nodes" };
+        // The inspector would show the answer to the first question about in-flight events.
+        let pane =
+            if lesson.course == "internals" && lesson.id != "in-flight" { "inspector" } else { "nodes" };
         assert!(screen.contains(&format!("├ {pane} ")) || screen.contains(&format!("╭ {pane} ")), "{screen}");
     }
 }
@@ -153,7 +155,29 @@ fn an_answer_shows_its_panel_of_the_inspector_and_the_keys_of_the_pane_work_at_o
     assert!(screen.contains("PreFilterResult restricts the search"), "{screen}");
     console.keys("S");
     let screen = console.screen(120, 36);
-    assert!(screen.contains("call 1 of"), "{screen}");
+    assert!(screen.contains("Filter, call 11 of"), "{screen}");
+}
+
+#[test]
+fn at_80x24_an_answer_shows_rows_of_the_inspector_and_its_instructions_stay() {
+    let mut console = Console::open("domain-counts");
+    console.command("lesson reveal");
+    let screen = console.screen(80, 24);
+    assert!(screen.split_once("╭ inspector").unwrap().1.contains("PreFilterPodTopologySpread"), "{screen}");
+    console.keys("s");
+    let screen = console.screen(80, 24);
+    assert!(screen.contains("The skew is measured"), "{screen}");
+}
+
+#[test]
+fn an_incorrect_answer_leaves_the_map_on_the_screen() {
+    for (width, height) in [(80, 24), (120, 36)] {
+        let mut console = Console::open("preemption");
+        console.keys("n b esc enter");
+        let screen = console.screen(width, height);
+        assert!(screen.contains("catalog is a victim only on node-1"), "{screen}");
+        assert!(screen.contains("Incorrect: catalog") && screen.contains("catalog 100"), "{screen}");
+    }
 }
 
 #[test]
@@ -208,10 +232,12 @@ fn correct_answer_advances_the_session_and_an_incorrect_one_does_not() {
     let mut console = Console::open("filter");
     console.keys("enter 3 enter");
     let screen = console.screen(120, 36);
-    assert!(
-        screen.contains("Incorrect: 3") && screen.contains("NodeResourcesFit rejects node-1"),
-        "{screen}"
-    );
+    assert!(screen.contains("Incorrect: 3") && screen.contains("Step forward to see why"), "{screen}");
+    assert!(!screen.contains("NodeResourcesFit rejects"), "{screen}");
+    assert_eq!(console.n_cycles(), 0);
+    console.keys("n b esc");
+    let screen = console.screen(120, 36);
+    assert!(screen.contains("NodeResourcesFit rejects node-1"), "{screen}");
     assert_eq!(console.n_cycles(), 0);
     console.keys("enter 1 enter");
     let screen = console.screen(120, 36);

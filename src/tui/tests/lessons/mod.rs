@@ -199,6 +199,8 @@ fn a_wrong_answer_is_explained_by_the_trace_and_can_be_tried_again() {
     let (mut course, saved) = open(SMALL);
     let step = course.answer("small").unwrap();
     assert_eq!(step.preset, None, "the session does not move");
+    assert!(course.blocks().contains(&Block::Incorrect("small".to_owned(), Vec::new())));
+    assert!(course.set_n_operations(1), "a step reveals the reason");
     let wrong = course.blocks().into_iter().find_map(|block| match block {
         Block::Incorrect(typed, evidence) => Some((typed, evidence)),
         _ => None,

@@ -26,10 +26,12 @@ fn reason(course: &mut Course, answer: &str) -> String {
     }
 }
 
+/// Opens a question for a learner who has stepped.
 fn open(id: &str, question: usize) -> Course {
     let lessons = course();
     let at = lessons.iter().position(|lesson| lesson.id == id).unwrap();
     let mut course = Course::open(lessons.into(), at, in_tree_registry(), Progress::default(), None).unwrap();
+    course.set_n_operations(usize::MAX);
     for _ in 1..question {
         course.reveal().unwrap();
         course.advance().unwrap();
@@ -62,7 +64,7 @@ fn reasons_state_the_facts_of_the_lessons_manifests() {
     let cases: &[(&str, usize, &str, &[&str])] = &[
         ("queues", 1, "report-job", &["report-job has priority 0", "priority 1000"]),
         ("queues", 2, "3", &["web is Pending", "NodeResourcesFit rejects node-1"]),
-        ("backoff", 1, "backoff", &["Unschedulable", "NodeResourcesFit"]),
+        ("backoff", 1, "backoff", &["postgres: [?] for", "NodeResourcesFit"]),
         ("backoff", 2, "unschedulable", &["NodeAdd", "node-2", "returned Queue"]),
         ("backoff", 3, "yes", &["popped from backoffQ"]),
         ("gates", 1, "1", &["example.com/quota"]),
@@ -83,7 +85,7 @@ fn reasons_state_the_facts_of_the_lessons_manifests() {
         ("volumes", 1, "disk-1", &["NodeResourcesFit rejects node-1"]),
         ("devices", 1, "gpu-0", &["node-1/gpu-0 is unusable", "node-2/gpu-0 is unusable", "40Gi"]),
         ("gangs", 1, "none", &["only 2 of its pods exist"]),
-        ("gangs", 3, "Success", &["GangScheduling returns Wait"]),
+        ("gangs", 3, "Success", &["GangScheduling returns [?] at Permit"]),
         ("profiles", 3, "1", &["no profile is named missing"]),
         ("hints", 2, "yes", &["NodeAdd", "returned Skip"]),
         // The pod is deleted after 10s, and its grace period is 30s.
@@ -92,7 +94,8 @@ fn reasons_state_the_facts_of_the_lessons_manifests() {
         ("reading", 2, "Taint", &["Taint is not the full name"]),
         ("skip", 1, "4", &["NodeAffinity restricts the search to node-1 and node-3"]),
         ("skip", 2, "2", &["Its PreFilter returns Skip"]),
-        ("cycle-state", 1, "3500m", &["2 + 500m", "1500m"]),
+        ("cycle-state", 1, "3500m", &["2 + 500m = [?]", "1500m"]),
+        ("timers", 1, "1s", &["Attempt 2 at [?] (the unschedulablePods timeout)"]),
         ("heaps", 2, "checkout", &["checkout (priority 100) is in podErrorBackoffQ"]),
         ("dry-run", 1, "batch, indexer", &["With batch added back: Insufficient cpu"]),
         ("reading", 3, "yes", &["NodeResourcesFit rejects node-1"]),

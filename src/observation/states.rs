@@ -13,7 +13,8 @@ use schedscope_scheduler::Scheduler;
 use schedscope_scheduler::input::Input;
 use schedscope_scheduler::plugins::volume_binding::SELECTED_NODE;
 
-use super::timeline::{Attempt, Event, Order, Timeline};
+use crate::pod_event::Decision;
+use crate::timeline::{Attempt, Event, Order, Timeline};
 
 /// How far one watch of the cluster's scheduler may lag behind another.
 const MAX_WATCH_LAG: Duration = Duration::from_millis(250);
@@ -25,8 +26,9 @@ const MAX_REORDERED: usize = 12;
 const MAX_NAMED: usize = 3;
 
 /// The events around a decision that the cluster's scheduler may or may not have accounted for.
-pub(super) struct Window<'a> {
+pub struct Window<'a> {
     attempt: &'a Attempt,
+    outcome: Outcome,
     /// The number of the event that revealed the decision.
     observed: u64,
     /// The number of the first event that is known to follow the decision.
@@ -39,6 +41,13 @@ pub(super) struct Window<'a> {
     bindings: Vec<Binding<'a>>,
 }
 
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Outcome {
+    Binding,
+    Rejection,
+    Preemption,
+}
+
 struct Binding<'a> {
     event: &'a Event,
     /// The number of the event that created the pod.
@@ -48,7 +57,7 @@ struct Binding<'a> {
 
 /// One state of a [`Window`].
 #[derive(Clone, Copy, Debug)]
-pub(super) struct State {
+pub struct State {
     /// Number of changes that the scheduler had received.
     n_changes: usize,
     /// The bindings of unknown order before this event number were decided earlier.
@@ -62,17 +71,51 @@ impl<'a> Window<'a> {
     pub fn new(
         timeline: &'a Timeline,
         pod: &Pod,
+        decision: &Decision,
+        attempt: &'a Attempt,
+        observed: u64,
+        objects: &ObjectStore,
+    ) -> Self {
+        let outcome = match decision {
+            Decision::Node(_) => Outcome::Binding,
+            Decision::Unschedulable(_) => Outcome::Rejection,
+        };
+        Self::collect(timeline, pod, outcome, attempt, observed, objects)
+    }
+
+    /// Like [`Self::new`], for a cycle that selected victims.
+    pub(crate) fn of_preemption(
+        timeline: &'a Timeline,
+        pod: &Pod,
+        attempt: &'a Attempt,
+        observed: u64,
+        objects: &ObjectStore,
+    ) -> Self {
+        Self::collect(timeline, pod, Outcome::Preemption, attempt, observed, objects)
+    }
+
+    fn collect(
+        timeline: &'a Timeline,
+        pod: &Pod,
+        outcome: Outcome,
         attempt: &'a Attempt,
         observed: u64,
         objects: &ObjectStore,
     ) -> Self {
         let (mut changes, mut bindings, mut end) = (Vec::new(), Vec::new(), observed);
-        for event in timeline.events() {
+        for event in timeline.events_around(observed) {
             let is_after = event.number > attempt.after;
             if is_after && is_write_of_binding_cycle(event, pod, objects) {
                 end = end.min(event.number);
             }
             if event.object.kind() == Kind::Pod && event.object.metadata().uid == *pod.uid() {
+                continue;
+            }
+            // A scheduler reports a rejection before its next cycle, so rejections are observed in their order, and
+            // it has the nominations of the earlier ones in memory.
+            if (event.is_rejection && outcome != Outcome::Binding)
+                || (event.is_for_preemption && outcome != Outcome::Preemption)
+            {
                 continue;
             }
             match &event.binding {
@@ -92,7 +135,7 @@ impl<'a> Window<'a> {
         }
         let dropped = changes.drain(..changes.len().saturating_sub(MAX_CHANGES)).next_back();
         let start = dropped.map_or(attempt.after, |event| event.number.max(attempt.after));
-        Self { attempt, observed, end, start, changes, bindings }
+        Self { attempt, outcome, observed, end, start, changes, bindings }
     }
 
     /// Returns at most `limit` states, most likely first.
@@ -112,8 +155,8 @@ impl<'a> Window<'a> {
     fn change_counts(&self, limit: usize) -> Vec<usize> {
         let count_before = |number| self.changes.partition_point(|event| event.number < number);
         let (first, last) = (count_before(self.attempt.after), count_before(self.end));
-        if !self.attempt.is_first {
-            // A retry follows the change that caused it.
+        if !self.attempt.is_first || self.outcome == Outcome::Preemption {
+            // A retry follows the change that caused it. An early state would still have the victims of other pods.
             return (0..=last).rev().take(limit).collect();
         }
         // A new pod is attempted at once, unless the queue is long. Its binding may then wait for the rate limiter.
@@ -169,7 +212,7 @@ impl<'a> Window<'a> {
     }
 
     /// Returns a scheduler in `state`. `observed` has every event before the one that revealed the decision.
-    pub(crate) fn scheduler_in(&self, state: State, observed: &Scheduler, now: Time) -> Scheduler {
+    pub fn scheduler_in(&self, state: State, observed: &Scheduler, now: Time) -> Scheduler {
         let mut scheduler = observed.clone();
         let (lacking, added) = self.deviations(state);
         for event in lacking.into_iter().rev() {
@@ -263,7 +306,8 @@ fn replace(scheduler: &mut Scheduler, current: Option<Object>, target: Option<Ob
 }
 
 /// How a state differs from the one in which the decision was observed.
-pub(super) struct Deviations {
+#[derive(Clone, Debug)]
+pub struct Deviations {
     /// The pods that were decided earlier and bound later, with their nodes.
     assumed: Vec<(NamespacedName, Str)>,
     /// The pods that were decided later and bound earlier, with their nodes.

@@ -1,5 +1,5 @@
-# Read-only permissions for `schedscope live`: list and watch on the resources that a scheduler reads. Bind the
-# ClusterRole to the users who are allowed to observe the cluster.
+# Read-only permissions for `schedscope live` and `schedscope serve --observe`: list and watch on the resources that a
+# scheduler reads. Bind the ClusterRole to the users who are allowed to observe the cluster.
 apiVersion: v1
 kind: ServiceAccount
 metadata:

@@ -1,4 +1,4 @@
-# The pods in this namespace do not read Secrets and need no privileges on their nodes.
+# The pods in this namespace do not read Secrets through the API and need no privileges on their nodes.
 apiVersion: v1
 kind: Namespace
 metadata:

@@ -1,28 +1,28 @@
-//! Selects the configuration of `schedscope live`, from the flags and from what the cluster reveals.
+//! Selects the configuration of `live` and `serve --observe`, from the flags and from what the cluster reveals.
 
-use kube::Client;
 use schedscope_api::dump::{ObjectList, SchedulerPod};
 use schedscope_api::inventory::Inventory;
 use schedscope_api::manifest::{self, Source};
 use schedscope_cluster::alternatives::Alternative;
 use schedscope_cluster::list::read_schedulers;
+use schedscope_cluster::read_only::ReadOnlyClient;
 use schedscope_cluster::scheduler_names::scheduler_names_in_use;
 use schedscope_scheduler::config::{Gate, Preset, Release};
 
-use crate::cli::configuration::config_request::ConfigRequest;
+use crate::cli::configuration::config_request::{ConfigRequest, ConfigText};
 use crate::cli::configuration::profiles::{ClusterSchedulers, ResolvedConfig};
 use crate::cli::program::Program;
 use crate::cli::sources::{dump, setup};
 
 /// What a live cluster reveals about its schedulers.
 #[derive(Debug, Default)]
-pub(super) struct LiveSchedulers {
+pub(crate) struct LiveSchedulers {
     cluster: ClusterSchedulers,
     pods: Vec<SchedulerPod>,
 }
 
 /// The configuration of a live session.
-pub(super) struct LiveConfig {
+pub(crate) struct LiveConfig {
     pub resolved: ResolvedConfig,
     /// The version, and what the configuration approximates or omits.
     pub inventory: Inventory,
@@ -31,8 +31,19 @@ pub(super) struct LiveConfig {
 }
 
 impl LiveSchedulers {
-    /// Reads the scheduler names in use, and the flags and configurations of the kube-scheduler pods.
-    pub async fn read(client: &Client, namespace: Option<&str>) -> anyhow::Result<Self> {
+    /// Reads the scheduler names in use, and the flags and configurations of the kube-scheduler pods, unless
+    /// the user has selected a configuration.
+    pub async fn read(
+        client: &ReadOnlyClient,
+        namespace: Option<&str>,
+        request: &ConfigRequest,
+        program: &Program,
+    ) -> anyhow::Result<Self> {
+        // With a configuration of its own, the session may be armed, and must serve no other scheduler names.
+        if !matches!(request.text, ConfigText::Default) || program.configuration.is_some() {
+            return Ok(Self::default());
+        }
+        let client = client.as_client();
         let names = Preset::SCHEDULER_NAMES.map(|(name, _)| name);
         let (names, found) =
             tokio::join!(scheduler_names_in_use(client, &names, namespace), read_schedulers(client));

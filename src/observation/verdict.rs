@@ -9,35 +9,55 @@ use schedscope_scheduler::Scheduler;
 use schedscope_scheduler::framework::Framework;
 use schedscope_scheduler::trace::{CycleOutcome, CycleTrace, NodeVerdict};
 
-use crate::observer::Decision;
+use crate::pod_event::Decision;
 
 /// Maximum number of plugins that a margin names.
 const MAX_PLUGINS: usize = 3;
 
 /// The result of evaluating a pod, relative to the decision of the cluster's scheduler.
-pub(super) enum Verdict {
+#[derive(Clone, Debug)]
+pub enum Verdict {
     /// No node is feasible, as the cluster's scheduler reports.
     Unschedulable,
-    /// The cluster's node is one of these, which have the highest score.
+    /// The cluster's node is one of these, which have the highest score or are the best candidates for preemption.
     Best(Vec<Str>),
-    /// The cluster's node can be the best of a sample of this many feasible nodes.
-    Sampled { size: usize, margin: Option<Margin> },
+    /// The cluster's node can be the best of a sample of the feasible nodes.
+    Sampled {
+        /// The size of the sample.
+        size: usize,
+        /// The lead of the best of all nodes, if nodes are scored.
+        margin: Option<Margin>,
+    },
+    /// The cluster's node has the observed victims, and only this many candidates for preemption are compared.
+    SampledCandidates(usize),
     /// The profile cannot make the decision.
     Impossible(Contradiction),
 }
 
 /// Why a profile cannot make the decision of the cluster's scheduler.
-pub(super) enum Contradiction {
+#[derive(Clone, Debug)]
+pub enum Contradiction {
     /// The cluster's scheduler found no node, but this one is feasible.
     Feasible(Str),
-    /// The cluster's node is rejected, with this message.
-    Rejected { node: Str, message: String },
+    /// The cluster's node is rejected.
+    Rejected {
+        /// The node.
+        node: Str,
+        /// The plugin and its message.
+        message: String,
+    },
     /// The cluster's node is not in the state.
     Missing(Str),
     /// The pod fits on its nominated node, which is not the cluster's.
     Nominated(Str),
     /// Another node has a higher score.
     Outscored(Margin),
+    /// Preemption does not help on the node that the pod was nominated to.
+    NoCandidate(Str),
+    /// Preemption on that node has other victims than the observed ones.
+    OtherVictims(Str),
+    /// Preemption on this other node is less disruptive.
+    BetterCandidate(Str),
     /// A plugin returned this error.
     Error(String),
 }
@@ -45,8 +65,17 @@ pub(super) enum Contradiction {
 impl Verdict {
     /// Evaluates `pod` with `profile` on the state of `scheduler`.
     pub fn new(scheduler: &Scheduler, profile: &Framework, pod: &Arc<Pod>, theirs: &Decision) -> Self {
-        let trace = scheduler.evaluate_with(profile, pod);
-        match (trace.as_ref().map(|trace| (trace, &trace.outcome)), theirs) {
+        Self::of_trace(scheduler, profile, scheduler.evaluate_with(profile, pod).as_ref(), theirs)
+    }
+
+    /// Compares a dry run with `profile` on the state of `scheduler` with the decision.
+    pub(crate) fn of_trace(
+        scheduler: &Scheduler,
+        profile: &Framework,
+        trace: Option<&CycleTrace>,
+        theirs: &Decision,
+    ) -> Self {
+        match (trace.map(|trace| (trace, &trace.outcome)), theirs) {
             (Some((_, CycleOutcome::Unschedulable { .. })), Decision::Unschedulable(_)) => {
                 Self::Unschedulable
             }
@@ -107,7 +136,7 @@ impl Verdict {
     }
 
     /// Returns whether the profile can make the decision.
-    pub(crate) const fn is_possible(&self) -> bool {
+    pub const fn is_possible(&self) -> bool {
         !matches!(self, Self::Impossible(_))
     }
 }
@@ -132,6 +161,16 @@ impl fmt::Display for Verdict {
             Self::Impossible(Contradiction::Nominated(node)) => {
                 write!(f, "the nominated node {node} is feasible")
             }
+            Self::SampledCandidates(size) => write!(f, "only {size} candidates for preemption are compared"),
+            Self::Impossible(Contradiction::NoCandidate(node)) => {
+                write!(f, "preemption does not help on {node}")
+            }
+            Self::Impossible(Contradiction::OtherVictims(node)) => {
+                write!(f, "preemption on {node} selects other victims")
+            }
+            Self::Impossible(Contradiction::BetterCandidate(node)) => {
+                write!(f, "preemption on {node} is less disruptive")
+            }
             Self::Impossible(Contradiction::Outscored(margin)) => margin.fmt(f),
             Self::Impossible(Contradiction::Error(message)) => write!(f, "the evaluation failed: {message}"),
         }
@@ -147,7 +186,9 @@ fn rejection(trace: &CycleTrace, node: &Str) -> Option<String> {
     }
 }
 
-pub(super) struct Margin {
+/// The lead of the best node over another.
+#[derive(Clone, Debug)]
+pub struct Margin {
     leader: Str,
     other: Str,
     total: i64,

@@ -5,12 +5,9 @@
 //! precede it, and is then evaluated on the states that are causally possible. If none of them yields the decision,
 //! it counts as a difference.
 
-mod states;
 #[cfg(test)]
-#[path = "../tests/disagreement/mod.rs"]
+#[path = "tests/disagreement/mod.rs"]
 mod tests;
-mod timeline;
-mod verdict;
 
 use std::collections::{BTreeSet, VecDeque};
 use std::sync::Arc;
@@ -18,16 +15,13 @@ use std::sync::Arc;
 use schedscope_api::objects::Pod;
 use schedscope_api::summary::counted;
 use schedscope_api::{Duration, Object, Time, Uid};
+use schedscope_observation::{Attempt, Delivery, Order, State, Timeline, Verdict, Window};
 use schedscope_scheduler::Scheduler;
 use schedscope_scheduler::framework::Framework;
 use schedscope_scheduler::input::Input;
 
 use crate::alternatives::{Alternative, BestMatch, MatchFinder};
 use crate::observer::{Agreement, Case, Decision, Observer};
-use states::{State, Window};
-pub(crate) use timeline::Delivery;
-use timeline::{Attempt, Order, Timeline};
-use verdict::Verdict;
 
 /// Maximum time to wait for the outcome of pods that were attempted earlier.
 const EARLIER_PODS_TIMEOUT: Duration = Duration::from_secs(5);
@@ -100,10 +94,7 @@ impl Analyzer {
                 Order::Later => {}
             }
         }
-        let mut pod = Arc::clone(pod);
-        if pod.status.nominated_node_name != attempt.nominated_node {
-            Arc::make_mut(&mut pod).status.nominated_node_name = attempt.nominated_node.clone();
-        }
+        let pod = attempt.evaluated_pod(pod);
         verifier.update_snapshot();
         let (observed, verifier) = (self.timeline.next_number(), verifier.clone());
         let analysis =
@@ -167,8 +158,8 @@ impl<'a> Evaluation<'a> {
     }
 
     fn states(&self) -> (Window<'a>, Vec<State>) {
-        let PendingAnalysis { pod, attempt, observed, verifier, .. } = self.analysis;
-        let window = Window::new(self.timeline, pod, attempt, *observed, verifier.objects());
+        let PendingAnalysis { case, pod, attempt, observed, verifier, .. } = self.analysis;
+        let window = Window::new(self.timeline, pod, &case.theirs, attempt, *observed, verifier.objects());
         let limit = NODE_BUDGET / verifier.objects().nodes.len().max(1);
         let states = window.states(limit.clamp(STATE_COUNT_RANGE.0, STATE_COUNT_RANGE.1));
         (window, states)

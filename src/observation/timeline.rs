@@ -1,6 +1,7 @@
 //! The recent watch events that can affect a decision, and what they reveal about the scheduling queue.
 
 use std::collections::{BTreeMap, VecDeque};
+use std::sync::Arc;
 
 use schedscope_api::objects::Pod;
 use schedscope_api::{Kind, Object, Str, Time, Uid};
@@ -9,10 +10,13 @@ use schedscope_scheduler::config::plugin_names::PRIORITY_SORT;
 use schedscope_scheduler::framework::{PodResources, RequestOptions};
 use schedscope_scheduler::input::Input;
 
+use crate::pod_event::Decision;
+
 const MAX_EVENTS: usize = 4_096;
 
+/// How an event was received.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Delivery {
+pub enum Delivery {
     /// In a list, which reveals neither the order nor the time of changes.
     List,
     /// In a watch, in the order in which the cluster's scheduler receives it too.
@@ -21,15 +25,18 @@ pub(crate) enum Delivery {
 
 /// When the cluster's scheduler attempted one pod, relative to another.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Order {
+pub enum Order {
+    /// Before the other pod.
     Earlier,
+    /// After the other pod.
     Later,
+    /// Either is possible.
     Unknown,
 }
 
 /// What is known about the next attempt of the cluster's scheduler for a pending pod.
 #[derive(Clone, Debug)]
-pub(super) struct Attempt {
+pub struct Attempt {
     /// The number of the event that created the pod.
     pub created: u64,
     /// The number of the last event that is known to precede the attempt: the creation or the last failure.
@@ -45,6 +52,15 @@ pub(super) struct Attempt {
 }
 
 impl Attempt {
+    /// Returns the pod as the attempt evaluated it, given its last version before the outcome.
+    pub fn evaluated_pod(&self, pod: &Arc<Pod>) -> Arc<Pod> {
+        let mut pod = Arc::clone(pod);
+        if pod.status.nominated_node_name != self.nominated_node {
+            Arc::make_mut(&mut pod).status.nominated_node_name = self.nominated_node.clone();
+        }
+        pod
+    }
+
     /// Returns when this attempt was made relative to `other`. activeQ sorts by priority, then by arrival.
     pub fn order(&self, other: &Self) -> Order {
         if !self.is_first || !other.is_first || self.scheduler_name != other.scheduler_name {
@@ -60,7 +76,7 @@ impl Attempt {
 }
 
 #[derive(Clone, Debug)]
-pub(super) struct Event {
+pub(crate) struct Event {
     /// The position among all inputs.
     pub number: u64,
     pub received: Time,
@@ -71,24 +87,36 @@ pub(super) struct Event {
     pub is_deletion: bool,
     /// The attempt that resulted in this event, if it is a binding for one of the profiles.
     pub binding: Option<Attempt>,
+    /// Whether a scheduler wrote the event to report a rejection.
+    pub is_rejection: bool,
+    /// Whether only preemption reads what has changed.
+    pub is_for_preemption: bool,
 }
 
+/// The watch events of a cluster, and the attempts that they imply. By default, only the recent ones are retained.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Timeline {
+pub struct Timeline {
     events: VecDeque<Event>,
     pending: BTreeMap<Uid, Attempt>,
     next_number: u64,
+    is_complete: bool,
 }
 
 impl Timeline {
+    /// Creates a timeline that retains all events, including those that affect only preemption.
+    pub(crate) fn complete() -> Self {
+        Self { is_complete: true, ..Self::default() }
+    }
+
     /// Returns the number that the next input gets.
     pub const fn next_number(&self) -> u64 {
         self.next_number
     }
 
-    /// Iterates over the retained events, oldest first.
-    pub fn events(&self) -> impl Iterator<Item = &Event> {
-        self.events.iter()
+    /// Iterates over the retained events near the one with this number, oldest first.
+    pub(crate) fn events_around(&self, number: u64) -> impl Iterator<Item = &Event> {
+        let position = self.events.partition_point(|event| event.number < number);
+        self.events.range(position.saturating_sub(MAX_EVENTS)..self.events.len().min(position + MAX_EVENTS))
     }
 
     /// Returns the next attempt of each pending pod.
@@ -105,11 +133,26 @@ impl Timeline {
             _ => return,
         };
         let (number, object, old) = (self.next_number, object.clone(), old.cloned());
-        let mut event = Event { number, received: now, object, old, is_deletion, binding: None };
+        let is_rejection = matches!(input, Input::Updated { old: Object::Pod(old), new: Object::Pod(new) }
+            if matches!(Decision::between(old, new), Some(Decision::Unschedulable(_))));
+        let mut event = Event {
+            number,
+            received: now,
+            object,
+            old,
+            is_deletion,
+            binding: None,
+            is_rejection,
+            is_for_preemption: false,
+        };
         self.next_number += 1;
         event.binding = self.update_pending(&event, delivery, scheduler);
-        if delivery == Delivery::Watch && can_affect_decisions(&event, scheduler) {
-            if self.events.len() == MAX_EVENTS {
+        if delivery == Delivery::List {
+            return;
+        }
+        event.is_for_preemption = !can_affect_decisions(&event, scheduler);
+        if !event.is_for_preemption || (self.is_complete && can_affect_victims(&event)) {
+            if self.events.len() == MAX_EVENTS && !self.is_complete {
                 self.events.pop_front();
             }
             self.events.push_back(event);
@@ -146,7 +189,15 @@ impl Timeline {
             scheduler_name: pod.spec.scheduler_name.clone(),
         };
         let attempt = match previous {
-            Some(previous) if old.is_some_and(|old| failure(old) == failure(pod)) => previous,
+            Some(mut previous)
+                if !event.is_rejection && old.is_some_and(|old| failure(old) == failure(pod)) =>
+            {
+                // A preemptor of higher priority clears the nomination.
+                if pod.status.nominated_node_name.is_empty() {
+                    previous.nominated_node = Str::default();
+                }
+                previous
+            }
             Some(previous) => next(previous.created, false),
             None => {
                 let is_sorted = profile.plugins.queue_sort.iter().all(|it| it.name() == PRIORITY_SORT);
@@ -164,6 +215,14 @@ impl Timeline {
 
 fn failure(pod: &Pod) -> Option<(&str, &str)> {
     pod.condition("PodScheduled").map(|condition| (&*condition.reason, &*condition.message))
+}
+
+/// Returns whether an update changes the order in which preemption selects victims.
+fn can_affect_victims(event: &Event) -> bool {
+    match (&event.old, &event.object) {
+        (Some(Object::Pod(old)), Object::Pod(new)) => old.status.start_time != new.status.start_time,
+        (_, object) => object.kind() == Kind::PodDisruptionBudget,
+    }
 }
 
 /// Returns whether an event changes anything that a scheduling cycle of another pod reads.

@@ -1,0 +1,62 @@
+//! Words the events of pods, and the certainty of a reconstruction.
+
+use schedscope_api::Time;
+use schedscope_observation::{Certainty, PodEvent, PodEventKind, Reconstruction};
+
+use crate::explain::report::model::{CertaintyReport, EventReport};
+
+pub(super) fn event_report(event: &PodEvent) -> EventReport {
+    let node = &event.pod.spec.node_name;
+    let on_node = if node.is_empty() { String::new() } else { format!(" on {node}") };
+    let (kind, message) = match &event.kind {
+        PodEventKind::Created => ("created", format!("Created{on_node}")),
+        PodEventKind::Listed => ("listed", format!("First seen{on_node}")),
+        PodEventKind::Bound => ("bound", format!("Bound to {node}")),
+        PodEventKind::Rejected { message, nominated } => {
+            let counts = message.split(". ").next().unwrap_or_default().trim_end_matches('.');
+            match nominated {
+                Some(node) => ("nominated", format!("Nominated to {node}: {counts}")),
+                None => ("rejected", format!("Rejected: {counts}")),
+            }
+        }
+        PodEventKind::Preempted => ("preempted", format!("Preempted{on_node}")),
+        PodEventKind::Disrupted(reason) => ("disrupted", format!("Disrupted{on_node}: {reason}")),
+        PodEventKind::Terminating => ("terminating", "Terminating".to_owned()),
+        PodEventKind::Deleted if has_finished(event) => ("deleted", "Finished or deleted".to_owned()),
+        PodEventKind::Deleted => ("deleted", "Deleted".to_owned()),
+    };
+    let message = if event.gap_start.is_some() { message + " (in a gap)" } else { message };
+    let (time, gap_start) = (event.at.to_rfc3339_nanos(), event.gap_start.map(Time::to_rfc3339_nanos));
+    EventReport { time, gap_start, pod: event.pod.key().to_string(), kind, message }
+}
+
+/// Words the time of an event: `at TIME`, or `in a gap from TIME to TIME`.
+pub(super) fn when(event: &PodEvent) -> String {
+    let end = event.at.to_rfc3339();
+    match event.gap_start {
+        Some(start) => format!("in a gap from {} to {end}", start.to_rfc3339()),
+        None => format!("at {end}"),
+    }
+}
+
+/// Returns whether a pod may have left the watch because its containers exited.
+pub(super) fn has_finished(event: &PodEvent) -> bool {
+    let pod = &event.pod;
+    pod.is_assigned() && !pod.is_terminating() && pod.condition("DisruptionTarget").is_none()
+}
+
+pub(super) fn certainty_report(reconstruction: &Reconstruction) -> CertaintyReport {
+    const STATE: &str = "on a state that the scheduler can have seen";
+    let verdict = &reconstruction.verdict;
+    let (level, nodes, message) = match reconstruction.certainty() {
+        Certainty::Reproduced => ("reproduced", None, format!("reproduced {STATE}")),
+        tied @ Certainty::Tied(n) => ("tied", Some(n), format!("reproduced as {tied} {STATE}")),
+        Certainty::Sampled(size) => {
+            ("sampled", Some(size), format!("possible, but not verifiable: {verdict}"))
+        }
+        Certainty::NotReproduced => {
+            ("notReproduced", None, format!("not reproduced. On the most likely state, {verdict}"))
+        }
+    };
+    CertaintyReport { level, nodes, message }
+}

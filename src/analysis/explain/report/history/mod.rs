@@ -1,0 +1,11 @@
+//! Reports what happened to a pod or a workload in a recording: the real decisions, not the recorded predictions.
+
+mod events;
+mod eviction;
+mod pod;
+mod query;
+mod workload;
+
+pub use pod::FoundPod;
+pub use query::{HistoryError, HistoryQuery, HistoryReport};
+pub use workload::explain_workload;

@@ -1,0 +1,415 @@
+//! Reports a pod's real decision, and how the pod ended.
+
+use std::sync::Arc;
+
+use schedscope_api::inventory::Inventory;
+use schedscope_api::objects::{Pod, PodCondition};
+use schedscope_api::{Kind, Object, Str, Time};
+use schedscope_observation::{
+    Certainty, ClusterHistory, MissingInput, PodEvent, PodEventKind, PodHistory, Preemptor, Reconstruction,
+};
+use schedscope_sandbox::Sandbox;
+use schedscope_scheduler::input::Input;
+use schedscope_scheduler::trace::CycleTrace;
+
+use super::events::{certainty_report, event_report, has_finished, when};
+use super::eviction::explain_eviction;
+use super::query::{HistoryError, HistoryQuery, HistoryReport, gap_remark, selector};
+use crate::assumed::{Answer, Outcome, Warnings};
+use crate::causes::{ClusterState, as_clause};
+use crate::explain::report::build::{EXTENDERS_NOTE, empty_report, explain_with_trace};
+use crate::explain::report::decision::{RecordedCycle, explain_decision};
+use crate::explain::report::model::{DecisionReport, Explanation, PodStatus, VictimReport};
+use crate::explain::report::summary::{Summary, sentence};
+use crate::explain::{cycle, listed};
+
+/// Maximum number of victims that a sentence names.
+const MAX_NAMED: usize = 5;
+
+/// The pod that a query selects.
+#[derive(Clone, Debug)]
+pub struct FoundPod {
+    query: HistoryQuery,
+    /// What happened to the pod.
+    pub history: PodHistory,
+    /// The last earlier pod with the same name that has a [`notable_end`].
+    namesake: Option<PodHistory>,
+}
+
+impl FoundPod {
+    /// Finds the pod that had the query's name at its time, or else the last one before it, or else the first one.
+    /// Returns `None` if no such pod has an event.
+    ///
+    /// # Errors
+    /// Returns an error if the log cannot be read, or the name is ambiguous.
+    pub fn find(query: &HistoryQuery, history: &ClusterHistory<'_>) -> Result<Option<Self>, HistoryError> {
+        let mut pods = query.pods(history, Time::ZERO, |pod| *pod.metadata.name == *query.name)?;
+        let position = match query.at {
+            None => pods.len().saturating_sub(1),
+            Some(at) => {
+                let is_later = |end: &PodEvent| end.at > at || end.at == at && end.gap_start.is_none();
+                let exists = |pod: &PodHistory| !pod.starts_after(at) && pod.end().is_none_or(is_later);
+                let last_before = || pods.iter().rposition(|pod| !pod.starts_after(at));
+                pods.iter().position(exists).or_else(last_before).unwrap_or(0)
+            }
+        };
+        pods.truncate(position + 1);
+        Ok(pods.pop().map(|found| Self {
+            query: query.clone(),
+            history: found,
+            namesake: pods.into_iter().rfind(|pod| notable_end(pod).is_some()),
+        }))
+    }
+
+    /// Reports the pod's decision at the query's time. `recorded` is its last cycle, if the recorded scheduler can have
+    /// made the decision. Returns `None` if nothing has happened to the pod since it was first seen.
+    ///
+    /// # Errors
+    /// Returns an error if the log cannot be read, or the node to compare with did not exist.
+    pub fn explain(
+        &self,
+        history: &mut ClusterHistory<'_>,
+        recorded: Option<&RecordedCycle<'_>>,
+    ) -> Result<Option<HistoryReport>, HistoryError> {
+        let (pod, (since, at)) = (&self.history, self.query.period(history));
+        let mut events = pod.events.clone();
+        let mut report = match (recorded, pod.decision_at(at)) {
+            (Some(cycle), None) => self.of_cycle(cycle)?,
+            (Some(cycle), Some(_)) if self.took_effect(cycle, history)? => self.of_cycle(cycle)?,
+            (_, Some(decision)) => {
+                let mut report = self.of_decision(decision, history)?;
+                events.extend(self.add_preemptions(&mut report.explanation, decision, history)?);
+                report
+            }
+            (None, None) => match self.without_decision() {
+                Some(report) => report,
+                None => return Ok(None),
+            },
+        };
+        self.add_end(&mut report, history)?;
+        let explanation = &mut report.explanation;
+        let first = pod.events.first().filter(|first| first.kind == PodEventKind::Created);
+        let last = pod.end().map_or(history.time_span().1, |end| end.at);
+        explanation.diagnosis.remarks.extend(gap_remark(history, first.map_or(Time::ZERO, |it| it.at), last));
+        if let Some(namesake) = &self.namesake
+            && let Some(event) = notable_end(namesake)
+        {
+            let node = &event.pod.spec.node_name;
+            let what = if event.is_end() { "deleted".to_owned() } else { format!("preempted on {node}") };
+            let remark = format!("An earlier pod with this name was {what} {}.", when(event));
+            explanation.diagnosis.remarks.push(remark);
+            report.related = selector(namesake);
+        }
+        events.sort_by_key(|event| event.at);
+        explanation.events = events.iter().filter(|event| event.at >= since).map(event_report).collect();
+        explanation.headline = explanation.diagnosis.headline.clone();
+        let has_node = pod.pod.is_assigned() && pod.end().is_none();
+        explanation.assigned_to = has_node.then(|| pod.pod.spec.node_name.to_string());
+        if explanation.eviction.is_some() {
+            explanation.status = PodStatus::Evicted;
+        } else if pod.end().is_some() {
+            explanation.status = PodStatus::Deleted;
+        }
+        report.pending = pod.is_pending().then(|| Arc::clone(&pod.pod));
+        Ok(Some(report))
+    }
+
+    /// Returns whether the watch events confirm a recorded cycle. One of a standby or disarmed scheduler has no effect.
+    fn took_effect(
+        &self,
+        cycle: &RecordedCycle<'_>,
+        history: &ClusterHistory<'_>,
+    ) -> Result<bool, HistoryError> {
+        let pod = &self.history.pod;
+        if pod.is_assigned() && cycle.trace.selected_node() != Some(&pod.spec.node_name) {
+            return Ok(false);
+        }
+        let traces = [Some(cycle.trace), cycle.preemption].into_iter().flatten();
+        let candidates = traces.filter_map(|trace| trace.preemption()?.selected_candidate());
+        // A victim that is terminating or not yet bound is not marked.
+        let victims = candidates.flat_map(|it| &it.victims.pods).filter(|it| !it.pod.is_terminating());
+        for victim in victims {
+            let found =
+                history.pods(Some(&victim.pod.metadata.name), Time::ZERO, |it| it.uid() == victim.uid())?;
+            let is_evicted =
+                |it: &PodHistory| it.find(&PodEventKind::Preempted).is_some() || !it.pod.is_assigned();
+            if !found.iter().any(is_evicted) {
+                return Ok(false);
+            }
+        }
+        Ok(true)
+    }
+
+    fn of_cycle(&self, cycle: &RecordedCycle<'_>) -> Result<HistoryReport, HistoryError> {
+        let pod = &self.history.pod;
+        let node = Some(&pod.spec.node_name).filter(|node| !node.is_empty());
+        Ok(HistoryReport {
+            explanation: explain_decision(cycle, node, self.query.against.as_ref())?,
+            warnings: warnings(cycle.sandbox, cycle.trace),
+            ..HistoryReport::default()
+        })
+    }
+
+    fn of_decision(
+        &self,
+        event: &PodEvent,
+        history: &mut ClusterHistory<'_>,
+    ) -> Result<HistoryReport, HistoryError> {
+        let reconstruction = match history.reconstruct(event)? {
+            Ok(reconstruction) => reconstruction,
+            Err(missing) => return Ok(self.without_reconstruction(event, missing)),
+        };
+        let sandbox = sandbox_before(&reconstruction, history);
+        let explanation =
+            explain_reconstruction(event, &reconstruction, &sandbox, self.query.against.as_ref())?;
+        let certainty = reconstruction.certainty();
+        Ok(HistoryReport {
+            explanation,
+            warnings: warnings(&sandbox, &reconstruction.trace),
+            reconstruction: Some((reconstruction.trace, certainty)),
+            is_inconclusive: certainty == Certainty::NotReproduced,
+            ..HistoryReport::default()
+        })
+    }
+
+    fn without_reconstruction(&self, event: &PodEvent, missing: MissingInput) -> HistoryReport {
+        let (key, when, spec) = (event.pod.key(), when(event), &event.pod.spec);
+        let mut report = self.plain(format!("Pod {key} was bound to {} {when}", spec.node_name));
+        let Explanation { diagnosis: summary, status, .. } = &mut report.explanation;
+        if let PodEventKind::Rejected { message, .. } = &event.kind {
+            summary.headline = format!("Pod {key} was rejected {when}.");
+            (summary.message, summary.is_placed) = (Some(message.to_string()), false);
+            *status = PodStatus::Pending;
+        }
+        let lacks = match missing {
+            MissingInput::State => "state of that time".to_owned(),
+            MissingInput::Profile => format!("profile for {}", spec.scheduler_name),
+            MissingInput::PendingPod => "state in which the pod was pending".to_owned(),
+        };
+        summary.remarks.push(format!("The decision is not reproduced: the recording has no {lacks}."));
+        HistoryReport { is_inconclusive: true, ..report }
+    }
+
+    /// Adds the pod's preemptions up to the decision or the query's time, and returns the evictions of their victims.
+    fn add_preemptions(
+        &self,
+        explanation: &mut Explanation,
+        decision: &PodEvent,
+        history: &mut ClusterHistory<'_>,
+    ) -> Result<Vec<PodEvent>, HistoryError> {
+        let until = decision.at.max(self.query.period(history).1);
+        let mut preemptions = history.preemptions(&self.history)?;
+        preemptions.retain(|(_, it)| it.at <= until);
+        let remarks = &mut explanation.diagnosis.remarks;
+        remarks.extend(preemptions.iter().map(|(node, it)| preemption_remark(node, it, decision)));
+        let mut earlier = self.history.events.iter().filter(|it| it.at < decision.at);
+        if !decision.pod.is_assigned()
+            && decision.pod.status.nominated_node_name.is_empty()
+            && let Some(last) = earlier.rfind(|it| !it.pod.status.nominated_node_name.is_empty())
+        {
+            remarks.push(format!("It has lost its nomination to {}.", last.pod.status.nominated_node_name));
+        }
+        let victims: Vec<PodEvent> = preemptions.into_iter().flat_map(|(_, it)| it.victims).collect();
+        if let Some(decision) = &mut explanation.decision {
+            let report =
+                |it: &PodEvent| VictimReport { pod: it.pod.key().to_string(), priority: it.pod.priority() };
+            decision.victims = victims.iter().map(report).collect();
+        }
+        Ok(victims)
+    }
+
+    /// Reports why the log has no decision for the pod, unless its current state is the better answer.
+    fn without_decision(&self) -> Option<HistoryReport> {
+        let PodHistory { pod, events } = &self.history;
+        let (key, node) = (pod.key(), &pod.spec.node_name);
+        let headline = match &events.first()?.kind {
+            _ if self.history.is_pending() => return None,
+            _ if !pod.is_assigned() => format!("Pod {key} had no node, and no decision for it was observed"),
+            PodEventKind::Created => {
+                format!("Pod {key} was created with the node name {node}, so no scheduler selected that node")
+            }
+            PodEventKind::Listed if events.len() == 1 => return None,
+            _ => format!(
+                "Pod {key} was already on {node} when it was first seen, so its binding is not recorded"
+            ),
+        };
+        Some(self.plain(headline))
+    }
+
+    /// Returns a report without an evaluation.
+    fn plain(&self, headline: String) -> HistoryReport {
+        let pod = &self.history.pod;
+        let explanation = Explanation {
+            status: if pod.is_assigned() { PodStatus::Placed } else { PodStatus::Pending },
+            diagnosis: Summary {
+                headline: sentence(headline),
+                is_placed: pod.is_assigned(),
+                ..Summary::default()
+            },
+            ..empty_report(pod)
+        };
+        HistoryReport { explanation, ..HistoryReport::default() }
+    }
+
+    /// Adds the pod's eviction and deletion. A preemption becomes the headline.
+    fn add_end(
+        &self,
+        report: &mut HistoryReport,
+        history: &mut ClusterHistory<'_>,
+    ) -> Result<(), HistoryError> {
+        let Explanation { diagnosis: summary, decision, eviction, .. } = &mut report.explanation;
+        for event in &self.history.events {
+            let when = when(event);
+            match &event.kind {
+                PodEventKind::Bound if !summary.is_placed => {
+                    summary.remarks.push(format!("It was bound to {} {when}.", event.pod.spec.node_name));
+                }
+                PodEventKind::Preempted if eviction.is_none() => {
+                    let preemptor = history.preemptor(event)?;
+                    let (found, headline, mut remarks) = explain_eviction(event, &preemptor);
+                    remarks.push(std::mem::replace(&mut summary.headline, headline));
+                    summary.remarks.splice(0..0, remarks);
+                    *eviction = Some(found);
+                    report.is_inconclusive |=
+                        !matches!(&preemptor, Preemptor::Known(it) if it.verdict.is_possible());
+                    if let Preemptor::Known(preemption) = preemptor {
+                        report
+                            .warnings
+                            .merge(warnings(&sandbox_before(&preemption, history), &preemption.trace));
+                        report
+                            .reconstruction
+                            .get_or_insert_with(|| (preemption.trace.clone(), preemption.certainty()));
+                    }
+                }
+                PodEventKind::Disrupted(reason) => {
+                    summary.remarks.push(format!(
+                        "It was disrupted {when} with the reason {reason}, not by preemption."
+                    ));
+                }
+                PodEventKind::Deleted => {
+                    let or_finished = if has_finished(event) { ", or finished then" } else { "" };
+                    summary.remarks.push(format!("It was deleted {when}{or_finished}."));
+                    decision.iter_mut().for_each(|it| it.deleted_at = Some(event.at.to_rfc3339_nanos()));
+                }
+                _ => {}
+            }
+        }
+        Ok(())
+    }
+}
+
+/// Returns the pod's preemption, or else its deletion in a gap, which may have been a preemption.
+fn notable_end(pod: &PodHistory) -> Option<&PodEvent> {
+    pod.find(&PodEventKind::Preempted).or_else(|| pod.end().filter(|end| end.gap_start.is_some()))
+}
+
+fn sandbox_before(reconstruction: &Reconstruction, history: &ClusterHistory<'_>) -> Sandbox {
+    let at = reconstruction.at;
+    let inventory = history.inventory(at);
+    let inventory = Inventory { captured_at: inventory.is_snapshot.then_some(at), ..inventory };
+    Sandbox::resume(reconstruction.before.clone(), at, at, []).with_inventory(inventory)
+}
+
+/// Returns the warnings about the kinds that a cycle reads and the input lacks.
+fn warnings(before: &Sandbox, trace: &CycleTrace) -> Warnings {
+    // The pod's condition is about an earlier cycle, so it must not be compared with this one. A pod without any
+    // condition could be a manifest that has not passed admission.
+    let mut pod = Pod::clone(&trace.pod_info.pod);
+    let (type_, status) = ("PodScheduled".to_owned(), "Unknown".to_owned());
+    pod.status.conditions = vec![PodCondition { type_, status, ..PodCondition::default() }];
+    let (pod, now, mut scheduler) = (Arc::new(pod), before.now(), before.scheduler().clone());
+    if let Some(old) = scheduler.objects().get(Kind::Pod, &pod.key()) {
+        scheduler.handle(now, Input::Updated { old, new: Object::Pod(Arc::clone(&pod)) });
+    }
+    let sandbox =
+        Sandbox::resume(scheduler, now, now, []).with_inventory(Inventory::clone(before.inventory()));
+    Answer::for_pod(&sandbox, pod, Outcome::Counted).warnings()
+}
+
+fn explain_reconstruction(
+    event: &PodEvent,
+    reconstruction: &Reconstruction,
+    before: &Sandbox,
+    against: Option<&Str>,
+) -> Result<Explanation, HistoryError> {
+    let (key, time, trace) = (event.pod.key(), event.at.to_rfc3339(), &reconstruction.trace);
+    let node = Some(&event.pod.spec.node_name).filter(|node| !node.is_empty());
+    // Without a selection, the comparison shows how far the real node is from the best one.
+    let unselected =
+        node.filter(|node| trace.selection.is_none() && reconstruction.before.is_node_cached(node));
+    let mut explanation =
+        explain_with_trace(ClusterState::of(before), &key, against.or(unselected), Some(trace))?;
+    let summary = &mut explanation.diagnosis;
+    let (outcome, status) = if let PodEventKind::Rejected { message, .. } = &event.kind {
+        let cause = summary.cause.as_ref().filter(|_| summary.feasible == 0);
+        let cause = cause.map_or("it fit on no node".to_owned(), |cause| as_clause(&cause.message));
+        summary.headline = sentence(format!("Pod {key} was rejected at {time}: {cause}"));
+        (summary.message, summary.is_placed) = (Some(message.to_string()), false);
+        ("unschedulable", PodStatus::Pending)
+    } else {
+        let headline = format!("Pod {key} was bound to {} at {time}.", event.pod.spec.node_name);
+        let (feasible, funnel) = (summary.feasible, std::mem::take(&mut summary.funnel));
+        *summary = Summary { headline, feasible, funnel, is_placed: true, ..Summary::default() };
+        ("bound", PodStatus::Placed)
+    };
+    let certainty = certainty_report(reconstruction);
+    summary.remarks.insert(0, sentence(format!("The decision is {}", certainty.message)));
+    if reconstruction.has_other_counts {
+        summary
+            .remarks
+            .insert(1, "The scheduler's message counts the nodes differently than that state.".to_owned());
+    }
+    summary.remarks.extend(reconstruction.before.has_extenders().then(|| EXTENDERS_NOTE.to_owned()));
+    if !reconstruction.deviations.is_empty() {
+        explanation.notes.push(format!("The pod is evaluated {}.", reconstruction.deviations));
+    }
+    if let Some(choice) = explanation.choice.as_mut().filter(|choice| choice.ties.len() > 1) {
+        choice.sentence = format!(
+            "{} nodes share the highest score; the scheduler can select any of them.",
+            choice.ties.len()
+        );
+    }
+    let decision = DecisionReport {
+        time: event.at.to_rfc3339_nanos(),
+        outcome,
+        node: node.map(ToString::to_string),
+        certainty: Some(certainty),
+        ..DecisionReport::default()
+    };
+    Ok(Explanation {
+        status,
+        next: String::new(),
+        queue: None,
+        preemption: explanation.preemption.take().filter(|_| trace.post_filter.is_some()),
+        decision: Some(decision),
+        ..explanation
+    })
+}
+
+/// Words a preemption with its victims. The certainty of `decision` is reported elsewhere.
+fn preemption_remark(node: &Str, preemption: &Reconstruction, decision: &PodEvent) -> String {
+    let pod = preemption.pod();
+    let (time, is_own) = (preemption.at.to_rfc3339(), preemption.at == decision.at);
+    let start = if pod.status.nominated_node_name == *node {
+        format!("It preempted again on {node} at {time}")
+    } else {
+        format!("It was nominated to {node} at {time}")
+    };
+    let victims: Vec<String> = preemption.victims.iter().map(|it| it.pod.key().to_string()).collect();
+    let others = preemption.before.objects().pods.on_node(node).into_iter();
+    let leaving =
+        others.filter(|it| it.priority() < pod.priority() && (it.is_terminating() || it.is_preempted()));
+    let leaving: Vec<String> = leaving.map(|it| it.key().to_string()).collect();
+    let certainty = if is_own { String::new() } else { format!(" ({})", preemption.certainty()) };
+    match preemption.trace.preemption() {
+        _ if victims.is_empty() && leaving.is_empty() => {
+            format!("{start}. No observed eviction is known to be for it.")
+        }
+        _ if victims.is_empty() => format!(
+            "{start}, to use the capacity of {}, whose termination had already started.",
+            listed(&leaving, MAX_NAMED)
+        ),
+        Some(evidence) => format!("{start}: {}{certainty}.", cycle::preemption(evidence)),
+        None => format!("{start}, and evicted {}{certainty}.", listed(&victims, MAX_NAMED)),
+    }
+}

@@ -1,0 +1,123 @@
+//! A query about the history of a cluster, and its report.
+
+use std::sync::Arc;
+
+use schedscope_api::objects::Pod;
+use schedscope_api::{Duration, NamespacedName, Str, Time};
+use schedscope_observation::{Certainty, ClusterHistory, LogError, PodHistory};
+use schedscope_scheduler::trace::CycleTrace;
+
+use crate::analysis::AnalysisError;
+use crate::assumed::Warnings;
+use crate::explain::report::model::Explanation;
+use crate::explain::{counted, listed};
+
+/// Maximum number of namespaces that an error lists.
+const MAX_LISTED: usize = 5;
+
+/// An error that ends a [`HistoryQuery`].
+#[derive(Debug, thiserror::Error)]
+pub enum HistoryError {
+    /// The recording cannot be read.
+    #[error(transparent)]
+    Log(#[from] LogError),
+    /// The node to compare with did not exist.
+    #[error(transparent)]
+    Analysis(#[from] AnalysisError),
+    /// The query has no namespace, and several have the name.
+    #[error("{name} is in several namespaces; select one of these with -n: {}", listed(.namespaces, MAX_LISTED))]
+    Ambiguous {
+        /// The name.
+        name: String,
+        /// The namespaces.
+        namespaces: Vec<Str>,
+    },
+}
+
+/// What to report about the pod or the workload with a name.
+#[derive(Clone, Debug, Default)]
+pub struct HistoryQuery {
+    /// Without a namespace, the name is looked up in `default`, and then in the only namespace that has it.
+    pub namespace: Option<String>,
+    /// The name of the pod or the workload.
+    pub name: String,
+    /// The time that selects among the decisions and among the pods with one name. The default is the end.
+    pub at: Option<Time>,
+    /// How far before `at` the list of events starts. The default is the start.
+    pub since: Option<Duration>,
+    /// A node to compare with the selected one.
+    pub against: Option<Str>,
+}
+
+/// What happened to a pod or a workload.
+#[derive(Clone, Debug, Default)]
+pub struct HistoryReport {
+    /// The report. [`render_history`](crate::explain::report::render_history) renders it.
+    pub explanation: Explanation,
+    /// The warnings about incomplete input.
+    pub warnings: Warnings,
+    /// The reconstructed cycle that the report is about, if there is one.
+    pub reconstruction: Option<(CycleTrace, Certainty)>,
+    /// Whether the reasons for a decision or an eviction are unknown.
+    pub is_inconclusive: bool,
+    /// The pod, if it is still Pending at the end.
+    pub pending: Option<Arc<Pod>>,
+    /// A related pod that is worth a query of its own, and a time that selects it.
+    pub related: Option<(NamespacedName, Time)>,
+}
+
+impl HistoryQuery {
+    /// Returns the times between which events are listed.
+    pub(super) fn period(&self, history: &ClusterHistory<'_>) -> (Time, Time) {
+        let (first, last) = history.time_span();
+        let end = self.at.unwrap_or(last);
+        let covered = end.saturating_since(first);
+        (first.saturating_add(covered.saturating_sub(self.since.unwrap_or(covered))), end)
+    }
+
+    /// Returns the histories of the selected pods in the query's namespace.
+    pub(super) fn pods(
+        &self,
+        history: &ClusterHistory<'_>,
+        since: Time,
+        is_selected: impl Fn(&Pod) -> bool,
+    ) -> Result<Vec<PodHistory>, HistoryError> {
+        let is_in = |pod: &Pod, namespace: &str| *pod.metadata.namespace == *namespace;
+        let is_match =
+            |pod: &Pod| self.namespace.as_ref().is_none_or(|it| is_in(pod, it)) && is_selected(pod);
+        let mut pods = history.pods(Some(&self.name), since, is_match)?;
+        if pods.iter().any(|it| is_in(&it.pod, "default")) {
+            pods.retain(|it| is_in(&it.pod, "default"));
+        }
+        let mut namespaces: Vec<Str> = pods.iter().map(|it| it.pod.metadata.namespace.clone()).collect();
+        namespaces.sort();
+        namespaces.dedup();
+        if namespaces.len() > 1 {
+            return Err(HistoryError::Ambiguous { name: self.name.clone(), namespaces });
+        }
+        Ok(pods)
+    }
+}
+
+/// Returns a remark on the gaps between two times, if there are any.
+pub(super) fn gap_remark(history: &ClusterHistory<'_>, from: Time, to: Time) -> Option<String> {
+    let gaps: Vec<(Time, Time)> =
+        history.gaps().filter(|(start, end)| *start <= to && *end >= from).collect();
+    let (start, end) = gaps.last()?;
+    let others = if gaps.len() > 1 {
+        format!(", and in {}", counted(gaps.len() - 1, "earlier gap"))
+    } else {
+        String::new()
+    };
+    Some(format!("Events are missing from {} to {}{others}.", start.to_rfc3339(), end.to_rfc3339()))
+}
+
+/// Returns a pod's name with a time at which a query selects that pod and its last decision.
+pub(super) fn selector(pod: &PodHistory) -> Option<(NamespacedName, Time)> {
+    let last = pod.events.last()?;
+    // At the end of a gap, another pod may have the name.
+    let last = last.gap_start.filter(|_| last.is_end()).unwrap_or(last.at);
+    let rounded = last.truncate_to_second();
+    let is_too_early = pod.starts_after(rounded) || pod.decision_at(last).is_some_and(|it| it.at > rounded);
+    Some((pod.pod.key(), if is_too_early { last } else { rounded }))
+}

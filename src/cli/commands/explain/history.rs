@@ -1,0 +1,118 @@
+//! `schedscope explain --rec`: reports what happened to a pod or a workload in a recording.
+
+use anyhow::Context as _;
+use schedscope_analysis::explain::report::{
+    FoundPod, HistoryQuery, HistoryReport, RecordedCycle, explain_workload,
+};
+use schedscope_debugger::decision::find_decision;
+use schedscope_debugger::watch_log::{HistoryLog, RecordingLog};
+use schedscope_debugger::{Debugger, PositionSpec};
+use schedscope_observation::{ClusterHistory, PodEvent, PodHistory};
+use schedscope_sandbox::edit::parse::workload_kind;
+
+use crate::cli::program::Program;
+use crate::cli::sources::recorded_state::RecordedPosition;
+use crate::cli::sources::subject;
+
+/// Reports on the subject `text`. `query` has the values of the flags. Returns `None` if the state at the position is
+/// the answer, because the recording has nothing about the subject.
+pub(super) fn find(
+    recording: &RecordedPosition,
+    text: &str,
+    query: &HistoryQuery,
+    program: &Program,
+) -> anyhow::Result<Option<HistoryReport>> {
+    let is_end = recording.position == PositionSpec::End;
+    // In a simulation, many steps have one time. A position among them selects a state.
+    if recording.time.is_none() && !is_end && !recording.is_observed() {
+        return Ok(None);
+    }
+    let replay = recording.time.is_none().then(|| recording.replay(program)).transpose()?;
+    let at = recording.time.or_else(|| Some(replay.as_ref()?.target().now())).filter(|_| !is_end);
+    let branch = replay.as_ref().map(|replay| HistoryLog::new(replay.history()));
+    let indexed = RecordingLog::new(&recording.index, &program.registry);
+    let mut history = match branch.as_ref().filter(|_| recording.index.has_rewinds()) {
+        Some(branch) => ClusterHistory::new(branch),
+        None => ClusterHistory::new(&indexed),
+    };
+    let flag = query.namespace.as_deref();
+    let query_for = |namespace: Option<&str>, name: &str| HistoryQuery {
+        namespace: namespace.map(str::to_owned),
+        name: name.to_owned(),
+        at,
+        ..query.clone()
+    };
+    let in_recording = || recording.name.clone();
+    let workload = workload_name(text, flag);
+    // `A/B` can be a pod with its namespace, or a workload of a custom kind.
+    let is_known_kind = workload.is_some_and(|(_, kind, _)| workload_kind(kind).is_some());
+    if let Some((namespace, name)) = subject::pod_name(text, flag).filter(|_| !is_known_kind)
+        && let Some(pod) = FoundPod::find(&query_for(namespace, name), &history).with_context(in_recording)?
+    {
+        if recording.is_observed() {
+            return pod.explain(&mut history, None).with_context(in_recording);
+        }
+        // A pod that is Pending at the position is evaluated there.
+        let settled = pod.history.events.iter().find(|event| event.is_end() || event.pod.is_assigned());
+        if at.is_some_and(|at| settled.is_none_or(|event| event.at > at)) {
+            return Ok(None);
+        }
+        return match &replay {
+            Some(replay) => explain_recorded(&pod, replay, &mut history),
+            None => {
+                let replay = replay_while_pending(recording, &pod.history, settled, program)?;
+                explain_recorded(&pod, &replay, &mut history)
+            }
+        };
+    }
+    let Some((namespace, kind, name)) = workload else { return Ok(None) };
+    let kind = workload_kind(kind).map_or(kind, |known| known.as_str());
+    explain_workload(kind, &query_for(namespace, name), &mut history).with_context(in_recording)
+}
+
+/// Replays the segments from a pod's first event to the one that `settled` it, or else to the end.
+fn replay_while_pending(
+    recording: &RecordedPosition,
+    pod: &PodHistory,
+    settled: Option<&PodEvent>,
+    program: &Program,
+) -> anyhow::Result<Debugger> {
+    let segments = recording.index.segments();
+    let last = settled.map_or(segments.len().saturating_sub(1), |event| recording.index.segment_at(event.at));
+    let first = pod.events.first().and_then(|event| segments.iter().position(|it| it.end >= event.at));
+    // The cycle of a pod that was already pending can precede its first event.
+    let first = first.unwrap_or(0).min(last).saturating_sub(1);
+    recording.replay_segments(first..=last, PositionSpec::End, program)
+}
+
+/// Reports the pod's last cycle in `replay`.
+fn explain_recorded(
+    pod: &FoundPod,
+    replay: &Debugger,
+    history: &mut ClusterHistory<'_>,
+) -> anyhow::Result<Option<HistoryReport>> {
+    let Some(decision) = find_decision(replay, &pod.history.pod) else {
+        return Ok(pod.explain(history, None)?);
+    };
+    // A replay has no workloads, but its fork infers them.
+    let sandbox = decision.before.to_sandbox_without_controllers();
+    let cycle = RecordedCycle {
+        scheduler: decision.before.scheduler(),
+        sandbox: &sandbox,
+        trace: &decision.trace,
+        preemption: decision.preemption.as_ref(),
+    };
+    Ok(pod.explain(history, Some(&cycle))?)
+}
+
+/// Returns the namespace, kind and name if `text` can be `[NAMESPACE/]KIND/NAME`. `flag` is the value of `--namespace`.
+fn workload_name<'a>(text: &'a str, flag: Option<&'a str>) -> Option<(Option<&'a str>, &'a str, &'a str)> {
+    let is_kind = |word: &str| workload_kind(word).is_some();
+    let (prefix, kind, name) = match text.split('/').collect::<Vec<_>>()[..] {
+        [kind, name] => (None, kind, name),
+        [kind, namespace, name] if is_kind(kind) && !is_kind(namespace) => (Some(namespace), kind, name),
+        [namespace, kind, name] => (Some(namespace), kind, name),
+        _ => return None,
+    };
+    prefix.zip(flag).is_none_or(|(prefix, flag)| prefix == flag).then_some((prefix.or(flag), kind, name))
+}

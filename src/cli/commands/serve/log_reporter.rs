@@ -1,0 +1,94 @@
+//! Logs the events of `serve`, and keeps its probes and the leader's gauge up to date.
+
+use std::sync::atomic::Ordering;
+
+use anyhow::bail;
+use schedscope_cluster::leadership::Leadership;
+use schedscope_cluster::observer::{Agreement, Comparison};
+use schedscope_session::live::HeadlessEvent;
+use schedscope_session::serving::http::Endpoints;
+use schedscope_tui::input::{best_match_sentence, live_incompleteness};
+
+use crate::cli::live_session::headless::{Ending, Reporter};
+
+pub(super) struct LogReporter<'a> {
+    endpoints: &'a Endpoints,
+    lease: String,
+    has_led: bool,
+    /// What the view of the cluster lacks.
+    warning: Option<String>,
+}
+
+impl<'a> LogReporter<'a> {
+    pub const fn new(endpoints: &'a Endpoints, lease: String) -> Self {
+        Self { endpoints, lease, has_led: false, warning: None }
+    }
+
+    fn report_leadership(&mut self, leadership: Leadership) -> anyhow::Result<()> {
+        let lock = self.lease.as_str();
+        match leadership {
+            Leadership::Leading => {
+                self.has_led = true;
+                self.endpoints.set_leader_gauge(lock, true);
+                tracing::info!(lock, "Successfully acquired lease");
+            }
+            Leadership::Waiting { holder } if !holder.is_empty() => {
+                tracing::info!(lock, holder, "Another instance holds the lease");
+            }
+            Leadership::Refused { reason } => bail!("not started: {reason}; use --serve-anyway to override"),
+            Leadership::None if self.has_led => {
+                self.endpoints.set_leader_gauge(lock, false);
+                self.endpoints.state.has_lost_lease.store(true, Ordering::Relaxed);
+            }
+            _ => {}
+        }
+        Ok(())
+    }
+}
+
+impl Reporter for LogReporter<'_> {
+    fn report(&mut self, event: HeadlessEvent) -> anyhow::Result<()> {
+        match event {
+            HeadlessEvent::Leadership(leadership) => self.report_leadership(leadership)?,
+            HeadlessEvent::Started(_) => tracing::info!("Observing the cluster"),
+            HeadlessEvent::Reviewed(informers, input) => {
+                let warning = live_incompleteness(&informers, &input);
+                match &warning {
+                    _ if warning == self.warning => {}
+                    Some(reason) => tracing::warn!(reason, "The view of the cluster is incomplete"),
+                    None => tracing::info!("The view of the cluster is complete"),
+                }
+                self.warning = warning;
+            }
+            HeadlessEvent::Compared { comparison, .. } => log_comparison(&comparison),
+            HeadlessEvent::BestMatch(best) => tracing::warn!("{}", best_match_sentence(&best)),
+            // Notices are replies to an attached console, or repeat what is logged.
+            HeadlessEvent::Notice(_) => {}
+        }
+        Ok(())
+    }
+
+    fn ending(&self) -> anyhow::Result<Option<Ending>> {
+        Ok(self.endpoints.state.has_lost_lease.load(Ordering::Relaxed).then_some(Ending::LeaseLost))
+    }
+
+    fn report_ending(&self, ending: Ending) {
+        self.endpoints.state.is_shutting_down.store(true, Ordering::Relaxed);
+        if ending == Ending::Signal {
+            tracing::info!("Requested to terminate, exiting");
+        }
+    }
+}
+
+fn log_comparison(comparison: &Comparison) {
+    let verbosity: u64 = if comparison.agreement == Agreement::Different { 0 } else { 2 };
+    tracing::info!(
+        v = verbosity,
+        pod = %comparison.pod,
+        decision = %comparison.theirs,
+        prediction = comparison.ours.as_ref().map(ToString::to_string),
+        agreement = comparison.agreement.as_str(),
+        reason = &*comparison.explanation,
+        "Observed a decision"
+    );
+}

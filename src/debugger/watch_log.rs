@@ -1,0 +1,166 @@
+//! The watch events of a recording or of a debugger's history, as a [`WatchLog`].
+
+use std::cell::RefCell;
+use std::error::Error;
+use std::ops::{Range, RangeInclusive};
+use std::rc::Rc;
+
+use schedscope_api::Time;
+use schedscope_api::inventory::Inventory;
+use schedscope_observation::{LogError, Segment, WatchLog};
+use schedscope_recording::files::InputBudget;
+use schedscope_recording::input_group::InputGroup;
+use schedscope_recording::{IndexedSegment, RecordingIndex};
+use schedscope_scheduler::Scheduler;
+use schedscope_scheduler::framework::runtime::Registry;
+use schedscope_scheduler::input::Input;
+
+use crate::history::History;
+use crate::target::Target;
+
+/// Maximum number of input groups in a segment of a history. It limits how many one query processes.
+const MAX_GROUPS: usize = 8_192;
+
+#[derive(Debug, thiserror::Error)]
+#[error("the history does not have segment {0}")]
+struct MissingSegment(usize);
+
+fn log_error(error: impl Error + Send + Sync + 'static) -> LogError {
+    LogError(Box::new(error))
+}
+
+/// A recording without rewinds, of which only the required segments are read.
+#[derive(Debug)]
+pub struct RecordingLog<'a> {
+    index: &'a RecordingIndex,
+    registry: &'a Registry,
+    /// The segment that was read last, because its events and its objects are requested in turn.
+    last_read: RefCell<Option<(usize, Rc<schedscope_recording::Segment>)>>,
+}
+
+impl<'a> RecordingLog<'a> {
+    /// Creates the log of a recording whose plugins are in `registry`.
+    pub const fn new(index: &'a RecordingIndex, registry: &'a Registry) -> Self {
+        Self { index, registry, last_read: RefCell::new(None) }
+    }
+
+    fn indexed(&self, segment: usize) -> Result<&IndexedSegment, LogError> {
+        self.index.segments().get(segment).ok_or_else(|| log_error(MissingSegment(segment)))
+    }
+
+    fn read(&self, segment: usize) -> Result<Rc<schedscope_recording::Segment>, LogError> {
+        if let Some((_, text)) = self.last_read.borrow().as_ref().filter(|(last, _)| *last == segment) {
+            return Ok(Rc::clone(text));
+        }
+        let text = Rc::new(self.indexed(segment)?.read().map_err(log_error)?);
+        self.last_read.replace(Some((segment, Rc::clone(&text))));
+        Ok(text)
+    }
+}
+
+impl WatchLog for RecordingLog<'_> {
+    fn segments(&self) -> Vec<Segment> {
+        let segments = self.index.segments().iter();
+        segments.map(|it| Segment { start: it.start, end: it.end, follows_gap: it.gap.is_some() }).collect()
+    }
+
+    fn events(
+        &self,
+        segments: RangeInclusive<usize>,
+        name: Option<&str>,
+    ) -> Result<Vec<(Time, Input)>, LogError> {
+        let (mut events, budget) = (Vec::new(), InputBudget::default());
+        for segment in segments {
+            let indexed = self.indexed(segment)?;
+            if name.is_some_and(|name| !indexed.may_mention(name)) {
+                continue;
+            }
+            let text = self.read(segment)?;
+            budget.spend(text.n_event_bytes()).map_err(log_error)?;
+            let decoded: Result<Vec<_>, _> = match name {
+                None => text.events().collect(),
+                Some(name) => text.events_mentioning(name).collect(),
+            };
+            events.extend(decoded.map_err(log_error)?);
+        }
+        Ok(events)
+    }
+
+    fn initial_state(&self, segment: usize) -> Result<Scheduler, LogError> {
+        let (indexed, objects) = (self.indexed(segment)?, self.read(segment)?.objects().map_err(log_error)?);
+        indexed.header().scheduler_with(self.registry, &objects, indexed.start).map_err(log_error)
+    }
+
+    fn inventory(&self, at: Time) -> Inventory {
+        let segment = self.index.segments().get(self.index.segment_at(at));
+        segment.map(|segment| segment.header().inventory()).unwrap_or_default()
+    }
+}
+
+/// The recorded inputs on the current branch of a history, including those after the current position.
+pub struct HistoryLog<'a> {
+    history: &'a History<Target>,
+    /// Each segment with its positions.
+    segments: Vec<(Segment, Range<usize>)>,
+}
+
+impl<'a> HistoryLog<'a> {
+    /// Creates the log of a replay or of a live session. That of a sandbox is empty.
+    pub fn new(history: &'a History<Target>) -> Self {
+        let mut segments: Vec<(Segment, Range<usize>)> = Vec::new();
+        for position in history.start()..history.end() {
+            let Some(group) = group_at(history, position) else { break };
+            let restored = group.split_at_snapshot().filter(|(snapshot, _)| !snapshot.is_continuous());
+            let follows_gap = restored.is_some() && !segments.is_empty();
+            match segments.last_mut().filter(|(_, positions)| !follows_gap && positions.len() < MAX_GROUPS) {
+                Some((segment, positions)) => (segment.end, positions.end) = (group.at, position + 1),
+                None => {
+                    let first = position + usize::from(restored.is_some());
+                    segments
+                        .push((Segment { start: group.at, end: group.at, follows_gap }, first..position + 1));
+                }
+            }
+        }
+        Self { history, segments }
+    }
+
+    fn positions(&self, segment: usize) -> Result<Range<usize>, LogError> {
+        let positions = self.segments.get(segment).map(|(_, positions)| positions.clone());
+        positions.ok_or_else(|| log_error(MissingSegment(segment)))
+    }
+}
+
+fn group_at(history: &History<Target>, position: usize) -> Option<&InputGroup> {
+    history.entry(position)?.op.input_group()
+}
+
+impl WatchLog for HistoryLog<'_> {
+    fn segments(&self) -> Vec<Segment> {
+        self.segments.iter().map(|(segment, _)| *segment).collect()
+    }
+
+    fn events(
+        &self,
+        segments: RangeInclusive<usize>,
+        _name: Option<&str>,
+    ) -> Result<Vec<(Time, Input)>, LogError> {
+        let mut events = Vec::new();
+        for segment in segments {
+            self.history.job().report(segment, self.segments.len()).map_err(log_error)?;
+            let groups = self.positions(segment)?.filter_map(|position| group_at(self.history, position));
+            events
+                .extend(groups.flat_map(InputGroup::timed_inputs).map(|(at, input, _)| (at, input.clone())));
+        }
+        Ok(events)
+    }
+
+    fn initial_state(&self, segment: usize) -> Result<Scheduler, LogError> {
+        let target = self.history.copy_at(self.history.branch(), self.positions(segment)?.start);
+        let target = target.ok_or_else(|| log_error(MissingSegment(segment)))?;
+        Ok(target.without_predictions().map_err(log_error)?.scheduler().clone())
+    }
+
+    fn inventory(&self, _at: Time) -> Inventory {
+        Inventory::clone(self.history.machine().inventory())
+    }
+}

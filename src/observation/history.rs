@@ -1,0 +1,297 @@
+//! Finds what happened to pods in a log of watch events, and reconstructs the decisions.
+
+use std::collections::BTreeMap;
+use std::error::Error;
+use std::ops::RangeInclusive;
+use std::sync::Arc;
+
+use schedscope_api::inventory::Inventory;
+use schedscope_api::objects::Pod;
+use schedscope_api::{Object, Str, Time, Uid};
+use schedscope_scheduler::Scheduler;
+use schedscope_scheduler::input::Input;
+
+use crate::period::{MAX_WRITE_DELAY, Period, Preemptor};
+use crate::pod_event::{PodEvent, PodEventKind};
+use crate::reconstruction::{MissingInput, Reconstruction};
+
+/// A part of a [`WatchLog`] that can be read alone.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Segment {
+    /// The time of its initial state.
+    pub start: Time,
+    /// The time of its last event.
+    pub end: Time,
+    /// Whether events are missing before it.
+    pub follows_gap: bool,
+}
+
+/// A part of a [`WatchLog`] cannot be read.
+#[derive(Debug, thiserror::Error)]
+#[error(transparent)]
+pub struct LogError(pub Box<dyn Error + Send + Sync>);
+
+/// The watch events of a cluster, in a recording or in memory. Segments are identified by their index.
+pub trait WatchLog {
+    /// Returns the segments, oldest first.
+    fn segments(&self) -> Vec<Segment>;
+
+    /// Returns the inputs of some segments. Those that are not watch events may be omitted. With `name`, so may those
+    /// that concern neither a pod of that name nor a pod of a workload of that name.
+    ///
+    /// # Errors
+    /// Returns an error if a segment cannot be read, or the inputs together exceed the log's limit on memory.
+    fn events(
+        &self,
+        segments: RangeInclusive<usize>,
+        name: Option<&str>,
+    ) -> Result<Vec<(Time, Input)>, LogError>;
+
+    /// Returns a scheduler that has received the objects at the start of a segment, and has made no decision.
+    ///
+    /// # Errors
+    /// Returns an error if the segment cannot be read.
+    fn initial_state(&self, segment: usize) -> Result<Scheduler, LogError>;
+
+    /// Returns what the watches covered at a time.
+    fn inventory(&self, at: Time) -> Inventory;
+}
+
+/// What happened to one pod. A pod that reuses the name has its own history.
+#[derive(Clone, Debug)]
+pub struct PodHistory {
+    /// The last version of the pod.
+    pub pod: Arc<Pod>,
+    /// The events, oldest first. Never empty.
+    pub events: Vec<PodEvent>,
+}
+
+impl PodHistory {
+    /// Returns the last decision at or before `at`, or else the first one after it.
+    pub fn decision_at(&self, at: Time) -> Option<&PodEvent> {
+        let mut decisions = self.events.iter().filter(|event| event.decision().is_some());
+        decisions.clone().rfind(|event| event.at <= at).or_else(|| decisions.next())
+    }
+
+    /// Returns the first event of a kind.
+    pub fn find(&self, kind: &PodEventKind) -> Option<&PodEvent> {
+        self.events.iter().find(|event| event.kind == *kind)
+    }
+
+    /// Returns the event after which the pod no longer exists.
+    pub fn end(&self) -> Option<&PodEvent> {
+        self.events.iter().find(|event| event.is_end())
+    }
+
+    /// Returns whether the pod exists at the end of the log, and has no node.
+    pub fn is_pending(&self) -> bool {
+        !self.pod.is_assigned() && self.end().is_none()
+    }
+
+    /// Returns whether the pod is known to have been created after `at`.
+    pub fn starts_after(&self, at: Time) -> bool {
+        self.events.first().is_some_and(|first| first.kind == PodEventKind::Created && first.at > at)
+    }
+}
+
+type PodsByUid = BTreeMap<Uid, Arc<Pod>>;
+
+/// The histories of pods, while a log is read.
+#[derive(Default)]
+struct Histories {
+    pods: Vec<PodHistory>,
+    positions: BTreeMap<Uid, usize>,
+    /// The last version of each selected pod that exists.
+    existing: PodsByUid,
+}
+
+impl Histories {
+    fn record(&mut self, at: Time, input: &Input, is_selected: impl Fn(&Pod) -> bool) {
+        if let Input::Updated { old: Object::Pod(pod), .. } | Input::Deleted(Object::Pod(pod)) = input {
+            self.existing.remove(pod.uid());
+        }
+        if let Input::Added(Object::Pod(pod)) | Input::Updated { new: Object::Pod(pod), .. } = input
+            && is_selected(pod)
+            && self.existing.insert(pod.uid().clone(), Arc::clone(pod)).is_some()
+        {
+            // A list repeats the pods that are known.
+            return;
+        }
+        self.extend(PodEvent::of_input(at, input).into_iter().filter(|event| is_selected(&event.pod)));
+    }
+
+    /// Records what happened in a gap, given the pods after it. Deletions come first, because names are reused.
+    fn record_gap(&mut self, start: Time, end: Time, after: PodsByUid) {
+        let before = std::mem::take(&mut self.existing);
+        let deleted = before.keys().filter(|uid| !after.contains_key(*uid));
+        for uid in deleted.chain(after.keys()) {
+            self.extend(PodEvent::of_gap(start, end, before.get(uid), after.get(uid)));
+        }
+        self.existing = after;
+    }
+
+    fn extend(&mut self, events: impl IntoIterator<Item = PodEvent>) {
+        for event in events {
+            let index = *self.positions.entry(event.pod.uid().clone()).or_insert(self.pods.len());
+            match self.pods.get_mut(index) {
+                Some(history) if history.end().is_some() => {}
+                Some(history) => {
+                    history.pod = Arc::clone(&event.pod);
+                    history.events.push(event);
+                }
+                None => self.pods.push(PodHistory { pod: Arc::clone(&event.pod), events: vec![event] }),
+            }
+        }
+    }
+
+    fn finish(mut self) -> Vec<PodHistory> {
+        for history in &mut self.pods {
+            if let Some(last) = self.existing.remove(history.pod.uid()) {
+                history.pod = last;
+            }
+        }
+        self.pods
+    }
+}
+
+fn selected_pods(state: &Scheduler, is_selected: impl Fn(&Pod) -> bool) -> PodsByUid {
+    let pods = state.objects().pods.values().filter(|pod| is_selected(pod));
+    pods.map(|pod| (pod.uid().clone(), Arc::clone(pod))).collect()
+}
+
+/// Answers queries about a log. Queries about the same time share the decoded events.
+pub struct ClusterHistory<'a> {
+    log: &'a dyn WatchLog,
+    segments: Vec<Segment>,
+    loaded: Option<(RangeInclusive<usize>, Period)>,
+}
+
+impl<'a> ClusterHistory<'a> {
+    /// Creates the history of a log, without reading its events.
+    pub fn new(log: &'a dyn WatchLog) -> Self {
+        Self { log, segments: log.segments(), loaded: None }
+    }
+
+    /// Returns the times of the first and the last event.
+    pub fn time_span(&self) -> (Time, Time) {
+        let start = self.segments.first().map_or(Time::ZERO, |first| first.start);
+        (start, self.segments.last().map_or(start, |last| last.end))
+    }
+
+    /// Returns the start and the end of each period whose events are missing.
+    pub fn gaps(&self) -> impl Iterator<Item = (Time, Time)> + '_ {
+        let pairs = self.segments.iter().zip(self.segments.iter().skip(1));
+        pairs.filter(|(_, after)| after.follows_gap).map(|(before, after)| (before.end, after.start))
+    }
+
+    /// Returns what the watches covered at a time.
+    pub fn inventory(&self, at: Time) -> Inventory {
+        self.log.inventory(at)
+    }
+
+    /// Returns the history of each selected pod that has an event, in the order of their first events. `name` is the
+    /// name of the pods or of their workload, and only limits what is read. So does `since`, approximately.
+    ///
+    /// # Errors
+    /// Returns an error if the log cannot be read.
+    pub fn pods(
+        &self,
+        name: Option<&str>,
+        since: Time,
+        is_selected: impl Fn(&Pod) -> bool,
+    ) -> Result<Vec<PodHistory>, LogError> {
+        let mut histories = Histories::default();
+        let first = self.segments.iter().rposition(|segment| segment.start < since).unwrap_or(0);
+        // A pod without any event can change in a gap.
+        if self.segments.iter().skip(first + 1).any(|segment| segment.follows_gap) {
+            histories.existing = selected_pods(&self.log.initial_state(first)?, &is_selected);
+        }
+        for (index, segment) in self.segments.iter().enumerate().skip(first) {
+            let inputs = self.log.events(index..=index, name)?;
+            if index > first && segment.follows_gap {
+                let state = self.log.initial_state(index)?;
+                let mut after = selected_pods(&state, &is_selected);
+                // A session starts without objects, and receives those of its lists at one time.
+                let is_new_session = state.objects().is_empty();
+                for (_, input) in inputs.iter().take_while(|(at, _)| is_new_session && *at == segment.start) {
+                    if let Input::Added(Object::Pod(pod)) = input
+                        && is_selected(pod)
+                    {
+                        after.insert(pod.uid().clone(), Arc::clone(pod));
+                    }
+                }
+                histories.record_gap(self.segments[index - 1].end, segment.start, after);
+            }
+            for (at, input) in &inputs {
+                histories.record(*at, input, &is_selected);
+            }
+        }
+        Ok(histories.finish())
+    }
+
+    /// Reconstructs the decision of an event that has [one](PodEvent::decision), or returns what the log lacks for that.
+    ///
+    /// # Errors
+    /// Returns an error if the log cannot be read.
+    pub fn reconstruct(
+        &mut self,
+        event: &PodEvent,
+    ) -> Result<Result<Reconstruction, MissingInput>, LogError> {
+        if event.gap_start.is_some() {
+            return Ok(Err(MissingInput::State));
+        }
+        Ok(self
+            .period_around(event.at)?
+            .ok_or(MissingInput::State)
+            .and_then(|period| period.reconstruct(event)))
+    }
+
+    /// Reconstructs every observed preemption by a pod, with its node, oldest first.
+    ///
+    /// # Errors
+    /// Returns an error if the log cannot be read.
+    pub fn preemptions(&mut self, pod: &PodHistory) -> Result<Vec<(Str, Reconstruction)>, LogError> {
+        let is_nominated =
+            |it: &&PodEvent| !it.pod.is_assigned() && !it.pod.status.nominated_node_name.is_empty();
+        let (mut found, mut searched) = (BTreeMap::new(), None);
+        for event in pod.events.iter().filter(is_nominated) {
+            self.period_around(event.at)?;
+            if let Some((range, period)) = &mut self.loaded
+                && searched.replace(range.clone()).as_ref() != Some(&*range)
+            {
+                found.extend(period.preemptions_by(pod.pod.uid()).into_iter().map(|it| (it.1.at, it)));
+            }
+        }
+        Ok(found.into_values().collect())
+    }
+
+    /// Returns the pod for which a victim was preempted. `event` is the victim's [`PodEventKind::Preempted`].
+    ///
+    /// # Errors
+    /// Returns an error if the log cannot be read.
+    pub fn preemptor(&mut self, event: &PodEvent) -> Result<Preemptor, LogError> {
+        let period = self.period_around(event.at)?;
+        Ok(period.map_or(Preemptor::OneOf(Vec::new()), |period| period.preemptor(event)))
+    }
+
+    /// Loads the segments around a time, as far as no gap separates them.
+    fn period_around(&mut self, at: Time) -> Result<Option<&mut Period>, LogError> {
+        let segments = &self.segments;
+        let Some(own) = segments.iter().rposition(|segment| segment.start <= at) else { return Ok(None) };
+        let is_continuous = |index: usize| {
+            let Some(segment) = segments.get(index) else { return false };
+            let distance = at.saturating_since(segment.start).max(segment.start.saturating_since(at));
+            index > 0 && !segment.follows_gap && distance <= MAX_WRITE_DELAY
+        };
+        let first = (0..=own).rfind(|index| !is_continuous(*index)).unwrap_or(0);
+        let last = (own..segments.len()).find(|index| !is_continuous(index + 1)).unwrap_or(own);
+        if !self.loaded.as_ref().is_some_and(|(range, _)| range.contains(&first) && range.contains(&last)) {
+            // The previous period must not add to the memory that this one may use.
+            self.loaded = None;
+            let inputs = self.log.events(first..=last, None)?;
+            let period = Period::new(self.log.initial_state(first)?, segments[first].start, inputs);
+            self.loaded = Some((first..=last, period));
+        }
+        Ok(self.loaded.as_mut().map(|(_, period)| period))
+    }
+}

@@ -1,0 +1,194 @@
+//! What one watch event reveals about a pod.
+
+use std::fmt;
+use std::sync::Arc;
+
+use schedscope_api::objects::{Pod, PodStatus};
+use schedscope_api::{Duration, Object, Str, Time};
+use schedscope_scheduler::input::Input;
+
+/// The age from which a new pod is taken to come from a list. It allows for the delay of a watch and for clock skew.
+const MAX_AGE_AT_CREATION: Duration = Duration::from_secs(10);
+
+/// A scheduler's decision for a pod.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Decision {
+    /// The pod is scheduled on this node.
+    Node(Str),
+    /// The pod is unschedulable, with this message.
+    Unschedulable(Str),
+}
+
+impl Decision {
+    /// Returns the decision that an update of a pod reveals, if any.
+    pub fn between(old: &Pod, new: &Pod) -> Option<Self> {
+        if old.is_assigned() || old.uid() != new.uid() {
+            return None;
+        }
+        if new.is_assigned() {
+            return Some(Self::Node(new.spec.node_name.clone()));
+        }
+        let message = unschedulable_message(new)?;
+        // A binding cycle that has to wait also nominates a node, and leaves the last failure in place.
+        let preempts_again = new_nomination(old, new).is_some() && !can_wait_for_binding(new);
+        (unschedulable_message(old) != Some(message) || preempts_again)
+            .then(|| Self::Unschedulable(message.into()))
+    }
+}
+
+impl fmt::Display for Decision {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Node(node) => f.write_str(node),
+            Self::Unschedulable(_) => f.write_str("unschedulable"),
+        }
+    }
+}
+
+/// Something that happened to a pod.
+#[derive(Clone, Debug)]
+pub struct PodEvent {
+    /// When the watch event was received, or the end of the gap.
+    pub at: Time,
+    /// The start of the gap in which it happened, if only its result was observed.
+    pub gap_start: Option<Time>,
+    /// The pod after the event, or its last version.
+    pub pod: Arc<Pod>,
+    /// What happened.
+    pub kind: PodEventKind,
+}
+
+/// The kinds of [`PodEvent`]. The node is that of the event's pod.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum PodEventKind {
+    /// The pod was created. If it has a node, no scheduler selected it.
+    Created,
+    /// The pod was seen for the first time, but is older.
+    Listed,
+    /// The pod was bound.
+    Bound,
+    /// The scheduler found no node.
+    Rejected {
+        /// The message of the `PodScheduled` condition.
+        message: Str,
+        /// The node on which the same cycle started a preemption.
+        nominated: Option<Str>,
+    },
+    /// The scheduler selected the pod as a victim.
+    Preempted,
+    /// Another component disrupts the pod, with this reason in the `DisruptionTarget` condition.
+    Disrupted(Str),
+    /// The pod's graceful deletion started.
+    Terminating,
+    /// The pod was deleted or has finished. A scheduler's watch reports both alike.
+    Deleted,
+}
+
+impl PodEvent {
+    /// Returns the events that an input reveals, in order.
+    pub fn of_input(at: Time, input: &Input) -> Vec<Self> {
+        let event = |pod: &Arc<Pod>, kind| Self { at, gap_start: None, pod: Arc::clone(pod), kind };
+        let added = |pod: &Arc<Pod>| event(pod, first_kind(pod, at));
+        match input {
+            Input::Added(Object::Pod(pod)) => vec![added(pod)],
+            Input::Deleted(Object::Pod(pod)) => vec![event(pod, PodEventKind::Deleted)],
+            Input::Updated { old: Object::Pod(old), new: Object::Pod(new) } if old.uid() != new.uid() => {
+                vec![event(old, PodEventKind::Deleted), added(new)]
+            }
+            Input::Updated { old: Object::Pod(old), new: Object::Pod(new) } => {
+                changes(old, new).into_iter().map(|kind| event(new, kind)).collect()
+            }
+            _ => Vec::new(),
+        }
+    }
+
+    /// Returns the events that turned the version of a pod before a gap into the one after it.
+    pub(crate) fn of_gap(start: Time, at: Time, old: Option<&Arc<Pod>>, new: Option<&Arc<Pod>>) -> Vec<Self> {
+        let event = |pod: &Arc<Pod>, kind| Self { at, gap_start: Some(start), pod: Arc::clone(pod), kind };
+        let Some(new) = new else {
+            return old.map(|old| event(old, PodEventKind::Deleted)).into_iter().collect();
+        };
+        let first = old.map_or_else(|| Arc::new(as_created(new)), Arc::clone);
+        let created = old.is_none().then(|| event(&first, PodEventKind::Created));
+        created.into_iter().chain(changes(&first, new).into_iter().map(|kind| event(new, kind))).collect()
+    }
+
+    /// Returns the scheduler's decision, if the event is one.
+    pub fn decision(&self) -> Option<Decision> {
+        match &self.kind {
+            PodEventKind::Bound => Some(Decision::Node(self.pod.spec.node_name.clone())),
+            PodEventKind::Rejected { message, .. } => Some(Decision::Unschedulable(message.clone())),
+            _ => None,
+        }
+    }
+
+    /// Returns whether the pod no longer exists after the event.
+    pub const fn is_end(&self) -> bool {
+        matches!(self.kind, PodEventKind::Deleted)
+    }
+}
+
+/// Returns the first version of a pod. Every binding sets `PodScheduled`, so a pod without it has kept its node name.
+fn as_created(pod: &Pod) -> Pod {
+    let mut created = Pod { status: PodStatus::default().into(), ..pod.clone() };
+    created.metadata.deletion_timestamp = None;
+    if pod.condition("PodScheduled").is_some() {
+        created.spec.node_name = Str::default();
+    }
+    created
+}
+
+fn first_kind(pod: &Pod, at: Time) -> PodEventKind {
+    let created = pod.metadata.creation_timestamp;
+    let is_old = created.is_some_and(|created| at.saturating_since(created) > MAX_AGE_AT_CREATION);
+    // The API server sets this condition at the creation only for a pod with scheduling gates.
+    let was_attempted = pod.condition("PodScheduled").is_some() && pod.spec.scheduling_gates.is_empty();
+    if is_old || was_attempted { PodEventKind::Listed } else { PodEventKind::Created }
+}
+
+fn changes(old: &Pod, new: &Pod) -> Vec<PodEventKind> {
+    let mut kinds = Vec::new();
+    match Decision::between(old, new) {
+        Some(Decision::Node(_)) => kinds.push(PodEventKind::Bound),
+        Some(Decision::Unschedulable(message)) => {
+            kinds.push(PodEventKind::Rejected { message, nominated: new_nomination(old, new).cloned() });
+        }
+        None => {}
+    }
+    match disruption(new).filter(|reason| disruption(old) != Some(*reason)) {
+        Some(_) if new.is_preempted() => kinds.push(PodEventKind::Preempted),
+        Some(reason) => kinds.push(PodEventKind::Disrupted(reason.into())),
+        None => {}
+    }
+    if new.is_terminating() && !old.is_terminating() {
+        kinds.push(PodEventKind::Terminating);
+    }
+    if new.is_terminal() && !old.is_terminal() {
+        kinds.push(PodEventKind::Deleted);
+    }
+    kinds
+}
+
+fn disruption(pod: &Pod) -> Option<&str> {
+    let condition = pod.condition("DisruptionTarget").filter(|condition| condition.status == "True")?;
+    Some(&condition.reason)
+}
+
+fn unschedulable_message(pod: &Pod) -> Option<&str> {
+    pod.condition("PodScheduled")
+        .filter(|condition| condition.status == "False" && condition.reason == "Unschedulable")
+        .map(|condition| condition.message.as_str())
+}
+
+fn new_nomination<'a>(old: &Pod, new: &'a Pod) -> Option<&'a Str> {
+    let node = &new.status.nominated_node_name;
+    (!node.is_empty() && *node != old.status.nominated_node_name).then_some(node)
+}
+
+/// Returns whether an in-tree Permit or PreBind plugin can have work for the pod.
+fn can_wait_for_binding(pod: &Pod) -> bool {
+    pod.claim_names().next().is_some()
+        || pod.spec.volumes.iter().any(|volume| volume.get("ephemeral").is_some())
+        || !pod.spec.resource_claims.is_empty()
+        || pod.pod_group_name().is_some()
+}

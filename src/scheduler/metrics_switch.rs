@@ -1,0 +1,37 @@
+//! Switches the metrics on and off.
+
+use std::sync::Arc;
+
+use crate::framework::meter::{Meter, Metering};
+
+use super::Scheduler;
+
+impl Scheduler {
+    /// Enables metrics for every profile.
+    pub fn measure(&mut self, meter: &Arc<dyn Meter>) {
+        for profile in Arc::make_mut(&mut self.shared.profiles).values_mut() {
+            profile.framework = profile.framework.clone().with_meter(Arc::clone(meter));
+        }
+    }
+
+    /// Enables metrics with the meter of `other`, if it has one.
+    pub(super) fn inherit_meter(&mut self, other: &Self) {
+        if let Some(meter) = other.shared.metering().meter() {
+            self.measure(&meter);
+        }
+    }
+
+    /// Disables metrics, so that dry runs on a clone are not counted as work of the scheduler.
+    pub fn disable_metrics(&mut self) {
+        if self.has_metrics() {
+            for profile in Arc::make_mut(&mut self.shared.profiles).values_mut() {
+                profile.framework.metering = Metering::default();
+            }
+        }
+    }
+
+    /// Returns whether metrics are enabled.
+    pub fn has_metrics(&self) -> bool {
+        self.shared.metering().is_enabled()
+    }
+}
