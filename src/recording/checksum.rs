@@ -132,22 +132,20 @@ fn parse_checksum(seal: &[u8]) -> Option<u32> {
 
 /// Returns the offset of the byte in `text` where a single flipped bit changes the checksum by `difference`.
 pub(super) fn flipped_byte(text: &[u8], difference: u32) -> Option<usize> {
-    // The checksum change for each bit of the last byte. Each step backward adds one trailing byte.
-    let mut changes: [u32; 8] = std::array::from_fn(|bit| advance(1 << bit));
+    // Each byte from the flipped one on has shifted the difference once. Before that, it was one bit of a byte.
+    let mut register = difference;
     for at in (0..text.len()).rev() {
-        if changes.contains(&difference) {
+        register = unshift(register);
+        if register <= 0xff && register.is_power_of_two() {
             return Some(at);
-        }
-        for change in &mut changes {
-            *change = advance(*change);
         }
     }
     None
 }
 
-/// Shifts one zero byte through the CRC register (reflected IEEE 802.3 polynomial).
-fn advance(register: u32) -> u32 {
-    (0..8).fold(register, |bits, _| if bits & 1 == 1 { (bits >> 1) ^ 0xedb8_8320 } else { bits >> 1 })
+/// Undoes the shift of one zero byte through the CRC register (reflected IEEE 802.3 polynomial).
+fn unshift(register: u32) -> u32 {
+    (0..8).fold(register, |bits, _| if bits >> 31 == 1 { ((bits ^ 0xedb8_8320) << 1) | 1 } else { bits << 1 })
 }
 
 #[cfg(test)]

@@ -158,7 +158,8 @@ impl<R: BufRead> Lines<R> {
             searched -= self.at;
             self.at = 0;
             let old_len = self.buffer.len();
-            self.buffer.resize(old_len + READ_BYTES, 0);
+            // In an unoptimized build, `resize` writes one byte at a time.
+            self.buffer.extend_from_slice(&[0; READ_BYTES]);
             let free = self.buffer.get_mut(old_len..).unwrap_or_default();
             let read = match &mut self.source {
                 Source::Plain(reader) => read_retrying(reader, free).map_err(ReadError::Io),

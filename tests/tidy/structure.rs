@@ -5,6 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::Path;
+use std::sync::LazyLock;
 
 use syn::visit::{self, Visit};
 
@@ -221,8 +222,10 @@ impl Crate {
     }
 }
 
-/// Returns the crates of the workspace by name.
-fn crates() -> BTreeMap<String, Crate> {
+/// The crates of the workspace by name. Parsing them takes seconds, so the tests share the result.
+static CRATES: LazyLock<BTreeMap<String, Crate>> = LazyLock::new(read_crates);
+
+fn read_crates() -> BTreeMap<String, Crate> {
     let src = root().join("src");
     let members = fs::read_dir(&src).unwrap().map(|entry| entry.unwrap().path());
     let mut crates: BTreeMap<String, Crate> = members
@@ -241,7 +244,7 @@ fn crates() -> BTreeMap<String, Crate> {
 #[track_caller]
 fn check_modules(check: impl Fn(&str, &Module) -> Vec<String>) {
     let mut violations = Vec::new();
-    for (name, modules) in crates() {
+    for (name, modules) in &*CRATES {
         for (path, module) in &modules.0 {
             let path = format!("{name}::{}", path.join("::"));
             violations.extend(check(&path, module).iter().map(|violation| format!("{path}: {violation}")));
@@ -269,7 +272,7 @@ fn inherent_impls_are_in_the_file_of_their_type() {
 #[test]
 fn import_cycles_are_small() {
     let mut violations = Vec::new();
-    for (name, modules) in crates() {
+    for (name, modules) in &*CRATES {
         let is_framework = |module: &String| name == "scheduler" && module.starts_with("framework");
         let cycles = modules.cycles().into_iter();
         let large = cycles.filter(|cycle| cycle.len() > MAX_CYCLE && !cycle.iter().all(is_framework));

@@ -4,7 +4,7 @@
 //! configured is worse than an error. Every error has a line and column and suggests the closest valid name.
 
 use std::ops::Range;
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
 
 use serde::{Deserialize, Serialize};
 use toml::Spanned;
@@ -41,9 +41,12 @@ impl KeymapSource {
 
 /// Returns the built-in keymap.
 pub fn built_in() -> Keymap {
-    // A test checks that the file parses without errors.
-    let bindings = Reader { file: "default.toml", text: DEFAULT, errors: Vec::new() }.read();
-    Keymap { bindings: Arc::new(bindings.into_iter().map(|(binding, _)| binding).collect()) }
+    static KEYMAP: LazyLock<Keymap> = LazyLock::new(|| {
+        // A test checks that the file parses without errors.
+        let bindings = Reader { file: "default.toml", text: DEFAULT, errors: Vec::new() }.read();
+        Keymap { bindings: Arc::new(bindings.into_iter().map(|(binding, _)| binding).collect()) }
+    });
+    KEYMAP.clone()
 }
 
 /// Applies the user's bindings in `text` to `keymap`. `file` is used in error messages.

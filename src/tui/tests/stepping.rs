@@ -232,7 +232,12 @@ pub fn highlighted_words(shell: &mut Shell) -> Vec<String> {
     let selection = Theme::dark(ColorDepth::TrueColor).style(Role::Selection).bg;
     let buf = draw(shell, LARGE);
     let cells = buf.content().iter().map(|cell| if Some(cell.bg) == selection { cell.symbol() } else { " " });
-    cells.collect::<String>().split([' ', '/', ':']).map(str::to_owned).collect()
+    cells
+        .collect::<String>()
+        .split([' ', '/', ':'])
+        .filter(|word| !word.is_empty())
+        .map(str::to_owned)
+        .collect()
 }
 
 proptest! {

@@ -14,6 +14,7 @@ use toml::de::{DeTable, DeValue};
 use super::color::{ColorDepth, ThemeColor};
 use super::role::Role;
 use super::{Theme, Variant, color};
+use crate::file_error::position;
 use crate::suggest::nearest;
 
 /// Maximum length of an inheritance chain.
@@ -329,7 +330,7 @@ impl Reader<'_> {
     }
 
     fn line(&self, span: &Range<usize>) -> usize {
-        self.text.bytes().take(span.start).filter(|byte| *byte == b'\n').count() + 1
+        position(self.text, span).0
     }
 
     fn warn(&mut self, span: Range<usize>, message: String) {

@@ -3,6 +3,9 @@
 //! A theme is parsed from TOML (`load`) and converted to the terminal's color depth (`color`) once, so
 //! rendering does no string lookups.
 
+use std::collections::BTreeMap;
+use std::sync::{Mutex, PoisonError};
+
 use ratatui::style::{Color, Modifier, Style};
 
 pub mod color;
@@ -55,7 +58,13 @@ impl Theme {
 
     /// Returns the dark theme.
     pub fn dark(depth: ColorDepth) -> Self {
-        Self::built_in("dark", depth).unwrap_or_else(Self::mono)
+        // Every appearance starts with this theme, so it is parsed only once.
+        static BY_DEPTH: Mutex<BTreeMap<ColorDepth, Theme>> = Mutex::new(BTreeMap::new());
+        let mut by_depth = BY_DEPTH.lock().unwrap_or_else(PoisonError::into_inner);
+        by_depth
+            .entry(depth)
+            .or_insert_with(|| Self::built_in("dark", depth).unwrap_or_else(Self::mono))
+            .clone()
     }
 
     /// Returns the light theme.

@@ -10,7 +10,7 @@ use schedscope_scheduler::plugins::registry::in_tree_registry;
 use schedscope_session::{Command, SessionHandle, spawn_sandbox};
 use schedscope_tui::keymap::Key;
 use schedscope_tui::keymap::load::{built_in, with_overrides};
-use schedscope_tui::lessons::{Course, Progress, bundled};
+use schedscope_tui::lessons::{Course, Progress};
 use schedscope_tui::panes::PaneId;
 use schedscope_tui::settings::Appearance;
 use schedscope_tui::shell::{Effect, MouseInput, Shell};
@@ -31,7 +31,7 @@ impl Console {
     }
 
     fn with_appearance(id: &str, appearance: Appearance) -> Self {
-        let lessons = bundled::course().unwrap();
+        let lessons = super::course();
         let at = lessons.iter().position(|lesson| lesson.is_named(id)).unwrap();
         let course = Course::open(lessons.into(), at, in_tree_registry(), Progress::default(), None).unwrap();
         let session = spawn_sandbox(course.initial(), "lesson".into(), None, None).unwrap();
@@ -97,7 +97,7 @@ fn dark() -> Theme {
 }
 
 fn n_lessons() -> usize {
-    bundled::course().unwrap().len()
+    super::course().len()
 }
 
 /// Returns the column and row at which a text starts.
@@ -128,7 +128,7 @@ fn lesson_shows_its_cluster_beside_the_question() {
 
 #[test]
 fn every_lesson_opens_with_the_map_or_the_inspector() {
-    for lesson in bundled::course().unwrap() {
+    for lesson in super::course() {
         let screen = Console::open(&lesson.id).screen(120, 36);
         // The inspector would show the answer to the first question about in-flight events.
         let pane =
@@ -193,7 +193,7 @@ fn lesson_screens() {
 #[test]
 fn every_question_fits_at_80x24_and_the_course_can_be_completed() {
     let mut console = Console::open("queues");
-    for lesson in bundled::course().unwrap() {
+    for lesson in super::course() {
         for question in &lesson.questions {
             let screen = console.screen(80, 24);
             assert!(screen.contains(&lesson.title) && screen.contains("[Show answer]"), "{screen}");

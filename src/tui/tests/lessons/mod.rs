@@ -8,6 +8,7 @@ mod reasons;
 use std::collections::BTreeSet;
 use std::fs;
 use std::path::Path;
+use std::sync::LazyLock;
 use std::sync::{Arc, Mutex};
 
 use schedscope_scheduler::framework::runtime::Registry;
@@ -18,7 +19,9 @@ use schedscope_tui::lessons::script::{STEP_NAMES, UNTIL};
 use schedscope_tui::lessons::{Block, Course, Lesson, Progress, ProgressStore, bundled, play};
 
 fn course() -> Vec<Lesson> {
-    bundled::course().unwrap_or_else(|errors| panic!("{errors:#?}"))
+    static COURSE: LazyLock<Vec<Lesson>> =
+        LazyLock::new(|| bundled::course().unwrap_or_else(|errors| panic!("{errors:#?}")));
+    COURSE.clone()
 }
 
 fn read(text: &str) -> Lesson {
