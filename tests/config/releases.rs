@@ -8,6 +8,7 @@ use schedscope_scheduler::plugins::registry::in_tree_registry;
 
 use super::golden::compare_all;
 use super::{Files, packed};
+use crate::support::sweep::{Sweep, sweep};
 
 /// Returns the files in the directory of a release.
 fn files_of(archive: &Files, release: Release) -> Files {
@@ -17,15 +18,15 @@ fn files_of(archive: &Files, release: Release) -> Files {
     archive.iter().filter_map(file).collect()
 }
 
-#[test]
-fn configurations_are_accepted_and_rejected_as_by_each_release() {
+fn configurations_are_accepted_and_rejected_as_by_each_release(sweep: Sweep) {
     let archive = packed("releases.tar.zst");
-    for release in Release::all() {
+    for release in sweep.select(Release::all()) {
         let tally = compare_all(&files_of(&archive, release), release);
         assert!(tally.mismatches.is_empty(), "{release}: {}", tally.mismatches.join("\n\n"));
         assert!(tally.accepted >= 20 && tally.rejected >= 20, "{release} has too few cases");
     }
 }
+sweep!(configurations_are_accepted_and_rejected_as_by_each_release, one_in = 4);
 
 #[test]
 fn feature_gates_match_each_release() {

@@ -13,6 +13,7 @@ use schedscope_scheduler::trace::{CycleTrace, NodeVerdict};
 use super::archive::{Texts, read_packed};
 use super::arithmetic::evaluate;
 use super::{explain, releases};
+use crate::support::sweep::{Sweep, sweep};
 
 /// The Filter plugins that reject a node for a number that exceeds a limit.
 const COMPARING: [&str; 3] =
@@ -28,12 +29,14 @@ struct Audit {
     wrong: Vec<String>,
     /// The phases and plugins that had a calculation.
     seen: BTreeSet<String>,
+    /// A sample needs only some of the expected calculations.
+    is_sample: bool,
 }
 
 impl Audit {
-    fn of(cases: &Texts) -> Self {
-        let mut audit = Self::default();
-        for (name, files) in cases {
+    fn of(cases: &Texts, sweep: Sweep) -> Self {
+        let mut audit = Self { is_sample: !sweep.is_full(), ..Self::default() };
+        for (name, files) in sweep.select(cases) {
             let Some(decisions) = files.get("decisions.jsonl") else { continue };
             let case = explain::case(files);
             for line in decisions.lines() {
@@ -131,8 +134,9 @@ impl Audit {
         let step = self.wrong.len().div_ceil(40).max(1);
         let shown: Vec<&str> = self.wrong.iter().step_by(step).map(String::as_str).collect();
         let missing: Vec<&&str> = expected.iter().filter(|source| !self.seen.contains(**source)).collect();
+        let is_covered = if self.is_sample { missing.len() < expected.len() } else { missing.is_empty() };
         assert!(
-            shown.is_empty() && missing.is_empty(),
+            shown.is_empty() && is_covered,
             "no calculation of {missing:?}; {} are wrong:\n{}",
             self.wrong.len(),
             shown.join("\n")
@@ -140,9 +144,8 @@ impl Audit {
     }
 }
 
-#[test]
-fn calculations_add_up_in_generated_cases() {
-    Audit::of(&read_packed("decide.tar.zst")).assert_covers(&[
+fn calculations_add_up_in_generated_cases(sweep: Sweep) {
+    Audit::of(&read_packed("decide.tar.zst"), sweep).assert_covers(&[
         "Filter NodeResourcesFit",
         "Filter NodeResourcesFit with nominated pods",
         "Filter PodTopologySpread",
@@ -157,23 +160,24 @@ fn calculations_add_up_in_generated_cases() {
         "gaps",
     ]);
 }
+sweep!(calculations_add_up_in_generated_cases, one_in = 8);
 
-#[test]
-fn calculations_add_up_with_extenders_and_storage() {
+fn calculations_add_up_with_extenders_and_storage(sweep: Sweep) {
     let mut cases = read_packed("extenders.tar.zst");
     cases.extend(read_packed("storage.tar.zst"));
     cases.extend(read_packed("targeted.tar.zst"));
-    Audit::of(&cases).assert_covers(&[
+    Audit::of(&cases, sweep).assert_covers(&[
         "NormalizeScore Extender",
         "NormalizeScore Extender2",
         "Filter NodeVolumeLimits",
         "Score VolumeBinding",
     ]);
 }
+sweep!(calculations_add_up_with_extenders_and_storage, one_in = 12);
 
-#[test]
-fn calculations_add_up_in_the_oldest_and_the_newest_release() {
+fn calculations_add_up_in_the_oldest_and_the_newest_release(sweep: Sweep) {
     for release in [Release::all().next().unwrap(), Release::all().last().unwrap()] {
-        Audit::of(&releases::cases(release)).assert_covers(&["Score NodeResourcesBalancedAllocation"]);
+        Audit::of(&releases::cases(release), sweep).assert_covers(&["Score NodeResourcesBalancedAllocation"]);
     }
 }
+sweep!(calculations_add_up_in_the_oldest_and_the_newest_release, one_in = 16);

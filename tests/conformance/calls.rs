@@ -10,6 +10,7 @@ use schedscope_scheduler::input::{Command, Input};
 use schedscope_scheduler::trace::{NodeVerdict, Phase};
 
 use super::explain::{case, cases};
+use crate::support::sweep::{Sweep, sweep};
 
 fn run_cycle(scheduler: &mut Scheduler) {
     scheduler.handle(scheduler.now(), Input::Command(Command::ScheduleOne));
@@ -107,11 +108,10 @@ fn check_reprieves(log: &CallLog, name: &str) -> usize {
     called.len()
 }
 
-#[test]
-fn calls_agree_with_the_trace_in_every_golden_case() {
+fn calls_agree_with_the_trace_in_every_golden_case(sweep: Sweep) {
     let (mut n_reprieves, mut n_passes, mut n_sampled) = (0, 0, 0);
     // The extenders of these cases are answered by the runner, not by the scheduler.
-    for (name, files) in cases().into_iter().filter(|(_, files)| !files.contains_key("extenders.yaml")) {
+    for (name, files) in sweep.select(cases()).filter(|(_, files)| !files.contains_key("extenders.yaml")) {
         let case = case(&files);
         for key in case.pending() {
             let name = format!("{name} {key}");
@@ -133,5 +133,7 @@ fn calls_agree_with_the_trace_in_every_golden_case() {
             n_sampled += log.phases.values().filter(|phase| !phase.omitted_nodes.is_empty()).count();
         }
     }
-    assert!(n_reprieves > 0 && n_passes > 0 && n_sampled > 0, "{n_reprieves} {n_passes} {n_sampled}");
+    assert!(n_reprieves > 0 && n_passes > 0, "{n_reprieves} {n_passes}");
+    assert!(!sweep.is_full() || n_sampled > 0, "no log omits a node");
 }
+sweep!(calls_agree_with_the_trace_in_every_golden_case, one_in = 12);

@@ -7,6 +7,7 @@ use schedscope_conformance::Decision;
 use schedscope_scheduler::framework::{StateContext, StateDescription};
 
 use super::explain::{case, cases};
+use crate::support::sweep::{Sweep, sweep};
 
 /// The `StateKey`s of the plugins of kube-scheduler v1.36.
 const UPSTREAM_KEYS: [&str; 16] = [
@@ -35,10 +36,9 @@ fn nodes_with_results(description: &StateDescription) -> impl Iterator<Item = &s
     items.take_while(|row| row.depth > 0 && !row.value.is_empty()).map(|row| row.label.as_str())
 }
 
-#[test]
-fn every_in_tree_entry_is_described_under_the_key_of_kube_scheduler() {
+fn every_in_tree_entry_is_described_under_the_key_of_kube_scheduler(sweep: Sweep) {
     let (mut keys, mut n_results) = (BTreeSet::new(), 0);
-    for (name, files) in cases() {
+    for (name, files) in sweep.select(cases()) {
         let decisions = files.get("decisions.jsonl").filter(|_| !files.contains_key("extenders.yaml"));
         let Some(decisions) = decisions else { continue };
         let case = case(&files);
@@ -66,6 +66,10 @@ fn every_in_tree_entry_is_described_under_the_key_of_kube_scheduler() {
         }
     }
     keys.retain(|key| !key.starts_with("schedscope/"));
-    assert_eq!(Vec::from_iter(keys), UPSTREAM_KEYS);
+    assert!(keys.iter().all(|key| UPSTREAM_KEYS.contains(&&**key)), "{keys:?}");
+    if sweep.is_full() {
+        assert_eq!(Vec::from_iter(keys), UPSTREAM_KEYS);
+    }
     assert!(n_results > 0, "no description lists a node");
 }
+sweep!(every_in_tree_entry_is_described_under_the_key_of_kube_scheduler, one_in = 12);

@@ -8,6 +8,7 @@ use schedscope_recording::redact_dump;
 
 use super::archive;
 use crate::support::process::Command;
+use crate::support::sweep::{Sweep, sweep};
 
 /// A pod, its state and its node.
 type Placement = (usize, String, Option<usize>);
@@ -51,12 +52,11 @@ fn decisions(items: &[String], gates: &str) -> (Vec<Placement>, Vec<usize>) {
     (pods, victims)
 }
 
-#[test]
-fn reduced_and_redacted_clusters_get_the_same_decisions() {
+fn reduced_and_redacted_clusters_get_the_same_decisions(sweep: Sweep) {
     let mut cases = archive::read_packed("decide.tar.zst");
     cases.extend(archive::read_packed("storage.tar.zst"));
     let (mut mismatches, mut n_pods) = (Vec::new(), 0);
-    for (name, files) in cases.iter().filter(|(name, _)| !name.starts_with("big")).step_by(2) {
+    for (name, files) in sweep.select(cases.iter().filter(|(name, _)| !name.starts_with("big")).step_by(2)) {
         let sources = ["cluster.yaml", "pending.yaml"]
             .map(|file| Source { name: file.to_owned(), text: files.get(file).cloned().unwrap_or_default() });
         let objects: Vec<Value> = unstructured(&sources).collect();
@@ -82,5 +82,6 @@ fn reduced_and_redacted_clusters_get_the_same_decisions() {
         }
     }
     assert!(mismatches.is_empty(), "{}", mismatches.join("\n"));
-    assert!(n_pods > 1000, "{n_pods}");
+    assert!(n_pods > sweep.scale(1000), "{n_pods}");
 }
+sweep!(reduced_and_redacted_clusters_get_the_same_decisions, one_in = 10);

@@ -16,6 +16,7 @@ use schedscope_scheduler::framework::ReasonCode;
 use schedscope_scheduler::plugins::names;
 
 use super::{archive, releases, runs};
+use crate::support::sweep::{Sweep, sweep};
 
 type Files = BTreeMap<String, String>;
 
@@ -203,10 +204,10 @@ fn wrong_calculations(scheduler: &Scheduler, key: &NamespacedName, golden: &Deci
         .collect()
 }
 
-#[test]
-fn explanations_agree_with_every_golden_decision() {
-    check_explanations(cases());
+fn explanations_agree_with_every_golden_decision(sweep: Sweep) {
+    check_explanations(sweep.select(cases()).collect());
 }
+sweep!(explanations_agree_with_every_golden_decision, one_in = 12);
 
 #[test]
 fn explanations_agree_with_the_oldest_and_the_newest_release() {

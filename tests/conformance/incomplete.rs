@@ -15,6 +15,7 @@ use schedscope_scheduler::input::Input;
 use schedscope_scheduler::trace::CycleOutcome;
 
 use super::explain::{case, cases};
+use crate::support::sweep::{Sweep, sweep};
 
 /// The kinds whose removal can reverse a verdict although the answer has only a note: they set limits that are
 /// rarely reached, or count toward them.
@@ -66,12 +67,11 @@ fn severity(warnings: &Warnings, kind: Kind) -> Option<Severity> {
     warnings.iter().filter(|warning| warning.kinds().contains(&kind.as_str())).map(|it| it.severity).min()
 }
 
-#[test]
-fn answer_without_a_kind_is_unchanged_or_names_the_kind() {
+fn answer_without_a_kind_is_unchanged_or_names_the_kind(sweep: Sweep) {
     let mut failures = Vec::new();
     let mut changed = BTreeSet::new();
     let (mut n_unchanged, mut n_false_alarms) = (0, 0);
-    for (name, files) in cases().iter().filter(|(name, _)| !name.starts_with("big")) {
+    for (name, files) in sweep.select(cases().iter().filter(|(name, _)| !name.starts_with("big"))) {
         let case = case(files);
         let Some(first) = case.pending().first() else { continue };
         let complete = case.scheduler_for(first).unwrap();
@@ -125,10 +125,13 @@ fn answer_without_a_kind_is_unchanged_or_names_the_kind() {
         Kind::Node,
         Kind::Pod,
     ];
-    assert!(changed.is_superset(&BTreeSet::from(exercised)), "{changed:?}");
-    // A warning on every answer would pass the checks above.
+    assert!(!changed.is_empty());
+    assert!(!sweep.is_full() || changed.is_superset(&BTreeSet::from(exercised)), "{changed:?}");
+    // A warning on every answer would pass the checks above. The share varies more in a sample.
+    let answers_per_false_alarm = if sweep.is_full() { 5 } else { 3 };
     assert!(
-        n_false_alarms * 5 < n_unchanged,
+        n_false_alarms * answers_per_false_alarm < n_unchanged,
         "{n_false_alarms} of {n_unchanged} unchanged answers are inconclusive"
     );
 }
+sweep!(answer_without_a_kind_is_unchanged_or_names_the_kind, one_in = 12);

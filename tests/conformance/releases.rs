@@ -1,11 +1,14 @@
 //! Compares every supported release with the answers of its kube-scheduler. `data/README.md` describes the archives.
 
+use std::sync::LazyLock;
+
 use schedscope_conformance::Case;
 use schedscope_scheduler::config::Release;
 
 use super::archive::{Texts, read_packed};
 use super::compare::{self, Tally};
 use super::runs::{self, Scope};
+use crate::support::sweep::{Sweep, sweep};
 
 /// In these releases asynchronous preemption races with the event handlers, so the output of a script varies.
 const RACY_VERSIONS: [&str; 2] = ["1.33", "1.34"];
@@ -14,25 +17,35 @@ fn parse(version: &str) -> Release {
     Release::nearest(version.parse().unwrap())
 }
 
+/// The cases that the releases share, by `decide/NAME` or `run/NAME`, without the answers of v1.36.3.
+static INPUTS: LazyLock<Texts> = LazyLock::new(|| {
+    let mut inputs = Texts::new();
+    for archive in ["decide", "extenders", "storage", "run"] {
+        let kind = if archive == "run" { "run" } else { "decide" };
+        for (name, mut files) in read_packed(&format!("{archive}.tar.zst")) {
+            files.retain(|name, _| name != "decisions.jsonl" && name != "expected.txt");
+            inputs.insert(format!("{kind}/{name}"), files);
+        }
+    }
+    inputs
+});
+
+/// The answers of all releases to [`INPUTS`].
+static ANSWERS: LazyLock<Texts> = LazyLock::new(|| read_packed("releases.tar.zst"));
+
 /// Returns the checked-in cases that have an answer of `release`, with that answer in place of the one of v1.36.3.
 /// A refusal is in the file `error`.
 pub fn cases(release: Release) -> Texts {
     let version = release.to_string().replace('v', "");
-    let mut inputs = Texts::new();
-    for archive in ["decide", "extenders", "storage", "run"] {
-        let kind = if archive == "run" { "run" } else { "decide" };
-        let cases = read_packed(&format!("{archive}.tar.zst"));
-        inputs.extend(cases.into_iter().map(|(name, files)| (format!("{kind}/{name}"), files)));
-    }
     let mut cases = read_packed("regressions.tar.zst");
     cases.retain(|_, files| files["release"].trim() == version);
-    for (name, mut answers) in read_packed("releases.tar.zst") {
+    for (name, answers) in &*ANSWERS {
         for (extension, file) in [("jsonl", "decisions.jsonl"), ("txt", "expected.txt"), ("err", "error")] {
-            if let Some(answer) = answers.remove(&format!("{version}.{extension}")) {
-                let mut files = inputs.remove(&name).expect("the input of an answer");
-                files.retain(|name, _| name != "decisions.jsonl" && name != "expected.txt");
-                files.extend([(file.to_owned(), answer), ("release".to_owned(), version.clone())]);
-                cases.insert(name.clone(), files);
+            if let Some(answer) = answers.get(&format!("{version}.{extension}")) {
+                let mut files = INPUTS[name].clone();
+                files.extend([(file.to_owned(), answer.clone()), ("release".to_owned(), version.clone())]);
+                let other = cases.insert(name.clone(), files);
+                assert!(other.is_none(), "{name} has two answers of {release}");
             }
         }
     }
@@ -43,16 +56,16 @@ pub fn cases(release: Release) -> Texts {
 #[derive(Clone, Copy)]
 enum Selection {
     All,
-    /// All regressions and refusals, every second script and every sixth other case. The start depends on the
-    /// release, so that neighboring releases cover different cases.
-    Sample,
+    /// All regressions and refusals, every second script and every sixth other case, or the sweep's share of those
+    /// scripts and cases. The start depends on the release, so that neighboring releases cover different cases.
+    Sample(Sweep),
 }
 
 impl Selection {
     fn contains(self, name: &str, position: usize) -> bool {
         match (self, name.split_once('/')) {
-            (Self::Sample, Some(("run", _))) => position.is_multiple_of(2),
-            (Self::Sample, Some(("decide", _))) => position.is_multiple_of(6),
+            (Self::Sample(sweep), Some(("run", _))) => position.is_multiple_of(2 * sweep.one_in),
+            (Self::Sample(sweep), Some(("decide", _))) => position.is_multiple_of(6 * sweep.one_in),
             _ => true,
         }
     }
@@ -84,7 +97,8 @@ fn compare(release: Release, selection: Selection) {
     assert!(tally.mismatches.is_empty(), "{release}: {}", tally.mismatch_text());
     assert!(tally.left_out.is_empty(), "{release}: {:#?}", tally.left_out);
     let n_decisions: usize = tally.families.values().map(|family| family.pods).sum();
-    let has_answers = n_decisions > 150 && n_scripts > 75;
+    let sweep = if let Selection::Sample(sweep) = selection { sweep } else { Sweep::FULL };
+    let has_answers = n_decisions > sweep.scale(150) && n_scripts > sweep.scale(75);
     assert!(has_answers || release == Release::default(), "{release}: {n_decisions} and {n_scripts}");
 }
 
@@ -97,10 +111,10 @@ fn compare_releases(selection: Selection) {
     });
 }
 
-#[test]
-fn every_release_matches_its_kube_scheduler_on_a_sample() {
-    compare_releases(Selection::Sample);
+fn every_release_matches_its_kube_scheduler_on_a_sample(sweep: Sweep) {
+    compare_releases(Selection::Sample(sweep));
 }
+sweep!(every_release_matches_its_kube_scheduler_on_a_sample, one_in = 3);
 
 #[test]
 #[ignore = "soak test: compares all stored answers of all releases"]

@@ -16,6 +16,7 @@ use schedscope_scheduler::plugins::registry::in_tree_registry;
 
 use super::{Files, archive};
 use crate::simulation::restarts::assert_restarts_change_nothing;
+use crate::support::sweep::{Sweep, sweep};
 
 /// Compares the checked-in scripts. Set `SCHEDSCOPE_GOLDEN=DIR` to use the scripts in a directory instead.
 #[test]
@@ -47,12 +48,11 @@ fn script_output_matches_kube_scheduler() {
     assert!(directory.is_some() || scripts.len() == 268, "{} scripts", scripts.len());
 }
 
-#[test]
-fn recording_of_every_script_replays_identically_also_with_restarts() {
+fn recording_of_every_script_replays_identically_also_with_restarts(sweep: Sweep) {
     let mut scripts = archive::read_packed("run.tar.zst");
     scripts.retain(|_, files| files.contains_key("script.txt") && files.contains_key("expected.txt"));
     let mut n_inputs = 0;
-    for (name, files) in &scripts {
+    for (name, files) in sweep.select(&scripts) {
         // Test plugins count their calls, so each script gets its own instances.
         let mut registry = in_tree_registry();
         test_plugins::register(&mut registry, &test_plugins::Calls::default()).unwrap();
@@ -95,8 +95,9 @@ fn recording_of_every_script_replays_identically_also_with_restarts() {
         // A restart takes time in proportion to the cluster, and the long scripts have large clusters.
         assert_restarts_change_nothing(name, build, &inputs.take(100).collect::<Vec<_>>(), |_, _| {});
     }
-    assert!(n_inputs > 5_000, "{n_inputs}");
+    assert!(n_inputs > sweep.scale(5_000) as u64, "{n_inputs}");
 }
+sweep!(recording_of_every_script_replays_identically_also_with_restarts, one_in = 12);
 
 /// Returns the test plugin annotations that occur in a script's files.
 fn test_annotations(files: &Files) -> BTreeSet<String> {

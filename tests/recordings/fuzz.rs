@@ -13,6 +13,7 @@ use schedscope_scheduler::plugins::registry::in_tree_registry;
 use super::session::Session;
 use super::{checked, read};
 use crate::support::process::{Command, program};
+use crate::support::sweep::{Sweep, sweep};
 
 /// Returns a recording with many kinds of inputs.
 fn varied_recording() -> &'static str {
@@ -153,12 +154,10 @@ fn mutate(bodies: &mut Vec<Vec<u8>>, mutation: &Mutation) {
     }
 }
 
-proptest! {
-    #![proptest_config(ProptestConfig { cases: 300, ..ProptestConfig::default() })]
-    #[test]
-    fn corrupted_recording_with_valid_checksums_is_rejected_or_replayed(
+fn corrupted_recording_with_valid_checksums_is_rejected_or_replayed(sweep: Sweep) {
+    proptest!(sweep.proptest(300), |(
         mutations in proptest::collection::vec(any_mutation(), 1..4)
-    ) {
+    )| {
         let mut bodies = bodies(varied_recording());
         for mutation in &mutations {
             mutate(&mut bodies, mutation);
@@ -166,8 +165,9 @@ proptest! {
         // The check either completes or returns an error. It must not panic.
         let (report, outcome) = checked(&with_checksums(&bodies));
         prop_assert!(outcome.is_err() || report.end.is_some());
-    }
+    });
 }
+sweep!(corrupted_recording_with_valid_checksums_is_rejected_or_replayed, one_in = 5);
 
 /// The lines of the golden recording whose snapshots have waiting pods, a backoff and an assumed volume.
 fn snapshot_recording() -> Vec<Vec<u8>> {
@@ -207,12 +207,10 @@ fn use_everywhere(bytes: &[u8]) {
     let _ = redact(&mut || Ok(bytes), &mut || Ok(std::io::sink()), Compression::None, &registry);
 }
 
-proptest! {
-    #![proptest_config(ProptestConfig { cases: 48, ..ProptestConfig::default() })]
-    #[test]
-    fn snapshot_with_corrupted_lines_is_rejected_or_replayed(
+fn snapshot_with_corrupted_lines_is_rejected_or_replayed(sweep: Sweep) {
+    proptest!(sweep.proptest(48), |(
         mutations in proptest::collection::vec(any_mutation(), 1..4)
-    ) {
+    )| {
         let mut bodies = snapshot_recording();
         let end = bodies.iter().position(|body| body.starts_with(b"{\"state\"")).unwrap();
         let rest = bodies.split_off(end + 1);
@@ -220,13 +218,15 @@ proptest! {
             mutate(&mut bodies, mutation);
         }
         use_everywhere(&with_checksums(&[bodies, rest].concat()));
-    }
+    });
+}
+sweep!(snapshot_with_corrupted_lines_is_rejected_or_replayed, one_in = 4);
 
-    /// Without comparable digests, a changed state is used instead of being rejected.
-    #[test]
-    fn snapshot_with_corrupted_numbers_is_rejected_or_replayed(
+/// Without comparable digests, a changed state is used instead of being rejected.
+fn snapshot_with_corrupted_numbers_is_rejected_or_replayed(sweep: Sweep) {
+    proptest!(sweep.proptest(48), |(
         changes in proptest::collection::vec((any::<prop::sample::Index>(), prop::sample::select(NUMBERS)), 1..4)
-    ) {
+    )| {
         let mut bodies = snapshot_recording();
         bodies[0] = String::from_utf8_lossy(&bodies[0]).replace("\"digestVersion\":1", "\"digestVersion\":0").into();
         let state = bodies.iter_mut().find(|body| body.starts_with(b"{\"state\"")).unwrap();
@@ -237,8 +237,9 @@ proptest! {
             state.splice(start..start + length, number.bytes());
         }
         use_everywhere(&with_checksums(&bodies));
-    }
+    });
 }
+sweep!(snapshot_with_corrupted_numbers_is_rejected_or_replayed, one_in = 4);
 
 #[test]
 fn check_of_a_truncated_recording_runs_to_the_truncation_and_reports_it() {

@@ -24,6 +24,7 @@ use schedscope_session::{
 
 use super::session::{Session, recorded};
 use super::{checked, header, records, rewritten};
+use crate::support::sweep::{Sweep, sweep};
 use crate::support::wait::{wait_for, within_deadline};
 
 fn scan_results(bytes: &[u8]) -> Vec<ScanResult> {
@@ -183,8 +184,7 @@ fn pending_seek_completes_when_the_scan_reaches_a_match() {
     assert_eq!(backend.position().index, start + 1);
 }
 
-#[test]
-fn every_position_has_the_same_state_from_both_directions() {
+fn every_position_has_the_same_state_from_both_directions(sweep: Sweep) {
     for seed in [3, 4] {
         let mut backend = open_replay(&random_session(seed, 1_200), seed == 4);
         let end = backend.position().end;
@@ -195,7 +195,7 @@ fn every_position_has_the_same_state_from_both_directions() {
             digests.push(digest(&backend));
         }
         // Step back and forward from every position.
-        for position in (1..=end).rev() {
+        for position in sweep.select((1..=end).rev()) {
             backend.command(NavigateCommand::Seek(SeekTo::Position(position - 1)));
             assert_eq!(digest(&backend), digests[position - 1]);
             backend.command(NavigateCommand::Seek(SeekTo::Position(position)));
@@ -205,6 +205,7 @@ fn every_position_has_the_same_state_from_both_directions() {
         assert_eq!(backend.replay_view().unwrap().divergence, None);
     }
 }
+sweep!(every_position_has_the_same_state_from_both_directions, one_in = 23);
 
 #[test]
 fn stepping_by_phase_ends_in_the_same_state_as_seeking_to_the_end() {

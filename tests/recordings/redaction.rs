@@ -9,6 +9,7 @@ use schedscope_scheduler::view::Counts;
 use super::session::{Session, record_from_now, recorded};
 use super::{MemoryWriter, checked, header, records};
 use crate::conformance::archive::read_packed;
+use crate::support::sweep::{Sweep, sweep};
 
 pub fn redacted(bytes: &[u8]) -> (Vec<u8>, RedactReport) {
     let result = std::cell::RefCell::new(MemoryWriter::default());
@@ -31,9 +32,8 @@ fn counts(bytes: &[u8]) -> Counts {
     replayer.scheduler().counts()
 }
 
-#[test]
-fn redacted_session_has_the_same_decisions_and_no_names() {
-    for seed in 20..24 {
+fn redacted_session_has_the_same_decisions_and_no_names(sweep: Sweep) {
+    for seed in sweep.select(20..24) {
         let mut session = Session::new(seed, Compression::None);
         session.run(1_000);
         let original = session.finish();
@@ -59,6 +59,7 @@ fn redacted_session_has_the_same_decisions_and_no_names() {
         assert!(text.contains("topology.kubernetes.io/zone") && text.contains("NoSchedule"));
     }
 }
+sweep!(redacted_session_has_the_same_decisions_and_no_names, one_in = 4);
 
 #[test]
 fn redacting_while_recording_equals_redacting_afterward() {

@@ -19,6 +19,7 @@ use schedscope_scheduler::tasks::BackgroundTask;
 
 use super::{header_of, recording_of, records};
 use crate::conformance::archive::read_packed;
+use crate::support::sweep::{Sweep, sweep};
 
 fn inputs_of(bytes: &[u8]) -> Vec<(Time, Input)> {
     let inputs = records(bytes).into_iter().filter_map(|record| match record {
@@ -95,11 +96,10 @@ fn masked(inputs: &[(Time, Input)], masking: &Masking) -> Vec<(Time, Input)> {
     inputs.collect()
 }
 
-#[test]
-fn every_object_of_the_golden_clusters_round_trips() {
+fn every_object_of_the_golden_clusters_round_trips(sweep: Sweep) {
     let mut n_objects = 0;
     for archive in ["decide.tar.zst", "extenders.tar.zst"] {
-        for (case, files) in read_packed(archive) {
+        for (case, files) in sweep.select(read_packed(archive)) {
             let sources: Vec<Source> = files
                 .iter()
                 .filter(|(name, _)| matches!(name.as_str(), "cluster.yaml" | "pending.yaml"))
@@ -113,8 +113,9 @@ fn every_object_of_the_golden_clusters_round_trips() {
             assert!(read == masked(&inputs, &masking), "{case}");
         }
     }
-    assert!(n_objects > 2_000, "{n_objects} objects");
+    assert!(n_objects > sweep.scale(2_000), "{n_objects} objects");
 }
+sweep!(every_object_of_the_golden_clusters_round_trips, one_in = 8);
 
 #[test]
 fn every_kind_of_input_round_trips() {

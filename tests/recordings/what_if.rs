@@ -12,6 +12,7 @@ use schedscope_scheduler::plugins::registry::in_tree_registry;
 
 use super::default_configuration;
 use super::session::{Session, record_until_idle};
+use crate::support::sweep::{Sweep, sweep};
 
 const PACKING: &str = "
 apiVersion: kubescheduler.config.k8s.io/v1
@@ -67,9 +68,8 @@ fn same_configuration_gives_the_same_result() {
     assert!(report.end.is_some());
 }
 
-#[test]
-fn random_sessions_give_the_same_result_with_the_same_configuration() {
-    for seed in 0..6 {
+fn random_sessions_give_the_same_result_with_the_same_configuration(sweep: Sweep) {
+    for seed in sweep.select(0..6) {
         let mut session = Session::new(seed, schedscope_recording::Compression::None);
         session.run(1_500);
         let a = session.finish();
@@ -79,6 +79,7 @@ fn random_sessions_give_the_same_result_with_the_same_configuration() {
         assert_eq!(comparison.waits[0], comparison.waits[1], "seed {seed}");
     }
 }
+sweep!(random_sessions_give_the_same_result_with_the_same_configuration, one_in = 6);
 
 #[test]
 fn different_configuration_moves_pods_and_reports_why() {

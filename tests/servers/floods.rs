@@ -10,6 +10,7 @@ use super::client::Version::{Http1, Http2};
 use super::client::{Client, PARTIAL_CLIENT_HELLO, Request, h2, read_to_close, read_until};
 use super::process::{FLOOD, PODS, Sandbox, Scheduler, prepare_flood};
 use crate::support::process::Process;
+use crate::support::sweep::{Sweep, sweep};
 use crate::support::wait::wait_for;
 
 /// The default `timeoutSeconds` of a Kubernetes probe.
@@ -69,6 +70,7 @@ fn flood_with_each_kind(
     token: Option<&str>,
     get_path: &str,
     post_path: &str,
+    sweep: Sweep,
 ) {
     flood(server, client, "no data", || client.tcp(b""));
     flood(server, client, "partial ClientHello", || client.tcp(PARTIAL_CLIENT_HELLO));
@@ -87,31 +89,32 @@ fn flood_with_each_kind(
         ("missing HTTP/2 body", Http2, post.encode(Http2)),
         ("unread response", Http2, unread.encode(Http2)),
     ];
-    for (name, version, bytes) in kinds {
+    for (name, version, bytes) in sweep.select(kinds) {
         flood(server, client, name, || client.tls(version, &bytes).sock);
     }
-    flood(server, client, "HTTP/1 keep-alive", || client.probe(Http1).sock);
-    flood(server, client, "HTTP/2 keep-alive", || client.probe(Http2).sock);
+    for (name, version) in sweep.select([("HTTP/2 keep-alive", Http2), ("HTTP/1 keep-alive", Http1)]) {
+        flood(server, client, name, || client.probe(version).sock);
+    }
 }
 
-#[test]
-fn the_sandbox_api_stays_healthy_and_keeps_its_watches_during_floods() {
+fn the_sandbox_api_stays_healthy_and_keeps_its_watches_during_floods(sweep: Sweep) {
     let _exclusive = prepare_flood();
     let sandbox = Sandbox::start(OPEN_FILES);
     let watches = [Http1, Http2].map(|version| sandbox.watch_pods(version));
-    flood_with_each_kind(&sandbox.process, &sandbox.client, Some(&sandbox.token), PODS, PODS);
+    flood_with_each_kind(&sandbox.process, &sandbox.client, Some(&sandbox.token), PODS, PODS, sweep);
     sandbox.create_pod("after-the-floods");
     for mut watch in watches {
         read_until(&mut watch, b"after-the-floods");
     }
 }
+sweep!(the_sandbox_api_stays_healthy_and_keeps_its_watches_during_floods, one_in = 7);
 
-#[test]
-fn serve_stays_healthy_during_floods() {
+fn serve_stays_healthy_during_floods(sweep: Sweep) {
     let _exclusive = prepare_flood();
     let scheduler = Scheduler::start(OPEN_FILES);
-    flood_with_each_kind(&scheduler.process, &scheduler.client, None, "/livez", "/livez");
+    flood_with_each_kind(&scheduler.process, &scheduler.client, None, "/livez", "/livez", sweep);
 }
+sweep!(serve_stays_healthy_during_floods, one_in = 7);
 
 #[test]
 fn pending_reviews_block_neither_probes_nor_scheduling_with_few_file_descriptors() {

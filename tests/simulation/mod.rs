@@ -31,6 +31,7 @@ use plan::Plan;
 
 use schedscope_conformance::{CaseSources, run};
 
+use crate::support::sweep::{Sweep, sweep};
 use crate::support::timing::time;
 
 /// Number of steps in a plan.
@@ -90,9 +91,8 @@ fn soak_many_seeds() {
 }
 
 /// The script runner accepts the script printed for a plan.
-#[test]
-fn plan_is_printed_as_a_runnable_script() {
-    for seed in 201..=206 {
+fn plan_is_printed_as_a_runnable_script(sweep: Sweep) {
+    for seed in sweep.select(201..=206) {
         let plan = Plan::new(seed, 60);
         let files = script::files(&plan);
         let read_file = |name: &str| files.get(name).cloned().ok_or_else(|| "there is no such file".into());
@@ -103,6 +103,7 @@ fn plan_is_printed_as_a_runnable_script() {
         assert!(n_bound > 0, "seed {seed}");
     }
 }
+sweep!(plan_is_printed_as_a_runnable_script, one_in = 6);
 
 /// Feeding the same inputs to a second scheduler gives the same digest at every step.
 #[test]

@@ -12,6 +12,7 @@ use schedscope_scheduler::state::StateSnapshot;
 use super::cluster::{SimulatedCluster, scheduler};
 use super::plan::{Plan, one_in, pick};
 use super::restarts::assert_restarts_change_nothing;
+use crate::support::sweep::{Sweep, sweep};
 
 /// Maximum number of inputs per seed. Later ones are mostly retries of the same pods.
 const MAX_INPUTS: usize = 500;
@@ -27,7 +28,7 @@ fn simulate(seed: u64) -> (Plan, Vec<(Time, Input)>) {
     (plan, inputs)
 }
 
-fn restart_after_every_input(seeds: RangeInclusive<u64>) {
+fn restart_after_every_input(seeds: impl Iterator<Item = u64>) {
     let (mut n_in_cycle, mut n_binding) = (0, 0);
     for seed in seeds {
         let (plan, mut inputs) = simulate(seed);
@@ -51,10 +52,10 @@ fn restart_after_every_input(seeds: RangeInclusive<u64>) {
     assert!(n_in_cycle > 10 && n_binding > 100, "{n_in_cycle} in a cycle, {n_binding} with a binding cycle");
 }
 
-#[test]
-fn a_restored_scheduler_has_the_same_digest_and_effects() {
-    restart_after_every_input(301..=306);
+fn a_restored_scheduler_has_the_same_digest_and_effects(sweep: Sweep) {
+    restart_after_every_input(sweep.select(301..=306));
 }
+sweep!(a_restored_scheduler_has_the_same_digest_and_effects, one_in = 2);
 
 #[test]
 #[ignore = "soak test: takes minutes"]

@@ -8,6 +8,7 @@ pub mod process;
 #[cfg(unix)]
 pub mod pty;
 pub mod svg;
+pub mod sweep;
 #[cfg(unix)]
 mod tests;
 #[expect(dead_code, reason = "only the tests of the console use `assert_subquadratic`")]

@@ -274,6 +274,13 @@ mod tests {
     }
 
     #[test]
+    fn pod_names_are_unique() {
+        let options = GenerateOptions { nodes: 250, pods: 1_000, ..GenerateOptions::default() };
+        assert_eq!(loaded(&options).objects().pods.len(), 1_000);
+    }
+
+    #[test]
+    #[ignore = "slow: the default suite loads a smaller cluster"]
     fn pod_names_are_unique_in_a_large_cluster() {
         let options = GenerateOptions { nodes: 5_000, pods: 20_000, ..GenerateOptions::default() };
         assert_eq!(loaded(&options).objects().pods.len(), 20_000);

@@ -7,6 +7,7 @@ use serde_json::{Value, json};
 
 use crate::cli::{TestDir, text};
 use crate::support::process::Command;
+use crate::support::sweep::{Sweep, sweep};
 
 /// The fields of the clusters below that a tenant or a dump controls. `<node>` stands for the value of the
 /// field `node`.
@@ -220,18 +221,16 @@ fn hostile_text() -> impl Strategy<Value = String> {
     ]
 }
 
-proptest! {
-    #![proptest_config(ProptestConfig::with_cases(96))]
-
-    #[test]
-    fn arbitrary_text_never_changes_the_arguments(hostile in proptest::array::uniform11(hostile_text()), cluster in 0..7_usize) {
+fn arbitrary_text_never_changes_the_arguments(sweep: Sweep) {
+    proptest!(sweep.proptest(96), |(hostile in proptest::array::uniform11(hostile_text()), cluster in 0..7_usize)| {
         let texts = Texts::new(|field| hostile[FIELDS.iter().position(|known| *known == field).unwrap()].clone());
         // The name of the pod is an argument of the program.
         prop_assume!(!texts.get("pod").contains(['/', '\0']));
         let commands = texts.commands(&texts.clusters()[cluster]);
         prop_assert!(commands.is_subset(&intended()), "{:#?}", commands);
-    }
+    });
 }
+sweep!(arbitrary_text_never_changes_the_arguments, one_in = 6);
 
 #[test]
 fn markdown_in_a_name_is_escaped_in_a_report() {
