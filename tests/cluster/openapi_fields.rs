@@ -8,6 +8,7 @@ use schedscope_api::workloads::WorkloadKind;
 use serde_json::Value;
 
 use super::harness::{ControlPlane, Options};
+use crate::support::is_updating;
 
 /// The fields of each type in the table's notation, by their names.
 type Table = BTreeMap<String, BTreeMap<String, String>>;
@@ -52,7 +53,7 @@ fn served_types(definitions: &Value) -> Table {
     table
 }
 
-/// The table is the union of several releases. With `UPDATE_FIELDS=1`, this adds the fields of the server to it.
+/// The table is the union of several releases. With `SCHEDSCOPE_UPDATE=1`, this adds the fields of the server to it.
 #[test]
 #[ignore = "needs a real control plane, built with Go"]
 fn field_table_has_every_field_of_the_api_server() {
@@ -72,12 +73,12 @@ fn field_table_has_every_field_of_the_api_server() {
             }
         }
     }
-    if std::env::var_os("UPDATE_FIELDS").is_some() {
+    if is_updating() {
         let line = |(name, fields): (String, BTreeMap<String, String>)| {
             format!("{name} {}\n", Vec::from_iter(fields.into_values()).join(" "))
         };
         std::fs::write(path, table.into_iter().map(line).collect::<String>()).unwrap();
         return;
     }
-    assert_eq!(missing, Vec::<String>::new(), "run this test with UPDATE_FIELDS=1");
+    assert_eq!(missing, Vec::<String>::new(), "run this test with SCHEDSCOPE_UPDATE=1");
 }

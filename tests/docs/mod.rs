@@ -8,7 +8,7 @@ mod syntax;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use crate::support::svg;
+use crate::support::{is_updating, svg};
 use page::{Example, Page};
 use shell::{Fixtures, Shell};
 
@@ -19,10 +19,6 @@ const MAX_IMAGE_BYTES: usize = 250_000;
 
 fn root() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR"))
-}
-
-fn is_updating() -> bool {
-    std::env::var_os("UPDATE_DOCS").is_some()
 }
 
 fn files_in(directory: &Path) -> Vec<PathBuf> {
@@ -91,7 +87,7 @@ fn check(pages: Vec<Page>) {
         failures.extend(outdated.iter().map(|(example, new)| {
             let (old, new) = (example.output.join("\n"), new.join("\n"));
             format!(
-                "{}\ndocumented:\n{old}\nprinted (UPDATE_DOCS=1 accepts it):\n{new}",
+                "{}\ndocumented:\n{old}\nprinted (`.ci/run update` accepts it):\n{new}",
                 page.locate(example)
             )
         }));
@@ -147,7 +143,7 @@ fn gallery_images_are_up_to_date() {
         if is_updating() {
             fs::write(stored, image).unwrap();
         } else if fs::read(&stored).ok() != Some(image) {
-            failures.push(format!("{} is outdated: run this test with UPDATE_DOCS=1", stored.display()));
+            failures.push(format!("{} is outdated: run `.ci/run update`", stored.display()));
         }
     }
     for stored in files_in(&root().join(IMAGES)) {

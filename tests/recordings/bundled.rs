@@ -21,6 +21,7 @@ use schedscope_session::{Advance, Backend, NavigateCommand, RecordCommand, RunCo
 
 use super::player::open_replay;
 use super::{MemoryWriter, checked};
+use crate::support::is_updating;
 
 /// A scripted session that is recorded with markers and notes.
 struct Script {
@@ -361,17 +362,17 @@ fn path(name: &str) -> PathBuf {
     PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("recordings").join(format!("{name}.rec.zst"))
 }
 
-/// Run `UPDATE_RECORDINGS=1 cargo test recordings::bundled::bundled_recordings_are_up_to_date` to regenerate
-/// the recordings.
 #[test]
 fn bundled_recordings_are_up_to_date() {
     let text = |bytes: &[u8]| zstd::stream::decode_all(bytes).unwrap();
     for (name, generate) in GENERATORS {
-        if std::env::var_os("UPDATE_RECORDINGS").is_some() {
-            std::fs::write(path(name), generate()).unwrap();
+        let generated = generate();
+        // The program embeds these files, so rewriting an equal one would cause a build.
+        if std::fs::read(path(name)).is_ok_and(|stored| text(&stored) == text(&generated)) {
+            continue;
         }
-        let stored = std::fs::read(path(name)).unwrap();
-        assert_eq!(text(&generate()), text(&stored), "{name}: run this test with UPDATE_RECORDINGS=1");
+        assert!(is_updating(), "the recording {name} is outdated: run `.ci/run update`");
+        std::fs::write(path(name), generated).unwrap();
     }
 }
 

@@ -17,6 +17,7 @@ use schedscope_scheduler::plugins::registry::in_tree_registry;
 
 use super::session::{record_from_now, recorded};
 use super::{checked, records};
+use crate::support::is_updating;
 
 pub fn directory() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/recordings")
@@ -36,11 +37,11 @@ fn sample_recording() -> Vec<u8> {
     memory.bytes()
 }
 
-/// Run `UPDATE_RECORDINGS=1 cargo test recordings::golden` to write missing recordings.
+/// `.ci/run update` writes a recording only if it is missing, because files of earlier versions must stay readable.
 #[test]
 fn recording_of_the_sample_cluster_is_replayed() {
     let path = directory().join("format-4.rec");
-    if !path.exists() && std::env::var_os("UPDATE_RECORDINGS").is_some() {
+    if !path.exists() && is_updating() {
         fs::write(&path, sample_recording()).unwrap();
     }
     let bytes = fs::read(&path).unwrap();
@@ -127,7 +128,7 @@ fn recording_with_snapshots() -> Vec<u8> {
 #[test]
 fn recording_that_starts_with_a_snapshot_is_replayed() {
     let path = directory().join("format-4.rec.zst");
-    if !path.exists() && std::env::var_os("UPDATE_RECORDINGS").is_some() {
+    if !path.exists() && is_updating() {
         fs::write(&path, recording_with_snapshots()).unwrap();
     }
     let bytes = fs::read(&path).unwrap();

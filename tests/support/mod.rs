@@ -15,6 +15,11 @@ mod tests;
 pub mod timing;
 pub mod wait;
 
+/// Whether a test that checks a generated file rewrites it instead. `.ci/run update` sets the variable.
+pub fn is_updating() -> bool {
+    std::env::var_os("SCHEDSCOPE_UPDATE").is_some()
+}
+
 /// The optimized program that benchmarks measure: `SCHEDSCOPE_PROGRAM`, or `target/dist/schedscope`.
 pub fn dist_build() -> PathBuf {
     let built = Path::new(env!("CARGO_MANIFEST_DIR")).join("target/dist/schedscope");

@@ -9,6 +9,8 @@ use std::path::{Path, PathBuf};
 
 use schedscope_scheduler::config::{Behavior, Release};
 
+use crate::support::is_updating;
+
 /// The layers of the scheduler crate, each with the layers that it may import. Cargo enforces the order of crates.
 const SCHEDULER_LAYERS: &[(&str, &[&str])] = &[
     ("config", &[]),
@@ -417,6 +419,22 @@ fn nextest_overrides_name_existing_tests() {
     }
 }
 
+/// After a rename, a slow test would otherwise become part of the quick check.
+#[test]
+fn the_list_of_slow_tests_names_existing_tests() {
+    let (list, code) = (fs::read_to_string(root().join(".ci/slow-tests")).unwrap(), test_code());
+    for line in list.lines().filter(|line| !line.is_empty() && !line.starts_with('#')) {
+        let exists = if let Some(module) = line.strip_suffix("::") {
+            let path = root().join("tests").join(module.replace("::", "/"));
+            path.is_dir() || path.with_extension("rs").is_file()
+        } else {
+            let definition = format!("fn {}(", line.trim_start_matches(':'));
+            code.iter().any(|(_, _, text)| text.contains(&definition))
+        };
+        assert!(exists, ".ci/slow-tests: no test matches {line}");
+    }
+}
+
 // Clippy denies `unwrap`, `expect`, `panic!` and `todo!` more reliably than a text search could.
 #[test]
 fn sources_contain_no_unfinished_work_markers() {
@@ -453,24 +471,24 @@ fn intentional_differences_from_kube_scheduler_are_documented() {
     assert!(missing.is_empty(), "not in docs/conformance.md:\n{}", missing.join("\n"));
 }
 
-/// Checks the table between two markers of a page, or replaces it if the environment variable `update` is set.
-fn check_generated_table(page: &str, [begin, end]: [&str; 2], table: &str, update: &str) {
+/// Checks the table between two markers of a page, or replaces it in an update.
+fn check_generated_table(page: &str, [begin, end]: [&str; 2], table: &str) {
     let path = root().join(page);
     let text = fs::read_to_string(&path).expect(page);
     let (before, rest) = text.split_once(begin).expect(begin);
     let (now, after) = rest.split_once(end).expect(end);
-    if std::env::var_os(update).is_some() {
+    if is_updating() {
         fs::write(&path, format!("{before}{begin}\n\n{}\n\n{end}{after}", table.trim())).expect(page);
         return;
     }
-    assert_eq!(now.trim(), table.trim(), "run {update}=1 cargo test tidy");
+    assert_eq!(now.trim(), table.trim(), "{page} is outdated: run `.ci/run update`");
 }
 
 #[test]
 fn documented_key_table_matches_the_keymap() {
     let markers = ["<!-- keys: made from the keymap -->", "<!-- end of keys -->"];
     let table = schedscope_tui::keymap::load::built_in().markdown();
-    check_generated_table("docs/keys.md", markers, &table, "UPDATE_KEYS");
+    check_generated_table("docs/keys.md", markers, &table);
 }
 
 #[test]
@@ -488,5 +506,5 @@ fn documented_behaviors_match_the_release_table() {
         table += &row(&format!("`{behavior}`"), &cell, behavior.description());
     }
     let markers = ["<!-- behaviors: generated from the release table -->", "<!-- end of behaviors -->"];
-    check_generated_table("docs/conformance.md", markers, &table, "UPDATE_DOCS");
+    check_generated_table("docs/conformance.md", markers, &table);
 }

@@ -1,6 +1,6 @@
 //! Compares server-side apply in a sandbox with kube-apiserver.
 //!
-//! With `UPDATE_APPLY=1`, the tests that use kube-apiserver rewrite the files that they check.
+//! With `SCHEDSCOPE_UPDATE=1`, the tests that use kube-apiserver rewrite the files that they check.
 
 mod schema;
 mod transcript;
@@ -13,6 +13,8 @@ use super::harness::{CLUSTER, ServedSandbox};
 use crate::cluster::{ControlPlane, Options, kubectl};
 use crate::support::process::Command;
 use transcript::{Server, describe};
+
+use crate::support::is_updating;
 
 const RESPONSES: &str = "tests/api_server/apply/responses.txt";
 const SCHEMA: &str = "src/sandbox/store/field_manager/schema.txt";
@@ -58,7 +60,7 @@ fn stored_responses_and_schema_are_those_of_kube_apiserver() {
     let cluster = control_plane();
     let server = Server { runtime: cluster.runtime(), client: cluster.client() };
     for (file, text) in [(RESPONSES, server.transcript()), (SCHEMA, schema::generate(&server))] {
-        if std::env::var_os("UPDATE_APPLY").is_some() {
+        if is_updating() {
             std::fs::write(file, &text).unwrap();
         }
         assert_same_lines(&std::fs::read_to_string(file).unwrap(), &text);
