@@ -53,7 +53,8 @@ fn restart_after_every_input(seeds: impl Iterator<Item = u64>) {
 }
 
 fn a_restored_scheduler_has_the_same_digest_and_effects(sweep: Sweep) {
-    restart_after_every_input(sweep.select(301..=306));
+    // The sample needs the even seeds, because only they take snapshots inside a cycle.
+    restart_after_every_input(sweep.select((301..=306).rev()));
 }
 sweep!(a_restored_scheduler_has_the_same_digest_and_effects, one_in = 2);
 
