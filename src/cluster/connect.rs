@@ -331,6 +331,12 @@ pub fn describe_error(error: &(dyn std::error::Error + 'static)) -> String {
     if let Some(text) = chain().find_map(redacted_message) {
         return text;
     }
+    // kube appends the whole Status in debug format.
+    if let Some(kube::Error::Api(status)) = error.downcast_ref()
+        && !status.message.is_empty()
+    {
+        return mask_urls(&status.message).into_owned();
+    }
     let mut text = error.to_string();
     for cause in chain().skip(1).map(ToString::to_string) {
         if !text.contains(&cause) {

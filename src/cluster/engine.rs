@@ -21,6 +21,7 @@ use schedscope_scheduler::trace::{CycleOutcome, CycleTrace};
 use schedscope_scheduler::{Scheduler, SchedulerError, SchedulerOptions};
 
 use crate::alternatives::{Alternative, BestMatch};
+use crate::control::{Control, Leadership};
 use crate::disagreement::Analyzer;
 use crate::heartbeat::Heartbeat;
 use crate::informers::{Informers, Report};
@@ -29,15 +30,6 @@ use crate::writer::DISARMED_MESSAGE;
 
 /// Maximum number of withheld writes retained for the caller.
 const MAX_WITHHELD: usize = 4_096;
-
-/// Whether the session writes to the cluster.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Mode {
-    /// Read-only.
-    Observe,
-    /// Acts as the scheduler for its profiles.
-    Operate,
-}
 
 /// A period during which the session was armed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -79,9 +71,7 @@ pub struct Engine {
     /// Evaluates the decisions of the cluster's scheduler on clones of the verifier.
     analyzer: Analyzer,
     informers: Informers,
-    mode: Mode,
-    /// Whether each bind requires confirmation.
-    is_confirming: bool,
+    control: Control,
     to_confirm: VecDeque<PendingConfirmation>,
     /// Predicted binds that were not sent, by pod UID.
     predicted_binds: BTreeMap<Uid, EffectId>,
@@ -105,7 +95,7 @@ pub struct Engine {
 }
 
 impl Engine {
-    /// Creates an engine whose scheduler watches the given kinds.
+    /// Creates an engine whose scheduler watches the given kinds. It runs, and is not armed.
     ///
     /// # Errors
     /// Returns an error if a scheduler cannot be created from the profiles.
@@ -114,7 +104,6 @@ impl Engine {
         verifier_profiles: Vec<Framework>,
         options: SchedulerOptions,
         kinds: &[Kind],
-        mode: Mode,
     ) -> Result<Self, SchedulerError> {
         let verifier_options = SchedulerOptions { is_tracing: false, ..options.clone() };
         Ok(Self {
@@ -122,8 +111,7 @@ impl Engine {
             verifier: Scheduler::new(verifier_profiles, verifier_options)?,
             analyzer: Analyzer::default(),
             informers: Informers::new(kinds),
-            mode,
-            is_confirming: false,
+            control: Control::default(),
             to_confirm: VecDeque::new(),
             predicted_binds: BTreeMap::new(),
             observer: Observer::default(),
@@ -188,9 +176,19 @@ impl Engine {
         self.analyzer.best_match()
     }
 
-    /// Returns the current mode.
-    pub fn mode(&self) -> Mode {
-        self.mode
+    /// Returns whether the scheduler writes, runs and asks first.
+    pub const fn control(&self) -> &Control {
+        &self.control
+    }
+
+    /// Pauses or resumes scheduling.
+    pub const fn set_paused(&mut self, is_paused: bool) {
+        self.control.is_paused = is_paused;
+    }
+
+    /// Returns the number of pods of the scheduler's profiles that have no node in the cluster.
+    pub(crate) fn n_unscheduled(&self) -> usize {
+        self.informers.objects().pods.unassigned().values().filter(|pod| self.is_ours(pod)).count()
     }
 
     /// Returns the number of effects withheld in observe mode.
@@ -223,52 +221,36 @@ impl Engine {
         self.now
     }
 
-    /// Starts or stops writing. When writing starts, all pending pods are scheduled again, because the conditions,
-    /// evictions and binds of their earlier cycles were withheld.
-    pub fn set_mode(&mut self, mode: Mode, now: Time) {
-        if mode != self.mode {
-            let n_cycles = self.scheduler.counts().cycles;
-            match (mode, self.armed_periods.last_mut()) {
-                (Mode::Operate, _) => {
-                    let first = n_cycles + u64::from(!self.scheduler.is_in_cycle());
-                    self.armed_periods.push(ArmedPeriod { first, last: None, from: now, to: None });
+    /// Changes the leadership, which starts or stops writing.
+    pub fn set_leadership(&mut self, leadership: Leadership, now: Time) {
+        let was_armed = self.control.is_armed();
+        self.control.leadership = leadership;
+        let n_cycles = self.scheduler.counts().cycles;
+        match (was_armed, self.control.is_armed()) {
+            (false, true) => {
+                self.armed_periods.push(ArmedPeriod { first: n_cycles + 1, last: None, from: now, to: None });
+                // Predictions assume writes that were withheld, and one that is unfinished would go on to bind.
+                if n_cycles > 0 {
+                    self.predicted_binds.clear();
+                    self.input(Input::Command(Command::Restart), now);
                 }
-                (Mode::Observe, Some(period)) => {
+            }
+            (true, false) => {
+                if let Some(period) = self.armed_periods.last_mut() {
                     period.last = Some(n_cycles);
                     period.to = Some(now);
                 }
-                (Mode::Observe, None) => {}
+                for bind in std::mem::take(&mut self.to_confirm) {
+                    self.fail(bind.id, DISARMED_MESSAGE, now);
+                }
             }
+            _ => {}
         }
-        if mode == Mode::Operate {
-            // Fail the predictions while still in observe mode, so that the failures are not written to the
-            // cluster.
-            for id in std::mem::take(&mut self.predicted_binds).into_values() {
-                self.fail(id, "the binding was only a prediction; the pod is requeued", now);
-            }
-            if std::mem::replace(&mut self.mode, mode) == Mode::Observe && self.scheduler.counts().cycles > 0
-            {
-                let pending = self.scheduler.objects().pods.unassigned().values();
-                let pods = pending.filter(|pod| self.is_ours(pod)).cloned().collect();
-                self.input(Input::Command(Command::Activate(pods)), now);
-            }
-            return;
-        }
-        self.mode = mode;
-        // Unconfirmed binds fail.
-        for bind in std::mem::take(&mut self.to_confirm) {
-            self.fail(bind.id, DISARMED_MESSAGE, now);
-        }
-    }
-
-    /// Returns whether each bind requires confirmation.
-    pub fn is_confirming(&self) -> bool {
-        self.is_confirming
     }
 
     /// Sets whether new binds require confirmation. Binds that are already waiting keep waiting.
     pub fn set_confirming(&mut self, is_confirming: bool) {
-        self.is_confirming = is_confirming;
+        self.control.is_confirming = is_confirming;
     }
 
     /// Confirms or declines a bind. Returns `false` if it is no longer waiting.
@@ -361,19 +343,24 @@ impl Engine {
         self.events.as_deref().unwrap_or_default()
     }
 
-    /// Returns whether a pod is ready to be scheduled.
-    pub fn can_schedule(&self) -> bool {
+    /// Returns whether the scheduler has work that needs no step by the operator.
+    pub fn can_run(&self) -> bool {
+        !self.control.is_paused && self.can_step()
+    }
+
+    fn can_step(&self) -> bool {
         self.informers.can_evaluate() && self.scheduler.can_schedule()
+            || self.scheduler.has_stepped_binding_cycle()
     }
 
     /// Runs one scheduling cycle or one phase. Returns `false` if there is nothing to do.
     pub fn step(&mut self, command: Command, now: Time) -> bool {
-        if !self.can_schedule() && !self.scheduler.has_stepped_binding_cycle() {
+        if !self.can_step() {
             return false;
         }
         let n_before = self.scheduler.counts().failed;
         self.input(Input::Command(command), now);
-        if self.mode == Mode::Observe && self.scheduler.counts().failed > n_before {
+        if !self.control.is_armed() && self.scheduler.counts().failed > n_before {
             self.predict_failure();
         }
         true
@@ -418,7 +405,7 @@ impl Engine {
         if let Some(old) = old.filter(|old| old.uid() != new.uid()) {
             self.forget(old.uid(), now);
         }
-        if self.mode != Mode::Observe || !self.informers.can_evaluate() {
+        if self.control.is_armed() || !self.informers.can_evaluate() {
             return;
         }
         // A pod that is first seen with a node or a failure was decided at an unknown time.
@@ -446,16 +433,17 @@ impl Engine {
 
     fn dispatch_effects(&mut self) {
         while let Some(effect) = self.effects.pop_front() {
-            match self.mode {
-                Mode::Observe => self.withhold(effect),
-                Mode::Operate => self.emit_effect(effect),
+            if self.control.is_armed() {
+                self.emit_effect(effect);
+            } else {
+                self.withhold(effect);
             }
         }
     }
 
     fn emit_effect(&mut self, effect: Effect) {
         match &effect.kind {
-            EffectKind::Bind { pod, uid, node } if self.is_confirming => {
+            EffectKind::Bind { pod, uid, node } if self.control.is_confirming => {
                 let trace = self.scheduler.trace_of(pod).map(|trace| Arc::new(trace.clone()));
                 let (pod, uid, node) = (pod.clone(), uid.clone(), node.clone());
                 let (id, since) = (effect.id, self.now);

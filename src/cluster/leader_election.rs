@@ -34,6 +34,27 @@ pub struct LeaseName {
     pub name: String,
 }
 
+impl LeaseName {
+    /// Returns the Lease that is named after a scheduler. Characters that an object's name cannot have become hyphens.
+    pub fn of_scheduler(namespace: &str, scheduler_name: &str) -> Self {
+        let name =
+            scheduler_name.to_lowercase().replace(|c: char| !c.is_ascii_alphanumeric() && c != '.', "-");
+        Self { namespace: namespace.to_owned(), name: name.trim_matches(['-', '.']).to_owned() }
+    }
+
+    /// Describes a failed request of the election in one line, with the RBAC rule if the request was forbidden.
+    pub(crate) fn describe_error(&self, error: &kube::Error) -> String {
+        match error {
+            kube::Error::Api(status) if status.code == http::StatusCode::FORBIDDEN => format!(
+                "the lease {self} is forbidden; add to a Role in {}: \
+                 {{apiGroups: [coordination.k8s.io], resources: [leases], verbs: [get, create, update]}}",
+                self.namespace
+            ),
+            _ => format!("the lease {self}: {}", describe_error(error)),
+        }
+    }
+}
+
 impl fmt::Display for LeaseName {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}/{}", self.namespace, self.name)
@@ -73,27 +94,22 @@ pub async fn elect(
 ) {
     let api = Api::namespaced(client, &lease.namespace);
     let mut elector = Elector { api, lease, election: Election::new(options), watchdog };
-    let mut last_leader = String::new();
+    let mut last_event = None;
     loop {
-        match elector.try_once().await {
+        if events.is_closed() {
+            return;
+        }
+        let event = match elector.try_once().await {
             Ok(true) => break,
-            Ok(false) => {
-                let holder = elector.election.leader().to_owned();
-                if holder != last_leader
-                    && events.send(ElectionEvent::Other { holder: holder.clone() }).is_err()
-                {
-                    return;
-                }
-                last_leader = holder;
-            }
-            Err(error) => {
-                if events.send(ElectionEvent::Failing { error: describe_error(&error) }).is_err() {
-                    return;
-                }
-            }
+            Ok(false) => ElectionEvent::Other { holder: elector.election.leader().to_owned() },
+            Err(error) => ElectionEvent::Failing { error: elector.lease.describe_error(&error) },
+        };
+        if last_event.replace(event.clone()).as_ref() != Some(&event) && events.send(event).is_err() {
+            return;
         }
         tokio::select! {
             () = sleep(jittered(elector.election.options().retry_period)) => {}
+            () = events.closed() => return,
             () = heartbeat.stalled() => return,
         }
     }
@@ -122,7 +138,7 @@ impl Elector {
                 () = sleep(period) => {}
                 () = events.closed() => {
                     self.release().await;
-                    return "the session has ended".to_owned();
+                    return "this instance has left the election".to_owned();
                 }
                 () = heartbeat.stalled() => {
                     self.release().await;
@@ -135,7 +151,7 @@ impl Elector {
                 loop {
                     match self.try_once().await {
                         Ok(is_leader) => return is_leader,
-                        Err(error) => last_error = describe_error(&error),
+                        Err(error) => last_error = self.lease.describe_error(&error),
                     }
                     sleep(period).await;
                 }
@@ -178,6 +194,7 @@ impl Elector {
 
     /// Releases the Lease, so that other instances need not wait for it to expire.
     async fn release(&self) {
+        self.watchdog.record_release();
         let released = timeout(self.election.options().renew_deadline, async {
             let existing = self.api.get(&self.lease.name).await?;
             if let Some(record) = self.election.release(&record_of(&existing), now()) {

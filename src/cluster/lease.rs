@@ -78,6 +78,11 @@ impl Watchdog {
         *self.0.lock().unwrap_or_else(PoisonError::into_inner) = healthy_until;
     }
 
+    /// Records that this instance has given up its Lease.
+    pub(crate) fn record_release(&self) {
+        *self.0.lock().unwrap_or_else(PoisonError::into_inner) = None;
+    }
+
     /// Returns whether the check passes. It always passes on an instance that is not the leader.
     pub fn is_healthy(&self, now: Time) -> bool {
         self.0.lock().unwrap_or_else(PoisonError::into_inner).is_none_or(|healthy_until| now <= healthy_until)

@@ -14,7 +14,6 @@ use schedscope_scheduler::input::Input;
 
 use crate::audit::{Audit, AuditContext, Rotation};
 use crate::connect::Target;
-use crate::leadership::Leadership;
 use crate::mutation::{Mutation, MutationRow, Outcome};
 use crate::preflight::{PreflightCheck, UserIdentity};
 use crate::read_only::ReadOnly;
@@ -54,8 +53,6 @@ pub struct OperatorSettings {
 pub struct OperatorView {
     /// Why the session cannot be armed, if it has no client that can write.
     pub read_only: Option<ReadOnly>,
-    /// This instance's progress toward becoming the active scheduler.
-    pub leadership: Leadership,
     /// The election's Lease, as `namespace/name`. `None` without leader election.
     pub lease: Option<String>,
     /// The authenticated user.
@@ -126,6 +123,11 @@ impl MutationLog {
             self.context.user.clone_from(user);
         }
         self.preflight = Some(preflight);
+    }
+
+    /// Discards the result of the pre-flight check, when another one starts.
+    pub fn clear_preflight(&mut self) {
+        self.preflight = None;
     }
 
     /// Opens the audit file before writing starts. Returns a warning if one is required and there is none.
@@ -257,13 +259,12 @@ impl MutationLog {
     }
 
     /// Returns the state to display. `lease` is the name of the Lease, if leader election is enabled.
-    pub fn view(&self, leadership: &Leadership, lease: Option<String>) -> OperatorView {
+    pub fn view(&self, lease: Option<String>) -> OperatorView {
         let reported = self.preflight.as_ref().and_then(|preflight| preflight.user.clone());
         let (is_from_server, name) = (reported.is_some(), reported.unwrap_or_else(|| self.user.clone()));
         let audit = self.settings.audit.as_ref();
         OperatorView {
             read_only: None,
-            leadership: leadership.clone(),
             lease,
             user: UserIdentity { is_from_server, name },
             preflight: self.preflight.clone(),

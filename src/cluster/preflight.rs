@@ -4,7 +4,7 @@
 //! A Lease shows its holder and duration, but not which pods the holder schedules, so the check relies on
 //! convention. kube-scheduler's Lease is `kube-system/kube-scheduler` and its default profile serves
 //! `default-scheduler`; a second scheduler usually names its Lease after the scheduler name that it serves.
-//! These Leases are checked, except this program's own, where leader election already puts the second
+//! The holder of this program's own Lease is no conflict, because leader election puts the second
 //! instance on standby. A scheduler without leader election cannot be detected.
 //!
 //! Clocks are not trusted: a Lease that appears expired is read again after a delay and counts as held if it
@@ -58,6 +58,23 @@ pub struct UserIdentity {
     pub is_from_server: bool,
 }
 
+/// The state of the Lease for which this program would compete.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum OwnLease {
+    /// It has no holder, or leader election is disabled.
+    Free,
+    /// It has a holder, which may have stopped renewing it.
+    Held {
+        /// The holder's identity.
+        holder: String,
+    },
+    /// The request for it failed.
+    Unreadable {
+        /// One line that names the Lease, with the RBAC rule if it is forbidden.
+        error: String,
+    },
+}
+
 /// The result of the pre-flight check.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PreflightCheck {
@@ -65,7 +82,9 @@ pub struct PreflightCheck {
     pub user: Option<String>,
     /// The Leases held by other schedulers.
     pub holders: Vec<Holder>,
-    /// The Leases that could not be read, with the error messages.
+    /// The state of this program's own Lease.
+    pub own_lease: OwnLease,
+    /// The other Leases that could not be read, with the error messages.
     pub unreadable: Vec<(String, String)>,
 }
 
@@ -86,8 +105,19 @@ impl PreflightCheck {
 /// Finds other schedulers that serve `names`, and the authenticated user. `own_lease` is this program's leader
 /// election Lease.
 pub async fn run_preflight(client: &Client, names: &[Str], own_lease: Option<&LeaseName>) -> PreflightCheck {
-    let mut check =
-        PreflightCheck { user: who_am_i(client).await, holders: Vec::new(), unreadable: Vec::new() };
+    let mut check = PreflightCheck {
+        user: who_am_i(client).await,
+        holders: Vec::new(),
+        own_lease: OwnLease::Free,
+        unreadable: Vec::new(),
+    };
+    if let Some(lease) = own_lease {
+        check.own_lease = match read(client, lease).await {
+            Ok(Some(record)) if !record.holder.is_empty() => OwnLease::Held { holder: record.holder },
+            Ok(_) => OwnLease::Free,
+            Err(error) => OwnLease::Unreadable { error: lease.describe_error(&error) },
+        };
+    }
     let mut stale = Vec::new();
     for (lease, serves) in candidates(names, own_lease) {
         match read(client, &lease).await {
@@ -121,8 +151,7 @@ fn holder(lease: &LeaseName, serves: Str, record: LeaseRecord) -> Holder {
 
 /// Returns the Leases whose holders, by convention, serve one of the names.
 fn candidates(names: &[Str], own_lease: Option<&LeaseName>) -> Vec<(LeaseName, Str)> {
-    let lease =
-        |namespace: &str, name: &str| LeaseName { namespace: namespace.to_owned(), name: name.to_owned() };
+    let lease = LeaseName::of_scheduler;
     let mut all: Vec<(LeaseName, Str)> = Vec::new();
     for name in names {
         let mut leases = vec![lease(SYSTEM_NAMESPACE, name)];
@@ -193,6 +222,11 @@ mod tests {
     }
 
     #[test]
+    fn lease_of_a_qualified_scheduler_name_is_a_dns_subdomain() {
+        assert_eq!(texts(&["example.com/Batch"], None), ["kube-system/example.com-batch:example.com/Batch"]);
+    }
+
+    #[test]
     fn own_lease_is_not_checked() {
         let own_lease = name("kube-system", "kube-scheduler");
         assert_eq!(
@@ -220,7 +254,12 @@ mod tests {
             lease: "kube-system/kube-scheduler".to_owned(),
             holder: "cp-1_9f".to_owned(),
         };
-        let check = PreflightCheck { user: None, holders: vec![holder], unreadable: Vec::new() };
+        let check = PreflightCheck {
+            user: None,
+            holders: vec![holder],
+            own_lease: OwnLease::Free,
+            unreadable: Vec::new(),
+        };
         let text = check.conflict_message().unwrap_or_default();
         assert!(text.starts_with(
             "default-scheduler is already served: cp-1_9f holds the lease kube-system/kube-scheduler."

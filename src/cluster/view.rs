@@ -7,7 +7,8 @@ use schedscope_scheduler::effect::EffectId;
 
 use crate::alternatives::BestMatch;
 use crate::connect::Target;
-use crate::engine::{ArmedPeriod, Engine, Mode};
+use crate::control::Control;
+use crate::engine::{ArmedPeriod, Engine};
 use crate::informers::{InformerState, Informers, PartialView};
 use crate::mutation_log::OperatorView;
 use crate::observer::{Agreement, Comparison, Decision, Share};
@@ -85,10 +86,10 @@ pub struct LiveView {
     pub target: Target,
     /// The profiles whose pods are scheduled.
     pub profiles: Vec<Str>,
-    /// Whether the session writes to the cluster.
-    pub mode: Mode,
-    /// Whether each bind requires confirmation.
-    pub is_confirming: bool,
+    /// Whether the live scheduler writes, runs and asks first, whatever position or fork is displayed.
+    pub control: Control,
+    /// Number of pods of the profiles that have no node in the cluster.
+    pub n_unscheduled: usize,
     /// The binds that await confirmation, oldest first.
     pub to_confirm: Vec<ConfirmRow>,
     /// The status of each informer.
@@ -142,8 +143,8 @@ impl LiveView {
         Self {
             target: target.clone(),
             profiles: engine.scheduler().profiles().map(|profile| profile.profile_name.clone()).collect(),
-            mode: engine.mode(),
-            is_confirming: engine.is_confirming(),
+            control: engine.control().clone(),
+            n_unscheduled: engine.n_unscheduled(),
             to_confirm: to_confirm.collect(),
             informers: InformerRow::all(engine.informers()),
             has_started: engine.informers().has_started(),

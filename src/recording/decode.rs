@@ -356,6 +356,7 @@ impl Fields<'_> {
             "configure" => Input::Command(Command::Configure {
                 configuration: required(self.configuration, "configuration")?,
             }),
+            "restart" => Input::Command(Command::Restart),
             "allow" => Input::Command(Command::AllowWaitingPod {
                 uid: Str::from(required(self.uid, "uid")?),
                 plugin: required(self.plugin, "plugin")?,

@@ -191,6 +191,9 @@ impl Line {
             Command::Configure { configuration } => {
                 self.value("configure").field("configuration", configuration);
             }
+            Command::Restart => {
+                self.value("restart");
+            }
             Command::AllowWaitingPod { uid, plugin } => {
                 self.value("allow").field("uid", &**uid).field("plugin", plugin);
             }

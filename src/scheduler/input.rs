@@ -79,6 +79,9 @@ pub enum Command {
         /// A `KubeSchedulerConfiguration` without extenders, as JSON.
         configuration: String,
     },
+    /// Restarts the scheduler with the same configuration. It forgets its cycles, assumptions and backoffs, and
+    /// queues all pending pods.
+    Restart,
     /// Allows a waiting pod on behalf of a Permit plugin.
     AllowWaitingPod {
         /// The pod's UID.

@@ -25,6 +25,7 @@ mod background_tasks;
 mod batch;
 mod binding_cycle;
 mod binding_cycles;
+mod commands;
 mod cycle;
 pub mod cycle_observer;
 mod diagnostic_log;

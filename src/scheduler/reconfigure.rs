@@ -139,32 +139,48 @@ impl Scheduler {
         restarted.inherit_meter(self);
         restarted.reconfigurations =
             Arc::new(vec![Command::Configure { configuration: configuration.to_owned() }]);
-        restarted.shared.rng = self.shared.rng.clone();
-        restarted.next_effect_id = self.next_effect_id;
-        restarted.counts = self.counts;
-        restarted.n_outcomes = self.n_outcomes;
-        restarted.log = self.log.clone();
-        // The traces name the old plugins, and are not those of the last cycle if the restart abandons one.
-        (restarted.log.last_trace, restarted.log.last_group) = (None, None);
-        restarted.log.n_cycles_at_restart = Some(self.counts.cycles);
-        restarted.mark_step_start();
-        restarted.queue.set_move_log_level(self.queue.move_log_level());
-        // The new profiles determine which pods belong to other schedulers.
-        restarted.log.foreign_pods.clear();
-        restarted.internal_errors = self.internal_errors.clone();
-        let is_pending =
-            |object: &Object| matches!(object, Object::Pod(pod) if !pod.is_assigned() && !pod.is_terminal());
-        let (pending, others): (Vec<Object>, Vec<Object>) = self.shared.objects.iter().partition(is_pending);
-        let mut now = self.shared.now;
-        for object in others {
-            restarted.handle(now, Input::Added(object));
-        }
-        for object in pending {
-            // Give each pod a distinct queue timestamp.
-            now += Duration::from_nanos(1);
-            restarted.handle(now, Input::Added(object));
-        }
-        restarted.effects.extend(self.effects.iter().cloned());
-        Ok(restarted)
+        Ok(take_over(restarted, self))
     }
+}
+
+/// Executes [`Command::Restart`].
+pub(super) fn restart(scheduler: &mut Scheduler) {
+    match Scheduler::new(scheduler.profiles().cloned().collect(), scheduler.options.clone()) {
+        Ok(mut restarted) => {
+            restarted.reconfigurations = Arc::clone(&scheduler.reconfigurations);
+            *scheduler = take_over(restarted, scheduler);
+        }
+        Err(error) => scheduler.record_internal_error(&error.to_string()),
+    }
+}
+
+/// Gives a new scheduler the objects, the counters and the log of the one that it replaces.
+fn take_over(mut restarted: Scheduler, old: &Scheduler) -> Scheduler {
+    restarted.shared.rng = old.shared.rng.clone();
+    restarted.next_effect_id = old.next_effect_id;
+    restarted.counts = old.counts;
+    restarted.n_outcomes = old.n_outcomes;
+    restarted.log = old.log.clone();
+    // The traces name the old plugins, and are not those of the last cycle if the restart abandons one.
+    (restarted.log.last_trace, restarted.log.last_group) = (None, None);
+    restarted.log.n_cycles_at_restart = Some(old.counts.cycles);
+    restarted.mark_step_start();
+    restarted.queue.set_move_log_level(old.queue.move_log_level());
+    // The new profiles determine which pods belong to other schedulers.
+    restarted.log.foreign_pods.clear();
+    restarted.internal_errors = old.internal_errors.clone();
+    let is_pending =
+        |object: &Object| matches!(object, Object::Pod(pod) if !pod.is_assigned() && !pod.is_terminal());
+    let (pending, others): (Vec<Object>, Vec<Object>) = old.shared.objects.iter().partition(is_pending);
+    let mut now = old.shared.now;
+    for object in others {
+        restarted.handle(now, Input::Added(object));
+    }
+    for object in pending {
+        // Give each pod a distinct queue timestamp.
+        now += Duration::from_nanos(1);
+        restarted.handle(now, Input::Added(object));
+    }
+    restarted.effects.extend(old.effects.iter().cloned());
+    restarted
 }

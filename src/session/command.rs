@@ -221,12 +221,14 @@ pub enum LiveCommand {
     /// Runs the pre-flight check, which shows the authenticated user and other schedulers that serve the same
     /// names.
     PreflightCheck,
-    /// Starts writing, unless another scheduler serves the same names.
+    /// Shows the live cluster, pauses and enables writes, unless another scheduler serves the same names.
     Arm,
-    /// Starts writing, even if another scheduler serves the same names.
+    /// Like `Arm`, even if another scheduler serves the same names.
     ForceArm,
-    /// Stops writing.
+    /// Stops writing and releases the Lease.
     Disarm,
+    /// Pauses the live scheduler, also while a past position or a fork is shown.
+    Pause,
     /// Sets whether new binds require confirmation.
     SetConfirming(bool),
     /// Publishes a view, for a client that has just attached.

@@ -41,6 +41,7 @@ pub enum Reply {
     AtEnd,
     AtEndOfRecording(Option<Ending>),
     AtLiveCluster,
+    AtEndOfLiveHistory,
     AtMarks(Vec<Mark>),
     AtChange { kind: Kind, key: NamespacedName, cause: Operation, cycle: u64, elapsed: Duration },
     NoEarlierChange(Kind, NamespacedName),
@@ -68,9 +69,10 @@ pub enum Reply {
     PositionDiscarded,
     HasControl,
     Confirming(bool),
-    Armed { profiles: Vec<Str> },
+    Armed { profiles: Vec<Str>, is_paused: bool },
     NotArmed { reason: String },
     Disarmed,
+    ReleasingLease { lease: String },
     WaitingForLease { lease: String },
     StandingBy { holder: String },
     LeaseFailing { error: String },
@@ -164,6 +166,9 @@ impl fmt::Display for Reply {
                 write!(f, "the recording ends here{reason}; :fork continues in a sandbox")
             }
             Self::AtLiveCluster => f.write_str("this is the current state of the live cluster"),
+            Self::AtEndOfLiveHistory => {
+                f.write_str("this is the end of the history; :goto end returns to the live cluster")
+            }
             Self::AtMarks(marks) => f.write_str(marks_text(marks).trim_end_matches(':')),
             Self::AtChange { kind, key, cause, cycle, elapsed } => {
                 let (kind, cause) = (kind.as_str().to_lowercase(), cause_text(cause, *cycle));
@@ -224,14 +229,18 @@ impl fmt::Display for Reply {
             Self::Confirming(false) => {
                 f.write_str("new binds no longer require confirmation; waiting binds still do")
             }
-            Self::Armed { profiles } => {
+            Self::Armed { profiles, is_paused: true } => {
+                write!(f, "ARMED and paused: step or :run to schedule the pods of {}", profiles.join(", "))
+            }
+            Self::Armed { profiles, is_paused: false } => {
                 write!(f, "ARMED: pods of {} are bound from now on", profiles.join(", "))
             }
             Self::NotArmed { reason } => write!(f, "not armed: {reason}"),
             Self::Disarmed => f.write_str("writes are disabled"),
+            Self::ReleasingLease { lease } => write!(f, "writes are disabled; releasing the lease {lease}"),
             Self::WaitingForLease { lease } => write!(f, "waiting for the lease {lease}"),
             Self::StandingBy { holder } => write!(f, "standing by: {holder} holds the lease"),
-            Self::LeaseFailing { error } => write!(f, "the lease: {error}"),
+            Self::LeaseFailing { error } => f.write_str(error),
             Self::LeaseLost { reason } => write!(f, "the lease is lost ({reason}): writes are disabled"),
         }
     }

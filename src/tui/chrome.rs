@@ -9,11 +9,10 @@ use ratatui::text::{Line, Span};
 
 use schedscope_api::time::human_duration;
 use schedscope_api::{Duration, Kind, Time};
-use schedscope_cluster::engine::Mode;
-use schedscope_cluster::leadership::Leadership;
 use schedscope_session::{ForkView, RunState, SessionView, Speed};
 
 use crate::input;
+use crate::mode;
 use crate::panes::PaneId;
 use crate::panes::predicted::{is_all_predicted, observes_in};
 use crate::theme::{Role, Theme};
@@ -114,8 +113,10 @@ fn fitted_segments(width: u16, n_log_dropped: u64, cx: &ChromeCx<'_>) -> (Vec<Se
         left.retain(|segment| segment.rank < highest);
         right.retain(|segment| segment.rank < highest);
     }
-    // In a live session, the segment after the name is part of the mode.
-    let n_mode_segments = 1 + usize::from(is_live);
+    // Where a key can reach a cluster, the segment after the name is part of the mode.
+    let reaches_cluster =
+        cx.view.live.as_ref().is_some_and(|live| cx.view.fork_view.is_none() || live.control.may_write());
+    let n_mode_segments = 1 + usize::from(reaches_cluster);
     while free(&left, &right) < Some(name_width) && left.len() > n_mode_segments {
         left.pop();
     }
@@ -159,30 +160,21 @@ fn release(width: u16, cx: &ChromeCx<'_>) -> Segment {
 fn left_segments(cluster: Segment, cx: &ChromeCx<'_>) -> Vec<Segment> {
     let view = cx.view;
     let style = |role| cx.theme.style(role);
-    let (glyph, word, role) = match (&view.failure, view.run_state) {
-        (Some(_), _) => (cx.glyphs.error, "failed", Role::Error),
-        (None, RunState::Paused) if cx.requested_state == Some(RunState::Running) => {
-            (cx.glyphs.running, "starting", Role::Warning)
-        }
-        (None, RunState::Running) if cx.requested_state == Some(RunState::Paused) => {
-            (cx.glyphs.paused, "pausing", Role::Warning)
-        }
-        (None, RunState::Paused) => (cx.glyphs.paused, "paused", Role::Paused),
-        (None, RunState::Running) => (cx.glyphs.running, "running", Role::Running),
-        (None, RunState::RunningToOutcome) => (cx.glyphs.running, "to outcome", Role::Running),
-    };
     let times = cx.glyphs.times;
     let time = if shows_observed_recording(view) { time_of_day(view.now) } else { clock(view.elapsed) };
-    let mut segments = vec![
-        Segment { rank: 9, line: Line::styled("schedscope", style(Role::StatusBarName)) },
-        cluster,
-        Segment { rank: 0, line: Line::styled(format!("{glyph} {word}"), style(role)) },
+    let mut segments =
+        vec![Segment { rank: 9, line: Line::styled("schedscope", style(Role::StatusBarName)) }, cluster];
+    segments.extend(mode::labels(view, cx.requested_state).into_iter().map(|label| Segment {
+        rank: label.rank,
+        line: Line::styled(label.with_glyph(cx.glyphs), style(label.role)),
+    }));
+    segments.extend([
         labeled(if view.live.is_some() { 4 } else { 3 }, clock_label(view), &time, cx),
         Segment {
             rank: if view.speed == Speed::Times(1) || view.live.is_some() { 6 } else { 1 },
             line: Line::styled(view.speed.to_string().replace('×', times), style(Role::StatusBarValue)),
         },
-    ];
+    ]);
     if let Some(session_role) = cx.session_role {
         let (word, role) = match session_role {
             SessionRole::Operator => ("in control", Role::Warning),
@@ -190,31 +182,8 @@ fn left_segments(cluster: Segment, cx: &ChromeCx<'_>) -> Vec<Segment> {
         };
         segments.push(Segment { rank: 0, line: Line::styled(word, style(role)) });
     }
-    if let Some(live) = &view.live {
-        let (rank, word, role) = match (live.mode, view.fork_view, &live.operator.leadership) {
-            (Mode::Operate, None, _) => (0, " ARMED ", Role::Armed),
-            // The displayed fork or past state binds nothing, but the live scheduler is still armed.
-            (Mode::Operate, Some(_), _) => (0, " live ARMED ", Role::Armed),
-            (Mode::Observe, None, Leadership::Waiting { .. }) => (0, "standby", Role::Warning),
-            (Mode::Observe, None, _) => (0, "observes only", Role::StatusBarValue),
-            (Mode::Observe, Some(_), _) => (6, "live observes only", Role::StatusBarValue),
-        };
-        segments.insert(2, Segment { rank, line: Line::styled(word, style(role)) });
-        if live.is_confirming {
-            let n = live.to_confirm.len();
-            segments.insert(3, labeled(1, "confirm binds", &n.to_string(), cx));
-        }
-        if let Some(fork_view) = view.fork_view {
-            let text = match fork_view {
-                ForkView::Past { ahead } => {
-                    format!("{} behind", human_duration(whole_secs(ahead)))
-                }
-                ForkView::Fork => "sandbox".to_owned(),
-            };
-            segments.insert(3, Segment { rank: 0, line: Line::styled(text, style(Role::Warning)) });
-        } else if let Some(rate) = live.rate {
-            segments.push(labeled(3, "agreement", &rate.to_string(), cx));
-        }
+    if let Some(rate) = view.live.as_ref().and_then(|live| live.rate).filter(|_| view.fork_view.is_none()) {
+        segments.push(labeled(3, "agreement", &rate.to_string(), cx));
     }
     segments.extend(input::controllers(view).map(|controllers| labeled(2, "controllers", &controllers, cx)));
     if let Some(faults) = crate::faults::indicator(&view.faults) {
@@ -274,10 +243,6 @@ const fn shows_observed_recording(view: &SessionView) -> bool {
 pub(crate) fn time_of_day(time: Time) -> String {
     const DAY_SECS: u64 = 24 * 3600;
     format!("{}Z", clock(Duration::from_secs(time.saturating_since(Time::ZERO).as_secs() % DAY_SECS)))
-}
-
-fn whole_secs(duration: Duration) -> Duration {
-    Duration::from_secs(duration.as_secs())
 }
 
 /// Returns the recording indicator, if the session is being recorded.

@@ -24,6 +24,7 @@ use crate::event_loop::files;
 use crate::event_loop::sequences::typed_text;
 use crate::exit::{ExitReason, TuiError};
 use crate::log_lines::LogRing;
+use crate::mode;
 use crate::panes::log::outcome_text;
 use crate::panes::predicted::decision_in;
 use crate::panes::{PaneId, Subject};
@@ -431,10 +432,8 @@ fn progress(job: &JobProgress, last_printed: &mut Option<(u64, u8)>) -> Option<S
 
 /// Returns a summary of the session's state, with more lines for controllers and incomplete input.
 fn status_summary(view: &SessionView) -> String {
-    let state = match view.run_state {
-        RunState::Paused => "paused",
-        RunState::Running | RunState::RunningToOutcome => "running",
-    };
+    let labels: Vec<String> = mode::labels(view, None).into_iter().map(|label| label.text).collect();
+    let state = labels.join(", ");
     let counts = &view.scheduler.counts;
     let (bound, n_bound) = chrome::bound_count(view);
     let pods = |n| input::count(view, Kind::Pod, n);

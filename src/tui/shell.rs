@@ -653,8 +653,8 @@ impl Shell {
             ParsedCommand::Confirm { prompt, detail, command } => {
                 self.overlays.open(Confirm::new(prompt, detail, command));
             }
-            ParsedCommand::Arm { .. } if live::is_armed(&self.model.view) => {
-                self.notify(NoticeLevel::Info, "Already armed.");
+            ParsedCommand::Arm { .. } if live::may_write(&self.model.view) => {
+                self.notify(NoticeLevel::Info, "Already armed, or waiting for the Lease.");
             }
             ParsedCommand::Arm { is_forced } => {
                 self.overlays.open(Arm::new(is_forced));
@@ -688,6 +688,9 @@ impl Shell {
 
     fn perform(&mut self, action: Action) {
         match (action, self.workspace.arrangement.is_in_table) {
+            (Action::StepCycle | Action::StepPhase, true) if live::steps_cluster(&self.model.view) => {
+                self.go_to_pane(PaneId::Cycle)
+            }
             (Action::StepCycle, true) => return self.step_selected_pod(Step::Cycle),
             (Action::StepPhase, true) => return self.step_selected_pod(Step::Phase),
             (Action::StepCycle | Action::StepPhase, false) => self.workspace.arrangement.is_overview = false,
@@ -698,6 +701,10 @@ impl Shell {
         }
         match action {
             Action::Run | Action::Pause | Action::ToggleRun => {
+                // The other two apply only to what is displayed, which may be the history or a fork.
+                if action == Action::Pause && self.model.view.live.is_some() {
+                    self.send(LiveCommand::Pause);
+                }
                 let command = self.model.run_request.request(action, self.model.view.run_state);
                 self.send(command);
             }

@@ -17,11 +17,11 @@ fn config() -> tempfile::NamedTempFile {
     file
 }
 
-fn node_of(cluster: &ControlPlane, pod: &str) -> Option<String> {
+pub fn node_of(cluster: &ControlPlane, pod: &str) -> Option<String> {
     cluster.pod(pod)?["spec"]["nodeName"].as_str().map(ToOwned::to_owned)
 }
 
-fn bound(cluster: &ControlPlane) -> usize {
+pub fn bound(cluster: &ControlPlane) -> usize {
     cluster.pods().iter().filter(|pod| pod["spec"].get("nodeName").is_some()).count()
 }
 
@@ -30,10 +30,44 @@ fn console(cluster: &ControlPlane, config: &Path, audit: &Path) -> Terminal {
     let text = |path: &Path| path.to_str().unwrap().to_owned();
     let (kubeconfig, config, audit) = (text(&kubeconfig), text(config), text(audit));
     let arguments = ["live", "--paused", "--kubeconfig", &kubeconfig, "--config", &config, "--audit", &audit];
-    PtyCommand::new(&arguments).start()
+    PtyCommand::new(&arguments).size(159, 36).start()
 }
 
-fn audit_lines(path: &Path) -> Vec<Value> {
+/// Opens a console whose status bar has room for every segment, and waits until it has listed the cluster.
+pub fn open(cluster: &ControlPlane, flags: &[&str]) -> Terminal {
+    let kubeconfig = cluster.kubeconfig();
+    let arguments = [&["live", "--kubeconfig", kubeconfig.to_str().unwrap()], flags].concat();
+    let terminal = PtyCommand::new(&arguments).size(240, 40).start();
+    terminal.wait_text("LIVE test").wait_gone("nodes ?").wait_gone("not synced");
+    terminal
+}
+
+pub fn arm(terminal: &mut Terminal) {
+    terminal.send(":arm\r").wait_text("starts paused");
+    terminal.send("test\r").wait_text("holds Lease");
+}
+
+/// Creates the node `n0` with the pods `bare` and `owned`, and the pod `urgent`, which fits only without both.
+pub fn create_preemptor(cluster: &ControlPlane) {
+    cluster.create_node("n0", "z0");
+    for victim in ["bare", "owned"] {
+        cluster.create_pod_with(victim, "default-scheduler", "1500m", json!({"nodeName": "n0"}));
+    }
+    let owner =
+        json!({"apiVersion": "apps/v1", "kind": "ReplicaSet", "name": "web", "uid": "1", "controller": true});
+    cluster.patch(
+        "v1",
+        "Pod",
+        "pods",
+        ("default", "owned"),
+        json!({"metadata": {"ownerReferences": [owner]}}),
+    );
+    let class = json!({"apiVersion": "scheduling.k8s.io/v1", "kind": "PriorityClass", "metadata": {"name": "high"}, "value": 100});
+    cluster.create("priorityclasses", class);
+    cluster.create_pod_with("urgent", "default-scheduler", "3", json!({"priorityClassName": "high"}));
+}
+
+pub fn audit_lines(path: &Path) -> Vec<Value> {
     let text = std::fs::read_to_string(path).unwrap();
     text.lines().map(|line| serde_json::from_str(line).unwrap()).collect()
 }
@@ -46,7 +80,7 @@ fn one_cycle(terminal: &mut Terminal) {
 
 /// Creates the `n`th node, which has no capacity, and waits until the console shows it. By then the session has
 /// finished whatever it started before.
-fn sentinel_node(cluster: &ControlPlane, terminal: &Terminal, n: usize) {
+pub fn sentinel_node(cluster: &ControlPlane, terminal: &Terminal, n: usize) {
     let name = format!("sentinel-{n}");
     cluster.create("nodes", json!({"apiVersion": "v1", "kind": "Node", "metadata": {"name": name}}));
     terminal.wait_text(&format!("nodes {n}"));
@@ -74,7 +108,7 @@ fn console_predicts_arms_steps_confirms_declines_pauses_and_disarms() {
     terminal.send(":arm\r").wait_text("Type test to arm.").wait_text("admin (reported by the API server)");
     terminal.wait_text("no other scheduler holds a lease for these names");
     let text = terminal.text();
-    for expected in ["context  test", "serves   ours", "kube-system/kube-scheduler"] {
+    for expected in ["context  test", "serves   ours", "kube-system/ours"] {
         assert!(text.contains(expected), "{expected} is missing:\n{text}");
     }
     terminal.send("yes\r").wait_text("does not match test");
@@ -90,7 +124,7 @@ fn console_predicts_arms_steps_confirms_declines_pauses_and_disarms() {
     assert_eq!(bound(&cluster), 1, "one cycle binds one pod");
 
     // Each binding requires confirmation.
-    terminal.send(":confirm on\r").wait_text("confirm binds");
+    terminal.send(":confirm on\r").wait_text("confirm on");
     one_cycle(&mut terminal);
     terminal.wait_text("1 bind pending, ");
     terminal.send(":confirm\r").wait_text("bind? 1 of 1").wait_text("matrix");
@@ -111,7 +145,7 @@ fn console_predicts_arms_steps_confirms_declines_pauses_and_disarms() {
     wait_for("the confirmed pod is bound", || node_of(&cluster, last).is_some());
 
     // Pods are bound only while the session is running.
-    terminal.send(":confirm off\r").wait_gone("confirm binds");
+    terminal.send(":confirm off\r").wait_gone("confirm on");
     cluster.create_pod("three", "ours", "10m");
     terminal.wait_text("activeQ 1");
     sentinel_node(&cluster, &terminal, 3);

@@ -205,12 +205,14 @@ fn written_configuration_is_that_of_kube_scheduler() {
     let config = format!("--config={}", config.path().display());
     let flags =
         ["--secure-port=0", "--kube-api-qps=7.5", "--profiling=false", "--leader-elect-renew-deadline=2.5s"];
+    // The default name of the Lease differs for a configuration without a `default-scheduler` profile.
+    let flags = [&flags[..], &["--leader-elect-resource-name=lock"]].concat();
     for more in [format!("--kubeconfig={}", kubeconfig.display()), config] {
         let write = |program: &Path, subcommand: &[&str]| {
             let file = dir.path().join(subcommand[0]);
             let mut command = Command::new(program);
             let output =
-                command.args(subcommand).args(flags).arg(&more).arg("--write-config-to").arg(&file).output();
+                command.args(subcommand).args(&flags).arg(&more).arg("--write-config-to").arg(&file).output();
             assert!(output.as_ref().unwrap().status.success(), "{output:?}");
             serde_saphyr::from_str::<Value>(&std::fs::read_to_string(file).unwrap()).unwrap()
         };

@@ -9,7 +9,7 @@ use schedscope_api::Kind;
 use schedscope_cluster::clock::now;
 use schedscope_cluster::connect;
 use schedscope_cluster::connect::Connection;
-use schedscope_cluster::engine::{Engine, Mode};
+use schedscope_cluster::engine::Engine;
 use schedscope_cluster::exec_auth::Terminal;
 use schedscope_cluster::extender::HttpTransport;
 use schedscope_cluster::mutation_log::OperatorSettings;
@@ -56,7 +56,7 @@ fn session_with(
     let options = SchedulerOptions::default();
     let header = Header::new(&config, &options, now(), "cluster").unwrap();
     let kinds = [Kind::Node, Kind::Pod, Kind::Namespace];
-    let engine = Engine::new(profiles(), profiles(), options, &kinds, Mode::Observe).unwrap();
+    let engine = Engine::new(profiles(), profiles(), options, &kinds).unwrap();
     let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build().unwrap();
     let connection = Connection { kubeconfig: Some(cluster.kubeconfig()), ..Connection::default() };
     let (reader, client, target) = runtime.block_on(async {
@@ -189,6 +189,7 @@ fn a_breakpoint_pauses_an_armed_scheduler_before_anything_is_bound() {
     let condition = Condition::parse("pod == stop && point == Score").unwrap();
     session.send(Command::Debug(DebugCommand::Break { condition, is_once: true, n_ignored: 0 }));
     session.send(Command::Live(LiveCommand::Arm));
+    session.send(RunCommand::Continue);
     cluster.create_pod("go", "ours", "1");
     let node_of = |name: &str| cluster.pod(name).unwrap()["spec"].get("nodeName").cloned();
     wait_for("the first pod is bound", || node_of("go").is_some());
@@ -236,7 +237,7 @@ fn disarming_cancels_a_request_to_arm_whose_preflight_check_is_running() {
         let is_checked = view.live.as_ref().is_some_and(|live| live.operator.preflight.is_some());
         is_checked && view.n_processed == session.n_sent()
     });
-    assert_eq!(view.live.as_ref().unwrap().mode, Mode::Observe);
+    assert!(!view.live.as_ref().unwrap().control.may_write());
     drop(session);
     assert!(within_deadline("the session to end", move || thread.wait()));
 }

@@ -13,6 +13,7 @@
 mod admission;
 mod advice;
 mod agreement;
+mod arming;
 mod certificates;
 mod console;
 mod credentials;

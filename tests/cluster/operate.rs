@@ -87,12 +87,12 @@ fn a_second_instance_stands_by_and_takes_over_when_the_leader_is_killed() {
     cluster.create_pod("two", "ours", "10m");
     wait_for("the second one takes over", || is_bound(&cluster, "two"));
     let leases = cluster.list("coordination.k8s.io/v1", "Lease", "leases", Some("kube-system"));
-    let lease = leases.iter().find(|lease| lease["metadata"]["name"] == "kube-scheduler").unwrap();
+    let lease = leases.iter().find(|lease| lease["metadata"]["name"] == "ours").unwrap();
     assert_eq!(lease["spec"]["leaseTransitions"], 1);
     assert_eq!(second.end(), Some(0));
     // A leader that shuts down gracefully releases the lease.
     let leases = cluster.list("coordination.k8s.io/v1", "Lease", "leases", Some("kube-system"));
-    let lease = leases.iter().find(|lease| lease["metadata"]["name"] == "kube-scheduler").unwrap();
+    let lease = leases.iter().find(|lease| lease["metadata"]["name"] == "ours").unwrap();
     assert_eq!(lease["spec"]["holderIdentity"].as_str().unwrap_or_default(), "");
 }
 

@@ -39,7 +39,7 @@ fn a_lost_lease_stops_binding_at_once() {
     wait_for("the leader binds", || is_bound(&cluster, "before"));
     let stolen =
         json!({"spec": {"holderIdentity": "thief", "leaseDurationSeconds": 3600, "renewTime": now()}});
-    cluster.patch("coordination.k8s.io/v1", "Lease", "leases", ("kube-system", "kube-scheduler"), stolen);
+    cluster.patch("coordination.k8s.io/v1", "Lease", "leases", ("kube-system", "ours"), stolen);
     assert!(live.notice("the lease is lost").contains("thief is now the leader"));
     cluster.create_pod("after", "ours", "10m");
     wait_for_withheld_binding(&audit, "after");
@@ -89,7 +89,7 @@ fn delay_cache_until_active_lists_nothing_before_leading() {
     };
     let cluster = ControlPlane::start(options);
     cluster.create_node("n0", "z0");
-    cluster.create("leases", lease("kube-scheduler", "other_1"));
+    cluster.create("leases", lease("ours", "other_1"));
     cluster.create_pod("one", "ours", "10m");
     let config = configuration("ours", "delayCacheUntilActive: true\n");
     let arguments = ["--operate", "--config", config.path().to_str().unwrap()];
@@ -108,7 +108,7 @@ fn delay_cache_until_active_lists_nothing_before_leading() {
     let has_listed = || n_requests("nodes") > 0;
     assert!(!has_listed());
     let freed = json!({"spec": {"holderIdentity": "", "leaseDurationSeconds": 1}});
-    cluster.patch("coordination.k8s.io/v1", "Lease", "leases", ("kube-system", "kube-scheduler"), freed);
+    cluster.patch("coordination.k8s.io/v1", "Lease", "leases", ("kube-system", "ours"), freed);
     wait_for("it lists and binds", || is_bound(&cluster, "one"));
     assert!(has_listed());
     assert_eq!(live.end(), Some(0));

@@ -49,7 +49,7 @@ fn serve_schedules_authorizes_requests_and_releases_the_lease() {
         metric("scheduler_schedule_attempts_total{profile=\"ours\",result=\"scheduled\"} 1")
             && metric("scheduler_pending_pods{queue=\"unschedulable\"} 1")
             && metric("scheduler_unschedulable_pods{plugin=\"NodeResourcesFit\",profile=\"ours\"} 1")
-            && metric("leader_election_master_status{name=\"kube-scheduler\"} 1")
+            && metric("leader_election_master_status{name=\"ours\"} 1")
     });
     let (_, resources) = served.get(&cluster, ADMIN, "/metrics/resources").unwrap();
     assert!(resources.contains("kube_pod_resource_request{namespace=\"default\",node=\"n0\",pod=\"fits\""));
@@ -59,7 +59,7 @@ fn serve_schedules_authorizes_requests_and_releases_the_lease() {
 
     assert_eq!(served.end(), Some(0), "{}", served.log());
     let leases = cluster.list("coordination.k8s.io/v1", "Lease", "leases", Some("kube-system"));
-    let lease = leases.iter().find(|lease| lease["metadata"]["name"] == "kube-scheduler").unwrap();
+    let lease = leases.iter().find(|lease| lease["metadata"]["name"] == "ours").unwrap();
     assert_eq!(lease["spec"]["holderIdentity"].as_str().unwrap_or_default(), "");
     let log = served.log();
     assert!(log.contains("\"Successfully bound pod to node\" pod=\"default/fits\" node=\"n0\""), "{log}");

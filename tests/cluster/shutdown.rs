@@ -93,7 +93,7 @@ fn second_signal_exits_immediately() {
     ];
     let mut served = ServeProcess::start_as(&cluster, proxy.kubeconfig(), &flags);
     wait_for("the lease is acquired", || served.log().contains("Successfully acquired lease"));
-    proxy.fault("GET", &["/leases/kube-scheduler"], Fault::Held, 1);
+    proxy.fault("GET", &["/leases/ours"], Fault::Held, 1);
     kill("TERM", served.pid());
     proxy.wait_until_held();
     assert!(served.log().contains("Requested to terminate"), "{}", served.log());

@@ -41,9 +41,9 @@ fn wait_until_ready(cluster: &ControlPlane, port: u16) {
     });
 }
 
-fn lease_holder(cluster: &ControlPlane) -> String {
+fn lease_holder(cluster: &ControlPlane, name: &str) -> String {
     let leases = cluster.list("coordination.k8s.io/v1", "Lease", "leases", Some("kube-system"));
-    let lease = leases.iter().find(|lease| lease["metadata"]["name"] == "kube-scheduler");
+    let lease = leases.iter().find(|lease| lease["metadata"]["name"] == name);
     lease.and_then(|lease| lease["spec"]["holderIdentity"].as_str()).unwrap_or_default().to_owned()
 }
 
@@ -93,9 +93,9 @@ fn serve_binds_all_pods_while_its_stderr_is_full_and_reports_the_dropped_lines()
 fn serve_releases_the_lease_and_exits_on_sigterm_while_its_stderr_is_full() {
     let cluster = ControlPlane::start(Options::default());
     let (served, _unread) = serve_with_full_stderr(&cluster);
-    wait_for("the lease is acquired", || !lease_holder(&cluster).is_empty());
+    wait_for("the lease is acquired", || !lease_holder(&cluster, "kube-scheduler").is_empty());
     assert_eq!(served.terminate().code(), Some(0));
-    assert_eq!(lease_holder(&cluster), "");
+    assert_eq!(lease_holder(&cluster, "kube-scheduler"), "");
 }
 
 /// A Filter plugin that never returns.
@@ -151,7 +151,7 @@ fn stalled_scheduler_fails_livez_and_releases_the_lease_to_a_standby() {
     command.args(["--exact", "cluster::stall::child_process", "--ignored", "--nocapture"]);
     let leader = command.env(ARGUMENTS, arguments.join("\n")).spawn().unwrap();
     wait_until_ready(&cluster, port);
-    wait_for("the lease is acquired", || !lease_holder(&cluster).is_empty());
+    wait_for("the lease is acquired", || !lease_holder(&cluster, "ours").is_empty());
     // The standby is idle for longer than the leader is stalled.
     let mut standby = ServeProcess::start(&cluster, &FLAGS);
     assert_eq!(get(&cluster, port, "/livez"), Some((200, "ok".to_owned())));

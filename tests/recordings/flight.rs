@@ -8,7 +8,7 @@ use std::time::{Duration, SystemTime};
 
 use schedscope_api::objects::Pod;
 use schedscope_api::{Kind, NamespacedName};
-use schedscope_cluster::engine::Mode;
+use schedscope_cluster::control::Leadership;
 use schedscope_cluster::informers::Report;
 use schedscope_debugger::PositionSpec;
 use schedscope_debugger::breakpoints::Condition;
@@ -229,7 +229,7 @@ fn a_redacted_session_saves_no_names() {
 fn a_redacted_session_continues_after_a_condition_from_before_its_start() {
     let manifest = node("a", "4") + &pod("large", "8", "", "");
     let mut earlier = Cluster::new(&manifest, 256 << 20);
-    earlier.engine.set_mode(Mode::Operate, earlier.now);
+    earlier.engine.set_leadership(Leadership::Unguarded, earlier.now);
     earlier.step();
     let condition = earlier.engine.take_cluster_effects().find_map(|effect| match effect.kind {
         EffectKind::PatchPodStatus { condition, .. } => condition,
@@ -253,7 +253,7 @@ fn a_pod_that_was_rejected_while_observing_gets_its_condition_after_arming() {
     let mut cluster = Cluster::new(&(node("a", "4") + &pod("large", "8", "", "")), 256 << 20);
     cluster.step();
     assert_eq!(cluster.engine.take_cluster_effects().count(), 0);
-    cluster.engine.set_mode(Mode::Operate, cluster.now);
+    cluster.engine.set_leadership(Leadership::Unguarded, cluster.now);
     cluster.step();
     let mut effects = cluster.engine.take_cluster_effects();
     assert!(

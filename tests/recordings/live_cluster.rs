@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use schedscope_api::objects::Pod;
 use schedscope_api::{Kind, NamespacedName, Time};
-use schedscope_cluster::engine::{Engine, Mode};
+use schedscope_cluster::engine::Engine;
 use schedscope_cluster::informers::Report;
 use schedscope_debugger::breakpoints::Breakpoints;
 use schedscope_recording::{Masking, Record};
@@ -52,8 +52,7 @@ impl Cluster {
             let built = build_profiles(&config.profiles, &in_tree_registry(), &config.gates).unwrap();
             built.into_values().collect::<Vec<_>>()
         };
-        let engine =
-            Engine::new(profiles(), profiles(), SchedulerOptions::default(), &KINDS, Mode::Observe).unwrap();
+        let engine = Engine::new(profiles(), profiles(), SchedulerOptions::default(), &KINDS).unwrap();
         let now = START.max(settings.format.header.start);
         let flight = FlightRecorder::start(settings, &engine).unwrap();
         let history =

@@ -59,15 +59,16 @@ fn rewinding_shows_earlier_state_while_the_cluster_keeps_changing() {
     assert_eq!(cluster.engine.scheduler().view().counts.nodes, 2);
     let view = cluster.send(RunCommand::StepCycle);
     assert_eq!(view.shown.as_ref().unwrap().scheduler.counts.cycles, 1);
-    // Stepping forward through the history ends at the live position.
+    // Stepping forward stops at the end of the history, and does not return to the live cluster.
     let mut view = view;
     for _ in 0..10 {
-        if view.shown.is_none() {
-            break;
-        }
         view = cluster.send(RunCommand::StepCycle);
     }
-    assert!(view.shown.is_none(), "{view:?}");
+    assert_eq!(
+        view.shown.as_ref().unwrap().scheduler.counts.cycles,
+        cluster.engine.scheduler().counts().cycles
+    );
+    assert!(view.notice.as_ref().unwrap().text.contains("the end of the history") && !view.is_fork);
 }
 
 #[test]

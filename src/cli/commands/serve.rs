@@ -276,6 +276,9 @@ fn with_defaults(
 
 /// Applies the flags that override fields of the configuration.
 fn with_flags(mut configuration: SchedulerConfig, args: &ServeArgs) -> SchedulerConfig {
+    // `/configz` and `--write-config-to` show the Lease that is used.
+    configuration.document.leader_election.resource_name = connection::lease(&configuration).name;
+    configuration.has_lease_name = true;
     let leader = &mut configuration.document.leader_election;
     let flags = &args.election;
     leader.leader_elect = Some(!args.observe && flags.leader_elect.or(leader.leader_elect).unwrap_or(true));

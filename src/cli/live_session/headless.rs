@@ -4,7 +4,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use anyhow::Context as _;
-use schedscope_cluster::engine::{Engine, Mode};
+use schedscope_cluster::engine::Engine;
 use schedscope_cluster::heartbeat::Heartbeat;
 use schedscope_session::flight::FlightRecorder;
 use schedscope_session::live::{Headless, HeadlessEvent, LiveSetup, Monitor, SessionThread, spawn};
@@ -127,7 +127,7 @@ async fn report_events(monitor: &mut Monitor, reporter: &mut impl Reporter) -> a
 async fn writes_completed(monitor: &Monitor) {
     // The pending effects of a session that is not armed are predictions.
     let is_writing =
-        |engine: &Engine| engine.mode() == Mode::Operate && engine.scheduler().has_pending_effects();
+        |engine: &Engine| engine.control().is_armed() && engine.scheduler().has_pending_effects();
     while monitor.engine.inspect(is_writing).await == Some(true) {
         tokio::time::sleep(Duration::from_millis(20)).await;
     }

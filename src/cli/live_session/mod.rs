@@ -11,7 +11,7 @@ use schedscope_api::inventory::Inventory;
 use schedscope_cluster::alternatives::Alternative;
 use schedscope_cluster::clock::now;
 use schedscope_cluster::connect::{self, Connection, Target};
-use schedscope_cluster::engine::{Engine, Mode};
+use schedscope_cluster::engine::Engine;
 use schedscope_cluster::exec_auth::Terminal;
 use schedscope_cluster::extender::HttpTransport;
 use schedscope_cluster::heartbeat::Heartbeat;
@@ -89,7 +89,7 @@ impl SessionPlan<'_> {
             let metered = profiles.into_iter().map(|it| it.with_meter(Arc::<SchedulerMeter>::clone(&meter)));
             profiles = metered.collect();
         }
-        let engine = Engine::new(profiles, setup::profiles(config, program)?, options, &kinds, Mode::Observe)
+        let engine = Engine::new(profiles, setup::profiles(config, program)?, options, &kinds)
             .context("building the scheduler")?
             .with_alternatives(self.alternatives)
             .with_heartbeat(self.heartbeat)

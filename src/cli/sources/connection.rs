@@ -10,6 +10,7 @@ use schedscope_cluster::exec_auth::Terminal;
 use schedscope_cluster::leader_election::LeaseName;
 use schedscope_cluster::lease::ElectionOptions;
 use schedscope_cluster::mutation_log::OperatorSettings;
+use schedscope_scheduler::config::v1::DEFAULT_SCHEDULER_NAME;
 use schedscope_scheduler::config::{Gate, SchedulerConfig};
 
 use crate::cli::flags::{AuditArgs, ConnectionArgs};
@@ -77,15 +78,28 @@ pub(crate) fn election(
     if !leader_elect.unwrap_or(leader.leader_elect.unwrap_or(true)) {
         return None;
     }
-    let lease =
-        LeaseName { namespace: leader.resource_namespace.clone(), name: leader.resource_name.clone() };
     let options = ElectionOptions {
         identity: format!("{}_{:x}", connect::host_name(), random_seed()),
         lease_duration: leader.lease_duration.to_std(),
         renew_deadline: leader.renew_deadline.to_std(),
         retry_period: leader.retry_period.to_std(),
     };
-    Some((lease, options))
+    Some((lease(configuration), options))
+}
+
+/// Returns the Lease of a configuration. The holder of kube-scheduler's Lease keeps kube-scheduler out, so that Lease
+/// is the default only for a scheduler that also takes over its pods.
+// DIVERGES: kube-scheduler's Lease is named `kube-scheduler` by default, whatever its profiles; here it is named after
+// the first profile if none is `default-scheduler`.
+pub(crate) fn lease(configuration: &SchedulerConfig) -> LeaseName {
+    let leader = &configuration.document.leader_election;
+    let is_default_scheduler = configuration.profile(DEFAULT_SCHEDULER_NAME).is_some();
+    match configuration.profiles.first() {
+        Some(first) if !configuration.has_lease_name && !is_default_scheduler => {
+            LeaseName::of_scheduler(&leader.resource_namespace, &first.scheduler_name)
+        }
+        _ => LeaseName { namespace: leader.resource_namespace.clone(), name: leader.resource_name.clone() },
+    }
 }
 
 /// Returns a seed from the clock. Tie-breaking in a live cluster is random; a recording stores the seed.

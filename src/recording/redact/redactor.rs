@@ -189,6 +189,7 @@ impl Redactor {
         Ok(match command {
             Command::ScheduleOne => Command::ScheduleOne,
             Command::NextPhase => Command::NextPhase,
+            Command::Restart => Command::Restart,
             Command::Pop(pod) => Command::Pop(uid(pod)),
             Command::ResumeTask(task) => Command::ResumeTask(match task {
                 BackgroundTask::Preemption(pod) => BackgroundTask::Preemption(uid(pod)),

@@ -49,6 +49,8 @@ pub struct SchedulerConfig {
     pub effective_plugins: Vec<EffectivePlugins>,
     /// The configuration in its API form, with all defaults applied.
     pub document: KubeSchedulerConfiguration,
+    /// Whether `leaderElection.resourceName` was set before the defaults were applied.
+    pub has_lease_name: bool,
     /// Warnings about settings that are valid but probably unintended.
     pub warnings: Diagnostics,
     /// The sorted names of the in-tree plugins that [`SchedulerConfig::drop_unavailable_plugins`] dropped from all
@@ -255,7 +257,10 @@ impl SchedulerConfig {
         }
         let effective = effective_plugins(&document, &self.gates, catalog)
             .map_err(|problems| error(problems.into_iter().map(|problem| problem.text).collect()))?;
-        *self = assemble(document, &self.gates, effective, self.warnings.clone());
+        *self = Self {
+            has_lease_name: self.has_lease_name,
+            ..assemble(document, &self.gates, effective, self.warnings.clone())
+        };
         Ok(())
     }
 
@@ -311,6 +316,7 @@ fn assemble(
         gates: *gates,
         effective_plugins,
         document,
+        has_lease_name: false,
         warnings,
         left_out: Vec::new(),
     }
@@ -444,6 +450,7 @@ impl Reader<'_> {
         context: PluginContext,
     ) -> Result<SchedulerConfig, Diagnostics> {
         let ReadOptions { gates, catalog, .. } = self.options;
+        let has_lease_name = !config.leader_election.resource_name.is_empty();
         config.set_defaults(gates);
         let list = self.validate(&config);
         if !list.is_empty() {
@@ -467,7 +474,7 @@ impl Reader<'_> {
             }
         }
         let warnings = Diagnostics { are_warnings: true, ..self.diagnostics(list) };
-        Ok(assemble(config, gates, effective, warnings))
+        Ok(SchedulerConfig { has_lease_name, ..assemble(config, gates, effective, warnings) })
     }
 
     fn build_diagnostic(&self, text: String, subject: &Subject) -> Diagnostic {

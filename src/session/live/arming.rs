@@ -5,19 +5,18 @@ use std::time::Duration;
 
 use kube::Client;
 use tokio::runtime::Handle;
-use tokio::sync::RwLock;
+use tokio::sync::Mutex;
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
-use tokio::task::JoinHandle;
 
 use schedscope_cluster::clock::now;
-use schedscope_cluster::engine::{Engine, Mode};
+use schedscope_cluster::control::Leadership;
+use schedscope_cluster::engine::Engine;
 use schedscope_cluster::leader_election::{ElectionEvent, LeaseName, elect};
-use schedscope_cluster::leadership::Leadership;
 use schedscope_cluster::lease::{ElectionOptions, Watchdog};
 use schedscope_cluster::mutation_log::{MutationLog, OperatorView};
 use schedscope_cluster::preflight::{PreflightCheck, run_preflight};
 
-use super::effects::{EffectExecutor, profile_names};
+use super::effects::{EffectExecutor, armed, profile_names};
 use super::headless::HeadlessEvent;
 use super::setup::WriteAccess;
 use crate::error::CommandError;
@@ -41,20 +40,15 @@ pub(super) enum ArmingEvent {
     Preflight(PreflightCheck, Purpose),
 }
 
-/// This instance's part in the election. The task releases the Lease and exits once `events` is dropped.
-struct Candidacy {
-    events: UnboundedReceiver<ElectionEvent>,
-    task: JoinHandle<()>,
-}
-
-/// Lets any thread wait for the election tasks of a session, each of which holds a read lock.
+/// Runs the election tasks of a session one at a time, and lets any thread wait for them. They share an identity, so a
+/// task that is ending would otherwise release the Lease that the next one has acquired.
 #[derive(Clone, Default)]
-pub(super) struct ElectionTasks(Arc<RwLock<()>>);
+pub(super) struct ElectionTasks(Arc<Mutex<()>>);
 
 impl ElectionTasks {
     /// Waits until the tasks have exited. After the timeout, the Lease expires by itself.
     pub async fn ended(&self) {
-        let _ = tokio::time::timeout(ELECTION_SHUTDOWN_TIMEOUT, self.0.write()).await;
+        let _ = tokio::time::timeout(ELECTION_SHUTDOWN_TIMEOUT, self.0.lock()).await;
     }
 }
 
@@ -63,9 +57,9 @@ pub(super) struct Arming {
     client: Client,
     runtime: Handle,
     election: Option<(LeaseName, ElectionOptions)>,
-    candidacy: Option<Candidacy>,
+    /// The events of the election task, which releases the Lease and exits once this is dropped.
+    candidacy: Option<UnboundedReceiver<ElectionEvent>>,
     pub tasks: ElectionTasks,
-    leadership: Leadership,
     /// Number of disarm commands so far. Each cancels the requests to arm whose check is still running.
     n_disarms: u64,
     watchdog: Arc<Watchdog>,
@@ -83,14 +77,12 @@ impl Arming {
     ) -> Self {
         let WriteAccess { client, election, watchdog, .. } = access;
         let (check_sender, checks) = unbounded_channel();
-        let leadership = Leadership::None;
         Self {
             client,
             runtime,
             election,
             candidacy: None,
             tasks: ElectionTasks::default(),
-            leadership,
             n_disarms: 0,
             watchdog,
             monitor,
@@ -112,34 +104,34 @@ impl Arming {
     }
 
     /// Arms the session, which starts writing as soon as no other instance does.
-    pub fn arm(&self, engine: &Engine, log: &MutationLog, is_forced: bool) -> Result<Reply, CommandError> {
-        if engine.mode() == Mode::Operate || matches!(self.leadership, Leadership::Waiting { .. }) {
+    pub fn arm(
+        &self,
+        engine: &mut Engine,
+        effects: &mut EffectExecutor,
+        is_forced: bool,
+    ) -> Result<(), CommandError> {
+        if engine.control().may_write() {
             return Err(CommandError::AlreadyArmed);
         }
-        let is_forced = is_forced || log.settings().serves_anyway;
+        let is_forced = is_forced || effects.log.settings().serves_anyway;
         self.start_preflight(engine, Purpose::Arm { is_forced, n_disarms: self.n_disarms });
-        Ok(Reply::Done)
+        self.enter(Leadership::Checking, engine, effects);
+        Ok(())
     }
 
+    /// Stops writing, and then leaves the election, so that another scheduler can take over.
     pub fn disarm(&mut self, engine: &mut Engine, effects: &mut EffectExecutor) -> Reply {
+        let held = self.lease().filter(|_| engine.control().leadership == Leadership::Leading);
         self.n_disarms += 1;
-        effects.disable_writes(engine, "disarmed by the operator");
-        // Keep a held Lease, so that no other instance writes while the user investigates. Stop waiting for
-        // one that is not held.
-        let is_waiting = matches!(self.leadership, Leadership::Waiting { .. });
-        if let Some(candidacy) = self.candidacy.take_if(|_| is_waiting) {
-            candidacy.task.abort();
-        }
-        if is_waiting || self.leadership == Leadership::Unguarded {
-            self.leadership = Leadership::None;
-        }
-        Reply::Disarmed
+        self.enter(Leadership::None, engine, effects);
+        self.candidacy = None;
+        held.map_or(Reply::Disarmed, |lease| Reply::ReleasingLease { lease })
     }
 
     pub async fn next_event(&mut self) -> Option<ArmingEvent> {
         tokio::select! {
             biased;
-            Some(event) = async { self.candidacy.as_mut()?.events.recv().await } => {
+            Some(event) = async { self.candidacy.as_mut()?.recv().await } => {
                 Some(ArmingEvent::Election(event))
             }
             check = self.checks.recv() => check,
@@ -153,11 +145,7 @@ impl Arming {
         effects: &mut EffectExecutor,
     ) -> Reply {
         match event {
-            ArmingEvent::Election(event) => {
-                let reply = self.handle_election(event, engine, effects);
-                self.publish(self.leadership.clone());
-                reply
-            }
+            ArmingEvent::Election(event) => self.handle_election(event, engine, effects),
             ArmingEvent::Preflight(check, Purpose::Arm { is_forced, n_disarms })
                 if n_disarms == self.n_disarms =>
             {
@@ -172,7 +160,7 @@ impl Arming {
                 let Some(reason) = conflict else { return self.acquire_leadership(engine, effects) };
                 tracing::warn!(target: "live", "not armed: {reason}");
                 effects.log.record_session_event("arm", "refused", &reason, now());
-                self.publish(Leadership::Refused { reason: reason.clone() });
+                self.enter(Leadership::Refused { reason: reason.clone() }, engine, effects);
                 Reply::NotArmed { reason }
             }
             ArmingEvent::Preflight(check, _) => {
@@ -184,29 +172,22 @@ impl Arming {
 
     /// Joins the election, or starts writing if there is none.
     fn acquire_leadership(&mut self, engine: &mut Engine, effects: &mut EffectExecutor) -> Reply {
-        match self.leadership {
-            Leadership::Waiting { .. } => return Reply::Done,
-            Leadership::Leading => return effects.enable_writes(engine),
-            Leadership::None | Leadership::Unguarded | Leadership::Refused { .. } => {}
-        }
         let Some((lease, options)) = self.election.clone() else {
-            self.leadership = Leadership::Unguarded;
-            self.publish(Leadership::Unguarded);
-            return effects.enable_writes(engine);
+            self.enter(Leadership::Unguarded, engine, effects);
+            return armed(engine);
         };
-        self.leadership = Leadership::Waiting { holder: String::new() };
+        self.enter(Leadership::Waiting { holder: String::new() }, engine, effects);
         let reply = Reply::WaitingForLease { lease: lease.to_string() };
         let watchdog = Arc::clone(&self.watchdog);
         let (sender, events) = unbounded_channel();
         let election =
             elect(self.client.clone(), lease, options, sender, watchdog, engine.heartbeat().clone());
-        // Fails only while the session is ending.
-        let running = Arc::clone(&self.tasks.0).try_read_owned();
-        let task = self.runtime.spawn(async move {
+        let tasks = self.tasks.clone();
+        self.runtime.spawn(async move {
+            let _turn = tasks.0.lock().await;
             election.await;
-            drop(running);
         });
-        self.candidacy = Some(Candidacy { events, task });
+        self.candidacy = Some(events);
         reply
     }
 
@@ -218,24 +199,20 @@ impl Arming {
     ) -> Reply {
         match event {
             ElectionEvent::Leading => {
-                self.leadership = Leadership::Leading;
-                effects.enable_writes(engine)
+                self.enter(Leadership::Leading, engine, effects);
+                armed(engine)
             }
             ElectionEvent::Lost { reason } => {
-                effects.disable_writes(engine, "the lease is lost");
+                self.enter(Leadership::Lost, engine, effects);
                 self.candidacy = None;
-                if std::mem::replace(&mut self.leadership, Leadership::None) != Leadership::Leading {
-                    return Reply::Done;
-                }
                 let reply = Reply::LeaseLost { reason };
                 tracing::error!(target: "live", "{reply}");
                 reply
             }
-            ElectionEvent::Other { holder } if matches!(self.leadership, Leadership::Waiting { .. }) => {
-                self.leadership = Leadership::Waiting { holder: holder.clone() };
+            ElectionEvent::Other { holder } => {
+                self.enter(Leadership::Waiting { holder: holder.clone() }, engine, effects);
                 Reply::StandingBy { holder }
             }
-            ElectionEvent::Other { .. } => Reply::Done,
             ElectionEvent::Failing { error } => {
                 tracing::warn!(target: "live", err = error, "Error retrieving or updating the lease");
                 Reply::LeaseFailing { error }
@@ -243,7 +220,8 @@ impl Arming {
         }
     }
 
-    fn publish(&self, leadership: Leadership) {
+    fn enter(&self, leadership: Leadership, engine: &mut Engine, effects: &mut EffectExecutor) {
+        effects.set_leadership(engine, leadership.clone());
         if let Some(monitor) = &self.monitor {
             // The receiver is gone only while the process exits.
             let _ = monitor.send(HeadlessEvent::Leadership(leadership));
@@ -257,6 +235,10 @@ impl Arming {
     }
 
     pub fn view(&self, log: &MutationLog) -> OperatorView {
-        log.view(&self.leadership, self.election.as_ref().map(|(lease, _)| lease.to_string()))
+        log.view(self.lease())
+    }
+
+    fn lease(&self) -> Option<String> {
+        self.election.as_ref().map(|(lease, _)| lease.to_string())
     }
 }

@@ -1,8 +1,8 @@
 //! The backend of a live cluster.
 //!
 //! Commands that rewind, search or address a branch are forwarded to the history thread. While a past position
-//! or a fork is shown, steps and edits are forwarded too, and none of them reaches the live scheduler. Commands
-//! that arm, disarm or confirm always do.
+//! or a fork is shown, steps and edits are forwarded too, and none of them reaches the live scheduler. A
+//! [`LiveCommand`] always does.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -14,9 +14,8 @@ use schedscope_api::{Kind, NamespacedName, Str, Time};
 use schedscope_cluster::cache_dump::{self, DumpSignal};
 use schedscope_cluster::clock::now;
 use schedscope_cluster::connect::Target;
-use schedscope_cluster::engine::{Engine, Mode};
+use schedscope_cluster::engine::Engine;
 use schedscope_cluster::informers::Report;
-use schedscope_cluster::leadership::Leadership;
 use schedscope_cluster::metrics::plugin_latency::Latencies;
 use schedscope_cluster::mutation_log::{MutationLog, OperatorView};
 use schedscope_cluster::observer::Decision;
@@ -24,7 +23,7 @@ use schedscope_cluster::read_only::ReadOnly;
 use schedscope_cluster::reflector::reflect;
 use schedscope_cluster::view::LiveView;
 use schedscope_cluster::writer::Writer;
-use schedscope_debugger::breakpoints::{Breakpoints, DebugCommand};
+use schedscope_debugger::breakpoints::DebugCommand;
 use schedscope_debugger::inspect::Inspector;
 use schedscope_recording::MarkKind;
 use schedscope_sandbox::edit::{self, Edit};
@@ -157,13 +156,13 @@ impl LiveBackend {
         if let Some(start) = start_reflectors.take_if(|_| !delays_caches) {
             start();
         }
-        let run_state = if setup.is_running { RunState::Running } else { RunState::Paused };
+        engine.set_paused(!setup.is_running);
         let review = Review::new(&engine);
         let mut backend = Self {
             engine,
             target,
             started,
-            stepping: Stepping { run_state, breakpoints: Breakpoints::default(), stop: None },
+            stepping: Stepping::default(),
             arming: writes.map(|access| Arming::new(access, runtime.clone(), monitor)),
             effects: EffectExecutor::new(log, writer, setup.transport, runtime.clone()),
             dump_signal: DumpSignal::listen(runtime)?,
@@ -188,7 +187,8 @@ impl LiveBackend {
             backend.update_tracing();
         }
         if is_armed {
-            backend.command(LiveCommand::Arm);
+            let result = backend.arm(false);
+            backend.notices.report(result);
         }
         Ok(backend)
     }
@@ -199,7 +199,7 @@ impl LiveBackend {
 
     /// Waits for in-flight writes, closes the flight recorder and releases the Lease.
     pub(crate) fn shut_down(mut self, runtime: &Handle) {
-        runtime.block_on(self.effects.drain(self.engine.mode()));
+        runtime.block_on(self.effects.drain(self.engine.control().is_armed()));
         if let Some(flight) = &self.flight {
             flight.close(now(), self.engine.scheduler());
         }
@@ -235,8 +235,8 @@ impl LiveBackend {
 
     /// Ends everything that waits for a user. A paused leader would hold its Lease and schedule nothing.
     fn resume_unattended(&mut self) {
-        let was_stepping = self.stepping.reset();
-        let was_confirming = self.engine.is_confirming() || self.engine.to_confirm().next().is_some();
+        let was_stepping = self.stepping.reset(&mut self.engine);
+        let was_confirming = self.engine.control().is_confirming || self.engine.to_confirm().next().is_some();
         self.engine.set_confirming(false);
         self.confirm_all(false);
         self.effects.dispatch(&mut self.engine);
@@ -281,20 +281,35 @@ impl LiveBackend {
         is_sent.then_some(Reply::Done).ok_or(CommandError::NoHistory)
     }
 
+    fn arm(&mut self, is_forced: bool) -> Result<Reply, CommandError> {
+        let arming = self.arming.as_ref().map_err(|reason| *reason)?;
+        self.check_view_is_complete()?;
+        arming.arm(&mut self.engine, &mut self.effects, is_forced)?;
+        Ok(Reply::Done)
+    }
+
     fn control(&mut self, command: LiveCommand) -> Result<Reply, CommandError> {
-        if self.arming.is_ok() && matches!(command, LiveCommand::Arm | LiveCommand::ForceArm) {
-            self.check_view_is_complete()?;
-        }
         let Self { engine, arming, effects, .. } = self;
         let arming = arming.as_mut().map_err(|reason| *reason);
         match command {
-            LiveCommand::Arm => arming?.arm(engine, &effects.log, false),
-            LiveCommand::ForceArm => arming?.arm(engine, &effects.log, true),
+            LiveCommand::Arm | LiveCommand::ForceArm => {
+                self.arm(command == LiveCommand::ForceArm)?;
+                self.stepping.enter(&mut self.engine, RunState::Paused);
+                match self.displayed() {
+                    Displayed::Cluster => Ok(Reply::Done),
+                    Displayed::Past | Displayed::Fork => self.forward(HistoryCommand::ShowLive),
+                }
+            }
+            LiveCommand::Pause => {
+                engine.set_paused(true);
+                Ok(Reply::Done)
+            }
             LiveCommand::Disarm => {
                 Ok(arming.map_or(Reply::Disarmed, |arming| arming.disarm(engine, effects)))
             }
             LiveCommand::PreflightCheck => {
                 arming?.start_preflight(engine, Purpose::Display);
+                effects.log.clear_preflight();
                 Ok(Reply::Done)
             }
             LiveCommand::SetConfirming(is_confirming) => {
@@ -386,8 +401,8 @@ impl LiveBackend {
 
     fn can_run(&self) -> bool {
         // A headless scheduler on standby has no use for predictions.
-        let is_needed = self.engine.mode() == Mode::Operate || self.is_observing();
-        is_needed && self.stepping.can_run(&self.engine) && !self.effects.is_saturated()
+        let is_needed = self.engine.control().is_armed() || self.is_observing();
+        is_needed && self.engine.can_run() && !self.effects.is_saturated()
     }
 
     /// Returns whether views are built.
@@ -413,7 +428,7 @@ impl LiveBackend {
         let log = &self.effects.log;
         match &self.arming {
             Ok(arming) => arming.view(log),
-            Err(reason) => OperatorView { read_only: Some(*reason), ..log.view(&Leadership::None, None) },
+            Err(reason) => OperatorView { read_only: Some(*reason), ..log.view(None) },
         }
     }
 
@@ -424,7 +439,7 @@ impl LiveBackend {
         let mut view = scheduler.view();
         // Ages grow between inputs too.
         view.now = view.now.max(now());
-        let is_stepping = self.stepping.run_state == RunState::Paused
+        let is_stepping = self.engine.control().is_paused
             && (scheduler.is_in_cycle() || scheduler.has_stepped_binding_cycle());
         if !is_stepping
             && let Some(trace) = self.engine.to_confirm().next().and_then(|bind| bind.trace.clone())
@@ -457,8 +472,8 @@ impl Backend for LiveBackend {
             }
 
             (Command::Debug(DebugCommand::RunTo(condition)), Displayed::Cluster) => {
+                self.stepping.enter(&mut self.engine, RunState::Running);
                 self.stepping.breakpoints.run_to(Some(condition));
-                self.stepping.run_state = RunState::Running;
                 Ok(Reply::Done)
             }
             (command @ Command::Debug(DebugCommand::RunTo(_) | DebugCommand::RunBackTo(_)), _) => {
@@ -509,11 +524,11 @@ impl Backend for LiveBackend {
             }
             (Command::StepPod(pod, step), Displayed::Cluster) => {
                 // A pod with a predicted node has no next cycle, so the one that made the prediction is stepped.
-                // Arming requeues such pods. They need a fork, because steps from the past end at the live scheduler.
+                // Arming requeues such pods.
                 let scheduler = self.engine.scheduler();
                 let is_queued =
                     scheduler.objects().pods.get(&pod).is_some_and(|it| scheduler.is_queued(it.uid()));
-                let is_predicted = self.engine.mode() == Mode::Observe && !is_queued;
+                let is_predicted = !self.engine.control().is_armed() && !is_queued;
                 let trace =
                     self.predicted_node(&pod).filter(|_| is_predicted).and_then(|_| scheduler.trace_of(&pod));
                 let command = match trace {
@@ -561,7 +576,7 @@ impl Backend for LiveBackend {
         match event {
             LiveEvent::EffectResult(result) => {
                 if let Some(description) = self.effects.log.record_outcome(&result, now())
-                    && (self.stepping.run_state == RunState::Paused || self.engine.is_confirming())
+                    && (self.engine.control().is_paused || self.engine.control().is_confirming)
                 {
                     self.notices.push(NoticeLevel::Info, description);
                 }
@@ -572,7 +587,7 @@ impl Backend for LiveBackend {
                 if let Ok(arming) = &mut self.arming {
                     self.notices.reply(&arming.handle_event(event, &mut self.engine, &mut self.effects));
                 }
-                if let Some(start) = self.start_reflectors.take_if(|_| self.engine.mode() == Mode::Operate) {
+                if let Some(start) = self.start_reflectors.take_if(|_| self.engine.control().is_armed()) {
                     start();
                 }
                 Refresh::Now
@@ -715,7 +730,7 @@ impl Backend for LiveBackend {
             loaded: self.review.loaded.clone(),
             rules: scheduler.rules(),
             n_processed: n_processed.saturating_sub(n_waiting),
-            run_state: self.stepping.run_state,
+            run_state: self.stepping.run_state(&self.engine),
             now,
             elapsed: now - self.started,
             next_timeout: scheduler.next_timeout_reason().map(|(at, timer)| (at - now, timer)),

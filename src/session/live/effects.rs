@@ -1,6 +1,6 @@
 //! Sends the engine's effects to the cluster and logs every write.
 //!
-//! This is the only code of a session that enables the writer or switches the engine's mode.
+//! This is the only code of a session that enables the writer or changes the engine's leadership.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -10,7 +10,8 @@ use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 
 use schedscope_api::Str;
 use schedscope_cluster::clock::now;
-use schedscope_cluster::engine::{Engine, Mode, PendingConfirmation};
+use schedscope_cluster::control::Leadership;
+use schedscope_cluster::engine::{Engine, PendingConfirmation};
 use schedscope_cluster::mutation_log::MutationLog;
 use schedscope_cluster::pod_ordering::PodWriteOrder;
 use schedscope_cluster::writer::{DISARMED_MESSAGE, EffectContext, Writer};
@@ -76,7 +77,7 @@ impl EffectExecutor {
         }
         if self.last_event_refresh.elapsed() >= EVENT_REFRESH {
             self.last_event_refresh = Instant::now();
-            if let Some(writer) = self.writer.clone().filter(|_| engine.mode() == Mode::Operate) {
+            if let Some(writer) = self.writer.clone().filter(|_| engine.control().is_armed()) {
                 self.runtime.spawn(async move { writer.refresh_events(now()).await });
             }
         }
@@ -85,7 +86,7 @@ impl EffectExecutor {
     fn start(&mut self, effect: Effect, engine: &Engine) {
         let (id, results) = (effect.id, self.result_sender.clone());
         if let EffectKind::CallExtender(call) = effect.kind {
-            if call.verb == ExtenderVerb::Bind && engine.mode() == Mode::Observe {
+            if call.verb == ExtenderVerb::Bind && !engine.control().is_armed() {
                 let answer = ExtenderResponse::Failed(DISARMED_MESSAGE.to_owned());
                 let _ = results.send(Input::ExtenderResponded { id, answer });
             } else {
@@ -130,29 +131,26 @@ impl EffectExecutor {
         }
     }
 
-    pub(crate) fn enable_writes(&mut self, engine: &mut Engine) -> Reply {
-        if let Some(warning) = self.log.open_audit() {
-            tracing::warn!(target: "live", "{warning}");
-        }
-        self.set_writer_enabled(true);
-        engine.set_mode(Mode::Operate, now());
-        let reply = Reply::Armed { profiles: profile_names(engine) };
-        tracing::info!(target: "live", "{reply}");
-        self.log.record_session_event("arm", "done", &reply.to_string(), now());
-        reply
-    }
-
-    /// Stops all writes, including those that are already queued.
-    pub(crate) fn disable_writes(&mut self, engine: &mut Engine, reason: &str) {
-        self.set_writer_enabled(false);
-        if engine.mode() == Mode::Operate {
+    /// Changes the leadership, and starts or stops writing accordingly. Writes that are already queued stop too.
+    pub fn set_leadership(&mut self, engine: &mut Engine, leadership: Leadership) {
+        self.set_writer_enabled(leadership.allows_writes());
+        if leadership.allows_writes() {
+            if let Some(warning) = self.log.open_audit() {
+                tracing::warn!(target: "live", "{warning}");
+            }
+            let reply = armed(engine);
+            tracing::info!(target: "live", "{reply}");
+            self.log.record_session_event("arm", "done", &reply.to_string(), now());
+        } else if engine.control().is_armed() {
             for bind in engine.to_confirm() {
                 self.log.record_withheld(&bind_effect(bind), engine.informers().objects(), now());
             }
+            let reason =
+                if leadership == Leadership::Lost { "the lease is lost" } else { "disarmed by the operator" };
             tracing::warn!(target: "live", "Writes are disabled: {reason}");
             self.log.record_session_event("disarm", "done", reason, now());
         }
-        engine.set_mode(Mode::Observe, now());
+        engine.set_leadership(leadership, now());
     }
 
     /// Stops all writes without touching the engine.
@@ -161,7 +159,7 @@ impl EffectExecutor {
     }
 
     /// Waits for the results of in-flight writes, so that their outcomes are logged, and disables the writer.
-    pub async fn drain(&mut self, mode: Mode) {
+    pub async fn drain(&mut self, is_armed: bool) {
         let all_results = async {
             while self.log.n_in_flight() > 0
                 && let Some(result) = self.results.recv().await
@@ -172,7 +170,7 @@ impl EffectExecutor {
         // Writes without a result by then are logged as unknown.
         let _ = tokio::time::timeout(WRITE_DRAIN_TIMEOUT, all_results).await;
         self.log.abandon_in_flight(now());
-        if mode == Mode::Operate {
+        if is_armed {
             self.log.record_session_event("disarm", "done", "the session has ended", now());
         }
         self.set_writer_enabled(false);
@@ -182,6 +180,10 @@ impl EffectExecutor {
 fn bind_effect(bind: &PendingConfirmation) -> Effect {
     let kind = EffectKind::Bind { pod: bind.pod.clone(), uid: bind.uid.clone(), node: bind.node.clone() };
     Effect { id: bind.id, kind }
+}
+
+pub(super) fn armed(engine: &Engine) -> Reply {
+    Reply::Armed { profiles: profile_names(engine), is_paused: engine.control().is_paused }
 }
 
 pub(super) fn profile_names(engine: &Engine) -> Vec<Str> {

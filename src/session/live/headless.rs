@@ -9,8 +9,8 @@ use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 use tokio::sync::oneshot;
 
 use schedscope_cluster::alternatives::BestMatch;
+use schedscope_cluster::control::Leadership;
 use schedscope_cluster::engine::Engine;
-use schedscope_cluster::leadership::Leadership;
 use schedscope_cluster::observer::Comparison;
 use schedscope_cluster::view::InformerRow;
 

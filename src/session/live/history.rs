@@ -229,12 +229,6 @@ impl HistoryBackend {
         self.is_at_live = true;
     }
 
-    fn show_live_if_caught_up(&mut self) {
-        if !self.is_at_live && self.sandbox.debugger.is_at_live() {
-            self.show_live();
-        }
-    }
-
     /// Brings the live branch up to date with the ring. Returns whether it has changed.
     fn read_ring(&mut self, adds_checkpoint: bool) -> bool {
         let (ring, debugger) = (self.reader.ring(), &mut self.sandbox.debugger);
@@ -282,11 +276,15 @@ impl Backend for HistoryBackend {
         self.read_ring(false);
         match command {
             HistoryCommand::Session(command) => {
-                if std::mem::take(&mut self.is_at_live) {
+                let was_at_live = std::mem::take(&mut self.is_at_live);
+                if was_at_live {
                     self.sandbox.debugger.go_to_live();
                 }
                 let result = self.sandbox.execute(command);
-                self.show_live_if_caught_up();
+                // Reaching the end of the history does not leave it: the next step would be a real one.
+                if was_at_live && self.sandbox.debugger.is_at_live() {
+                    self.show_live();
+                }
                 result
             }
             HistoryCommand::ShowLive => {
@@ -330,7 +328,6 @@ impl Backend for HistoryBackend {
         }
         let is_active = !self.is_at_live && self.sandbox.next_poll().is_some();
         self.sandbox.poll(elapsed, || false);
-        self.show_live_if_caught_up();
         if is_active {
             self.shown = None;
             refresh = refresh.min(Refresh::After(VIEW_INTERVAL));

@@ -7,7 +7,7 @@ use schedscope_api::inventory::Inventory;
 use schedscope_api::summary::LoadSummary;
 use schedscope_api::{Kind, Str};
 use schedscope_cluster::clock::now;
-use schedscope_cluster::engine::{Engine, Mode};
+use schedscope_cluster::engine::Engine;
 use schedscope_sandbox::Sandbox;
 
 use crate::input::{InputView, LoadMessages};
@@ -58,14 +58,13 @@ impl Review {
             return false;
         }
         let (start, now, objects) = (Instant::now(), now(), engine.informers().objects());
-        self.input = Arc::new(match engine.mode() {
-            Mode::Observe if has_console => {
-                let inventory = Inventory { captured_at: Some(now), ..Inventory::clone(&self.inventory) };
-                let sandbox = Sandbox::resume(engine.verifier().clone(), now, now, []);
-                InputView::of_sandbox(&sandbox.with_inventory(inventory))
-            }
-            // While the session is armed, the verdicts in the cluster are its own.
-            _ => InputView::of_objects(objects, Arc::clone(&self.inventory)),
+        // While the session is armed, the verdicts in the cluster are its own.
+        self.input = Arc::new(if has_console && !engine.control().is_armed() {
+            let inventory = Inventory { captured_at: Some(now), ..Inventory::clone(&self.inventory) };
+            let sandbox = Sandbox::resume(engine.verifier().clone(), now, now, []);
+            InputView::of_sandbox(&sandbox.with_inventory(inventory))
+        } else {
+            InputView::of_objects(objects, Arc::clone(&self.inventory))
         });
         if self.loaded.is_none() && !self.input.is_unknown(Kind::Pod) && !self.input.is_unknown(Kind::Node) {
             let summary = LoadSummary::new(Str::from(source), objects, &self.inventory);

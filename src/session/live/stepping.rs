@@ -16,8 +16,10 @@ use crate::view::RunState;
 /// Maximum time that the scheduler runs, or handles reports, before the session checks for other events.
 pub(super) const TIME_SLICE: Duration = Duration::from_millis(8);
 
+#[derive(Default)]
 pub(super) struct Stepping {
-    pub run_state: RunState,
+    /// Whether a running engine is paused when the next pod is bound or rejected.
+    stops_at_outcome: bool,
     pub breakpoints: Breakpoints,
     /// The breakpoint hit at which the session is paused.
     pub stop: Option<Stop>,
@@ -30,9 +32,9 @@ impl Stepping {
                 return self.step(engine, Command::NextPhase);
             }
             RunCommand::StepCycle => return self.step(engine, Command::ScheduleOne),
-            RunCommand::Continue => self.resume(RunState::Running),
-            RunCommand::ToOutcome => self.resume(RunState::RunningToOutcome),
-            RunCommand::Pause => self.run_state = RunState::Paused,
+            RunCommand::Continue => self.enter(engine, RunState::Running),
+            RunCommand::ToOutcome => self.enter(engine, RunState::RunningToOutcome),
+            RunCommand::Pause => engine.set_paused(true),
             RunCommand::SetSpeed(_) | RunCommand::Faster | RunCommand::Slower | RunCommand::Advance(_) => {
                 return Err(CommandError::LiveTime);
             }
@@ -41,21 +43,30 @@ impl Stepping {
     }
 
     /// Removes all breakpoints and watches, and resumes. Returns whether the scheduler was paused or could have been.
-    pub fn reset(&mut self) -> bool {
-        let was_stepping = self.run_state != RunState::Running || !self.breakpoints.is_idle();
+    pub fn reset(&mut self, engine: &mut Engine) -> bool {
+        let was_stepping = self.run_state(engine) != RunState::Running || !self.breakpoints.is_idle();
         self.breakpoints = Breakpoints::default();
-        self.resume(RunState::Running);
+        self.enter(engine, RunState::Running);
         was_stepping
     }
 
-    fn resume(&mut self, run_state: RunState) {
-        self.run_state = run_state;
+    pub const fn run_state(&self, engine: &Engine) -> RunState {
+        match (engine.control().is_paused, self.stops_at_outcome) {
+            (true, _) => RunState::Paused,
+            (false, true) => RunState::RunningToOutcome,
+            (false, false) => RunState::Running,
+        }
+    }
+
+    pub fn enter(&mut self, engine: &mut Engine, run_state: RunState) {
+        engine.set_paused(run_state == RunState::Paused);
+        self.stops_at_outcome = run_state == RunState::RunningToOutcome;
         self.stop = None;
         self.breakpoints.run_to(None);
     }
 
     fn step(&mut self, engine: &mut Engine, command: Command) -> Result<Reply, CommandError> {
-        self.resume(RunState::Paused);
+        self.enter(engine, RunState::Paused);
         let before = self.begin_move(engine);
         if engine.step(command, now()) {
             Ok(self.check_breakpoints(engine, before))
@@ -68,16 +79,11 @@ impl Stepping {
         }
     }
 
-    pub(crate) fn can_run(&self, engine: &Engine) -> bool {
-        self.run_state != RunState::Paused
-            && (engine.can_schedule() || engine.scheduler().has_stepped_binding_cycle())
-    }
-
     /// Runs scheduling cycles for one time slice.
     pub fn run(&mut self, engine: &mut Engine) -> Reply {
         let start = Instant::now();
         let mut reply = Reply::Done;
-        while self.can_run(engine) && start.elapsed() < TIME_SLICE {
+        while engine.can_run() && start.elapsed() < TIME_SLICE {
             let n_outcomes = engine.scheduler().n_outcomes();
             // With breakpoints, step phase by phase, so that the session stops before anything is bound.
             let before = self.begin_move(engine);
@@ -86,8 +92,8 @@ impl Stepping {
                 break;
             }
             reply = self.check_breakpoints(engine, before);
-            if self.run_state == RunState::RunningToOutcome && engine.scheduler().n_outcomes() > n_outcomes {
-                self.run_state = RunState::Paused;
+            if self.stops_at_outcome && engine.scheduler().n_outcomes() > n_outcomes {
+                engine.set_paused(true);
             }
         }
         reply
@@ -107,7 +113,7 @@ impl Stepping {
         let Some(stop) = matches.iter().find_map(|hit| self.breakpoints.count(hit)) else {
             return Reply::Done;
         };
-        self.run_state = RunState::Paused;
+        engine.set_paused(true);
         engine.mark(MarkKind::Marker, &stop.to_string());
         self.stop = Some(stop.clone());
         Reply::LiveStopped(stop)

@@ -85,7 +85,7 @@ pub(super) fn report_position(debugger: &mut Debugger) -> Option<Reply> {
 pub(super) fn end_of_recording(debugger: &Debugger) -> Reply {
     match debugger.divergence() {
         Some(divergence) => Reply::Diverged(Arc::clone(divergence)),
-        None if debugger.is_live() => Reply::AtLiveCluster,
+        None if debugger.is_live() => Reply::AtEndOfLiveHistory,
         None => Reply::AtEndOfRecording(debugger.ending().cloned()),
     }
 }

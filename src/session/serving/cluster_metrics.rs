@@ -14,7 +14,7 @@ use schedscope_api::inventory::{Coverage, Inventory};
 use schedscope_api::objects::Pod;
 use schedscope_api::{NamespacedName, Time};
 use schedscope_cluster::clock::now;
-use schedscope_cluster::engine::{Engine, Mode};
+use schedscope_cluster::engine::Engine;
 use schedscope_cluster::informers::InformerState;
 use schedscope_cluster::metrics::filter::MetricFilter;
 use schedscope_cluster::metrics::registry::{Family, Kind, Stability, write_header, write_sample};
@@ -77,7 +77,7 @@ impl ClusterSample {
     pub fn new(engine: &Engine, is_observer: bool) -> Self {
         let informers = engine.informers();
         // Of several schedulers, only the leader reports pods, so that they are not counted twice.
-        let reports_pods = informers.has_started() && (is_observer || engine.mode() == Mode::Operate);
+        let reports_pods = informers.has_started() && (is_observer || engine.control().is_armed());
         Self {
             at: now(),
             is_partial: informers.iter().any(|(_, it)| it.coverage() != Coverage::Listed),

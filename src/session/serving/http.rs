@@ -15,7 +15,7 @@ use serde_json::json;
 use tokio::net::TcpListener;
 
 use schedscope_cluster::clock::now;
-use schedscope_cluster::engine::{Engine, Mode};
+use schedscope_cluster::engine::Engine;
 use schedscope_cluster::line_queue::{self, DroppedLines};
 use schedscope_cluster::metrics::families::Metric;
 use schedscope_cluster::metrics::registry::{Family, Registry};
@@ -206,7 +206,7 @@ impl Endpoints {
     async fn resources(&self) -> Option<String> {
         let pods = self.engine.inspect(|engine| {
             let pods = &engine.informers().objects().pods;
-            let is_leading = engine.mode() == Mode::Operate;
+            let is_leading = engine.control().is_armed();
             if is_leading { pods.values().cloned().collect() } else { Vec::new() }
         });
         let (pods, requests) = (pods.await?, self.requests);

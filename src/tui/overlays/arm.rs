@@ -7,11 +7,13 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::text::Line;
 
+use schedscope_cluster::preflight::{OwnLease, PreflightCheck};
 use schedscope_cluster::view::LiveView;
-use schedscope_session::{Command, LiveCommand, RunState, SessionView};
+use schedscope_session::{Command, LiveCommand};
 
 use super::{Overlay, OverlayCx, OverlayOutcome, below, dialog, put_hints, put_prompt, put_wrapped};
 use crate::action::{Action, Context};
+use crate::chrome::time_of_day;
 use crate::theme::Role;
 use crate::widgets::line_editor::LineEditor;
 use crate::widgets::text;
@@ -38,7 +40,7 @@ impl Arm {
         if live.target.context.is_empty() { "arm" } else { &live.target.context }
     }
 
-    fn lines(&self, view: &SessionView, live: &LiveView) -> Vec<(&'static str, String, Role)> {
+    fn lines(&self, live: &LiveView) -> Vec<(&'static str, String, Role)> {
         let operator = &live.operator;
         let user = match operator.user.is_from_server {
             true => format!("{} (reported by the API server)", operator.user.name),
@@ -48,11 +50,9 @@ impl Arm {
             Some(lease) => format!("writes only while it holds {lease}"),
             None => "none: another instance could write at the same time".to_owned(),
         };
-        let mode = match (view.run_state, live.is_confirming) {
-            (RunState::Paused, true) => "paused: one cycle at a time; confirm each bind",
-            (RunState::Paused, false) => "paused: one cycle at a time, with its bind",
-            (_, true) => "running; confirm each bind",
-            (_, false) => "running; binds automatically",
+        let mode = match live.control.is_confirming {
+            true => "starts paused, in the present; asks before each decision",
+            false => "starts paused, in the present; a step or :run writes",
         };
         let mut lines = vec![
             ("context", live.target.context.clone(), Role::Strong),
@@ -78,19 +78,32 @@ impl Arm {
                 };
                 lines.push(("", text.to_owned(), Role::Danger));
             }
-            Some(preflight) => match preflight.unreadable.first() {
-                Some((lease, error)) => {
-                    lines.push(("others", format!("unknown: {lease}: {error}"), Role::Warning));
-                }
-                None => lines.push((
-                    "others",
-                    "no other scheduler holds a lease for these names".to_owned(),
-                    Role::Text,
-                )),
-            },
+            Some(preflight) => {
+                let (text, role) = describe_others(preflight, live);
+                lines.push(("others", text, role));
+            }
         }
         lines
     }
+}
+
+/// Describes what is known about other schedulers, if none prevents arming.
+fn describe_others(preflight: &PreflightCheck, live: &LiveView) -> (String, Role) {
+    let warning = match (&preflight.own_lease, preflight.unreadable.first(), live.comparisons.first()) {
+        (OwnLease::Unreadable { error }, ..) => error.clone(),
+        (OwnLease::Held { holder }, ..) => {
+            let lease = live.operator.lease.as_deref().unwrap_or_default();
+            format!("{holder} holds {lease}. schedscope stands by, and takes over if that scheduler stops.")
+        }
+        (_, Some((lease, error)), _) => format!("unknown: {lease}: {error}"),
+        (_, _, Some(last)) => format!(
+            "another scheduler decided on {} at {}. It has stopped, or runs without a known lease.",
+            last.pod,
+            time_of_day(last.at)
+        ),
+        _ => return ("no other scheduler holds a lease for these names".to_owned(), Role::Text),
+    };
+    (warning, Role::Warning)
 }
 
 impl Overlay for Arm {
@@ -128,7 +141,7 @@ impl Overlay for Arm {
         let Some(live) = &cx.view.live else { return };
         let width = WIDTH.min(screen.width.saturating_sub(4));
         let inside = usize::from(width.saturating_sub(LABEL)).max(1);
-        let lines = self.lines(cx.view, live);
+        let lines = self.lines(live);
         let n_lines: usize = lines.iter().map(|(_, value, _)| text::wrap(value, inside).len()).sum();
         let question = "Once armed, schedscope binds pods in this cluster, evicts pods by preemption, and updates volumes and claims.";
         let n_question = text::wrap(question, usize::from(width)).len();

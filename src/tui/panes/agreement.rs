@@ -13,7 +13,6 @@ use ratatui::text::{Line, Span};
 use schedscope_api::objects::Labels;
 use schedscope_api::time::human_duration;
 use schedscope_api::{Duration, NamespacedName};
-use schedscope_cluster::engine::Mode as LiveMode;
 use schedscope_cluster::mutation::{MutationRow, Outcome as MutationOutcome};
 use schedscope_cluster::observer::{Agreement, Comparison, Decision};
 use schedscope_cluster::view::LiveView;
@@ -104,9 +103,9 @@ impl Item for AgreementRow<'_> {
 
 impl AgreementPane {
     fn mode(&self, live: &LiveView) -> Mode {
-        self.mode.unwrap_or(match live.mode {
-            LiveMode::Observe => Mode::Compared,
-            LiveMode::Operate => Mode::Mutations,
+        self.mode.unwrap_or(match live.control.is_armed() {
+            false => Mode::Compared,
+            true => Mode::Mutations,
         })
     }
 
@@ -228,7 +227,7 @@ fn summary(live: &LiveView, mode: Mode, cx: &Cx<'_>) -> Vec<Span<'static>> {
         let audit = match &live.operator.audit {
             Some((path, None)) => (format!("audit file {path}"), Role::Muted),
             Some((path, Some(failure))) => (format!("audit file {path}: {failure}"), Role::Error),
-            None if live.mode == LiveMode::Operate => ("no audit file".to_owned(), Role::Warning),
+            None if live.control.is_armed() => ("no audit file".to_owned(), Role::Warning),
             None => (format!("read-only; {} writes skipped", live.n_withheld), Role::Muted),
         };
         return vec![text::span(audit.0, cx.theme.style(audit.1))];

@@ -6,7 +6,6 @@
 use ratatui::text::Span;
 
 use schedscope_analysis::explain::Decision;
-use schedscope_cluster::engine::Mode;
 use schedscope_scheduler::view::ObjectEvent;
 use schedscope_session::{RECONSTRUCTED_CYCLE, SessionView};
 
@@ -76,5 +75,5 @@ pub fn observes(cx: &Cx<'_>) -> bool {
 
 /// Like [`observes`], for callers without a drawing context.
 pub(crate) fn observes_in(view: &SessionView) -> bool {
-    view.live.as_ref().map_or(view.is_observed, |live| live.mode == Mode::Observe)
+    view.live.as_ref().map_or(view.is_observed, |live| !live.control.is_armed())
 }

@@ -100,7 +100,7 @@ pub(super) fn draw(
             selected: workspace.target(model),
             can_escape: workspace.can_escape(),
             can_return_to_cluster: model.can_return_to_cluster(),
-            steps_selected_pod: workspace.arrangement.is_in_table,
+            steps_selected_pod: workspace.arrangement.is_in_table && !live::steps_cluster(&model.view),
             may_write: live::may_write(view),
         };
         let footer = Rect { y: footer.y + n_watches + n_banners, ..footer };

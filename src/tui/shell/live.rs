@@ -3,8 +3,6 @@
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
-use schedscope_cluster::engine::Mode;
-use schedscope_cluster::leadership::Leadership;
 use schedscope_session::SessionView;
 
 use super::appearance::ActiveAppearance;
@@ -16,16 +14,18 @@ use crate::widgets::text;
 
 /// Returns whether the session writes to its cluster.
 pub(super) fn is_armed(view: &SessionView) -> bool {
-    view.live.as_ref().is_some_and(|live| live.mode == Mode::Operate)
+    view.live.as_ref().is_some_and(|live| live.control.is_armed())
 }
 
 /// Returns whether the session writes to its cluster, or will once it holds the lease.
 pub(super) fn may_write(view: &SessionView) -> bool {
-    is_armed(view)
-        || view
-            .live
-            .as_ref()
-            .is_some_and(|live| matches!(live.operator.leadership, Leadership::Waiting { .. }))
+    view.live.as_ref().is_some_and(|live| live.control.may_write())
+}
+
+/// Returns whether the step keys run the armed scheduler in every pane. Otherwise a table steps its pod in a fork.
+pub(super) fn steps_cluster(view: &SessionView) -> bool {
+    view.fork_view.is_none()
+        && view.live.as_ref().is_some_and(|live| live.control.is_armed() && live.control.is_paused)
 }
 
 /// Returns the warnings to show above the footer, one line each.

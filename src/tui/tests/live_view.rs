@@ -6,9 +6,8 @@ use std::sync::Arc;
 use schedscope_api::shell::ConnectionFlags;
 use schedscope_api::{Duration, Kind, NamespacedName, Str, Time};
 use schedscope_cluster::connect::Target;
-use schedscope_cluster::engine::Mode;
+use schedscope_cluster::control::{Control, Leadership};
 use schedscope_cluster::informers::InformerState;
-use schedscope_cluster::leadership::Leadership;
 use schedscope_cluster::mutation_log::OperatorView;
 use schedscope_cluster::observer::{Agreement, Comparison, Decision, Share};
 use schedscope_cluster::preflight::UserIdentity;
@@ -23,7 +22,6 @@ pub fn live(is_armed: bool, suffix: &str) -> LiveView {
     let pod = |pod: &str| NamespacedName::new("shop", name(pod));
     let operator = OperatorView {
         read_only: None,
-        leadership: if is_armed { Leadership::Unguarded } else { Leadership::None },
         lease: None,
         user: UserIdentity { name: name("ann").to_string(), is_from_server: true },
         preflight: None,
@@ -54,8 +52,12 @@ pub fn live(is_armed: bool, suffix: &str) -> LiveView {
             is_insecure: false,
         },
         profiles: vec!["ours".into()],
-        mode: if is_armed { Mode::Operate } else { Mode::Observe },
-        is_confirming: is_armed,
+        control: Control {
+            leadership: if is_armed { Leadership::Unguarded } else { Leadership::None },
+            is_paused: false,
+            is_confirming: is_armed,
+        },
+        n_unscheduled: 4,
         to_confirm: vec![ConfirmRow {
             id: EffectId(7),
             pod: pod("asks"),

@@ -3,7 +3,7 @@
 use std::sync::atomic::Ordering;
 
 use anyhow::bail;
-use schedscope_cluster::leadership::Leadership;
+use schedscope_cluster::control::Leadership;
 use schedscope_cluster::observer::{Agreement, Comparison};
 use schedscope_session::live::HeadlessEvent;
 use schedscope_session::serving::http::Endpoints;
@@ -14,21 +14,19 @@ use crate::cli::live_session::headless::{Ending, Reporter};
 pub(super) struct LogReporter<'a> {
     endpoints: &'a Endpoints,
     lease: String,
-    has_led: bool,
     /// What the view of the cluster lacks.
     warning: Option<String>,
 }
 
 impl<'a> LogReporter<'a> {
     pub const fn new(endpoints: &'a Endpoints, lease: String) -> Self {
-        Self { endpoints, lease, has_led: false, warning: None }
+        Self { endpoints, lease, warning: None }
     }
 
     fn report_leadership(&mut self, leadership: Leadership) -> anyhow::Result<()> {
         let lock = self.lease.as_str();
         match leadership {
             Leadership::Leading => {
-                self.has_led = true;
                 self.endpoints.set_leader_gauge(lock, true);
                 tracing::info!(lock, "Successfully acquired lease");
             }
@@ -36,7 +34,8 @@ impl<'a> LogReporter<'a> {
                 tracing::info!(lock, holder, "Another instance holds the lease");
             }
             Leadership::Refused { reason } => bail!("not started: {reason}; use --serve-anyway to override"),
-            Leadership::None if self.has_led => {
+            Leadership::None if !lock.is_empty() => self.endpoints.set_leader_gauge(lock, false),
+            Leadership::Lost => {
                 self.endpoints.set_leader_gauge(lock, false);
                 self.endpoints.state.has_lost_lease.store(true, Ordering::Relaxed);
             }

@@ -3,8 +3,8 @@
 use ratatui::text::Line;
 
 use schedscope_analysis::explain::{counted, listed};
+use schedscope_cluster::control::Leadership;
 use schedscope_cluster::informers::InformerState;
-use schedscope_cluster::leadership::Leadership;
 use schedscope_cluster::metrics::plugin_latency::{SAMPLE_EVERY, WARMUP_CYCLES};
 use schedscope_cluster::view::LiveView;
 use schedscope_scheduler::config::ExtensionPoint;
@@ -141,9 +141,11 @@ fn startup(live: Option<&LiveView>, cx: &Cx<'_>) -> Line<'static> {
     let is_listing =
         |state: &InformerState| matches!(state, InformerState::Starting | InformerState::Listing);
     let n_listed = live.informers.iter().filter(|row| !is_listing(&row.state)).count();
-    let election = match &live.operator.leadership {
+    let election = match &live.control.leadership {
         Leadership::None => "no election while observing",
         Leadership::Waiting { .. } => "waiting for the Lease",
+        Leadership::Checking => "looking for other schedulers",
+        Leadership::Lost => "lost the Lease",
         Leadership::Leading => "leader",
         Leadership::Unguarded => "no election",
         Leadership::Refused { .. } => "another scheduler runs",

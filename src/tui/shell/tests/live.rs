@@ -4,9 +4,8 @@ use schedscope_api::shell::ConnectionFlags;
 use schedscope_api::{Kind, Time};
 use schedscope_cluster::alternatives::{BestMatch, ProfileChoice};
 use schedscope_cluster::connect::Target;
-use schedscope_cluster::engine::Mode;
+use schedscope_cluster::control::{Control, Leadership};
 use schedscope_cluster::informers::InformerState;
-use schedscope_cluster::leadership::Leadership;
 use schedscope_cluster::mutation_log::OperatorView;
 use schedscope_cluster::observer::{Agreement, Comparison, Decision, Share};
 use schedscope_cluster::preflight::UserIdentity;
@@ -16,10 +15,11 @@ use schedscope_scheduler::effect::EffectId;
 
 use super::*;
 
+const ARMED: Control = Control { leadership: Leadership::Unguarded, is_paused: true, is_confirming: false };
+
 fn live() -> LiveView {
     let operator = OperatorView {
         read_only: None,
-        leadership: Leadership::None,
         lease: None,
         user: UserIdentity { name: "ann".to_owned(), is_from_server: true },
         preflight: None,
@@ -39,8 +39,8 @@ fn live() -> LiveView {
             is_insecure: true,
         },
         profiles: vec!["ours".into()],
-        mode: Mode::Observe,
-        is_confirming: false,
+        control: Control::default(),
+        n_unscheduled: 0,
         to_confirm: Vec::new(),
         informers: vec![InformerRow {
             kind: Kind::CSINode,
@@ -104,7 +104,7 @@ fn arming_requires_the_context_name_and_disarming_does_not() {
     console.press("ctrl-u");
     console.type_("prod");
     assert_eq!(console.press("enter").take_effects(), live_command(LiveCommand::Arm));
-    let mut armed = Console::with_view(view(Some(LiveView { mode: Mode::Operate, ..live() })));
+    let mut armed = Console::with_view(view(Some(LiveView { control: ARMED, ..live() })));
     assert!(armed.footer(40).contains(":disarm"));
     assert_eq!(armed.command("disarm").take_effects(), live_command(LiveCommand::Disarm));
 }
@@ -112,7 +112,7 @@ fn arming_requires_the_context_name_and_disarming_does_not() {
 #[test]
 fn armed_is_shown_in_the_status_bar_and_in_a_frame_at_every_size() {
     for (width, height) in [(80, 24), (120, 36), (200, 60)] {
-        let mut console = Console::with_view(view(Some(LiveView { mode: Mode::Operate, ..live() })));
+        let mut console = Console::with_view(view(Some(LiveView { control: ARMED, ..live() })));
         assert!(console.screen(width, height).contains("+- ARMED -"), "on the pending table");
         let screen = console.press("1").screen(width, height);
         let (status, panes) = screen.split_once('\n').unwrap();
@@ -129,7 +129,7 @@ fn bind_confirmation_requires_the_prompt_and_applies_to_the_shown_bind() {
         node: "n1".into(),
         age: Duration::ZERO,
     };
-    let pending = LiveView { mode: Mode::Operate, to_confirm: vec![row], ..live() };
+    let pending = LiveView { control: ARMED, to_confirm: vec![row], ..live() };
     let mut console = Console::with_view(view(Some(pending)));
     assert!(console.screen(80, 24).contains("1 bind pending, :confirm to review: bind shop/a to n1?"));
     assert!(!console.press("y").take_effects().iter().any(|effect| matches!(effect, Effect::Session(_))));

@@ -1,0 +1,57 @@
+//! Whether a live scheduler writes, runs and asks first. The engine owns this state, and every view reads its copy.
+
+/// What a live scheduler does without further input from its operator.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Control {
+    /// This instance's progress toward becoming the active scheduler.
+    pub leadership: Leadership,
+    /// Whether a scheduling cycle advances only when the operator steps it.
+    pub is_paused: bool,
+    /// Whether decisions require confirmation.
+    pub is_confirming: bool,
+}
+
+impl Control {
+    /// Returns whether the scheduler's decisions are written to the cluster. Otherwise they are predictions.
+    pub const fn is_armed(&self) -> bool {
+        self.leadership.allows_writes()
+    }
+
+    /// Returns whether the session is armed, or can become so without another command.
+    pub const fn may_write(&self) -> bool {
+        self.is_armed() || matches!(self.leadership, Leadership::Checking | Leadership::Waiting { .. })
+    }
+}
+
+/// An instance's progress toward becoming the active scheduler.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub enum Leadership {
+    /// Not a candidate.
+    #[default]
+    None,
+    /// Waiting for the pre-flight check.
+    Checking,
+    /// Waiting for the Lease.
+    Waiting {
+        /// The current holder. Empty if unknown.
+        holder: String,
+    },
+    /// Holding the Lease.
+    Leading,
+    /// Writing without leader election; the user guarantees that no other instance writes.
+    Unguarded,
+    /// No longer a candidate, because the Lease could not be renewed.
+    Lost,
+    /// Arming was refused, because another scheduler serves the same pods.
+    Refused {
+        /// A message that names the other scheduler.
+        reason: String,
+    },
+}
+
+impl Leadership {
+    /// Returns whether an instance in this state is the active scheduler.
+    pub const fn allows_writes(&self) -> bool {
+        matches!(self, Self::Leading | Self::Unguarded)
+    }
+}

@@ -1,0 +1,61 @@
+//! Executes the commands of the user or the driver.
+
+use super::Scheduler;
+use super::input::Command;
+use super::reconfigure;
+
+impl Scheduler {
+    pub(super) fn command(&mut self, command: Command) {
+        let is_step = matches!(command, Command::ScheduleOne | Command::NextPhase | Command::Pop(_));
+        if is_step {
+            self.mark_step_start();
+        }
+        // A group cycle starts by popping all members, and may wait for the API calls of each.
+        if is_step && self.options.is_grouping && !self.shared.pod_groups.is_empty() && !self.is_in_cycle() {
+            self.keep_cycle_origin(command.clone());
+        }
+        match command {
+            // A cycle that is blocked on an external result resumes when the result arrives.
+            Command::ScheduleOne | Command::NextPhase
+                if !self.external_calls.is_empty() || self.suspended.is_some() => {}
+            // So does a group cycle that is blocked on the API calls for a member.
+            Command::ScheduleOne | Command::NextPhase if self.is_group_blocked() => {
+                self.runs_automatically |= command == Command::ScheduleOne;
+            }
+            Command::ScheduleOne => self.schedule_one(),
+            Command::NextPhase => {
+                // A blocked binding cycle must not prevent the user from stepping.
+                if self.is_in_cycle() || !self.step_binding_cycle() {
+                    self.binding_cycles.release_stepped();
+                    self.next_phase(true);
+                }
+            }
+            Command::Pop(uid) => self.begin_cycle_of(&uid),
+            Command::ResumeTask(task) => self.resume_task(&task),
+            Command::Activate(pods) => self.queue.activate(&self.shared.queue_env(), &pods),
+            Command::SetWeight { plugin, weight } => self.set_weight(&plugin, weight),
+            Command::Configure { configuration } => self.configure(&configuration),
+            Command::Restart => reconfigure::restart(self),
+            Command::AllowWaitingPod { uid, plugin } => self.shared.waiting_pods.allow(&uid, &plugin),
+            Command::RejectWaitingPod { uid, plugin, message } => {
+                self.shared.waiting_pods.reject(&uid, &plugin, &message);
+            }
+        }
+    }
+
+    /// Finishes the current cycle, including a binding cycle that is being stepped, or runs a new one.
+    fn schedule_one(&mut self) {
+        let had_stepped = self.has_stepped_binding_cycle();
+        self.binding_cycles.release_stepped();
+        if !self.is_in_cycle() && (had_stepped || !self.next_phase(false)) {
+            return;
+        }
+        if let Some(cycle) = &mut self.cycle {
+            cycle.is_stepped = false;
+        }
+        if let Some(group) = &mut self.group {
+            group.is_stepped = false;
+        }
+        self.drive();
+    }
+}
