@@ -17,6 +17,11 @@ impl Control {
         self.leadership.allows_writes()
     }
 
+    /// Returns whether a cycle stops before its first irreversible write.
+    pub const fn asks(&self) -> bool {
+        self.is_armed() && self.is_confirming
+    }
+
     /// Returns whether the session is armed, or can become so without another command.
     pub const fn may_write(&self) -> bool {
         self.is_armed() || matches!(self.leadership, Leadership::Checking | Leadership::Waiting { .. })

@@ -10,17 +10,19 @@ use std::sync::Arc;
 use schedscope_api::inventory::Inventory;
 use schedscope_api::objects::Pod;
 use schedscope_api::watch::WatchEvent;
-use schedscope_api::{Kind, NamespacedName, Object, Str, Time, Uid};
+use schedscope_api::{Kind, Object, Time, Uid};
 use schedscope_observation::Delivery;
 use schedscope_recording::{InputSink, MarkKind, handle_input};
 use schedscope_scheduler::effect::{ApiFailure, ApiFailureReason, Effect, EffectId, EffectKind};
 use schedscope_scheduler::framework::Framework;
 use schedscope_scheduler::framework::extender::{ExtenderResponse, ExtenderVerb};
 use schedscope_scheduler::input::{Command, Input};
-use schedscope_scheduler::trace::{CycleOutcome, CycleTrace};
+use schedscope_scheduler::plan::{Outdated, Plan};
+use schedscope_scheduler::trace::CycleOutcome;
 use schedscope_scheduler::{Scheduler, SchedulerError, SchedulerOptions};
 
 use crate::alternatives::{Alternative, BestMatch};
+use crate::confirmation::{Confirmations, Proposal, Resolution};
 use crate::control::{Control, Leadership};
 use crate::disagreement::Analyzer;
 use crate::heartbeat::Heartbeat;
@@ -44,23 +46,6 @@ pub struct ArmedPeriod {
     pub to: Option<Time>,
 }
 
-/// A Bind that awaits the user's confirmation.
-#[derive(Clone, Debug)]
-pub struct PendingConfirmation {
-    /// The ID of the Bind effect.
-    pub id: EffectId,
-    /// The pod.
-    pub pod: NamespacedName,
-    /// The pod's UID.
-    pub uid: Uid,
-    /// The node.
-    pub node: Str,
-    /// When the Bind started waiting.
-    pub since: Time,
-    /// The trace of the cycle that selected the node, if it is retained.
-    pub trace: Option<Arc<CycleTrace>>,
-}
-
 /// A scheduler on a live cluster.
 #[derive(Debug)]
 pub struct Engine {
@@ -72,7 +57,9 @@ pub struct Engine {
     analyzer: Analyzer,
     informers: Informers,
     control: Control,
-    to_confirm: VecDeque<PendingConfirmation>,
+    confirmations: Confirmations,
+    /// Whether the current cycle runs to its end, although it advances phase by phase so that it can be held.
+    finishes_cycle: bool,
     /// Predicted binds that were not sent, by pod UID.
     predicted_binds: BTreeMap<Uid, EffectId>,
     observer: Observer,
@@ -112,7 +99,8 @@ impl Engine {
             analyzer: Analyzer::default(),
             informers: Informers::new(kinds),
             control: Control::default(),
-            to_confirm: VecDeque::new(),
+            confirmations: Confirmations::default(),
+            finishes_cycle: false,
             predicted_binds: BTreeMap::new(),
             observer: Observer::default(),
             effects: VecDeque::new(),
@@ -211,9 +199,19 @@ impl Engine {
         &self.armed_periods
     }
 
-    /// Returns the binds that await confirmation, oldest first.
-    pub fn to_confirm(&self) -> impl ExactSizeIterator<Item = &PendingConfirmation> {
-        self.to_confirm.iter()
+    /// Returns the plan that awaits confirmation. No cycle advances until it is resolved.
+    pub fn proposal(&self) -> Option<&Proposal> {
+        self.confirmations.proposal()
+    }
+
+    /// Takes the proposals that were resolved since the last call.
+    pub fn take_resolved(&mut self) -> Vec<(Arc<Plan>, Resolution)> {
+        self.confirmations.take_resolved()
+    }
+
+    /// Returns whether an effect belongs to a plan that the operator has accepted.
+    pub fn is_confirmed(&self, effect: &EffectKind) -> bool {
+        self.confirmations.has_accepted(effect)
     }
 
     /// Returns the time of the last input.
@@ -240,34 +238,68 @@ impl Engine {
                     period.last = Some(n_cycles);
                     period.to = Some(now);
                 }
-                for bind in std::mem::take(&mut self.to_confirm) {
-                    self.fail(bind.id, DISARMED_MESSAGE, now);
-                }
+                self.resolve(Resolution::Withdrawn, now);
             }
             _ => {}
         }
     }
 
-    /// Sets whether new binds require confirmation. Binds that are already waiting keep waiting.
+    /// Sets whether new decisions require confirmation. A plan that is already waiting keeps waiting.
     pub fn set_confirming(&mut self, is_confirming: bool) {
         self.control.is_confirming = is_confirming;
+        let is_blocked = self.scheduler.is_in_cycle() && !self.scheduler.can_schedule();
+        if self.control.asks() && is_blocked && self.proposal().is_none() {
+            // The cycle would otherwise run to its end as soon as the response arrives.
+            self.handle(Input::Command(Command::NextPhase));
+            self.finishes_cycle = true;
+            self.proceed();
+        }
     }
 
-    /// Confirms or declines a bind. Returns `false` if it is no longer waiting.
-    pub fn confirm(&mut self, id: EffectId, is_confirmed: bool, now: Time) -> bool {
-        let Some(position) = self.to_confirm.iter().position(|bind| bind.id == id) else { return false };
-        let Some(bind) = self.to_confirm.remove(position) else { return false };
-        if is_confirmed {
-            let kind = EffectKind::Bind { pod: bind.pod, uid: bind.uid, node: bind.node };
-            self.cluster_effects.push_back(Effect { id, kind });
-        } else {
-            self.fail(id, &format!("the binding to {} was rejected by the operator", bind.node), now);
-        }
+    /// Accepts or declines the proposal with this number. Returns `false` if it is no longer waiting.
+    pub fn answer(&mut self, number: u64, is_approved: bool, now: Time) -> bool {
+        // The check must see the same time as the cycle that follows it.
+        self.input(Input::Timeout, now);
+        let Some(resolution) = self.confirmations.judge(number, is_approved, &self.scheduler) else {
+            return false;
+        };
+        self.resolve(resolution, now);
         true
     }
 
-    fn fail(&mut self, id: EffectId, message: &str, now: Time) {
-        self.input(Input::EffectDone { id, result: Err(failure(ApiFailureReason::Other, message)) }, now);
+    /// Ends the open proposal, if there is one.
+    fn resolve(&mut self, resolution: Resolution, now: Time) {
+        let Some((plan, withheld)) = self.confirmations.close(resolution.clone()) else { return };
+        self.now = self.now.max(now);
+        let abort = |message: &str| Input::Command(Command::Abort { message: message.to_owned() });
+        match resolution {
+            Resolution::Accepted if plan.is_partial => {
+                self.finishes_cycle = true;
+                self.handle(withheld);
+            }
+            // The cycle ends at once even if it was stepped, because the plan was checked only now.
+            Resolution::Accepted => {
+                if !matches!(withheld, Input::Command(_)) {
+                    self.handle(withheld);
+                }
+                if self.scheduler.is_in_cycle() || self.scheduler.has_stepped_binding_cycle() {
+                    self.handle(Input::Command(Command::ScheduleOne));
+                }
+            }
+            Resolution::Declined => {
+                self.handle(abort("the scheduling decision was rejected by the operator"))
+            }
+            Resolution::Withdrawn => self.handle(abort(DISARMED_MESSAGE)),
+            Resolution::Outdated(reason) => {
+                self.handle(abort(&format!("the scheduling decision no longer holds: {reason}")));
+                // A pod group that cannot fit would propose the same evictions again, ahead of all other pods.
+                if reason != Outdated::EvictionsNotEnough {
+                    let pods = plan.pods.iter().filter_map(|(key, _)| self.scheduler.objects().pods.get(key));
+                    self.handle(Input::Command(Command::Activate(pods.cloned().collect())));
+                }
+            }
+        }
+        self.proceed();
     }
 
     /// Handles a report from an informer.
@@ -286,6 +318,9 @@ impl Engine {
             self.verifier.handle(now, input.clone());
             self.input(input, now);
         }
+        if let Some(Err(reason)) = self.proposal().map(|proposal| proposal.plan.check_pods(&self.scheduler)) {
+            self.resolve(Resolution::Outdated(reason), now);
+        }
         while self.verifier.poll_effect().is_some() {}
         self.analyze_disagreements(now);
     }
@@ -303,8 +338,39 @@ impl Engine {
     /// Handles the result of an effect, or a command.
     pub fn input(&mut self, input: Input, now: Time) {
         self.now = self.now.max(now);
-        self.handle(input);
-        self.dispatch_effects();
+        let changes_plan = matches!(input, Input::Command(Command::SelectNode { .. }));
+        self.admit(input);
+        if changes_plan {
+            self.confirmations.revise(&self.scheduler, self.now);
+        }
+        self.proceed();
+    }
+
+    /// Passes an input to the scheduler, unless it requires confirmation.
+    fn admit(&mut self, mut input: Input) {
+        if !self.control.asks() {
+            return self.handle(input);
+        }
+        if matches!(input, Input::Command(Command::ScheduleOne)) {
+            self.finishes_cycle = true;
+            input = Input::Command(Command::NextPhase);
+        }
+        if let Some(input) = self.confirmations.screen(&self.scheduler, input, self.now) {
+            self.handle(input);
+        }
+    }
+
+    /// Dispatches the effects, and advances a cycle that is to finish until it ends, blocks or asks.
+    fn proceed(&mut self) {
+        loop {
+            self.dispatch_effects();
+            self.finishes_cycle &= self.scheduler.is_in_cycle() && self.proposal().is_none();
+            if !self.finishes_cycle || !self.scheduler.can_schedule() {
+                return;
+            }
+            self.heartbeat.beat();
+            self.admit(Input::Command(Command::ScheduleOne));
+        }
     }
 
     /// Sets what the configuration approximates or omits. The informers add what they know about the cluster.
@@ -349,8 +415,8 @@ impl Engine {
     }
 
     fn can_step(&self) -> bool {
-        self.informers.can_evaluate() && self.scheduler.can_schedule()
-            || self.scheduler.has_stepped_binding_cycle()
+        let can_schedule = self.informers.can_evaluate() && self.scheduler.can_schedule();
+        self.proposal().is_none() && (can_schedule || self.scheduler.has_stepped_binding_cycle())
     }
 
     /// Runs one scheduling cycle or one phase. Returns `false` if there is nothing to do.
@@ -358,6 +424,7 @@ impl Engine {
         if !self.can_step() {
             return false;
         }
+        self.confirmations.forget_finished(&self.scheduler);
         let n_before = self.scheduler.counts().failed;
         self.input(Input::Command(command), now);
         if !self.control.is_armed() && self.scheduler.counts().failed > n_before {
@@ -384,12 +451,8 @@ impl Engine {
     /// Removes the prediction of a deleted pod, and fails its bind.
     fn forget(&mut self, uid: &Uid, now: Time) {
         self.observer.forget(uid);
-        let deleted = failure(ApiFailureReason::NotFound, "the pod is gone");
-        if let Some(position) = self.to_confirm.iter().position(|bind| bind.uid == *uid)
-            && let Some(bind) = self.to_confirm.remove(position)
-        {
-            self.input(Input::EffectDone { id: bind.id, result: Err(deleted.clone()) }, now);
-        }
+        let deleted =
+            ApiFailure { reason: ApiFailureReason::NotFound, message: "the pod is gone".to_owned() };
         self.complete_predicted_bind(uid, Err(deleted), now);
     }
 
@@ -434,22 +497,10 @@ impl Engine {
     fn dispatch_effects(&mut self) {
         while let Some(effect) = self.effects.pop_front() {
             if self.control.is_armed() {
-                self.emit_effect(effect);
+                self.cluster_effects.push_back(effect);
             } else {
                 self.withhold(effect);
             }
-        }
-    }
-
-    fn emit_effect(&mut self, effect: Effect) {
-        match &effect.kind {
-            EffectKind::Bind { pod, uid, node } if self.control.is_confirming => {
-                let trace = self.scheduler.trace_of(pod).map(|trace| Arc::new(trace.clone()));
-                let (pod, uid, node) = (pod.clone(), uid.clone(), node.clone());
-                let (id, since) = (effect.id, self.now);
-                self.to_confirm.push_back(PendingConfirmation { id, pod, uid, node, since, trace });
-            }
-            _ => self.cluster_effects.push_back(effect),
         }
     }
 
@@ -499,8 +550,4 @@ pub fn event_of(input: &Input) -> Option<WatchEvent> {
         Input::Deleted(object) => Some(WatchEvent::Deleted(object.clone())),
         _ => None,
     }
-}
-
-fn failure(reason: ApiFailureReason, message: &str) -> ApiFailure {
-    ApiFailure { reason, message: message.to_owned() }
 }

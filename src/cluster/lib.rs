@@ -10,6 +10,7 @@ pub mod alternatives;
 pub mod audit;
 pub mod cache_dump;
 pub mod clock;
+pub mod confirmation;
 pub mod connect;
 pub mod control;
 mod disagreement;

@@ -11,8 +11,10 @@ use schedscope_api::shell::ConnectionFlags;
 use schedscope_api::{ObjectStore, Time};
 use schedscope_scheduler::effect::{Effect, EffectId, EffectKind};
 use schedscope_scheduler::input::Input;
+use schedscope_scheduler::plan::{Change, Plan};
 
 use crate::audit::{Audit, AuditContext, Rotation};
+use crate::confirmation::Resolution;
 use crate::connect::Target;
 use crate::mutation::{Mutation, MutationRow, Outcome};
 use crate::preflight::{PreflightCheck, UserIdentity};
@@ -65,10 +67,21 @@ pub struct OperatorView {
     pub n_mutations: u64,
     /// Number of successful binds.
     pub n_bound: u64,
+    /// Number of pods that were evicted.
+    pub n_evicted: u64,
     /// The audit file's path and its last write error, if any.
     pub audit: Option<(String, Option<String>)>,
     /// The flags that select this cluster, for printed commands.
     pub kubectl: ConnectionFlags,
+}
+
+/// A write without an outcome yet.
+#[derive(Debug)]
+struct InFlight {
+    mutation: Mutation,
+    is_confirmed: bool,
+    /// Whether it is the first deletion of a victim. A later cycle can select a victim again while it terminates.
+    evicts: bool,
 }
 
 /// Tracks cluster writes and their outcomes.
@@ -81,8 +94,8 @@ pub struct MutationLog {
     mutations: VecDeque<Arc<MutationRow>>,
     n_mutations: u64,
     n_bound: u64,
-    in_flight: BTreeMap<EffectId, Mutation>,
-    confirmed: BTreeMap<EffectId, String>,
+    n_evicted: u64,
+    in_flight: BTreeMap<EffectId, InFlight>,
     preflight: Option<PreflightCheck>,
 }
 
@@ -102,7 +115,7 @@ impl MutationLog {
             n_mutations: 0,
             n_bound: 0,
             in_flight: BTreeMap::new(),
-            confirmed: BTreeMap::new(),
+            n_evicted: 0,
             preflight: None,
         }
     }
@@ -154,7 +167,7 @@ impl MutationLog {
     }
 
     /// Registers a write. Call it just before the write is sent.
-    pub fn record_sent(&mut self, effect: &Effect, objects: &ObjectStore, now: Time) {
+    pub fn record_sent(&mut self, effect: &Effect, is_confirmed: bool, objects: &ObjectStore, now: Time) {
         let is_event = matches!(effect.kind, EffectKind::Event(_));
         // Only the audit file lists Events.
         if is_event && self.settings.audit.is_none() {
@@ -164,10 +177,19 @@ impl MutationLog {
             return;
         };
         if is_event {
-            self.append(mutation, Outcome::Sent, None, now);
+            self.append(mutation, Outcome::Sent, false, now);
         } else {
-            self.in_flight.insert(effect.id, mutation);
+            let evicts = matches!(effect.kind, EffectKind::DeletePod { .. })
+                && objects.pods.get(&mutation.object).is_some_and(|victim| !victim.is_terminating())
+                && !self.has_deleted(&mutation);
+            self.in_flight.insert(effect.id, InFlight { mutation, is_confirmed, evicts });
         }
+    }
+
+    /// Returns whether the same deletion is in flight, or succeeded so recently that the watch may not show it yet.
+    fn has_deleted(&self, deletion: &Mutation) -> bool {
+        let done = self.mutations.iter().filter(|row| row.outcome == Outcome::Done).map(|row| &row.mutation);
+        done.chain(self.in_flight.values().map(|write| &write.mutation)).any(|earlier| earlier == deletion)
     }
 
     /// Logs the outcome of a write. Returns a message for the user if the write failed or has undo
@@ -180,8 +202,8 @@ impl MutationLog {
             _ => return None,
         };
         let error = failure.map(|failure| failure.message.clone());
-        let mutation = self.in_flight.remove(id)?;
-        let confirmed_by = self.confirmed.remove(id);
+        let InFlight { mutation, is_confirmed, evicts } = self.in_flight.remove(id)?;
+        self.n_evicted += u64::from(evicts && error.is_none());
         let description = match (&error, &mutation.undo) {
             (Some(error), _) => {
                 let description = format!("failed: {}: {error}", mutation.summary);
@@ -199,7 +221,7 @@ impl MutationLog {
             }
             (None, None) => None,
         };
-        self.append(mutation, error.map_or(Outcome::Done, Outcome::Failed), confirmed_by.as_deref(), now);
+        self.append(mutation, error.map_or(Outcome::Done, Outcome::Failed), is_confirmed, now);
         description
     }
 
@@ -212,19 +234,32 @@ impl MutationLog {
         }
     }
 
-    /// Records that the user confirmed or declined a write.
-    pub fn record_confirmation(
+    /// Logs how a proposal ended, with its whole plan, and each write that the user declined.
+    pub fn record_resolution(
         &mut self,
-        effect: &Effect,
-        is_confirmed: bool,
+        plan: &Plan,
+        resolution: &Resolution,
         objects: &ObjectStore,
         now: Time,
     ) {
-        let confirmed_by = self.settings.operator.clone();
-        if is_confirmed {
-            self.confirmed.insert(effect.id, confirmed_by);
-        } else if let Some(mutation) = Mutation::from_effect(&effect.kind, objects, &self.settings.kubectl) {
-            self.append(mutation, Outcome::Declined, Some(&confirmed_by), now);
+        let mut detail: Vec<String> = plan.changes.iter().map(ToString::to_string).collect();
+        let outcome = match resolution {
+            Resolution::Accepted => "done",
+            Resolution::Declined => "declined",
+            Resolution::Withdrawn => "withheld",
+            Resolution::Outdated(reason) => {
+                detail.push(reason.to_string());
+                "refused"
+            }
+        };
+        self.record_session_event("confirm", outcome, &detail.join("; "), now);
+        if *resolution != Resolution::Declined {
+            return;
+        }
+        for effect in plan.changes.iter().filter_map(Change::effect) {
+            if let Some(mutation) = Mutation::from_effect(&effect, objects, &self.settings.kubectl) {
+                self.append(mutation, Outcome::Declined, true, now);
+            }
         }
     }
 
@@ -235,13 +270,13 @@ impl MutationLog {
 
     /// Logs all in-flight writes with an unknown outcome.
     pub fn abandon_in_flight(&mut self, now: Time) {
-        for (id, mutation) in std::mem::take(&mut self.in_flight) {
-            let confirmed_by = self.confirmed.remove(&id);
-            self.append(mutation, Outcome::Unknown, confirmed_by.as_deref(), now);
+        for InFlight { mutation, is_confirmed, .. } in std::mem::take(&mut self.in_flight).into_values() {
+            self.append(mutation, Outcome::Unknown, is_confirmed, now);
         }
     }
 
-    fn append(&mut self, mutation: Mutation, outcome: Outcome, confirmed_by: Option<&str>, now: Time) {
+    fn append(&mut self, mutation: Mutation, outcome: Outcome, was_asked: bool, now: Time) {
+        let confirmed_by = was_asked.then_some(self.settings.operator.as_str());
         if let Some(audit) = &mut self.settings.audit {
             audit.mutation(&self.context, now, &mutation, &outcome, confirmed_by);
         }
@@ -271,6 +306,7 @@ impl MutationLog {
             mutations: self.mutations.iter().rev().cloned().collect(),
             n_mutations: self.n_mutations,
             n_bound: self.n_bound,
+            n_evicted: self.n_evicted,
             audit: audit.map(|audit| (audit.path().display().to_string(), audit.failure())),
             kubectl: self.settings.kubectl.clone(),
         }

@@ -3,9 +3,9 @@
 use std::sync::Arc;
 
 use schedscope_api::{Duration, Kind, NamespacedName, Str, Time};
-use schedscope_scheduler::effect::EffectId;
 
 use crate::alternatives::BestMatch;
+use crate::confirmation::Proposal;
 use crate::connect::Target;
 use crate::control::Control;
 use crate::engine::{ArmedPeriod, Engine};
@@ -66,19 +66,6 @@ impl InformerRow {
     }
 }
 
-/// A bind that awaits confirmation.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct ConfirmRow {
-    /// The ID of the Bind effect.
-    pub id: EffectId,
-    /// The pod.
-    pub pod: NamespacedName,
-    /// The node.
-    pub node: Str,
-    /// How long the bind has been waiting.
-    pub age: Duration,
-}
-
 /// A snapshot of a live session.
 #[derive(Clone, Debug)]
 pub struct LiveView {
@@ -90,8 +77,8 @@ pub struct LiveView {
     pub control: Control,
     /// Number of pods of the profiles that have no node in the cluster.
     pub n_unscheduled: usize,
-    /// The binds that await confirmation, oldest first.
-    pub to_confirm: Vec<ConfirmRow>,
+    /// The plan that awaits confirmation.
+    pub proposal: Option<Proposal>,
     /// The status of each informer.
     pub informers: Vec<InformerRow>,
     /// Whether every kind has been listed, so that scheduling has started.
@@ -132,12 +119,6 @@ impl LiveView {
     /// Creates a snapshot of the session.
     pub fn new(engine: &Engine, target: &Target, operator: OperatorView) -> Self {
         let observer = engine.observer();
-        let to_confirm = engine.to_confirm().map(|bind| ConfirmRow {
-            id: bind.id,
-            pod: bind.pod.clone(),
-            node: bind.node.clone(),
-            age: crate::clock::now().saturating_since(bind.since),
-        });
         let open = observer.open(engine.now()).take(MAX_PREDICTIONS);
         let partial = engine.informers().partial_view();
         Self {
@@ -145,7 +126,7 @@ impl LiveView {
             profiles: engine.scheduler().profiles().map(|profile| profile.profile_name.clone()).collect(),
             control: engine.control().clone(),
             n_unscheduled: engine.n_unscheduled(),
-            to_confirm: to_confirm.collect(),
+            proposal: engine.proposal().cloned(),
             informers: InformerRow::all(engine.informers()),
             has_started: engine.informers().has_started(),
             comparisons: Arc::new(observer.comparisons().rev().cloned().collect()),

@@ -63,6 +63,7 @@ struct Fields<'a> {
     failure: Option<String>,
     message: Option<String>,
     uid: Option<String>,
+    node: Option<String>,
     plugin: Option<String>,
     weight: Option<i64>,
     configuration: Option<String>,
@@ -356,6 +357,11 @@ impl Fields<'_> {
             "configure" => Input::Command(Command::Configure {
                 configuration: required(self.configuration, "configuration")?,
             }),
+            "selectNode" => Input::Command(Command::SelectNode {
+                uid: Str::from(required(self.uid, "uid")?),
+                node: Str::from(required(self.node, "node")?),
+            }),
+            "abort" => Input::Command(Command::Abort { message: required(self.message, "message")? }),
             "restart" => Input::Command(Command::Restart),
             "allow" => Input::Command(Command::AllowWaitingPod {
                 uid: Str::from(required(self.uid, "uid")?),

@@ -191,6 +191,12 @@ impl Line {
             Command::Configure { configuration } => {
                 self.value("configure").field("configuration", configuration);
             }
+            Command::SelectNode { uid, node } => {
+                self.value("selectNode").field("uid", &**uid).field("node", &**node);
+            }
+            Command::Abort { message } => {
+                self.value("abort").field("message", message);
+            }
             Command::Restart => {
                 self.value("restart");
             }

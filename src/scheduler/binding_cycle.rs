@@ -361,7 +361,7 @@ impl Scheduler {
         }
     }
 
-    fn fail_bind(&mut self, binding: BindingCycle, failure: Failure) {
+    pub(super) fn fail_bind(&mut self, binding: BindingCycle, failure: Failure) {
         let profiles = Arc::clone(&self.shared.profiles);
         if let Some(framework) = framework_of(&profiles, &binding.cycle.profile_name) {
             self.handle_binding_cycle_error(binding, framework, failure);

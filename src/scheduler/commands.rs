@@ -1,7 +1,9 @@
 //! Executes the commands of the user or the driver.
 
 use super::Scheduler;
+use super::abort::abort;
 use super::input::Command;
+use super::node_choice;
 use super::reconfigure;
 
 impl Scheduler {
@@ -17,7 +19,10 @@ impl Scheduler {
         match command {
             // A cycle that is blocked on an external result resumes when the result arrives.
             Command::ScheduleOne | Command::NextPhase
-                if !self.external_calls.is_empty() || self.suspended.is_some() => {}
+                if !self.external_calls.is_empty() || self.suspended.is_some() =>
+            {
+                self.runs_automatically &= command == Command::ScheduleOne;
+            }
             // So does a group cycle that is blocked on the API calls for a member.
             Command::ScheduleOne | Command::NextPhase if self.is_group_blocked() => {
                 self.runs_automatically |= command == Command::ScheduleOne;
@@ -31,6 +36,12 @@ impl Scheduler {
                 }
             }
             Command::Pop(uid) => self.begin_cycle_of(&uid),
+            Command::SelectNode { uid, node } => {
+                if let Err(refusal) = node_choice::select(self, &uid, &node) {
+                    self.record_internal_error(&refusal.to_string());
+                }
+            }
+            Command::Abort { message } => abort(self, &message),
             Command::ResumeTask(task) => self.resume_task(&task),
             Command::Activate(pods) => self.queue.activate(&self.shared.queue_env(), &pods),
             Command::SetWeight { plugin, weight } => self.set_weight(&plugin, weight),

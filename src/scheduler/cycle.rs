@@ -213,6 +213,11 @@ pub(super) enum BindingStage {
 }
 
 impl BindingStage {
+    /// Returns whether the Binding has been sent.
+    pub fn is_sent(self) -> bool {
+        self >= Self::BindCalled
+    }
+
     /// Returns the phase that the stage belongs to.
     pub const fn phase(self) -> Phase {
         match self {

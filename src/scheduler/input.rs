@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use schedscope_api::objects::Pod;
-use schedscope_api::{Object, Uid};
+use schedscope_api::{Object, Str, Uid};
 
 use crate::framework::WriteResult;
 use crate::framework::extender::ExtenderResponse;
@@ -58,11 +58,26 @@ pub enum Command {
     /// Finishes the current scheduling cycle or runs a new one, then runs its binding cycle as far as
     /// possible.
     ScheduleOne,
-    /// Runs one phase of the current cycle, or starts a new cycle.
+    /// Runs one phase of the current cycle, or starts a new cycle. A cycle that waits for a response stops after
+    /// the phase that it is in.
     NextPhase,
     /// Starts a cycle for this pod, from whichever queue contains it, and runs only the Pop phase. Does nothing if
     /// a cycle is in progress, or if the pod is gated or in no queue.
     Pop(Uid),
+    /// Replaces the result of the Select phase in a cycle that is between Filter and Permit. The cycle continues with
+    /// Assume. [`node_choice::command`](crate::node_choice::command) checks the node and creates this command.
+    SelectNode {
+        /// The UID of the cycle's pod.
+        uid: Uid,
+        /// A node that passes Filter.
+        node: Str,
+    },
+    /// Fails the current scheduling cycle, or the binding cycle that is being stepped, so that its pods back off.
+    /// Does nothing once it has started an eviction or sent its Binding.
+    Abort {
+        /// The error in the pods' conditions and Events.
+        message: String,
+    },
     /// Resumes a background task that is ready. See [`Scheduler::ready_tasks`](super::Scheduler::ready_tasks).
     ResumeTask(BackgroundTask),
     /// Moves pods to activeQ immediately, from any queue.
@@ -80,7 +95,7 @@ pub enum Command {
         configuration: String,
     },
     /// Restarts the scheduler with the same configuration. It forgets its cycles, assumptions and backoffs, and
-    /// queues all pending pods.
+    /// queues all pending pods in the order of their creation.
     Restart,
     /// Allows a waiting pod on behalf of a Permit plugin.
     AllowWaitingPod {

@@ -53,6 +53,11 @@ pub(super) struct Victim {
 }
 
 impl PreemptionRun {
+    /// Returns the victims that are not evicted yet.
+    pub fn victims(&self) -> impl Iterator<Item = &Arc<Pod>> {
+        self.evicting.values().map(|victim| &victim.pod).chain(&self.queued_victims).chain(&self.last)
+    }
+
     fn is_blocked(&self, parallelism: usize) -> bool {
         !self.clearing.is_empty() || self.evicting.len() >= parallelism.max(1)
     }

@@ -12,7 +12,7 @@ use super::{Scheduler, SchedulerError, SchedulerOptions};
 use crate::config::v1::KubeSchedulerConfiguration;
 use crate::config::{Diagnostics, ExtensionPoint, LoadOptions, Rule, SchedulerConfig};
 use crate::framework::runtime::{ProfileError, build_profiles};
-use schedscope_api::{Duration, Object, Str};
+use schedscope_api::{Duration, Object, Str, Time};
 
 /// An error from applying a configuration.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -139,7 +139,7 @@ impl Scheduler {
         restarted.inherit_meter(self);
         restarted.reconfigurations =
             Arc::new(vec![Command::Configure { configuration: configuration.to_owned() }]);
-        Ok(take_over(restarted, self))
+        Ok(take_over(restarted, self, |_| None))
     }
 }
 
@@ -148,14 +148,15 @@ pub(super) fn restart(scheduler: &mut Scheduler) {
     match Scheduler::new(scheduler.profiles().cloned().collect(), scheduler.options.clone()) {
         Ok(mut restarted) => {
             restarted.reconfigurations = Arc::clone(&scheduler.reconfigurations);
-            *scheduler = take_over(restarted, scheduler);
+            *scheduler = take_over(restarted, scheduler, |pod| pod.metadata().creation_timestamp);
         }
         Err(error) => scheduler.record_internal_error(&error.to_string()),
     }
 }
 
-/// Gives a new scheduler the objects, the counters and the log of the one that it replaces.
-fn take_over(mut restarted: Scheduler, old: &Scheduler) -> Scheduler {
+/// Gives a new scheduler the objects, the counters and the log of the one that it replaces. Pending pods are queued
+/// by `arrival`, and then by name.
+fn take_over(mut restarted: Scheduler, old: &Scheduler, arrival: fn(&Object) -> Option<Time>) -> Scheduler {
     restarted.shared.rng = old.shared.rng.clone();
     restarted.next_effect_id = old.next_effect_id;
     restarted.counts = old.counts;
@@ -171,7 +172,8 @@ fn take_over(mut restarted: Scheduler, old: &Scheduler) -> Scheduler {
     restarted.internal_errors = old.internal_errors.clone();
     let is_pending =
         |object: &Object| matches!(object, Object::Pod(pod) if !pod.is_assigned() && !pod.is_terminal());
-    let (pending, others): (Vec<Object>, Vec<Object>) = old.shared.objects.iter().partition(is_pending);
+    let (mut pending, others): (Vec<Object>, Vec<Object>) = old.shared.objects.iter().partition(is_pending);
+    pending.sort_by_key(arrival);
     let mut now = old.shared.now;
     for object in others {
         restarted.handle(now, Input::Added(object));

@@ -197,6 +197,8 @@ pub enum SelectionReason {
     HighestTotal,
     /// Several nodes share the highest total score, and the tie was broken at random or by name.
     Tie,
+    /// The user selected the node.
+    Operator,
 }
 
 /// The trace of the node selection.
@@ -208,7 +210,7 @@ pub struct SelectionTrace {
     pub reason: SelectionReason,
     /// The node's total score, or `None` if nodes were not scored.
     pub total: Option<i64>,
-    /// All nodes with the highest total, including the selected one, sorted by name.
+    /// All nodes with the highest total, including the selected one, sorted by name. Empty if the user selected.
     pub ties: Vec<Str>,
     /// The best node below the highest total, and its total.
     pub runner_up: Option<(Str, i64)>,

@@ -253,6 +253,8 @@ pub struct View {
     pub cycle: Option<Arc<CycleTrace>>,
     /// Whether no cycle has started since a restart with another configuration.
     pub has_just_restarted: bool,
+    /// Whether a cycle with feasible nodes is between Filter and Permit, so that the user can select its node.
+    pub can_select_node: bool,
     /// The current pod group cycle, or the last one. `None` if there has been none.
     pub group: Option<Arc<GroupTrace>>,
     /// A bounded history of finished cycles, oldest first.

@@ -11,7 +11,6 @@ use schedscope_debugger::search::SeekTo;
 use schedscope_debugger::{Operation, Step};
 use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::edit::Edit;
-use schedscope_scheduler::effect::EffectId;
 
 use crate::editor::EditorCommand;
 use crate::sandbox::explained::HistorySubject;
@@ -229,7 +228,7 @@ pub enum LiveCommand {
     Disarm,
     /// Pauses the live scheduler, also while a past position or a fork is shown.
     Pause,
-    /// Sets whether new binds require confirmation.
+    /// Sets whether new decisions require confirmation.
     SetConfirming(bool),
     /// Publishes a view, for a client that has just attached.
     Refresh,
@@ -237,16 +236,11 @@ pub enum LiveCommand {
     TakeControl,
     /// Releases control of the session.
     ReleaseControl,
-    /// Confirms or declines a waiting bind.
+    /// Accepts or declines the plan that awaits confirmation.
     Confirm {
-        /// The ID of the Bind effect.
-        id: EffectId,
-        /// Whether the bind is confirmed.
-        is_approved: bool,
-    },
-    /// Confirms or declines all waiting binds.
-    ConfirmAll {
-        /// Whether the binds are confirmed.
+        /// The number of the proposal that the user has seen.
+        number: u64,
+        /// Whether the plan is accepted.
         is_approved: bool,
     },
 }

@@ -98,8 +98,10 @@ pub enum CommandError {
     PredictedToFit { pod: NamespacedName, node: Str },
     #[error("already armed")]
     AlreadyArmed,
-    #[error("that bind is no longer waiting")]
-    BindNotWaiting,
+    #[error("that plan is no longer waiting")]
+    PlanNotWaiting,
+    #[error("a plan awaits your answer: enter :confirm")]
+    PlanWaiting,
 }
 
 impl CommandError {
@@ -120,7 +122,8 @@ impl CommandError {
             | Self::NotSynced
             | Self::PredictedToFit { .. }
             | Self::AlreadyArmed
-            | Self::BindNotWaiting => NoticeLevel::Info,
+            | Self::PlanWaiting
+            | Self::PlanNotWaiting => NoticeLevel::Info,
             _ => NoticeLevel::Error,
         }
     }

@@ -16,6 +16,7 @@ use schedscope_debugger::{CannotStep, Operation};
 use schedscope_recording::input_group::InputGroupKind;
 use schedscope_recording::{Divergence, MarkKind};
 use schedscope_sandbox::edit::EditOutcome;
+use schedscope_scheduler::plan::Outdated;
 
 use crate::view::{AnalysisResult, NoticeLevel};
 
@@ -69,6 +70,7 @@ pub enum Reply {
     PositionDiscarded,
     HasControl,
     Confirming(bool),
+    PlanOutdated(Outdated),
     Armed { profiles: Vec<Str>, is_paused: bool },
     NotArmed { reason: String },
     Disarmed,
@@ -100,6 +102,7 @@ impl Reply {
             Self::Diverged(_) | Self::NotArmed { .. } | Self::LeaseLost { .. } => NoticeLevel::Error,
             Self::IncompleteRecording { .. }
             | Self::PositionDiscarded
+            | Self::PlanOutdated(_)
             | Self::Armed { .. }
             | Self::NoEarlierChange(..)
             | Self::NotFound(_)
@@ -225,9 +228,12 @@ impl fmt::Display for Reply {
                 f.write_str("this is the oldest stored position; the previous position was discarded")
             }
             Self::HasControl => f.write_str("you have control: no other console is attached to this session"),
-            Self::Confirming(true) => f.write_str("each bind now requires confirmation"),
+            Self::PlanOutdated(reason) => write!(f, "the plan no longer holds and was dropped: {reason}"),
+            Self::Confirming(true) => {
+                f.write_str("new decisions require confirmation; those already made are carried out")
+            }
             Self::Confirming(false) => {
-                f.write_str("new binds no longer require confirmation; waiting binds still do")
+                f.write_str("new decisions no longer require confirmation; a waiting plan still does")
             }
             Self::Armed { profiles, is_paused: true } => {
                 write!(f, "ARMED and paused: step or :run to schedule the pods of {}", profiles.join(", "))

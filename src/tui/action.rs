@@ -40,8 +40,8 @@ pub enum Context {
     Agreement,
     /// The details pane while it is searched.
     Search,
-    /// The prompt for binds that await confirmation.
-    BindPrompt,
+    /// The prompt for a plan that awaits confirmation.
+    PlanPrompt,
     /// Overlays.
     Overlay,
     /// A confirmation dialog.
@@ -68,7 +68,7 @@ impl Context {
         Self::Pending,
         Self::Agreement,
         Self::Search,
-        Self::BindPrompt,
+        Self::PlanPrompt,
         Self::Overlay,
         Self::Confirm,
         Self::TextInput,
@@ -92,7 +92,7 @@ impl Context {
             Self::Pending => "pending",
             Self::Agreement => "agreement",
             Self::Search => "search",
-            Self::BindPrompt => "bind-prompt",
+            Self::PlanPrompt => "plan-prompt",
             Self::Overlay => "overlay",
             Self::Confirm => "confirm",
             Self::TextInput => "text-input",
@@ -198,6 +198,7 @@ actions! {
     PreviousSection "pane previous-queue" [Queues] palette true "Select the first pod of this or the previous queue";
     FoldAll "pane fold" [Cycle Matrix] palette true "Fold all rows of the pane";
     UnfoldAll "pane unfold" [Cycle Matrix] palette true "Unfold all rows of the pane";
+    PickNode "cycle pick" [Matrix Nodes] hint 3 "pick node" "Continue the paused cycle with the selected node";
     NextMode "mode" [Matrix Nodes Details Log Timeline Inspector Agreement] hint 11 "mode" "Show the pane's next mode";
     NextSort "sort" [List Matrix Nodes] "Sort by the next column; an upper-case letter sorts by the column with that initial";
     NextMatch "next-match" [Search] hint 1 "next match" "Go to the next line that matches the search";
@@ -230,7 +231,7 @@ actions! {
     FocusTimeline "show timeline" [Global] "Go to the timeline";
     FocusInspector "show inspector" [Global] "Go to the inspector: CycleState, cache, snapshot, queue and plugins";
     FocusAgreement "show agreement" [Global] "On a live cluster: go to predictions, actual decisions and writes";
-    ReviewBinds "confirm" [Global] palette true "On a live cluster: confirm or reject the waiting binds";
+    ReviewPlan "confirm" [Global] palette true "On a live cluster: accept or decline the waiting plan";
     OpenFinder "find" [Global] palette true "Find a pod, node or plugin by part of its name";
     Zoom "zoom" [Global] hint 16 "zoom" "Zoom the focused pane to full screen, or restore it";
     StartFilter "filter" [Global] hint 14 "filter" "Filter the rows by REGEX, !REGEX or -l SELECTOR, or search the details";
@@ -241,18 +242,13 @@ actions! {
     Suspend "suspend" [Global] "Suspend to the shell; resume with `fg`";
     Quit "quit" [Global] hint 0 "quit" "Quit";
 
-    ConfirmBind "confirm-bind" [BindPrompt] hint 1 "bind" "Bind the pod";
-    DeclineBind "decline-bind" [BindPrompt] hint 2 "decline" "Reject the bind: the pod is retried after its backoff";
-    ConfirmAllBinds "confirm-all-binds" [BindPrompt] hint 3 "bind all" "Bind all waiting pods";
-    DeclineAllBinds "decline-all-binds" [BindPrompt] "Reject all waiting binds";
-    DeferBinds "defer-binds" [BindPrompt] hint 0 "later" "Leave the binds waiting";
-    Close "close" [Overlay] hint 0 "close" "Close the overlay";
+    Close "close" [Overlay PlanPrompt] hint 0 "close" "Close the overlay";
     CompareBranch "compare-branch" [Overlay] "Compare the selected branch with the current one";
     ToggleBreak "toggle-break" [Overlay] "Enable or disable a breakpoint";
     DeleteBreak "delete-break" [Overlay] "Delete a breakpoint or a watch";
     CopyCommands "copy-commands" [Overlay] "Copy the commands of the selected fix";
-    Accept "accept" [Overlay Confirm TextInput] "Confirm the action";
-    Decline "decline" [Confirm] hint 0 "cancel" "Decline the action";
+    Accept "accept" [Overlay Confirm TextInput PlanPrompt] "Confirm the action";
+    Decline "decline" [Confirm PlanPrompt] hint 0 "cancel" "Decline the action";
     Cancel "cancel" [TextInput] hint 0 "cancel" "Cancel and close";
     Complete "complete" [TextInput] "Complete the input";
     HistoryPrevious "history-previous" [TextInput] "Select the previous suggestion or history entry";
@@ -282,19 +278,19 @@ impl Action {
 
     /// Returns whether the action applies outside overlays and text input.
     pub(crate) fn is_runnable(self) -> bool {
-        use Context::{BindPrompt, Confirm, Overlay, TextInput};
+        use Context::{Confirm, Overlay, PlanPrompt, TextInput};
         !self
             .info()
             .contexts
             .iter()
-            .all(|context| matches!(context, BindPrompt | Overlay | Confirm | TextInput))
+            .all(|context| matches!(context, PlanPrompt | Overlay | Confirm | TextInput))
     }
 
     /// Returns whether the palette lists the action by itself. The others have a key, which the help shows, or are a
     /// form of a command.
     pub(crate) const fn is_listed(self) -> bool {
-        use Action::{Fork, OpenFinder, Pause, StepCycle};
-        matches!(self, StepCycle | Pause | Fork | OpenFinder)
+        use Action::{Fork, OpenFinder, Pause};
+        matches!(self, Pause | Fork | OpenFinder)
     }
 
     /// Returns the action's row in the table.

@@ -297,7 +297,7 @@ fn position(cx: &ChromeCx<'_>) -> Vec<Segment> {
 /// Returns the label and the number of the pods bound in this session. A session that only observes binds none.
 pub(crate) fn bound_count(view: &SessionView) -> (&'static str, u64) {
     let counts = &view.scheduler.counts;
-    match view.live.as_ref().filter(|_| view.fork_view.is_none()) {
+    match view.live.as_ref().filter(|_| view.fork_view != Some(ForkView::Fork)) {
         Some(live) if live.armed_periods.is_empty() => ("predicted", counts.bound + counts.binding as u64),
         Some(live) => ("newly bound", live.operator.n_bound),
         None if view.is_observed => ("predicted", counts.bound + counts.binding as u64),
@@ -311,7 +311,10 @@ fn right_segments(n_log_dropped: u64, cx: &ChromeCx<'_>) -> Vec<Segment> {
     let is_cluster = cx.view.fork_view != Some(ForkView::Fork) && cx.view.live.is_some();
     let has_predictions = is_cluster && observes_in(cx.view) || shows_observed_recording(cx.view);
     let n_predicted = if has_predictions { counts.waiting + counts.binding } else { 0 };
-    let pending = counts.active + counts.backoff + counts.unschedulable + n_predicted;
+    let pending = match &cx.view.live {
+        Some(live) if live.control.is_armed() && cx.view.fork_view.is_none() => live.n_unscheduled,
+        _ => counts.active + counts.backoff + counts.unschedulable + n_predicted,
+    };
     let (bound, n_bound) = bound_count(cx.view);
     let mut segments = vec![
         labeled(1, "cycle", &counts.cycles.to_string(), cx),
@@ -324,9 +327,14 @@ fn right_segments(n_log_dropped: u64, cx: &ChromeCx<'_>) -> Vec<Segment> {
         let rank = if cx.view.live.is_some() { 6 } else { 2 };
         segments.insert(3, labeled(rank, "not evaluated", &n.to_string(), cx));
     }
-    if counts.preempted > 0 {
-        let label = if is_all_predicted(cx.view) { "would preempt" } else { "preempted" };
-        segments.push(labeled(8, label, &counts.preempted.to_string(), cx));
+    // The scheduler's own counter includes predictions.
+    let (preempted, n_preempted) = match cx.view.live.as_ref().filter(|_| is_cluster) {
+        _ if is_all_predicted(cx.view) => ("would preempt", counts.preempted),
+        Some(live) => ("preempted", live.operator.n_evicted),
+        None => ("preempted", counts.preempted),
+    };
+    if n_preempted > 0 {
+        segments.push(labeled(8, preempted, &n_preempted.to_string(), cx));
     }
     if n_log_dropped > 0 {
         let line = Line::styled(format!("{n_log_dropped} log lines dropped"), cx.theme.style(Role::Warning));

@@ -133,6 +133,7 @@ pub const COMMANDS: &[CommandInfo] = commands! {
     "ns" "[NAME]" [] "List the namespaces" => console::list;
     "run" "[to CONDITION | outcome | placement]" [Word] "Run continuously, or until something happens"
         => history::run;
+    "cycle" "[pick [NODE]]" [Word Node] "Run a scheduling cycle, or pick the node of a paused one" => edit::cycle;
     "back" "[phase | cycle | to CONDITION]" [Word] "Step back, or rewind until a condition is true"
         => history::back;
     "goto" "POSITION" [Marker] "Go to start, end, a cycle, a time, 50% or a marker" => history::goto;
@@ -180,7 +181,7 @@ pub const COMMANDS: &[CommandInfo] = commands! {
         => edit::permit;
     "arm" "[anyway]" [] if Live "Enable writes to the cluster, after confirmation" => live::arm;
     "disarm" "" [] if Live "Disable writes to the cluster" => live::disarm;
-    "confirm" "[on | off]" [Word] if Live "Review the waiting binds, or require it for each" => live::confirm;
+    "confirm" "[on | off]" [Word] if Live "Review the waiting plan, or ask before each decision" => live::confirm;
     "control" "take | release" [Word] if SharedSession "Take or release control of a shared session"
         => live::control;
     "answer" "[ANSWER]" [] if Lesson "Answer the lesson's question, or continue" => console::answer;

@@ -196,6 +196,9 @@ fn applies(action: Action, footer: &Footer<'_>, cx: &ChromeCx<'_>) -> bool {
             _ => pod.is_some(),
         },
         Action::Fix => is_pending,
+        Action::PickNode => {
+            can_control && view.scheduler.can_select_node && footer.selected.and_then(Subject::node).is_some()
+        }
         Action::Edit => {
             footer.overlay_hints.is_none()
                 && cx.session_role.is_none()

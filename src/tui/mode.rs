@@ -57,12 +57,15 @@ pub(crate) fn labels(view: &SessionView, requested: Option<RunState>) -> Vec<Mod
     } else if control.may_write() {
         labels.push(ModeLabel::running("live running", Role::Running));
     }
-    if control.is_paused && control.leadership == Leadership::Leading {
+    if (control.is_paused || live.proposal.is_some()) && control.leadership == Leadership::Leading {
         let pods = if live.n_unscheduled == 1 { "pod waits" } else { "pods wait" };
         labels.push(ModeLabel::new(format!("holds Lease, {} {pods}", live.n_unscheduled), Role::Warning));
     }
     if control.is_confirming {
-        labels.push(ModeLabel { rank: 1, ..ModeLabel::new("confirm on", Role::StatusBarValue) });
+        labels.push(ModeLabel::new("confirm on", Role::StatusBarValue));
+    }
+    if live.proposal.is_some() {
+        labels.push(ModeLabel::new("asking", Role::Warning));
     }
     let place = match view.fork_view {
         None => return labels,

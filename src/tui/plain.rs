@@ -188,15 +188,15 @@ impl Plain {
         let command = line.strip_prefix(':').unwrap_or(line);
         let words: Vec<&str> = command.split_whitespace().collect();
         match (self.shell.expected_input(), words.as_slice()) {
-            (Some(ExpectedInput::Confirmation), _) => match line.to_ascii_lowercase().as_str() {
-                "y" | "yes" => return Ok(Some(self.shell.confirm(true))),
-                "n" | "no" | "" => return Ok(Some(self.shell.confirm(false))),
-                _ => print("Answer yes or no.")?,
-            },
-            (Some(ExpectedInput::Text), _) if line.is_empty() => {
+            (Some(ExpectedInput::Text | ExpectedInput::Confirmation), _) if line.is_empty() => {
                 self.shell.close_overlay();
                 return Ok(Some(Vec::new()));
             }
+            (Some(ExpectedInput::Confirmation), _) => match line.to_ascii_lowercase().as_str() {
+                "y" | "yes" => return Ok(Some(self.shell.confirm(true))),
+                "n" | "no" => return Ok(Some(self.shell.confirm(false))),
+                _ => print("Answer yes or no.")?,
+            },
             (Some(ExpectedInput::Text), _) => return Ok(Some(self.shell.submit_text(line))),
             (_, []) => {}
             (_, ["help" | "h", term]) if glossary::meaning(&self.shell.view().scheduler, term).is_some() => {

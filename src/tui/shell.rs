@@ -34,7 +34,6 @@ use crate::layout::Preset;
 use crate::lessons::{Course, CourseStep};
 use crate::log_lines::LogLines;
 use crate::overlays::arm::Arm;
-use crate::overlays::bind_prompt::BindPrompt;
 use crate::overlays::branches::BranchesOverlay;
 use crate::overlays::breakpoints::BreakpointsOverlay;
 use crate::overlays::confirm::Confirm;
@@ -42,6 +41,7 @@ use crate::overlays::filter::Filter;
 use crate::overlays::finder::Finder;
 use crate::overlays::help::Help;
 use crate::overlays::palette::Palette;
+use crate::overlays::plan_prompt::{self, PlanPrompt};
 use crate::overlays::{Overlay, OverlayCx, OverlayOutcome};
 use crate::panes::inspector::InspectorPane;
 use crate::panes::{Outcome, Pane, PaneId, Request, Subject};
@@ -503,6 +503,10 @@ impl Shell {
             self.canceled_job = number;
             return self.send(Command::CancelJob(number));
         }
+        let is_step = matches!(action, Action::StepCycle | Action::StepPhase) && self.overlays.is_empty();
+        if is_step && self.workspace.arrangement.is_in_table && live::steps_cluster(&self.model.view) {
+            self.go_to_pane(PaneId::Cycle);
+        }
         self.lay_out_for(action);
         if let Some(outcome) = self.with_overlay(|overlay, cx| overlay.handle(action, cx)) {
             self.apply_overlay_outcome(outcome);
@@ -628,6 +632,7 @@ impl Shell {
             OverlayOutcome::SendCommand(command) => self.send(command),
             OverlayOutcome::Copy(text, notice) => self.copy(text, notice),
             OverlayOutcome::Filter(filter) => self.set_filter(filter),
+            OverlayOutcome::Pane(Action::PickNode) => self.perform(Action::PickNode),
             OverlayOutcome::Pane(action) => _ = self.send_to_pane(self.focused(), action),
         }
     }
@@ -688,9 +693,6 @@ impl Shell {
 
     fn perform(&mut self, action: Action) {
         match (action, self.workspace.arrangement.is_in_table) {
-            (Action::StepCycle | Action::StepPhase, true) if live::steps_cluster(&self.model.view) => {
-                self.go_to_pane(PaneId::Cycle)
-            }
             (Action::StepCycle, true) => return self.step_selected_pod(Step::Cycle),
             (Action::StepPhase, true) => return self.step_selected_pod(Step::Phase),
             (Action::StepCycle | Action::StepPhase, false) => self.workspace.arrangement.is_overview = false,
@@ -714,7 +716,8 @@ impl Shell {
             }
             Action::Describe | Action::Yaml => self.show_selected_object(action),
             Action::AddPod => self.overlays.open(actions::add_pod_prompt(&self.model.view)),
-            Action::ReviewBinds => self.review_binds(),
+            Action::ReviewPlan => self.review_plan(),
+            Action::PickNode => self.execute(action.name()),
             Action::CopyName => self.copy_name(),
             Action::CopyText => self.copy_pane(),
             Action::ToggleCordon => self.execute(actions::cordon_command(self.target(), &self.model.view)),
@@ -802,12 +805,19 @@ impl Shell {
         self.send_to_pane(PaneId::Details, action);
     }
 
-    fn review_binds(&mut self) {
-        if self.model.view.live.as_ref().is_none_or(|live| live.to_confirm.is_empty()) {
-            return self.notify(NoticeLevel::Info, "No bind is awaiting confirmation.");
+    fn review_plan(&mut self) {
+        if plan_prompt::proposal(&self.model.view).is_none() {
+            return self.notify(NoticeLevel::Info, "No plan is awaiting confirmation.");
         }
-        self.go_to_pane(PaneId::Matrix);
-        self.overlays.open(BindPrompt::default());
+        // The pane above the prompt must show the cycle of the plan.
+        if self.model.can_return_to_cluster() {
+            self.send(NavigateCommand::ToBranch(0));
+        }
+        if self.focused() != PaneId::Nodes {
+            self.go_to_pane(PaneId::Matrix);
+        }
+        self.workspace.following = Following::Cycle;
+        self.overlays.open(PlanPrompt::default());
     }
 
     fn copy_name(&mut self) {

@@ -62,9 +62,14 @@ pub fn create_preemptor(cluster: &ControlPlane) {
         ("default", "owned"),
         json!({"metadata": {"ownerReferences": [owner]}}),
     );
+    create_priority_class(cluster);
+    cluster.create_pod_with("urgent", "default-scheduler", "3", json!({"priorityClassName": "high"}));
+}
+
+/// Creates the PriorityClass `high`.
+pub fn create_priority_class(cluster: &ControlPlane) {
     let class = json!({"apiVersion": "scheduling.k8s.io/v1", "kind": "PriorityClass", "metadata": {"name": "high"}, "value": 100});
     cluster.create("priorityclasses", class);
-    cluster.create_pod_with("urgent", "default-scheduler", "3", json!({"priorityClassName": "high"}));
 }
 
 pub fn audit_lines(path: &Path) -> Vec<Value> {
@@ -126,22 +131,22 @@ fn console_predicts_arms_steps_confirms_declines_pauses_and_disarms() {
     // Each binding requires confirmation.
     terminal.send(":confirm on\r").wait_text("confirm on");
     one_cycle(&mut terminal);
-    terminal.wait_text("1 bind pending, ");
-    terminal.send(":confirm\r").wait_text("bind? 1 of 1").wait_text("matrix");
+    terminal.wait_text("A plan waits, ");
+    terminal.send(":confirm\r").wait_text("n decline").wait_text("matrix");
     assert_eq!(bound(&cluster), 1, "nothing is bound before the confirmation");
-    terminal.send("n").wait_gone("bind? 1 of 1");
+    terminal.send("n").wait_gone("n decline");
     let last = ["one", "two"].into_iter().find(|pod| node_of(&cluster, pod).is_none()).unwrap();
     wait_for("the pod condition reports the rejection", || {
         cluster.pod(last).unwrap()["status"]["conditions"]
             .to_string()
-            .contains("the binding to n0 was rejected by the operator")
+            .contains("the scheduling decision was rejected by the operator")
     });
     // Writes to one pod are ordered, so a binding would have preceded the status patch.
     assert_eq!(bound(&cluster), 1, "a declined binding is not sent");
     one_cycle(&mut terminal);
-    terminal.wait_text("1 bind pending, ");
-    terminal.send(":confirm\r").wait_text("bind? 1 of 1");
-    terminal.send("y").wait_gone("bind? 1 of 1");
+    terminal.wait_text("A plan waits, ");
+    terminal.send(":confirm\r").wait_text("n decline");
+    terminal.send("y").wait_gone("n decline");
     wait_for("the confirmed pod is bound", || node_of(&cluster, last).is_some());
 
     // Pods are bound only while the session is running.

@@ -185,6 +185,7 @@ fn selection_text(trace: &CycleTrace, selection: &SelectionTrace, named: &str) -
             format!("only {host} fits, so nothing is scored")
         }
         SelectionReason::OnlyFeasible => String::from("the only one that fits, so nothing was scored"),
+        SelectionReason::Operator => format!("{host} was picked by the operator"),
         SelectionReason::BatchHint => {
             format!("{} was next in the ranking of the previous, equivalent pod", selection.host)
         }

@@ -94,6 +94,9 @@ pub fn node_outcome(trace: &CycleTrace, node: &str) -> Option<NodeOutcome> {
         NodeVerdict::NotEvaluated => return Some(NodeOutcome::NotConsidered(not_evaluated(filter))),
         NodeVerdict::Feasible => {}
     }
+    if let Some(picked) = selection.filter(|selection| selection.reason == SelectionReason::Operator) {
+        return Some(NodeOutcome::NotConsidered(format!("It fits. The operator picked {}.", picked.host)));
+    }
     match &trace.score {
         Some(score) => behind(trace, score, node),
         None => Some(NodeOutcome::NotConsidered(

@@ -275,6 +275,9 @@ impl Lockstep {
             Input::Command(Command::SetWeight { .. } | Command::Configure { .. }) => {
                 self.record_omitted("configuration changes");
             }
+            Input::Command(Command::SelectNode { .. } | Command::Abort { .. }) => {
+                self.record_omitted("decisions of the operator");
+            }
             Input::Command(manual) => self.sandbox.input(Input::Command(manual)),
             Input::ExtenderResponded { .. } => self.record_omitted("extender responses"),
             Input::EffectDone { .. } | Input::Written { .. } => {}

@@ -189,6 +189,10 @@ impl Redactor {
         Ok(match command {
             Command::ScheduleOne => Command::ScheduleOne,
             Command::NextPhase => Command::NextPhase,
+            Command::SelectNode { uid: pod, node } => {
+                Command::SelectNode { uid: uid(pod), node: self.names.name(node).into() }
+            }
+            Command::Abort { message } => Command::Abort { message: self.names.message(message) },
             Command::Restart => Command::Restart,
             Command::Pop(pod) => Command::Pop(uid(pod)),
             Command::ResumeTask(task) => Command::ResumeTask(match task {

@@ -135,6 +135,7 @@ fn dispatch(sandbox: &mut Sandbox, edit: &Edit) -> Result<EditOutcome, EditError
         Edit::Configure { source, text } => restart::with_configuration(sandbox, source, text),
         Edit::Preset(preset) => restart::with_preset(sandbox, *preset),
         Edit::Allow(pod) => send(scheduler::allow(sandbox.scheduler(), pod), sandbox),
+        Edit::SelectNode(pod, node) => send(scheduler::select_node(sandbox.scheduler(), pod, node), sandbox),
         Edit::Reject(pod) => send(scheduler::reject(sandbox.scheduler(), pod), sandbox),
         Edit::Activate(pod) => send(scheduler::activate(sandbox.scheduler(), pod), sandbox),
         Edit::Patch(patch) => super::apply_patch::apply(controllers, api, patch, now),

@@ -154,6 +154,8 @@ pub enum Edit {
     Allow(NamespacedName),
     /// Rejects a pod that is waiting at Permit, on behalf of the first pending plugin.
     Reject(NamespacedName),
+    /// Selects a feasible node for the pod whose cycle is paused between Filter and Permit.
+    SelectNode(NamespacedName, Str),
     /// Moves a pending pod to activeQ from wherever it is in the queue.
     Activate(NamespacedName),
     /// `kubectl patch`.
@@ -263,6 +265,7 @@ impl Edit {
             Self::Configure { source, .. } => ("config", source.clone()),
             Self::Preset(preset) => ("preset", preset.to_string()),
             Self::Allow(pod) => ("allow", pod.to_string()),
+            Self::SelectNode(pod, node) => ("pick", format!("{node} for {pod}")),
             Self::Reject(pod) => ("reject", pod.to_string()),
             Self::Activate(pod) => ("activate", pod.to_string()),
             Self::Patch(patch) => ("patch", object(patch.target.as_str(), &patch.key)),

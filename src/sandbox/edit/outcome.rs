@@ -10,6 +10,7 @@ use schedscope_api::workloads::WorkloadKind;
 use schedscope_api::{Duration, NamespacedName, Str};
 use schedscope_scheduler::ReconfigureError;
 use schedscope_scheduler::config::{AddProfileError, ImportError, RuleError};
+use schedscope_scheduler::node_choice::NodeRefusal;
 
 use super::target::EditTarget;
 use super::{WorkloadSelector, on_or_off};
@@ -91,6 +92,8 @@ pub enum EditOutcome {
     Allowed(NamespacedName, Vec<String>),
     /// The waiting pod was rejected on behalf of this plugin.
     Rejected(NamespacedName, String),
+    /// The cycle of the pod continues with this node.
+    NodeSelected(NamespacedName, Str),
     /// The pod was moved to activeQ.
     Activated(NamespacedName),
     /// A fault was injected.
@@ -173,6 +176,7 @@ impl fmt::Display for EditOutcome {
                 write!(f, "pod {pod} was allowed on behalf of {}", plugins.join(", "))
             }
             Self::Rejected(pod, plugin) => write!(f, "pod {pod} was rejected on behalf of {plugin}"),
+            Self::NodeSelected(pod, node) => write!(f, "the cycle of {pod} continues with node {node}"),
             Self::Activated(pod) => write!(f, "pod {pod} activated"),
             Self::FaultInjected { fault, is_pod_missing } => {
                 let note = if *is_pod_missing { " (that pod does not exist yet)" } else { "" };
@@ -363,6 +367,9 @@ pub enum EditError {
     /// The pod is not waiting at Permit.
     #[error("pod {0} is not waiting at Permit: there is nothing to allow or reject")]
     NotWaiting(NamespacedName),
+    /// The node cannot be selected in the current cycle.
+    #[error(transparent)]
+    NodeRefused(#[from] NodeRefusal),
     /// The pod is not pending.
     #[error("pod {0} is not in the queue")]
     NotQueued(NamespacedName),

@@ -7,8 +7,8 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use schedscope_api::{NamespacedName, Str, Uid};
-use schedscope_scheduler::Scheduler;
 use schedscope_scheduler::input::{Command, Input};
+use schedscope_scheduler::{Scheduler, node_choice};
 
 use super::outcome::{EditError, EditOutcome, MAX_WEIGHT};
 
@@ -35,6 +35,15 @@ pub fn reject(scheduler: &Scheduler, pod: &NamespacedName) -> PlannedEdit {
     let outcome = EditOutcome::Rejected(pod.clone(), plugin.clone());
     let message = "rejected by hand".to_owned();
     Ok((vec![Input::Command(Command::RejectWaitingPod { uid, plugin, message })], outcome))
+}
+
+/// Selects the node of a pod whose cycle is paused.
+///
+/// # Errors
+/// Returns an error if the cycle is not between Filter and Permit, or the node is not feasible.
+pub fn select_node(scheduler: &Scheduler, pod: &NamespacedName, node: &Str) -> PlannedEdit {
+    let command = node_choice::command(scheduler, pod, node)?;
+    Ok((vec![Input::Command(command)], EditOutcome::NodeSelected(pod.clone(), node.clone())))
 }
 
 /// Returns the UID of a waiting pod and the plugins that have not allowed it yet.

@@ -24,10 +24,10 @@ use std::sync::Arc;
 use crate::framework::{Framework, Status};
 
 use super::Scheduler;
-use super::cycle::framework_of;
+use super::cycle::{Cycle, framework_of};
 use super::pod_group_trace::GroupStep;
 pub(crate) use state::GroupCycle;
-use state::{GroupResult, Submission};
+use state::{GroupResult, Submission, Trial};
 
 /// The action for a member after its group has been evaluated.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -105,4 +105,30 @@ impl Scheduler {
             self.drive();
         }
     }
+}
+
+/// Reverts what the current group cycle is trying, and ends it with an error. Returns a cycle for each member that
+/// was not submitted, for the caller to fail.
+pub(crate) fn abort(scheduler: &mut Scheduler, error: Status) -> Vec<Cycle> {
+    let Some(mut group) = scheduler.group.take() else { return Vec::new() };
+    let profiles = Arc::clone(&scheduler.shared.profiles);
+    if let Some(framework) = framework_of(&profiles, &group.profile_name) {
+        let mut tried = std::mem::replace(&mut group.run.trial, Trial::new(None)).finish();
+        scheduler.revert_trial(&mut tried, framework);
+    }
+    if let Some(search) = group.search.take() {
+        scheduler.shared.snapshot = search.backup;
+    }
+    scheduler.shared.nominator.clear_group_in_flight();
+    let mut cycles = Vec::new();
+    for member in group.members.iter().skip(group.n_submitted) {
+        let mut cycle = scheduler.new_cycle(member.clone(), group.number);
+        scheduler.add_trace(&mut cycle, group.popped_from());
+        cycles.push(cycle);
+    }
+    group.n_submitted = group.members.len();
+    group.result = Some(GroupResult::from_status(error));
+    group.step = GroupStep::Condition;
+    scheduler.group = Some(group);
+    cycles
 }

@@ -13,6 +13,7 @@ use tokio::sync::mpsc;
 use schedscope_api::{Kind, NamespacedName, Str, Time};
 use schedscope_cluster::cache_dump::{self, DumpSignal};
 use schedscope_cluster::clock::now;
+use schedscope_cluster::confirmation::Resolution;
 use schedscope_cluster::connect::Target;
 use schedscope_cluster::engine::Engine;
 use schedscope_cluster::informers::Report;
@@ -28,7 +29,6 @@ use schedscope_debugger::inspect::Inspector;
 use schedscope_recording::MarkKind;
 use schedscope_sandbox::edit::{self, Edit};
 use schedscope_sandbox::job::JobHandle;
-use schedscope_scheduler::effect::EffectId;
 use schedscope_scheduler::input::Input;
 use schedscope_scheduler::view::View;
 
@@ -236,10 +236,12 @@ impl LiveBackend {
     /// Ends everything that waits for a user. A paused leader would hold its Lease and schedule nothing.
     fn resume_unattended(&mut self) {
         let was_stepping = self.stepping.reset(&mut self.engine);
-        let was_confirming = self.engine.control().is_confirming || self.engine.to_confirm().next().is_some();
+        let was_confirming = self.engine.control().is_confirming || self.engine.proposal().is_some();
         self.engine.set_confirming(false);
-        self.confirm_all(false);
-        self.effects.dispatch(&mut self.engine);
+        if let Some(proposal) = self.engine.proposal() {
+            self.engine.answer(proposal.number, false, now());
+        }
+        self.dispatch();
         if was_stepping || was_confirming {
             tracing::warn!(
                 target: "live",
@@ -248,11 +250,15 @@ impl LiveBackend {
         }
     }
 
-    fn confirm_all(&mut self, is_approved: bool) {
-        let ids: Vec<EffectId> = self.engine.to_confirm().map(|bind| bind.id).collect();
-        for id in ids {
-            self.effects.confirm(&mut self.engine, id, is_approved);
+    /// Reports the plans that were resolved, and starts the pending writes.
+    fn dispatch(&mut self) {
+        for (plan, resolution) in self.engine.take_resolved() {
+            self.effects.log.record_resolution(&plan, &resolution, self.engine.informers().objects(), now());
+            if let Resolution::Outdated(reason) = resolution {
+                self.notices.reply(&Reply::PlanOutdated(reason));
+            }
         }
+        self.effects.dispatch(&mut self.engine);
     }
 
     fn history_view(&self) -> Option<Arc<HistoryView>> {
@@ -316,14 +322,10 @@ impl LiveBackend {
                 engine.set_confirming(is_confirming);
                 Ok(Reply::Confirming(is_confirming))
             }
-            LiveCommand::Confirm { id, is_approved } => effects
-                .confirm(engine, id, is_approved)
+            LiveCommand::Confirm { number, is_approved } => engine
+                .answer(number, is_approved, now())
                 .then_some(Reply::Done)
-                .ok_or(CommandError::BindNotWaiting),
-            LiveCommand::ConfirmAll { is_approved } => {
-                self.confirm_all(is_approved);
-                Ok(Reply::Done)
-            }
+                .ok_or(CommandError::PlanNotWaiting),
             // Every command is followed by a view.
             LiveCommand::Refresh => Ok(Reply::Done),
             LiveCommand::TakeControl | LiveCommand::ReleaseControl => Ok(Reply::HasControl),
@@ -339,13 +341,16 @@ impl LiveBackend {
         }
     }
 
-    /// Allows or rejects a pod that is waiting at Permit, which are the only edits of a live cluster.
+    /// Intervenes in a cycle. These are the only edits of a live cluster.
     fn edit(&mut self, edit: &Edit) -> Result<Reply, CommandError> {
         let (inputs, outcome) = match edit {
             Edit::Allow(pod) => edit::scheduler::allow(self.engine.scheduler(), pod)?,
             Edit::Reject(pod) => edit::scheduler::reject(self.engine.scheduler(), pod)?,
+            Edit::SelectNode(pod, node) => edit::scheduler::select_node(self.engine.scheduler(), pod, node)?,
             _ => return Err(CommandError::LiveEdit),
         };
+        let result = if self.engine.control().is_armed() { "done" } else { "withheld" };
+        self.effects.log.record_session_event("override", result, &outcome.to_string(), now());
         for input in inputs {
             self.engine.input(input, now());
         }
@@ -432,20 +437,10 @@ impl LiveBackend {
         }
     }
 
-    /// Returns the scheduler's view, showing the cycle of the bind that awaits confirmation unless the user
-    /// is stepping through another.
     fn scheduler_view(&self) -> View {
-        let scheduler = self.engine.scheduler();
-        let mut view = scheduler.view();
+        let mut view = self.engine.scheduler().view();
         // Ages grow between inputs too.
         view.now = view.now.max(now());
-        let is_stepping = self.engine.control().is_paused
-            && (scheduler.is_in_cycle() || scheduler.has_stepped_binding_cycle());
-        if !is_stepping
-            && let Some(trace) = self.engine.to_confirm().next().and_then(|bind| bind.trace.clone())
-        {
-            view.cycle = Some(trace);
-        }
         view
     }
 }
@@ -657,7 +652,7 @@ impl Backend for LiveBackend {
         if self.diagnosers.expire() {
             refresh = CHANGED;
         }
-        self.effects.dispatch(&mut self.engine);
+        self.dispatch();
         if let Some(event) =
             self.flight.as_ref().and_then(|flight| flight.poll(now(), self.engine.scheduler()))
         {

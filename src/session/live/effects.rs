@@ -11,11 +11,11 @@ use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 use schedscope_api::Str;
 use schedscope_cluster::clock::now;
 use schedscope_cluster::control::Leadership;
-use schedscope_cluster::engine::{Engine, PendingConfirmation};
+use schedscope_cluster::engine::Engine;
 use schedscope_cluster::mutation_log::MutationLog;
 use schedscope_cluster::pod_ordering::PodWriteOrder;
 use schedscope_cluster::writer::{DISARMED_MESSAGE, EffectContext, Writer};
-use schedscope_scheduler::effect::{Effect, EffectId, EffectKind};
+use schedscope_scheduler::effect::{Effect, EffectKind};
 use schedscope_scheduler::framework::extender::{ExtenderResponse, ExtenderVerb};
 use schedscope_scheduler::input::Input;
 use schedscope_scheduler::transport::ExtenderTransport;
@@ -72,7 +72,12 @@ impl EffectExecutor {
             self.log.record_withheld(&effect, engine.informers().objects(), now());
         }
         for effect in engine.take_cluster_effects() {
-            self.log.record_sent(&effect, engine.informers().objects(), now());
+            self.log.record_sent(
+                &effect,
+                engine.is_confirmed(&effect.kind),
+                engine.informers().objects(),
+                now(),
+            );
             self.start(effect, engine);
         }
         if self.last_event_refresh.elapsed() >= EVENT_REFRESH {
@@ -116,15 +121,6 @@ impl EffectExecutor {
         });
     }
 
-    /// Confirms or declines a bind. Returns `false` if it is no longer waiting.
-    pub fn confirm(&mut self, engine: &mut Engine, id: EffectId, is_approved: bool) -> bool {
-        let Some(bind) = engine.to_confirm().find(|bind| bind.id == id).map(bind_effect) else {
-            return false;
-        };
-        self.log.record_confirmation(&bind, is_approved, engine.informers().objects(), now());
-        engine.confirm(id, is_approved, now())
-    }
-
     fn set_writer_enabled(&self, is_enabled: bool) {
         if let Some(writer) = &self.writer {
             writer.set_enabled(is_enabled);
@@ -142,9 +138,6 @@ impl EffectExecutor {
             tracing::info!(target: "live", "{reply}");
             self.log.record_session_event("arm", "done", &reply.to_string(), now());
         } else if engine.control().is_armed() {
-            for bind in engine.to_confirm() {
-                self.log.record_withheld(&bind_effect(bind), engine.informers().objects(), now());
-            }
             let reason =
                 if leadership == Leadership::Lost { "the lease is lost" } else { "disarmed by the operator" };
             tracing::warn!(target: "live", "Writes are disabled: {reason}");
@@ -175,11 +168,6 @@ impl EffectExecutor {
         }
         self.set_writer_enabled(false);
     }
-}
-
-fn bind_effect(bind: &PendingConfirmation) -> Effect {
-    let kind = EffectKind::Bind { pod: bind.pod.clone(), uid: bind.uid.clone(), node: bind.node.clone() };
-    Effect { id: bind.id, kind }
 }
 
 pub(super) fn armed(engine: &Engine) -> Reply {

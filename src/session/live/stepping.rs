@@ -67,6 +67,9 @@ impl Stepping {
 
     fn step(&mut self, engine: &mut Engine, command: Command) -> Result<Reply, CommandError> {
         self.enter(engine, RunState::Paused);
+        if engine.proposal().is_some() {
+            return Err(CommandError::PlanWaiting);
+        }
         let before = self.begin_move(engine);
         if engine.step(command, now()) {
             Ok(self.check_breakpoints(engine, before))

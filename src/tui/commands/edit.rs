@@ -5,6 +5,7 @@ use schedscope_api::time::human_duration;
 use schedscope_api::{Kind, NamespacedName, Str};
 use schedscope_sandbox::edit::Edit;
 use schedscope_sandbox::edit::parse::kind_named;
+use schedscope_scheduler::node_choice::NodeRefusal;
 use schedscope_scheduler::view::WaitingRow;
 use schedscope_session::Command;
 
@@ -91,6 +92,16 @@ fn delete_node(call: &Invocation<'_>, name: &str) -> ParseResult {
     let pods = counted(call.existing_node(name)?.pods().len(), "pod");
     let detail = format!("This also deletes the {pods} on it. Undo with :back.");
     confirm(format!("Delete node {name}?"), detail, Edit::DeleteNode(name.into()))
+}
+
+pub(super) fn cycle(call: &Invocation<'_>) -> ParseResult {
+    let node = match call.args {
+        [] => return Ok(ParsedCommand::Action(Action::StepCycle)),
+        ["pick", node @ ..] => call.node_or_selected(node)?,
+        _ => return Err(call.usage()),
+    };
+    let cycle = call.view.scheduler.cycle.as_ref().ok_or(NodeRefusal::WrongPhase)?;
+    session(Edit::SelectNode(cycle.pod_key(), node))
 }
 
 pub(super) fn permit(call: &Invocation<'_>) -> ParseResult {

@@ -10,6 +10,7 @@ use schedscope_debugger::breakpoints::ParseError;
 use schedscope_debugger::breakpoints::expr::Field;
 use schedscope_sandbox::edit::parse::FORMS;
 use schedscope_sandbox::faults::FaultSyntaxError;
+use schedscope_scheduler::node_choice::NodeRefusal;
 
 use super::manifest::ManifestError;
 
@@ -74,6 +75,9 @@ pub enum CommandLineError {
     NoControllers,
     #[error("this requires a live cluster: run schedscope live")]
     NotLive,
+    /// There is no cycle in which a node could be picked.
+    #[error(transparent)]
+    NodeRefused(#[from] NodeRefusal),
     #[error("faults can only be injected into a sandbox: run :fork first")]
     LiveFault,
     #[error("rules can only be changed in a sandbox: run :fork first")]

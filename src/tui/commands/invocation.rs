@@ -94,6 +94,19 @@ impl Invocation<'_> {
         })
     }
 
+    /// Returns the node that `args` names, or else the selected one.
+    pub(super) fn node_or_selected(&self, args: &[&str]) -> ParseResult<Str> {
+        match split_name(Kind::Node, args) {
+            None => self
+                .selected
+                .and_then(Subject::node)
+                .cloned()
+                .ok_or(CommandLineError::NotSelected { kind: "node" }),
+            Some((name, [])) => Ok(Str::from(name)),
+            Some(_) => Err(CommandLineError::TooManyNodes),
+        }
+    }
+
     /// Returns the command for an edit of the node that `args` name, or else of the selected node after
     /// confirmation. On a live cluster, it is a what-if of the same change, whose last argument is `value`.
     pub(super) fn edit_node(
@@ -102,15 +115,7 @@ impl Invocation<'_> {
         value: &str,
         edit: impl FnOnce(Str) -> Edit,
     ) -> ParseResult {
-        let node = match split_name(Kind::Node, args) {
-            None => self
-                .selected
-                .and_then(Subject::node)
-                .ok_or(CommandLineError::NotSelected { kind: "node" })?
-                .clone(),
-            Some((name, [])) => Str::from(name),
-            Some(_) => return Err(CommandLineError::TooManyNodes),
-        };
+        let node = self.node_or_selected(args)?;
         if shows_live_cluster(self.view) {
             return session(AnalysisCommand::WhatIf(
                 format!("{} {node} {value}", self.name).trim_end().to_owned(),

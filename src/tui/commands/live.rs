@@ -34,7 +34,7 @@ pub(super) fn disarm(call: &Invocation<'_>) -> ParseResult {
 pub(super) fn confirm(call: &Invocation<'_>) -> ParseResult {
     require_live(call)?;
     session(LiveCommand::SetConfirming(match call.args {
-        [] => return Ok(ParsedCommand::Action(Action::ReviewBinds)),
+        [] => return Ok(ParsedCommand::Action(Action::ReviewPlan)),
         ["on"] => true,
         ["off"] => false,
         _ => return Err(call.usage()),

@@ -199,7 +199,7 @@ impl Reader<'_> {
 /// single pane.
 fn can_be_bound(contexts: &[Context], context: Context) -> bool {
     let is_pane =
-        !matches!(context, Context::BindPrompt | Context::Overlay | Context::Confirm | Context::TextInput);
+        !matches!(context, Context::PlanPrompt | Context::Overlay | Context::Confirm | Context::TextInput);
     let is_wide =
         contexts.iter().any(|context| matches!(context, Context::Global | Context::Stepper | Context::List));
     contexts.contains(&context) || (is_pane && is_wide)
@@ -261,7 +261,7 @@ mod tests {
         );
         assert_eq!(
             errors("[[list]]\non = \"j\"\nrun = \"close\"\n"),
-            ["keys.toml:3:7: \"close\" has no effect in list; it can be bound in overlay"]
+            ["keys.toml:3:7: \"close\" has no effect in list; it can be bound in overlay, plan-prompt"]
         );
         assert_eq!(
             errors("[[list]]\non = 'g'\nrun = 'open'\n[[list]]\non = 'g g'\nrun = 'open'\n"),

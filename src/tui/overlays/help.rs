@@ -49,7 +49,7 @@ const LEFT: [Group; 2] = [
     (
         "SELECTED ITEM",
         &[
-            (&[Action::Open], "open"),
+            (&[Action::Open, Action::PickNode], "open, pick the node"),
             (&[Action::Explain, Action::Fix], "explain, find a fix"),
             (&[Action::Describe, Action::Yaml], "describe, YAML"),
             (&[Action::Edit], "edit and retry"),

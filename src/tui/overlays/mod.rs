@@ -29,7 +29,6 @@ use crate::widgets::table::{Item, Rows, Table};
 use crate::widgets::text;
 
 pub mod arm;
-pub mod bind_prompt;
 pub mod branches;
 pub mod breakpoints;
 pub mod compare;
@@ -42,6 +41,7 @@ pub mod input;
 pub mod lesson;
 pub mod message;
 pub mod palette;
+pub mod plan_prompt;
 pub mod what_if;
 
 /// The context passed to an overlay.
@@ -152,6 +152,12 @@ pub trait Overlay {
     /// Returns whether the overlay is a message with this title.
     fn is_message(&self, _title: &str) -> bool {
         false
+    }
+
+    /// Returns the number of rows at the bottom of `screen` that the overlay takes from the panes instead of covering
+    /// them. They include the row of the footer.
+    fn docked_height(&self, _screen: Rect, _view: &SessionView) -> u16 {
+        0
     }
 
     /// Draws the overlay on the screen.

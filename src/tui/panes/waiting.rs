@@ -8,7 +8,6 @@ use ratatui::text::{Line, Span};
 use schedscope_api::objects::{Labels, Pod};
 use schedscope_api::time::human_duration;
 use schedscope_api::{Duration, NamespacedName, Time};
-use schedscope_cluster::view::LiveView;
 use schedscope_scheduler::view::{Assumption, BindingRow, View, WaitingRow};
 
 use super::{Cx, Outcome, Pane, PaneId, Subject, names, predicted};
@@ -237,11 +236,7 @@ fn gauge(left: Duration, all: Duration, cx: &Cx<'_>) -> Vec<Span<'static>> {
 }
 
 /// Returns the status of a binding pod that no plugin is holding.
-fn bind_status(key: &NamespacedName, phase: String, cx: &Cx<'_>) -> String {
-    let needs_approval = |live: &LiveView| live.to_confirm.iter().any(|bind| bind.pod == *key);
-    if cx.view.live.as_ref().is_some_and(|live| needs_approval(live)) {
-        return String::from("needs approval");
-    }
+fn bind_status(phase: String, cx: &Cx<'_>) -> String {
     if predicted::observes(cx) && phase == "Bind" { String::from("would bind") } else { phase }
 }
 
@@ -259,7 +254,7 @@ fn row(entry: PodRow<'_>, cx: &Cx<'_>) -> Row {
         }
     };
     let status = match plugins.as_slice() {
-        [] => bind_status(&key, phase, cx),
+        [] => bind_status(phase, cx),
         plugins => format!("{phase} {}", plugins.join(", ")),
     };
     let style = |role| cx.theme.style(role);

@@ -49,8 +49,11 @@ pub(super) fn draw(
     let has_welcome = model.has_welcome && main.height >= MIN_HEIGHT + welcome::HEIGHT;
     let n_welcome = if has_welcome { welcome::HEIGHT } else { 0 };
     let main = Rect { y: main.y + n_welcome, height: main.height - n_welcome, ..main };
+    let docked = overlays.docked_height(Rect { height: main.height.saturating_sub(1), ..screen }, view);
+    let n_docked = docked.saturating_sub(1).min(main.height.saturating_sub(MIN_HEIGHT));
+    let main = Rect { height: main.height - n_docked, ..main };
     let n_watches = watches::height(main, view);
-    let banners = live::banners(view, &appearance.keymap);
+    let banners = live::banners(view, &appearance.keymap, docked > 0);
     let n_banners =
         u16::try_from(banners.len()).unwrap_or(0).min(main.height.saturating_sub(MIN_HEIGHT + n_watches));
     let main = Rect { height: main.height - n_watches - n_banners, ..main };
@@ -112,11 +115,12 @@ pub(super) fn draw(
         // An overlay can act on the cluster, so it must not cover the mode and the cluster's name.
         // A dialog ends above the notice. A text input may take the place of the footer.
         let is_input = contexts.first() == Some(&Context::TextInput);
-        let height = screen.bottom() - status.bottom() - if is_input { 0 } else { n_notices };
+        let height = screen.bottom() - status.bottom() - if is_input || docked > 0 { 0 } else { n_notices };
         let below_status = Rect { y: status.bottom(), height, ..screen };
         workspace.with_overlay_cx(model, |cx| overlays.render(below_status, buf, cx));
-        // The result of a key in an overlay must be visible too.
-        footer::draw_notice(above_footer, buf, &notice, &model.chrome_cx());
+        // The result of a key in an overlay must be visible too, but must not hide a line of a plan.
+        let above_dock = Rect { height: screen.height - docked, ..screen };
+        footer::draw_notice(above_footer.intersection(above_dock), buf, &notice, &model.chrome_cx());
     } else {
         workspace.visible.clear();
         // Keys still work, so the user must see which cluster they affect.

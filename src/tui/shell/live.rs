@@ -8,7 +8,7 @@ use schedscope_session::SessionView;
 use super::appearance::ActiveAppearance;
 use crate::action::{Action, Context};
 use crate::keymap::Keymap;
-use crate::overlays::bind_prompt::question;
+use crate::overlays::plan_prompt::summary;
 use crate::theme::Role;
 use crate::widgets::text;
 
@@ -29,7 +29,7 @@ pub(super) fn steps_cluster(view: &SessionView) -> bool {
 }
 
 /// Returns the warnings to show above the footer, one line each.
-pub(super) fn banners(view: &SessionView, keymap: &Keymap) -> Vec<String> {
+pub(super) fn banners(view: &SessionView, keymap: &Keymap, is_plan_shown: bool) -> Vec<String> {
     let Some(live) = &view.live else { return Vec::new() };
     let mut banners = Vec::new();
     if live.target.is_insecure {
@@ -38,12 +38,10 @@ pub(super) fn banners(view: &SessionView, keymap: &Keymap) -> Vec<String> {
             live.target.server
         ));
     }
-    if let Some(first) = live.to_confirm.first() {
-        let key = keymap.key_for(Action::ReviewBinds, &[Context::Global]);
-        let key = key.unwrap_or_else(|| format!(":{}", Action::ReviewBinds));
-        let n = live.to_confirm.len();
-        let binds = if n == 1 { "bind" } else { "binds" };
-        banners.push(format!("{n} {binds} pending, {key} to review: {}", question(first, view)));
+    if let Some(proposal) = live.proposal.as_ref().filter(|_| !is_plan_shown) {
+        let key = keymap.key_for(Action::ReviewPlan, &[Context::Global]);
+        let key = key.unwrap_or_else(|| format!(":{}", Action::ReviewPlan));
+        banners.push(format!("A plan waits, {key} to review: {}", summary(&proposal.plan)));
     }
     banners
 }

@@ -48,10 +48,14 @@ impl OverlayStack {
 
     pub(super) fn expected_input(&self) -> Option<ExpectedInput> {
         Some(match self.contexts()?.first() {
-            Some(Context::Confirm) => ExpectedInput::Confirmation,
+            Some(Context::Confirm | Context::PlanPrompt) => ExpectedInput::Confirmation,
             Some(Context::TextInput) => ExpectedInput::Text,
             _ => ExpectedInput::Nothing,
         })
+    }
+
+    pub(super) fn docked_height(&self, screen: Rect, view: &SessionView) -> u16 {
+        self.0.last().map_or(0, |overlay| overlay.docked_height(screen, view))
     }
 
     pub(super) fn push(&mut self, overlay: Box<dyn Overlay>) {

@@ -5,14 +5,15 @@ use std::sync::Arc;
 
 use schedscope_api::shell::ConnectionFlags;
 use schedscope_api::{Duration, Kind, NamespacedName, Str, Time};
+use schedscope_cluster::confirmation::Proposal;
 use schedscope_cluster::connect::Target;
 use schedscope_cluster::control::{Control, Leadership};
 use schedscope_cluster::informers::InformerState;
 use schedscope_cluster::mutation_log::OperatorView;
 use schedscope_cluster::observer::{Agreement, Comparison, Decision, Share};
 use schedscope_cluster::preflight::UserIdentity;
-use schedscope_cluster::view::{ConfirmRow, InformerRow, LiveView};
-use schedscope_scheduler::effect::EffectId;
+use schedscope_cluster::view::{InformerRow, LiveView};
+use schedscope_scheduler::plan::{Change, Plan};
 use schedscope_session::SessionView;
 
 /// Returns a live view that observes or, if `is_armed`, requires confirmation for each binding. `suffix` is
@@ -28,6 +29,7 @@ pub fn live(is_armed: bool, suffix: &str) -> LiveView {
         mutations: Vec::new(),
         n_mutations: 0,
         n_bound: 3,
+        n_evicted: 0,
         audit: None,
         kubectl: ConnectionFlags::default(),
     };
@@ -58,12 +60,17 @@ pub fn live(is_armed: bool, suffix: &str) -> LiveView {
             is_confirming: is_armed,
         },
         n_unscheduled: 4,
-        to_confirm: vec![ConfirmRow {
-            id: EffectId(7),
-            pod: pod("asks"),
-            node: name("node-1"),
-            age: Duration::from_secs(4),
-        }],
+        proposal: is_armed.then(|| {
+            let changes = vec![
+                Change::Bind { pod: pod("asks"), uid: name("uid"), node: name("node-1") },
+                Change::Volume { claim: pod("data"), volume: Some(name("local-1")) },
+            ];
+            Proposal {
+                number: 7,
+                plan: Arc::new(Plan { changes, ..Plan::default() }),
+                since: Time::from_secs(16),
+            }
+        }),
         informers: vec![row(Kind::CSINode, forbidden, 0), row(Kind::Pod, InformerState::Listing, 12)],
         has_started: true,
         partial: None,
@@ -88,5 +95,7 @@ pub fn live(is_armed: bool, suffix: &str) -> LiveView {
 
 /// Adds the live view to a session view.
 pub fn on_live(view: SessionView, is_armed: bool, suffix: &str) -> SessionView {
-    SessionView { live: Some(Arc::new(live(is_armed, suffix))), ..view }
+    let counts = &view.scheduler.counts;
+    let n_unscheduled = counts.active + counts.backoff + counts.unschedulable;
+    SessionView { live: Some(Arc::new(LiveView { n_unscheduled, ..live(is_armed, suffix) })), ..view }
 }

@@ -24,6 +24,7 @@ mod navigation;
 mod overlays;
 mod panes;
 mod pending;
+mod pick_node;
 mod prepared;
 mod rules;
 mod sandbox_pages;

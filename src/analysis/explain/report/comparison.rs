@@ -39,6 +39,7 @@ pub(super) fn choice(trace: &CycleTrace) -> Option<ChoiceReport> {
             SelectionReason::BatchHint => "batchHint",
             SelectionReason::HighestTotal => "highestTotal",
             SelectionReason::Tie => "tie",
+            SelectionReason::Operator => "operator",
         },
         sentence: format!("{sentence}."),
         total: chosen.total,

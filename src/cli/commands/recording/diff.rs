@@ -162,6 +162,7 @@ const fn selection_text(selection: SelectionReason) -> &'static str {
         SelectionReason::Nominated => "the nominated node",
         SelectionReason::BatchHint => "reused the ranking of the previous cycle",
         SelectionReason::HighestTotal => "the highest total score",
+        SelectionReason::Operator => "picked by the operator",
         SelectionReason::Tie => "tie broken at random",
     }
 }

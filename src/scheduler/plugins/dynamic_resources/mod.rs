@@ -34,6 +34,7 @@ use crate::framework::{
 };
 use crate::plugins::helper::devices::{DeviceState, selector_cache};
 pub use node_allocatable::node_allocatable_claim_statuses;
+pub(crate) use reservation::reserved_devices;
 use schedscope_api::Duration;
 use schedscope_api::objects::Pod;
 use schedscope_cel::SelectorCache;

@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use super::pod_claims::{is_in_memory, is_reserved_for};
-use super::state::{PodClaim, read_mut};
+use super::state::{PodClaim, read, read_mut};
 use super::{DynamicResources, FINALIZER};
 use crate::framework::{
     ApiWrite, CycleState, Handle, HandleRequest, PodInfo, ReservePlugin, Status, WriteVerb,
@@ -58,7 +58,10 @@ fn reserve(handle: &Handle<'_>, state: &mut CycleState, node_name: &Str) -> Resu
         let allocation = match results.next() {
             Some(allocation) => allocation,
             // Device plugins provide the extended resources on this node.
-            None if entry.is_extended => continue,
+            None if entry.is_extended => {
+                entry.reserved = None;
+                continue;
+            }
             None => return Err(Status::error("claim allocation not found for node")),
         };
         let mut claim = ResourceClaim::clone(
@@ -72,6 +75,17 @@ fn reserve(handle: &Handle<'_>, state: &mut CycleState, node_name: &Str) -> Resu
         });
     }
     Ok(())
+}
+
+/// Returns the claims of a pod after Reserve, each with the devices that PreBind will allocate, as `driver/pool/device`.
+pub(crate) fn reserved_devices(state: &CycleState) -> Vec<(NamespacedName, Vec<String>)> {
+    let claims = read(state).into_iter().flat_map(|data| &data.claims);
+    let with_devices = |entry: &PodClaim| {
+        let results = entry.reserved.iter().flat_map(|allocation| &allocation.devices.results);
+        let devices = results.map(|result| format!("{}/{}/{}", result.driver, result.pool, result.device));
+        (entry.claim.metadata.key(), devices.collect())
+    };
+    claims.filter(|entry| !entry.is_extended || entry.reserved.is_some()).map(with_devices).collect()
 }
 
 /// Adds the delete-protection finalizer. Returns false if the claim already has it.

@@ -57,7 +57,7 @@ use crate::framework::{
     ReasonCode, ReservePlugin, SavePlugin, ScorePlugin, SignFragment, SignPlugin, Status,
 };
 use schedscope_api::objects::{Node, Pod};
-use schedscope_api::{Duration, Str};
+use schedscope_api::{Duration, NamespacedName, Str};
 
 const UNBOUND_IMMEDIATE: Reason =
     Reason::fixed(ReasonCode::ClaimUnboundImmediate, "pod has unbound immediate PersistentVolumeClaims");
@@ -100,6 +100,15 @@ struct StateData {
     progress: Option<Progress>,
     /// The plan from Filter for the selected node, in a restored state, which has no `claims`.
     restored_plan: Option<PodVolumes>,
+}
+
+/// Returns the unbound claims of a pod after Reserve, each with its volume, or `None` if one is to be provisioned.
+pub(crate) fn reserved_volumes(state: &CycleState) -> Vec<(NamespacedName, Option<Str>)> {
+    let data = state.read::<StateData>().filter(|data| !data.all_bound);
+    let Some((_, volumes)) = data.and_then(|data| data.reserved.as_ref()) else { return Vec::new() };
+    let existing =
+        volumes.bindings.iter().map(|it| (it.claim.metadata.key(), Some(it.volume.metadata.name.clone())));
+    existing.chain(volumes.provisions.iter().map(|it| (it.claim.metadata.key(), None))).collect()
 }
 
 saved_struct!(StateData { all_bound, reserved, progress, restored_plan; claims: None });

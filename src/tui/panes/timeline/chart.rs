@@ -8,7 +8,7 @@ use ratatui::style::Style;
 
 use schedscope_api::Duration;
 use schedscope_debugger::timeline::{Bin, Point, TimelineMark};
-use schedscope_session::SessionView;
+use schedscope_session::{ForkView, SessionView};
 
 use super::scale::{Axis, Column, Scale, short_duration};
 use crate::panes::Cx;
@@ -115,7 +115,20 @@ impl Track {
             Self::Wait(_) => format!("{} overall", short_duration(Duration::from_millis(self.value(total)))),
             Self::ObservedBound | Self::ObservedEvicted => format!("{} observed", self.value(total)),
             _ if is_all_predicted(view) => format!("{} predicted", self.value(total)),
-            _ => format!("{} in total", self.value(total)),
+            _ => match self.n_written(view).filter(|n| *n < self.value(total)) {
+                Some(n) => format!("{n} of {} real", self.value(total)),
+                None => format!("{} in total", self.value(total)),
+            },
+        }
+    }
+
+    /// Returns the number of writes that reached a live cluster. The track also has the session's predictions.
+    fn n_written(self, view: &SessionView) -> Option<u64> {
+        let live = view.live.as_ref().filter(|_| view.fork_view != Some(ForkView::Fork))?;
+        match self {
+            Self::Bound => Some(live.operator.n_bound),
+            Self::Preempted => Some(live.operator.n_evicted),
+            _ => None,
         }
     }
 

@@ -3,15 +3,16 @@
 use schedscope_api::shell::ConnectionFlags;
 use schedscope_api::{Kind, Time};
 use schedscope_cluster::alternatives::{BestMatch, ProfileChoice};
+use schedscope_cluster::confirmation::Proposal;
 use schedscope_cluster::connect::Target;
 use schedscope_cluster::control::{Control, Leadership};
 use schedscope_cluster::informers::InformerState;
 use schedscope_cluster::mutation_log::OperatorView;
 use schedscope_cluster::observer::{Agreement, Comparison, Decision, Share};
 use schedscope_cluster::preflight::UserIdentity;
-use schedscope_cluster::view::{ConfirmRow, InformerRow, LiveView};
+use schedscope_cluster::view::{InformerRow, LiveView};
 use schedscope_scheduler::config::{Preset, Release};
-use schedscope_scheduler::effect::EffectId;
+use schedscope_scheduler::plan::{Change, Plan};
 
 use super::*;
 
@@ -26,6 +27,7 @@ fn live() -> LiveView {
         mutations: Vec::new(),
         n_mutations: 0,
         n_bound: 0,
+        n_evicted: 0,
         audit: None,
         kubectl: ConnectionFlags(vec![("--context", "prod".to_owned())]),
     };
@@ -41,7 +43,7 @@ fn live() -> LiveView {
         profiles: vec!["ours".into()],
         control: Control::default(),
         n_unscheduled: 0,
-        to_confirm: Vec::new(),
+        proposal: None,
         informers: vec![InformerRow {
             kind: Kind::CSINode,
             state: forbidden,
@@ -121,28 +123,52 @@ fn armed_is_shown_in_the_status_bar_and_in_a_frame_at_every_size() {
     }
 }
 
-#[test]
-fn bind_confirmation_requires_the_prompt_and_applies_to_the_shown_bind() {
-    let row = ConfirmRow {
-        id: EffectId(7),
-        pod: NamespacedName::new("shop", "a"),
+/// Returns a view whose proposal binds the pods `shop/p0`, `shop/p1` and so on to `n1`.
+fn asking(number: u64, n_pods: usize) -> SessionView {
+    let bind = |i| Change::Bind {
+        pod: NamespacedName::new("shop", format!("p{i}")),
+        uid: "u".into(),
         node: "n1".into(),
-        age: Duration::ZERO,
     };
-    let pending = LiveView { control: ARMED, to_confirm: vec![row], ..live() };
-    let mut console = Console::with_view(view(Some(pending)));
-    assert!(console.screen(80, 24).contains("1 bind pending, :confirm to review: bind shop/a to n1?"));
+    let plan = Arc::new(Plan { changes: (0..n_pods).map(bind).collect(), ..Plan::default() });
+    view(Some(LiveView {
+        control: ARMED,
+        proposal: Some(Proposal { number, plan, since: Time::ZERO }),
+        ..live()
+    }))
+}
+
+#[test]
+fn a_long_plan_is_accepted_only_after_all_of_it_was_shown() {
+    let mut console = Console::with_view(asking(7, 30));
+    console.command("confirm");
+    let mut shown = console.screen(80, 24);
+    assert_eq!(console.press("y y y y y y").take_effects(), [], "keys typed ahead skip no page");
+    let answer = (0..30).find_map(|_| {
+        console.shell.notify(NoticeLevel::Info, "A notice covers no line of the plan.");
+        shown += &console.screen(80, 24);
+        Some(console.press("y").take_effects()).filter(|effects| !effects.is_empty())
+    });
+    assert_eq!(answer, Some(live_command(LiveCommand::Confirm { number: 7, is_approved: true })));
+    assert!((0..30).all(|i| shown.contains(&format!("bind shop/p{i} to n1"))), "{shown}");
+}
+
+#[test]
+fn confirmation_requires_the_prompt_and_applies_to_the_shown_plan() {
+    let mut console = Console::with_view(asking(7, 1));
+    assert!(console.screen(80, 24).contains("A plan waits, :confirm to review: bind shop/p0 to n1"));
     assert!(!console.press("y").take_effects().iter().any(|effect| matches!(effect, Effect::Session(_))));
     console.command("confirm");
     assert_eq!(console.shell.focused(), PaneId::Matrix);
     console.screen(80, 24);
+    console.shell.on_view(Arc::new(asking(8, 2)));
     assert_eq!(
         console.press("y").take_effects(),
-        live_command(LiveCommand::Confirm { id: EffectId(7), is_approved: true })
+        live_command(LiveCommand::Confirm { number: 7, is_approved: true })
     );
     assert_eq!(
         console.press("n").take_effects(),
-        live_command(LiveCommand::Confirm { id: EffectId(7), is_approved: false })
+        live_command(LiveCommand::Confirm { number: 7, is_approved: false })
     );
     console.shell.on_view(Arc::new(view(Some(live()))));
     assert!(!console.shell.has_overlay(), "no bind is pending");

@@ -1,0 +1,109 @@
+//! Holds a scheduling cycle before its first irreversible write, until the operator has answered.
+//!
+//! There is one proposal at a time, so no decision rests on another that may yet be declined.
+
+use std::sync::Arc;
+
+use schedscope_api::Time;
+use schedscope_scheduler::Scheduler;
+use schedscope_scheduler::effect::EffectKind;
+use schedscope_scheduler::input::Input;
+use schedscope_scheduler::plan::{Outdated, Plan};
+
+/// A plan that awaits the operator's answer.
+#[derive(Clone, Debug)]
+pub struct Proposal {
+    /// Identifies the proposal in an answer, so that an answer never applies to a plan that was not shown.
+    pub number: u64,
+    /// What the cycle would write.
+    pub plan: Arc<Plan>,
+    /// When the cycle started waiting.
+    pub since: Time,
+}
+
+/// How a proposal ended.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Resolution {
+    /// The plan is carried out.
+    Accepted,
+    /// The operator declined it. Its pods are retried after their backoff.
+    Declined,
+    /// It no longer holds. Its pods are scheduled again.
+    Outdated(Outdated),
+    /// The session was disarmed.
+    Withdrawn,
+}
+
+/// The proposals of a session.
+#[derive(Debug, Default)]
+pub(crate) struct Confirmations {
+    /// The open proposal, and the input that is withheld from the scheduler for it.
+    open: Option<(Proposal, Input)>,
+    n_proposals: u64,
+    /// The accepted plans that may have writes left.
+    accepted: Vec<Arc<Plan>>,
+    resolved: Vec<(Arc<Plan>, Resolution)>,
+}
+
+impl Confirmations {
+    pub fn proposal(&self) -> Option<&Proposal> {
+        self.open.as_ref().map(|(proposal, _)| proposal)
+    }
+
+    /// Returns `input` if it commits the scheduler to nothing. Otherwise withholds it and opens a proposal.
+    pub fn screen(&mut self, scheduler: &Scheduler, input: Input, now: Time) -> Option<Input> {
+        let Some(plan) = Plan::preview(scheduler, &input) else { return Some(input) };
+        self.n_proposals += 1;
+        self.open = Some((Proposal { number: self.n_proposals, plan: Arc::new(plan), since: now }, input));
+        None
+    }
+
+    /// Replaces the open proposal, if there is one, after its cycle was changed.
+    pub fn revise(&mut self, scheduler: &Scheduler, now: Time) {
+        // A cycle that waits for a response cannot be changed, so the input is a step, which can be dropped.
+        if let Some((_, step)) = self.open.take() {
+            self.screen(scheduler, step, now);
+        }
+    }
+
+    /// Returns what an answer to the proposal with this number amounts to, or `None` if that proposal is not open.
+    pub fn judge(&self, number: u64, is_approved: bool, scheduler: &Scheduler) -> Option<Resolution> {
+        let (proposal, input) = self.open.as_ref().filter(|(proposal, _)| proposal.number == number)?;
+        if !is_approved {
+            return Some(Resolution::Declined);
+        }
+        Some(
+            proposal
+                .plan
+                .check(scheduler, input)
+                .map_or_else(Resolution::Outdated, |()| Resolution::Accepted),
+        )
+    }
+
+    /// Closes the open proposal. Returns its plan and the withheld input.
+    pub fn close(&mut self, resolution: Resolution) -> Option<(Arc<Plan>, Input)> {
+        let (Proposal { plan, .. }, input) = self.open.take()?;
+        if resolution == Resolution::Accepted {
+            self.accepted.push(Arc::clone(&plan));
+        }
+        self.resolved.push((Arc::clone(&plan), resolution));
+        Some((plan, input))
+    }
+
+    pub fn take_resolved(&mut self) -> Vec<(Arc<Plan>, Resolution)> {
+        std::mem::take(&mut self.resolved)
+    }
+
+    pub fn has_accepted(&self, effect: &EffectKind) -> bool {
+        self.accepted.iter().flat_map(|plan| &plan.changes).any(|change| change.is_made_by(effect))
+    }
+
+    /// Forgets the plans that are finished. A later attempt of the same pod must not pass for a confirmed one.
+    pub fn forget_finished(&mut self, scheduler: &Scheduler) {
+        self.accepted.retain(|plan| plan.is_running(scheduler));
+    }
+}
+
+#[cfg(test)]
+#[path = "tests/confirmation/mod.rs"]
+mod tests;

@@ -1,0 +1,136 @@
+//! Lets the user select the node of a paused cycle, among the nodes that pass Filter. kube-scheduler has no counterpart.
+
+use std::sync::Arc;
+
+use schedscope_api::{NamespacedName, Str, Uid};
+
+use crate::Scheduler;
+use crate::cycle::{Cycle, framework_of};
+use crate::framework::runtime::NodeSearch;
+use crate::framework::{Framework, Status};
+use crate::input::Command;
+use crate::plan::scratch_copy;
+use crate::trace::{NodeVerdict, Phase, SelectionReason, SelectionTrace};
+
+/// Why a node cannot be selected for a pod.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum NodeRefusal {
+    /// The pod's cycle is not between Filter and Permit.
+    #[error("a node can be picked only in a cycle that is paused between Filter and Permit")]
+    WrongPhase,
+    /// The pod group has been placed, and each member's node depends on those of the preceding members.
+    #[error(
+        "the members of a pod group are placed together: step to the end of a member's Filter phase, and pick there"
+    )]
+    GroupPlaced,
+    /// The snapshot has no such node.
+    #[error("node {0} was not found")]
+    NotFound(Str),
+    /// The node is not feasible.
+    #[error("{by} rejects node {node}: {message}")]
+    Rejected {
+        /// The node.
+        node: Str,
+        /// The plugin, or the phase if no single plugin is responsible.
+        by: String,
+        /// The reasons.
+        message: String,
+    },
+    /// The search ended before the node, and an extender would have to filter it.
+    #[error("node {0} was not sent to the extenders in this cycle, so it is not known to be feasible")]
+    NotSentToExtenders(Str),
+}
+
+/// Returns the command that selects `node` in the current cycle, which must be that of `pod`.
+///
+/// # Errors
+/// Returns an error if the command would be refused.
+pub fn command(scheduler: &Scheduler, pod: &NamespacedName, node: &Str) -> Result<Command, NodeRefusal> {
+    let uid = match &scheduler.cycle {
+        Some(cycle) if cycle.queued.pod().key() == *pod => cycle.queued.uid().clone(),
+        None if scheduler.group.is_some() => return Err(NodeRefusal::GroupPlaced),
+        _ => return Err(NodeRefusal::WrongPhase),
+    };
+    select(&mut scratch_copy(scheduler), &uid, node)?;
+    Ok(Command::SelectNode { uid, node: node.clone() })
+}
+
+/// Executes [`Command::SelectNode`]. After a refusal, the cycle continues with the node that it had.
+pub(crate) fn select(scheduler: &mut Scheduler, uid: &Uid, node: &Str) -> Result<(), NodeRefusal> {
+    let is_waiting = scheduler.is_waiting_in_cycle();
+    let is_open = |cycle: &mut Cycle| cycle.queued.uid() == uid && cycle.next > Phase::Filter && !is_waiting;
+    let mut cycle = scheduler.cycle.take_if(is_open).ok_or(NodeRefusal::WrongPhase)?;
+    let result = select_in(scheduler, &mut cycle, node);
+    let next = cycle.next;
+    cycle.update_trace(|trace| trace.next = Some(next));
+    scheduler.cycle = Some(cycle);
+    result
+}
+
+fn select_in(scheduler: &mut Scheduler, cycle: &mut Cycle, node: &Str) -> Result<(), NodeRefusal> {
+    let profiles = Arc::clone(&scheduler.shared.profiles);
+    let framework = framework_of(&profiles, &cycle.profile_name).ok_or(NodeRefusal::WrongPhase)?;
+    if cycle.assumed.is_some() {
+        scheduler.unreserve_and_forget(cycle, framework);
+        (cycle.assumed, cycle.next) = (None, Phase::Assume);
+        cycle.update_trace(|trace| (trace.reserve, trace.unreserve) = (None, None));
+    }
+    let index = cycle.feasible.list(&scheduler.shared.snapshot).iter().position(|info| info.name() == node);
+    if index.is_none() {
+        // Sampling, a nomination and a batch hint all leave nodes unevaluated.
+        filter_node(scheduler, cycle, framework, node)?;
+        if scheduler.has_filter_extender(cycle) {
+            return Err(NodeRefusal::NotSentToExtenders(node.clone()));
+        }
+    }
+    let total = index.and_then(|index| cycle.scores.as_ref()?.totals.get(index).copied());
+    let position = scheduler.shared.snapshot.position(node);
+    cycle.update_trace(|trace| {
+        if let Some(verdict) = position.and_then(|position| trace.filter.as_mut()?.verdicts.get_mut(position))
+        {
+            *verdict = NodeVerdict::Feasible;
+        }
+        let (host, ties) = (node.clone(), Vec::new());
+        trace.selection =
+            Some(SelectionTrace { host, reason: SelectionReason::Operator, total, ties, runner_up: None });
+        trace.phase = Phase::Select;
+    });
+    // The ranking assumes that the pod is on the best node.
+    scheduler.batches.remove(&cycle.profile_name);
+    (cycle.host, cycle.next) = (Some(node.clone()), Phase::Assume);
+    Ok(())
+}
+
+/// Runs Filter on one node in a cycle that has run PreFilter, unless the cycle has already ruled the node out.
+pub(crate) fn filter_node(
+    scheduler: &Scheduler,
+    cycle: &Cycle,
+    framework: &Framework,
+    node: &Str,
+) -> Result<(), NodeRefusal> {
+    let position =
+        scheduler.shared.snapshot.position(node).ok_or_else(|| NodeRefusal::NotFound(node.clone()))?;
+    let rejected =
+        |by: &str, message| Err(NodeRefusal::Rejected { node: node.clone(), by: by.to_owned(), message });
+    let rejected_with = |status: &Status| match status.plugin() {
+        "" => rejected(Phase::Filter.as_str(), status.message()),
+        plugin => rejected(plugin, status.message()),
+    };
+    if let Some((_, status)) = cycle.diagnosis.node_to_status.iter().find(|(name, _)| *name == node) {
+        return rejected_with(status);
+    }
+    if cycle.pre_filter_result.as_ref().is_some_and(|result| !result.node_names.contains(node)) {
+        return rejected(Phase::PreFilter.as_str(), "the pod is restricted to other nodes".to_owned());
+    }
+    if cycle.placement.as_ref().is_some_and(|positions| !positions.contains(&position)) {
+        return rejected("PlacementGenerate", "the node is not in the pod group's placement".to_owned());
+    }
+    if cycle.next == Phase::PostFilter {
+        return rejected(Phase::PreFilter.as_str(), cycle.diagnosis.pre_filter_msg.clone());
+    }
+    let handle = scheduler.shared.handle(framework);
+    let search = NodeSearch { handle: &handle, state: &cycle.state, pod: cycle.pod_info(), n_to_find: 1 };
+    let outcome = search.run(Some(&[position]), 0);
+    let rejection = outcome.rejections.iter().next().map(|(_, status)| status);
+    rejection.or(outcome.error.as_ref().map(|(_, status)| status)).map_or(Ok(()), rejected_with)
+}

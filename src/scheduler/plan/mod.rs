@@ -1,0 +1,185 @@
+//! What the current scheduling cycle is about to write, found before it writes anything.
+//!
+//! kube-scheduler has no counterpart. The core is deterministic, so a clone that finishes the cycle shows what the
+//! original will do. A driver that asks its operator withholds an input while [`Plan::preview`] returns a plan for it.
+
+mod change;
+mod check;
+
+use std::sync::Arc;
+
+use schedscope_api::objects::Pod;
+use schedscope_api::{NamespacedName, Uid};
+
+pub use self::change::Change;
+pub use self::check::Outdated;
+use crate::Scheduler;
+use crate::abort::unsent_bindings;
+use crate::cycle::Cycle;
+use crate::effect::EffectKind;
+use crate::input::{Command, Input};
+use crate::pod_group_trace::GroupStep;
+use crate::preemption_run::PreemptionRun;
+use crate::tasks::TaskMode;
+
+/// The decision of one scheduling cycle, for a pod or a whole pod group.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct Plan {
+    /// The number of the cycle.
+    pub cycle: u64,
+    /// The pods that the cycle schedules.
+    pub pods: Vec<(NamespacedName, Uid)>,
+    /// Their pod group, if they are scheduled together.
+    pub group: Option<NamespacedName>,
+    /// The writes other than conditions, nominations and Events, evictions first. Never empty.
+    pub changes: Vec<Change>,
+    /// Whether the cycle decides more after these writes, depending on their results.
+    pub is_partial: bool,
+}
+
+impl Plan {
+    /// Returns the plan that `input` would commit the current cycle to, or `None` if it commits to nothing. Only
+    /// [`Command::NextPhase`] and the response that a cycle waits for can do so. Leaves the scheduler unchanged.
+    pub fn preview(scheduler: &Scheduler, input: &Input) -> Option<Self> {
+        let advances_cycle = match input {
+            Input::Command(Command::NextPhase) => {
+                scheduler.is_in_cycle() || scheduler.has_stepped_binding_cycle()
+            }
+            Input::ExtenderResponded { id, .. } | Input::Written { id, .. } => {
+                scheduler.external_calls.contains_key(id)
+            }
+            _ => false,
+        };
+        if !advances_cycle {
+            return None;
+        }
+        let mut trial = Trial { original: scheduler, copy: scratch_copy(scheduler) };
+        trial.copy.handle(scheduler.now(), input.clone());
+        if !trial.has_committed() {
+            return None;
+        }
+        let cycle = scheduler.counts.cycles;
+        if trial.copy.counts.cycles == cycle {
+            finish_cycle(&mut trial.copy);
+        }
+        let changes = trial.changes();
+        let copy = &trial.copy;
+        let is_partial = !copy.external_calls.is_empty() || copy.group.is_some() && copy.suspended.is_some();
+        let pods = scheduled_pods(scheduler).iter().map(|pod| (pod.key(), pod.uid().clone())).collect();
+        let group = scheduler.group.as_ref().map(|group| group.key());
+        (!changes.is_empty()).then_some(Self { cycle, pods, group, changes, is_partial })
+    }
+
+    /// Checks that the plan for `input` is still this one, and that it suits the cluster as it is now. A cycle works
+    /// on the snapshot from its start. Extenders are not called again.
+    ///
+    /// # Errors
+    /// Returns the first reason for which the plan no longer holds.
+    pub fn check(&self, scheduler: &Scheduler, input: &Input) -> Result<(), Outdated> {
+        self.check_pods(scheduler)?;
+        check::against_cluster(self, scheduler)?;
+        if Self::preview(scheduler, input).as_ref() == Some(self) { Ok(()) } else { Err(Outdated::Changed) }
+    }
+
+    /// The part of [`Plan::check`] that is cheap enough for every watch event.
+    ///
+    /// # Errors
+    /// Returns an error if a pod of the plan no longer needs a node.
+    pub fn check_pods(&self, scheduler: &Scheduler) -> Result<(), Outdated> {
+        for (key, uid) in &self.pods {
+            let current = scheduler.objects().pods.get(key).filter(|pod| pod.uid() == uid);
+            if current.is_none_or(|pod| pod.is_assigned() || pod.is_terminating()) {
+                return Err(Outdated::NotPending(key.clone()));
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns whether the scheduler may still emit effects of this plan.
+    pub fn is_running(&self, scheduler: &Scheduler) -> bool {
+        let mut preemptors = scheduler.preemption_runs.iter().flat_map(|run| &run.preemptor.pods);
+        scheduler.is_in_cycle() && scheduler.counts.cycles == self.cycle
+            || scheduler.binding_cycles.iter().any(|binding| binding.cycle.number == self.cycle)
+            || preemptors.any(|pod| self.pods.iter().any(|(_, uid)| uid == pod.uid()))
+    }
+}
+
+/// A copy of a scheduler that is ahead of the original in the current cycle.
+struct Trial<'a> {
+    original: &'a Scheduler,
+    copy: Scheduler,
+}
+
+impl Trial<'_> {
+    fn has_committed(&self) -> bool {
+        let is_assumed = |cycle: &Cycle| cycle.assumed.is_some() && cycle.state.pod_group_cycle.is_none();
+        self.original.next_group_step() >= Some(GroupStep::Submit)
+            || self.copy.cycle.as_ref().is_some_and(is_assumed)
+            || self.bindings().next().is_some()
+            || self.preemptions().any(|run| run.is_started)
+            || self.writes().next().is_some()
+    }
+
+    fn changes(&self) -> Vec<Change> {
+        let victims = self.preemptions().flat_map(PreemptionRun::victims);
+        let mut changes = Change::evictions(victims, self.original.objects());
+        changes.extend(self.bindings().flat_map(Change::of_reserved));
+        changes.extend(self.writes());
+        changes
+    }
+
+    /// Returns the preemptions that the original has not started.
+    fn preemptions(&self) -> impl Iterator<Item = &PreemptionRun> {
+        let earlier = &self.original.preemption_runs;
+        let runs = self.copy.preemption_runs.iter();
+        runs.filter(|run| !earlier.iter().any(|old| old.number == run.number && old.is_started))
+    }
+
+    /// Returns the binding cycles of the current scheduling cycle whose Binding the original has not sent.
+    fn bindings(&self) -> impl Iterator<Item = &Cycle> {
+        let cycles = self.copy.binding_cycles.iter().map(|binding| &binding.cycle);
+        cycles.filter(|cycle| {
+            let earlier = self.original.binding_cycles.get(cycle.queued.uid());
+            cycle.number == self.original.counts.cycles && earlier.is_none_or(|old| !old.stage.is_sent())
+        })
+    }
+
+    fn writes(&self) -> impl Iterator<Item = Change> {
+        self.copy.effects.iter().filter_map(|effect| match &effect.kind {
+            EffectKind::Write(write) => Some(Change::Write(write.clone())),
+            _ => None,
+        })
+    }
+}
+
+fn scheduled_pods(scheduler: &Scheduler) -> Vec<&Arc<Pod>> {
+    let unsubmitted = match &scheduler.group {
+        Some(group) => group.members.get(group.n_submitted..).unwrap_or_default().iter().collect(),
+        None => Vec::from_iter(scheduler.cycle.as_ref().map(|cycle| &cycle.queued)),
+    };
+    unsent_bindings(scheduler)
+        .map(|cycle| &cycle.queued)
+        .chain(unsubmitted)
+        .map(|queued| queued.pod())
+        .collect()
+}
+
+/// Returns a copy whose work is not measured, and whose evictions and binding cycles stay at their start.
+pub(crate) fn scratch_copy(scheduler: &Scheduler) -> Scheduler {
+    let mut copy = scheduler.clone();
+    copy.disable_metrics();
+    copy.options.task_mode = TaskMode::OnCommand;
+    copy
+}
+
+/// Runs the cycle of a scratch copy until it ends or needs a response.
+fn finish_cycle(copy: &mut Scheduler) {
+    loop {
+        // A pod group waits for the status patches of each member, but does not read their results.
+        copy.pending_effects.clear();
+        if !copy.is_in_cycle() || copy.is_waiting_in_cycle() {
+            return;
+        }
+        copy.next_phase(false);
+    }
+}

@@ -1,0 +1,159 @@
+//! The prompt for a plan that awaits confirmation.
+//!
+//! The prompt is drawn at the bottom of the screen so that the matrix or the map of the cycle stays visible, and it
+//! forwards their navigation keys. An answer applies to the displayed plan, and accepts it only once all of it was shown.
+
+use ratatui::buffer::Buffer;
+use ratatui::layout::Rect;
+use ratatui::text::Line;
+
+use schedscope_analysis::explain;
+use schedscope_api::Duration;
+use schedscope_api::summary::counted;
+use schedscope_api::time::human_duration;
+use schedscope_cluster::confirmation::Proposal;
+use schedscope_scheduler::plan::{Change, Plan};
+use schedscope_scheduler::trace::CycleOutcome;
+use schedscope_session::{LiveCommand, RunState, SessionView};
+
+use super::{Overlay, OverlayCx, OverlayOutcome, clear, put_hints};
+use crate::action::{Action, Context};
+use crate::theme::Role;
+use crate::widgets::{frame, text};
+
+const CONTEXTS: &[Context] = &[Context::PlanPrompt, Context::Matrix, Context::List];
+/// The rows of the frame and the hints.
+const CHROME_HEIGHT: u16 = 3;
+/// The columns of the frame and its padding.
+const CHROME_WIDTH: u16 = 4;
+
+/// The plan confirmation prompt.
+#[derive(Default)]
+pub struct PlanPrompt {
+    /// The number of the displayed proposal.
+    displayed: Option<u64>,
+    /// The index of the first displayed line.
+    top: usize,
+    /// The index of the first line below the displayed ones, if there is one.
+    next_page: Option<usize>,
+}
+
+/// Returns the plan that awaits confirmation, if there is one.
+pub fn proposal(view: &SessionView) -> Option<&Proposal> {
+    view.live.as_ref()?.proposal.as_ref()
+}
+
+/// Summarizes a plan in one line.
+pub fn summary(plan: &Plan) -> String {
+    let n_victims = plan.changes.iter().filter(|change| matches!(change, Change::Evict { .. })).count();
+    let n_bindings = plan.changes.iter().filter(|change| matches!(change, Change::Bind { .. })).count();
+    let subject = match &plan.group {
+        Some(group) => format!("pod group {group}"),
+        None => plan.pods.first().map(|(pod, _)| pod.to_string()).unwrap_or_default(),
+    };
+    match (n_victims, n_bindings) {
+        (1.., _) => format!("evict {} for {subject}", counted(n_victims, "pod")),
+        (0, 2..) => format!("bind {n_bindings} pods of {subject}"),
+        _ => plan.changes.first().map(ToString::to_string).unwrap_or_default(),
+    }
+}
+
+/// Returns the lines of a plan, wrapped for `screen`.
+fn lines(plan: &Plan, view: &SessionView, screen: Rect) -> Vec<(String, Role)> {
+    let width = usize::from(screen.width.saturating_sub(CHROME_WIDTH)).max(1);
+    let role = |change: &Change| match change {
+        Change::Evict { controller: None, .. } | Change::Evict { violates_budget: true, .. } => Role::Danger,
+        Change::Evict { .. } => Role::Warning,
+        Change::Bind { .. } | Change::Write(_) => Role::Strong,
+        Change::Volume { .. } | Change::Devices { .. } => Role::Text,
+    };
+    let mut lines: Vec<(String, Role)> =
+        plan.changes.iter().map(|change| (change.to_string(), role(change))).collect();
+    let is_own_cycle = plan.group.is_none() && view.fork_view.is_none();
+    let trace = view.scheduler.cycle.as_ref().filter(|_| is_own_cycle);
+    lines.extend(trace.and_then(|trace| explain::selection(trace)).map(|why| (why, Role::Muted)));
+    if plan.is_partial {
+        lines.push((
+            "The cycle then continues, and asks again before any other write.".to_owned(),
+            Role::Muted,
+        ));
+    } else if matches!(plan.changes.last(), Some(Change::Evict { .. })) {
+        lines.push(("The binding is a separate plan, once the victims are gone.".to_owned(), Role::Muted));
+    }
+    let wrap =
+        |(line, role): (String, Role)| text::wrap(&line, width).into_iter().map(move |part| (part, role));
+    lines.into_iter().flat_map(wrap).collect()
+}
+
+impl Overlay for PlanPrompt {
+    fn contexts(&self) -> &'static [Context] {
+        CONTEXTS
+    }
+
+    fn is_obsolete(&self, view: &SessionView) -> bool {
+        // The prompt stays open between two plans, where its keys would otherwise act on the panes.
+        let asks = view.live.as_ref().is_some_and(|live| live.control.asks());
+        let is_in_cycle =
+            view.scheduler.cycle.as_ref().is_some_and(|trace| trace.outcome == CycleOutcome::InProgress);
+        let has_work =
+            view.run_state != RunState::Paused && (is_in_cycle || view.scheduler.counts.active > 0);
+        proposal(view).is_none() && !(asks && has_work)
+    }
+
+    fn handle(&mut self, action: Action, _cx: &OverlayCx<'_>) -> OverlayOutcome {
+        match (action, self.displayed, self.next_page) {
+            (Action::Accept | Action::PageDown, _, Some(next_page)) => self.top = next_page,
+            (Action::PageUp, ..) if self.top > 0 => self.top = 0,
+            (Action::Accept | Action::Decline, Some(number), _) => {
+                let is_approved = action == Action::Accept;
+                return OverlayOutcome::SendCommand(LiveCommand::Confirm { number, is_approved }.into());
+            }
+            (Action::Close, ..) => return OverlayOutcome::Close,
+            _ => return OverlayOutcome::Pane(action),
+        }
+        OverlayOutcome::Changed
+    }
+
+    fn docked_height(&self, screen: Rect, view: &SessionView) -> u16 {
+        let n_lines = proposal(view).map_or(0, |proposal| lines(&proposal.plan, view, screen).len());
+        text::length(n_lines).saturating_add(CHROME_HEIGHT).min(screen.height / 2)
+    }
+
+    fn render(&mut self, screen: Rect, buf: &mut Buffer, cx: &OverlayCx<'_>) {
+        let proposal = proposal(cx.view);
+        let displayed = proposal.map(|proposal| proposal.number);
+        if self.displayed != displayed {
+            *self = Self { displayed, ..Self::default() };
+        }
+        let screen = screen.intersection(buf.area);
+        let width = screen.width.saturating_sub(CHROME_WIDTH);
+        let (title, lines) = match proposal {
+            Some(Proposal { plan, since, .. }) => {
+                let age = human_duration(Duration::from_secs(cx.view.now.saturating_since(*since).as_secs()));
+                let title = format!("{}? {} waiting {age}", summary(plan), cx.glyphs.dot);
+                (title, lines(plan, cx.view, screen))
+            }
+            None => ("waiting for the next plan".to_owned(), Vec::new()),
+        };
+        let height = self.docked_height(screen, cx.view);
+        let n_rows = height.saturating_sub(CHROME_HEIGHT);
+        self.next_page = Some(self.top + usize::from(n_rows)).filter(|end| *end < lines.len());
+        let area = Rect { y: screen.bottom() - height, height, ..screen };
+        clear(area, buf, cx);
+        let title = Line::styled(title, cx.theme.style(Role::TitleFocused));
+        let inner = frame::frame(area, buf, &title, cx.theme.style(Role::ArmedBorder), cx.glyphs);
+        if inner.is_empty() {
+            return;
+        }
+        for ((line, role), y) in lines.iter().skip(self.top).zip(inner.y..inner.y + n_rows) {
+            cx.put(buf, inner.x + 1, y, width, line, *role);
+        }
+        let accept = if self.next_page.is_some() { "show more" } else { "accept" };
+        let mut hints =
+            vec![(Action::Accept, accept), (Action::Decline, "decline"), (Action::Close, "later")];
+        if cx.view.scheduler.can_select_node {
+            hints.push((Action::PickNode, "pick the selected node"));
+        }
+        put_hints(Rect::new(inner.x + 1, inner.y + n_rows, width, 1), buf, &hints, CONTEXTS, cx);
+    }
+}

@@ -1,0 +1,185 @@
+//! Tests that the console shows a whole decision before its first irreversible write, and lets the operator change it.
+
+use serde_json::{Value, json};
+
+use super::console::{arm, audit_lines, bound, create_preemptor, node_of, open, sentinel_node};
+use super::harness::{ControlPlane, Options};
+use crate::support::process::Command;
+use crate::support::pty::Terminal;
+use crate::support::wait::wait_for;
+
+pub const GANG_GATES: &str = "GenericWorkload=true,GangScheduling=true";
+
+/// Creates a gang with the members `NAME-0` to `NAME-2`.
+pub fn create_gang(cluster: &ControlPlane, name: &str) {
+    cluster.create(
+        "podgroups",
+        json!({
+            "apiVersion": "scheduling.k8s.io/v1alpha2", "kind": "PodGroup",
+            "metadata": {"namespace": "default", "name": name},
+            "spec": {"schedulingPolicy": {"gang": {"minCount": 3}}},
+        }),
+    );
+    for i in 0..3 {
+        cluster.create_pod_with(
+            &format!("{name}-{i}"),
+            "default-scheduler",
+            "10m",
+            json!({"schedulingGroup": {"podGroupName": name}}),
+        );
+    }
+}
+
+/// Creates a pod with an unbound claim, and the local volume `NAME-NODE` for it on each node.
+pub fn create_pod_with_volume(cluster: &ControlPlane, name: &str, nodes: &[&str]) {
+    cluster.create(
+        "storageclasses",
+        json!({
+            "apiVersion": "storage.k8s.io/v1", "kind": "StorageClass", "metadata": {"name": name},
+            "provisioner": "kubernetes.io/no-provisioner", "volumeBindingMode": "WaitForFirstConsumer",
+        }),
+    );
+    let (modes, size) = (json!(["ReadWriteOnce"]), json!({"storage": "1Gi"}));
+    for node in nodes {
+        let term = json!({"matchExpressions": [{"key": "kubernetes.io/hostname", "operator": "In", "values": [node]}]});
+        let spec = json!({
+            "storageClassName": name, "accessModes": modes, "capacity": size, "local": {"path": "/data"},
+            "nodeAffinity": {"required": {"nodeSelectorTerms": [term]}},
+        });
+        let volume = format!("{name}-{node}");
+        cluster.create("persistentvolumes", json!({"apiVersion": "v1", "kind": "PersistentVolume", "metadata": {"name": volume}, "spec": spec}));
+        cluster.make_available(&volume);
+    }
+    cluster.create(
+        "persistentvolumeclaims",
+        json!({
+            "apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": {"namespace": "default", "name": name},
+            "spec": {"storageClassName": name, "accessModes": modes, "resources": {"requests": size}},
+        }),
+    );
+    let volumes = json!([{"name": "v", "persistentVolumeClaim": {"claimName": name}}]);
+    cluster.create_pod_with(name, "default-scheduler", "10m", json!({"volumes": volumes}));
+}
+
+pub fn set_cordoned(cluster: &ControlPlane, node: &str, is_cordoned: bool) {
+    let patch = json!({"spec": {"unschedulable": is_cordoned}});
+    cluster.send("PATCH", &format!("/api/v1/nodes/{node}"), "application/merge-patch+json", &patch).unwrap();
+}
+
+fn run_with_confirmation(terminal: &mut Terminal) {
+    arm(terminal);
+    terminal.send(":confirm on\r:run\r");
+}
+
+/// Waits for a plan with this summary, and opens the prompt.
+fn review(terminal: &mut Terminal, summary: &str) {
+    terminal.wait_gone("n decline").wait_text(&format!("to review: {summary}"));
+    terminal.send(":confirm\r").wait_text("y accept");
+}
+
+#[test]
+#[ignore = "needs a real control plane, built with Go"]
+fn victims_are_shown_before_they_are_touched_and_are_counted_once() {
+    let cluster = ControlPlane::start(Options::default());
+    create_preemptor(&cluster);
+    let before = cluster.pods();
+    let mut terminal = open(&cluster, &[]);
+    terminal.wait_text("would preempt 2");
+    run_with_confirmation(&mut terminal);
+    review(&mut terminal, "evict 2 pods for default/urgent");
+    terminal.wait_text("evict default/bare from n0 (NOTHING RECREATES IT)");
+    terminal.wait_text("evict default/owned from n0 (controlled by ReplicaSet web)");
+    assert_eq!(cluster.pods(), before);
+    terminal.send("y").wait_text("bind default/urgent to n0").wait_text("preempted 2");
+    assert_eq!((cluster.pods().len(), bound(&cluster)), (1, 0));
+    terminal.escape().send("8").wait_text("2 of 4 real");
+}
+
+#[test]
+#[ignore = "needs a real control plane, built with Go"]
+fn a_gang_is_declined_and_accepted_as_one() {
+    let cluster = ControlPlane::start(Options { gates: GANG_GATES, ..Options::default() });
+    cluster.create_node("n0", "z0");
+    create_gang(&cluster, "train");
+    let mut terminal = open(&cluster, &["--feature-gates", GANG_GATES]);
+    arm(&mut terminal);
+    terminal.send(":confirm on\rn");
+    review(&mut terminal, "bind 3 pods of pod group default/train");
+    terminal.send("n").wait_gone("n decline");
+    wait_for("each member reports the rejection", || {
+        cluster.pods().iter().all(|pod| pod["status"].to_string().contains("rejected by the operator"))
+    });
+    assert_eq!(bound(&cluster), 0);
+    terminal.send(":run\r");
+    review(&mut terminal, "bind 3 pods");
+    terminal.send("y");
+    wait_for("all members are bound", || bound(&cluster) == 3);
+}
+
+#[test]
+#[ignore = "needs a real control plane, built with Go"]
+fn a_plan_for_a_node_that_was_cordoned_meanwhile_is_replaced() {
+    let cluster = ControlPlane::start(Options::default());
+    cluster.create_node("n0", "z0");
+    cluster.create_pod("web", "default-scheduler", "10m");
+    let mut terminal = open(&cluster, &[]);
+    run_with_confirmation(&mut terminal);
+    review(&mut terminal, "bind default/web to n0");
+    set_cordoned(&cluster, "n0", true);
+    cluster.create_node("n1", "z0");
+    sentinel_node(&cluster, &terminal, 3);
+    terminal.send("y").wait_text("NodeUnschedulable rejects node n0").wait_text("bind default/web to n1?");
+    assert_eq!(bound(&cluster), 0);
+    terminal.send("y");
+    wait_for("the pod is bound", || node_of(&cluster, "web").as_deref() == Some("n1"));
+}
+
+#[test]
+#[ignore = "needs a real control plane, built with Go"]
+fn a_volume_is_claimed_only_after_the_answer_and_on_the_picked_node() {
+    let cluster = ControlPlane::start(Options::default());
+    ["n0", "n1", "n2"].iter().for_each(|node| cluster.create_node(node, "z0"));
+    cluster.create_pod_with("load", "default-scheduler", "3", json!({"nodeName": "n1"}));
+    create_pod_with_volume(&cluster, "db", &["n0", "n1"]);
+    let claimed = || -> Vec<Value> {
+        let volumes = cluster.list("v1", "PersistentVolume", "persistentvolumes", None).into_iter();
+        volumes
+            .filter(|it| it["spec"]["claimRef"].is_object())
+            .map(|it| it["metadata"]["name"].clone())
+            .collect()
+    };
+    let directory = tempfile::tempdir().unwrap();
+    let (audit, recording) = (directory.path().join("audit.jsonl"), directory.path().join("live.rec"));
+    let mut terminal =
+        open(&cluster, &["--audit", audit.to_str().unwrap(), "--record", recording.to_str().unwrap()]);
+    terminal.wait_text("predicted 1");
+    run_with_confirmation(&mut terminal);
+    review(&mut terminal, "bind default/db to n0");
+    terminal.wait_text("bind claim default/db to volume db-n0");
+    terminal.send("n");
+    review(&mut terminal, "bind default/db to n0");
+    terminal.escape().send(":cycle pick n2\r").wait_text("VolumeBinding rejects node n2");
+    review(&mut terminal, "bind default/db to n0");
+    terminal
+        .send("Gp")
+        .wait_text("bind claim default/db to volume db-n1")
+        .wait_text("picked by the operator");
+    assert_eq!(claimed(), [""; 0]);
+    terminal.send("y").wait_gone("n decline");
+    wait_for("the volume is claimed", || claimed() == ["db-n1"]);
+    terminal.send("q");
+    assert_eq!(terminal.wait_exit(), 0);
+
+    let lines = audit_lines(&audit);
+    let done =
+        |verb: &str| lines.iter().find(|line| line["verb"] == verb && line["outcome"] == "done").unwrap();
+    assert!(done("override").to_string().contains("default/db continues with node n1"));
+    assert!(done("confirm").to_string().contains("to volume db-n1"));
+    assert!(done("update")["confirmedBy"].is_string());
+    let text = std::fs::read_to_string(&recording).unwrap();
+    assert!(
+        ["restart", "abort", "selectNode"].iter().all(|input| text.contains(&format!("\"in\":\"{input}\"")))
+    );
+    let checked = Command::schedscope().args(["replay", "--check"]).arg(&recording).output().unwrap();
+    assert!(checked.status.success(), "{checked:?}");
+}
