@@ -43,7 +43,7 @@ use device::AttributeError;
 pub use device::{Attribute, Device};
 pub use expression::{Expression, ExpressionError, ResultType, RuntimeError};
 pub use features::Features;
-pub use syntax::without_comments;
+pub use syntax::{token_texts, without_comments};
 use value::{Fault, Value};
 pub use variables::{Data, Declarations, Shape};
 

@@ -16,6 +16,7 @@ use schedscope_recording::files::InputBudget;
 use super::content::{self, HEAD_SIZE};
 use super::error::{InputError, SkipReason};
 use super::layout::{Layout, Role, kind_of_manifest};
+use super::log_likeness::LogLikeness;
 use super::progress::StartProgress;
 use super::released::ReleasedSources;
 use super::report::{FileReport, InputWarning, SkippedFile};
@@ -97,7 +98,11 @@ impl LoadedInput {
         budget: &InputBudget,
         start_progress: StartProgress,
     ) -> Result<Self, LoadError> {
-        let Files { texts, skipped } = walk(paths, stdin, budget, start_progress)?;
+        let Files { mut texts, skipped } = walk(paths, stdin, budget, start_progress)?;
+        // Naming a possible log is how the user vouches for it, so it must not count as skipped too.
+        let named: BTreeSet<String> =
+            texts.iter().filter(|file| file.is_named).map(|file| file.path.clone()).collect();
+        texts.retain(|file| file.log_likeness == LogLikeness::default() || !named.contains(&file.path));
         let size = texts.iter().map(|file| file.source.text.len() as u64).sum();
         let progress = start_progress("Decoding manifests", size);
         let mut decoding = Decoding {
@@ -170,6 +175,10 @@ impl Decoding {
             Some(Role::Errors(_) | Role::Timestamps) => return Ok(false),
             None if file.path.contains("/templates/") && content::is_helm_template(&file.source.text) => {
                 return Err(SkipReason::HelmTemplate);
+            }
+            None if self.layout.may_be_log(file) => {
+                let has_objects = manifest::unstructured(std::slice::from_ref(&file.source)).next().is_some();
+                return Err(if has_objects { SkipReason::MayBeLog } else { SkipReason::NotManifest });
             }
             _ => {}
         }

@@ -71,6 +71,10 @@ pub enum SkipReason {
          with `schedscope dump` or `kubectl cluster-info dump --output-directory`"
     )]
     ForgedLogMarker,
+    #[error(
+        "its scheduler settings and objects are not used, because it may be the output of a container. Name it with -f to load it"
+    )]
+    MayBeLog,
     #[error("a kubeconfig, not a manifest. To read its cluster, use: --live --kubeconfig FILE")]
     Kubeconfig,
     #[error(
@@ -112,7 +116,7 @@ pub enum SkipReason {
 impl SkipReason {
     /// Returns whether objects may have been lost.
     pub(super) const fn is_damage(&self) -> bool {
-        matches!(self, Self::TooDeep | Self::Damaged(_))
+        matches!(self, Self::TooDeep | Self::Damaged(_) | Self::MayBeLog)
     }
 
     /// Returns whether the user probably expects the file to be loaded, so that it is reported without `-v`.

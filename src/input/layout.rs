@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use schedscope_api::inventory::Coverage;
-use schedscope_api::manifest::{FileOptions, Loaded, TypeMeta};
+use schedscope_api::manifest::{self, FileOptions, Loaded, TypeMeta};
 use schedscope_api::transcript::RequestError;
 use schedscope_api::workloads::WorkloadKind;
 use schedscope_api::{Kind, Str, Time};
@@ -14,6 +14,7 @@ use serde_json::Value;
 
 use super::collectors::CollectorRoots;
 use super::content::{file_name, has_manifest_extension, is_timestamp_file};
+use super::log_likeness::LogLikeness;
 use super::walk::TextFile;
 
 /// The names that collectors use instead of resource names, without hyphens.
@@ -82,6 +83,20 @@ pub(super) fn kind_of_manifest(path: &str) -> Option<&'static str> {
     Resource::of_file(path).filter(|_| is_manifest).map(|resource| resource.kind)
 }
 
+fn has_node(file: &TextFile) -> bool {
+    file.source.text.contains("Node")
+        && manifest::unstructured(std::slice::from_ref(&file.source)).any(|object| object["kind"] == "Node")
+}
+
+/// Returns the lowest rank of a found file with nodes, unless no file has a higher one. Then none has to be parsed.
+fn likeness_of_nodes(files: &[TextFile]) -> Option<LogLikeness> {
+    let is_found = |file: &&TextFile| !file.is_named && !is_timestamp_file(&file.path);
+    let mut found: Vec<&TextFile> = files.iter().filter(is_found).collect();
+    found.sort_by_key(|file| (file.log_likeness, file.source.text.len()));
+    let highest = found.last()?.log_likeness;
+    found.into_iter().find(|file| file.log_likeness < highest && has_node(file)).map(|file| file.log_likeness)
+}
+
 /// The role of a file in a known layout.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Role {
@@ -125,6 +140,7 @@ impl Role {
 #[derive(Debug, Default)]
 pub(super) struct Layout {
     collector_roots: CollectorRoots,
+    likeness_of_nodes: Option<LogLikeness>,
     /// The directories that have the node list of `kubectl cluster-info dump`.
     cluster_info_roots: BTreeSet<String>,
     /// The kinds that could not be listed.
@@ -147,12 +163,24 @@ impl Layout {
         });
         let paths: Vec<&str> = files.iter().map(|file| file.path.as_str()).collect();
         let collector_roots = CollectorRoots::find(&paths);
-        Self { collector_roots, cluster_info_roots: roots.collect(), ..Self::default() }
+        Self {
+            collector_roots,
+            likeness_of_nodes: likeness_of_nodes(files),
+            cluster_info_roots: roots.collect(),
+            ..Self::default()
+        }
     }
 
     /// Returns whether a file was found in a place where its collector stores no objects.
     pub fn excludes(&self, file: &TextFile) -> bool {
         !file.is_named && self.collector_roots.excludes(&file.path)
+    }
+
+    /// Returns whether a file looks more like a log than the file with the nodes does. A name such as `pods.txt`
+    /// outweighs that, unless the file has a node.
+    pub fn may_be_log(&self, file: &TextFile) -> bool {
+        self.likeness_of_nodes.is_some_and(|nodes| nodes < file.log_likeness)
+            && (Resource::of_file(&file.path).is_none() || has_node(file))
     }
 
     /// Returns the role of a file, if its path belongs to a known layout.

@@ -10,6 +10,7 @@ mod collectors;
 mod content;
 mod error;
 mod layout;
+mod log_likeness;
 mod progress;
 mod released;
 mod report;

@@ -16,6 +16,7 @@ use zip::ZipArchive;
 use super::content::{self, Format, HEAD_SIZE};
 use super::error::{InputError, SkipReason};
 use super::layout::kind_of_manifest;
+use super::log_likeness::LogLikeness;
 use super::progress::{Progress, StartProgress};
 use super::report::SkippedFile;
 use super::streams::{ExpansionBudget, Gunzip, LimitExceeded, QuotaReader, ReadQuota, TarStream};
@@ -48,6 +49,7 @@ pub(super) struct TextFile {
     pub path: String,
     /// Whether the user named the file by itself.
     pub is_named: bool,
+    pub log_likeness: LogLikeness,
     pub findings: Findings,
 }
 
@@ -432,7 +434,13 @@ impl Walker<'_> {
             }
         };
         let source = Source { name: at.name.clone(), text };
-        self.files.texts.push(TextFile { source, path: at.path.clone(), is_named: at.is_named, findings });
+        self.files.texts.push(TextFile {
+            source,
+            path: at.path.clone(),
+            is_named: at.is_named,
+            log_likeness: LogLikeness::of(&at.path, at.depth),
+            findings,
+        });
         Ok(())
     }
 

@@ -5,7 +5,7 @@
 
 use std::io::{self, Write};
 
-use schedscope_api::Time;
+use schedscope_api::{Object, Time};
 use schedscope_scheduler::Scheduler;
 use schedscope_scheduler::effect::Effect;
 use schedscope_scheduler::framework::runtime::Registry;
@@ -32,6 +32,13 @@ pub enum EncodeError {
     Redact(#[from] RedactError),
 }
 
+/// A record of a redacted recording that is not written yet.
+#[derive(Debug)]
+enum Held {
+    Input(Time, Box<Input>),
+    Digest,
+}
+
 /// Writes one recording of a session.
 #[derive(Debug)]
 pub struct Encoder<W: Write> {
@@ -40,6 +47,9 @@ pub struct Encoder<W: Write> {
     verifier: Option<RedactionVerifier>,
     /// Set if the recording is redacted and may be rewound.
     rewind_log: Option<RewindLog>,
+    /// The records since the first device, while a redacted recording loads its cluster. The claims that follow
+    /// determine which attributes the devices keep. `None` after loading.
+    held: Option<Vec<Held>>,
 }
 
 impl<W: Write> Encoder<W> {
@@ -59,7 +69,7 @@ impl<W: Write> Encoder<W> {
         let (verifier, redacted_header) = redaction.transpose()?.unzip();
         let header = redacted_header.as_ref().unwrap_or(header);
         let writer = RecordingWriter::new(sink, compression, header, masking)?;
-        Ok(Self { writer, verifier, rewind_log: None })
+        Ok(Self { writer, held: verifier.as_ref().map(|_| Vec::new()), verifier, rewind_log: None })
     }
 
     /// Prepares a new encoder for [`Self::rewind`]. A redacted recording then keeps all of its inputs in memory.
@@ -89,11 +99,37 @@ impl<W: Write> Encoder<W> {
         decided: Option<u32>,
         effects: &[Effect],
     ) -> Result<(), EncodeError> {
+        if !matches!(input, Input::Added(_) | Input::Timeout) || !effects.is_empty() {
+            self.end_loading()?;
+        }
         let Some(verifier) = &mut self.verifier else { return Ok(self.writer.input(at, input, decided)?) };
+        if let Some(held) = &mut self.held
+            && (!held.is_empty() || matches!(input, Input::Added(Object::ResourceSlice(_))))
+        {
+            held.push(Held::Input(at, Box::new(input.clone())));
+            return Ok(verifier.announce(input)?);
+        }
+        if let Some(gap) = verifier.revise_devices(at, input)? {
+            self.writer.snapshot(at, verifier.scheduler(), Some(gap))?;
+            if let Some(log) = &mut self.rewind_log {
+                log.push_state(verifier.replayer.clone());
+            }
+        }
         let (redacted, decided) = verifier.input(at, input, effects)?;
         self.writer.input(at, &redacted, decided)?;
         if let Some(log) = &mut self.rewind_log {
             log.push_input(at, redacted);
+        }
+        Ok(())
+    }
+
+    /// Writes the held records.
+    fn end_loading(&mut self) -> io::Result<()> {
+        for record in self.held.take().unwrap_or_default() {
+            match record {
+                Held::Input(at, input) => self.input(at, &input, None, &[]).map_err(io::Error::other)?,
+                Held::Digest => self.digest(Vec::new)?,
+            }
         }
         Ok(())
     }
@@ -103,6 +139,10 @@ impl<W: Write> Encoder<W> {
     /// # Errors
     /// Returns an error if writing to the sink fails.
     pub fn digest(&mut self, parts: impl FnOnce() -> Vec<(&'static str, u64)>) -> io::Result<()> {
+        if let Some(held) = self.held.as_mut().filter(|held| !held.is_empty()) {
+            held.push(Held::Digest);
+            return Ok(());
+        }
         let parts = self.verifier.as_ref().map_or_else(parts, |verifier| verifier.scheduler().digest_parts());
         self.writer.digest(&parts)
     }
@@ -113,6 +153,7 @@ impl<W: Write> Encoder<W> {
     /// # Errors
     /// Returns an error if writing to the sink fails.
     pub fn snapshot(&mut self, at: Time, scheduler: &Scheduler) -> io::Result<()> {
+        self.end_loading()?;
         let scheduler = self.verifier.as_ref().map_or(scheduler, RedactionVerifier::scheduler);
         match self.writer.snapshot(at, scheduler, None) {
             Ok(()) => Ok(()),
@@ -126,6 +167,10 @@ impl<W: Write> Encoder<W> {
     /// # Errors
     /// Returns an error if the state cannot be saved or redacted, or writing to the sink fails.
     pub fn resume(&mut self, at: Time, scheduler: &Scheduler, gap: Option<Gap>) -> Result<(), EncodeError> {
+        // A live session starts with a snapshot, and may load its cluster after that.
+        if self.held.as_ref().is_some_and(|held| !held.is_empty()) {
+            self.end_loading()?;
+        }
         let Some(verifier) = &mut self.verifier else { return Ok(self.writer.snapshot(at, scheduler, gap)?) };
         verifier.restore(at, scheduler)?;
         if let Some(log) = &mut self.rewind_log {
@@ -139,6 +184,7 @@ impl<W: Write> Encoder<W> {
     /// # Errors
     /// Returns an error if writing to the sink fails.
     pub fn mark(&mut self, at: Time, kind: MarkKind, text: &str) -> io::Result<()> {
+        self.end_loading()?;
         match (kind, &mut self.verifier) {
             (MarkKind::Marker, None) => self.writer.marker(at, text),
             (MarkKind::Marker, Some(verifier)) => self.writer.marker(at, &verifier.next_marker_name()),
@@ -149,8 +195,9 @@ impl<W: Write> Encoder<W> {
 
     /// Writes a rewind to the state after input number `input`. Requires [`Self::with_rewinds`].
     pub(crate) fn rewind(&mut self, input: u64) -> io::Result<()> {
+        self.end_loading()?;
         if let (Some(verifier), Some(log)) = (&mut self.verifier, &mut self.rewind_log) {
-            verifier.replayer = log.rewind(input);
+            verifier.rewind(log.rewind(input));
         }
         self.writer.rewind(input)
     }
@@ -168,6 +215,7 @@ impl<W: Write> Encoder<W> {
     /// # Errors
     /// Returns an error if writing to the sink fails.
     pub fn end(&mut self, reason: &str) -> io::Result<()> {
+        self.end_loading()?;
         self.writer.end(reason)
     }
 }

@@ -8,6 +8,7 @@ use std::io::{self, BufRead};
 use std::ops::Range;
 use std::sync::Arc;
 
+use schedscope_api::manifest::limits::DecodeBudget;
 use schedscope_api::{ObjectStore, Time};
 
 use super::checksum::{Chain, Mismatch};
@@ -232,6 +233,8 @@ pub struct RecordingReader<R: BufRead> {
     is_at_origin: bool,
     /// The number of the line after which reading ends.
     last_line: u64,
+    /// Each line is deducted when it is read, which may be long before it is decoded.
+    budget: DecodeBudget,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -274,7 +277,15 @@ impl<R: BufRead> RecordingReader<R> {
 
     fn of_lines(lines: Lines<R>, header: Header) -> Self {
         let objects = ObjectStore::default();
-        Self { lines, header, objects, state: State::Reading, is_at_origin: true, last_line: u64::MAX }
+        Self {
+            lines,
+            header,
+            objects,
+            state: State::Reading,
+            is_at_origin: true,
+            last_line: u64::MAX,
+            budget: DecodeBudget::default(),
+        }
     }
 
     /// Returns the position of the next record, or `None` if the file is compressed.
@@ -409,6 +420,8 @@ impl<R: BufRead> RecordingReader<R> {
     /// Reads the lines that follow the first line of a snapshot.
     fn read_snapshot(&mut self, first_line: RecordedSnapshot, gap: Option<Gap>) -> Result<Record, ReadError> {
         let (line, budget, mut body) = (self.lines.count, InputBudget::default(), Vec::new());
+        // Each snapshot repeats the cluster, and replaces the state when it is restored.
+        let budget_of_inputs = std::mem::take(&mut self.budget);
         for _ in 0..first_line.n_lines {
             self.read_line(|text, _| {
                 body.extend_from_slice(text);
@@ -417,6 +430,7 @@ impl<R: BufRead> RecordingReader<R> {
             })?;
             budget.check(body.len() as u64).map_err(io::Error::from)?;
         }
+        self.budget = budget_of_inputs;
         body.shrink_to_fit();
         let is_first = self.is_at_origin;
         Ok(Record::Snapshot(Arc::new(RecordedSnapshot { gap, is_first, line, body, ..first_line })))
@@ -451,6 +465,7 @@ impl<R: BufRead> RecordingReader<R> {
             }
             Err(_) => return Err(self.lines.truncated(text.len())),
         };
+        charge(&self.budget, text, self.lines.count + 1)?;
         let parsed = parse(text, &mut self.objects)
             .map_err(|error| self.lines.corrupt_at_unknown_offset(text.len(), error.to_string()))?;
         self.lines.chain = chain;
@@ -458,6 +473,23 @@ impl<R: BufRead> RecordingReader<R> {
         self.lines.advance(if is_terminated { line.end + 1 } else { line.end });
         Ok(Some((parsed, is_terminated)))
     }
+}
+
+/// Deducts the memory that line `number` may take once it is decoded. The text inside strings counts too, because a
+/// snapshot's state, a configuration and an extender's response are JSON in a string.
+fn charge(budget: &DecodeBudget, line: &[u8], number: u64) -> io::Result<()> {
+    const VALUE: usize = 32;
+    const LIST: usize = 96;
+    // An element of a list may become a struct, whatever its text is.
+    const STRUCT: usize = 384;
+    let is_element = |at: &usize| line.get(..*at).is_some_and(|before| !before.ends_with(b":"));
+    let memory = memchr::memchr_iter(b',', line).count() * VALUE
+        + memchr::memchr_iter(b'[', line).count() * LIST
+        + memchr::memchr_iter(b'{', line).filter(is_element).skip(1).count().saturating_mul(STRUCT);
+    budget.spend(memory, line.len());
+    budget
+        .check()
+        .map_err(|error| io::Error::new(io::ErrorKind::FileTooLarge, format!("line {number}: {error}")))
 }
 
 fn read_header<R: BufRead>(lines: &mut Lines<R>) -> Result<Header, ReadError> {
@@ -486,6 +518,7 @@ fn read_header<R: BufRead>(lines: &mut Lines<R>) -> Result<Header, ReadError> {
         (Err(mismatch), _) => return Err(lines.checksum_error(line.len(), mismatch)),
         (Ok(_), Some(found)) => return Err(ReadError::Format { found }),
     };
+    charge(&DecodeBudget::default(), text, 1)?;
     let header = serde_json::from_slice(text)
         .map_err(|error| lines.corrupt_at_unknown_offset(text.len(), error.to_string()))?;
     lines.chain = chain;

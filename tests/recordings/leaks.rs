@@ -249,7 +249,6 @@ fn fields_with_marker(field: &str, value: &Value, whole: &[&str], found: &mut BT
 #[test]
 fn only_the_documented_fields_of_the_api_keep_an_arbitrary_string() {
     let selectable = [
-        "attributes",
         "capacity",
         "capacityKey",
         "consumedCapacity",

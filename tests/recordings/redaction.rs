@@ -157,3 +157,67 @@ fn unredacted_data_is_documented() {
         assert!(docs.contains(sentence), "docs/recording.md does not contain: {sentence}");
     }
 }
+
+const DEVICES: &str = "
+apiVersion: resource.k8s.io/v1
+kind: DeviceClass
+metadata: {name: nic}
+---
+apiVersion: resource.k8s.io/v1
+kind: ResourceSlice
+metadata: {name: a}
+spec:
+  driver: net.example.com
+  nodeName: a
+  pool: {name: a, generation: 1, resourceSliceCount: 1}
+  devices:
+  - name: nic-0
+    attributes: {model: {string: Fast-X7}, fabric: {string: payroll}, ipv4: {string: 192.0.2.17}, account: {int: 123456789012}}
+---
+";
+const CLAIM: &str = r#"
+apiVersion: resource.k8s.io/v1
+kind: ResourceClaim
+metadata: {name: nic}
+spec:
+  devices:
+    constraints: [{matchAttribute: net.example.com/fabric}]
+    requests:
+    - name: r
+      exactly:
+        deviceClassName: nic
+        selectors: [{cel: {expression: "device.attributes['net.example.com'].model.lowerAscii().matches('^fast')"}}]
+---
+"#;
+
+#[test]
+fn a_device_keeps_only_the_attributes_that_a_selector_reads_whenever_that_arrives() {
+    let workload =
+        CLAIM.to_owned() + &pod("web", "1", "", ", resourceClaims: [{name: c, resourceClaimName: nic}]");
+    let record = |is_late: bool, redact_with| {
+        let options = RecorderOptions { digest_interval_min: 1, redact_with, ..RecorderOptions::default() };
+        let cluster =
+            node("a", "4") + &pod("first", "1", "", "") + DEVICES + if is_late { "" } else { &workload };
+        let (mut sandbox, recorder, memory) = recorded(&cluster, options);
+        drain(&mut sandbox);
+        if is_late {
+            apply(&mut sandbox, &workload);
+            drain(&mut sandbox);
+        }
+        sandbox.finish_recording("at rest");
+        recorder.finish().unwrap();
+        memory.bytes()
+    };
+    for is_late in [false, true] {
+        let afterward = redacted(&record(is_late, None)).0;
+        for (bytes, has_gap) in [(afterward, false), (record(is_late, Some(in_tree_registry())), is_late)] {
+            assert!(checked(&bytes).1.is_ok());
+            assert_eq!(counts(&bytes).bound, 2);
+            let text = String::from_utf8(bytes).unwrap();
+            assert_eq!(text.contains("\"gap\""), has_gap);
+            for secret in ["payroll", "ipv4", "192.0.2.17", "123456789012"] {
+                assert!(!text.contains(secret), "{secret} is not redacted");
+            }
+        }
+    }
+}

@@ -26,3 +26,13 @@ pub fn without_comments(expression: &str) -> String {
     }
     text
 }
+
+/// Returns the text of each token of an expression, which need not be valid. String literals keep their quotes.
+pub fn token_texts(expression: &str) -> Vec<String> {
+    let source = source::Source::new(expression);
+    let mut texts = Vec::new();
+    for token in lexer::tokens(&source) {
+        texts.extend(source.chars.get(token.start..token.end).map(String::from_iter));
+    }
+    texts
+}

@@ -64,7 +64,11 @@ pub fn redact_dump(dump: &ClusterDump, annotations: &[&str]) -> serde_json::Resu
     let mut names = Names::default();
     PUBLIC_NAMES.iter().chain(annotations).for_each(|name| names.preserve(name));
     for item in dump.lists.iter().flat_map(|list| &list.items) {
-        collect_stateful_sets(&mut names, &serde_json::from_str(item)?);
+        let object: Value = serde_json::from_str(item)?;
+        collect_stateful_sets(&mut names, &object);
+        if object["apiVersion"].as_str().is_some_and(|version| version.starts_with("resource.k8s.io/")) {
+            names.attributes.add(&object);
+        }
     }
     // Pseudonyms that are assigned as the words appear would exceed the length limit of label values.
     redact_with(&mut names, dump)?;

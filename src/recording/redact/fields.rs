@@ -4,6 +4,7 @@
 
 use serde_json::{Map, Value};
 
+use super::attributes::AttributeUse;
 use super::known;
 use super::names::Names;
 use crate::encode::ObjectFields;
@@ -37,15 +38,8 @@ const DEVICE_KINDS: [Kind; 5] = [
 ];
 /// The fields of [`DEVICE_KINDS`] that are preserved with all their content. A selector can read them and apply any
 /// function to them, such as a regular expression, so no pseudonym gives the same decisions.
-const SELECTABLE_FIELDS: &[&str] = &[
-    "attributes",
-    "capacity",
-    "capacityKey",
-    "consumedCapacity",
-    "distinctAttribute",
-    "driver",
-    "matchAttribute",
-];
+const SELECTABLE_FIELDS: &[&str] =
+    &["capacity", "capacityKey", "consumedCapacity", "distinctAttribute", "driver", "matchAttribute"];
 /// Maps from resource names to quantities.
 const RESOURCES: &[&str] = &[
     "allocatable",
@@ -113,6 +107,9 @@ fn field(names: &mut Names, key: &str, value: &mut Value, kind: Option<Kind>) {
         }
         // No selector reads the driver of a configuration.
         Value::Object(map) if key == "opaque" => map_fields(names, map, None),
+        Value::Object(map) if key == "attributes" && kind == Some(Kind::ResourceSlice) => {
+            attributes(names, map)
+        }
         Value::Object(map) if key == "counters" => rename(map, |counter| names.name(counter)),
         Value::Object(map)
             if matches!(key, "nodeAllocatableResourceMappings" | "nodeAllocatableResources") =>
@@ -248,6 +245,20 @@ fn quantities(names: &mut Names, map: &mut Map<String, Value>, resource: fn(&mut
         }
     }
     rename(map, |name| resource(names, name));
+}
+
+/// Keeps as much of a device's attributes as decisions depend on.
+fn attributes(names: &mut Names, map: &mut Map<String, Value>) {
+    map.retain(|name, _| names.attributes.get(name).is_some());
+    for (name, value) in map.iter_mut() {
+        if names.attributes.get(name) == Some(AttributeUse::Compared) {
+            for (_, text) in
+                value.as_object_mut().into_iter().flatten().filter(|(type_, _)| type_.starts_with("string"))
+            {
+                element(names, "", text, None);
+            }
+        }
+    }
 }
 
 fn labels(names: &mut Names, map: &mut Map<String, Value>) {

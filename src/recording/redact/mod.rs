@@ -5,6 +5,7 @@
 //! with the original scheduler's after each input. Its effects, digests and snapshots are recorded, so the
 //! result replays like any other recording.
 
+mod attributes;
 mod dump;
 mod fields;
 mod integers;
@@ -37,7 +38,7 @@ pub const REDACTION_NOTICE: &[&str] = &[
     "the sort order of names and of larger integers, and which names share a word",
     "the values that Kubernetes defines: API keywords, condition types and reasons, native resources, well-known keys of labels, annotations and taints, operating systems, architectures and the drivers of in-tree volumes",
     "the names of plugins and feature gates, and the name default-scheduler",
-    "the drivers, attributes and capacities of devices, and the expressions that select them, without their comments",
+    "the drivers and capacities of devices, the expressions that select them, without their comments, and the attributes that those or a constraint name",
 ];
 
 /// The result of a redaction.
@@ -53,7 +54,7 @@ pub struct RedactReport {
     pub truncation: Option<String>,
 }
 
-/// Maximum number of retries. A redaction is retried only if it collected new message mappings.
+/// Maximum number of retries. A failed redaction is retried only if it collected new message mappings.
 const RETRIES_MAX: usize = 20;
 
 /// Writes a redacted copy of a recording.
@@ -80,7 +81,11 @@ pub fn redact<R: BufRead, W: Write>(
         let has_new_mappings = verifier.names().n_messages() > names.n_messages();
         match outcome {
             Err(RedactError::Diverged { .. }) if has_new_mappings && retries.next().is_some() => {
-                names = verifier.names().clone_messages_only();
+                names = verifier.names().for_retry();
+            }
+            // The devices were written before their selectors were known. Now all of those are.
+            Ok(_) if verifier.has_revised_devices() && verifier.names().attributes != names.attributes => {
+                names = verifier.names().for_retry();
             }
             outcome => return outcome,
         }
@@ -118,6 +123,9 @@ fn redact_once<R: BufRead, W: Write>(
         };
         match entry.record {
             Record::Input { at, input, .. } => {
+                if let Some(gap) = verifier.revise_devices(at, &input)? {
+                    writer.snapshot(at, verifier.scheduler(), Some(gap))?;
+                }
                 original.input(at, (*input).clone());
                 let (redacted, decided) = verifier.input(at, &input, original.effects())?;
                 writer.input(at, &redacted, decided)?;
@@ -138,7 +146,8 @@ fn redact_once<R: BufRead, W: Write>(
             Record::Note { .. } => {}
             Record::Rewind { input } => {
                 if let Some(checkpoint) = checkpoints.get(&input) {
-                    (original, verifier.replayer) = checkpoint.clone();
+                    original.clone_from(&checkpoint.0);
+                    verifier.rewind(checkpoint.1.clone());
                 }
                 writer.rewind(input)?;
             }

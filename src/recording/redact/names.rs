@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use schedscope_api::objects::STORAGE_CLASS_QUOTA_INFIX;
 use schedscope_api::url::mask_urls;
 
+use super::attributes::UsedAttributes;
 use super::integers::Integers;
 use super::known;
 use super::pseudonyms::Words;
@@ -24,6 +25,7 @@ pub(super) struct Names {
     words: Words,
     uids: Words,
     integers: Integers,
+    pub attributes: UsedAttributes,
     /// The scheduler's messages, with masked URLs as in a decoded condition, mapped to their redacted equivalents.
     messages: BTreeMap<String, String>,
     /// Public names that the simulated controllers or admission interpret.
@@ -202,9 +204,9 @@ impl Names {
         }
     }
 
-    /// Returns a copy that has the message mappings but no pseudonyms.
-    pub(super) fn clone_messages_only(&self) -> Self {
-        Self { messages: self.messages.clone(), ..Self::default() }
+    /// Returns what a new attempt at the same recording starts with: the messages and the used attributes.
+    pub(super) fn for_retry(&self) -> Self {
+        Self { attributes: self.attributes.clone(), messages: self.messages.clone(), ..Self::default() }
     }
 
     /// Returns the number of message mappings.

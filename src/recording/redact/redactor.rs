@@ -1,12 +1,12 @@
 //! Redacts headers and inputs, and verifies on a second scheduler that the decisions stay the same.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use serde_json::Value;
 
 use schedscope_api::objects::{Condition, Pod};
-use schedscope_api::{NamespacedName, Object, Str, Time};
+use schedscope_api::{Kind, NamespacedName, Object, Str, Time};
 use schedscope_scheduler::Scheduler;
 use schedscope_scheduler::config::Rule;
 use schedscope_scheduler::effect::{Effect, EffectKind};
@@ -25,6 +25,7 @@ use crate::header::{Header, HeaderError};
 use crate::inventory::RecordedInventory;
 use crate::reader::ReadError;
 use crate::replay::{Divergence, Replayer, RestoreFailure};
+use crate::snapshot::Gap;
 use crate::writer::SnapshotError;
 
 /// An error from redacting a recording.
@@ -87,6 +88,8 @@ impl From<SnapshotError> for RedactError {
 #[derive(Debug)]
 struct Redactor {
     names: Names,
+    /// The original of each version of a ResourceSlice, for a later selector that reads a removed attribute.
+    slices: BTreeMap<(Str, String), Object>,
 }
 
 impl Redactor {
@@ -134,6 +137,9 @@ impl Redactor {
     fn snapshot(&mut self, snapshot: &StateSnapshot) -> serde_json::Result<StateSnapshot> {
         let StateSnapshot { commands, objects, texts, state, inputs, has_plugin_data } = snapshot;
         let commands = commands.iter().map(|command| self.command(command)).collect::<Result<_, _>>()?;
+        for object in objects.iter().chain(inputs.iter().filter_map(|(_, input)| new_object(input))) {
+            self.names.attributes.add_object(object)?;
+        }
         let objects = objects.iter().map(|object| self.object(object)).collect::<Result<_, _>>()?;
         let texts = texts.iter().map(|text| self.text(text)).collect();
         let inputs = inputs.iter().map(|(at, input)| Ok((*at, self.input(input)?)));
@@ -181,7 +187,21 @@ impl Redactor {
     }
 
     fn object(&mut self, object: &Object) -> serde_json::Result<Object> {
-        fields::object(&mut self.names, object)
+        let redacted = fields::object(&mut self.names, object)?;
+        if object.kind() == Kind::ResourceSlice {
+            self.slices.insert(version_of(&redacted), object.clone());
+        }
+        Ok(redacted)
+    }
+
+    /// Redacts a ResourceSlice again with the attributes that are now used. Returns whether that changes it.
+    fn revise(&mut self, redacted: &mut Object) -> serde_json::Result<bool> {
+        if redacted.kind() != Kind::ResourceSlice {
+            return Ok(false);
+        }
+        let Some(original) = self.slices.get(&version_of(redacted)) else { return Ok(false) };
+        let earlier = std::mem::replace(redacted, fields::object(&mut self.names, original)?);
+        Ok(earlier != *redacted)
     }
 
     fn command(&mut self, command: &Command) -> serde_json::Result<Command> {
@@ -308,6 +328,17 @@ impl Redactor {
     }
 }
 
+fn version_of(object: &Object) -> (Str, String) {
+    (object.metadata().name.clone(), object.metadata().resource_version.clone())
+}
+
+const fn new_object(input: &Input) -> Option<&Object> {
+    match input {
+        Input::Added(object) | Input::Updated { new: object, .. } => Some(object),
+        _ => None,
+    }
+}
+
 fn refuse_rules(configuration: &Value) -> Result<(), RedactError> {
     let profiles = configuration["profiles"].as_array().into_iter().flatten();
     let mut plugins = profiles.filter_map(|profile| profile["pluginConfig"].as_array()).flatten();
@@ -324,6 +355,9 @@ pub struct RedactionVerifier {
     redactor: Redactor,
     pub(crate) replayer: Replayer,
     n_markers: usize,
+    /// Whether the scheduler's devices may lack attributes that are used.
+    may_lack_attributes: bool,
+    has_revised_devices: bool,
 }
 
 impl RedactionVerifier {
@@ -347,10 +381,58 @@ impl RedactionVerifier {
         registry: &Registry,
     ) -> Result<(Self, Header), RedactError> {
         refuse_rules(&header.configuration)?;
-        let mut redactor = Redactor { names };
+        let mut redactor = Redactor { names, slices: BTreeMap::new() };
         let header = redactor.header(header);
         let replayer = Replayer::new(&header, registry, false)?;
-        Ok((Self { redactor, replayer, n_markers: 0 }, header))
+        Ok((
+            Self { redactor, replayer, n_markers: 0, may_lack_attributes: false, has_revised_devices: false },
+            header,
+        ))
+    }
+
+    /// Takes note of the device attributes that a coming input uses, so that the devices before it keep them.
+    pub(crate) fn announce(&mut self, input: &Input) -> Result<(), RedactError> {
+        if let Some(object) = new_object(input) {
+            let is_new = self.redactor.names.attributes.add_object(object);
+            self.may_lack_attributes |=
+                is_new.map_err(|reason| RedactError::Object { input: self.replayer.inputs() + 1, reason })?;
+        }
+        Ok(())
+    }
+
+    /// Gives the devices the attributes that the next input is the first to use. If that changes them, the recording
+    /// must continue with a snapshot after the returned gap.
+    pub(crate) fn revise_devices(&mut self, at: Time, next: &Input) -> Result<Option<Gap>, RedactError> {
+        self.announce(next)?;
+        if !std::mem::take(&mut self.may_lack_attributes) || self.redactor.slices.is_empty() {
+            return Ok(None);
+        }
+        let (mut state, input) = (self.scheduler().save()?, self.replayer.inputs() + 1);
+        let in_cycle = state.inputs.iter_mut().filter_map(|(_, input)| match input {
+            Input::Added(object) | Input::Updated { new: object, .. } => Some(object),
+            _ => None,
+        });
+        let mut is_changed = false;
+        for object in state.objects.iter_mut().chain(in_cycle) {
+            is_changed |=
+                self.redactor.revise(object).map_err(|reason| RedactError::Object { input, reason })?;
+        }
+        if !is_changed {
+            return Ok(None);
+        }
+        self.replayer.replace_scheduler(self.replayer.restored(&state)?, at);
+        self.has_revised_devices = true;
+        Ok(Some(Gap::Lost(0)))
+    }
+
+    pub(super) const fn has_revised_devices(&self) -> bool {
+        self.has_revised_devices
+    }
+
+    /// Continues from an earlier state.
+    pub(crate) fn rewind(&mut self, earlier: Replayer) {
+        self.replayer = earlier;
+        self.may_lack_attributes = true;
     }
 
     /// Redacts an input and verifies its effects against `original_effects`, the effects of the original scheduler.

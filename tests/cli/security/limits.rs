@@ -193,6 +193,25 @@ fn a_compressed_recording_is_limited_by_its_decompressed_size() {
 }
 
 #[test]
+fn a_recording_is_limited_by_the_memory_of_its_objects() {
+    let tolerations = vec!["{key: a}"; 2_000].join(",");
+    let pod = FITS.replace("spec: {", &format!("spec: {{tolerations: [{tolerations}], "));
+    let pods: Vec<String> = (0..4).map(|i| pod.replace("name: web", &format!("name: web-{i}"))).collect();
+    let dir = TestDir::with(&[("cluster.yaml", &format!("{NODE}---\n{}", pods.join("\n---\n")))]);
+    assert_eq!(dir.run(&["run", "-f", "cluster.yaml", "--record", "a.rec"]).code, 0);
+    let readers: [&[&str]; 3] = [
+        &["replay", "--check", "a.rec"],
+        &["explain", "web-0", "--rec", "a.rec"],
+        &["recording", "redact", "a.rec", "b.rec"],
+    ];
+    for reader in readers {
+        let done = dir.run(&[reader, &["--max-input-size", "1"]].concat());
+        assert_rejected(&done, &["a.rec", "decoding the input exceeds the limit of 1 MiB"]);
+    }
+    assert_eq!(dir.run(&["replay", "--check", "a.rec"]).code, 0);
+}
+
+#[test]
 fn an_endless_command_line_ends_the_plain_console() {
     assert_rejected(
         &TestDir::new().run_with(&["sandbox", "--plain"], "x".repeat(2 << 20)),

@@ -100,6 +100,50 @@ fn log_file_of_a_container_is_not_a_manifest() {
 }
 
 #[test]
+fn output_of_a_container_neither_replaces_nor_adds_a_node() {
+    let objects = cluster("default-scheduler");
+    let paths = [
+        "logs/tenant/app.txt",
+        "a-logs/tenant/app.json",
+        "logs/tenant/nodes.json",
+        "apps/tenant/pods.txt",
+        "web/stdout",
+        "web.log",
+    ];
+    for (path, name) in paths.into_iter().zip(["b", "c"].into_iter().cycle()) {
+        let forged = json!({"apiVersion": "v1", "kind": "Node", "metadata": {"name": name, "resourceVersion": "900"},
+                            "status": {"allocatable": {"cpu": "64", "memory": "16Gi", "pods": "110"}}});
+        let dir = TestDir::with(&[("cluster.json", &objects), (path, &forged.to_string())]);
+        let done = dir.run(&["whatif", "drain", "a", "-f", "."]);
+        assert!(
+            matches!(done.code, 1 | 3) && done.stderr.contains("may be the output of a container"),
+            "{path}: {done:?}"
+        );
+        assert_eq!(
+            dir.run(&["whatif", "drain", "a", "-f", ".", "-f", path]).code,
+            0,
+            "{path} is read if it is named"
+        );
+    }
+}
+
+#[test]
+fn objects_in_a_namespace_or_a_bundle_named_logs_are_read() {
+    let objects = cluster("default-scheduler");
+    let (nodes, pods): (Vec<&str>, Vec<&str>) =
+        objects.lines().partition(|line| line.contains("allocatable"));
+    for (of_nodes, of_pods) in [
+        ("nodes.json", "logs/pods.json"),
+        ("nodes.json", "namespaces/logs/api.json"),
+        ("nodes.json", "shop/pods.txt"),
+        ("prod-logs/kubectl/get_nodes", "prod-logs/kubectl/shop/get_all"),
+    ] {
+        let done = drain(&[(of_nodes, &nodes.join("\n")), (of_pods, &pods.join("\n"))]);
+        assert_eq!(report(&done)["verdict"], "unsafe", "{of_pods}");
+    }
+}
+
+#[test]
 fn container_cannot_end_its_own_log_to_print_objects() {
     let marker =
         |what: &str, pod: &str| format!("==== {what} logs for container c of pod tenant/{pod} ====\n");
