@@ -15,7 +15,7 @@ use schedscope_api::Kind;
 use schedscope_debugger::breakpoints::DebugCommand;
 use schedscope_sandbox::edit::EditTarget;
 use schedscope_sandbox::job::JobProgress;
-use schedscope_session::{Command, RunState, SessionHandle, SessionView, WhatIfStatus};
+use schedscope_session::{Command, LiveCommand, RunState, SessionHandle, SessionView, WhatIfStatus};
 
 use crate::action::{Action, Context};
 use crate::commands::command_names;
@@ -25,6 +25,7 @@ use crate::event_loop::sequences::typed_text;
 use crate::exit::{ExitReason, TuiError};
 use crate::log_lines::LogRing;
 use crate::mode;
+use crate::overlays::plan_prompt;
 use crate::panes::log::outcome_text;
 use crate::panes::predicted::decision_in;
 use crate::panes::{PaneId, Subject};
@@ -261,6 +262,7 @@ impl Plain {
         let number = self.session.n_sent() + 1;
         // At a prompt, the user can enter `pause` instead of waiting for a condition that never holds.
         let awaits_pause = !self.is_interactive && matches!(command, Command::Debug(DebugCommand::RunTo(_)));
+        let awaits_check = command == Command::Live(LiveCommand::PreflightCheck);
         if !self.session.send(command) {
             print("The session has ended.")?;
             return Ok(None);
@@ -275,7 +277,9 @@ impl Plain {
                 RunState::Running => awaits_pause,
                 RunState::RunningToOutcome => true,
             };
-            view.n_processed >= number && !is_running && !is_simulating && !is_seeking
+            let is_checking =
+                awaits_check && view.live.as_ref().is_some_and(|live| live.operator.preflight.is_none());
+            view.n_processed >= number && !is_checking && !is_running && !is_simulating && !is_seeking
         })
         .await
     }
@@ -469,11 +473,13 @@ struct Printed {
     watches: Vec<String>,
     /// The warning about incomplete input.
     warning: Option<String>,
+    /// The number of the last proposal.
+    proposal: Option<u64>,
 }
 
 impl Printed {
     fn new(view: &SessionView) -> Self {
-        let mut printed = Self { cycle: None, watches: Vec::new(), warning: None };
+        let mut printed = Self { cycle: None, watches: Vec::new(), warning: None, proposal: None };
         printed.update(view);
         printed
     }
@@ -481,6 +487,14 @@ impl Printed {
     /// Returns lines for the changes since the last call.
     fn update(&mut self, view: &SessionView) -> Vec<String> {
         let mut lines = Vec::new();
+        if let Some(proposal) = plan_prompt::proposal(view)
+            && self.proposal.replace(proposal.number) != Some(proposal.number)
+        {
+            lines.push(format!(
+                "A plan waits: {}. Type confirm to review it.",
+                plan_prompt::summary(&proposal.plan)
+            ));
+        }
         let warning = input::headline(view);
         if warning != self.warning {
             lines.push(

@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use super::console::{arm, audit_lines, bound, create_preemptor, node_of, open, sentinel_node};
 use super::harness::{ControlPlane, Options};
 use crate::support::process::Command;
-use crate::support::pty::Terminal;
+use crate::support::pty::{PtyCommand, Terminal};
 use crate::support::wait::wait_for;
 
 pub const GANG_GATES: &str = "GenericWorkload=true,GangScheduling=true";
@@ -182,4 +182,23 @@ fn a_volume_is_claimed_only_after_the_answer_and_on_the_picked_node() {
     );
     let checked = Command::schedscope().args(["replay", "--check"]).arg(&recording).output().unwrap();
     assert!(checked.status.success(), "{checked:?}");
+}
+
+#[test]
+#[ignore = "needs a real control plane, built with Go"]
+fn plain_mode_announces_a_plan_and_asks_for_it() {
+    let cluster = ControlPlane::start(Options::default());
+    cluster.create_node("n0", "z0");
+    cluster.create_pod("web", "default-scheduler", "10m");
+    let kubeconfig = cluster.kubeconfig();
+    let mut terminal =
+        PtyCommand::new(&["live", "--plain", "--kubeconfig", kubeconfig.to_str().unwrap()]).start();
+    terminal.wait_text("observes only");
+    terminal.send("arm\r").wait_text("no other scheduler holds a lease");
+    terminal.send("test\r").wait_text("ARMED and paused");
+    terminal.send("confirm on\rcycle\r").wait_text("A plan waits: bind default/web to n0.");
+    terminal.send("confirm\r").wait_text("yes or no?");
+    assert_eq!(bound(&cluster), 0);
+    terminal.send("yes\r");
+    wait_for("the pod is bound", || bound(&cluster) == 1);
 }
