@@ -45,11 +45,16 @@ impl LeaseName {
     /// Describes a failed request of the election in one line, with the RBAC rule if the request was forbidden.
     pub(crate) fn describe_error(&self, error: &kube::Error) -> String {
         match error {
-            kube::Error::Api(status) if status.code == http::StatusCode::FORBIDDEN => format!(
-                "the lease {self} is forbidden; add to a Role in {}: \
-                 {{apiGroups: [coordination.k8s.io], resources: [leases], verbs: [get, create, update]}}",
-                self.namespace
-            ),
+            kube::Error::Api(status) if status.code == http::StatusCode::FORBIDDEN => {
+                // Only the user and the verb: the rule has the rest.
+                let refusal = status.message.rsplit("is forbidden: ").next().unwrap_or_default();
+                let refusal = refusal.split(" in API group").next().unwrap_or_default();
+                format!(
+                    "{refusal}, so the lease {self} is forbidden; add to a Role in {}: \
+                     {{apiGroups: [coordination.k8s.io], resources: [leases], verbs: [get, create, update]}}",
+                    self.namespace
+                )
+            }
             _ => format!("the lease {self}: {}", describe_error(error)),
         }
     }
