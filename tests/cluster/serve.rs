@@ -94,9 +94,11 @@ fn scheduling_resumes_when_the_last_console_detaches() {
     console.wait_text("in control");
     console.send(":confirm on\r:break outcome == Unschedulable\r");
     console.wait_text("breakpoint 1: outcome");
-    cluster.create_pod("unconfirmed", "ours", "1m");
     cluster.create_pod("big", "ours", "64");
     console.wait_text("\u{2016} ");
+    cluster.create_pod("unconfirmed", "ours", "1m");
+    console.send(":run\r").wait_text("asking");
+    console.send(":pause\r").wait_text("\u{2016} ");
     cluster.create_pod("queued", "ours", "1m");
     assert!(!is_bound(&cluster, "unconfirmed"));
 
