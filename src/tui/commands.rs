@@ -251,13 +251,14 @@ pub fn parse(line: &str, cx: &CommandCx<'_>) -> Result<ParsedCommand, CommandLin
     match resolve(line)? {
         Resolved::Action(action) => Ok(ParsedCommand::Action(action)),
         Resolved::Command(info, args) => {
-            let (view, selected) = (cx.view, cx.selected);
+            let CommandCx { view, selected, pod, .. } = *cx;
             (info.parse)(&Invocation {
                 name: info.name,
                 synopsis: info.arguments,
                 args: &args,
                 view,
                 selected,
+                pod,
             })
         }
     }

@@ -5,6 +5,7 @@ use ratatui::layout::Rect;
 use ratatui::text::Span;
 use ratatui::widgets::{Clear, Widget as _};
 
+use schedscope_api::NamespacedName;
 use schedscope_sandbox::job::JobProgress;
 use schedscope_session::{NoticeLevel, RunState, SessionView};
 
@@ -30,6 +31,8 @@ pub struct Footer<'a> {
     pub overlay_hints: Option<&'a [(Action, &'static str)]>,
     /// The current selection.
     pub selected: Option<&'a Subject>,
+    /// The pod that the focused pane is about.
+    pub pod: Option<&'a NamespacedName>,
     /// Whether there is a filter, a zoom or a details page to leave.
     pub can_escape: bool,
     /// Whether the key for that otherwise returns from a fork or the past to the live cluster.
@@ -179,7 +182,7 @@ const fn selected_pod_hint(action: Action, view: &SessionView) -> Option<Hint> {
 fn applies(action: Action, footer: &Footer<'_>, cx: &ChromeCx<'_>) -> bool {
     let view = cx.view;
     let can_control = view.failure.is_none() && cx.session_role != Some(SessionRole::Observer);
-    let pod = footer.selected.and_then(Subject::pod);
+    let pod = footer.pod;
     // Finding a pod in the queues is proportional to their size, unlike this lookup.
     let is_pending = pod.and_then(|pod| view.scheduler.pods.get(pod)).is_some_and(|pod| !pod.is_assigned());
     let is_live = view.live.is_some() && view.fork_view.is_none();

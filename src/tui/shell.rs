@@ -329,6 +329,7 @@ impl Shell {
 
     /// Sets the current selection.
     pub fn select(&mut self, subject: Subject) {
+        self.workspace.pod = subject.pod_in(&self.model.view);
         self.workspace.select(subject);
     }
 
@@ -566,6 +567,7 @@ impl Shell {
             Request::Session(command) => self.send(command),
             Request::ClosePreview => {
                 self.workspace.preview.subject = None;
+                self.workspace.follow_selection(&self.model);
                 if self.lesson.is_some() {
                     self.back();
                 }
@@ -580,7 +582,7 @@ impl Shell {
 
     /// Takes a step in the selected pod's cycle and shows it. If it has none, the session's notice gives the reason.
     fn step_selected_pod(&mut self, step: Step) {
-        let Some(pod) = self.selected().and_then(Subject::pod).cloned() else {
+        let Some(pod) = self.workspace.pod.clone() else {
             return self.notify(NoticeLevel::Warning, "No pod is selected.");
         };
         let has_cycle = match locate_pod(&self.model.view.scheduler, &pod) {
@@ -645,9 +647,8 @@ impl Shell {
     }
 
     fn execute(&mut self, line: &str) {
-        let cycle = self.workspace.shown_cycle(&self.model);
-        let selected = self.target().or(cycle.as_ref());
-        let cx = CommandCx { view: &self.model.view, selected, themes: &self.model.appearance.themes };
+        let (selected, pod) = (self.target(), self.workspace.pod.as_ref());
+        let cx = CommandCx { view: &self.model.view, selected, pod, themes: &self.model.appearance.themes };
         let command = match commands::parse(line, &cx).map_err(|error| error.to_string()) {
             Ok(command) => command,
             Err(text) => return self.report_error("command failed", text),
@@ -774,6 +775,8 @@ impl Shell {
             let leaves_inspector = self.focused() == PaneId::Inspector && self.lesson.is_none();
             if leaves_inspector || matches!(self.focused(), PaneId::Details | PaneId::Resources) {
                 self.jump_back();
+            } else if self.workspace.arrangement.is_overview {
+                self.workspace.preview.is_closed = true;
             } else if self.focused() != PaneId::Nodes {
                 // On the map, this key leaves the cycle, so it must not also return to it.
                 self.workspace.following = Following::Cycle;

@@ -61,7 +61,7 @@ pub use pod_state::{
 pub use preemption_criteria::{CriterionResult, CriterionRole, ReprieveLine, criterion_results, reprieves};
 pub use preemption_victims::{CandidateNumbers, Evictable, candidate_numbers, evictable, matching_budgets};
 pub use registered_events::{RegisteredEvents, registered_events};
-pub use rejections::{NodeRejections, PluginActivity, first_resolvable, node_rejections, plugin_activity};
+pub use rejections::{NodeRejections, PluginActivity, node_rejections, plugin_activity};
 pub use result_explanation::ResultExplanation;
 pub use rules::{Rule, rules};
 pub(crate) use scale::Scale;

@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use schedscope_api::{NamespacedName, Str};
-use schedscope_scheduler::plugins::names;
 use schedscope_scheduler::pod_log::{NodeVerdicts, VerdictClass};
 use schedscope_scheduler::view::{QueueRow, View};
 use schedscope_scheduler::{HintResult, QueueMove};
@@ -47,18 +46,6 @@ fn last_verdict_on<'v>(view: &'v View, node: &str) -> impl FnMut(&QueueRow) -> O
         let find = || (&verdicts.nodes, verdicts.nodes.iter().position(|name| **name == *node));
         verdicts.at(cached.get_or_insert_with(find).1?)
     }
-}
-
-/// Returns the first of `pods` for which the node was not rejected because of its name, labels, taints or
-/// cordon, which eviction cannot change.
-pub fn first_resolvable<'r>(view: &View, node: &str, pods: Vec<&'r QueueRow>) -> Option<&'r QueueRow> {
-    const FINAL: [&str; 4] =
-        [names::NODE_NAME, names::NODE_AFFINITY, names::TAINT_TOLERATION, names::NODE_UNSCHEDULABLE];
-    let mut verdict = last_verdict_on(view, node);
-    pods.into_iter().find(|row| match verdict(row) {
-        Some(VerdictClass::Rejected { plugin, .. }) => !FINAL.contains(&&**plugin),
-        other => other != Some(&VerdictClass::Excluded),
-    })
 }
 
 /// Aggregates a node's verdicts in the last attempts of pending pods.

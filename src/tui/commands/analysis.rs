@@ -22,23 +22,11 @@ use crate::panes::{Subject, predicted};
 use crate::resource_list::pods_of;
 use crate::suggest::nearest;
 
-/// Returns the pod that the selection stands for: that of the cycle for a part of the cycle, and a Pending one for a
-/// workload.
+/// Returns the selected pod, or a Pending pod of the selected workload.
 fn current_pod(call: &Invocation<'_>) -> ParseResult<NamespacedName> {
-    let cycle = call.view.scheduler.cycle.as_ref();
-    let pod = match call.selected {
-        Some(Subject::Cell { .. } | Subject::Plugin { .. } | Subject::Phase(_)) => {
-            cycle.map(|cycle| cycle.pod_key())
-        }
-        Some(Subject::Attempt(number)) => cycle.filter(|it| it.number == *number).map(|it| it.pod_key()),
-        Some(Subject::Workload(kind, key)) => pods_of(*kind, key, call.view)
-            .iter()
-            .flatten()
-            .find(|pod| !pod.is_assigned())
-            .map(|pod| pod.key()),
-        _ => return call.selected_pod(),
-    };
-    pod.ok_or(CommandLineError::NotSelected { kind: "Pending pod" })
+    let Some(Subject::Workload(kind, key)) = call.selected else { return call.selected_pod() };
+    let pod = pods_of(*kind, key, call.view).into_iter().flatten().find(|pod| !pod.is_assigned());
+    pod.map(|pod| pod.key()).ok_or(CommandLineError::NotSelected { kind: "Pending pod" })
 }
 
 /// Parses `[POD [NODE]]`.
@@ -77,12 +65,12 @@ pub(super) fn what_if(call: &Invocation<'_>) -> ParseResult {
     }))
 }
 
-/// A selected plugin or phase is explained by its glossary entry, and a node by its page.
+/// A selected plugin or phase is explained by its glossary entry, and a node without a pod by its page.
 pub(super) fn explain(call: &Invocation<'_>) -> ParseResult {
     if let ([], Some(Subject::Plugin { .. } | Subject::Phase(_))) = (call.args, call.selected) {
         return Ok(ParsedCommand::Glossary(None));
     }
-    if let ([], Some(node @ Subject::Node(_))) = (call.args, call.selected) {
+    if let ([], Some(node @ Subject::Node(_)), None) = (call.args, call.selected, call.pod) {
         return Ok(ParsedCommand::Open(node.clone()));
     }
     let has_history = predicted::has_real_history(call.view);

@@ -32,7 +32,7 @@ fn selection(call: &Invocation<'_>) -> Option<EditTarget> {
         Some(Subject::Profile(_) | Subject::Plugin { .. }) => Some(EditTarget::Configuration),
         Some(Subject::Workload(kind, key)) => Some(EditTarget::workload(*kind, key.clone())),
         None => None,
-        Some(Subject::Phase(_)) => call.view.scheduler.cycle.as_ref().map(|it| EditTarget::Pod(it.pod_key())),
+        Some(Subject::Phase(_)) => call.pod.cloned().map(EditTarget::Pod),
         Some(subject) => subject
             .pod()
             .cloned()

@@ -24,6 +24,8 @@ pub struct CommandCx<'a> {
     pub view: &'a SessionView,
     /// The current selection.
     pub selected: Option<&'a Subject>,
+    /// The pod that the focused pane is about, which analyses apply to.
+    pub pod: Option<&'a NamespacedName>,
     /// The available themes.
     pub themes: &'a Themes,
 }
@@ -34,6 +36,7 @@ pub(super) struct Invocation<'a> {
     pub(super) args: &'a [&'a str],
     pub(super) view: &'a SessionView,
     pub(super) selected: Option<&'a Subject>,
+    pub(super) pod: Option<&'a NamespacedName>,
 }
 
 impl Invocation<'_> {
@@ -63,7 +66,7 @@ impl Invocation<'_> {
     }
 
     pub(super) fn selected_pod(&self) -> ParseResult<NamespacedName> {
-        self.selected.and_then(Subject::pod).cloned().ok_or(CommandLineError::NotSelected { kind: "pod" })
+        self.pod.cloned().ok_or(CommandLineError::NotSelected { kind: "pod" })
     }
 
     /// Resolves a pod name, which may lack its namespace.

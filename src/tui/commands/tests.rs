@@ -29,8 +29,16 @@ fn view() -> SessionView {
 }
 
 fn parse_line(line: &str, selected: Option<&Subject>) -> Result<ParsedCommand, String> {
-    parse(line, &CommandCx { view: &view(), selected, themes: &Themes::default() })
-        .map_err(|error| error.to_string())
+    parse(
+        line,
+        &CommandCx {
+            view: &view(),
+            selected,
+            pod: selected.and_then(Subject::pod),
+            themes: &Themes::default(),
+        },
+    )
+    .map_err(|error| error.to_string())
 }
 
 fn edit(line: &str) -> Edit {
@@ -143,7 +151,7 @@ fn completion_offers_commands_then_their_arguments() {
     let view = view();
     let lines = |line: &str| -> Vec<String> {
         let themes = Themes::default();
-        let cx = CommandCx { view: &view, selected: None, themes: &themes };
+        let cx = CommandCx { view: &view, selected: None, pod: None, themes: &themes };
         complete(line, &cx).into_iter().map(|candidate| candidate.line).collect()
     };
     assert_eq!(lines("unc")[0], "uncordon");

@@ -80,6 +80,7 @@ impl OverlayCx<'_> {
             changed: &Changes::default(),
             now: Duration::ZERO,
             selected: None,
+            pod: None,
             log: &LogLines::default(),
             shown: &[],
             keymap: self.keymap,

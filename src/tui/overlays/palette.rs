@@ -41,7 +41,7 @@ impl Palette {
             let (typed, view, selected, themes) =
                 (typed.clone(), cx.view.clone(), cx.selected.cloned(), cx.themes.clone());
             move || {
-                let cx = CommandCx { view: &view, selected: selected.as_ref(), themes: &themes };
+                let cx = CommandCx { view: &view, selected: selected.as_ref(), pod: None, themes: &themes };
                 let mut candidates = complete(&typed, &cx);
                 // A full name still runs, so that its error explains what the command requires.
                 candidates.retain(|candidate| {

@@ -264,6 +264,16 @@ impl Subject {
         }
     }
 
+    /// Like [`Self::pod`], but the current cycle and its parts stand for its pod.
+    pub(crate) fn pod_in(&self, view: &SessionView) -> Option<NamespacedName> {
+        let cycle = view.scheduler.cycle.as_ref();
+        match self {
+            Self::Cell { .. } | Self::Plugin { .. } | Self::Phase(_) => cycle.map(|it| it.pod_key()),
+            Self::Attempt(number) => cycle.filter(|it| it.number == *number).map(|it| it.pod_key()),
+            _ => self.pod().cloned(),
+        }
+    }
+
     /// Returns the node that commands on this subject apply to.
     pub fn node(&self) -> Option<&Str> {
         match self {
@@ -359,6 +369,8 @@ pub struct Cx<'a> {
     pub now: Duration,
     /// The console's current selection.
     pub selected: Option<&'a Subject>,
+    /// The pod that the focused pane is about, also while a node is selected.
+    pub pod: Option<&'a NamespacedName>,
     /// The program's own log lines.
     pub log: &'a LogLines,
     /// The visible panes.
@@ -401,6 +413,7 @@ impl Cx<'_> {
                 changed: &Changes::default(),
                 now,
                 selected: None,
+                pod: None,
                 log: &LogLines::default(),
                 shown: &[],
                 keymap: &keymap,

@@ -5,7 +5,9 @@
 use ratatui::text::{Line, Span};
 
 use schedscope_api::NamespacedName;
+use schedscope_api::Time;
 use schedscope_api::objects::{Labels, Taint};
+use schedscope_api::time::format_age;
 use schedscope_scheduler::plugins::registry::in_tree_explainers;
 
 use super::Cx;
@@ -73,6 +75,12 @@ pub fn priority(priority: i32) -> String {
         -999_999..=9_999_999 => priority.to_string(),
         _ => format!("{}M", priority / 1_000_000),
     }
+}
+
+/// Returns how long ago something was, such as `5m ago`, or `None` within the same second.
+pub(crate) fn ago(then: Time, now: Time) -> Option<String> {
+    let age = now.saturating_since(then);
+    (age.as_secs() > 0).then(|| format!("{} ago", format_age(age)))
 }
 
 #[cfg(test)]

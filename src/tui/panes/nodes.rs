@@ -110,7 +110,7 @@ impl NodeRow {
     fn restrictions(&self, cx: &Cx<'_>) -> Cell {
         let mut parts = Vec::new();
         if self.is_cordoned() {
-            parts.push((format!("{} cordoned", cx.glyphs.unresolvable), Role::StatusUnresolvable));
+            parts.push((String::from("cordoned"), Role::StatusUnresolvable));
         }
         for taint in self.taints() {
             let (sign, role) = match taint.effect.as_str() {
@@ -241,7 +241,11 @@ impl Pane for NodesPane {
     fn title(&self, cx: &Cx<'_>) -> Line<'static> {
         let Some(rows) = self.rows.get() else { return Line::from("nodes") };
         let count = if rows.n_all() == 0 { input::count(cx.view, Kind::Node, 0) } else { rows.count() };
-        Line::from(vec![Span::raw("nodes "), Span::styled(count, cx.theme.style(Role::Strong))])
+        let mut title =
+            Line::from(vec![Span::raw("nodes "), Span::styled(count, cx.theme.style(Role::Strong))]);
+        let pod = cx.pod.filter(|_| cx.focused).map(|pod| format!(" {} for {pod}", cx.glyphs.dot));
+        title.extend(pod.map(|pod| text::span(pod, cx.theme.style(Role::Muted))));
+        title
     }
 
     fn content(&self, _width: u16, cx: &Cx<'_>) -> Content {

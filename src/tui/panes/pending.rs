@@ -16,8 +16,8 @@ use schedscope_analysis::pending::{PendingGroup, PendingReport};
 use schedscope_api::objects::Labels;
 use schedscope_api::shell::ShellCommand;
 use schedscope_api::time::format_age;
-use schedscope_api::{Duration, Kind, NamespacedName};
-use schedscope_session::{ForkView, NoticeLevel, RunState, SessionView};
+use schedscope_api::{Duration, Kind, NamespacedName, Time};
+use schedscope_session::{ForkView, NoticeLevel, RunState, SessionView, Speed};
 
 use super::find::Find;
 use super::{Content, Cx, Outcome, Pane, PaneId, Request, Subject, names};
@@ -69,6 +69,8 @@ struct Listing {
     /// The number of those pods that get a node without any change.
     n_fitting: usize,
     warning: Option<String>,
+    /// The time of the view for which the report was requested.
+    at: Time,
 }
 
 /// The pods of one workload with one cause.
@@ -87,7 +89,7 @@ struct Group {
 }
 
 impl Listing {
-    fn new(report: &PendingReport) -> Self {
+    fn new(report: &PendingReport, at: Time) -> Self {
         let (mut groups, mut folded, mut simple) = (Vec::new(), Vec::new(), Vec::new());
         let mut n_groups = BTreeMap::new();
         for group in &report.groups {
@@ -108,6 +110,7 @@ impl Listing {
             warning: report.warnings.headline(),
             groups,
             folded,
+            at,
         }
     }
 
@@ -178,6 +181,7 @@ impl Item for Arc<Group> {
         let (count, total) = self.counts;
         // The age of the oldest pod grows between two reports.
         let pod = self.pods.first().and_then(|pod| cx.view.scheduler.pods.get(pod));
+        let pod = pod.filter(|pod| !(self.fits && pod.is_assigned()));
         let workload = match self.key {
             Some(_) => cell(&self.workload, style(Role::Strong)),
             None => cell(format!("{} {}", cx.glyphs.folded, self.workload), style(Role::Muted)),
@@ -214,8 +218,8 @@ impl PendingPane {
             Some(diagnoser) => {
                 let stamp = ViewStamp::of_diagnoser(diagnoser);
                 self.listing.update(&branch, JobRequest { stamp, ..cx.job_request(Freshness::Any) }, |_| {
-                    let diagnoser = Arc::clone(diagnoser);
-                    move || diagnoser.pending().map(|report| Listing::new(&report))
+                    let (diagnoser, at) = (Arc::clone(diagnoser), cx.view.now);
+                    move || diagnoser.pending().map(|report| Listing::new(&report, at))
                 });
             }
             None => self.listing = Prepared::default(),
@@ -293,7 +297,10 @@ impl Pane for PendingPane {
             format!("rows {}-{} of {}, {n_hidden} hidden", visible.start + 1, visible.end, rows.len())
         });
         let filtered = (rows.len() < rows.n_all()).then(|| format!("{} match", rows.count()));
-        let notes = range.into_iter().chain(filtered);
+        // A fast simulation leaves the report behind.
+        let is_fast = cx.view.run_state != RunState::Paused && cx.view.speed != Speed::Times(1);
+        let age = self.listing().filter(|_| is_fast).and_then(|it| names::ago(it.at, cx.view.now));
+        let notes = range.into_iter().chain(filtered).chain(age.map(|ago| format!("as of {ago}")));
         let notes =
             notes.map(|note| Span::styled(format!(" {} {note}", cx.glyphs.dot), cx.theme.style(Role::Muted)));
         [Span::raw("pending")].into_iter().chain(notes).collect()

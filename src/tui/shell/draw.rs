@@ -101,6 +101,7 @@ pub(super) fn draw(
             contexts: &contexts,
             overlay_hints: overlays.hints(),
             selected: workspace.target(model),
+            pod: workspace.pod.as_ref(),
             can_escape: workspace.can_escape(),
             can_return_to_cluster: model.can_return_to_cluster(),
             steps_selected_pod: workspace.arrangement.is_in_table && !live::steps_cluster(&model.view),

@@ -210,6 +210,7 @@ impl Model {
             changed: &self.changes,
             now: self.now,
             selected,
+            pod: None,
             log: &self.log,
             shown: visible,
             jobs: self.jobs(),

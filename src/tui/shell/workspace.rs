@@ -3,7 +3,7 @@
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
-use schedscope_api::Str;
+use schedscope_api::{NamespacedName, Str};
 use schedscope_debugger::breakpoints::expr::Field;
 use schedscope_scheduler::trace::{CycleOutcome, Phase};
 use schedscope_session::{RunState, SessionView};
@@ -17,6 +17,7 @@ use super::preview::Preview;
 use crate::action::Context;
 use crate::layout::{self, Arrangement, Contents, Layout};
 use crate::overlays::OverlayCx;
+use crate::panes::map::Topic;
 use crate::panes::{CellKind, Cx, Pane, PaneId, Subject, pending};
 use crate::resource_list::ResourceList;
 use crate::widgets::text::clean;
@@ -24,6 +25,8 @@ use crate::widgets::text::clean;
 pub(super) struct Workspace {
     pub(super) arrangement: Arrangement,
     pub(super) selected: Option<Subject>,
+    /// The pod that the focused pane is about. Every key and page that needs a pod uses this one.
+    pub(super) pod: Option<NamespacedName>,
     pub(super) following: Following,
     pub(super) preview: Preview,
     /// The panes of the last frame.
@@ -40,6 +43,7 @@ impl Workspace {
         let mut workspace = Self {
             arrangement: Arrangement::START,
             selected: None,
+            pod: None,
             following: Following::default(),
             preview: Preview::default(),
             visible: Vec::new(),
@@ -73,7 +77,7 @@ impl Workspace {
     ) -> T {
         let subject = self.subject_of(id, model);
         let has_cursor = id == self.focused() && self.stepped_pod(model).is_none();
-        let cx = model.pane_cx(subject.as_ref(), &self.visible, has_cursor);
+        let cx = Cx { pod: self.pod.as_ref(), ..model.pane_cx(subject.as_ref(), &self.visible, has_cursor) };
         f(self.panes[id.index()].as_mut(), &cx)
     }
 
@@ -146,7 +150,22 @@ impl Workspace {
             self.selected = model.view.scheduler.cycle.as_ref().map(|trace| Subject::Pod(trace.pod_key()));
         }
         let cycle = model.view.scheduler.cycle.as_deref();
-        self.preview.update(self.selected.as_ref(), &self.following, self.arrangement.focus, cycle);
+        self.preview.update(self.selected.as_ref(), &self.following, &self.arrangement, cycle);
+        self.pod = self.pod_of_focused_pane(model);
+    }
+
+    fn pod_of_focused_pane(&self, model: &Model) -> Option<NamespacedName> {
+        let (view, target) = (&model.view, self.target(model));
+        let of_target = target.and_then(|subject| subject.pod_in(view));
+        match (self.focused(), target) {
+            (PaneId::Nodes, _) => Topic::of(self.preview.subject.as_ref(), view).pod(view),
+            (PaneId::Cycle | PaneId::Matrix | PaneId::Inspector, _) => {
+                of_target.or_else(|| Topic::Cycle.pod(view))
+            }
+            // The page of a node answers for the pod from which it was opened.
+            (PaneId::Details, Some(Subject::Node(_))) => self.pod.clone(),
+            _ => of_target,
+        }
     }
 
     /// Adopts the focused pane's selection after the user has acted in a pane. If it is the same pane, the details
@@ -154,6 +173,7 @@ impl Workspace {
     pub(super) fn follow_user(&mut self, id: PaneId, model: &Model) {
         if id == self.focused() && self.selection_of_focused_pane(model).is_some() {
             self.following = Following::Choice;
+            self.preview.is_closed = false;
         }
         self.follow_selection(model);
     }
@@ -190,13 +210,6 @@ impl Workspace {
     pub(super) fn target(&self, model: &Model) -> Option<&Subject> {
         let is_shown = self.focused() == PaneId::Details || self.selection_of_focused_pane(model).is_some();
         self.selected.as_ref().filter(|_| is_shown)
-    }
-
-    /// Returns the cycle if the focused pane is a picture of it.
-    pub(super) fn shown_cycle(&self, model: &Model) -> Option<Subject> {
-        let cycle = Subject::Attempt(model.view.scheduler.cycle.as_ref()?.number);
-        let is_on_map = self.focused() == PaneId::Nodes && self.preview.subject.as_ref() == Some(&cycle);
-        (is_on_map || matches!(self.focused(), PaneId::Cycle | PaneId::Matrix)).then_some(cycle)
     }
 
     /// Returns the pod of the last step while the queues have the focus and their cursor is on another pod. It is
@@ -328,6 +341,7 @@ impl Workspace {
             self.clear_filter(PaneId::Details);
             self.selected = Some(subject);
         }
+        self.pod = self.pod_of_focused_pane(model);
     }
 
     /// Selects the cell, or else the plugin, at which a breakpoint stopped.
@@ -387,7 +401,8 @@ impl Workspace {
     ) -> (Vec<String>, bool) {
         let mut buf = Buffer::empty(area);
         let subject = self.subject_of(id, model);
-        let cx = Cx { jobs: None, ..model.pane_cx(subject.as_ref(), &self.visible, true) };
+        let cx =
+            Cx { jobs: None, pod: self.pod.as_ref(), ..model.pane_cx(subject.as_ref(), &self.visible, true) };
         let pane = &mut self.panes[id.index()];
         pane.set_filter(filter);
         pane.render(area, &mut buf, &cx);

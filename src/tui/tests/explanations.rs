@@ -104,6 +104,7 @@ fn enter_opens_a_full_evaluation() {
     let evaluation = Subject::Evaluation(key("huge"), None);
     assert_eq!(screen.act(&[Open]), Outcome::Request(Request::OpenDetails(evaluation)));
     let mut screen = details(&simulator, Subject::Node(Str::from("a-1")), 80, 21);
+    screen.pod = Some(key("huge"));
     let pair = Subject::Evaluation(key("huge"), Some(Str::from("a-1")));
     assert_eq!(screen.act(&[Open]), Outcome::Request(Request::OpenDetails(pair)));
 }

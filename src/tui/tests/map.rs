@@ -146,7 +146,7 @@ fn few_nodes_are_bars_with_the_victims_of_a_preemption() {
     let mut backend = SandboxBackend::new(sandbox(&manifest.concat()));
     backend.command(RunCommand::StepCycle);
     let text = cycle(&mut backend);
-    assert_has(row(&text, "★ node-1"), &["api 1000", "✗ batch 10", "1 victim"]);
+    assert_has(row(&text, "★ node-1"), &["api 1000", "- batch 10", "1 victim"]);
     assert_has(row(&text, "■ node-2"), &["db 1000", "Insufficient cpu"]);
     assert_has(row(&text, "  Pending"), &["urgent 500", "requests cpu 2"]);
     assert!(!text.contains('◆') && text.matches('■').count() == 2, "{text}");
@@ -214,7 +214,7 @@ fn what_if_shows_the_nodes_that_lose_and_gain_pods() {
     for size in [(80, 24), (120, 36)] {
         assert_has(
             &screen(&mut shell, size),
-            &["▼ 1 losing 1 pod", "▲ 1 gaining 1 pod", "28 unchanged", "default/web-1"],
+            &["↓ 1 losing 1 pod", "↑ 1 gaining 1 pod", "28 unchanged", "default/web-1"],
         );
     }
 }

@@ -170,7 +170,7 @@ fn a_node_that_the_filter_hides_is_not_cordoned() {
 fn pinned_details_show_an_explicitly_opened_object() {
     let mut console = Console::new();
     console.keys("6 :pane_follow");
-    assert_has(&console.command("describe node small"), &["details · node small ─"]);
+    assert_has(&console.command("describe node small"), &["details · node small · for default/big ─"]);
 }
 
 #[test]

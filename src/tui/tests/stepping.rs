@@ -27,7 +27,7 @@ use super::harness::Screen;
 const LARGE: (u16, u16) = (200, 60);
 
 /// Returns the sample cluster after a number of cycles.
-fn sample_after(n_cycles: usize) -> Sandbox {
+pub fn sample_after(n_cycles: usize) -> Sandbox {
     let gates = FeatureGates::parse(&sample::feature_gates("", Default::default())).unwrap();
     let options =
         SchedulerOptions { gates, is_grouping: false, is_tracing: true, ..SchedulerOptions::default() };

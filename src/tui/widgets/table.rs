@@ -374,6 +374,7 @@ mod tests {
             changed: &Changes::default(),
             now: Duration::ZERO,
             selected: None,
+            pod: None,
             log: &LogLines::default(),
             jobs: None,
             shown: &[],

@@ -1,27 +1,57 @@
 //! Page sections on the pending pods that a node or plugin blocks, and on a node's preemptible pods.
 
-use std::cmp::Reverse;
-
+use schedscope_analysis::causes::{FunnelRow, Obstacle};
 use schedscope_analysis::explain;
 use schedscope_api::NamespacedName;
 use schedscope_api::time::human_duration;
 use schedscope_scheduler::framework::NodeInfo;
+use schedscope_scheduler::plugins::names::{NODE_AFFINITY, NODE_NAME, NODE_UNSCHEDULABLE, TAINT_TOLERATION};
 use schedscope_scheduler::view::View;
 
-use super::latency;
+use super::evaluation::open_key;
 use super::page::Page;
+use super::{attempt, input, latency};
 use crate::panes::{Cx, names};
 use crate::theme::Role;
 
 const N_PODS_NAMED: usize = 6;
 const N_REASONS: usize = 12;
 const N_EVICTABLE: usize = 15;
+/// The plugins whose verdict no eviction changes.
+const UNAFFECTED_BY_PODS: [&str; 4] = [NODE_NAME, NODE_AFFINITY, TAINT_TOLERATION, NODE_UNSCHEDULABLE];
 
-/// Adds the pending pods that were rejected on a node and the pods that could be preempted from it. If the
-/// page already describes a `subject` pod, the victims of another pod are omitted.
-pub(super) fn node(page: &mut Page, info: &NodeInfo, subject: Option<&NamespacedName>, cx: &Cx<'_>) {
+/// Adds what a node means for the selected pod: its result there, and the pods that it could preempt.
+pub(super) fn selected_pod(page: &mut Page, info: &NodeInfo, cx: &Cx<'_>) {
+    let (view, Some(key)) = (&cx.view.scheduler, cx.pod) else { return };
+    let cycle = view.cycle.as_ref().filter(|trace| trace.pod_key() == *key);
+    let has_outcome = cycle.is_some_and(|trace| attempt::node_outcome(page, trace, info.name(), ""));
+    let Some(pod) = view.pods.get(key).filter(|pod| !pod.is_assigned()) else { return };
+    let Some(diagnosis) = input::diagnosis(pod, cx).filter(|it| it.funnel.n_nodes > 0) else { return };
+    let rejection = diagnosis.funnel.rows.iter().find(|row| row.nodes.binary_search(info.name()).is_ok());
+    if !has_outcome {
+        page.heading(format!("{key} on {}", info.name()));
+        match rejection {
+            Some(row) => page.text(format!("Rejected by {}: {}.", row.plugin, row.reason), Role::Accent),
+            None => page.text("The pod fits now.", Role::StatusSuccess),
+        }
+        page.text(format!("{} runs every plugin on this node.", open_key(cx)), Role::Muted);
+    }
+    let is_occupied = |row: &FunnelRow| {
+        !UNAFFECTED_BY_PODS.contains(&row.plugin)
+            && !matches!(row.reason, Obstacle::TooSmall(_) | Obstacle::Lacks(_))
+    };
+    if rejection.is_some_and(is_occupied) {
+        evictable(page, info, view, key, pod.priority());
+    }
+}
+
+/// Adds the pending pods that were rejected on a node.
+pub(super) fn node(page: &mut Page, info: &NodeInfo, cx: &Cx<'_>) {
     let view = &cx.view.scheduler;
     let rejections = explain::node_rejections(view, info.name());
+    if rejections.by_reason.is_empty() && rejections.n_left_out == 0 && cx.pod.is_some() {
+        return;
+    }
     page.heading("pending pods rejected here in their last attempt");
     if rejections.by_reason.is_empty() {
         let why = match (rejections.n_fit, rejections.n_unknown) {
@@ -47,31 +77,12 @@ pub(super) fn node(page: &mut Page, info: &NodeInfo, subject: Option<&Namespaced
         }
     }
     left_out(page, rejections.n_left_out);
-    if let Some((pod, priority)) = preemptor(view, info.name())
-        && subject.is_none_or(|subject| *subject == pod)
-    {
-        evictable(page, info, view, &pod, priority);
-    }
 }
 
 fn left_out(page: &mut Page, n: usize) {
     if n > 0 {
         page.text(format!("Too many pods are pending: {n} not checked."), Role::Warning);
     }
-}
-
-/// Returns the name and priority of the potential preemptor: the pod being scheduled, a pod nominated to the
-/// node, or the highest-priority pending pod whose rejection on the node is not unresolvable.
-fn preemptor(view: &View, node: &str) -> Option<(NamespacedName, i32)> {
-    let in_cycle =
-        view.cycle.as_ref().filter(|cycle| !cycle.outcome.is_final()).map(|cycle| &cycle.pod_info.pod);
-    // activeQ can be very long and is sorted by priority, so its first pod is enough.
-    let pending = view.unschedulable_pods.iter().chain(&view.backoff_q).chain(view.active_q.first());
-    let mut pending: Vec<_> = pending.filter(|row| row.gated_by.is_none()).collect();
-    pending
-        .sort_by_cached_key(|row| Reverse((row.nominated_node.as_deref() == Some(node), row.pod.priority())));
-    let pod = in_cycle.or_else(|| explain::first_resolvable(view, node, pending).map(|row| &row.pod))?;
-    Some((pod.key(), pod.priority()))
 }
 
 fn evictable(page: &mut Page, info: &NodeInfo, view: &View, pod: &NamespacedName, priority: i32) {

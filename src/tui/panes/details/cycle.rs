@@ -29,7 +29,7 @@ pub(super) fn cycle(page: &mut Page, number: u64, cx: &Cx<'_>) {
 
 fn current(page: &mut Page, trace: &CycleTrace, cx: &Cx<'_>) {
     let (view, key) = (&cx.view.scheduler, trace.pod_key());
-    if !cx.shown.contains(&PaneId::Cycle) {
+    if cx.focused || !cx.shown.contains(&PaneId::Cycle) {
         let verdict = explain::cycle_status_line(trace, predicted::cycle_decision(trace.number, cx));
         let verdict = cx.view.input.pod_warnings.reword(&verdict);
         page.text(format!("{key}: {verdict}."), outcome_role(&trace.outcome));

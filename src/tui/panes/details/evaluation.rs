@@ -155,7 +155,8 @@ fn all_nodes(page: &mut Page, evaluation: &PodEvaluation, cx: &Cx<'_>) {
 
 /// Adds the same chart as the pod's own page, in which each rejected node is counted once.
 fn rejections(page: &mut Page, evaluation: &PodEvaluation, cx: &Cx<'_>) {
-    let pod = cx.view.scheduler.pods.get(&evaluation.trace.pod_key());
+    let pod =
+        cx.view.scheduler.pods.get(&evaluation.trace.pod_key()).filter(|pod| !input::is_cycle_shown(pod, cx));
     if pod.and_then(|pod| input::summary(pod, cx)).is_some_and(|summary| input::funnel(page, &summary, cx)) {
         return;
     }

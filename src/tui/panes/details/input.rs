@@ -12,7 +12,7 @@ use schedscope_api::objects::Pod;
 
 use super::page::Page;
 use crate::input;
-use crate::panes::Cx;
+use crate::panes::{Cx, PaneId};
 use crate::theme::Role;
 
 /// Adds the root cause of a Pending pod. Returns whether there is one.
@@ -46,7 +46,7 @@ pub(super) fn evidence(page: &mut Page, pod: &Pod, cx: &Cx<'_>) -> bool {
     for report in &summary.reports {
         page.text(report.to_string(), Role::Text);
     }
-    let has_chart = funnel(page, &summary, cx);
+    let has_chart = !is_cycle_shown(pod, cx) && funnel(page, &summary, cx);
     if has_chart {
         page.heading("status");
     }
@@ -58,6 +58,12 @@ pub(super) fn summary(pod: &Pod, cx: &Cx<'_>) -> Option<Summary> {
     let diagnosis =
         diagnosis(pod, cx).filter(|it| it.cause().is_some() && cx.view.input.inventory.is_snapshot);
     diagnosis.map(|it| Summary::new(pod, &it))
+}
+
+/// Returns whether the pod's cycle is on the screen, which counts the rejections differently from [`funnel`].
+pub(super) fn is_cycle_shown(pod: &Pod, cx: &Cx<'_>) -> bool {
+    cx.shown.contains(&PaneId::Cycle)
+        && cx.view.scheduler.cycle.as_ref().is_some_and(|it| it.uid() == pod.uid())
 }
 
 /// Adds the chart of why no node fits, in which each node is counted once. Returns whether there is one.
@@ -78,7 +84,7 @@ pub(super) fn funnel(page: &mut Page, summary: &Summary, cx: &Cx<'_>) -> bool {
     true
 }
 
-fn diagnosis(pod: &Pod, cx: &Cx<'_>) -> Option<Arc<Diagnosis>> {
+pub(super) fn diagnosis(pod: &Pod, cx: &Cx<'_>) -> Option<Arc<Diagnosis>> {
     // "No nodes" would be wrong if they are only unknown.
     cx.view.diagnoser.as_ref().filter(|_| !cx.view.input.is_unknown(Kind::Node))?.diagnose(pod)
 }

@@ -27,6 +27,7 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::{Position, Rect};
 use ratatui::text::{Line, Span};
 
+use schedscope_api::NamespacedName;
 use schedscope_session::{HistorySubject, NoticeLevel};
 
 use super::{Cx, Outcome, Pane, PaneId, Request, Subject};
@@ -83,12 +84,15 @@ pub struct DetailsPane {
 #[derive(Clone, Debug, PartialEq)]
 struct PageKey {
     subject: Subject,
+    /// The pod that the page of a node answers for.
+    pod: Option<NamespacedName>,
     mode: Mode,
     width: usize,
     theme: Theme,
     keymap: Keymap,
     is_ascii: bool,
-    /// Whether the page is a preview beside the cycle pane, which has the verdict of the cycle.
+    is_focused: bool,
+    /// Whether the cycle pane is visible, which has the verdict of the cycle.
     is_beside_cycle: bool,
 }
 
@@ -143,20 +147,22 @@ impl DetailsPane {
             return;
         };
         let page_key = PageKey {
+            pod: cx.pod.filter(|_| matches!(subject, Subject::Node(_))).cloned(),
             subject,
             mode: self.mode,
             width: usize::from(self.area.width.saturating_sub(2)).max(WIDTH_MIN),
             theme: cx.theme.clone(),
             keymap: cx.keymap.clone(),
             is_ascii: cx.glyphs.is_ascii,
-            is_beside_cycle: !cx.focused && cx.shown.contains(&PaneId::Cycle),
+            is_focused: cx.focused,
+            is_beside_cycle: cx.shown.contains(&PaneId::Cycle),
         };
         let chosen = self.link.and_then(|at| self.links().get(at)).map(|link| link.to.clone());
         self.rendered.update(&page_key, cx.job_request(freshness), |_| {
             let page_key = page_key.clone();
             cx.job(move |cx| {
                 let shown: &[PaneId] = if page_key.is_beside_cycle { &[PaneId::Cycle] } else { &[] };
-                RenderedPage::new(&page_key, &Cx { shown, ..*cx })
+                RenderedPage::new(&page_key, &Cx { shown, pod: page_key.pod.as_ref(), ..*cx })
             })
         });
         if let Some(line) = self.rendered.get().and_then(|page| self.search.update(&page.lines, self.offset))
@@ -234,9 +240,10 @@ impl Pane for DetailsPane {
         let muted = cx.theme.style(Role::Muted);
         let dot = cx.glyphs.dot;
         let mut spans = vec![Span::raw("details")];
-        if let Some(PageKey { subject, .. }) = self.rendered.query() {
+        if let Some(PageKey { subject, pod, .. }) = self.rendered.query() {
             spans.push(Span::styled(format!(" {dot} "), muted));
             spans.push(text::span(subject.title(cx.glyphs), muted));
+            spans.extend(pod.as_ref().map(|pod| text::span(format!(" {dot} for {pod}"), muted)));
             let cycle = cx.view.scheduler.cycle.as_ref().filter(|it| *subject == Subject::Attempt(it.number));
             spans.extend(cycle.map(|trace| text::span(format!(" {dot} {}", trace.pod_key()), muted)));
         }
@@ -381,21 +388,16 @@ impl Pane for DetailsPane {
 
 /// Returns the subject for a full evaluation of `subject` by all plugins.
 fn full_evaluation_subject(subject: &Subject, cx: &Cx<'_>) -> Option<Subject> {
-    let cycle_pod = || cx.view.scheduler.cycle.as_ref().map(|cycle| cycle.pod_key());
     match subject {
-        Subject::Pod(pod) => Some(Subject::Evaluation(pod.clone(), None)),
-        Subject::Node(node) | Subject::Cell { node, .. } => {
-            Some(Subject::Evaluation(cycle_pod()?, Some(node.clone())))
+        Subject::Pod(_) | Subject::Cell { .. } | Subject::Attempt(_) => {
+            Some(Subject::Evaluation(subject.pod_in(cx.view)?, subject.node().cloned()))
         }
+        Subject::Node(node) => Some(Subject::Evaluation(cx.pod?.clone(), Some(node.clone()))),
         Subject::Evaluation(..)
         | Subject::Object(..)
         | Subject::Workload(..)
         | Subject::WorkloadHistory(..)
         | Subject::Profile(_) => Some(subject.clone()),
-        Subject::Attempt(number) => {
-            let cycle = cx.view.scheduler.cycle.as_ref().filter(|cycle| cycle.number == *number)?;
-            Some(Subject::Evaluation(cycle.pod_key(), None))
-        }
         Subject::Plugin { .. } | Subject::Phase(_) | Subject::Event(_) => None,
     }
 }
@@ -406,7 +408,7 @@ fn page_of(subject: &Subject, cx: &Cx<'_>) -> Page {
         Subject::Pod(key) => pod::pod(&mut page, key, cx),
         Subject::Node(name) => {
             objects::node(&mut page, name, cx);
-            let key = schedscope_api::NamespacedName::cluster(name.clone());
+            let key = NamespacedName::cluster(name.clone());
             pod::controller_events(&mut page, "Node", &key, cx);
         }
         Subject::Event(event) => objects::event(&mut page, event, cx),

@@ -14,9 +14,9 @@ use schedscope_sandbox::edit::EditTarget;
 use schedscope_scheduler::framework::{NodeInfo, PodInfo};
 use schedscope_scheduler::view::{ObjectEvent, View};
 
+use super::blocked_pods;
 use super::evaluation::inspection;
 use super::page::Page;
-use super::{attempt, blocked_pods};
 use crate::panes::{Cx, Subject, names, predicted};
 use crate::theme::Role;
 
@@ -35,13 +35,13 @@ pub(super) fn node(page: &mut Page, name: &str, cx: &Cx<'_>) {
     for restriction in summary.restrictions {
         page.text(restriction, Role::Text);
     }
-    let cycle = view.cycle.as_ref().filter(|trace| attempt::node_outcome(page, trace, name, ""));
+    blocked_pods::selected_pod(page, info, cx);
     page.heading("requested");
     for used in explain::resource_uses(info) {
         page.used(used);
     }
     free(page, info);
-    blocked_pods::node(page, info, cycle.map(|trace| trace.pod_key()).as_ref(), cx);
+    blocked_pods::node(page, info, cx);
     let mut pods: Vec<&PodInfo> = info.pods().iter().map(AsRef::as_ref).collect();
     pods.sort_by_key(|pod| std::cmp::Reverse(pod.pod.priority()));
     page.heading(format!("pods {}, highest priority first", pods.len()));

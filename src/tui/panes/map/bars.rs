@@ -11,7 +11,6 @@ use schedscope_scheduler::framework::resource::names as resources;
 use schedscope_scheduler::framework::{NodeInfo, PodInfo};
 use schedscope_scheduler::plugins::helper::demands::amount_of;
 
-use super::layer::Layer;
 use super::picture::{Picture, Spot, phrase_line};
 use super::sign::Sign;
 use crate::panes::{Cx, names};
@@ -40,6 +39,8 @@ const TICK_DISTANCE: u16 = 8;
 /// The geometry of the bars.
 pub(super) struct Bars<'a> {
     picture: &'a Picture,
+    /// The nodes that have a bar, each with its column of groups.
+    nodes: Vec<(usize, usize)>,
     resource: &'a str,
     /// The amount that the full width stands for.
     scale: i64,
@@ -62,22 +63,35 @@ impl<'a> Bars<'a> {
 
     /// Returns the bars for an area, or `None` if they do not fit.
     pub(super) fn fit(picture: &'a Picture, width: u16, height: u16) -> Option<Self> {
-        let layer = &picture.layer;
-        let n_nodes = length(layer.nodes.len());
-        Self::preferred_height(layer.nodes.len(), width).filter(|_| n_nodes <= height)?;
-        let resource = layer.resource.as_deref().unwrap_or_else(|| fuller_resource(layer));
-        let sizes = layer.nodes.iter().map(|node| amount_of(node.allocatable(), resource));
+        let n_nodes = picture.layer.nodes.len();
+        Self::preferred_height(n_nodes, width).filter(|_| length(n_nodes) <= height)?;
+        Some(Self::new(picture, picture.groups.by_column().collect(), width, height))
+    }
+
+    /// Returns the bars of as many of the most notable nodes as fit an area, if more than a few do.
+    pub(super) fn of_most_notable(picture: &'a Picture, width: u16, height: u16) -> Option<Self> {
+        // The axis and the Pending pod have a line each.
+        let n_bars = usize::from(height.saturating_sub(2));
+        (n_bars > FEW_NODES && width >= MIN_WIDTH).then(|| {
+            Self::new(picture, picture.most_notable.iter().copied().take(n_bars).collect(), width, height)
+        })
+    }
+
+    fn new(picture: &'a Picture, nodes: Vec<(usize, usize)>, width: u16, height: u16) -> Self {
+        let (layer, n_nodes) = (&picture.layer, length(nodes.len()));
+        let infos = || nodes.iter().map(|(_, node)| &*layer.nodes[*node]);
+        let resource = layer.resource.as_deref().unwrap_or_else(|| fuller_resource(&infos()));
+        let sizes = infos().map(|node| amount_of(node.allocatable(), resource));
         let request = layer.pod.iter().map(|pod| amount_of(&pod.resources.requests, resource));
-        let pods = layer.nodes.iter().flat_map(|node| node.pods()).chain(&layer.pod);
-        let name_width =
-            longest(layer.nodes.iter().map(|node| &**node.name()).chain([PENDING])).min(width / 4);
+        let pods = infos().flat_map(|node| node.pods()).chain(&layer.pod);
+        let name_width = longest(infos().map(|node| &**node.name()).chain([PENDING])).min(width / 4);
         let group_width = match longest(picture.groups.columns.iter().map(String::as_str)) {
             longest if longest > 0 && width >= GROUPS_FROM => longest.min(width / 8) + 1,
             _ => 0,
         };
-        let notes = (0..layer.nodes.len()).filter_map(|node| layer.describe(node));
+        let notes = nodes.iter().filter_map(|(_, node)| layer.describe(*node));
         let note_width = (width / 3).clamp(14, 48).max(longest(notes).min(width / 2));
-        Some(Self {
+        Self {
             picture,
             resource,
             scale: sizes.chain(request).max().unwrap_or(0).max(1),
@@ -87,12 +101,17 @@ impl<'a> Bars<'a> {
             name_width,
             group_width,
             bar_width: width.saturating_sub(name_width + group_width + note_width + 5),
-        })
+            nodes,
+        }
+    }
+
+    pub(super) const fn n_nodes(&self) -> usize {
+        self.nodes.len()
     }
 
     pub(super) fn height(&self) -> u16 {
         let layer = &self.picture.layer;
-        u16::from(self.has_axis) + length(layer.nodes.len()) * self.pitch + u16::from(layer.pod.is_some())
+        u16::from(self.has_axis) + length(self.nodes.len()) * self.pitch + u16::from(layer.pod.is_some())
     }
 
     /// Returns whether the pods are low blocks without names. Adjacent bars of full height would merge.
@@ -120,7 +139,7 @@ impl<'a> Bars<'a> {
             }
         }
         let mut lines = (area.y + u16::from(self.has_axis)..area.bottom()).step_by(usize::from(self.pitch));
-        let by_column = groups.by_column().map(|(column, node)| (&groups.columns[column], node));
+        let by_column = self.nodes.iter().map(|&(column, node)| (&groups.columns[column], node));
         let mut spots = Vec::new();
         for ((group, node), y) in by_column.zip(&mut lines) {
             let info = &layer.nodes[node];
@@ -208,22 +227,18 @@ impl<'a> Bars<'a> {
         let track = self.track(cx);
         let class = layer.class_of(node);
         let is_rejected =
-            class.is_some_and(|it| !it.is_result && !matches!(it.sign, Sign::Load | Sign::Circle));
+            class.is_some_and(|it| !it.is_result && !matches!(it.sign, Sign::Load | Sign::NotEvaluated));
         let roles = if is_rejected && self.is_slim() { REJECTED_POD_ROLES } else { POD_ROLES };
         // The victims on a candidate that was not chosen are removed only in the dry run.
-        let is_dry_run = class.is_some_and(|it| it.sign == Sign::Diamond);
-        let removal = if is_dry_run {
-            ("?", Role::StatusPending)
-        } else {
-            (cx.glyphs.failure, Role::StatusUnresolvable)
-        };
+        let is_dry_run = class.is_some_and(|it| it.sign == Sign::Candidate);
+        let removal = if is_dry_run { ("?", Role::StatusPending) } else { ("-", Role::StatusUnresolvable) };
         cx.put(buf, area.x, area.y, size, &track.repeat(usize::from(size)), Role::BarFree);
         // Pods that leave are next to the free part, which they add to.
         let (leaving, staying): (Vec<_>, Vec<_>) =
             info.pods().iter().partition(|pod| layer.leaving.contains(&pod.pod.key()));
-        let arriving = layer.arriving.iter().filter(|(to, _)| *to == node);
+        let arriving = layer.arriving.get(&node).into_iter().flatten();
         let blocks = (staying.into_iter().map(|pod| (pod, None)))
-            .chain(arriving.map(|(_, pod)| (pod, Some(("+", Role::StatusSuccess)))))
+            .chain(arriving.map(|pod| (pod, Some(("+", Role::StatusSuccess)))))
             .chain(leaving.into_iter().map(|pod| (pod, Some(removal))));
         let (mut sum, mut start, mut n_drawn) = (0_i64, 0, 0);
         for (pod, change) in blocks {
@@ -285,12 +300,12 @@ fn draw_block(area: Rect, buf: &mut Buffer, sign: Option<&str>, label: &str, rol
 }
 
 /// Returns CPU or memory, whichever the fullest node has less of.
-fn fuller_resource(layer: &Layer) -> &'static str {
+fn fuller_resource<'n>(nodes: &(impl Iterator<Item = &'n NodeInfo> + Clone)) -> &'static str {
     let fullest = |resource| {
         let percent = |node: &NodeInfo| {
             amount::percent(amount_of(node.requested(), resource), amount_of(node.allocatable(), resource))
         };
-        layer.nodes.iter().filter_map(|node| percent(node)).max()
+        nodes.clone().filter_map(percent).max()
     };
     if fullest(resources::MEMORY) > fullest(resources::CPU) { resources::MEMORY } else { resources::CPU }
 }

@@ -14,9 +14,10 @@ use schedscope_scheduler::framework::preemption::PreemptionEvidence;
 use schedscope_scheduler::framework::{NodeInfo, PodInfo, Status};
 use schedscope_scheduler::plugins::helper::demands::amount_of;
 use schedscope_scheduler::trace::{CycleOutcome, CycleTrace, NodeVerdict, ScoreTrace};
-use schedscope_session::{SessionView, WhatIfStatus};
+use schedscope_session::SessionView;
 
 use super::sign::Sign;
+use super::topic::{Topic, finished_what_if};
 use crate::panes::names;
 use crate::panes::predicted::{decision_in, real_name};
 
@@ -30,16 +31,6 @@ pub(super) const STATES: [State; 2] = [
     }),
     (Sign::Cordon, "cordoned", |node| node.spec.unschedulable),
 ];
-
-/// What the map is to show.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum Topic {
-    Load,
-    /// The node of a pod, or the rejections if it has none.
-    Pod(NamespacedName),
-    Cycle,
-    WhatIf,
-}
 
 /// Nodes that the map draws alike: an entry of the legend.
 #[derive(Debug)]
@@ -102,9 +93,9 @@ pub(super) struct Layer {
     /// The resource that most nodes lack for that pod.
     pub(super) resource: Option<Str>,
     pub(super) leaving: BTreeSet<NamespacedName>,
-    pub(super) arriving: Vec<(usize, Arc<PodInfo>)>,
-    /// The selected node of a cycle as it is now. `nodes` has it as it was before.
-    selected: Option<Arc<NodeInfo>>,
+    /// Whether those pods are gone in the state that is shown. The victims of a preemption are not.
+    have_left: bool,
+    pub(super) arriving: BTreeMap<usize, Vec<Arc<PodInfo>>>,
 }
 
 impl Layer {
@@ -117,9 +108,14 @@ impl Layer {
             Topic::WhatIf => finished_what_if(view).map(|report| Self::of_what_if(report, view)),
         };
         layer.unwrap_or_else(|| {
-            let next =
-                view.scheduler.active_q.first().map(|row| Arc::new(PodInfo::new(Arc::clone(&row.pod))));
-            Self { pod: next, ..Self::blank(view.scheduler.nodes.clone(), String::new()) }.with_load(view)
+            let mut layer = Self::blank(view.scheduler.nodes.clone(), String::new());
+            if let Topic::Pod(key) = topic {
+                layer.title = format!("load; {key} is not evaluated");
+            } else {
+                let next = view.scheduler.active_q.first();
+                layer.pod = next.map(|row| Arc::new(PodInfo::new(Arc::clone(&row.pod))));
+            }
+            layer.with_load(view)
         })
     }
 
@@ -142,10 +138,17 @@ impl Layer {
         self.details.get(&node).or(words).map(String::as_str)
     }
 
-    /// Returns a node with the load that it is to be labeled with.
-    pub(super) fn loaded(&self, node: usize) -> &NodeInfo {
-        let info = &self.nodes[node];
-        self.selected.as_ref().filter(|selected| selected.name() == info.name()).unwrap_or(info)
+    /// Returns a node after the moves that the layer shows.
+    pub(super) fn loaded(&self, node: usize) -> Arc<NodeInfo> {
+        let mut info = Arc::clone(&self.nodes[node]);
+        let pods = if self.have_left { self.nodes[node].pods() } else { &[] };
+        for pod in pods.iter().filter(|it| self.leaving.contains(&it.pod.key())) {
+            Arc::make_mut(&mut info).remove_pod(&pod.pod);
+        }
+        for pod in self.arriving.get(&node).into_iter().flatten() {
+            Arc::make_mut(&mut info).add_pod(Arc::clone(pod));
+        }
+        info
     }
 
     fn indexes<'n>(&self, names: impl IntoIterator<Item = &'n Str>) -> Vec<usize> {
@@ -180,11 +183,11 @@ impl Layer {
         let brief = match sign {
             // The class of the state has these nodes.
             Sign::Cordon => return,
-            Sign::Dot => "selector mismatch",
-            Sign::Up => "taint",
+            Sign::Selector => "selector mismatch",
+            Sign::Taint => "taint",
             _ => label,
         };
-        for at in nodes.iter().filter(|_| sign == Sign::Up) {
+        for at in nodes.iter().filter(|_| sign == Sign::Taint) {
             let taint = self.nodes[*at].node().and_then(|node| untolerated_taints(pod, node).next());
             self.details.extend(taint.map(|taint| (*at, names::taint(taint))));
         }
@@ -229,6 +232,7 @@ impl Layer {
     fn of_pod(pod: &Arc<Pod>, view: &SessionView) -> Option<Self> {
         let mut layer = Self::blank(view.scheduler.nodes.clone(), String::new());
         if pod.is_assigned() {
+            layer.title = format!("load, and the node of {}", pod.key());
             layer.paint_winner(&pod.spec.node_name, &format!("has {}", pod.key()), "has the pod");
             return Some(layer.with_load(view));
         }
@@ -270,9 +274,9 @@ impl Layer {
                 self.resource.get_or_insert_with(|| resource.clone());
             }
             let (sign, label) = match reason {
-                Obstacle::Insufficient(resource) => (Sign::Square, format!("Insufficient {resource}")),
-                Obstacle::TooSmall(resource) => (Sign::Down, format!("too little {resource} in total")),
-                Obstacle::Lacks(_) => (Sign::Down, reason.to_string()),
+                Obstacle::Insufficient(resource) => (Sign::Insufficient, format!("Insufficient {resource}")),
+                Obstacle::TooSmall(resource) => (Sign::TooSmall, format!("too little {resource} in total")),
+                Obstacle::Lacks(_) => (Sign::TooSmall, reason.to_string()),
                 _ => (Sign::of_plugin(reason.plugin()), reason.to_string()),
             };
             self.paint_rejected(&nodes, sign, &label, &pod.pod);
@@ -293,7 +297,7 @@ impl Layer {
         self.details.extend(shortages.iter().map(|(shortage, at)| (*at, words(*shortage))));
         let (least, most) = (shortages.iter().min(), shortages.iter().max());
         if let Some((shortage, at)) = least.filter(|least| most.is_some_and(|most| most.0 > least.0)) {
-            self.paint(&[*at], Class::new(Sign::Diamond, None, &format!("closest: {}", words(*shortage))));
+            self.paint(&[*at], Class::new(Sign::Closest, None, &format!("closest: {}", words(*shortage))));
         }
     }
 
@@ -307,18 +311,17 @@ impl Layer {
             (None, _) => "Filter",
         };
         let prefix = if is_predicted { "predicted " } else { "" };
+        let age =
+            names::ago(trace.started, view.scheduler.now).map(|ago| format!(", {ago}")).unwrap_or_default();
         let title = match real_name(view, trace.number) {
             Some(name) => format!("{name}: {subject} for {}", trace.pod_key()),
-            None => format!("{prefix}{subject} for {}, cycle {}", trace.pod_key(), trace.number),
+            None => format!("{prefix}{subject} for {}, cycle {}{age}", trace.pod_key(), trace.number),
         };
         let mut layer = Self { pod: Some(Arc::clone(&trace.pod_info)), ..Self::blank(nodes, title) };
         if let Some(node) = trace.selected_node() {
             layer.paint_winner(node, &format!("selected {node}"), "selected");
-            // A reconstruction is of another time than the view's nodes.
-            let current = view.scheduler.nodes.iter().find(|it| it.name() == node);
-            layer.selected = current.filter(|_| view.certainty.is_none()).cloned();
             if !matches!(trace.outcome, CycleOutcome::Unschedulable { .. } | CycleOutcome::Error { .. }) {
-                layer.arriving.extend(layer.index_of(node).zip(layer.pod.take()));
+                layer.arriving.extend(layer.index_of(node).zip(layer.pod.take().map(|pod| vec![pod])));
             }
         }
         if let Some(evidence) = trace.preemption() {
@@ -339,11 +342,11 @@ impl Layer {
         let rest = if trace.filter.is_none() { layer.unpainted() } else { Vec::new() };
         layer.paint_states();
         layer.paint_filter_rejections(trace);
-        layer.paint_counted(&excluded, Sign::Dot, "excluded by PreFilter");
-        layer.paint_counted(&skipped, Sign::Circle, "not evaluated");
+        layer.paint_counted(&excluded, Sign::NotEvaluated, "excluded by PreFilter");
+        layer.paint_counted(&skipped, Sign::NotEvaluated, "not evaluated");
         match trace.pre_filter.iter().flatten().find(|verdict| verdict.status.is_rejected()) {
-            Some(verdict) => layer.paint_counted(&rest, Sign::Bullet, &reasons_of(&verdict.status)),
-            None => layer.paint_counted(&rest, Sign::Circle, "not evaluated yet"),
+            Some(verdict) => layer.paint_counted(&rest, Sign::OtherReason, &reasons_of(&verdict.status)),
+            None => layer.paint_counted(&rest, Sign::NotEvaluated, "not evaluated yet"),
         }
         layer
     }
@@ -392,7 +395,7 @@ impl Layer {
         let others = evidence.candidates.iter().filter(|candidate| !evidence.is_selected(candidate));
         let others = self.indexes(others.map(|candidate| &candidate.node_name));
         let label = if others.len() == 1 { "other candidate" } else { "other candidates" };
-        self.paint(&others, Class::new(Sign::Diamond, Some(others.len()), label).result("can preempt"));
+        self.paint(&others, Class::new(Sign::Candidate, Some(others.len()), label).result("can preempt"));
         for candidate in &evidence.candidates {
             let victims = &candidate.victims.pods;
             let highest = victims.iter().map(|victim| victim.priority).max().unwrap_or_default();
@@ -421,7 +424,11 @@ impl Layer {
             if let Some(to) = to {
                 *gained.entry(to).or_default() += 1;
                 let pod = view.scheduler.pods.get(&effect.pod);
-                layer.arriving.extend(pod.map(|pod| (to, Arc::new(PodInfo::new(Arc::clone(pod))))));
+                layer
+                    .arriving
+                    .entry(to)
+                    .or_default()
+                    .extend(pod.map(|pod| Arc::new(PodInfo::new(Arc::clone(pod)))));
             }
         }
         for node in lost.keys().chain(gained.keys()) {
@@ -436,9 +443,9 @@ impl Layer {
             )
         };
         let classes = [
-            (Sign::Bullet, (Vec::from_iter(blocked), String::from("with a blocked eviction")), "blocked"),
-            (Sign::Square, (Vec::from_iter(harmed), String::from("with a disrupted pod")), "disrupted"),
-            (Sign::Down, moves("losing", &lost), "losing pods"),
+            (Sign::Blocked, (Vec::from_iter(blocked), String::from("with a blocked eviction")), "blocked"),
+            (Sign::Disrupted, (Vec::from_iter(harmed), String::from("with a disrupted pod")), "disrupted"),
+            (Sign::Loss, moves("losing", &lost), "losing pods"),
             (Sign::Gain, moves("gaining", &gained), "gaining pods"),
         ];
         for (sign, (nodes, label), brief) in classes {
@@ -446,15 +453,8 @@ impl Layer {
         }
         let unchanged = layer.unpainted();
         layer.paint_states();
-        layer.paint_counted(&unchanged, Sign::Dot, "unchanged");
-        layer
-    }
-}
-
-pub(super) fn finished_what_if(view: &SessionView) -> Option<&WhatIfReport> {
-    match &view.what_if.as_ref()?.status {
-        WhatIfStatus::Finished(report) => Some(report),
-        WhatIfStatus::Running(_) | WhatIfStatus::Failed(_) => None,
+        layer.paint_counted(&unchanged, Sign::Unchanged, "unchanged");
+        Self { have_left: true, ..layer }
     }
 }
 

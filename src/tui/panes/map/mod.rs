@@ -10,6 +10,7 @@ mod layer;
 mod picture;
 mod sign;
 mod switch;
+mod topic;
 
 use std::cell::RefCell;
 use std::sync::Arc;
@@ -19,8 +20,6 @@ use ratatui::layout::{Position, Rect};
 use ratatui::text::{Line, Span};
 
 use schedscope_api::{Kind, Str};
-use schedscope_scheduler::trace::CycleTrace;
-use schedscope_session::RunState;
 
 use super::find::Find;
 use super::{Content, Cx, Outcome, Pane, PaneId, Request, Subject};
@@ -32,11 +31,12 @@ use crate::widgets::{frame, text};
 use bars::Bars;
 use grid::Grid;
 use grouping::Groups;
-use layer::{Topic, finished_what_if};
 use picture::{Picture, Query, Spot, phrase_line};
+use sign::Sign;
 
 pub use grouping::Grouping;
 pub use switch::MapOrTable;
+pub(crate) use topic::Topic;
 
 /// The number of nodes from which the map fills any screen.
 const FILLS_FROM: usize = 1_000;
@@ -67,7 +67,7 @@ pub struct NodeMap {
 impl NodeMap {
     fn sync(&mut self, freshness: Freshness, cx: &Cx<'_>) -> Option<Arc<Picture>> {
         let (grouping, find) = (self.grouping.clone(), self.find.clone());
-        let topic = match (topic(cx), self.picture.query().map(|query| &query.topic)) {
+        let topic = match (Topic::of(cx.selected, cx.view), self.picture.query().map(|query| &query.topic)) {
             (Topic::Pod(_), Some(last @ Topic::Pod(_))) if cx.defers_diagnoses() => last.clone(),
             (Topic::Pod(_), _) if cx.defers_diagnoses() => Topic::Load,
             (topic, _) => topic,
@@ -91,7 +91,7 @@ impl NodeMap {
 
     /// Returns whether the map is about an earlier selection, and there is no filter to clear first.
     fn is_preview(&self, cx: &Cx<'_>) -> bool {
-        !self.find.is_on() && matches!(topic(cx), Topic::Pod(_) | Topic::Cycle)
+        !self.find.is_on() && matches!(Topic::of(cx.selected, cx.view), Topic::Pod(_) | Topic::Cycle)
     }
 
     fn cursor_in(&self, picture: &Picture) -> Option<usize> {
@@ -108,8 +108,15 @@ impl NodeMap {
         Outcome::Changed
     }
 
-    /// Draws the legend, and the selected node on the last line.
-    fn render_foot(&self, area: Rect, buf: &mut Buffer, picture: &Picture, remarks: &[String], cx: &Cx<'_>) {
+    /// Draws the legend, and the selected node on the last line. Returns the area below them.
+    fn render_foot(
+        &self,
+        area: Rect,
+        buf: &mut Buffer,
+        picture: &Picture,
+        remarks: &[String],
+        cx: &Cx<'_>,
+    ) -> Rect {
         let selected =
             self.cursor_in(picture).filter(|_| cx.focused && area.height > 1 && self.caption.is_none());
         let mut lines = picture.legend(remarks, area.width, area.height - u16::from(selected.is_some()), cx);
@@ -122,31 +129,24 @@ impl NodeMap {
         for (line, y) in lines.iter().zip(top..area.bottom()) {
             text::put_line(buf, area.x, y, area.width, line, cx.glyphs);
         }
+        frame::below(area, usize::from(top - area.y) + lines.len())
     }
 }
 
-/// Returns what the selection and the state of the session make relevant.
-fn topic(cx: &Cx<'_>) -> Topic {
-    if finished_what_if(cx.view).is_some() {
-        return Topic::WhatIf;
-    }
-    let is_paused = cx.view.run_state == RunState::Paused;
-    // Cycles that follow each other at the rate of frames would flicker. A live session runs even while it is idle.
-    let is_idle =
-        cx.view.live.is_some() && cx.view.fork_view.is_none() && cx.view.scheduler.counts.active == 0;
-    let trace = cx.view.scheduler.cycle.as_ref().filter(|_| is_paused || is_idle);
-    // After a preemption, the pod fits where its victims were, which would contradict the cycle beside the map.
-    let is_current = |trace: &CycleTrace| {
-        !trace.outcome.is_final() || trace.preemption().is_some_and(|evidence| evidence.selected.is_some())
-    };
-    match (cx.selected, cx.selected.and_then(Subject::pod), trace) {
-        (Some(Subject::Attempt(number)), _, Some(trace)) if *number == trace.number => Topic::Cycle,
-        (Some(Subject::Cell { .. } | Subject::Plugin { .. } | Subject::Phase(_)), _, Some(_)) => Topic::Cycle,
-        (Some(Subject::Evaluation(..)), _, Some(_)) if cx.view.certainty.is_some() => Topic::Cycle,
-        (_, Some(pod), Some(trace)) if *pod == trace.pod_key() && is_current(trace) => Topic::Cycle,
-        (_, Some(pod), _) => Topic::Pod(pod.clone()),
-        _ => Topic::Load,
-    }
+/// Fills the lines that a grid leaves with bars.
+fn render_most_notable(area: Rect, buf: &mut Buffer, picture: &Picture, cursor: Option<usize>, cx: &Cx<'_>) {
+    let body = frame::below(area, 1);
+    let Some(bars) = Bars::of_most_notable(picture, body.width, body.height) else { return };
+    let order =
+        if picture.layer.classes.iter().all(|it| it.sign == Sign::Load) { "fullest" } else { "most notable" };
+    let heading = format!(
+        "{} of {} nodes, {order} first: {}",
+        bars.n_nodes(),
+        picture.layer.nodes.len(),
+        bars.caption()
+    );
+    cx.put(buf, area.x, area.y, area.width, &heading, Role::Label);
+    bars.draw(body, buf, cursor, cx);
 }
 
 /// Returns the spot that is nearest to the one at `at` on the line that is `n_lines` away, or on the last before it.
@@ -175,8 +175,9 @@ impl Pane for NodeMap {
         let is_load = self.picture.query().is_some_and(|query| query.topic == Topic::Load);
         let subject = self.caption.as_ref().filter(|_| is_load).unwrap_or(&picture.layer.title);
         let order = self.is_ranked.then(|| String::from("sorted"));
+        let has_key = cx.focused || cx.shown.contains(&PaneId::Pending) && cx.view.fork_view.is_none();
         let way_out =
-            (cx.focused && self.is_preview(cx)).then(|| format!("{} shows the load", cx.key(Action::Back)));
+            (has_key && self.is_preview(cx)).then(|| format!("{} shows the load", cx.key(Action::Back)));
         let parts = [subject.clone()].into_iter().chain(order).chain(way_out);
         let style = cx.theme.style(Role::Muted).not_bold();
         let parts = parts.map(|part| text::span(format!(" {} {part}", cx.glyphs.dot), style));
@@ -268,7 +269,10 @@ impl Pane for NodeMap {
             let groups = if grid.per_cell > 1 || self.is_ranked { &picture.ranked } else { &picture.groups };
             (grid.draw(body, buf, &picture, groups, cursor, cx), grid.height(groups).min(body.height))
         };
-        self.render_foot(frame::below(area, height.into()), buf, &picture, &remarks, cx);
+        let rest = self.render_foot(frame::below(area, height.into()), buf, &picture, &remarks, cx);
+        if self.caption.is_none() {
+            render_most_notable(frame::below(rest, 1), buf, &picture, cursor, cx);
+        }
         self.drawn = Some((picture, spots));
     }
 

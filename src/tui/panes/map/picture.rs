@@ -2,6 +2,7 @@
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use ratatui::layout::Rect;
 use ratatui::style::Style;
@@ -13,8 +14,9 @@ use schedscope_scheduler::framework::resource::names as resources;
 use schedscope_session::SessionView;
 
 use super::grouping::{Grouping, Groups};
-use super::layer::{Layer, STATES, Topic};
+use super::layer::{Layer, STATES};
 use super::sign::Sign;
+use super::topic::Topic;
 use crate::panes::find::Find;
 use crate::panes::{Cx, names};
 use crate::theme::Role;
@@ -55,6 +57,8 @@ pub(super) struct Picture {
     pub(super) groups: Groups,
     /// The groups, with the most notable nodes first, so that the nodes that share a cell are alike.
     pub(super) ranked: Groups,
+    /// All nodes in that order, each with its column.
+    pub(super) most_notable: Vec<(usize, usize)>,
     /// The phrases about each row, most important first.
     pub(super) notes: Vec<Vec<Phrase>>,
     /// Whether each node passes the filter.
@@ -66,17 +70,20 @@ impl Picture {
         let layer = Layer::new(&query.topic, view);
         let groups = Groups::new(&layer.nodes, &query.grouping, query.limits);
         let is_match: Vec<bool> = (0..layer.nodes.len()).map(|node| is_match(&layer, node, query)).collect();
+        let rank = |at: &usize| (!is_match[*at], layer.marks[*at].class, Reverse(layer.marks[*at].level));
         let mut ranked = groups.clone();
         for block in ranked.blocks.iter_mut().flatten() {
-            block.sort_by_key(|at| (!is_match[*at], layer.marks[*at].class, Reverse(layer.marks[*at].level)));
+            block.sort_by_key(rank);
         }
+        let mut most_notable: Vec<_> = groups.by_column().collect();
+        most_notable.sort_by_key(|(_, node)| rank(node));
         let notes = groups.blocks.iter().map(|row| row_note(&layer, &row.concat())).collect();
-        Self { layer, groups, ranked, notes, is_match }
+        Self { layer, groups, ranked, most_notable, notes, is_match }
     }
 
     /// Returns the glyph of a node and its style.
     pub(super) fn cell(&self, node: usize, cx: &Cx<'_>) -> (&'static str, Style) {
-        let sign = self.layer.class_of(node).map_or(Sign::Circle, |class| class.sign);
+        let sign = self.layer.class_of(node).map_or(Sign::NotEvaluated, |class| class.sign);
         let (glyph, style) = sign.draw(self.layer.marks[node].level, cx);
         if self.is_match[node] { (glyph, style) } else { (cx.glyphs.skip, cx.theme.style(Role::BarFree)) }
     }
@@ -218,9 +225,9 @@ fn row_note(layer: &Layer, nodes: &[usize]) -> Vec<Phrase> {
 }
 
 /// Returns the total requests of CPU and memory. Another resource comes first if it is the fullest.
-fn load<'n>(nodes: impl IntoIterator<Item = &'n NodeInfo>) -> Vec<Phrase> {
+fn load(nodes: impl IntoIterator<Item = Arc<NodeInfo>>) -> Vec<Phrase> {
     let mut sums: Vec<ResourceUse> = Vec::new();
-    for used in nodes.into_iter().flat_map(explain::resource_uses) {
+    for used in nodes.into_iter().flat_map(|node| explain::resource_uses(&node)) {
         match sums.iter_mut().find(|sum| sum.resource == used.resource) {
             Some(sum) => {
                 sum.requested = sum.requested.saturating_add(used.requested);

@@ -1,4 +1,4 @@
-//! The signs of the map. Each has its own shape, so that the map can be read without color.
+//! The signs of the map. Each has one meaning and its own shape, so that the map can be read without color.
 
 use ratatui::style::Style;
 
@@ -20,35 +20,41 @@ pub(super) enum Sign {
     Score,
     Winner,
     Feasible,
-    Diamond,
-    Square,
-    Dot,
-    Circle,
-    Up,
-    Down,
-    Left,
-    Right,
-    Bullet,
+    Closest,
+    Insufficient,
+    Selector,
+    NotEvaluated,
+    Taint,
+    TooSmall,
+    VolumeOrDevice,
+    Topology,
+    OtherReason,
     Cordon,
     NotReady,
+    /// A candidate for preemption that was not nominated.
+    Candidate,
     Gain,
+    Loss,
+    Blocked,
+    Disrupted,
+    Unchanged,
 }
 
 impl Sign {
     /// Returns the sign of the nodes that a plugin rejects. It is the same for every pod, so that it can be learned.
     pub(super) fn of_plugin(plugin: &str) -> Self {
         match plugin {
-            names::NODE_AFFINITY | names::NODE_NAME => Self::Dot,
+            names::NODE_AFFINITY | names::NODE_NAME => Self::Selector,
             names::NODE_UNSCHEDULABLE => Self::Cordon,
-            names::TAINT_TOLERATION => Self::Up,
-            names::NODE_RESOURCES_FIT => Self::Square,
-            names::INTER_POD_AFFINITY | names::POD_TOPOLOGY_SPREAD => Self::Right,
+            names::TAINT_TOLERATION => Self::Taint,
+            names::NODE_RESOURCES_FIT => Self::Insufficient,
+            names::INTER_POD_AFFINITY | names::POD_TOPOLOGY_SPREAD => Self::Topology,
             names::VOLUME_BINDING
             | names::VOLUME_RESTRICTIONS
             | names::VOLUME_ZONE
             | names::NODE_VOLUME_LIMITS
-            | names::DYNAMIC_RESOURCES => Self::Left,
-            _ => Self::Bullet,
+            | names::DYNAMIC_RESOURCES => Self::VolumeOrDevice,
+            _ => Self::OtherReason,
         }
     }
 
@@ -63,18 +69,23 @@ impl Sign {
             Self::Score => ("", "", Role::Text),
             Self::Winner => ("★", "*", Role::Winner),
             Self::Feasible => ("✓", "+", Role::StatusSuccess),
-            Self::Diamond => ("◆", "@", Role::Tie),
-            Self::Square => ("■", "#", Role::StatusUnresolvable),
-            Self::Dot => ("·", ".", Role::Muted),
-            Self::Circle => ("○", "o", Role::Muted),
-            Self::Up => ("▲", "^", Role::StatusPending),
-            Self::Down => ("▼", "v", Role::StatusUnschedulable),
-            Self::Left => ("◄", "<", Role::StatusWait),
-            Self::Right => ("►", ">", Role::Accent),
-            Self::Bullet => ("•", "%", Role::Warning),
+            Self::Closest => ("◆", "@", Role::Tie),
+            Self::Insufficient => ("■", "#", Role::StatusUnresolvable),
+            Self::Selector => ("·", ".", Role::Muted),
+            Self::NotEvaluated => ("○", "o", Role::Muted),
+            Self::Taint => ("▲", "^", Role::StatusPending),
+            Self::TooSmall => ("▼", "v", Role::StatusUnschedulable),
+            Self::VolumeOrDevice => ("◄", "<", Role::StatusWait),
+            Self::Topology => ("►", ">", Role::Accent),
+            Self::OtherReason => ("•", "%", Role::Warning),
             Self::Cordon => ("≡", "C", Role::StatusPending),
             Self::NotReady => ("N", "N", Role::StatusUnresolvable),
-            Self::Gain => ("▲", "^", Role::StatusSuccess),
+            Self::Candidate => ("◊", "&", Role::Tie),
+            Self::Gain => ("↑", "G", Role::StatusSuccess),
+            Self::Loss => ("↓", "L", Role::StatusUnschedulable),
+            Self::Blocked => ("B", "B", Role::Warning),
+            Self::Disrupted => ("D", "D", Role::StatusUnresolvable),
+            Self::Unchanged => ("_", "_", Role::Muted),
         }
     }
 

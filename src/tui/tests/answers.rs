@@ -1,0 +1,149 @@
+//! Tests that a screen answers for the pod and the moment that it names, with keys that reach a real session.
+
+use std::sync::Arc;
+
+use proptest::prelude::*;
+
+use schedscope_api::NamespacedName;
+use schedscope_sandbox::Sandbox;
+use schedscope_sandbox::testkit::sandboxes::{node, pod, sandbox};
+use schedscope_session::{AnalysisCommand, Backend as _, Command, SandboxBackend};
+use schedscope_tui::panes::{PaneId, Subject};
+use schedscope_tui::shell::{Effect, Shell};
+
+use super::console::{dark_shell, press, screen};
+use super::stepping::sample_after;
+
+const MEDIUM: (u16, u16) = (120, 36);
+const LARGE: (u16, u16) = (200, 60);
+
+struct Console {
+    backend: SandboxBackend,
+    shell: Shell,
+    size: (u16, u16),
+}
+
+impl Console {
+    fn new(cluster: Sandbox, size: (u16, u16)) -> Self {
+        let mut backend = SandboxBackend::new(cluster);
+        Self { shell: dark_shell(backend.view(0)), backend, size }
+    }
+
+    fn sample(size: (u16, u16)) -> Self {
+        Self::new(sample_after(0), size)
+    }
+
+    /// Presses keys, with a frame before each, and returns the last screen.
+    fn keys(&mut self, keys: &str) -> String {
+        for key in keys.split_whitespace() {
+            screen(&mut self.shell, self.size);
+            for effect in press(&mut self.shell, key) {
+                let Effect::Session(command) = effect else { continue };
+                self.backend.command(command);
+                self.shell.on_view(Arc::new(self.backend.view(0)));
+            }
+        }
+        screen(&mut self.shell, self.size)
+    }
+
+    /// Returns the pod in the title of the focused pane, which is the first line of its copy.
+    fn pod_in_title(&mut self) -> Option<NamespacedName> {
+        let effects = press(&mut self.shell, ":pane_copy");
+        let [Effect::Copy(text)] = effects.as_slice() else { panic!("{effects:?}") };
+        let mut words = text.lines().next()?.split([' ', ',']);
+        words
+            .find_map(|word| word.split_once('/'))
+            .map(|(namespace, name)| NamespacedName::new(namespace, name))
+    }
+
+    fn pod_to_fix(&mut self) -> Option<NamespacedName> {
+        press(&mut self.shell, "f").into_iter().find_map(|effect| match effect {
+            Effect::Session(Command::Analyze(AnalysisCommand::Fix(query))) => Some(query.pod),
+            _ => None,
+        })
+    }
+}
+
+#[track_caller]
+fn assert_shows(screen: &str, present: &[&str], absent: &[&str]) {
+    for text in present {
+        assert!(screen.contains(text), "no {text:?} in\n{screen}");
+    }
+    for text in absent {
+        assert!(!screen.contains(text), "{text:?} in\n{screen}");
+    }
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig::with_cases(32))]
+    #[test]
+    fn the_pod_in_an_answer_is_the_pod_in_the_title_of_the_focused_pane(
+        keys in proptest::collection::vec(
+            proptest::sample::select(["n", "s", "b", "0", "0 5", "1", "2", "3", "5", "6", "j", "G", "m", "x", "enter", "esc"].as_slice()),
+            1..14,
+        ),
+    ) {
+        let mut console = Console::sample(MEDIUM);
+        for key in keys {
+            let (pane, titled) = (console.shell.focused(), console.pod_in_title());
+            let shown = console.keys(key);
+            if console.shell.has_overlay() {
+                console.keys("esc");
+            } else if pane == PaneId::Nodes && matches!(key, "x" | "enter") {
+                prop_assert_eq!(&console.pod_in_title(), &titled, "{}", shown);
+                let stepped = console.shell.view().scheduler.cycle.as_ref().map(|it| it.pod_key());
+                if let Some(other) = stepped.filter(|pod| Some(pod) != titled.as_ref()) {
+                    assert_shows(&shown, &[], &[&format!("to schedule {other}")]);
+                }
+            }
+            let titled = console.pod_in_title();
+            if titled.is_some() || matches!(console.shell.selected(), Some(Subject::Node(_))) && console.shell.focused() == PaneId::Nodes {
+                prop_assert_eq!(console.pod_to_fix(), titled, "{}", shown);
+            }
+        }
+    }
+}
+
+#[test]
+fn a_node_that_is_opened_on_the_map_answers_for_the_pod_of_the_map() {
+    let mut console = Console::sample(MEDIUM);
+    assert_shows(&console.keys("n 0 5"), &["why each node rejects batch/report-2", "f fix"], &[]);
+    let page = console.keys("/ c - 1 enter enter");
+    let answers =
+        ["node c-1 · for batch/report-2", "Rejected by NodeResourcesFit", "possible preemption victims"];
+    assert_shows(&page, &answers, &["search-3"]);
+    assert_shows(&console.keys("enter"), &["explain batch/report-2 × c-1"], &[]);
+}
+
+#[test]
+fn escape_on_the_overview_shows_the_load_until_the_cursor_moves() {
+    let mut console = Console::sample(MEDIUM);
+    assert_shows(&console.keys("n 0"), &["why each node rejects", "esc shows the load"], &[]);
+    assert_shows(&console.keys("esc"), &["0 to 100% requested"], &["why each node rejects", "scores for"]);
+    assert_shows(&console.keys("j k"), &["why each node rejects"], &[]);
+}
+
+#[test]
+fn an_old_cycle_has_its_age_and_its_own_load_and_is_not_on_the_overview() {
+    let manifest = node("a", "4") + &pod("old", "2", "", ", nodeName: a") + &pod("web", "1", "", "");
+    let mut console = Console::new(sandbox(&manifest), LARGE);
+    assert_shows(&console.keys("n :delete_pod_old y :advance_5m"), &["cycle 1, 5m ago", "cpu 75%"], &[]);
+    let overview = console.keys("0 :create_pod_new_cpu=1 :goto_start :goto_end");
+    assert_shows(&overview, &["cpu 25%"], &["for default/web"]);
+}
+
+#[test]
+fn the_map_beside_a_cycle_counts_the_rejections_as_the_cycle_does() {
+    let shown = Console::sample(LARGE).keys("n n n n x");
+    assert_shows(&shown, &["Filter for db/postgres-2"], &["12 node selector", "12 selector"]);
+}
+
+#[test]
+fn the_fullest_nodes_fill_a_large_screen() {
+    let nodes: String = (0..61).map(|n| node(&format!("n-{n:02}"), "4")).collect();
+    let cluster = sandbox(&(nodes + &pod("load", "3", "", ", nodeName: n-57")));
+    let shown = Console::new(cluster, LARGE).keys("0");
+    let first_bar = shown.lines().skip_while(|line| !line.contains("of 61 nodes, fullest first")).nth(2);
+    assert_shows(first_bar.unwrap_or(&shown), &["n-57", "cpu 75%"], &[]);
+    assert!(shown.lines().filter(|line| line.trim_matches(['│', ' ']).is_empty()).count() < 6, "{shown}");
+}
