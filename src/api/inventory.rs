@@ -5,10 +5,12 @@
 //! warnings from it.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use crate::objects::{ObjectMeta, Pod};
 use crate::reported::Reported;
 use crate::startup::StartupError;
+use crate::workloads::WorkloadKind;
 use crate::{ClusterVersion, KubernetesVersion, NamespacedName, SelectedVersion, Str, Time, VersionSource};
 
 /// How much of a kind an input contains.
@@ -80,6 +82,19 @@ pub struct UnreadyContainer {
     pub error: Option<StartupError>,
     /// The exit code of its last run, if that failed.
     pub exit_code: Option<i32>,
+}
+
+/// What `kubectl get pods` derives from the states of a pod's containers.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct PodColumns {
+    /// The pod's UID, or an empty string if the input has none.
+    pub uid: Str,
+    /// READY, such as `1/2`.
+    pub ready: Str,
+    /// STATUS, such as `CrashLoopBackOff` or `Init:0/1`.
+    pub status: Str,
+    /// RESTARTS.
+    pub restarts: u32,
 }
 
 /// An object of the input that was not loaded because it is invalid.
@@ -175,6 +190,12 @@ pub struct Inventory {
     pub reported: Reported,
     /// The pods from a cluster that are `Pending` in the input, bound or not.
     pub pending_pods: BTreeMap<NamespacedName, PendingPod>,
+    /// The pods with container states, except those that are ready and have never restarted.
+    pub pod_columns: BTreeMap<NamespacedName, PodColumns>,
+    /// The pods that have succeeded or failed. No scheduler sees them.
+    pub finished_pods: Vec<Arc<Pod>>,
+    /// The creation times of the workloads in the input. A sandbox moves them to its own clock.
+    pub workloads_created: BTreeMap<(WorkloadKind, NamespacedName), Time>,
     /// The pods that are terminating in the input, each with the end of its grace period.
     pub terminating_pods: BTreeMap<NamespacedName, Time>,
     /// The workloads whose current generation their controller has not processed, by kind and key.

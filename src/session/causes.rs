@@ -18,6 +18,8 @@ use schedscope_sandbox::job::JobHandle;
 use schedscope_scheduler::Scheduler;
 use schedscope_scheduler::framework::meter::Meter;
 
+use crate::supplement::Supplement;
+
 /// The interval between copies while the cluster changes, unless their diagnoses exceed the [`Budget`].
 const REFRESH_INTERVAL: Duration = Duration::from_secs(1);
 /// Maximum age of the copy of an idle live cluster with Pending pods, whose ages keep growing.
@@ -54,7 +56,7 @@ impl Budget {
     }
 }
 
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+pub(crate) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
@@ -75,7 +77,7 @@ impl Cluster {
     }
 
     /// Adds to the inventory of a watched cluster what a dump would state about its pods, unless that is done.
-    fn complete_inventory(&mut self) {
+    fn complete_inventory(&mut self, supplement: Option<&Supplement>) {
         let Self::Scheduler(scheduler, inventory, now) = self else { return };
         if !inventory.is_snapshot || inventory.captured_at == Some(*now) {
             return;
@@ -87,11 +89,13 @@ impl Cluster {
             .filter_map(|pod| pod.metadata.deletion_timestamp.map(|at| (pod.key(), at)))
             .collect();
         inventory.captured_at = Some(*now);
+        if let Some(supplement) = supplement {
+            supplement.add_to(inventory, scheduler.objects(), *now);
+        }
     }
 
     /// Returns a sandbox with this state, and the time to which ages refer unless it is that of a snapshot.
-    fn into_sandbox(mut self) -> (Sandbox, Option<Time>) {
-        self.complete_inventory();
+    fn into_sandbox(self) -> (Sandbox, Option<Time>) {
         match self {
             Self::Sandbox(sandbox) => {
                 let now = sandbox.inventory().pending_pods.is_empty().then(|| sandbox.now());
@@ -111,6 +115,8 @@ fn as_listed(pod: &Pod) -> PendingPod {
     PendingPod { uid: pod.uid().clone(), node: pod.spec.node_name.clone(), created, container: None }
 }
 
+type Displaced = Mutex<BTreeMap<NamespacedName, Arc<Reason>>>;
+
 /// Finds the root causes of the Pending pods in one state of a cluster.
 #[derive(Debug)]
 pub struct Diagnoser {
@@ -120,20 +126,27 @@ pub struct Diagnoser {
     /// The latest results, newest first, because a page is built again for every view.
     recent: Mutex<VecDeque<(NamespacedName, Arc<Diagnosis>)>>,
     /// The pods that [`Self::pending`] has found to fit only alone.
-    displaced: Mutex<BTreeMap<NamespacedName, Arc<Reason>>>,
+    displaced: Arc<Displaced>,
+    supplement: Option<Arc<Supplement>>,
     budget: Arc<Budget>,
 }
 
 impl Diagnoser {
-    fn new(cluster: Cluster, budget: Arc<Budget>) -> Arc<Self> {
-        let cluster = Mutex::new(cluster);
-        Arc::new(Self {
-            cluster,
+    fn new(cluster: Cluster, budget: Arc<Budget>) -> Self {
+        Self {
+            cluster: Mutex::new(cluster),
             predictor: Mutex::default(),
             recent: Mutex::default(),
-            displaced: Mutex::default(),
+            displaced: Arc::default(),
+            supplement: None,
             budget,
-        })
+        }
+    }
+
+    /// Adds the workloads to a watched cluster as data. Those that were not read are inferred from their pods.
+    fn with_workloads(&self, sandbox: Sandbox) -> Sandbox {
+        let workloads = self.supplement.as_ref().map(|it| it.workloads.clone()).unwrap_or_default();
+        sandbox.with_controllers(Controllers::default().with_input(ClusterInput::new(&[], workloads, false)))
     }
 
     fn lock_cluster(&self) -> MutexGuard<'_, Cluster> {
@@ -146,17 +159,19 @@ impl Diagnoser {
             }
             None => {}
         }
+        cluster.complete_inventory(self.supplement.as_deref());
         cluster
     }
 
     /// Creates a diagnoser for a replayed scheduler at the time `now`.
     pub fn of_scheduler(scheduler: &Scheduler, now: Time) -> Arc<Self> {
-        Self::new(Cluster::Scheduler(Box::new(scheduler.clone()), Arc::default(), now), Arc::default())
+        Self::of_cluster(scheduler, Inventory::default(), now)
     }
 
     /// Creates a diagnoser for a watched cluster at the time `now`.
     pub(crate) fn of_cluster(scheduler: &Scheduler, inventory: Inventory, now: Time) -> Arc<Self> {
-        Self::new(Cluster::Scheduler(Box::new(scheduler.clone()), Arc::new(inventory), now), Arc::default())
+        let cluster = Cluster::Scheduler(Box::new(scheduler.clone()), Arc::new(inventory), now);
+        Arc::new(Self::new(cluster, Arc::default()))
     }
 
     /// Returns whether a diagnosis is in progress, or recent ones have used the session's share of a CPU for them.
@@ -169,8 +184,7 @@ impl Diagnoser {
     ///
     /// Costs one full evaluation, unless the pod was diagnosed recently.
     pub fn diagnose(&self, pod: &Pod) -> Option<Arc<Diagnosis>> {
-        let mut cluster = self.lock_cluster();
-        cluster.complete_inventory();
+        let cluster = self.lock_cluster();
         let state = match &*cluster {
             Cluster::Sandbox(sandbox) => ClusterState::of(sandbox),
             Cluster::Scheduler(scheduler, inventory, _) => {
@@ -202,6 +216,9 @@ impl Diagnoser {
     pub(crate) fn pending_in(&self, job: &JobHandle) -> Result<PendingReport, AnalysisError> {
         let cluster = self.lock_cluster().clone();
         let (mut sandbox, now) = cluster.into_sandbox();
+        if self.supplement.is_some() {
+            sandbox = self.budget.spend(|| self.with_workloads(sandbox));
+        }
         // The cycles of the analysis must not count toward the session's plugin latencies.
         let discarded: Arc<dyn Meter> = Latencies::new();
         sandbox.scheduler_mut().measure(&discarded);
@@ -213,17 +230,13 @@ impl Diagnoser {
         Ok(report)
     }
 
-    /// Returns a copy of the cluster without predictions. The workloads of a live or replayed cluster are inferred.
+    /// Returns a copy of the cluster without predictions.
     pub fn cluster(&self) -> Sandbox {
         let cluster = self.lock_cluster().clone();
         if let Cluster::Sandbox(sandbox) = cluster {
             return *sandbox;
         }
-        self.budget.spend(|| {
-            let (sandbox, _) = cluster.into_sandbox();
-            let input = ClusterInput::resumed(sandbox.api().objects());
-            sandbox.with_controllers(Controllers::new(0).with_input(input))
-        })
+        self.budget.spend(|| self.with_workloads(cluster.into_sandbox().0))
     }
 
     /// Returns the reason for a pod that fits alone, but not after the Pending pods ahead of it.
@@ -237,6 +250,8 @@ impl Diagnoser {
 #[derive(Debug, Default)]
 pub(crate) struct Diagnosers {
     current: Option<Current>,
+    /// Shared by the copies of a live cluster, because the last report stays on the screen until the next is done.
+    displaced: Arc<Displaced>,
     budget: Arc<Budget>,
 }
 
@@ -262,7 +277,7 @@ impl Diagnosers {
         self.current.take_if(|current| current.position != position);
         let current = self.current.get_or_insert_with(|| {
             let lifetime = position.is_none().then_some(REFRESH_INTERVAL);
-            let diagnoser = Diagnoser::new(Cluster::of_target(target), Arc::clone(&self.budget));
+            let diagnoser = Arc::new(Diagnoser::new(Cluster::of_target(target), Arc::clone(&self.budget)));
             *lock(&diagnoser.predictor) = is_observed.then(|| target.clone());
             Current { diagnoser, position, made: Instant::now(), lifetime }
         });
@@ -274,12 +289,17 @@ impl Diagnosers {
         &mut self,
         scheduler: &Scheduler,
         inventory: &Arc<Inventory>,
+        supplement: Option<Arc<Supplement>>,
         now: Time,
     ) -> Arc<Diagnoser> {
         let current = self.current.get_or_insert_with(|| {
             let cluster = Cluster::Scheduler(Box::new(scheduler.clone()), Arc::clone(inventory), now);
             let lifetime = (scheduler.n_pending() > 0).then_some(AGE_INTERVAL);
-            let diagnoser = Diagnoser::new(cluster, Arc::clone(&self.budget));
+            let diagnoser = Arc::new(Diagnoser {
+                supplement,
+                displaced: Arc::clone(&self.displaced),
+                ..Diagnoser::new(cluster, Arc::clone(&self.budget))
+            });
             Current { diagnoser, position: None, made: Instant::now(), lifetime }
         });
         Arc::clone(&current.diagnoser)
@@ -290,6 +310,11 @@ impl Diagnosers {
         if let Some(current) = &mut self.current {
             current.lifetime = Some(REFRESH_INTERVAL);
         }
+    }
+
+    /// Makes the next view use a new diagnoser.
+    pub(crate) fn discard(&mut self) {
+        self.current = None;
     }
 
     /// Returns the time until the diagnoser expires. Each new one makes the console repeat its diagnoses, so expensive

@@ -84,8 +84,6 @@ pub enum CommandError {
     LiveEdit,
     #[error("time cannot be controlled in a live cluster")]
     LiveTime,
-    #[error("what-if analysis requires a sandbox: run :fork first")]
-    LiveWhatIf,
     #[error("the cluster is not synced yet: not every kind has been listed")]
     NotSynced,
     #[error(transparent)]
@@ -118,7 +116,6 @@ impl CommandError {
             | Self::AlreadyRecording
             | Self::NotRecording
             | Self::LiveTime
-            | Self::LiveWhatIf
             | Self::NotSynced
             | Self::PredictedToFit { .. }
             | Self::AlreadyArmed

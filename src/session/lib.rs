@@ -13,6 +13,7 @@ mod causes;
 mod command;
 mod editor;
 mod error;
+mod fetcher;
 pub mod flight;
 mod handle;
 mod input;
@@ -23,6 +24,7 @@ mod sandbox;
 mod scan;
 pub mod serving;
 mod spawn;
+mod supplement;
 mod view;
 
 pub use backend::{Backend, Notices, Refresh};
@@ -33,6 +35,7 @@ pub use command::{
 };
 pub use editor::{EditorCommand, Responder, Response};
 pub use error::CommandError;
+pub use fetcher::{Fetched, Fetcher};
 pub use handle::SessionHandle;
 pub use input::{InputView, LoadMessages};
 pub use recording::RecordingControl;
@@ -42,6 +45,7 @@ pub use sandbox::explained::{Explained, HistorySubject};
 pub use scan::{Scan, SpawnError};
 pub use schedscope_observation::RECONSTRUCTED_CYCLE;
 pub use spawn::{spawn_replay, spawn_sandbox, spawn_served};
+pub use supplement::Supplement;
 pub use view::{
     AnalysisResult, ForkView, Notice, NoticeLevel, Numbered, RecorderView, ReplayView, RunState, SessionView,
     WhatIfStatus, WhatIfView,

@@ -27,6 +27,7 @@ use schedscope_scheduler::view::View;
 
 use crate::causes::Diagnoser;
 use crate::command::Speed;
+use crate::fetcher::Fetcher;
 use crate::flight::OutputStatus;
 use crate::input::{InputView, LoadMessages};
 use crate::sandbox::explained::Explained;
@@ -95,6 +96,8 @@ pub struct SessionView {
     pub inspected: Option<Arc<Inspected>>,
     /// Finds the causes for Pending pods. While the session runs, its state is up to a second older than the view.
     pub diagnoser: Option<Arc<Diagnoser>>,
+    /// Reads what is not watched. Set while `live` shows the present; a console cannot make `serve` list its cluster.
+    pub fetcher: Option<Arc<Fetcher>>,
     /// The latest branch comparison.
     pub comparison: Option<Numbered<BranchComparison>>,
     /// The result of the latest fix or capacity analysis.
@@ -140,6 +143,7 @@ impl SessionView {
             latency: None,
             inspected: None,
             diagnoser: None,
+            fetcher: None,
             comparison: None,
             analysis: None,
             what_if: None,

@@ -126,11 +126,11 @@ pub const COMMANDS: &[CommandInfo] = commands! {
     "show" "PANE|input" [Pane] "Show a pane or the input's warnings" => console::show;
     "pods" "[NAMESPACE]" [] "List the pods" => console::list;
     "deploy" "[NAMESPACE]" [] "List the Deployments" => console::list;
-    "sts" "[NAMESPACE]" [] "List the StatefulSets" => console::list;
+    "get" "KIND [NAMESPACE]" [] "List sts, ds, rs, jobs, cronjobs or pvc; KIND alone works too" => console::list;
     "workloads" "[NAMESPACE]" [] "List the workloads of all kinds" => console::list;
     "pdb" "[NAMESPACE]" [] "List the PodDisruptionBudgets" => console::list;
     "events" "[NAMESPACE]" [] "List the Events" => console::list;
-    "ns" "[NAME]" [] "List the namespaces" => console::list;
+    "ns" "[NAME | all]" [] "List the namespaces, or limit the lists to one" => console::list;
     "run" "[to CONDITION | outcome | placement]" [Word] "Run continuously, or until something happens"
         => history::run;
     "cycle" "[pick [NODE]]" [Word Node] "Run a scheduling cycle, or pick the node of a paused one" => edit::cycle;
@@ -202,7 +202,7 @@ fn resolve_alias(alias: &str) -> Option<&'static str> {
         "q" | "q!" | "exit" => "quit",
         "h" => "help",
         "nodes" | "node" | "no" => "show nodes",
-        _ => ResourceKind::parse(alias)?.command(),
+        _ => return None,
     })
 }
 
@@ -220,6 +220,11 @@ enum Resolved<'a> {
 fn resolve(line: &str) -> Result<Resolved<'_>, CommandLineError> {
     let mut words = schedscope_sandbox::edit::command_words(line).into_iter();
     let typed = words.next().ok_or(CommandLineError::Empty)?;
+    if let (None, Some(_), Some(get)) =
+        (CommandInfo::find(typed), ResourceKind::parse(typed), CommandInfo::find("get"))
+    {
+        return Ok(Resolved::Command(get, [typed].into_iter().chain(words).collect()));
+    }
     let mut head = resolve_alias(typed).unwrap_or(typed).split(' ');
     let name = head.next().unwrap_or(typed);
     let args: Vec<&str> = head.chain(words).collect();

@@ -66,7 +66,8 @@ pub(crate) fn notice_lines(
     cx: &ChromeCx<'_>,
 ) -> Vec<Span<'static>> {
     let notice = notice.map(|(level, sentence)| match level {
-        NoticeLevel::Info => (format!("{} {sentence}", cx.glyphs.success), Role::Info),
+        // It may say that nothing was done, so it has no check mark.
+        NoticeLevel::Info => (format!("{} {sentence}", cx.glyphs.dot), Role::Info),
         NoticeLevel::Warning => (format!("{} {sentence}", cx.glyphs.error), Role::Warning),
         NoticeLevel::Error => (format!("{} {sentence}", cx.glyphs.failure), Role::Error),
     });

@@ -51,6 +51,7 @@ mod signals;
 pub mod suggest;
 pub mod terminal;
 pub mod theme;
+mod unwatched;
 pub mod widgets;
 
 pub use exit::{ExitReason, TuiError};

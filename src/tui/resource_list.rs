@@ -13,52 +13,41 @@ use schedscope_session::SessionView;
 pub enum ResourceKind {
     #[default]
     Pods,
-    Deployments,
-    StatefulSets,
-    /// The workloads of all kinds.
-    Workloads,
+    /// The workloads of one kind, or of all.
+    Workloads(Option<WorkloadKind>),
+    PersistentVolumeClaims,
     PodDisruptionBudgets,
     Events,
     Namespaces,
 }
 
+/// Each kind with its plural and its short names, as in kubectl and k9s.
+const NAMES: [(ResourceKind, &str, &[&str]); 12] = [
+    (ResourceKind::Pods, "pods", &["po"]),
+    (ResourceKind::Workloads(Some(WorkloadKind::Deployment)), "deployments", &["deploy", "dp"]),
+    (ResourceKind::Workloads(Some(WorkloadKind::StatefulSet)), "statefulsets", &["sts"]),
+    (ResourceKind::Workloads(Some(WorkloadKind::DaemonSet)), "daemonsets", &["ds"]),
+    (ResourceKind::Workloads(Some(WorkloadKind::ReplicaSet)), "replicasets", &["rs"]),
+    (ResourceKind::Workloads(Some(WorkloadKind::Job)), "jobs", &[]),
+    (ResourceKind::Workloads(Some(WorkloadKind::CronJob)), "cronjobs", &["cj"]),
+    (ResourceKind::Workloads(None), "workloads", &["wk"]),
+    (ResourceKind::PersistentVolumeClaims, "persistentvolumeclaims", &["pvc", "pvcs"]),
+    (ResourceKind::PodDisruptionBudgets, "poddisruptionbudgets", &["pdb", "pdbs"]),
+    (ResourceKind::Events, "events", &["ev"]),
+    (ResourceKind::Namespaces, "namespaces", &["ns"]),
+];
+
 impl ResourceKind {
-    const ALL: [Self; 7] = [
-        Self::Pods,
-        Self::Deployments,
-        Self::StatefulSets,
-        Self::Workloads,
-        Self::PodDisruptionBudgets,
-        Self::Events,
-        Self::Namespaces,
-    ];
-
-    /// Returns the command, the plural and another short name, as in kubectl and k9s.
-    const fn names(self) -> [&'static str; 3] {
-        match self {
-            Self::Pods => ["pods", "pods", "po"],
-            Self::Deployments => ["deploy", "deployments", "dp"],
-            Self::StatefulSets => ["sts", "statefulsets", "sts"],
-            Self::Workloads => ["workloads", "workloads", "wk"],
-            Self::PodDisruptionBudgets => ["pdb", "poddisruptionbudgets", "pdbs"],
-            Self::Events => ["events", "events", "ev"],
-            Self::Namespaces => ["ns", "namespaces", "ns"],
-        }
+    pub(crate) fn plural(self) -> &'static str {
+        NAMES.iter().find(|(kind, ..)| *kind == self).map_or("workloads", |(_, plural, _)| plural)
     }
 
-    pub(crate) const fn command(self) -> &'static str {
-        self.names()[0]
-    }
-
-    pub(crate) const fn plural(self) -> &'static str {
-        self.names()[1]
-    }
-
-    /// Parses any of the names, or the singular. Other kinds of workloads are listed with all workloads.
+    /// Parses any of the names, or the singular.
     pub(crate) fn parse(name: &str) -> Option<Self> {
-        let is_named =
-            |kind: &Self| kind.names().contains(&name) || kind.plural().strip_suffix('s') == Some(name);
-        Self::ALL.into_iter().find(is_named).or(WorkloadKind::from_name(name).map(|_| Self::Workloads))
+        let found = NAMES.iter().find(|(_, plural, short)| {
+            *plural == name || plural.strip_suffix('s') == Some(name) || short.contains(&name)
+        });
+        found.map(|(kind, ..)| *kind)
     }
 }
 

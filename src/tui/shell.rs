@@ -16,8 +16,8 @@ use ratatui::layout::{Position, Rect};
 
 use schedscope_analysis::explain::glossary::session_entries;
 use schedscope_analysis::explain::{PodLocation, locate_pod};
-use schedscope_api::NamespacedName;
 use schedscope_api::summary::counted;
+use schedscope_api::{NamespacedName, Str};
 use schedscope_debugger::Step;
 use schedscope_debugger::inspect::{Inspect, InspectResult};
 use schedscope_sandbox::edit::{Edit, EditTarget};
@@ -46,6 +46,7 @@ use crate::overlays::{Overlay, OverlayCx, OverlayOutcome};
 use crate::panes::inspector::InspectorPane;
 use crate::panes::{Outcome, Pane, PaneId, Request, Subject};
 use crate::prepared::{Job, Jobs};
+use crate::resource_list::ResourceList;
 use crate::settings::Appearance;
 use crate::suggest::nearest;
 use crate::theme::Theme;
@@ -114,6 +115,8 @@ pub struct Shell {
     overlays: OverlayStack,
     lesson: Option<LessonPanel>,
     screen: ScreenMap,
+    /// The namespace of the lists that name none, or `None` for all.
+    namespace: Option<Str>,
     /// The number of the last canceled job, or 0 if there is none.
     canceled_job: u64,
     /// The effects of the input that is being handled.
@@ -144,6 +147,7 @@ impl Shell {
             workspace,
             overlays: OverlayStack::default(),
             lesson: None,
+            namespace: None,
             screen: ScreenMap::default(),
             canceled_job: 0,
             effects: Vec::new(),
@@ -344,7 +348,11 @@ impl Shell {
         self.screen.is_outdated |= mem::take(&mut self.model.has_welcome);
         let of_lesson = self.lesson.as_ref().and_then(LessonPanel::contexts).unwrap_or_default();
         let of_screen = || [of_lesson, &self.workspace.contexts()].concat();
-        let contexts = self.overlays.contexts().map_or_else(of_screen, <[_]>::to_vec);
+        let mut contexts = self.overlays.contexts().map_or_else(of_screen, <[_]>::to_vec);
+        // As in k9s, these letters sort a list of resources.
+        if self.focused() == PaneId::Resources && matches!(key.typed(), Some('A'..='Z')) {
+            contexts.retain(|context| *context != Context::Stepper);
+        }
         match (self.model.appearance.keymap.lookup(&contexts, key).cloned(), key.typed()) {
             (Some(Target::Action(action)), _) => self.dispatch_key(action),
             // Overlays share the list context with the panes, but commands apply only to the panes.
@@ -688,6 +696,14 @@ impl Shell {
                 self.overlays.open_message("rules", commands::rule_report(&self.model.view.rules))
             }
             ParsedCommand::Input => self.overlays.open_message("input", input::report(&self.model.view)),
+            ParsedCommand::ListInNamespace(kind) => {
+                let list = ResourceList { kind, namespace: self.namespace.clone(), owner: None };
+                self.workspace.open_list(&list, &self.model);
+            }
+            ParsedCommand::UseNamespace(namespace) => {
+                self.namespace = namespace;
+                self.execute("pods");
+            }
             ParsedCommand::List(list) => self.workspace.open_list(&list, &self.model),
         }
     }

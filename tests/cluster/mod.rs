@@ -26,6 +26,7 @@ mod faults;
 mod flight;
 mod harness;
 mod history;
+mod lists;
 mod manifests;
 mod metrics;
 mod observe;

@@ -9,7 +9,7 @@ use crate::support::wait::wait_for;
 const RBAC: &str = "rbac.authorization.k8s.io";
 
 /// Grants `user` read access to core resources, in a namespace or cluster-wide.
-fn grant(cluster: &ControlPlane, user: &str, resource: &str, namespace: Option<&str>) {
+pub fn grant(cluster: &ControlPlane, user: &str, resource: &str, namespace: Option<&str>) {
     let (version, name) = (format!("{RBAC}/v1"), format!("{user}-{resource}"));
     let rule = json!({"apiGroups": [""], "resources": [resource], "verbs": ["get", "list", "watch"]});
     let role =

@@ -11,7 +11,7 @@ use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::job::{Canceled, JobHandle};
 
 use super::identity::Identities;
-use super::report::{PendingGroup, PendingPod, PendingReport, Reason};
+use super::report::{Displacement, PendingGroup, PendingPod, PendingReport, Reason};
 use super::together;
 use crate::analysis::{Analysis, AnalysisError};
 use crate::assumed::{self, Answer, Aspect, RecordedVerdict, Warnings};
@@ -214,6 +214,11 @@ fn fit_together(base: &Sandbox, entries: &mut [DiagnosedPod<'_>], job: &JobHandl
     }
     let pods: Vec<&Arc<Pod>> = fitting.iter().map(|entry| entry.pod).collect();
     let after = together::schedule(base, &pods, job)?;
+    let bound = pods
+        .iter()
+        .filter_map(|pod| after.scheduler().objects().pods.get(&pod.key()))
+        .filter(|pod| pod.is_assigned());
+    let placed: Arc<[Arc<Pod>]> = bound.chain(after.scheduler().assumed_pods()).cloned().collect();
     let mut known: BTreeMap<Option<usize>, Option<Arc<Reason>>> = BTreeMap::new();
     for entry in fitting {
         let pod = after.scheduler().objects().pods.get(&entry.pod.key());
@@ -221,7 +226,13 @@ fn fit_together(base: &Sandbox, entries: &mut [DiagnosedPod<'_>], job: &JobHandl
         let left = pod.filter(|pod| !pod.is_assigned() && pod.status.nominated_node_name.is_empty());
         let Some(pod) = left else { continue };
         let displaced = known.entry(entry.identity).or_insert_with(|| {
-            diagnose(ClusterState::of(&after), pod).cause().cloned().map(|it| Arc::new(Reason::Displaced(it)))
+            let diagnosis = diagnose(ClusterState::of(&after), pod);
+            let (cause, placed) = (diagnosis.cause()?.clone(), Arc::clone(&placed));
+            Some(Arc::new(Reason::Displaced(Box::new(Displacement {
+                cause,
+                funnel: diagnosis.funnel,
+                placed,
+            }))))
         });
         if let Some(reason) = displaced {
             entry.reason = Arc::clone(reason);

@@ -3,10 +3,11 @@
 use std::fmt;
 use std::sync::Arc;
 
+use schedscope_api::objects::Pod;
 use schedscope_api::{Duration, NamespacedName, Str, Time};
 
 use crate::assumed::Warnings;
-use crate::causes::{Cause, OutsideCause, WorkloadName, as_clause};
+use crate::causes::{Cause, Funnel, OutsideCause, WorkloadName, as_clause};
 use crate::explain::counted;
 
 /// The Pending pods of a cluster.
@@ -54,7 +55,7 @@ impl PendingGroup {
     pub fn clause(&self) -> String {
         self.with_similar(&match &*self.reason {
             Reason::Blocked(cause) => cause.brief(),
-            Reason::Displaced(cause) => displaced(&cause.brief()),
+            Reason::Displaced(it) => displaced(&it.cause.brief()),
             other => other.to_string(),
         })
     }
@@ -94,7 +95,7 @@ pub enum Reason {
     /// The pod stays Pending.
     Blocked(Cause),
     /// The pod fits alone, but not once the Pending pods ahead of it in the queue are scheduled.
-    Displaced(Cause),
+    Displaced(Box<Displacement>),
     /// The pod fits, together with the other pods that do.
     Fits {
         /// Whether the cluster's scheduler has rejected the pod.
@@ -112,6 +113,17 @@ pub enum Reason {
     NotEvaluated,
 }
 
+/// Why a pod does not fit once the Pending pods ahead of it are scheduled.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Displacement {
+    /// The root cause in that state.
+    pub cause: Cause,
+    /// Why each node is ruled out in that state.
+    pub funnel: Funnel,
+    /// The Pending pods that have a node in that state.
+    pub placed: Arc<[Arc<Pod>]>,
+}
+
 impl Reason {
     /// The values of [`Self::code`] that are not the code of a [`Cause`].
     pub const CODES: &[&str] = &["fits", "fits-alone", "fits-by-preemption", "not-evaluated"];
@@ -119,7 +131,8 @@ impl Reason {
     /// Returns the stable code.
     pub fn code(&self) -> &'static str {
         match self {
-            Self::Blocked(cause) | Self::Displaced(cause) => cause.code(),
+            Self::Blocked(cause) => cause.code(),
+            Self::Displaced(it) => it.cause.code(),
             Self::Fits { .. } | Self::Assumed(_) => "fits",
             Self::FitsAlone => "fits-alone",
             Self::Preempts(_) => "fits-by-preemption",
@@ -163,7 +176,7 @@ impl fmt::Display for Reason {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Blocked(cause) => cause.fmt(f),
-            Self::Displaced(cause) => f.write_str(&displaced(&cause.to_string())),
+            Self::Displaced(it) => f.write_str(&displaced(&it.cause.to_string())),
             Self::Fits { is_rejected: false } => f.write_str("Fits, and is not scheduled yet"),
             Self::Fits { is_rejected: true } => {
                 f.write_str("Fits in the simulation, but the cluster's scheduler has rejected it")

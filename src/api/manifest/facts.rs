@@ -240,7 +240,7 @@ pub(super) fn unready_container(nodes: &[Node<'_>], root: usize) -> Option<Unrea
 }
 
 /// Returns whether a container status belongs to an init container with the restart policy `Always`.
-fn is_sidecar(nodes: &[Node<'_>], root: usize, status: usize) -> bool {
+pub(super) fn is_sidecar(nodes: &[Node<'_>], root: usize, status: usize) -> bool {
     let list = get_path(nodes, root, &["spec", "initContainers"]);
     list.into_iter().flat_map(|list| items(nodes, list)).any(|container| {
         text_at(nodes, container, &["name"]) == text_at(nodes, status, &["name"])

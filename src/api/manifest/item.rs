@@ -9,7 +9,7 @@ use super::interner::Interner;
 use super::limits::DecodeBudget;
 use super::tree::Problem;
 use crate::dump::{DumpMetadata, SchedulerPod};
-use crate::inventory::{FailureEvent, PendingPod, SchedulingEvent, UnreadyContainer};
+use crate::inventory::{FailureEvent, PendingPod, PodColumns, SchedulingEvent, UnreadyContainer};
 use crate::objects::ObjectMeta;
 use crate::reported::{ObjectId, ReportedObject};
 use crate::workloads::ControllerObject;
@@ -247,6 +247,7 @@ pub(super) struct DecodedObject {
     pub observed: Option<Time>,
     /// The container that holds up a Pending pod.
     pub unready_container: Option<Box<UnreadyContainer>>,
+    pub pod_columns: Option<Box<PodColumns>>,
     pub offset: usize,
     /// Whether a namespace was removed because the kind is cluster-scoped.
     pub namespace_dropped: bool,

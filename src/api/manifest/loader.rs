@@ -21,6 +21,7 @@ use super::parts::{field_place, unquoted_place};
 use super::{document, replicas, schema, uids};
 use crate::custom_workloads::classify_by_dependents;
 use crate::inventory::SkippedObject;
+use crate::workloads::ControllerObject;
 use crate::{NamespacedName, Object, Str, control_plane};
 
 /// Maximum number of scheduler pods with different flags that are collected. A cluster has one or two.
@@ -506,6 +507,15 @@ impl Loader {
                     .terminating_pods
                     .extend(pod.metadata.deletion_timestamp.map(|at| (pod.key(), at)));
             }
+            loaded
+                .inventory
+                .pod_columns
+                .extend(decoded.pod_columns.as_deref().map(|it| (decoded.key(), it.clone())));
+            if let Some(ControllerObject::Workload(workload)) = &decoded.controller_object {
+                let created =
+                    workload.metadata.creation_timestamp.map(|at| ((workload.kind(), workload.key()), at));
+                loaded.inventory.workloads_created.extend(created);
+            }
             let prefix = decoded.has_generated_name.then(|| decoded.key());
             let DecodedObject { kind, object, controller_object, offset, .. } = *decoded;
             if let Some(prefix) = prefix {
@@ -517,7 +527,10 @@ impl Loader {
             loaded.controller_objects.extend(controller_object);
             let Some(object) = object else { continue };
             match &object {
-                Object::Pod(pod) if pod.is_terminal() => loaded.report.finished_pods += 1,
+                Object::Pod(pod) if pod.is_terminal() => {
+                    loaded.report.finished_pods += 1;
+                    loaded.inventory.finished_pods.push(Arc::clone(pod));
+                }
                 Object::Namespace(namespace) => {
                     namespaces.insert(namespace.metadata.name.clone());
                 }

@@ -27,6 +27,7 @@ mod loader;
 mod object;
 mod observations;
 mod parts;
+mod pod_columns;
 mod replicas;
 mod scalar;
 mod schema;

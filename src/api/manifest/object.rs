@@ -386,6 +386,10 @@ impl<'t> ObjectReader<'t, '_> {
         let is_pending = matches!(&object, Some(Object::Pod(pod)) if pod.status.phase == "Pending");
         let unready_container = is_pending.then(|| facts::unready_container(self.nodes, root)).flatten();
         into.items.push(Item::Object(Box::new(DecodedObject {
+            pod_columns: match &object {
+                Some(Object::Pod(pod)) => super::pod_columns::read(self.nodes, root, pod).map(Box::new),
+                _ => None,
+            },
             unready_container: unready_container.map(Box::new),
             kind: name.into(),
             has_generated_name: self.name_prefix(root).is_some(),
@@ -429,6 +433,7 @@ impl<'t> ObjectReader<'t, '_> {
                 has_generated_name: self.name_prefix(root).is_some(),
                 object: None,
                 unready_container: None,
+                pod_columns: None,
                 observed: None,
                 controller_object: Some(ControllerObject::Workload(workload)),
                 offset: self.offset(root),

@@ -37,7 +37,8 @@ pub(super) fn make_unique(loaded: &mut Loaded) {
     let pods = inventory.pending_pods.values_mut().map(|pod| &mut pod.uid);
     let attempts = inventory.scheduling_events.values_mut().map(|event| &mut event.pod_uid);
     let failures = inventory.failure_events.values_mut().flatten().map(|event| &mut event.uid);
-    for uid in pods.chain(attempts).chain(failures).chain(inventory.reported.uids_mut()) {
+    let columns = inventory.pod_columns.values_mut().map(|pod| &mut pod.uid);
+    for uid in pods.chain(columns).chain(attempts).chain(failures).chain(inventory.reported.uids_mut()) {
         if shared.contains(&**uid) {
             *uid = "".into();
         }

@@ -50,6 +50,13 @@ macro_rules! for_each_large_field {
 }
 
 impl Pod {
+    /// Returns the number of containers and sidecars (KEP-753), which are those that can be ready.
+    pub fn n_lasting_containers(&self) -> usize {
+        let sidecars =
+            self.spec.init_containers.iter().filter(|it| it.restart_policy.as_deref() == Some("Always"));
+        self.spec.containers.len() + sidecars.count()
+    }
+
     /// Shares the memory of the large fields that are equal in `other`, which is usually an earlier version of the pod.
     /// The pod's value does not change.
     pub fn share_fields_with(&mut self, other: &Self) {

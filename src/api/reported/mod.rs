@@ -34,6 +34,11 @@ impl ObjectId {
         Self { key: NamespacedName::new(namespace, name), kind: kind.into() }
     }
 
+    /// Returns the kind and the key.
+    pub fn parts(&self) -> (&str, &NamespacedName) {
+        (&self.kind, &self.key)
+    }
+
     /// Returns the kind and the name, as in `Pod web-0`.
     pub fn label(&self) -> String {
         format!("{} {}", self.kind, self.key.name)
@@ -119,6 +124,11 @@ pub struct Reported {
 }
 
 impl Reported {
+    /// Returns every observation with its object.
+    pub fn observations(&self) -> impl Iterator<Item = (&ObjectId, &Observation)> {
+        self.objects.iter().flat_map(|(id, object)| object.observations.iter().map(move |it| (id, it)))
+    }
+
     /// Merges what an Event or a manifest states about an object into what is known.
     pub(crate) fn add(&mut self, id: ObjectId, new: ReportedObject) {
         let is_cluster_scoped = &*id.key.namespace == "default";

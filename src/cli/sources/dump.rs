@@ -5,7 +5,7 @@ use schedscope_api::inventory::UnusedSetting;
 use schedscope_api::manifest::{Loaded, Source};
 use schedscope_cluster::connect::Target;
 use schedscope_cluster::exec_auth::Terminal;
-use schedscope_cluster::list::{ReadOptions, read_cluster};
+use schedscope_cluster::list::{ReadOptions, ReadScope, read_cluster};
 use schedscope_scheduler::config::{Gate, PortedGates, Release};
 
 use crate::cli::flags::{ConnectionArgs, InputArgs};
@@ -39,6 +39,7 @@ pub(crate) fn read_options(
     program: &Program,
 ) -> ReadOptions {
     ReadOptions {
+        scope: ReadScope::Whole,
         namespace: namespace.unwrap_or(client.default_namespace()).to_owned(),
         annotations: program.registry.annotations().map(str::to_owned).collect(),
         has_template_digests: stays_in_memory,

@@ -5,6 +5,7 @@
 mod discovery;
 mod poller;
 mod requests;
+mod rows;
 mod schedulers;
 
 use std::collections::BTreeSet;
@@ -25,7 +26,9 @@ use crate::clock;
 pub(crate) use discovery::served_version;
 use discovery::{Discovery, ServedResource};
 pub use poller::ClusterPoller;
-use requests::RequestError;
+use requests::Form;
+pub use requests::RequestError;
+pub use rows::{EventRow, EventRows, PodRows, read_event_rows, read_pod_rows};
 use schedulers::SchedulerFinder;
 pub use schedulers::read_schedulers;
 
@@ -39,9 +42,31 @@ const WORKLOADS: &[(&str, &str, &str)] = &[
 /// Maximum number of custom kinds to list. Any user who can create a pod can name an owner of any kind.
 const MAX_CUSTOM_KINDS: usize = 100;
 
+/// The kinds that a scheduler watches without the templates, conditions or container states that explain a pod.
+const PARTLY_WATCHED: [Kind; 5] =
+    [Kind::Pod, Kind::Node, Kind::ReplicaSet, Kind::StatefulSet, Kind::PersistentVolumeClaim];
+
+/// How much of a cluster is read.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ReadScope {
+    /// All that a dump has.
+    Whole,
+    /// What a scheduler's watches lack. Only the Pending pods are listed.
+    Unwatched,
+}
+
+impl ReadScope {
+    fn includes(self, resource: &ResourceType) -> bool {
+        let kind = Kind::ALL.iter().find(|kind| kind.as_str() == resource.kind);
+        self == Self::Whole || kind.is_none_or(|kind| PARTLY_WATCHED.contains(kind))
+    }
+}
+
 /// Options for reading a cluster.
 #[derive(Clone, Debug)]
 pub struct ReadOptions {
+    /// Which objects are listed.
+    pub scope: ReadScope,
     /// The namespace to list if a kind is forbidden across all namespaces.
     pub namespace: String,
     /// Annotations to retain in addition to those that schedscope reads.
@@ -109,6 +134,9 @@ pub async fn read_cluster(client: &Client, options: &ReadOptions) -> Result<Clus
     let mut known = BTreeSet::new();
     for resource in built_in_resources() {
         known.insert((api_group(&resource.api_version).to_owned(), resource.kind.clone()));
+        if !options.scope.includes(&resource) {
+            continue;
+        }
         let served = discovery.find_built_in(&resource).await;
         let outcome = match served {
             Some(served) => reader.read(served).await,
@@ -131,6 +159,9 @@ pub async fn read_cluster(client: &Client, options: &ReadOptions) -> Result<Clus
         }
     }
     let Reader { mut dump, schedulers, .. } = reader;
+    if options.scope == ReadScope::Unwatched {
+        return Ok(dump);
+    }
     let (schedulers, config_maps) = schedulers.read_configurations(client).await;
     dump.metadata.schedulers = schedulers;
     dump.lists.extend(config_maps);
@@ -202,8 +233,12 @@ impl Reader<'_> {
         const MAX_RESTARTS: usize = 2;
         let path = requests::path(&resource.api_version, namespace, &resource.resource, None);
         let (mut items, mut token, mut n_restarts) = (Vec::new(), String::new(), 0);
+        let form = match (self.options.scope, resource.api_version.as_str(), resource.kind.as_str()) {
+            (ReadScope::Unwatched, "v1", "Pod") => Form::Matching("status.phase=Pending"),
+            _ => Form::Objects,
+        };
         loop {
-            match requests::page(self.client, &path, &std::mem::take(&mut token)).await {
+            match requests::page(self.client, &path, form, &std::mem::take(&mut token)).await {
                 Ok(page) => {
                     items.extend(page.items.into_iter().filter_map(|object| self.reduce(resource, object)));
                     token = page.metadata.continue_.unwrap_or_default();

@@ -25,13 +25,17 @@ const RESERVED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b
 
 /// A failed request.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub(super) enum RequestError {
+pub enum RequestError {
+    /// The user lacks the permission.
     #[error("forbidden")]
     Forbidden,
+    /// The resource is not served.
     #[error("not found")]
     NotFound,
+    /// The server no longer has the snapshot of the first page.
     #[error("the continue token of the list expired")]
     Expired,
+    /// Any other failure, with its message.
     #[error("{0}")]
     Other(String),
 }
@@ -41,8 +45,22 @@ pub(super) enum RequestError {
 pub(super) struct Page {
     #[serde(default, deserialize_with = "nullable")]
     pub metadata: ListMeta,
-    #[serde(deserialize_with = "nullable")]
+    /// The objects, or the rows of a Table.
+    #[serde(alias = "rows", deserialize_with = "nullable")]
     pub items: Vec<Value>,
+    /// The columns of a Table.
+    #[serde(default, rename = "columnDefinitions", deserialize_with = "nullable")]
+    pub columns: Vec<Value>,
+}
+
+/// What a list returns.
+#[derive(Clone, Copy)]
+pub(super) enum Form<'a> {
+    Objects,
+    /// The objects that match this field selector.
+    Matching(&'a str),
+    /// The rows that kubectl prints.
+    Table,
 }
 
 /// Escapes a path segment or a query value.
@@ -65,20 +83,38 @@ pub(super) fn path(api_version: &str, namespace: Option<&str>, resource: &str, n
 }
 
 /// Requests the page of a collection that follows `token`, or the first page if `token` is empty.
-pub(super) async fn page(client: &Client, path: &str, token: &str) -> Result<Page, RequestError> {
+pub(super) async fn page(
+    client: &Client,
+    path: &str,
+    form: Form<'_>,
+    token: &str,
+) -> Result<Page, RequestError> {
     let mut url = format!("{path}?limit={PAGE_SIZE}");
     if !token.is_empty() {
         url += &format!("&continue={}", escaped(token));
     }
-    get(client, &url).await
+    match form {
+        Form::Objects => get(client, &url).await,
+        Form::Matching(selector) => get(client, &format!("{url}&fieldSelector={}", escaped(selector))).await,
+        Form::Table => get_as(client, &url, "application/json;as=Table;v=v1;g=meta.k8s.io").await,
+    }
 }
 
 /// Sends a GET request and decodes the response.
 pub(super) async fn get<T: DeserializeOwned>(client: &Client, url: &str) -> Result<T, RequestError> {
+    get_as(client, url, "application/json").await
+}
+
+async fn get_as<T: DeserializeOwned>(
+    client: &Client,
+    url: &str,
+    media_type: &str,
+) -> Result<T, RequestError> {
     let other = |error: &(dyn std::error::Error + 'static)| RequestError::Other(describe_error(error));
     let mut n_retries = 0;
     loop {
-        let request = http::Request::get(url).body(Vec::new()).map_err(|error| other(&error))?;
+        let request = http::Request::get(url).header(http::header::ACCEPT, media_type);
+        let request = request.body(Vec::new()).map_err(|error| other(&error))?;
         // `Client::request` would log a body that it cannot decode, and the body may contain secrets.
         let status = match client.request_text(request).await {
             Ok(text) => return serde_json::from_str(&text).map_err(|error| other(&error)),

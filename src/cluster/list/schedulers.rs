@@ -44,7 +44,7 @@ pub async fn read_schedulers(client: &Client) -> ClusterDump {
 /// Lists the first page of a namespace's pods and, if there are more, those with the usual labels of a scheduler.
 async fn list_candidates(client: &Client, namespace: &str) -> Result<Vec<Value>, RequestError> {
     let path = requests::path("v1", Some(namespace), "pods", None);
-    let Page { metadata, mut items } = requests::page(client, &path, "").await?;
+    let Page { metadata, mut items, .. } = requests::page(client, &path, requests::Form::Objects, "").await?;
     if metadata.continue_.is_some_and(|token| !token.is_empty()) {
         let selector = requests::escaped("component in (kube-scheduler,scheduler)");
         items.extend(requests::get::<Page>(client, &format!("{path}?labelSelector={selector}")).await?.items);

@@ -152,7 +152,11 @@ impl fmt::Display for EditOutcome {
             Self::Drained { node, recreated, lost, blocked } => {
                 match *blocked {
                     0 => write!(f, "node/{node} drained: ")?,
-                    n => write!(f, "node/{node} is not drained: budgets block {}, ", counted(n, "eviction"))?,
+                    n => write!(
+                        f,
+                        "node/{node} is being drained: budgets hold back {} for now, ",
+                        counted(n, "eviction")
+                    )?,
                 }
                 write!(f, "{} recreated", counted(*recreated, "pod"))?;
                 if *lost > 0 { write!(f, ", {lost} without a controller lost") } else { Ok(()) }

@@ -43,6 +43,7 @@ use crate::backend::{Backend, Notices, Refresh};
 use crate::causes::Diagnosers;
 use crate::command::{AnalysisCommand, BackTo, Command, LiveCommand, NavigateCommand, RecordCommand};
 use crate::error::CommandError;
+use crate::fetcher::Fetcher;
 use crate::flight::FlightRecorder;
 use crate::reply::Reply;
 use crate::sandbox::{attach_meter, log_internal_errors};
@@ -60,6 +61,7 @@ pub(super) enum LiveEvent {
     EffectResult(Input),
     Arming(ArmingEvent),
     HistoryChanged,
+    Fetched,
     PollRequested,
     Inspection(Inspection),
     Dump,
@@ -98,6 +100,7 @@ pub(super) struct LiveBackend {
     notices: Notices,
     inspector: Inspector,
     diagnosers: Diagnosers,
+    fetcher: Option<Arc<Fetcher>>,
     job: JobHandle,
     /// `None` if the scheduler collects metrics instead.
     latencies: Option<Arc<Latencies>>,
@@ -139,6 +142,9 @@ impl LiveBackend {
             engine.retain_withheld();
         }
         let may_be_partial = fallback_namespace.is_some();
+        let fetcher = headless
+            .is_none()
+            .then(|| Arc::new(Fetcher::new(client.clone(), runtime.clone(), fallback_namespace.clone())));
         let (report_sender, reports) = mpsc::channel(REPORT_CHANNEL_CAPACITY);
         let mut start_reflectors: Option<Box<dyn FnOnce() + Send>> = Some(Box::new({
             let (client, runtime) = (client.as_client().clone(), runtime.clone());
@@ -177,6 +183,7 @@ impl LiveBackend {
             notices: Notices::default(),
             inspector: Inspector::default(),
             diagnosers: Diagnosers::default(),
+            fetcher,
             job,
             latencies,
             headless,
@@ -501,14 +508,6 @@ impl Backend for LiveBackend {
                 self.inspector.clear();
                 Ok(Reply::Done)
             }
-            (
-                Command::Analyze(
-                    AnalysisCommand::WhatIf(_)
-                    | AnalysisCommand::ApplyWhatIf
-                    | AnalysisCommand::DiscardWhatIf,
-                ),
-                Displayed::Cluster,
-            ) => Err(CommandError::LiveWhatIf),
 
             // An analysis runs on a fork, in which a predicted binding has been made.
             (Command::Analyze(AnalysisCommand::Fix(query)), Displayed::Cluster) => {
@@ -562,6 +561,7 @@ impl Backend for LiveBackend {
             Some(inspection) = async { self.headless.as_mut()?.inspections.recv().await } => {
                 Some(LiveEvent::Inspection(inspection))
             }
+            Some(()) = async { self.fetcher.as_ref()?.finished.notified().await; Some(()) } => Some(LiveEvent::Fetched),
             Some(()) = self.dump_signal.next() => Some(LiveEvent::Dump),
             report = self.reports.recv() => report.map(|(kind, report)| LiveEvent::Report(kind, report)),
         }
@@ -597,6 +597,10 @@ impl Backend for LiveBackend {
                 }
                 Refresh::Now
             }
+            LiveEvent::Fetched => {
+                self.diagnosers.discard();
+                Refresh::Now
+            }
             // Every event is followed by a poll.
             LiveEvent::PollRequested => Refresh::Never,
             LiveEvent::Inspection(inspect) => {
@@ -618,7 +622,7 @@ impl Backend for LiveBackend {
                 self.diagnosers.invalidate();
                 if self.review.invalidate(&self.engine) {
                     // A copy from before the initial lists would present an empty cluster as complete.
-                    self.diagnosers = Diagnosers::default();
+                    self.diagnosers.discard();
                     if let Some(flight) = &self.flight {
                         flight.set_inventory(Arc::clone(&self.review.inventory));
                     }
@@ -716,7 +720,9 @@ impl Backend for LiveBackend {
         self.stepping.breakpoints.update_watches(scheduler);
         let inspected = self.inspector.view(scheduler, None, None, &self.job);
         let now = now();
-        let diagnoser = Some(self.diagnosers.of_live(self.engine.verifier(), &self.review.inventory, now));
+        let supplement = self.fetcher.as_ref().and_then(|fetcher| fetcher.last_supplement());
+        let diagnoser =
+            Some(self.diagnosers.of_live(self.engine.verifier(), &self.review.inventory, supplement, now));
         // A forwarded command is complete when the history thread has replied.
         let history = self.history.as_ref().filter(|history| history.view().is_some());
         let n_waiting = history.map_or(0, |history| history.n_sent().saturating_sub(self.n_history_replies));
@@ -741,6 +747,7 @@ impl Backend for LiveBackend {
             latency: self.latencies.as_ref().map(|latencies| Arc::new(latencies.view())),
             inspected,
             diagnoser,
+            fetcher: self.fetcher.clone(),
             notice: self.notices.latest().cloned(),
             ..SessionView::new(self.target.context.as_str().into(), Arc::new(self.scheduler_view()))
         };

@@ -26,7 +26,7 @@ use crate::recording::{RecordingControl, SESSION_CLOSED};
 use crate::reply::Reply;
 use crate::sandbox::explained::Explained;
 use crate::sandbox::{SandboxBackend, VIEW_INTERVAL};
-use crate::view::{AnalysisResult, ForkView, Notice, Numbered, SessionView};
+use crate::view::{AnalysisResult, ForkView, Notice, Numbered, SessionView, WhatIfView};
 
 /// Interval at which the ring is read. Each read that finds new inputs adds a checkpoint, so a seek near the live
 /// cluster replays at most this much.
@@ -66,6 +66,8 @@ pub struct HistoryView {
     pub comparison: Option<Numbered<BranchComparison>>,
     /// The latest analysis result.
     pub analysis: Option<Numbered<AnalysisResult>>,
+    /// The current what-if query.
+    pub what_if: Option<Arc<WhatIfView>>,
     /// Whether the live scheduler only observes.
     pub is_observed: bool,
     /// The latest explanation of what the cluster did.
@@ -105,7 +107,13 @@ impl HistoryView {
         }
         let (comparison, analysis) = (self.comparison.clone(), self.analysis.clone());
         (view.is_observed, view.explained) = (self.is_observed, self.explained.clone());
-        SessionView { branches: Arc::clone(&self.branches), comparison, analysis, ..view }
+        SessionView {
+            branches: Arc::clone(&self.branches),
+            comparison,
+            analysis,
+            what_if: self.what_if.clone(),
+            ..view
+        }
     }
 }
 
@@ -223,6 +231,11 @@ struct HistoryBackend {
 }
 
 impl HistoryBackend {
+    /// Returns whether the screen depends on the sandbox: a what-if also runs while the live cluster is shown.
+    const fn is_sandbox_shown(&self) -> bool {
+        !self.is_at_live || self.sandbox.is_what_if_running()
+    }
+
     fn show_live(&mut self) {
         self.sandbox.command(RunCommand::Pause);
         self.sandbox.debugger.go_to_live();
@@ -326,7 +339,7 @@ impl Backend for HistoryBackend {
             refresh = if self.read_ring(true) { Refresh::Now } else { refresh };
             self.next_read = Instant::now() + READ_INTERVAL;
         }
-        let is_active = !self.is_at_live && self.sandbox.next_poll().is_some();
+        let is_active = self.is_sandbox_shown() && self.sandbox.next_poll().is_some();
         self.sandbox.poll(elapsed, || false);
         if is_active {
             self.shown = None;
@@ -337,7 +350,7 @@ impl Backend for HistoryBackend {
 
     fn next_poll(&self) -> Option<Duration> {
         let read = self.next_read.saturating_duration_since(Instant::now());
-        Some(self.sandbox.next_poll().filter(|_| !self.is_at_live).map_or(read, |poll| poll.min(read)))
+        Some(self.sandbox.next_poll().filter(|_| self.is_sandbox_shown()).map_or(read, |poll| poll.min(read)))
     }
 
     fn view(&mut self, n_processed: u64) -> HistoryView {
@@ -346,8 +359,10 @@ impl Backend for HistoryBackend {
         let position = self.sandbox.position();
         let live_tail =
             self.is_at_live.then(|| (self.sandbox.timeline(), Position { index: position.end, ..position }));
+        let what_if = self.sandbox.what_if();
         let debugger = &self.sandbox.debugger;
         HistoryView {
+            what_if,
             n_processed,
             shown: self.shown.clone(),
             is_fork: !self.is_at_live && !debugger.is_on_live_branch(),

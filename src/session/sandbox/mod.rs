@@ -198,6 +198,10 @@ impl SandboxBackend {
         self.what_if.poll()
     }
 
+    pub(crate) const fn is_what_if_running(&self) -> bool {
+        self.what_if.is_running()
+    }
+
     /// Returns the result of the inspection query. It is not refreshed while the session runs.
     pub fn inspected(&mut self) -> Option<Arc<Inspected>> {
         let position = (!self.playback.is_running()).then(|| self.position());

@@ -135,7 +135,10 @@ fn drain_evicts_only_as_many_pods_at_a_time_as_the_budget_allows() {
     assert_eq!((report.count(PodOutcome::Moved), report.pods.len()), (3, 3), "{report:?}");
     let mut cluster = sandbox(&manifest);
     let outcome = cluster.edit(&edits("drain a")[0]).unwrap();
-    assert_eq!(outcome.to_string(), "node/a is not drained: budgets block 2 evictions, 1 pod recreated");
+    assert_eq!(
+        outcome.to_string(),
+        "node/a is being drained: budgets hold back 2 evictions for now, 1 pod recreated"
+    );
     let healthy = |cluster: &Sandbox| {
         let pods = cluster.api().objects().pods.values();
         pods.filter(|pod| pod.is_assigned() && !pod.is_terminating()).count()

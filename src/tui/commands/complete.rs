@@ -21,6 +21,7 @@ use super::{
 use crate::action::Action;
 use crate::event_loop::files::expand_home;
 use crate::layout::Preset;
+use crate::resource_list::ResourceKind;
 
 /// Maximum number of candidates. The best matches are kept.
 pub(crate) const MAX_COMPLETIONS: usize = 200;
@@ -372,7 +373,9 @@ pub(crate) fn contains_subsequence(name: &str, word: &str) -> bool {
 
 /// Returns whether `typed` is a part of the candidate's name, and has no meaning of its own.
 pub(crate) fn is_partial_name(typed: &str, candidate: &Candidate) -> bool {
-    resolve_alias(typed).is_none() && rank(&candidate.line, typed).is_some_and(|rank| rank < SUBSEQUENCE)
+    resolve_alias(typed).is_none()
+        && ResourceKind::parse(typed).is_none()
+        && rank(&candidate.line, typed).is_some_and(|rank| rank < SUBSEQUENCE)
 }
 
 /// Lowercases a string, without allocating if it is already lowercase, as object names are.

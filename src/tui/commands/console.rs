@@ -78,13 +78,22 @@ pub(super) fn node_labels(view: &SessionView) -> BTreeSet<&str> {
 
 /// Lists the resources that the command is named after. The namespace can also be given with kubectl's flags.
 pub(super) fn list(call: &Invocation<'_>) -> ParseResult {
-    let kind = ResourceKind::parse(call.name).ok_or(call.usage())?;
-    let namespace = match call.args {
+    let (name, args) = match (call.name, call.args) {
+        ("get", [name, args @ ..]) => (*name, args),
+        other => other,
+    };
+    let kind = ResourceKind::parse(name)
+        .ok_or(call.usage_with("pods|deploy|sts|ds|rs|jobs|cronjobs|pvc|pdb|events|ns [NAMESPACE]"))?;
+    let namespace = match args {
+        [] if kind != ResourceKind::Namespaces => return Ok(ParsedCommand::ListInNamespace(kind)),
         [] | ["all" | "-A" | "--all-namespaces"] => None,
         [name] | ["-n" | "--namespace", name] if !name.starts_with('-') => Some((*name).into()),
         _ => return Err(call.usage()),
     };
-    Ok(ParsedCommand::List(ResourceList { kind, namespace, owner: None }))
+    Ok(match (kind, args) {
+        (ResourceKind::Namespaces, [_, ..]) => ParsedCommand::UseNamespace(namespace),
+        _ => ParsedCommand::List(ResourceList { kind, namespace, owner: None }),
+    })
 }
 
 pub(super) fn help(call: &Invocation<'_>) -> ParseResult {

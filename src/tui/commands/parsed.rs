@@ -9,7 +9,7 @@ use crate::action::Action;
 use crate::layout;
 use crate::panes::map::Grouping;
 use crate::panes::{PaneId, Subject};
-use crate::resource_list::ResourceList;
+use crate::resource_list::{ResourceKind, ResourceList};
 
 /// A parsed command.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -56,6 +56,10 @@ pub enum ParsedCommand {
     Glossary(Option<String>),
     /// Shows a list of resources.
     List(ResourceList),
+    /// List a kind in the current namespace.
+    ListInNamespace(ResourceKind),
+    /// Set the current namespace, or `None` for all, and list its pods.
+    UseNamespace(Option<schedscope_api::Str>),
     /// Lists the injected faults.
     Faults,
     /// Lists the rules.

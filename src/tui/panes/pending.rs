@@ -12,7 +12,7 @@ use ratatui::text::{Line, Span};
 use schedscope_analysis::AnalysisError;
 use schedscope_analysis::causes::WorkloadName;
 use schedscope_analysis::explain::counted;
-use schedscope_analysis::pending::{PendingGroup, PendingReport};
+use schedscope_analysis::pending::{PendingGroup, PendingReport, Reason};
 use schedscope_api::objects::Labels;
 use schedscope_api::shell::ShellCommand;
 use schedscope_api::time::format_age;
@@ -22,12 +22,12 @@ use schedscope_session::{ForkView, NoticeLevel, RunState, SessionView, Speed};
 use super::find::Find;
 use super::{Content, Cx, Outcome, Pane, PaneId, Request, Subject, names};
 use crate::action::{Action, Context};
-use crate::input;
 use crate::prepared::{Freshness, JobRequest, Prepared, ViewStamp};
 use crate::theme::Role;
 use crate::widgets::grid::{Column, Row, cell, duration};
 use crate::widgets::table::{self, Item, Query, Rows, Table};
 use crate::widgets::{frame, text};
+use crate::{input, unwatched};
 
 const COLUMNS: [Column; 5] = [
     Column::text("NAMESPACE"),
@@ -68,6 +68,9 @@ struct Listing {
     n_pods: usize,
     /// The number of those pods that get a node without any change.
     n_fitting: usize,
+    /// The number of those that were too many to schedule together with the others.
+    n_fitting_alone: usize,
+    n_uncreated: usize,
     warning: Option<String>,
     /// The time of the view for which the report was requested.
     at: Time,
@@ -103,10 +106,13 @@ impl Listing {
             [first, _, ..] => folded.push(Arc::new(Group::sum(first, &simple))),
             _ => folded.extend(simple),
         }
-        let fitting = report.groups.iter().filter(|group| group.reason.is_schedulable());
+        let count =
+            |test: fn(&&PendingGroup) -> bool| report.groups.iter().filter(test).map(|it| it.count).sum();
         Self {
-            n_pods: report.groups.iter().map(|group| group.count).sum(),
-            n_fitting: fitting.map(|group| group.count).sum(),
+            n_pods: count(|it| !it.pods.is_empty()),
+            n_fitting: count(|it| it.reason.is_schedulable()),
+            n_fitting_alone: count(|it| *it.reason == Reason::FitsAlone),
+            n_uncreated: count(|it| it.pods.is_empty()),
             warning: report.warnings.headline(),
             groups,
             folded,
@@ -123,17 +129,22 @@ impl Listing {
         };
         let verb = if self.n_pods == 1 { "is" } else { "are" };
         let pending = format!("{} {verb} Pending{place}", counted(self.n_pods, "pod"));
-        let answer = match (self.n_pods, self.n_fitting) {
-            (0, _) => format!("No pod is Pending{place}."),
-            (_, 0) => format!("{pending}."),
-            (_, 1) => format!("{pending}; 1 fits in the simulation."),
-            (_, n) => format!("{pending}; {n} fit in the simulation."),
-        };
+        let mut clauses = vec![if self.n_pods == 0 { format!("No pod is Pending{place}") } else { pending }];
+        let further = [
+            (self.n_fitting, "fits in the simulation", "fit in the simulation"),
+            (self.n_fitting_alone, "more fits alone", "more fit alone and were not tried together"),
+            (self.n_uncreated, "is not created", "are not created"),
+        ];
+        for (n, singular, plural) in further.into_iter().filter(|(n, ..)| *n > 0) {
+            clauses.push(format!("{n} {}", if n == 1 { singular } else { plural }));
+        }
+        let answer = clauses.join("; ") + ".";
         // The header already has the warnings about the input as a whole.
         let header = input::headline(view).unwrap_or_default();
         let warning = self.warning.as_ref().filter(|warning| !header.contains(*warning));
         let warning = warning.map(|warning| (format!("Warning: {warning}"), Role::Warning));
-        [(answer, Role::Strong)].into_iter().chain(warning).collect()
+        let gap = unwatched::supplement_gap(view).filter(|_| view.fetcher.is_some());
+        [(answer, Role::Strong)].into_iter().chain(warning).chain(gap.map(|gap| (gap, Role::Muted))).collect()
     }
 }
 
@@ -163,7 +174,7 @@ impl Group {
             counts: all.iter().fold((0, 0), |sum, it| (sum.0 + it.counts.0, sum.1 + it.counts.1)),
             pods: Vec::new(),
             age: all.iter().filter_map(|it| it.age).max(),
-            cause: common(|it| &it.cause, "Each fits, and is not scheduled yet"),
+            cause: common(|it| &it.cause, "Each fits alone, and is not scheduled yet"),
             fits: true,
         }
     }
@@ -424,6 +435,9 @@ fn footnote(view: &SessionView, width: u16) -> Vec<String> {
         let summary = view.loaded.iter().map(|loaded| loaded.summary.to_string());
         return summary.flat_map(|summary| text::wrap(&summary, usize::from(width))).collect();
     };
+    if view.fetcher.is_some() {
+        return Vec::new();
+    }
     // A watch has no container states, Events or Deployments.
     let command = ShellCommand::new("schedscope").arg("pending");
     let sentence = input::suggestion("For bound and uncreated pods too", command, live);

@@ -6,6 +6,7 @@ use proptest::prelude::*;
 
 use schedscope_api::NamespacedName;
 use schedscope_sandbox::Sandbox;
+use schedscope_sandbox::controllers::{ClusterInput, Controllers};
 use schedscope_sandbox::testkit::sandboxes::{node, pod, sandbox};
 use schedscope_session::{AnalysisCommand, Backend as _, Command, SandboxBackend};
 use schedscope_tui::panes::{PaneId, Subject};
@@ -30,7 +31,10 @@ impl Console {
     }
 
     fn sample(size: (u16, u16)) -> Self {
-        Self::new(sample_after(0), size)
+        Self::new(
+            sample_after(0).with_controllers(Controllers::default().with_input(ClusterInput::default())),
+            size,
+        )
     }
 
     /// Presses keys, with a frame before each, and returns the last screen.
@@ -146,4 +150,30 @@ fn the_fullest_nodes_fill_a_large_screen() {
     let first_bar = shown.lines().skip_while(|line| !line.contains("of 61 nodes, fullest first")).nth(2);
     assert_shows(first_bar.unwrap_or(&shown), &["n-57", "cpu 75%"], &[]);
     assert!(shown.lines().filter(|line| line.trim_matches(['│', ' ']).is_empty()).count() < 6, "{shown}");
+}
+
+#[test]
+fn the_map_draws_the_cause_of_a_pod_that_fits_only_alone() {
+    let shown = Console::sample(LARGE).keys("0 j");
+    assert_shows(
+        &shown,
+        &["rejects ml/tune-1 after the other Pending pods", "example.com/gpu 2 short"],
+        &["feasible"],
+    );
+}
+
+#[test]
+fn a_refusal_has_no_check_mark() {
+    assert_shows(&Console::sample(MEDIUM).keys(":record_stop"), &["is not being recorded"], &["✓ this"]);
+}
+
+#[test]
+fn lists_follow_the_habits_of_k9s() {
+    let mut console = Console::sample(MEDIUM);
+    assert_shows(&console.keys(":jobs"), &["jobs 9", "nightly"], &["postgres"]);
+    console.keys(":sts");
+    assert_eq!(press(&mut console.shell, "R"), []);
+    assert_shows(&console.keys(":ns_db"), &["pods in db 5"], &[]);
+    assert_shows(&console.keys(":sts"), &["statefulsets in db 2"], &["prometheus"]);
+    assert_shows(&console.keys(":ns_all :pvc"), &["persistentvolumeclaims"], &[" in db"]);
 }

@@ -120,14 +120,14 @@ fn a_letter_or_a_click_on_a_heading_sorts_in_both_directions() {
 #[test]
 fn resources_are_listed_under_the_names_of_kubectl() {
     for (command, row) in [
-        (":po_default", "default pg-0 Pending 0 <none>"),
+        (":po_default", "default pg-0 0/1 Pending 0 0 <none>"),
         (":deployments", "default web 2 2 0 2"),
         (":statefulset", "default pg 1 1 0 1"),
         (":workloads", "default deploy/web 2 2 0 2"),
         (":pdb", "default web-budget 1 N/A 0 0"),
         (":ev", "Warning FailedScheduling pod/pg-0 simulated 0/2 nodes are available"),
         (":namespaces", "default 3 3"),
-        (":ns_default", "default 3 3"),
+        (":ns_default", "pods in default 3"),
         (":deploy y", "kind: Deployment"),
         (":deploy d", "2 pods, 2 Pending."),
         (":pods_-n_other", "No pods found in namespace other."),

@@ -11,9 +11,9 @@ use schedscope_api::Kind;
 use schedscope_api::objects::Pod;
 
 use super::page::Page;
-use crate::input;
 use crate::panes::{Cx, PaneId};
 use crate::theme::Role;
+use crate::{input, unwatched};
 
 /// Adds the root cause of a Pending pod. Returns whether there is one.
 pub(super) fn cause(page: &mut Page, pod: &Pod, cx: &Cx<'_>) -> bool {
@@ -37,8 +37,8 @@ pub(super) fn evidence(page: &mut Page, pod: &Pod, cx: &Cx<'_>) -> bool {
     for remark in &summary.remarks {
         page.text(remark.clone(), Role::Text);
     }
-    if cx.view.live.is_some() {
-        page.text("Events are not watched; schedscope explain shows them.".to_owned(), Role::Muted);
+    if let Some(gap) = unwatched::supplement_gap(cx.view) {
+        page.text(gap, Role::Muted);
     }
     if !summary.reports.is_empty() {
         page.text(REPORTS_HEADING.to_owned(), Role::Muted);

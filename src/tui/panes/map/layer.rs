@@ -4,8 +4,9 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use schedscope_analysis::causes::{Diagnosis, Obstacle, Outcome, untolerated_taints};
+use schedscope_analysis::causes::{Funnel, Obstacle, Outcome, untolerated_taints};
 use schedscope_analysis::explain::{self, Decision, FilterSummary, amount, counted};
+use schedscope_analysis::pending::Reason;
 use schedscope_analysis::whatif::{PodOutcome, WhatIfReport};
 use schedscope_api::objects::{Node, Pod};
 use schedscope_api::{NamespacedName, Str};
@@ -238,6 +239,14 @@ impl Layer {
         }
         let diagnosis = view.diagnoser.as_ref()?.diagnose(pod).filter(|it| it.funnel.n_nodes > 0)?;
         let info = Arc::new(PodInfo::new(Arc::clone(pod)));
+        let reason =
+            view.diagnoser.as_ref()?.displacement(&pod.key()).filter(|_| diagnosis.cause().is_none());
+        if let Some(Reason::Displaced(displacement)) = reason.as_deref() {
+            layer.title = format!("why each node rejects {} after the other Pending pods", pod.key());
+            displacement.placed.iter().for_each(|pod| layer.add_arriving(pod));
+            layer.paint_funnel(&displacement.funnel, &info);
+            return Some(Self { pod: Some(info), ..layer });
+        }
         layer.title = match diagnosis.funnel.n_feasible {
             0 => format!("why each node rejects {}", pod.key()),
             _ => format!("where {} fits", pod.key()),
@@ -247,12 +256,19 @@ impl Layer {
             layer.paint_winner(node, &label, "would preempt");
             layer.leaving.extend(victims.iter().cloned());
         }
-        layer.paint_funnel(&diagnosis, &info);
+        layer.paint_funnel(&diagnosis.funnel, &info);
         Some(Self { pod: Some(info), ..layer })
     }
 
-    fn paint_funnel(&mut self, diagnosis: &Diagnosis, pod: &PodInfo) {
-        let funnel = &diagnosis.funnel;
+    /// Adds a pod to its node, unless the view has already assumed it there.
+    fn add_arriving(&mut self, pod: &Arc<Pod>) {
+        let is_new = |at: &usize| self.nodes[*at].pods().iter().all(|it| it.uid() != pod.uid());
+        if let Some(at) = self.index_of(&pod.spec.node_name).filter(is_new) {
+            self.arriving.entry(at).or_default().push(Arc::new(PodInfo::new(Arc::clone(pod))));
+        }
+    }
+
+    fn paint_funnel(&mut self, funnel: &Funnel, pod: &PodInfo) {
         if funnel.n_feasible > 0 {
             let rejected: BTreeSet<&Str> = funnel.rows.iter().flat_map(|row| &row.nodes).collect();
             let feasible =
@@ -287,7 +303,7 @@ impl Layer {
     fn paint_closest(&mut self, nodes: &[usize], pod: &PodInfo, resource: &str) {
         let request = amount_of(&pod.resources.requests, resource);
         let shortage = |at: &usize| {
-            let node = &self.nodes[*at];
+            let node = self.loaded(*at);
             let free =
                 amount_of(node.allocatable(), resource).saturating_sub(amount_of(node.requested(), resource));
             Some((request.saturating_sub(free), *at)).filter(|(shortage, _)| *shortage > 0)

@@ -72,7 +72,8 @@ impl NodeMap {
             (Topic::Pod(_), _) if cx.defers_diagnoses() => Topic::Load,
             (topic, _) => topic,
         };
-        let query = Query { topic, grouping, find, limits: self.limits };
+        let is_displaced = matches!((&topic, &cx.view.diagnoser), (Topic::Pod(pod), Some(it)) if it.displacement(pod).is_some());
+        let query = Query { topic, is_displaced, grouping, find, limits: self.limits };
         let picture = self.picture.update(&query, cx.job_request(freshness), |_| {
             let (query, view) = (query.clone(), cx.view.clone());
             move || Picture::new(&query, &view)

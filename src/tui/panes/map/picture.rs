@@ -44,6 +44,8 @@ pub(super) struct Spot {
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct Query {
     pub(super) topic: Topic,
+    /// Whether the pod fits only alone, which the pending table finds out without a new view.
+    pub(super) is_displaced: bool,
     pub(super) grouping: Grouping,
     pub(super) find: Find,
     /// The maximum numbers of rows and columns.

@@ -5,36 +5,51 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use schedscope_analysis::causes::WorkloadName;
+use schedscope_api::inventory::Coverage;
 use schedscope_api::objects::{IntOrString, Labels, ObjectMeta, Pod};
-use schedscope_api::reported::{Channel, ObjectId};
+use schedscope_api::reported::Channel;
 use schedscope_api::time::format_age;
 use schedscope_api::workloads::WorkloadKind;
 use schedscope_api::{Duration, Kind, NamespacedName, Str, Time};
+use schedscope_cluster::list::{EventRows, PodRows};
 use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::controllers::manager::{ControllersView, NodeGroupRow};
 use schedscope_sandbox::workloads::WorkloadOrigin;
 use schedscope_session::SessionView;
 
+use super::containers::Containers;
 use crate::panes::find::Find;
 use crate::panes::{Cx, Subject, predicted};
 use crate::resource_list::{ResourceKind, ResourceList, pods_of};
 use crate::theme::Role;
+use crate::unwatched;
 use crate::widgets::grid::{Column, Row, cell, duration};
 use crate::widgets::table::Item;
 
 /// Maximum number of a workload's Events below its pods.
 const N_OWNER_EVENTS: usize = 6;
 const OMITTED_EVENTS: &str =
-    "The cluster's Events that cannot explain a Pending pod. kubectl get events lists all.";
+    "Of the Events in the input, only the latest that can explain a Pending pod are kept.";
 
 pub(super) fn columns(kind: ResourceKind) -> Vec<Column> {
     let (namespace, name, age) = (Column::text("NAMESPACE"), Column::name("NAME"), Column::right("AGE"));
     let (left, right) = (Column::left, Column::right);
     match kind {
         ResourceKind::Pods => {
-            vec![namespace, name, left("STATUS"), right("PRIORITY").optional(1), Column::name("NODE"), age]
+            let state = [
+                right("READY"),
+                left("STATUS"),
+                right("RESTARTS").optional(1),
+                right("PRIORITY").optional(2),
+            ];
+            [&[namespace, name], &state[..], &[Column::name("NODE"), age]].concat()
         }
-        ResourceKind::Deployments | ResourceKind::StatefulSets | ResourceKind::Workloads => {
+        ResourceKind::PersistentVolumeClaims => {
+            let volume =
+                [Column::text("VOLUME").optional(1), right("CAPACITY"), Column::text("STORAGECLASS")];
+            [&[namespace, name, left("STATUS")], &volume[..], &[age]].concat()
+        }
+        ResourceKind::Workloads(_) => {
             let counts = [right("DESIRED"), right("CURRENT").optional(2), right("READY"), right("PENDING")];
             [&[namespace, name], &counts[..], &[age.optional(1), Column::message("STATUS", 12)]].concat()
         }
@@ -90,20 +105,26 @@ impl Record {
 /// An object of a list. Pods are too many to format them all.
 #[derive(Clone, Debug)]
 pub(super) enum Resource {
-    Pod(Arc<Pod>),
+    Pod(Arc<Pod>, Containers),
     Other(Arc<Record>),
 }
 
 impl Resource {
     pub(super) fn record(&self) -> Cow<'_, Record> {
-        let pod = match self {
-            Self::Pod(pod) => pod,
+        let (pod, containers) = match self {
+            Self::Pod(pod, containers) => (pod, containers),
             Self::Other(record) => return Cow::Borrowed(record.as_ref()),
         };
-        let (status, role) = status(pod);
+        let (status, role) = containers.status(pod);
         let node = if pod.is_assigned() { &*pod.spec.node_name } else { "<none>" };
-        let age = Value::Age(pod.metadata.creation_timestamp);
-        let values = vec![text(status, role), count(pod.priority(), false), text(node, Role::Text), age];
+        let values = vec![
+            count(&containers.ready(pod), false),
+            text(status, role),
+            count(&containers.restarts(), false),
+            if pod.is_terminal() { text("-", Role::Muted) } else { count(pod.priority(), false) },
+            text(node, Role::Text),
+            Value::Age(pod.metadata.creation_timestamp),
+        ];
         Cow::Owned(Record::new(&pod.metadata, &pod.metadata.name, values, Subject::Pod(pod.key())))
     }
 }
@@ -113,7 +134,7 @@ impl Item for Resource {
 
     fn key(&self) -> NamespacedName {
         match self {
-            Self::Pod(pod) => pod.key(),
+            Self::Pod(pod, _) => pod.key(),
             Self::Other(record) => record.key.clone(),
         }
     }
@@ -128,34 +149,26 @@ impl Item for Resource {
 
     fn labels<'a>(&'a self, _cx: &Cx<'a>) -> Option<&'a Labels> {
         match self {
-            Self::Pod(pod) => Some(&pod.metadata.labels),
+            Self::Pod(pod, _) => Some(&pod.metadata.labels),
             Self::Other(record) => record.labels.as_ref(),
         }
     }
 
     fn has_match(&self, find: &Find, _cx: &Cx<'_>) -> bool {
         match self {
-            Self::Pod(pod) => {
-                let texts =
-                    [&*pod.metadata.namespace, &*pod.metadata.name, &*pod.spec.node_name, status(pod).0];
+            Self::Pod(pod, containers) => {
+                let texts = [
+                    &*pod.metadata.namespace,
+                    &*pod.metadata.name,
+                    &*pod.spec.node_name,
+                    containers.status(pod).0,
+                ];
                 texts.into_iter().any(|text| find.is_in(text))
             }
             Self::Other(record) => {
                 record.values.iter().any(|value| matches!(value, Value::Text(text, _) if find.is_in(text)))
             }
         }
-    }
-}
-
-/// Returns a pod's status. Without a kubelet, a pod that has a node reports nothing more, and is only `Scheduled`.
-fn status(pod: &Pod) -> (&str, Role) {
-    match pod.status.phase.as_str() {
-        _ if pod.is_terminating() => ("Terminating", Role::Muted),
-        phase if pod.is_terminal() => (phase, Role::Muted),
-        _ if !pod.spec.scheduling_gates.is_empty() => ("SchedulingGated", Role::QueueGated),
-        _ if !pod.is_assigned() => ("Pending", Role::Warning),
-        "" | "Pending" => ("Scheduled", Role::Text),
-        phase => (phase, Role::StatusSuccess),
     }
 }
 
@@ -169,6 +182,53 @@ fn age(since: Time, view: &SessionView) -> Duration {
     }
 }
 
+/// What a list needs beyond the objects of the session.
+#[derive(Default)]
+pub(super) struct Unwatched {
+    pods: Option<Arc<PodRows>>,
+    events: Option<Arc<EventRows>>,
+    /// What the list lacks.
+    pub(super) gap: Option<String>,
+}
+
+impl Unwatched {
+    pub(super) fn fetch(list: &ResourceList, view: &SessionView) -> Self {
+        let (namespace, inventory) = (list.namespace.as_ref(), &view.input.inventory);
+        let is_dump = inventory.is_snapshot && !unwatched::is_watched(view);
+        let is_absent =
+            |kind: &str| is_dump && !matches!(inventory.coverage(kind), Coverage::Listed | Coverage::Present);
+        let absent = || format!("The input does not have all {}.", list.kind.plural());
+        let mut this = Self::default();
+        match list.kind {
+            ResourceKind::Pods => {
+                (this.pods, this.gap) =
+                    unwatched::fetch(view, "Container states and finished pods", |it| it.pods(namespace));
+            }
+            ResourceKind::Events if is_dump => this.gap = Some(OMITTED_EVENTS.to_owned()),
+            ResourceKind::Events => {
+                (this.events, this.gap) =
+                    unwatched::fetch(view, "The cluster's Events", |it| it.events(namespace));
+                if let Some(events) = this.events.as_ref().filter(|it| it.is_truncated) {
+                    this.gap = Some(format!(
+                        "Only the first {} Events are read: name a namespace.",
+                        events.rows.len()
+                    ));
+                }
+            }
+            ResourceKind::Workloads(kind) => {
+                let is_absent = is_absent(kind.unwrap_or(WorkloadKind::Deployment).as_str());
+                this.gap = unwatched::supplement_gap(view).or(is_absent.then(absent));
+            }
+            ResourceKind::PersistentVolumeClaims => {
+                this.gap = is_absent("PersistentVolumeClaim").then(absent)
+            }
+            ResourceKind::PodDisruptionBudgets => this.gap = is_absent("PodDisruptionBudget").then(absent),
+            ResourceKind::Namespaces => {}
+        }
+        this
+    }
+}
+
 /// The objects of a list.
 #[derive(Debug)]
 pub(super) struct Listing {
@@ -178,38 +238,32 @@ pub(super) struct Listing {
 }
 
 impl Listing {
-    pub(super) fn new(list: &ResourceList, cx: &Cx<'_>) -> Self {
+    pub(super) fn new(list: &ResourceList, unwatched: &Unwatched, cx: &Cx<'_>) -> Self {
         let cluster = || cx.view.diagnoser.as_ref().map(|diagnoser| diagnoser.cluster());
-        let of_kind = |kind| cluster().map(|cluster| workloads(&cluster, kind));
         let records = match list.kind {
-            ResourceKind::Pods => return pods(list, cluster().as_ref(), cx),
-            ResourceKind::Deployments => of_kind(Some(WorkloadKind::Deployment)),
-            ResourceKind::StatefulSets => of_kind(Some(WorkloadKind::StatefulSet)),
-            ResourceKind::Workloads => of_kind(None),
+            ResourceKind::Pods => return pods(list, cluster().as_ref(), unwatched.pods.as_deref(), cx),
+            ResourceKind::Workloads(kind) => cluster().map(|cluster| workloads(&cluster, kind)),
+            ResourceKind::PersistentVolumeClaims => cluster().as_ref().map(claims),
             ResourceKind::PodDisruptionBudgets => Some(budgets(cx)),
-            ResourceKind::Events => Some(events(cx)),
+            ResourceKind::Events => Some(events(unwatched.events.as_deref(), cx)),
             ResourceKind::Namespaces => cluster().as_ref().map(namespaces),
         };
         let is_listed =
             |record: &Record| list.namespace.as_ref().is_none_or(|it| *it == record.key.namespace);
         let records = records.into_iter().flatten().filter(is_listed);
-        let is_from_cluster = cx.view.live.is_some() || cx.view.input.inventory.is_snapshot;
         let notes = match (list.kind, cx.view.controllers.as_deref()) {
-            (ResourceKind::Workloads, Some(it)) => ("simulated controllers", controller_notes(it)),
-            (ResourceKind::Events, _) if is_from_cluster => {
-                ("not listed", vec![(OMITTED_EVENTS.to_owned(), Role::Muted)])
-            }
+            (ResourceKind::Workloads(None), Some(it)) => ("simulated controllers", controller_notes(it)),
             _ => ("", Vec::new()),
         };
         Self { resources: records.map(|record| Resource::Other(Arc::new(record))).collect(), notes }
     }
 }
 
-fn pods(list: &ResourceList, cluster: Option<&Sandbox>, cx: &Cx<'_>) -> Listing {
+fn pods(list: &ResourceList, cluster: Option<&Sandbox>, read: Option<&PodRows>, cx: &Cx<'_>) -> Listing {
     let owner = list.owner.as_ref().zip(list.namespace.as_ref());
     let owner =
         owner.map(|((kind, name), namespace)| (*kind, NamespacedName::new(namespace.clone(), name.clone())));
-    let pods: Vec<Arc<Pod>> = match (cluster, &owner, &list.namespace) {
+    let mut pods: Vec<Arc<Pod>> = match (cluster, &owner, &list.namespace) {
         (None, ..) => Vec::new(),
         (_, Some((kind, key)), _) => pods_of(*kind, key, cx.view).unwrap_or_default(),
         (Some(cluster), None, Some(namespace)) => {
@@ -217,12 +271,28 @@ fn pods(list: &ResourceList, cluster: Option<&Sandbox>, cx: &Cx<'_>) -> Listing 
         }
         (Some(cluster), None, None) => cluster.api().objects().pods.values().cloned().collect(),
     };
+    let finished = read.map_or(&cx.view.input.inventory.finished_pods, |read| &read.finished);
+    if !finished.is_empty() {
+        let is_listed = |pod: &&Arc<Pod>| {
+            let controller =
+                pod.metadata.controller().map(|it| (WorkloadKind::of_owner(it), Str::from(it.name.as_str())));
+            list.namespace.as_ref().is_none_or(|it| *it == pod.metadata.namespace)
+                && (list.owner.is_none() || list.owner == controller)
+        };
+        pods.extend(finished.iter().filter(is_listed).cloned());
+        pods.sort_by_cached_key(|pod| pod.key());
+        pods.dedup_by_key(|pod| pod.key());
+    }
+    let known = read.map_or(&cx.view.input.inventory.pod_columns, |read| &read.columns);
     let events = cx.view.controllers.iter().flat_map(|controllers| controllers.events.iter().rev());
     let events = events
         .filter(|it| owner.as_ref().is_some_and(|(kind, key)| it.kind == kind.as_str() && it.object == *key));
     let notes = events.map(|it| (it.note.clone(), if it.is_warning { Role::Warning } else { Role::Text }));
     Listing {
-        resources: pods.into_iter().map(Resource::Pod).collect(),
+        resources: pods
+            .iter()
+            .map(|pod| Resource::Pod(Arc::clone(pod), Containers::of(pod, known, cx.view)))
+            .collect(),
         notes: ("latest simulated events", notes.take(N_OWNER_EVENTS).collect()),
     }
 }
@@ -240,19 +310,24 @@ fn workloads(cluster: &Sandbox, kind: Option<WorkloadKind>) -> Vec<Record> {
         let progress = cluster.workloads().progress(workload);
         let (desired, pods) = progress.map(|it| (it.desired, it.pods)).unwrap_or_default();
         let is_old_revision = workload.kind() == WorkloadKind::ReplicaSet && metadata.controller().is_some();
-        if is_old_revision && desired == 0 && pods.is_empty() {
+        if kind.is_none() && is_old_revision && desired == 0 && pods.is_empty() {
             continue;
         }
         let n_ready = pods.iter().filter(|it| it.is_ready).count();
         let n_pending = pods.iter().filter(|it| !it.pod.is_assigned()).count();
         let status = statuses.get(&(workload.kind(), workload.key())).filter(|status| !status.is_empty());
         let inferred = if it.origin == WorkloadOrigin::Inferred { "inferred" } else { "" };
+        let created = cluster.inventory().workloads_created.get(&(workload.kind(), workload.key())).copied();
         let values = vec![
-            count(desired, false),
+            if inferred.is_empty() || it.is_simulated {
+                count(desired, false)
+            } else {
+                text("?", Role::Muted)
+            },
             count(pods.len(), false),
             count(n_ready, n_ready < desired),
             count(n_pending, n_pending > 0),
-            Value::Age(metadata.creation_timestamp.filter(|_| inferred.is_empty())),
+            Value::Age(created.or(metadata.creation_timestamp).filter(|_| inferred.is_empty())),
             text(status.map_or(inferred, String::as_str), Role::Muted),
         ];
         let with_kind = WorkloadName { kind: workload.kind_name().into(), key: workload.key() }.to_string();
@@ -271,6 +346,28 @@ fn controller_notes(controllers: &ControllersView) -> Vec<(String, Role)> {
     };
     let off = (!off.is_empty()).then(|| format!("off: {off}; enable one with :controllers NAME on"));
     controllers.groups.iter().map(group).chain(off).map(|line| (line, Role::Muted)).collect()
+}
+
+fn claims(cluster: &Sandbox) -> Vec<Record> {
+    let records = cluster.api().objects().persistent_volume_claims.values().map(|claim| {
+        let metadata = &claim.metadata;
+        let phase = if metadata.deletion_timestamp.is_some() { "Terminating" } else { &claim.status.phase };
+        let capacity = claim.status.capacity.get("storage").map(ToString::to_string).unwrap_or_default();
+        let values = vec![
+            text(phase, if phase == "Bound" { Role::StatusSuccess } else { Role::Warning }),
+            text(&claim.spec.volume_name, Role::Text),
+            count(&capacity, false),
+            text(claim.spec.storage_class_name.as_deref().unwrap_or_default(), Role::Text),
+            Value::Age(metadata.creation_timestamp),
+        ];
+        Record::new(
+            metadata,
+            &metadata.name,
+            values,
+            Subject::Object(Kind::PersistentVolumeClaim, metadata.key()),
+        )
+    });
+    records.collect()
 }
 
 fn budgets(cx: &Cx<'_>) -> Vec<Record> {
@@ -319,7 +416,7 @@ fn namespaces(cluster: &Sandbox) -> Vec<Record> {
 }
 
 /// Returns the Events of the input, of the scheduler and of the simulated controllers, newest first.
-fn events(cx: &Cx<'_>) -> Vec<Record> {
+fn events(read: Option<&EventRows>, cx: &Cx<'_>) -> Vec<Record> {
     let (view, inventory) = (cx.view, &cx.view.input.inventory);
     let mut events = Vec::new();
     let mut add =
@@ -352,7 +449,11 @@ fn events(cx: &Cx<'_>) -> Vec<Record> {
             events.push((at.map_or(Duration::MAX, |at| age(at, view)), record));
         };
     let own = if view.live.is_some() || view.replay.is_some() { "schedscope" } else { "simulated" };
-    for it in view.scheduler.events.iter().rev() {
+    for it in read.iter().flat_map(|read| &read.rows) {
+        add("cluster", it.object.parts(), it.at, it.is_warning, &it.reason, &it.message);
+    }
+    // The cluster's own list has those that this scheduler has written.
+    for it in view.scheduler.events.iter().rev().filter(|_| read.is_none()) {
         let source = if predicted::is_unwritten(it, cx) { "predicted" } else { own };
         add(source, ("Pod", &it.regarding), Some(it.at), it.type_ == "Warning", it.reason, &it.note);
     }
@@ -362,16 +463,9 @@ fn events(cx: &Cx<'_>) -> Vec<Record> {
     for (pod, it) in &inventory.scheduling_events {
         add("cluster", ("Pod", pod), it.last_seen, true, "FailedScheduling", &it.message);
     }
-    let pods = inventory.pending_pods.keys().map(|pod| ("Pod", pod.clone()));
-    let nodes =
-        view.scheduler.nodes.iter().map(|node| ("Node", NamespacedName::cluster(node.name().clone())));
-    let workloads = view.controllers.iter().flat_map(|controllers| &controllers.workloads);
-    for (kind, key) in pods.chain(nodes).chain(workloads.map(|row| (row.kind.as_str(), row.key.clone()))) {
-        let object = inventory.reported.get(&ObjectId::new(kind, &key.namespace, &key.name));
-        let observations = object.into_iter().flat_map(|object| &object.observations);
-        for it in observations.filter(|it| it.channel != Channel::Status && &*it.reason != "FailedScheduling")
-        {
-            add("cluster", (kind, &key), it.at, it.channel == Channel::Warning, &it.reason, &it.message);
+    for (object, it) in inventory.reported.observations() {
+        if it.channel != Channel::Status && &*it.reason != "FailedScheduling" {
+            add("cluster", object.parts(), it.at, it.channel == Channel::Warning, &it.reason, &it.message);
         }
     }
     events.sort_by_key(|(age, _)| *age);

@@ -1,5 +1,6 @@
 //! The resources pane: the objects of one kind, as in `kubectl get` and k9s. A workload or a namespace leads to its pods.
 
+mod containers;
 mod listing;
 
 use std::sync::Arc;
@@ -19,7 +20,7 @@ use crate::resource_list::{ResourceKind, ResourceList};
 use crate::theme::Role;
 use crate::widgets::table::{Query, Rows, Table};
 use crate::widgets::{frame, text};
-use listing::{Listing, Resource};
+use listing::{Listing, Resource, Unwatched};
 
 /// The resources pane.
 #[derive(Debug, Default)]
@@ -28,14 +29,20 @@ pub struct ResourcesPane {
     table: Table<NamespacedName>,
     /// The list from which this one was opened.
     parent: Option<(ResourceList, Table<NamespacedName>)>,
+    /// What the rows lack.
+    gap: Option<String>,
     rows: Prepared<Query, (Arc<Listing>, Rows<Resource>)>,
 }
 
 impl ResourcesPane {
     fn sync(&mut self, freshness: Freshness, cx: &Cx<'_>) -> Option<Arc<(Arc<Listing>, Rows<Resource>)>> {
-        // The diagnoser's copy of the cluster changes at most once a second, which limits the work for many pods.
-        let is_from_view =
-            matches!(self.list.kind, ResourceKind::Events | ResourceKind::PodDisruptionBudgets);
+        let unwatched = Unwatched::fetch(&self.list, cx.view);
+        self.gap.clone_from(&unwatched.gap);
+        // The diagnoser's copy of the cluster changes at most once a second and after a read, which limits the work.
+        let is_from_view = match self.list.kind {
+            ResourceKind::Events => cx.view.fetcher.is_none(),
+            kind => kind == ResourceKind::PodDisruptionBudgets,
+        };
         let diagnoser = cx.view.diagnoser.as_ref().filter(|_| !is_from_view);
         let stamp = diagnoser.map_or_else(|| ViewStamp::of(cx.view), ViewStamp::of_diagnoser);
         let request = JobRequest { stamp, ..cx.job_request(freshness) };
@@ -43,7 +50,7 @@ impl ResourcesPane {
             let (list, query) = (self.list.clone(), self.table.query.clone());
             let listing = before.filter(|_| reuses_view).map(|before| Arc::clone(&before.0));
             cx.job(move |cx| {
-                let listing = listing.unwrap_or_else(|| Arc::new(Listing::new(&list, cx)));
+                let listing = listing.unwrap_or_else(|| Arc::new(Listing::new(&list, &unwatched, cx)));
                 let rows = query.rows(listing.resources.iter().cloned(), cx);
                 (listing, rows)
             })
@@ -57,7 +64,8 @@ impl ResourcesPane {
         let kind = Kind::ALL.iter().find(|kind| kind.resource() == self.list.kind.plural());
         let scope = self.list.namespace.as_ref().map(|it| format!(" in namespace {it}")).unwrap_or_default();
         let unknown = kind.and_then(|kind| input::why_unknown(cx.view, *kind));
-        unknown.unwrap_or_else(|| format!("No {} found{scope}.", self.list.kind.plural()))
+        let verb = if self.gap.is_some() { "known" } else { "found" };
+        unknown.unwrap_or_else(|| format!("No {} {verb}{scope}.", self.list.kind.plural()))
     }
 }
 
@@ -71,9 +79,7 @@ impl Pane for ResourcesPane {
             (Some(namespace), Some((kind, name))) => {
                 format!(" of {} {namespace}/{name}", kind.as_str().to_lowercase())
             }
-            (Some(namespace), None) if self.list.kind != ResourceKind::Namespaces => {
-                format!(" in {namespace}")
-            }
+            (Some(namespace), None) => format!(" in {namespace}"),
             _ => String::new(),
         };
         let mut title = Line::from(text::clean(&format!("{}{scope}", self.list.kind.plural())).into_owned());
@@ -120,6 +126,13 @@ impl Pane for ResourcesPane {
         let (title, notes) = &listing.notes;
         if !notes.is_empty() {
             area = put_details_below(area, buf, rows.len() + 1, title, notes, cx);
+        }
+        let width = area.width.saturating_sub(2);
+        for line in
+            self.gap.iter().flat_map(|gap| text::wrap(gap, width.into())).take(usize::from(area.height / 2))
+        {
+            cx.put(buf, area.x + 1, area.y, width, &line, Role::Warning);
+            area = frame::below(area, 1);
         }
         let if_empty = self.empty_message(cx);
         self.table.render(area, buf, (&listing::columns(self.list.kind), rows), &if_empty, cx);

@@ -1,0 +1,80 @@
+//! Sums up the states of a pod's containers as `kubectl get pods` does.
+
+use serde::Deserialize;
+
+use super::decode::Decoder;
+use super::facts::is_sidecar;
+use super::tree::{Node, get_path, items, text_at};
+use crate::inventory::PodColumns;
+use crate::objects::Pod;
+
+struct ContainerState {
+    is_sidecar: bool,
+    is_ready: bool,
+    /// Whether the next init container may start.
+    is_done: bool,
+    has_failed: bool,
+    restarts: u32,
+    /// Why the container does not run.
+    reason: Option<String>,
+}
+
+fn field<T: for<'de> Deserialize<'de>>(nodes: &[Node<'_>], map: usize, path: &[&str]) -> Option<T> {
+    T::deserialize(Decoder::new(nodes, get_path(nodes, map, path)?)).ok()
+}
+
+fn states(nodes: &[Node<'_>], root: usize, list: &str) -> Vec<ContainerState> {
+    let state = |status: usize| {
+        let exit_code: Option<i32> = field(nodes, status, &["state", "terminated", "exitCode"]);
+        let reason = |state| text_at(nodes, status, &["state", state, "reason"]).map(str::to_owned);
+        let is_sidecar = is_sidecar(nodes, root, status);
+        ContainerState {
+            is_sidecar,
+            is_ready: field(nodes, status, &["ready"]) == Some(true),
+            is_done: exit_code == Some(0) || is_sidecar && field(nodes, status, &["started"]) == Some(true),
+            has_failed: exit_code.is_some_and(|it| it != 0),
+            restarts: field(nodes, status, &["restartCount"]).unwrap_or(0),
+            reason: reason("waiting")
+                .or(reason("terminated"))
+                .or(exit_code.map(|it| format!("ExitCode:{it}"))),
+        }
+    };
+    get_path(nodes, root, &["status", list]).into_iter().flat_map(|it| items(nodes, it)).map(state).collect()
+}
+
+/// Returns the columns of a pod, unless its phase and its Ready condition already imply them.
+pub(super) fn read(nodes: &[Node<'_>], root: usize, pod: &Pod) -> Option<PodColumns> {
+    let [init, main] = ["initContainerStatuses", "containerStatuses"].map(|list| states(nodes, root, list));
+    let holds = |condition| pod.condition(condition).is_some_and(|it| it.status == "True");
+    let pod_reason = text_at(nodes, root, &["status", "reason"]);
+    let is_routine = |it: &ContainerState| it.restarts == 0 && it.is_ready && holds("Ready");
+    if pod_reason.is_none() && init.iter().chain(&main).all(is_routine) {
+        return None;
+    }
+    let lasting = || init.iter().filter(|it| it.is_sidecar).chain(&main);
+    let unfinished = init.iter().position(|it| !it.is_done);
+    let is_initializing = unfinished.is_some() && !holds("Initialized");
+    let stopped = main.iter().find_map(|it| it.reason.as_deref()).filter(|_| !is_initializing);
+    let failure = main.iter().filter(|it| it.has_failed).find_map(|it| it.reason.as_deref());
+    let status = match (stopped, unfinished) {
+        (Some("Completed"), _) => match (main.iter().any(|it| it.is_ready), holds("Ready")) {
+            (true, true) => String::from("Running"),
+            (true, false) => failure.unwrap_or("NotReady").to_owned(),
+            (false, _) => failure.unwrap_or("Completed").to_owned(),
+        },
+        (Some(reason), _) => reason.to_owned(),
+        (None, Some(at)) => match init[at].reason.as_deref() {
+            None | Some("PodInitializing") => format!("Init:{at}/{}", pod.spec.init_containers.len()),
+            Some(reason) => format!("Init:{reason}"),
+        },
+        (None, None) => pod_reason.unwrap_or(&pod.status.phase).to_owned(),
+    };
+    let counted: Vec<_> = if is_initializing { init.iter().collect() } else { lasting().collect() };
+    Some(PodColumns {
+        uid: pod.uid().clone(),
+        ready: format!("{}/{}", lasting().filter(|it| it.is_ready).count(), pod.n_lasting_containers())
+            .into(),
+        status: status.into(),
+        restarts: counted.iter().map(|it| it.restarts).fold(0, u32::saturating_add),
+    })
+}

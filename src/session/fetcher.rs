@@ -1,0 +1,141 @@
+//! Reads what a live console shows and a scheduler does not watch, for as long as a pane asks for it.
+//!
+//! A call returns the latest result at once, and starts a read on the runtime if one is due.
+
+use std::error::Error;
+use std::sync::{Arc, Mutex};
+use std::time::{Duration, Instant};
+
+use kube::Client;
+use tokio::runtime::Handle;
+use tokio::sync::Notify;
+
+use schedscope_api::{Str, Time};
+use schedscope_cluster::clock::now;
+use schedscope_cluster::list::{
+    EventRows, PodRows, ReadOptions, ReadScope, read_cluster, read_event_rows, read_pod_rows,
+};
+use schedscope_cluster::read_only::ReadOnlyClient;
+
+use crate::causes::lock;
+use crate::supplement::Supplement;
+
+/// Minimum pause between two reads of one list.
+const LIST_PAUSE: Duration = Duration::from_secs(3);
+/// Minimum pause between two reads of the supplement, which has a dozen lists.
+const SUPPLEMENT_PAUSE: Duration = Duration::from_secs(10);
+/// A pause is at least this multiple of the read's duration, which bounds the load on the API server.
+const PAUSE_FACTOR: u32 = 10;
+const TIMEOUT: Duration = Duration::from_secs(300);
+
+type ReadResult<T> = Result<T, Box<dyn Error + Send + Sync>>;
+
+/// A finished read.
+#[derive(Debug)]
+pub struct Fetched<T> {
+    /// When it started.
+    pub at: Time,
+    /// What it returned, or why it failed.
+    pub result: ReadResult<Arc<T>>,
+}
+
+#[derive(Debug)]
+struct Slot<T> {
+    namespace: Option<Str>,
+    latest: Option<Arc<Fetched<T>>>,
+    is_reading: bool,
+    not_before: Option<Instant>,
+}
+
+impl<T> Default for Slot<T> {
+    fn default() -> Self {
+        Self { namespace: None, latest: None, is_reading: false, not_before: None }
+    }
+}
+
+/// The reads of one live session. Each method returns `None` until its first read has finished.
+#[derive(Debug)]
+pub struct Fetcher {
+    client: ReadOnlyClient,
+    runtime: Handle,
+    fallback_namespace: Option<Str>,
+    supplement: Arc<Mutex<Slot<Supplement>>>,
+    pods: Arc<Mutex<Slot<PodRows>>>,
+    events: Arc<Mutex<Slot<EventRows>>>,
+    /// Notified when a read has finished.
+    pub(crate) finished: Arc<Notify>,
+}
+
+impl Fetcher {
+    pub(crate) fn new(client: ReadOnlyClient, runtime: Handle, fallback_namespace: Option<Str>) -> Self {
+        let (supplement, pods, events, finished) = Default::default();
+        Self { client, runtime, fallback_namespace, supplement, pods, events, finished }
+    }
+
+    /// Returns the supplement, which the session also passes to its next [`Diagnoser`](crate::Diagnoser).
+    pub fn supplement(&self) -> Option<Arc<Fetched<Supplement>>> {
+        let fallback = self.fallback_namespace.as_ref();
+        self.fetch(&self.supplement, fallback, SUPPLEMENT_PAUSE, |client, fallback| async move {
+            let options = ReadOptions {
+                scope: ReadScope::Unwatched,
+                namespace: fallback.as_deref().unwrap_or(client.default_namespace()).to_owned(),
+                annotations: Vec::new(),
+                has_template_digests: false,
+                has_all_messages: true,
+            };
+            let dump = read_cluster(&client, &options).await?;
+            Ok(tokio::task::spawn_blocking(|| Supplement::decode(dump)).await??)
+        })
+    }
+
+    /// Returns the last supplement without starting a read.
+    pub(crate) fn last_supplement(&self) -> Option<Arc<Supplement>> {
+        lock(&self.supplement).latest.as_ref()?.result.as_ref().ok().cloned()
+    }
+
+    /// Returns the pods of a namespace, or of all.
+    pub fn pods(&self, namespace: Option<&Str>) -> Option<Arc<Fetched<PodRows>>> {
+        self.fetch(&self.pods, namespace, LIST_PAUSE, |client, namespace| async move {
+            Ok(read_pod_rows(&client, namespace.as_deref()).await?)
+        })
+    }
+
+    /// Returns the Events of a namespace, or of all.
+    pub fn events(&self, namespace: Option<&Str>) -> Option<Arc<Fetched<EventRows>>> {
+        self.fetch(&self.events, namespace, LIST_PAUSE, |client, namespace| async move {
+            Ok(read_event_rows(&client, namespace.as_deref()).await?)
+        })
+    }
+
+    fn fetch<T: Send + Sync + 'static, F: Future<Output = ReadResult<T>> + Send + 'static>(
+        &self,
+        shared: &Arc<Mutex<Slot<T>>>,
+        namespace: Option<&Str>,
+        pause: Duration,
+        read: impl FnOnce(Client, Option<Str>) -> F,
+    ) -> Option<Arc<Fetched<T>>> {
+        let mut slot = lock(shared);
+        if slot.namespace.as_ref() != namespace {
+            if slot.is_reading {
+                return None;
+            }
+            *slot = Slot { namespace: namespace.cloned(), ..Slot::default() };
+        }
+        if !slot.is_reading && slot.not_before <= Some(Instant::now()) {
+            slot.is_reading = true;
+            let read = read(self.client.as_client().clone(), namespace.cloned());
+            let (shared, finished) = (Arc::clone(shared), Arc::clone(&self.finished));
+            self.runtime.spawn(async move {
+                let (start, at) = (Instant::now(), now());
+                let result =
+                    tokio::time::timeout(TIMEOUT, read).await.unwrap_or_else(|error| Err(error.into()));
+                let pause = pause.max(start.elapsed() * if result.is_ok() { PAUSE_FACTOR } else { 1 });
+                let mut slot = lock(&shared);
+                slot.latest = Some(Arc::new(Fetched { at, result: result.map(Arc::new) }));
+                (slot.is_reading, slot.not_before) = (false, Some(Instant::now() + pause));
+                finished.notify_one();
+            });
+        }
+        slot.latest.clone()
+    }
+}

@@ -1,0 +1,69 @@
+//! What `schedscope pending` reads and a scheduler does not watch: workloads, Events and container states.
+
+use schedscope_api::dump::{ClusterDump, DumpMetadata, Outcome};
+use schedscope_api::inventory::Inventory;
+use schedscope_api::manifest::{FileOptions, LoadOptions, Loader, ManifestErrors, Source};
+use schedscope_api::workloads::ControllerObject;
+use schedscope_api::{Kind, ObjectStore, Time};
+
+/// The result of one read of the unwatched parts of a cluster.
+#[derive(Debug)]
+pub struct Supplement {
+    inventory: Inventory,
+    metadata: DumpMetadata,
+    pub(crate) workloads: Vec<ControllerObject>,
+}
+
+impl Supplement {
+    pub(crate) fn decode(dump: ClusterDump) -> Result<Self, ManifestErrors> {
+        let mut loader = Loader::new(LoadOptions::default());
+        for list in dump.lists {
+            let source = Source { name: list.resource.qualified_name(), text: list.to_json() };
+            loader.add(&source, &FileOptions { is_discovered: true, ..FileOptions::default() });
+        }
+        let mut loaded = loader.finish()?;
+        dump.metadata.apply_to(&mut loaded.inventory);
+        Ok(Self {
+            inventory: loaded.inventory,
+            metadata: dump.metadata,
+            workloads: loaded.controller_objects,
+        })
+    }
+
+    /// Returns the resources that could not be listed in all namespaces, such as `events`.
+    pub fn unread(&self) -> impl Iterator<Item = &str> {
+        let all = self.metadata.resources.iter();
+        all.filter(|it| !matches!(it.outcome, Outcome::Listed | Outcome::NotServed))
+            .map(|it| &*it.resource.resource)
+    }
+
+    /// Adds what was read to the inventory of the watched objects, which are as of `now`.
+    pub(crate) fn add_to(&self, inventory: &mut Inventory, objects: &ObjectStore, now: Time) {
+        let read = self.inventory.clone();
+        let is_unwatched = |name: &str| Kind::ALL.iter().all(|kind| kind.as_str() != name);
+        inventory.kinds.extend(read.kinds.into_iter().filter(|(kind, _)| is_unwatched(kind)));
+        inventory
+            .skipped_objects
+            .extend(read.skipped_objects.into_iter().filter(|it| is_unwatched(&it.kind)));
+        inventory.scheduling_events = read.scheduling_events;
+        inventory.failure_events = read.failure_events;
+        inventory.reported = read.reported;
+        for (key, pod) in read.pending_pods {
+            if objects.pods.get(&key).is_some_and(|it| it.status.phase == "Pending") {
+                inventory.pending_pods.entry(key).or_insert(pod);
+            }
+        }
+        inventory.unprocessed_workloads = read.unprocessed_workloads;
+        if inventory.unprocessed_workloads.is_empty() {
+            return;
+        }
+        let controlled = objects.pods.values().filter(|pod| pod.metadata.controller().is_some());
+        let last_created = controlled.filter_map(|pod| pod.metadata.creation_timestamp).max();
+        let age = now.saturating_since(read.captured_at.unwrap_or(now));
+        for workload in inventory.unprocessed_workloads.values_mut() {
+            // The read had only the Pending pods, and proves no silence after it.
+            let last_sign = last_created.filter(|_| workload.has_status).unwrap_or(Time::ZERO);
+            workload.silent_since = last_sign.max(workload.silent_since + age);
+        }
+    }
+}
