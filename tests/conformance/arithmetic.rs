@@ -1,7 +1,8 @@
 //! Evaluates the calculations in explanations, as a reader would.
 //!
 //! A calculation of whole numbers truncates each division, as Go does. In one with decimals, each of them may be off by
-//! one in its last digit. Words and the remarks in parentheses are ignored.
+//! one in its last digit, unless they are amounts of a resource: `1.5` cores are exactly 1500m.
+//! Words and the remarks in parentheses are ignored.
 
 use std::iter::Peekable;
 
@@ -148,6 +149,38 @@ pub fn evaluate(line: &str) -> Option<usize> {
         n_calculations += holds.then_some(1)?;
     }
     Some(n_calculations)
+}
+
+/// Like [`evaluate`], for a line whose decimals are amounts of one resource. They must add up exactly as shown.
+pub fn evaluate_amounts(line: &str) -> Option<usize> {
+    let (mut words, mut is_percentage) = (Vec::new(), false);
+    let mut previous = "";
+    for word in line.split(' ') {
+        // The factor 100 and what follows from the division are no amounts.
+        is_percentage |= previous == "=" && line.contains(" / ");
+        let digits = word.trim_matches(|c: char| !c.is_ascii_digit());
+        words.push(match digits.parse::<f64>() {
+            Ok(amount) if previous != "x" && !is_percentage => {
+                word.replace(digits, &format!("{:.0}", amount * 1000.0))
+            }
+            _ => word.to_owned(),
+        });
+        previous = word;
+    }
+    evaluate(&words.join(" "))
+}
+
+#[test]
+fn amounts_with_decimals_have_no_margin() {
+    let pairs = [
+        ("cpu: 1.5 > 4 - 2.8 = 1.2, short by 0.3", "2.8", "2.801"),
+        ("cpu: (8 - 0.75) x 100 / 8 = 90", "90", "91"),
+        ("memory: (16Gi - 8.06Gi) x 100 / 16Gi = 49", "49", "50"),
+    ];
+    for (line, right, wrong) in pairs {
+        assert!(evaluate_amounts(line).is_some_and(|n| n > 0), "{line}");
+        assert_eq!(evaluate_amounts(&line.replace(right, wrong)), None, "{line} with {wrong}");
+    }
 }
 
 #[test]

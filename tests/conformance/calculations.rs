@@ -11,7 +11,7 @@ use schedscope_scheduler::plugins::names;
 use schedscope_scheduler::trace::{CycleTrace, NodeVerdict};
 
 use super::archive::{Texts, read_packed};
-use super::arithmetic::evaluate;
+use super::arithmetic;
 use super::{explain, releases};
 use crate::support::sweep::{Sweep, sweep};
 
@@ -60,6 +60,14 @@ impl Audit {
     }
 
     fn check_lines(&mut self, source: String, lines: &[String]) {
+        let evaluate = |line: &str| {
+            let is_mean = source.starts_with("Score") && !line.contains(" x 100 / ");
+            if source.contains(names::NODE_RESOURCES_FIT) && line.contains('.') && !is_mean {
+                arithmetic::evaluate_amounts(line)
+            } else {
+                arithmetic::evaluate(line)
+            }
+        };
         let counts: Option<Vec<usize>> = lines.iter().map(|line| evaluate(line)).collect();
         self.require(counts.is_some(), || {
             format!("{source}: {:?}", lines.iter().find(|line| evaluate(line).is_none()))
