@@ -221,7 +221,10 @@ impl Counter {
             timeline.peak_at = at;
         }
         let micros = timeline.micros(at.elapsed);
-        timeline.by_time.add(micros, &bin);
+        // A pod with none ahead of it in activeQ does not wait. If it stays, the following bins have it.
+        let is_passing = peak[0] == 1 && timeline.total.last[0] == 0;
+        let waiting = if is_passing { [0, peak[1], peak[2]] } else { peak };
+        timeline.by_time.add(micros, &Bin { peak: waiting, ..bin.clone() });
         timeline.by_order.add(at.position as u64, &bin);
         timeline.total.append(&bin);
         timeline.n_scanned = at.position;

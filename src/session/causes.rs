@@ -145,7 +145,8 @@ impl Diagnoser {
 
     /// Adds the workloads to a watched cluster as data. Those that were not read are inferred from their pods.
     fn with_workloads(&self, sandbox: Sandbox) -> Sandbox {
-        let workloads = self.supplement.as_ref().map(|it| it.workloads.clone()).unwrap_or_default();
+        let current = |it: &Supplement| it.current_workloads(sandbox.api().objects(), sandbox.inventory());
+        let workloads = self.supplement.as_deref().map(current).unwrap_or_default();
         sandbox.with_controllers(Controllers::default().with_input(ClusterInput::new(&[], workloads, false)))
     }
 
@@ -292,6 +293,7 @@ impl Diagnosers {
         supplement: Option<Arc<Supplement>>,
         now: Time,
     ) -> Arc<Diagnoser> {
+        self.current.take_if(|current| current.diagnoser.supplement.is_none() && supplement.is_some());
         let current = self.current.get_or_insert_with(|| {
             let cluster = Cluster::Scheduler(Box::new(scheduler.clone()), Arc::clone(inventory), now);
             let lifetime = (scheduler.n_pending() > 0).then_some(AGE_INTERVAL);
@@ -310,11 +312,6 @@ impl Diagnosers {
         if let Some(current) = &mut self.current {
             current.lifetime = Some(REFRESH_INTERVAL);
         }
-    }
-
-    /// Makes the next view use a new diagnoser.
-    pub(crate) fn discard(&mut self) {
-        self.current = None;
     }
 
     /// Returns the time until the diagnoser expires. Each new one makes the console repeat its diagnoses, so expensive

@@ -9,6 +9,7 @@ use std::time::{Duration, Instant};
 use kube::Client;
 use tokio::runtime::Handle;
 use tokio::sync::Notify;
+use tokio::task::AbortHandle;
 
 use schedscope_api::{Str, Time};
 use schedscope_cluster::clock::now;
@@ -43,13 +44,13 @@ pub struct Fetched<T> {
 struct Slot<T> {
     namespace: Option<Str>,
     latest: Option<Arc<Fetched<T>>>,
-    is_reading: bool,
+    reading: Option<AbortHandle>,
     not_before: Option<Instant>,
 }
 
 impl<T> Default for Slot<T> {
     fn default() -> Self {
-        Self { namespace: None, latest: None, is_reading: false, not_before: None }
+        Self { namespace: None, latest: None, reading: None, not_before: None }
     }
 }
 
@@ -116,25 +117,27 @@ impl Fetcher {
     ) -> Option<Arc<Fetched<T>>> {
         let mut slot = lock(shared);
         if slot.namespace.as_ref() != namespace {
-            if slot.is_reading {
-                return None;
-            }
+            slot.reading.iter().for_each(AbortHandle::abort);
             *slot = Slot { namespace: namespace.cloned(), ..Slot::default() };
         }
-        if !slot.is_reading && slot.not_before <= Some(Instant::now()) {
-            slot.is_reading = true;
-            let read = read(self.client.as_client().clone(), namespace.cloned());
+        if slot.reading.is_none() && slot.not_before <= Some(Instant::now()) {
+            let namespace = namespace.cloned();
+            let read = read(self.client.as_client().clone(), namespace.clone());
             let (shared, finished) = (Arc::clone(shared), Arc::clone(&self.finished));
-            self.runtime.spawn(async move {
+            let task = self.runtime.spawn(async move {
                 let (start, at) = (Instant::now(), now());
                 let result =
                     tokio::time::timeout(TIMEOUT, read).await.unwrap_or_else(|error| Err(error.into()));
-                let pause = pause.max(start.elapsed() * if result.is_ok() { PAUSE_FACTOR } else { 1 });
+                let pause = pause.max(start.elapsed() * PAUSE_FACTOR);
                 let mut slot = lock(&shared);
+                if slot.namespace != namespace {
+                    return;
+                }
                 slot.latest = Some(Arc::new(Fetched { at, result: result.map(Arc::new) }));
-                (slot.is_reading, slot.not_before) = (false, Some(Instant::now() + pause));
+                (slot.reading, slot.not_before) = (None, Some(Instant::now() + pause));
                 finished.notify_one();
             });
+            slot.reading = Some(task.abort_handle());
         }
         slot.latest.clone()
     }

@@ -1,9 +1,11 @@
 //! What `schedscope pending` reads and a scheduler does not watch: workloads, Events and container states.
 
+use std::collections::BTreeSet;
+
 use schedscope_api::dump::{ClusterDump, DumpMetadata, Outcome};
-use schedscope_api::inventory::Inventory;
+use schedscope_api::inventory::{Coverage, Inventory};
 use schedscope_api::manifest::{FileOptions, LoadOptions, Loader, ManifestErrors, Source};
-use schedscope_api::workloads::ControllerObject;
+use schedscope_api::workloads::{ControllerObject, Workload, WorkloadKind};
 use schedscope_api::{Kind, ObjectStore, Time};
 
 /// The result of one read of the unwatched parts of a cluster.
@@ -11,7 +13,7 @@ use schedscope_api::{Kind, ObjectStore, Time};
 pub struct Supplement {
     inventory: Inventory,
     metadata: DumpMetadata,
-    pub(crate) workloads: Vec<ControllerObject>,
+    workloads: Vec<ControllerObject>,
 }
 
 impl Supplement {
@@ -35,6 +37,33 @@ impl Supplement {
         let all = self.metadata.resources.iter();
         all.filter(|it| !matches!(it.outcome, Outcome::Listed | Outcome::NotServed))
             .map(|it| &*it.resource.resource)
+    }
+
+    /// Returns the workloads, except the sets that the watches show to have changed since, and their owners.
+    pub(crate) fn current_workloads(
+        &self,
+        objects: &ObjectStore,
+        inventory: &Inventory,
+    ) -> Vec<ControllerObject> {
+        let is_outdated = |it: &Workload| {
+            let watched = match it.kind() {
+                kind if *inventory.coverage(kind.as_str()) != Coverage::Listed => return false,
+                WorkloadKind::ReplicaSet => objects.replica_sets.get(&it.key()).map(|set| &set.metadata),
+                WorkloadKind::StatefulSet => objects.stateful_sets.get(&it.key()).map(|set| &set.metadata),
+                _ => return false,
+            };
+            watched.is_none_or(|now| now.uid != it.metadata.uid || now.generation > it.metadata.generation)
+        };
+        let mut outdated: BTreeSet<&str> = BTreeSet::new();
+        for object in &self.workloads {
+            if let ControllerObject::Workload(workload) = object
+                && is_outdated(workload)
+            {
+                outdated.insert(&workload.metadata.uid);
+                outdated.extend(workload.metadata.controller().map(|owner| &*owner.uid));
+            }
+        }
+        self.workloads.iter().filter(|it| !outdated.contains(&*it.metadata().uid)).cloned().collect()
     }
 
     /// Adds what was read to the inventory of the watched objects, which are as of `now`.

@@ -223,6 +223,14 @@ impl Slot {
         Self { minimum: lines.min(self.demand.lines), ..self }
     }
 
+    /// Returns the lines without which a part of the answer is missing. Only a smaller form gets over half a column.
+    fn answer(self, column: Rect) -> u16 {
+        match self.content {
+            Content::Shrinking { from, small, .. } => from.min(column.height / 2).max(small),
+            _ => self.demand.lines.min(column.height / 3),
+        }
+    }
+
     const fn is_empty(self) -> bool {
         matches!(self.content, Content::Empty(_))
     }
@@ -251,6 +259,7 @@ impl Planner<'_> {
             Content::AtLeast(lines) => (u16::MAX, lines),
             Content::Fill => (u16::MAX, USEFUL),
         };
+        let weight = if matches!(content, Content::Empty(_)) { 1 } else { weight };
         let is_optional = !is_focused && (pane != PaneId::Cycle || lines == 0);
         Slot { pane, content, demand: Demand { lines, weight }, minimum: minimum.min(lines), is_optional }
     }
@@ -265,8 +274,21 @@ impl Planner<'_> {
         use PaneId::{Details, Nodes, Pending, Timeline};
         let (pending, nodes) = (self.growing_slot(Pending, body, 2), self.growing_slot(Nodes, body, 3));
         let timeline = self.growing_slot(Timeline, body, 2);
-        let without_preview = [pending, nodes, timeline];
-        let stack = || tight_column(body, &fitting(body, &without_preview, &[Timeline, Nodes, Pending]));
+        let stack = || {
+            let beside_map = body.height.saturating_sub(USEFUL + 4).max(USEFUL);
+            let limit = if self.arrangement.focus == Pending { beside_map } else { body.height / 3 };
+            let pending = pending.at_least(pending.answer(body).min(limit));
+            // The chart gets only the lines that the answers leave.
+            let all = [pending, nodes.at_least(nodes.answer(body)), timeline];
+            let slots: &[Slot] = if fits(body, &all) {
+                &all
+            } else if timeline.is_optional && !timeline.is_empty() {
+                &[pending, nodes]
+            } else {
+                &[pending, nodes, timeline]
+            };
+            tight_column(body, &fitting(body, slots, &[Timeline, Nodes, Pending]))
+        };
         if !self.contents.has_selection {
             return stack();
         }
@@ -339,14 +361,19 @@ impl Planner<'_> {
         let (matrix, map) = (self.slot(Matrix, body, 8), self.slot(Nodes, body, 8));
         let stack = |slots: &[Slot], order: &[PaneId]| column(body, &fitting(body, slots, order));
         let result = if matrix.is_empty() || self.contents.is_preempting { map } else { matrix };
+        // A few nodes keep their names.
+        let small = |slot: Slot| match slot.content {
+            Content::Shrinking { from, .. } if from <= USEFUL + 2 => slot.at_least(from.max(3)),
+            _ => slot.at_least(3),
+        };
         match focus {
             Queues if cycle.is_empty() || !is_stepping => {
                 // A lesson is about its cluster, so there the map is worth more than the last pods.
                 let queues = queues.at_least(if preset == Preset::Teach { USEFUL } else { 2 * RESULT });
-                stack(&[queues, cycle, result.at_least(3)], &[Cycle, result.pane])
+                stack(&[queues, cycle, small(result)], &[Cycle, result.pane])
             }
-            Cycle if cycle.is_empty() => stack(&[queues.at_least(2), cycle, map.at_least(3)], &[Queues]),
-            Matrix if cycle.is_empty() => stack(&[queues.at_least(2), matrix, map.at_least(3)], &[Queues]),
+            Cycle if cycle.is_empty() => stack(&[queues.at_least(2), cycle, small(map)], &[Queues]),
+            Matrix if cycle.is_empty() => stack(&[queues.at_least(2), matrix, small(map)], &[Queues]),
             _ if body.width >= 110 && body.height >= 2 * RESULT && !cycle.is_empty() => self.grid(body),
             Queues | Cycle | Matrix => {
                 // A fixed height keeps the pipeline below it in place.
@@ -401,7 +428,7 @@ fn fitting(area: Rect, slots: &[Slot], order: &[PaneId]) -> Vec<Slot> {
     slots
 }
 
-/// Stacks panes so that they fill an area. The last one that has contents gets the lines that none requests.
+/// Stacks panes so that they fill an area. The last one with contents, other than a flat chart, gets the lines that none requests.
 fn column(area: Rect, slots: &[Slot]) -> Vec<Place> {
     let available = lines_for(area, slots).unwrap_or(0);
     let minimums: Vec<Demand> = slots.iter().map(|slot| Demand { lines: slot.minimum, weight: 1 }).collect();
@@ -409,7 +436,8 @@ fn column(area: Rect, slots: &[Slot]) -> Vec<Place> {
     let demands: Vec<Demand> = slots.iter().map(|slot| slot.demand).collect();
     grow(&mut heights, available, &demands);
     let unused = available - heights.iter().sum::<u16>();
-    let filler = demands.iter().rposition(|demand| demand.lines > 0).unwrap_or(0);
+    let can_fill = |slot: &Slot| slot.demand.lines > 0 && slot.pane != PaneId::Timeline;
+    let filler = slots.iter().rposition(can_fill).unwrap_or(0);
     let mut y = area.y;
     let mut places = Vec::with_capacity(slots.len());
     for (at, (&Slot { pane, content, .. }, lines)) in slots.iter().zip(heights).enumerate() {

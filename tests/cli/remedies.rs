@@ -76,10 +76,8 @@ fn the_size_of_a_new_node_includes_its_daemon_set_pods() {
     assert_eq!(kinds(&report), ["setRequest"]);
     assert_eq!(
         advice(&report),
-        [
-            "To keep the request, add a larger node with at least 4500m allocatable cpu (3500m for the pod, 1000m for \
-          DaemonSet and static pods). More nodes of the existing sizes do not help."
-        ]
+        ["To keep the request, add a larger node with at least 4.5 allocatable cpu (3.5 for the pod, 1 for \
+          DaemonSet and static pods). More nodes of the existing sizes do not help."]
     );
 }
 

@@ -13,7 +13,7 @@ fn a_bundled_recording_is_played_stepped_and_searched() {
     let mut terminal = replay("preemption-pdb", 160, 40);
     terminal.wait_text("replay").wait_text("preemption-pdb").wait_text("timeline");
     terminal.wait_text("three full nodes");
-    terminal.send("\'").wait_text("✓ victim selected").wait_text("cycle 1");
+    terminal.send("\'").wait_text("· victim selected").wait_text("cycle 1");
     assert!(terminal.text().contains("' next marker"), "the note hides the key:\n{}", terminal.text());
     terminal.send("b").wait_text("cycle 0");
     terminal.send(":next preemption\r").wait_text("cycle 1").wait_text("preempted 1");

@@ -187,7 +187,8 @@ impl Wording {
         } else {
             (it.allocatable.saturating_sub(it.daemon_overhead), " after its DaemonSet and static pods")
         };
-        let scale = Scale::of(resource, it.requested, offered);
+        let offered = offered.max(0);
+        let scale = Scale::of(resource, &[it.requested, offered]);
         let [requested, offered] = [it.requested, offered].map(|amount| scale.show(amount));
         let largest = match nodes.names.len() {
             1 => format!("node {node}"),
@@ -205,7 +206,7 @@ impl Wording {
 
     pub(super) fn shortage(self, it: &Shortage, is_fragmented: bool) -> String {
         let Shortage { nodes, resource, node, .. } = it;
-        let scale = Scale::of(resource, it.requested, it.most_free);
+        let scale = Scale::of(resource, &[it.requested, it.most_free]);
         let [requested, most, total] =
             [it.requested, it.most_free, it.total_free].map(|amount| scale.show(amount));
         let is_device = resource.contains('/');

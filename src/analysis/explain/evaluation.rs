@@ -9,7 +9,7 @@ use schedscope_scheduler::full_evaluation::{NodeEvaluation, PairScores, PodEvalu
 use schedscope_scheduler::plugins::names;
 use schedscope_scheduler::trace::{CycleOutcome, CycleTrace};
 
-use super::amount::{exact, percent};
+use super::amount::{percent, short};
 use super::demands::{Demand, shortages};
 use super::filter_summary::{FilterSummary, PluginRejections, sole_rejection};
 use super::plugin_result::{explain_evaluated, explain_filter_result, skip_reason};
@@ -90,7 +90,7 @@ fn one_change(evaluation: &PodEvaluation, node: &Str, rejection: &Rejection) -> 
 
 fn describe_shortfall(demand: &Demand) -> String {
     let note = if demand.requested > demand.allocatable { ", request exceeds allocatable" } else { "" };
-    format!("{} {} short{note}", demand.resource, exact(&demand.resource, demand.shortfall()))
+    format!("{} {} short{note}", demand.resource, short(&demand.resource, demand.shortfall()))
 }
 
 /// Returns why a full evaluation failed, or else the message of the pod's last attempt.

@@ -26,7 +26,6 @@ mod rejections;
 pub mod report;
 mod result_explanation;
 mod rules;
-mod scale;
 mod score_results;
 mod topology_domains;
 
@@ -34,6 +33,7 @@ pub use schedscope_scheduler::plugins::helper::amount;
 pub(crate) use schedscope_scheduler::plugins::helper::selectors;
 use schedscope_scheduler::plugins::helper::{demands, text};
 
+pub(crate) use amount::Scale;
 pub use attempts::{
     AttemptDescription, Difference, EventLine, attempt_and_previous, describe_attempt, since_last_attempt,
     triggered_by, verdict,
@@ -64,7 +64,6 @@ pub use registered_events::{RegisteredEvents, registered_events};
 pub use rejections::{NodeRejections, PluginActivity, node_rejections, plugin_activity};
 pub use result_explanation::ResultExplanation;
 pub use rules::{Rule, rules};
-pub(crate) use scale::Scale;
 pub use score_results::no_scores;
 pub use text::first_and_more;
 pub use text::{counted, listed};

@@ -160,9 +160,7 @@ fn capacity_of_a_cordoned_node_is_not_free() {
     let cordoned = node_with("c", "", "unschedulable: true", "");
     assert_causes(
         &[node("a"), node("b"), cordoned, used, pod("p", "2500m", "", "")],
-        &[
-            "fragmented: Insufficient cpu: requests 2500m, at most 2000m is free on one node and 4000m across 2 nodes",
-        ],
+        &["fragmented: Insufficient cpu: requests 2.5, at most 2 is free on one node and 4 across 2 nodes"],
     );
 }
 
@@ -243,7 +241,7 @@ fn too_large_fragmented_and_full_are_distinguished() {
     assert_causes(
         &with("3500m", "1", &owned_by("DaemonSet", "agent")),
         &[
-            "too-large: Insufficient cpu: requests 3500m, the largest node has 3000m after its DaemonSet and static pods",
+            "too-large: Insufficient cpu: requests 3.5, the largest node has 3 after its DaemonSet and static pods",
         ],
     );
     assert_causes(

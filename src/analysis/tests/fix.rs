@@ -353,7 +353,7 @@ fn the_memory_of_a_larger_node_is_rounded_up() {
     let advice =
         Advice::LargerNode { resource: "memory".into(), requested: 65_664 << 20, daemon_overhead: 128 << 20 };
     assert!(
-        advice.to_string().contains("at least 65Gi allocatable memory (64.1Gi for the pod, 0.125Gi for"),
+        advice.to_string().contains("at least 65Gi allocatable memory (64.13Gi for the pod, 0.13Gi for"),
         "{advice}"
     );
 }

@@ -27,6 +27,8 @@ pub struct Lane {
     pub owner: Option<Str>,
     /// When the pod entered each stage, oldest first.
     pub steps: VecDeque<(Point, PodStage)>,
+    /// When the pod arrived, if its oldest steps have been dropped.
+    pub dropped_since: Option<Point>,
 }
 
 impl Lane {
@@ -59,7 +61,8 @@ impl LaneBuilder {
         }
         lane.owner = change.owner.clone().or(lane.owner.take());
         if lane.steps.len() == STEPS_MAX {
-            lane.steps.pop_front();
+            let dropped = lane.steps.pop_front().map(|(at, _)| at);
+            lane.dropped_since = lane.dropped_since.or(dropped);
         }
         lane.steps.push_back((at, change.stage));
     }

@@ -132,6 +132,17 @@ impl Series {
         existing.map_or_else(|| self.idle(), Bin::merge)
     }
 
+    /// Returns whether the queues have hardly changed since they first held a pod, so that their chart is one slab.
+    pub fn is_flat(&self) -> bool {
+        let last = self.idle();
+        let tolerance = last.n_queued() / 10;
+        let bins = || self.bins.iter().skip_while(|bin| bin.n_queued() == 0);
+        let differs =
+            |bin: &&Bin| bin.peak.iter().zip(last.peak).any(|(a, b)| u64::from(a.abs_diff(b)) > tolerance);
+        bins().all(|bin| bin.n_queued() <= last.n_queued() + tolerance)
+            && bins().filter(differs).count() <= self.bins.len() / 10
+    }
+
     fn idle(&self) -> Bin {
         let after =
             |bin: &Bin| Bin { peak: bin.last, last: bin.last, position: bin.position, ..Bin::default() };

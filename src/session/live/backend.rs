@@ -598,7 +598,7 @@ impl Backend for LiveBackend {
                 Refresh::Now
             }
             LiveEvent::Fetched => {
-                self.diagnosers.discard();
+                self.diagnosers.invalidate();
                 Refresh::Now
             }
             // Every event is followed by a poll.
@@ -622,7 +622,7 @@ impl Backend for LiveBackend {
                 self.diagnosers.invalidate();
                 if self.review.invalidate(&self.engine) {
                     // A copy from before the initial lists would present an empty cluster as complete.
-                    self.diagnosers.discard();
+                    self.diagnosers = Diagnosers::default();
                     if let Some(flight) = &self.flight {
                         flight.set_inventory(Arc::clone(&self.review.inventory));
                     }

@@ -55,7 +55,7 @@ fn larger_screens_show_more_panes() {
 #[test]
 fn overview_previews_the_selection_where_the_table_and_the_map_leave_room() {
     let overview = focusing(&[Pending]);
-    assert_eq!(panes((80, 24), &overview, &FULL), [Pending, Nodes, Timeline]);
+    assert_eq!(panes((80, 24), &overview, &FULL), [Pending, Nodes], "the chart gives way");
     assert_eq!(panes((80, 24), &overview, &UNSTARTED), [Pending, Nodes, Details, Timeline]);
     assert_eq!(panes((200, 60), &overview, &FULL), [Pending, Nodes, Timeline, Details]);
     assert_eq!(panes((80, 24), &focusing(&[Pending, Nodes, Timeline]), &FULL), [Pending, Nodes, Timeline]);

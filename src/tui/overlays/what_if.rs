@@ -1,7 +1,7 @@
 //! The what-if overlay: the verdict, a map of the moves, the affected pods and cluster totals before and after a change.
 
 use ratatui::buffer::Buffer;
-use ratatui::layout::Rect;
+use ratatui::layout::{Layout, Rect};
 use ratatui::text::Line;
 
 use schedscope_analysis::whatif::{PodEffect, PodOutcome, Totals, Verdict, WhatIfReport, text as sentences};
@@ -19,16 +19,10 @@ use crate::widgets::text;
 
 const CONTEXTS: &[Context] = &[Context::Overlay, Context::List];
 const WIDTH: u16 = 150;
-/// Width of the totals table when it is next to the pod table.
-const NUMBERS: u16 = 47;
-/// Minimum width for showing the two tables side by side.
-const WIDE: u16 = 100;
-/// Rows reserved for the message about the selected pod.
-const MESSAGE_ROWS: u16 = 3;
 /// The fewest rows of a map that is worth its space.
 const MIN_MAP_ROWS: u16 = 5;
-/// The rows that the table of pods keeps beside the map.
-const MIN_POD_ROWS: u16 = 3;
+/// The rows of pods that come before the map.
+const FIRST_POD_ROWS: u16 = 12;
 
 const COLUMNS: [Column; 4] =
     [Column::left(""), Column::name("POD"), Column::name("BEFORE"), Column::name("AFTER")];
@@ -145,7 +139,7 @@ pub struct WhatIfOverlay {
 }
 
 impl WhatIfOverlay {
-    /// Returns the rows for the map and a line below it. Plain mode, whose screen is taller than wide, has none.
+    /// Returns the rows for the map and a line above it. Plain mode, whose screen is taller than wide, has none.
     fn map_height(&self, screen: Rect, width: u16, report: &WhatIfReport, cx: &OverlayCx<'_>) -> u16 {
         let has_moves = report.pods.iter().any(|effect| effect.from.is_some() || effect.to.is_some());
         match cx.with_pane_cx(|cx| self.map.content(width, cx)) {
@@ -166,20 +160,23 @@ impl WhatIfOverlay {
         cx: &OverlayCx<'_>,
     ) {
         let rows = cx.with_pane_cx(|cx| self.table.arrange(rows(report), cx));
-        let headline = headline(report);
-        let n_numbers = u16::try_from(numbers(&report.totals[0]).len()).unwrap_or(0) + 1;
-        let n_rows = text::length(rows.len()).max(1).saturating_add(1);
         let width = WIDTH.min(screen.width.saturating_sub(4));
-        // Stack the two tables on a screen that is taller than wide, as in plain mode.
-        let is_wide = width >= WIDE && screen.width > screen.height;
-        let height = if is_wide { n_rows.max(n_numbers) } else { n_rows.saturating_add(n_numbers + 1) };
-        let n_headline = text::wrap(&headline, usize::from(width.saturating_sub(2))).len();
-        let n_headline = text::length(n_headline);
+        let (headline, totals) = (headline(report), changed_totals(report));
+        let message = self
+            .table
+            .selected(&rows)
+            .map(|row| format!("{}: {}. {}", row.pod, row.outcome, row.detail))
+            .unwrap_or_default();
+        let [n_headline, n_message, n_totals] = [&headline, &message, &totals]
+            .map(|it| text::length(text::wrap(it, usize::from(width.saturating_sub(2))).len()));
+        let n_rows = text::length(rows.len()).max(1).saturating_add(1);
         let n_map = self.map_height(screen, width, report, cx);
-        let size =
-            (width, height.saturating_add(n_map).saturating_add(n_headline).saturating_add(MESSAGE_ROWS + 3));
+        let size = (
+            width,
+            [n_headline, n_rows, n_message, n_totals, n_map].into_iter().fold(1, u16::saturating_add),
+        );
         let inner = result_dialog(screen, size, 20, &title(view), &report.warnings, buf, cx);
-        if inner.height < 4 {
+        if inner.height < 3 {
             return;
         }
         let hints = Rect { y: inner.bottom() - 1, height: 1, ..inner };
@@ -195,73 +192,49 @@ impl WhatIfOverlay {
             Verdict::Unknown | Verdict::NoEffect => Role::Warning,
             Verdict::Blocked | Verdict::Unsafe | Verdict::Stalls => Role::StatusError,
         };
-        let n_headline = n_headline.min(inner.height / 4);
-        put_wrapped(Rect { height: n_headline, ..inner }, buf, &headline, 0, role, cx);
-        let n_message_rows = MESSAGE_ROWS.min(inner.height / 4);
-        let available = inner.height.saturating_sub(n_headline + n_message_rows + 2);
-        let n_kept = if is_wide { n_numbers } else { MIN_POD_ROWS };
-        let n_map =
-            Some(n_map.min(available.saturating_sub(n_kept))).filter(|n| *n >= MIN_MAP_ROWS).unwrap_or(0);
-        // The map has a margin of its own.
-        let map_area = Rect::new(inner.x - 1, inner.y + n_headline, inner.width + 2, n_map);
-        if n_map > 0 {
-            cx.with_pane_cx(|cx| self.map.render(Rect { height: n_map - 1, ..map_area }, buf, cx));
-        }
-        let body = Rect { y: map_area.bottom(), height: available - n_map, ..inner };
-        let (pods, numbers_area) = if is_wide {
-            let left = body.width.saturating_sub(NUMBERS + 2);
-            (
-                Rect { width: left, ..body },
-                Rect { x: body.x + left + 2, width: NUMBERS.min(body.width), ..body },
-            )
-        } else {
-            // On a small screen, the map takes the place of the totals.
-            let is_replaced = n_map > 0 && body.height <= n_numbers + MIN_POD_ROWS;
-            let below = if is_replaced {
-                0
-            } else {
-                n_numbers.min(body.height.saturating_sub(n_rows.saturating_add(1)).max(body.height / 2))
-            };
-            (
-                Rect { height: body.height.saturating_sub(below + u16::from(below > 0)), ..body },
-                Rect { y: body.bottom() - below, height: below, ..body },
-            )
+        // Lines are handed out in the order of importance.
+        let mut left = inner.height - 1;
+        let mut take = |wanted: u16, least: u16| {
+            let n = Some(wanted.min(left)).filter(|n| *n >= least).unwrap_or(0);
+            left -= n;
+            n
         };
+        let n_headline = take(n_headline.min(inner.height.saturating_sub(3).max(1)), 0);
+        let mut n_pods = take(n_rows.min(3), 0);
+        let n_message = take(n_message, 0);
+        n_pods += take(n_rows.min(FIRST_POD_ROWS) - n_pods, 0);
+        let (n_map, n_totals) = (take(n_map, MIN_MAP_ROWS), take(n_totals, n_totals));
+        n_pods += take(n_rows - n_pods, 0);
+        let [top, pods, below, map, bottom] =
+            Layout::vertical([n_headline, n_pods, n_message, n_map, n_totals]).areas(inner);
+        put_wrapped(top, buf, &headline, 0, role, cx);
         put_table(pods, buf, &mut self.table, (&COLUMNS, &rows), "No pods are affected.", cx);
-        put_numbers(numbers_area, buf, report, cx);
-        if let Some(row) = self.table.selected(&rows) {
-            let area = Rect { y: hints.y.saturating_sub(n_message_rows), height: n_message_rows, ..inner };
-            put_wrapped(
-                area,
-                buf,
-                &format!("{}: {}. {}", row.pod, row.outcome, row.detail),
-                0,
-                Role::Text,
-                cx,
+        put_wrapped(below, buf, &message, 0, Role::Text, cx);
+        if n_map > 0 {
+            // The map has a margin of its own.
+            let area = Rect::new(map.x - 1, map.y + 1, map.width + 2, n_map - 1);
+            cx.with_pane_cx(|cx| self.map.render(area, buf, cx));
+        }
+        put_wrapped(bottom, buf, &totals, 0, Role::Muted, cx);
+        if n_pods < n_rows && !rows.is_empty() {
+            let hidden = format!(
+                " {} of {} rows hidden",
+                rows.len() - usize::from(n_pods.saturating_sub(1)),
+                rows.len()
             );
+            let width = text::length(hidden.len()).min(hints.width);
+            cx.put(buf, hints.right() - width, hints.y, width, &hidden, Role::Warning);
         }
     }
 }
 
-fn put_numbers(area: Rect, buf: &mut Buffer, report: &WhatIfReport, cx: &OverlayCx<'_>) {
-    let [before, after] = &report.totals;
-    let (first, second) = (area.width.saturating_sub(24), area.width.saturating_sub(11));
-    let mut put = |y: u16, x: u16, width: u16, cell: &str, role: Role| {
-        cx.put(buf, area.x + x, y, width.min(area.width.saturating_sub(x)), cell, role);
-    };
-    if area.height == 0 {
-        return;
-    }
-    put(area.y, first, 12, "BEFORE", Role::Heading);
-    put(area.y, second, 11, "AFTER", Role::Heading);
-    for (((name, old), (_, new)), y) in
-        numbers(before).iter().zip(numbers(after)).zip(area.y + 1..area.bottom())
-    {
-        put(y, 0, first, name, Role::KeyLabel);
-        put(y, first, 12, old, Role::Number);
-        let role = if *old == new { Role::Number } else { Role::StatusPending };
-        put(y, second, 11, &new, role);
-    }
+/// Returns a sentence with the totals that the change affects, or nothing.
+fn changed_totals(report: &WhatIfReport) -> String {
+    let [before, after] = report.totals.each_ref().map(numbers);
+    let changed = before.into_iter().zip(after).filter(|(old, new)| old != new);
+    let changed: Vec<String> =
+        changed.map(|((name, old), (_, new))| format!("{name} {old} to {new}")).collect();
+    if changed.is_empty() { String::new() } else { format!("Totals: {}.", changed.join(", ")) }
 }
 
 /// Returns the verdict, followed by the budgets that preemption violates and the flags that a drain requires.

@@ -97,6 +97,8 @@ enum RowId {
 /// The cycle pane.
 #[derive(Debug)]
 pub struct CyclePane {
+    /// The rows of the tree that the last frame had no space for.
+    n_hidden: usize,
     find: Find,
     tally: Prepared<(), Tally>,
     tree: TreeState<RowId>,
@@ -121,6 +123,7 @@ impl Default for CyclePane {
             tree,
             area: Rect::default(),
             last_drawn: None,
+            n_hidden: 0,
             unfolded: None,
         }
     }
@@ -319,7 +322,12 @@ impl Pane for CyclePane {
         Outcome::Changed
     }
 
+    fn n_hidden(&self) -> usize {
+        self.n_hidden
+    }
+
     fn render(&mut self, area: Rect, buf: &mut Buffer, cx: &Cx<'_>) {
+        self.n_hidden = 0;
         let area = area.intersection(buf.area);
         let Some(trace) = &cx.view.scheduler.cycle else {
             self.tally = Prepared::default();
@@ -386,6 +394,7 @@ impl Pane for CyclePane {
         StatefulWidget::render(tree, self.area, buf, &mut self.tree);
         let n_rows = self.tree.flatten(&items).len();
         let beside_frame = Rect { width: self.area.width + 1, ..self.area };
+        self.n_hidden = n_rows.saturating_sub(beside_frame.height.into());
         frame::scrollbar(beside_frame, buf, self.tree.get_offset(), n_rows, cx);
     }
 

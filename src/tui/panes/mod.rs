@@ -502,6 +502,11 @@ pub trait Pane {
     /// Draws the pane's contents. `area` lies within `buf` and may have any size, including zero.
     fn render(&mut self, area: Rect, buf: &mut Buffer, cx: &Cx<'_>);
 
+    /// Returns the number of rows that the last frame had no space for, unless the title counts the rows.
+    fn n_hidden(&self) -> usize {
+        0
+    }
+
     /// Drops prepared data when the pane is hidden. It would keep an old view alive and be stale when the
     /// pane reappears.
     fn on_hide(&mut self) {}

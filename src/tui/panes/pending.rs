@@ -40,8 +40,8 @@ const COLUMNS: [Column; 5] = [
 /// The columns for one line per workload, in which only the selected one has its whole cause.
 const COMPACT_COLUMNS: [Column; 5] =
     [COLUMNS[0], COLUMNS[1], COLUMNS[2], COLUMNS[3].optional(1), Column::message("CAUSE", 36)];
-/// The number of workloads that must fit with their whole causes, or else the table is compact.
-const N_WHOLE_MIN: usize = 4;
+/// The further lines for the cause of the selected workload in a compact table.
+const SELECTION_LINES: usize = 3;
 
 /// The workload of a row and the row's ordinal among those of the workload, so that the selection stays with a workload
 /// whose cause changes. `None` for the row that sums up the workloads that fit.
@@ -320,7 +320,10 @@ impl Pane for PendingPane {
     fn content(&self, width: u16, cx: &Cx<'_>) -> Content {
         let Some(listing) = self.listing() else { return Content::Lines(3) };
         let n_footnote = footnote(cx.view, width.saturating_sub(2)).len();
-        Content::lines(self.answer_height(listing, width, cx) + n_footnote)
+        let whole = self.answer_height(listing, width, cx);
+        let compact = listing.preamble(cx.view).len() + 1 + self.groups().len() + SELECTION_LINES;
+        let [lines, from, small] = [whole + n_footnote, whole, compact.min(whole)].map(text::length);
+        Content::Shrinking { lines, from, small }
     }
 
     fn contexts(&self) -> &'static [Context] {
@@ -391,8 +394,8 @@ impl Pane for PendingPane {
             }
         }
         if let Some((_, rows)) = &self.shown {
-            let is_compact = rows.len() > N_WHOLE_MIN
-                && table::height(&COLUMNS, &rows[..N_WHOLE_MIN], area.width, cx) > usize::from(area.height);
+            let is_compact =
+                rows.len() > 1 && table::height(&COLUMNS, rows, area.width, cx) > usize::from(area.height);
             self.table.wraps_only_selection = is_compact;
             self.table.render(
                 area,

@@ -12,7 +12,7 @@ use ratatui::layout::{Position, Rect};
 use ratatui::text::{Line, Span};
 
 use schedscope_api::time::human_duration;
-use schedscope_api::{Duration, NamespacedName};
+use schedscope_api::{Duration, NamespacedName, Time};
 use schedscope_debugger::recorded::Ending;
 use schedscope_debugger::search::SeekTo;
 use schedscope_debugger::timeline::{LANES_MAX, Point};
@@ -27,12 +27,14 @@ use crate::widgets::cursor::Cursor;
 use crate::widgets::{frame, text};
 use chart::{Chart, MARKER, QUEUES, Track};
 use lanes::Workload;
-use scale::{Axis, Scale, short_duration};
+use scale::{Axis, Scale, moment};
 
 /// Minimum span of time for defaulting to the time axis.
 const TIME_MIN: Duration = Duration::from_secs(1);
 /// Minimum height at which the lanes of the selected pod's workload are shown below the queues.
 const LANES_FROM: u16 = 18;
+/// The rows of queues that do not change, which their legend needs.
+const FLAT_ROWS: u16 = 3;
 /// Minimum height at which notes are shown below the axis.
 const NOTES_FROM: u16 = 14;
 /// Maximum number of edits, and of markers, that are read aloud.
@@ -85,6 +87,14 @@ impl TimelinePane {
         if has_time == self.is_axis_switched { Axis::Order } else { Axis::Time }
     }
 
+    fn is_flat(&self, view: &SessionView) -> bool {
+        match self.axis(view) {
+            // The series ends with the last operation, and the axis of an idle cluster goes on.
+            Axis::Time => view.timeline.by_time.is_flat() || view.timeline.end.elapsed < view.elapsed / 10,
+            Axis::Order => view.timeline.by_order.is_flat(),
+        }
+    }
+
     fn rows(&self, height: u16, n_lanes: usize, view: &SessionView) -> Rows {
         let timeline = &view.timeline;
         let marks = u16::from(height >= 6 && !(timeline.marks.is_empty() && timeline.edits.is_empty()));
@@ -104,7 +114,8 @@ impl TimelinePane {
         tracks.sort_unstable();
         let n_tracks = u16::try_from(tracks.len()).unwrap_or(0);
         let per_track = (rest / (2 * n_tracks + 3)).clamp(1, 5);
-        Rows { queues: rest - n_tracks * per_track, tracks, per_track, lanes, marks, notes }
+        let queues = (rest - n_tracks * per_track).min(if self.is_flat(view) { FLAT_ROWS } else { u16::MAX });
+        Rows { queues, tracks, per_track, lanes, marks, notes }
     }
 
     /// Draws the lanes that fit into `height` rows, below their legend.
@@ -174,12 +185,21 @@ fn end(view: &SessionView) -> Point {
     Point { elapsed: view.timeline.end.elapsed.max(view.elapsed), ..view.timeline.end }
 }
 
+/// Returns the start of a session that follows a real cluster.
+fn origin(view: &SessionView) -> Option<Time> {
+    let since_epoch = view.now.saturating_since(Time::ZERO).saturating_sub(view.elapsed);
+    (view.live.is_some() || view.is_observed).then(|| Time::ZERO + since_epoch)
+}
+
 /// Describes when the queues were longest.
 fn peak(axis: Axis, view: &SessionView) -> String {
     let at = view.timeline.peak_at;
     match (view.timeline.total.n_queued(), axis) {
         (0, _) => "no pod was queued".to_owned(),
-        (n, Axis::Time) => format!("peak of {n} queued at {}", short_duration(at.elapsed)),
+        (1, Axis::Time) if view.timeline.by_time.is_flat() && view.timeline.total.last == [0; 3] => {
+            "no pod had to wait".to_owned()
+        }
+        (n, Axis::Time) => format!("peak of {n} queued at {}", moment(origin(view), at.elapsed)),
         (n, Axis::Order) => format!("peak of {n} queued at step {}", at.position),
     }
 }
@@ -200,8 +220,8 @@ fn sentences(axis: Axis, view: &SessionView) -> Vec<String> {
         .take(SPOKEN_MAX)
         .rev()
         .chain(timeline.marks.iter().rev().take(SPOKEN_MAX).rev());
-    let marks =
-        marks.map(|mark| format!("At {}: {}", short_duration(mark.at.elapsed), text::clean(&mark.text)));
+    let marks = marks
+        .map(|mark| format!("At {}: {}", moment(origin(view), mark.at.elapsed), text::clean(&mark.text)));
     std::iter::once(queues).chain(tracks).chain(marks).collect()
 }
 
@@ -224,7 +244,7 @@ fn draw_notes(area: Rect, buf: &mut Buffer, cx: &Cx<'_>) {
                 line.spans.extend([Span::styled(format!(" {} ", cx.glyphs.dot), span.style), span])
             }
             _ => {
-                let time = format!("{} {} ", MARKER.glyph(cx), short_duration(mark.at.elapsed));
+                let time = format!("{} {} ", MARKER.glyph(cx), moment(origin(cx.view), mark.at.elapsed));
                 let time = Span::styled(time, cx.theme.style(Role::Label));
                 paragraphs.push((mark.at.position, Line::from(vec![time, span])));
             }
@@ -295,6 +315,8 @@ impl Pane for TimelinePane {
         } else if cx.view.timeline.total.attempts == 0 && cx.view.live.is_none() && !cx.focused {
             // The charts would be flat.
             Content::Empty("no scheduling cycle yet")
+        } else if !cx.focused && !self.shows_lanes && self.is_flat(cx.view) {
+            Content::lines(usize::from(FLAT_ROWS) + 2 * Track::of(&cx.view.timeline.total).len() + 1)
         } else {
             Content::Fill
         }
@@ -351,13 +373,13 @@ impl Pane for TimelinePane {
             if rows.lanes > 0 { (area.width / 6).clamp(least, 32) } else { least }.min(area.width / 3);
         let remarks = if area.width >= 3 * REMARKS { REMARKS } else { 0 };
         let (axis, width) = (self.axis(view), area.width - labels - remarks);
-        let scale = Scale { timeline: &view.timeline, axis, end: end(view), width };
+        let scale = Scale { timeline: &view.timeline, axis, end: end(view), width, origin: origin(view) };
         let chart =
             Chart { scale, columns: scale.columns(), area, x: area.x + labels, current: current(view), cx };
         self.positions = chart.columns.iter().map(|column| column.bin.position).collect();
         self.sentences = sentences(axis, view);
 
-        chart.cursor_line(buf, area.height - 1 - rows.marks - rows.notes);
+        chart.cursor_line(buf, rows.queues + text::length(rows.tracks.len()) * rows.per_track + rows.lanes);
         if rows.queues > 0 {
             chart.queues(buf, area.y, rows.queues);
         }

@@ -183,7 +183,7 @@ impl PaneRenderer<'_> {
         let (border_role, title_role) = frame_roles(self.has_focus && id == self.workspace.focused());
         let border = theme.style(if is_armed { Role::ArmedBorder } else { border_role });
         frame::stacked(area, self.buf, (place.is_first, place.is_last), border, glyphs);
-        let mut title = self.workspace.with_pane(id, self.model, |pane, cx| {
+        let (mut title, n_hidden) = self.workspace.with_pane(id, self.model, |pane, cx| {
             pane.render(place.inner(), self.buf, cx);
             // Get the title after rendering, so that its counts match.
             let mut title = pane.title(cx).style(theme.style(title_role));
@@ -191,14 +191,18 @@ impl PaneRenderer<'_> {
                 let message = format!(" {} {message}", glyphs.dot);
                 title.push_span(text::span(message, theme.style(Role::Muted).not_bold()));
             }
-            title
+            (title, if place.is_collapsed() { 0 } else { pane.n_hidden() })
         });
         if let Some(filter) = self.workspace.filter(id) {
             title.push_span(Span::raw(" "));
             title.push_span(text::span(format!("/{filter}"), theme.style(Role::Match)));
         }
         let label = if id.label().is_empty() { String::new() } else { format!(" {} ", id.label()) };
-        let label_width = u16::try_from(label.len()).unwrap_or(0);
+        let counted = format!(" {n_hidden} hidden {}{label}", glyphs.border.horizontal_top);
+        // A title has its corner and a space on each side.
+        let has_room = title.width() + text::width(&counted) + 5 <= usize::from(area.width);
+        let label = if n_hidden > 0 && has_room { counted } else { label };
+        let label_width = text::length(text::width(&label));
         let title_area = Rect { width: area.width.saturating_sub(label_width + 1), ..area };
         frame::put_title(title_area, self.buf, &title, glyphs);
         text::put(self.buf, title_area.right(), area.y, label_width, &label, theme.style(title_role), glyphs);

@@ -13,8 +13,10 @@ use schedscope_tui::panes::{PaneId, Subject};
 use schedscope_tui::shell::{Effect, Shell};
 
 use super::console::{dark_shell, press, screen};
+use super::map::pool;
 use super::stepping::sample_after;
 
+const SMALL: (u16, u16) = (80, 24);
 const MEDIUM: (u16, u16) = (120, 36);
 const LARGE: (u16, u16) = (200, 60);
 
@@ -123,7 +125,7 @@ fn a_node_that_is_opened_on_the_map_answers_for_the_pod_of_the_map() {
 fn escape_on_the_overview_shows_the_load_until_the_cursor_moves() {
     let mut console = Console::sample(MEDIUM);
     assert_shows(&console.keys("n 0"), &["why each node rejects", "esc shows the load"], &[]);
-    assert_shows(&console.keys("esc"), &["0 to 100% requested"], &["why each node rejects", "scores for"]);
+    assert_shows(&console.keys("esc"), &["cpu requests"], &["why each node rejects", "scores for"]);
     assert_shows(&console.keys("j k"), &["why each node rejects"], &[]);
 }
 
@@ -176,4 +178,82 @@ fn lists_follow_the_habits_of_k9s() {
     assert_shows(&console.keys(":ns_db"), &["pods in db 5"], &[]);
     assert_shows(&console.keys(":sts"), &["statefulsets in db 2"], &["prometheus"]);
     assert_shows(&console.keys(":ns_all :pvc"), &["persistentvolumeclaims"], &[" in db"]);
+}
+
+#[test]
+fn every_workload_has_a_line_before_a_chart_gets_one() {
+    let shown = Console::sample(SMALL).keys("n 0");
+    assert_shows(
+        &shown,
+        &["job/report-2", "job/release-1", "4 workloads", "Insufficient cpu"],
+        &["hidden", "backoff 0"],
+    );
+}
+
+#[test]
+fn the_pool_with_the_cause_is_not_folded() {
+    let pools: String = (0..30).map(|n| pool(&format!("other-{n}"), 3, "4", "")).collect();
+    let pods = pod("web", "8", "", ", nodeSelector: {karpenter.sh/nodepool: tiny}");
+    let shown = Console::new(sandbox(&(pools + &pool("tiny", 1, "4", "") + &pods)), SMALL).keys("0");
+    assert_shows(&shown, &["│ tiny ", " others "], &[]);
+}
+
+#[test]
+fn a_low_matrix_has_all_rejections_and_counts_the_hidden_rows() {
+    let shown = Console::sample(SMALL).keys("s s s");
+    assert_eq!(shown.matches("│ ⊘ ").count(), 5, "{shown}");
+    assert_shows(&shown, &["rejections first", " 2 hidden "], &[]);
+}
+
+#[test]
+fn a_constant_queue_has_a_low_chart() {
+    let mut console = Console::new(sandbox(&(node("a", "1") + &pod("big", "2", "", ""))), LARGE);
+    let shown = console.keys("n :advance_1m 0 8");
+    assert!(
+        (1..=3).contains(&shown.lines().filter(|line| line.contains(&"█".repeat(40))).count()),
+        "{shown}"
+    );
+}
+
+#[test]
+fn a_pod_that_is_bound_at_once_is_not_drawn_as_queued() {
+    let mut console = Console::new(sandbox(&node("a", "4")), MEDIUM);
+    let shown = console.keys(":advance_1m :create_pod_web n :advance_1m 0");
+    assert_shows(&shown, &["no pod had to wait"], &["peak of"]);
+}
+
+#[test]
+fn under_scores_a_higher_score_has_a_longer_bar() {
+    let shown = Console::sample(LARGE).keys("s s s s s 5 z");
+    let bars = shown.lines().filter_map(|line| {
+        let (bar, note) = line.split_once(" eu-1")?.1.split_once("score ")?;
+        Some((note[..3].parse::<u32>().ok()?, bar.matches('▆').count()))
+    });
+    let mut bars: Vec<_> = bars.collect();
+    bars.sort_unstable();
+    assert!(
+        bars.len() == 7 && bars.is_sorted_by_key(|(_, length)| *length) && bars[0].1 < bars[6].1,
+        "{shown}"
+    );
+    assert_eq!(shown.matches("highest").count(), 1, "{shown}");
+}
+
+#[test]
+fn a_bar_names_its_pool_its_pods_without_requests_and_the_labels_that_matter() {
+    let pods =
+        pod("idle", "0", "", ", nodeName: small-0000") + &pod("web", "1", "", ", nodeSelector: {rack: r1}");
+    let shown = Console::new(sandbox(&(pool("small", 2, "4", "") + &pods)), MEDIUM).keys("0");
+    assert_shows(&shown, &["small-0000 small zone-0 idle ", "rack=r0", "rack=r1"], &[]);
+}
+
+#[test]
+fn a_candidate_that_loses_for_a_budget_says_so() {
+    let budget = "apiVersion: policy/v1\nkind: PodDisruptionBudget\nmetadata: {name: db}\n\
+        spec: {minAvailable: 1, selector: {matchLabels: {app: db}}}\n---\n";
+    let pods = pod("db", "4", ", labels: {app: db}", ", nodeName: a, priority: 10")
+        + &pod("web", "4", "", ", nodeName: b, priority: 100")
+        + &pod("urgent", "4", "", ", priority: 1000");
+    let shown = Console::new(sandbox(&(node("a", "4") + &node("b", "4") + budget + &pods)), SMALL).keys("n");
+    let loser = shown.lines().find(|line| line.contains("◊ a "));
+    assert_shows(loser.unwrap_or_default(), &["violates a PDB"], &[]);
 }

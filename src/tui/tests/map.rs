@@ -19,7 +19,7 @@ use super::console::{dark_shell, press, screen};
 use super::harness::{Screen, check};
 
 /// Returns the nodes of a pool, which are spread over three zones.
-fn pool(name: &str, n: usize, cpu: &str, spec: &str) -> String {
+pub fn pool(name: &str, n: usize, cpu: &str, spec: &str) -> String {
     let node = |i: usize| {
         format!(
             "apiVersion: v1\nkind: Node\nmetadata: {{name: {name}-{i:04}, labels: {{karpenter.sh/nodepool: {name}, \

@@ -267,6 +267,9 @@ impl<K: Clone + PartialEq> Table<K> {
             if at == selected && cx.focused {
                 row.n_extra_lines = row.n_extra_lines.max((height - 1) / 2);
             }
+            if let Some(n_spare) = height.checked_sub(rows.len()).filter(|_| self.wraps_only_selection) {
+                row.n_extra_lines = row.n_extra_lines.min(n_spare);
+            }
             row
         };
         let built: Vec<Row> = window.clone().map(build).collect();

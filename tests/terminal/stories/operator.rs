@@ -156,7 +156,7 @@ fn a_live_pod_that_fits_is_stepped_through_the_cycle_of_its_prediction() {
     let directory = tempfile::tempdir().unwrap();
     let (mut server, mut story) = open_live(directory.path(), &["--no-scheduler"]);
     server.enter(":create pod shop/first cpu=1").enter(":create pod shop/second cpu=1");
-    story.sees(&["2 pods are Pending; 2 fit", "cycle 2", "--kubeconfig=", "--context=schedscope"]);
+    story.sees(&["2 pods are Pending; 2 fit", "cycle 2"]);
     story.enter("/first").press("s").sees(&["cycle 1", "shop/first", "[Pop]"]);
     story.press("s").sees(&["shop/first", "[PreFilter]"]);
     story.finish();

@@ -174,9 +174,8 @@ impl fmt::Display for Advice {
             ),
             Self::LargerNode { resource, requested, daemon_overhead } => {
                 let needed = round_up(resource, requested.saturating_add(*daemon_overhead));
-                // A minimum must not be rounded down.
-                let scale = Scale::of(resource, needed, needed.saturating_sub(1));
-                let needed = scale.show(needed);
+                let scale = Scale::of(resource, &[needed]);
+                let needed = scale.show_at_least(needed);
                 let parts = match *daemon_overhead {
                     0 => String::new(),
                     overhead => format!(

@@ -73,7 +73,7 @@ fn full_evaluation_runs_every_plugin_after_the_first_rejection() {
         away,
         [
             ("b".to_owned(), "TaintToleration", "untolerated taint gpu:NoSchedule".to_owned()),
-            ("a".to_owned(), "NodeResourcesFit", "cpu 500m short, request exceeds allocatable".to_owned()),
+            ("a".to_owned(), "NodeResourcesFit", "cpu 0.5 short, request exceeds allocatable".to_owned()),
         ]
     );
     let counts: Vec<(&str, usize, usize)> = explain::rejection_counts(&evaluation)

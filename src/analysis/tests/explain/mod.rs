@@ -51,14 +51,14 @@ fn a_shortage_names_request_free_allocatable_and_users() {
     let result = filter_result(Stage::Filtered, "a-1", FIT);
     assert_eq!(
         result.text(),
-        "cpu 1500m requested, 1200m free of 4000m (2800m requested by 9 pods). Insufficient cpu. Preemption may help."
+        "cpu 1.5 requested, 1.2 free of 4 (2.8 requested by 9 pods). Insufficient cpu. Preemption may help."
     );
     assert_eq!(result.code, Some(Code::Unschedulable));
     assert_eq!(
         result.arithmetic,
         [
             "pods: 1 <= 30 - 9 = 21",
-            "cpu: 1500m > 4000m - 2800m = 1200m, short by 300m",
+            "cpu: 1.5 > 4 - 2.8 = 1.2, short by 0.3",
             "memory: 2Gi <= 16Gi - 10Gi = 6Gi",
         ]
     );
@@ -72,7 +72,7 @@ fn request_above_allocatable_cannot_be_resolved_by_preemption() {
     let result = explained(&trace, FIT);
     assert_eq!(
         result.text(),
-        "cpu 9000m requested, 3500m free of 4000m (500m requested by 1 pod); memory 20Gi requested, 15Gi free of \
+        "cpu 9 requested, 3.5 free of 4 (0.5 requested by 1 pod); memory 20Gi requested, 15Gi free of \
          16Gi (1Gi requested by 1 pod). Insufficient cpu, Insufficient memory. Preemption cannot help: the request \
          exceeds allocatable."
     );
@@ -106,7 +106,7 @@ fn fitting_node_reports_its_free_capacity() {
     let result = filter_result(Stage::Filtered, "b-1", FIT);
     assert_eq!(
         result.text(),
-        "The node has enough resources: 26 pod slots of 30 left, cpu 1500m of 2400m free, memory 2Gi of 12Gi free."
+        "The node has enough resources: 26 pod slots of 30 left, cpu 1.5 of 2.4 free, memory 2Gi of 12Gi free."
     );
     assert_eq!(result.code, Some(Code::Success));
 }
@@ -225,7 +225,7 @@ fn score_shows_its_formula_when_it_reproduces_the_plugin_result() {
     assert_eq!(
         result.arithmetic,
         [
-            "cpu: (4000m - 3100m) x 100 / 4000m = 22",
+            "cpu: (4 - 3.1) x 100 / 4 = 22",
             "memory: (16Gi - 6Gi) x 100 / 16Gi = 62",
             "least allocated: (22 + 62) / 2 = 42",
         ]
@@ -427,10 +427,10 @@ fn node_summary_shows_scarcest_resource_and_rejected_pods() {
         explain::node_summary(&view, name).map(|node| (node.headline, node.restrictions)).unwrap_or_default()
     };
     let (headline, restrictions) = summary("c-1");
-    assert_eq!(headline, "cpu is the scarcest: 100m free of 4000m, 97% requested.");
+    assert_eq!(headline, "cpu is the scarcest: 0.1 free of 4, 97% requested.");
     assert_eq!(
         restrictions,
-        ["Capacity for 22 more pods, with total requests of up to cpu 100m and memory 1Gi."]
+        ["Capacity for 22 more pods, with total requests of up to cpu 0.1 and memory 1Gi."]
     );
     let (headline, restrictions) = summary("a-3");
     assert_eq!(headline, "example.com/gpu is exhausted: all of 2 is requested.");

@@ -124,7 +124,7 @@ fn rejection_lists_all_reasons_and_the_plugins_not_run() {
     };
     assert_eq!(plugin, "NodeResourcesFit");
     assert_eq!(reasons, ["Insufficient cpu", "Insufficient memory"]);
-    assert!(sentence.contains("cpu 8000m requested"), "{sentence}");
+    assert!(sentence.contains("cpu 8 requested"), "{sentence}");
     assert!(!not_called.contains(&"TaintToleration"), "{not_called:?} came before");
     assert_eq!(explain::node_outcome(&trace, "b-1"), None);
 }

@@ -143,7 +143,7 @@ fn a_rejection_for_a_nominated_pod_counts_it_and_names_it() {
         [
             "with the nominated pod default/next:",
             "  pods: 1 <= 110 - 1 = 109",
-            "  cpu: 2000m > 4000m - 3000m = 1000m, short by 1000m",
+            "  cpu: 2 > 4 - 3 = 1, short by 1",
         ]
     );
 }

@@ -1,6 +1,6 @@
 //! Formats resource amounts in Kubernetes quantity notation.
 //!
-//! Exact forms are lossless. Short forms fit a column and keep about three digits.
+//! Exact forms are lossless. The others are for readers, and amounts that are read together share a [`Scale`].
 
 use crate::framework::resource::names;
 
@@ -14,9 +14,7 @@ pub fn cpu(milli: i64) -> String {
 
 /// Formats millicores exactly, always in cores: `0.25`, `1.5`, `4`.
 pub fn cores(milli: i64) -> String {
-    let (sign, magnitude) = (if milli < 0 { "-" } else { "" }, milli.unsigned_abs());
-    let text = format!("{sign}{}.{:03}", magnitude / 1000, magnitude % 1000);
-    text.trim_end_matches('0').trim_end_matches('.').to_owned()
+    short(names::CPU, milli)
 }
 
 /// Formats bytes exactly, in the largest unit that divides them: `3Gi`, `2560Mi`, `1000`.
@@ -30,21 +28,6 @@ pub fn bytes(amount: i64) -> String {
     }
 }
 
-/// Formats bytes in at most six columns, rounded toward zero: `3Gi`, `2.5Gi`, `512Mi`.
-pub fn bytes_short(amount: i64) -> String {
-    let magnitude = amount.saturating_abs();
-    let Some((unit, suffix)) = BINARY.iter().find(|(unit, _)| magnitude >= *unit) else {
-        return format!("{amount}");
-    };
-    let whole = amount / unit;
-    let tenths = i128::from(magnitude % unit) * 10 / i128::from(*unit);
-    if tenths == 0 || whole.saturating_abs() >= 100 {
-        format!("{whole}{suffix}")
-    } else {
-        format!("{whole}.{tenths}{suffix}")
-    }
-}
-
 /// Formats an amount of the named resource exactly.
 pub fn exact(resource: &str, amount: i64) -> String {
     match resource {
@@ -54,43 +37,87 @@ pub fn exact(resource: &str, amount: i64) -> String {
     }
 }
 
-/// Formats an amount of the named resource to fit a column.
+/// Formats one amount of the named resource for a reader. CPU is always in cores.
 pub fn short(resource: &str, amount: i64) -> String {
-    match resource {
-        names::CPU => cpu_short(amount),
-        _ if is_bytes(resource) => bytes_short(amount),
-        _ => format!("{amount}"),
+    Scale::of(resource, &[amount]).show(amount)
+}
+
+/// The unit and the precision of amounts that are read together.
+#[derive(Clone, Copy, Debug)]
+pub struct Scale {
+    /// The unit in millicores, bytes or devices.
+    size: i64,
+    suffix: &'static str,
+    decimals: u32,
+}
+
+impl Scale {
+    const BASE: Self = Self::new(1, "", 0);
+    /// The scales of bytes, coarsest first.
+    const BYTES: [Self; 6] = [
+        Self::new(1 << 30, "Gi", 2),
+        Self::new(1 << 30, "Gi", 3),
+        Self::new(1 << 20, "Mi", 0),
+        Self::new(1 << 20, "Mi", 1),
+        Self::new(1 << 20, "Mi", 2),
+        Self::new(1 << 10, "Ki", 0),
+    ];
+
+    const fn new(size: i64, suffix: &'static str, decimals: u32) -> Self {
+        Self { size, suffix, decimals }
+    }
+
+    /// Returns the coarsest scale that suits the first amount, and in which different amounts look different.
+    pub fn of<const N: usize>(resource: &str, amounts: &[i64; N]) -> Self {
+        Self::such_that(resource, amounts, |_| true)
+    }
+
+    /// Like [`Self::of`], for a calculation: `holds` must be true of the digits that are shown.
+    pub(crate) fn such_that<const N: usize>(
+        resource: &str,
+        amounts: &[i64; N],
+        holds: impl Fn([i128; N]) -> bool,
+    ) -> Self {
+        if resource == names::CPU {
+            return Self::new(1_000, "", 3);
+        }
+        let first = amounts.iter().find(|amount| **amount != 0).map_or(0, |amount| amount.saturating_abs());
+        let is_faithful = |scale: &Self| {
+            let all = || amounts.iter().chain(&[0]);
+            all().all(|a| all().all(|b| a == b || scale.digits(*a) != scale.digits(*b)))
+                && holds(amounts.map(|amount| scale.digits(amount)))
+        };
+        let mut scales = Self::BYTES.into_iter().filter(|scale| is_bytes(resource) && first >= scale.size);
+        scales.find(is_faithful).unwrap_or(Self::BASE)
+    }
+
+    /// Returns the rounded amount without its decimal point.
+    fn digits(self, amount: i64) -> i128 {
+        let size = i128::from(self.size);
+        (i128::from(amount) * 10_i128.pow(self.decimals) + size / 2).div_euclid(size)
+    }
+
+    /// Formats a minimum, which must not be rounded down.
+    pub fn show_at_least(self, amount: i64) -> String {
+        let half_step = (self.size - 1) / 2 / 10_i64.pow(self.decimals);
+        self.show(amount.saturating_add(half_step))
+    }
+
+    /// Formats an amount, rounded to the nearest: `62.54Gi`, `0.25`.
+    pub fn show(self, amount: i64) -> String {
+        let (digits, one) = (self.digits(amount), 10_i128.pow(self.decimals));
+        let sign = if digits < 0 { "-" } else { "" };
+        let number =
+            format!("{sign}{}.{:02$}", digits.abs() / one, digits.abs() % one, self.decimals as usize);
+        let suffix = if amount == 0 { "" } else { self.suffix };
+        format!("{}{suffix}", number.trim_end_matches('0').trim_end_matches('.'))
     }
 }
 
-/// Like [`short`], for one of several amounts in a column or a chart. CPU is always in cores.
-pub fn in_series(resource: &str, amount: i64) -> String {
-    if resource == names::CPU { cores(amount) } else { short(resource, amount) }
-}
-
-/// Formats millicores, rounded toward zero, in at most five columns up to 99999 cores: `1500m`, `4`, `16.1`.
-pub fn cpu_short(milli: i64) -> String {
-    let tenths = milli / 100;
-    match milli {
-        _ if milli % 1000 == 0 => format!("{}", milli / 1000),
-        -999..10_000 => format!("{milli}m"),
-        -99_999..1_000_000 if tenths % 10 != 0 => format!("{}.{}", tenths / 10, (tenths % 10).abs()),
-        _ => format!("{}", milli / 1000),
-    }
-}
-
-/// Formats amounts of one resource for comparison. CPU uses a single unit, and different amounts never look
-/// the same.
+/// Formats amounts of one resource in their common [`Scale`].
 pub fn comparable<const N: usize>(resource: &str, amounts: &[i64; N]) -> [String; N] {
-    let rounded = amounts.map(|amount| short(resource, amount));
-    let pairs = || amounts.iter().zip(&rounded);
-    let is_ambiguous = pairs().any(|(a, a_text)| pairs().any(|(b, b_text)| a != b && a_text == b_text));
-    if is_ambiguous || resource == names::CPU { for_arithmetic(resource, amounts) } else { rounded }
-}
-
-/// Formats amounts of one resource without rounding, for use in a calculation.
-pub(crate) fn for_arithmetic<const N: usize>(resource: &str, amounts: &[i64; N]) -> [String; N] {
-    amounts.map(|amount| if resource == names::CPU { format!("{amount}m") } else { exact(resource, amount) })
+    let scale = Scale::of(resource, amounts);
+    amounts.map(|amount| scale.show(amount))
 }
 
 /// Formats a real number in a calculation: `80`, `92.50`. Only a whole number looks like one, and 91.999 is `91.99`.
@@ -148,32 +175,34 @@ mod tests {
 
     #[test]
     fn cpu_in_a_series_has_one_unit() {
-        let formatted = [0, 1, 250, 1_500, 2_000, 10_000, 19_230, -500].map(|milli| in_series("cpu", milli));
+        let formatted = [0, 1, 250, 1_500, 2_000, 10_000, 19_230, -500].map(|milli| short("cpu", milli));
         assert_eq!(formatted, ["0", "0.001", "0.25", "1.5", "2", "10", "19.23", "-0.5"]);
     }
 
     #[test]
-    fn short_cpu_fits_five_columns() {
-        let formatted = [750, 3920, 4000, 16_150, 31_660, 20_050, 128_000, 999_999, 1_234_567].map(cpu_short);
-        assert_eq!(formatted, ["750m", "3920m", "4", "16.1", "31.6", "20", "128", "999.9", "1234"]);
+    fn the_kibibytes_of_a_kubelet_are_shown_in_the_unit_of_the_request() {
+        assert_eq!(comparable("memory", &[24 * GI, 65_574_652 << 10, 0]), ["24Gi", "62.54Gi", "0"]);
+        assert_eq!(comparable("memory", &[GI / 2, 400_000 << 10, -GI]), ["512Mi", "391Mi", "-1024Mi"]);
     }
 
     #[test]
-    fn short_amounts_fit_six_columns() {
-        assert_eq!(bytes_short(GI / 2 * 5), "2.5Gi");
-        assert_eq!(bytes_short(16_374_028 * 1024), "15.6Gi");
-        assert_eq!(bytes_short(200 * GI + GI / 2), "200Gi");
-        assert_eq!(bytes_short(-GI / 2 * 3), "-1.5Gi");
-        for amount in [1, 1023, 1 << 20, GI - 1, i64::MAX, 999 * GI] {
-            assert!(bytes_short(amount).len() <= 6, "{}", bytes_short(amount));
-        }
+    fn short_amounts_have_the_largest_unit_that_they_reach() {
+        let formatted = [GI / 2 * 5, 16_374_028 << 10, 1_120 << 20, -GI / 2 * 3, GI / 2, 1_023]
+            .map(|it| short("memory", it));
+        assert_eq!(formatted, ["2.5Gi", "15.62Gi", "1.09Gi", "-1.5Gi", "512Mi", "1023"]);
+    }
+
+    #[test]
+    fn a_minimum_is_rounded_up() {
+        let minimum = |amount| Scale::of("memory", &[amount]).show_at_least(amount);
+        assert_eq!([900_000_000, GI / 2, 3 * GI].map(minimum), ["859Mi", "512Mi", "3Gi"]);
     }
 
     #[test]
     fn different_amounts_are_formatted_differently_when_compared() {
-        assert_eq!(comparable("memory", &[2 * GI, 2 * GI + 1024]), ["2Gi", "2097153Ki"]);
+        assert_eq!(comparable("memory", &[2 * GI, 2 * GI + 1024]), ["2097152Ki", "2097153Ki"]);
         assert_eq!(comparable("memory", &[2 * GI, GI]), ["2Gi", "1Gi"]);
-        assert_eq!(comparable("cpu", &[1500, 4000]), ["1500m", "4000m"]);
+        assert_eq!(comparable("cpu", &[1500, 4000]), ["1.5", "4"]);
     }
 
     #[test]

@@ -3,7 +3,7 @@
 use crate::framework::resource::names as resources;
 use crate::framework::{NodeInfo, PodInfo, Reason, Resource, Status};
 
-use super::amount::{comparable, exact, for_arithmetic};
+use super::amount::{Scale, comparable, short};
 use super::text::counted;
 
 /// A pod's request for one resource, with the node's usage and allocatable amount.
@@ -43,7 +43,7 @@ impl Demand {
         !self.fits() && rejection.reasons().contains(&Reason::insufficient(&self.resource))
     }
 
-    /// Formats a shortage: `cpu 1500m requested, 1200m free of 4000m (2800m requested by 9 pods)`.
+    /// Formats a shortage: `cpu 1.5 requested, 1.2 free of 4 (2.8 requested by 9 pods)`.
     pub fn shortage(&self) -> String {
         if self.resource == resources::PODS {
             let (pods, verb) = (counted(self.n_pods, "pod"), if self.n_pods == 1 { "is" } else { "are" });
@@ -64,7 +64,7 @@ impl Demand {
         format!("{resource} {requested} requested, {free} free of {allocatable} ({by})")
     }
 
-    /// Formats the headroom: `cpu 500m of 1200m free`.
+    /// Formats the headroom: `cpu 0.5 of 1.2 free`.
     pub(crate) fn headroom(&self) -> String {
         let [requested, free] = comparable(&self.resource, &[self.requested, self.free()]);
         if self.resource == resources::PODS {
@@ -74,13 +74,14 @@ impl Demand {
         format!("{} {requested} of {free} free", self.resource)
     }
 
-    /// Formats the calculation: `cpu: 1500m > 4000m - 2800m = 1200m, short by 300m`. Rounded amounts would not add up.
+    /// Formats the calculation: `cpu: 1.5 > 4 - 2.8 = 1.2, short by 0.3`.
     pub(crate) fn equation(&self) -> String {
-        let free = self.free();
-        let [requested, allocatable, used, free, short] = for_arithmetic(
-            &self.resource,
-            &[self.requested, self.allocatable, self.used, free, self.shortfall()],
-        );
+        let amounts = [self.requested, self.allocatable, self.used, self.free(), self.shortfall().max(0)];
+        let scale =
+            Scale::such_that(&self.resource, &amounts, |[requested, allocatable, used, free, short]| {
+                allocatable - used == free && (requested - free).max(0) == short
+            });
+        let [requested, allocatable, used, free, short] = amounts.map(|amount| scale.show(amount));
         let (relation, end) =
             if self.fits() { ("<=", String::new()) } else { (">", format!(", short by {short}")) };
         format!("{}: {requested} {relation} {allocatable} - {used} = {free}{end}", self.resource)
@@ -104,10 +105,10 @@ fn requested(requests: &Resource) -> impl Iterator<Item = (&str, i64)> {
     names.map(|name| (name, amount_of(requests, name))).filter(|(_, amount)| *amount > 0)
 }
 
-/// Lists a pod's requests by resource: `cpu 500m`.
+/// Lists a pod's requests by resource: `cpu 0.5`.
 pub fn requests(pod: &PodInfo) -> Vec<String> {
     requested(&pod.resources.requests)
-        .map(|(name, amount)| format!("{name} {}", exact(name, amount)))
+        .map(|(name, amount)| format!("{name} {}", short(name, amount)))
         .collect()
 }
 

@@ -8,7 +8,7 @@ use super::balanced_allocation::{balance, fraction};
 use super::resource_allocation::Amounts;
 use super::strategies::Strategy;
 use crate::framework::MAX_NODE_SCORE;
-use crate::plugins::helper::amount::{decimal, for_arithmetic, rounding, truncation};
+use crate::plugins::helper::amount::{Scale, decimal, rounding, truncation};
 use crate::plugins::helper::evidence::scaled;
 
 /// Returns the calculation of NodeResourcesFit's score: a line for each resource, and their weighted mean.
@@ -44,7 +44,11 @@ pub(super) fn fit(strategy: &Strategy, resources: &[(Str, Amounts)], raw: i64) -
 }
 
 fn resource_line(strategy: &Strategy, name: &str, amounts: &Amounts, score: i64) -> String {
-    let [requested, allocatable] = for_arithmetic(name, &[amounts.requested, amounts.allocatable]);
+    let pair = [amounts.requested, amounts.allocatable];
+    let percentages = |[used, all]: [i128; 2]| [used, all - used].map(|part| (part * 100).checked_div(all));
+    let scale =
+        Scale::such_that(name, &pair, |shown| percentages(shown) == percentages(pair.map(i128::from)));
+    let [requested, allocatable] = pair.map(|amount| scale.show(amount));
     match strategy {
         _ if amounts.requested > amounts.allocatable => {
             format!("{requested} requested > {allocatable} allocatable: {score}")

@@ -363,6 +363,10 @@ impl Pane for DetailsPane {
         Outcome::Changed
     }
 
+    fn n_hidden(&self) -> usize {
+        self.last_offset()
+    }
+
     fn on_hide(&mut self) {
         self.rendered = Prepared::default();
     }

@@ -68,7 +68,7 @@ pub(super) fn node(page: &mut Page, name: &str, cx: &Cx<'_>) {
     if !images.is_empty() {
         page.heading(format!("images {}", images.len()));
         for (image, state) in images {
-            page.text(format!("{image}  {}", explain::amount::bytes_short(state.size)), Role::Text);
+            page.text(format!("{image}  {}", explain::amount::short("memory", state.size)), Role::Text);
         }
     }
 }
@@ -78,13 +78,13 @@ fn free(page: &mut Page, info: &NodeInfo) {
     let free: Vec<String> = explain::resource_uses(info)
         .iter()
         .map(|used| {
-            format!("{} {}", used.resource, explain::amount::in_series(&used.resource, used.free().max(0)))
+            format!("{} {}", used.resource, explain::amount::short(&used.resource, used.free().max(0)))
         })
         .collect();
     page.item("free", free.join(", "));
     let (cpu, memory) = explain::stranded(info);
     if cpu > 0 || memory > 0 {
-        let (cpu, memory) = (explain::amount::cores(cpu), explain::amount::bytes_short(memory));
+        let (cpu, memory) = (explain::amount::cores(cpu), explain::amount::short("memory", memory));
         page.item("stranded", format!("cpu {cpu}, memory {memory}: free, but another resource is exhausted"));
     }
 }

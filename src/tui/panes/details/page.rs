@@ -195,7 +195,7 @@ impl PageDrawer<'_> {
     }
 
     fn used(&self, used: &ResourceUse, lines: &mut Vec<Line<'static>>) {
-        let short = |value| amount::in_series(&used.resource, value);
+        let short = |value| amount::short(&used.resource, value);
         let percent = used.percent().map(|percent| format!("  {percent}%")).unwrap_or_default();
         let amounts = format!("{} of {}{percent}", short(used.requested), short(used.allocatable));
         let level = bar::level(used.requested, used.allocatable);

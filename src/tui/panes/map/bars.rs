@@ -4,13 +4,15 @@ use std::collections::BTreeSet;
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
-use ratatui::style::Modifier;
+use ratatui::style::{Modifier, Style};
 
-use schedscope_analysis::explain::amount;
+use schedscope_analysis::explain::{amount, counted};
 use schedscope_scheduler::framework::resource::names as resources;
 use schedscope_scheduler::framework::{NodeInfo, PodInfo};
 use schedscope_scheduler::plugins::helper::demands::amount_of;
 
+use super::constraints::name_with_holdings;
+use super::grouping::Placed;
 use super::picture::{Picture, Spot, phrase_line};
 use super::sign::Sign;
 use crate::panes::{Cx, names};
@@ -23,8 +25,10 @@ const WIDE_FROM: u16 = 160;
 /// The number of nodes up to which the blocks have names even without space between the bars.
 const FEW_NODES: usize = 4;
 const MIN_WIDTH: u16 = 40;
-/// The width from which each bar has the name of its column of groups, such as its zone.
+/// The width from which each bar has the names of its groups, such as its pool and its zone.
 const GROUPS_FROM: u16 = 60;
+/// What the axis is named in place of a resource if the bars are scores.
+const SCORE: &str = "score";
 const PENDING: &str = "Pending";
 /// The colors of pods. They only separate neighbors.
 const POD_ROLES: [Role; 2] = [Role::BarUsed, Role::StatusWait];
@@ -39,8 +43,8 @@ const TICK_DISTANCE: u16 = 8;
 /// The geometry of the bars.
 pub(super) struct Bars<'a> {
     picture: &'a Picture,
-    /// The nodes that have a bar, each with its column of groups.
-    nodes: Vec<(usize, usize)>,
+    /// The nodes that have a bar.
+    nodes: Vec<Placed>,
     resource: &'a str,
     /// The amount that the full width stands for.
     scale: i64,
@@ -49,7 +53,8 @@ pub(super) struct Bars<'a> {
     has_axis: bool,
     has_priorities: bool,
     name_width: u16,
-    group_width: u16,
+    /// The widths of the names of the row and of the column, each with the space after it.
+    group_widths: [u16; 2],
     bar_width: u16,
 }
 
@@ -63,9 +68,12 @@ impl<'a> Bars<'a> {
 
     /// Returns the bars for an area, or `None` if they do not fit.
     pub(super) fn fit(picture: &'a Picture, width: u16, height: u16) -> Option<Self> {
-        let n_nodes = picture.layer.nodes.len();
-        Self::preferred_height(n_nodes, width).filter(|_| length(n_nodes) <= height)?;
-        Some(Self::new(picture, picture.groups.by_column().collect(), width, height))
+        Self::can_show(picture.layer.nodes.len(), width, height)
+            .then(|| Self::new(picture, picture.groups.nodes().collect(), width, height))
+    }
+
+    pub(super) fn can_show(n_nodes: usize, width: u16, height: u16) -> bool {
+        Self::preferred_height(n_nodes, width).is_some() && length(n_nodes) <= height
     }
 
     /// Returns the bars of as many of the most notable nodes as fit an area, if more than a few do.
@@ -77,30 +85,36 @@ impl<'a> Bars<'a> {
         })
     }
 
-    fn new(picture: &'a Picture, nodes: Vec<(usize, usize)>, width: u16, height: u16) -> Self {
+    fn new(picture: &'a Picture, nodes: Vec<Placed>, width: u16, height: u16) -> Self {
         let (layer, n_nodes) = (&picture.layer, length(nodes.len()));
-        let infos = || nodes.iter().map(|(_, node)| &*layer.nodes[*node]);
+        let infos = || nodes.iter().map(|(node, _)| &*layer.nodes[*node]);
         let resource = layer.resource.as_deref().unwrap_or_else(|| fuller_resource(&infos()));
         let sizes = infos().map(|node| amount_of(node.allocatable(), resource));
         let request = layer.pod.iter().map(|pod| amount_of(&pod.resources.requests, resource));
         let pods = infos().flat_map(|node| node.pods()).chain(&layer.pod);
         let name_width = longest(infos().map(|node| &**node.name()).chain([PENDING])).min(width / 4);
-        let group_width = match longest(picture.groups.columns.iter().map(String::as_str)) {
-            longest if longest > 0 && width >= GROUPS_FROM => longest.min(width / 8) + 1,
-            _ => 0,
+        let group_widths = [&picture.groups.rows, &picture.groups.columns].map(|names| {
+            match longest(names.iter().map(String::as_str)) {
+                longest if longest > 0 && width >= GROUPS_FROM => longest.min(width / 8) + 1,
+                _ => 0,
+            }
+        });
+        let (resource, scale) = match layer.scores.values().max() {
+            Some(highest) => (SCORE, *highest),
+            None => (resource, sizes.chain(request).max().unwrap_or(0)),
         };
-        let notes = nodes.iter().filter_map(|(_, node)| layer.describe(*node));
+        let notes = nodes.iter().filter_map(|(node, _)| layer.describe(*node));
         let note_width = (width / 3).clamp(14, 48).max(longest(notes).min(width / 2));
         Self {
             picture,
             resource,
-            scale: sizes.chain(request).max().unwrap_or(0).max(1),
+            scale: scale.max(1),
             pitch: if height >= 2 * (n_nodes + 1) { 2 } else { 1 },
             has_axis: height >= n_nodes + 2,
             has_priorities: pods.map(|pod| pod.priority).collect::<BTreeSet<_>>().len() > 1,
             name_width,
-            group_width,
-            bar_width: width.saturating_sub(name_width + group_width + note_width + 5),
+            group_widths,
+            bar_width: width.saturating_sub(name_width + group_widths.iter().sum::<u16>() + note_width + 5),
             nodes,
         }
     }
@@ -110,8 +124,17 @@ impl<'a> Bars<'a> {
     }
 
     pub(super) fn height(&self) -> u16 {
-        let layer = &self.picture.layer;
-        u16::from(self.has_axis) + length(self.nodes.len()) * self.pitch + u16::from(layer.pod.is_some())
+        u16::from(self.has_axis)
+            + length(self.nodes.len()) * self.pitch
+            + u16::from(self.pending_pod().is_some())
+    }
+
+    fn has_scores(&self) -> bool {
+        !self.picture.layer.scores.is_empty()
+    }
+
+    fn pending_pod(&self) -> Option<&PodInfo> {
+        self.picture.layer.pod.as_deref().filter(|_| !self.has_scores())
     }
 
     /// Returns whether the pods are low blocks without names. Adjacent bars of full height would merge.
@@ -121,6 +144,9 @@ impl<'a> Bars<'a> {
 
     /// Returns what the blocks stand for.
     pub(super) fn caption(&self) -> String {
+        if self.has_scores() {
+            return String::from("total scores");
+        }
         let numbers = if self.has_priorities && !self.is_slim() { " and priorities" } else { "" };
         format!("{} requests{numbers}", self.resource)
     }
@@ -128,20 +154,19 @@ impl<'a> Bars<'a> {
     /// Draws the bars, and returns those that can be selected.
     pub(super) fn draw(&self, area: Rect, buf: &mut Buffer, cursor: Option<usize>, cx: &Cx<'_>) -> Vec<Spot> {
         let Picture { layer, groups, is_match, .. } = self.picture;
-        let left = area.x + self.name_width + self.group_width + 3;
+        let left = area.x + self.name_width + self.group_widths.iter().sum::<u16>() + 3;
         let bar_at = |y| Rect::new(left, y, self.bar_width, 1);
         let notes = bar_at(area.y).right() + 2;
         if self.has_axis {
             self.draw_axis(bar_at(area.y), buf, cx);
-            if !cx.theme.has_colors() {
+            if !cx.theme.has_colors() && !self.has_scores() {
                 let x = bar_at(area.y).right() + TICK_DISTANCE;
                 cx.put(buf, x, area.y, area.right().saturating_sub(x), &self.legend(cx), Role::Label);
             }
         }
         let mut lines = (area.y + u16::from(self.has_axis)..area.bottom()).step_by(usize::from(self.pitch));
-        let by_column = self.nodes.iter().map(|&(column, node)| (&groups.columns[column], node));
         let mut spots = Vec::new();
-        for ((group, node), y) in by_column.zip(&mut lines) {
+        for (&(node, [row, column]), y) in self.nodes.iter().zip(&mut lines) {
             let info = &layer.nodes[node];
             let (glyph, style) = self.picture.cell(node, cx);
             text::put(buf, area.x, y, 1, glyph, style, cx.glyphs);
@@ -152,11 +177,21 @@ impl<'a> Bars<'a> {
                 (false, false) => Role::Muted,
             };
             cx.put(buf, area.x + 2, y, self.name_width, &name, role);
-            let group =
-                text::truncate_middle(group, usize::from(self.group_width.saturating_sub(1)), cx.glyphs);
-            cx.put(buf, left - self.group_width, y, self.group_width, &group, Role::Muted);
+            let mut x = area.x + self.name_width + 3;
+            for (group, width) in
+                [&groups.rows[row], &groups.columns[column]].into_iter().zip(self.group_widths)
+            {
+                let group = text::truncate_middle(group, usize::from(width.saturating_sub(1)), cx.glyphs);
+                cx.put(buf, x, y, width, &group, Role::Muted);
+                x += width;
+            }
             if is_match[node] {
-                self.draw_node(bar_at(y), buf, node, cx);
+                if !self.has_scores() {
+                    self.draw_node(bar_at(y), buf, node, cx);
+                } else if let Some(score) = layer.scores.get(&node) {
+                    let bar = if cx.glyphs.is_ascii { "=" } else { "▆" }.repeat(self.columns(*score).into());
+                    text::put(buf, left, y, self.bar_width, &bar, style, cx.glyphs);
+                }
                 let width = area.right().saturating_sub(notes);
                 let note = phrase_line(&self.picture.node_note(node), 0, width, cx);
                 let n_lines = usize::from(self.pitch.min(area.bottom() - y));
@@ -166,16 +201,15 @@ impl<'a> Bars<'a> {
                 spots.push(Spot { area: Rect { y, height: 1, ..area }, node });
             }
         }
-        if let Some((pod, y)) = layer.pod.as_ref().zip(lines.next()) {
+        if let Some((pod, y)) = self.pending_pod().zip(lines.next()) {
             cx.put(buf, area.x + 2, y, self.name_width, PENDING, Role::Warning);
             let request = amount_of(&pod.resources.requests, self.resource);
             let block = Rect { width: self.columns(request).max(1), ..bar_at(y) };
             let label = self.label(pod, block.width);
-            draw_block(block, buf, None, &label, Role::StatusUnschedulable, cx);
-            let mut words =
-                format!("requests {} {}", self.resource, amount::in_series(self.resource, request));
+            draw_block(block, buf, None, &label, cx.theme.style(Role::StatusUnschedulable), cx);
+            let mut words = format!("requests {} {}", self.resource, amount::short(self.resource, request));
             if text::width(&label) >= usize::from(block.width) {
-                words = format!("{} {words}", pod.pod.metadata.name);
+                words = format!("{} {words}", name_with_holdings(&pod.pod));
             }
             let x = block.right() + 1;
             cx.put(buf, x, y, area.right().saturating_sub(x), &words, Role::Muted);
@@ -208,13 +242,13 @@ impl<'a> Bars<'a> {
     fn draw_axis(&self, area: Rect, buf: &mut Buffer, cx: &Cx<'_>) {
         let unit: i64 = match (self.resource, self.scale) {
             (resources::CPU, 2_000..) => 1_000,
-            (resources::CPU, _) => 100,
+            (resources::CPU, _) | (SCORE, 200..) => 100,
             _ => 1,
         };
         let mut steps = std::iter::successors(Some(unit), |step| step.checked_mul(2));
         let Some(step) = steps.find(|step| self.columns(*step) >= TICK_DISTANCE) else { return };
         for tick in (0..=self.scale / step).map(|n| n * step) {
-            let label = amount::in_series(self.resource, tick);
+            let label = amount::short(self.resource, tick);
             let words = if tick == 0 { self.resource.rsplit('/').next().unwrap_or(&label) } else { &label };
             cx.put(buf, area.x + self.columns(tick), area.y, TICK_DISTANCE - 1, words, Role::Muted);
         }
@@ -224,11 +258,22 @@ impl<'a> Bars<'a> {
         let layer = &self.picture.layer;
         let info = &layer.nodes[node];
         let size = self.columns(amount_of(info.allocatable(), self.resource));
+        let is_main = matches!(self.resource, resources::CPU | resources::MEMORY);
+        if size == 0 && !is_main {
+            return;
+        }
         let track = self.track(cx);
         let class = layer.class_of(node);
         let is_rejected =
             class.is_some_and(|it| !it.is_result && !matches!(it.sign, Sign::Load | Sign::NotEvaluated));
-        let roles = if is_rejected && self.is_slim() { REJECTED_POD_ROLES } else { POD_ROLES };
+        let styles = match class.map(|it| it.sign) {
+            Some(Sign::Load) => {
+                let style = cx.theme.load(layer.marks[node].level);
+                [style, style.add_modifier(Modifier::DIM)]
+            }
+            _ if is_rejected && self.is_slim() => REJECTED_POD_ROLES.map(|role| cx.theme.style(role)),
+            _ => POD_ROLES.map(|role| cx.theme.style(role)),
+        };
         // The victims on a candidate that was not chosen are removed only in the dry run.
         let is_dry_run = class.is_some_and(|it| it.sign == Sign::Candidate);
         let removal = if is_dry_run { ("?", Role::StatusPending) } else { ("-", Role::StatusUnresolvable) };
@@ -241,29 +286,47 @@ impl<'a> Bars<'a> {
             .chain(arriving.map(|pod| (pod, Some(("+", Role::StatusSuccess)))))
             .chain(leaving.into_iter().map(|pod| (pod, Some(removal))));
         let (mut sum, mut start, mut n_drawn) = (0_i64, 0, 0);
+        let mut too_small = Vec::new();
         for (pod, change) in blocks {
             sum = sum.saturating_add(amount_of(&pod.resources.requests, self.resource));
             // A change is visible however small the pod is.
             let end = self.columns(sum).max(start + u16::from(change.is_some())).min(area.width);
             if end > start {
                 let block = Rect { x: area.x + start, width: end - start, ..area };
-                let role = roles[n_drawn % roles.len()];
+                let style = styles[n_drawn % styles.len()];
                 match change {
                     Some((sign, role)) => draw_block(
                         block,
                         buf,
                         Some(sign),
                         &self.label(pod, block.width.saturating_sub(SIGN_WIDTH)),
-                        role,
+                        cx.theme.style(role),
                         cx,
                     ),
                     None if self.is_slim() => {
-                        cx.put(buf, block.x, block.y, block.width, &slim_block(block.width, cx), role);
+                        text::put(
+                            buf,
+                            block.x,
+                            block.y,
+                            block.width,
+                            &slim_block(block.width, cx),
+                            style,
+                            cx.glyphs,
+                        );
                     }
-                    None => draw_block(block, buf, None, &self.label(pod, block.width), role, cx),
+                    None => draw_block(block, buf, None, &self.label(pod, block.width), style, cx),
                 }
                 (start, n_drawn) = (end, n_drawn + 1);
+            } else if is_main {
+                too_small.push(name_with_holdings(&pod.pod));
             }
+        }
+        // A node with such pods must not look empty.
+        if !too_small.is_empty() && (start == 0 || layer.nodes.len() <= FEW_NODES) {
+            let (names, width) = (format!("{} ", too_small.join(", ")), area.width - start);
+            let fits = text::width(&names) <= usize::from(width);
+            let words = if fits { names } else { format!("{} ", counted(too_small.len(), "small pod")) };
+            cx.put(buf, area.x + start, area.y, width, &words, Role::Text);
         }
     }
 
@@ -287,7 +350,7 @@ fn slim_block(width: u16, cx: &Cx<'_>) -> String {
 }
 
 /// Draws a pod. Reversed text is a block also without color, and the edge separates it from the one before.
-fn draw_block(area: Rect, buf: &mut Buffer, sign: Option<&str>, label: &str, role: Role, cx: &Cx<'_>) {
+fn draw_block(area: Rect, buf: &mut Buffer, sign: Option<&str>, label: &str, style: Style, cx: &Cx<'_>) {
     let edge = if cx.glyphs.is_ascii { "|" } else { "▏" };
     let words = match (sign, area.width >= MIN_NAMED) {
         (Some(sign), true) => format!("{edge}{sign} {label}"),
@@ -295,7 +358,7 @@ fn draw_block(area: Rect, buf: &mut Buffer, sign: Option<&str>, label: &str, rol
         (_, false) => sign.unwrap_or(edge).to_owned(),
     };
     let words = text::left(&text::clean(&words), usize::from(area.width), cx.glyphs);
-    let style = cx.theme.style(role).add_modifier(Modifier::REVERSED);
+    let style = style.add_modifier(Modifier::REVERSED);
     text::put(buf, area.x, area.y, area.width, &words, style, cx.glyphs);
 }
 

@@ -59,6 +59,9 @@ fn pool_of(node: &Node) -> Option<&str> {
     candidates.min().map(|(_, pool)| pool)
 }
 
+/// The index of a node, and those of its row and its column.
+pub(super) type Placed = (usize, [usize; 2]);
+
 /// Nodes by row and column.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Groups {
@@ -71,10 +74,17 @@ pub(super) struct Groups {
 }
 
 impl Groups {
-    /// Groups the nodes. Beyond the limits, the smallest rows or columns are merged into one.
-    pub(super) fn new(nodes: &[Arc<NodeInfo>], grouping: &Grouping, limits: (usize, usize)) -> Self {
+    /// Groups the nodes. Beyond the limits, rows or columns are merged into one: those whose nodes have the highest
+    /// `rank`, and of these the smallest.
+    pub(super) fn new<R: Ord + Copy>(
+        nodes: &[Arc<NodeInfo>],
+        grouping: &Grouping,
+        limits: (usize, usize),
+        rank: impl Fn(usize) -> R,
+    ) -> Self {
         let (by_row, by_column): (Vec<_>, Vec<_>) = nodes.iter().map(|node| grouping.place(node)).unzip();
-        let ((rows, row_of), (columns, column_of)) = (axis(&by_row, limits.0), axis(&by_column, limits.1));
+        let ((rows, row_of), (columns, column_of)) =
+            (axis(&by_row, limits.0, &rank), axis(&by_column, limits.1, &rank));
         let mut blocks = vec![vec![Vec::new(); columns.len()]; rows.len()];
         for (node, (row, column)) in row_of.into_iter().zip(column_of).enumerate() {
             blocks[row][column].push(node);
@@ -86,30 +96,29 @@ impl Groups {
         self.columns.iter().any(|name| !name.is_empty())
     }
 
-    /// Returns all nodes with their columns, sorted by column and name.
-    pub(super) fn by_column(&self) -> impl Iterator<Item = (usize, usize)> {
-        (0..self.columns.len()).flat_map(move |column| {
-            let mut nodes: Vec<usize> = self.blocks.iter().flat_map(|row| &row[column]).copied().collect();
-            nodes.sort_unstable();
-            nodes.into_iter().map(move |node| (column, node))
+    /// Returns all nodes, row by row, each with its row and its column.
+    pub(super) fn nodes(&self) -> impl Iterator<Item = Placed> {
+        self.blocks.iter().enumerate().flat_map(|(row, blocks)| {
+            let columns = blocks.iter().enumerate();
+            columns.flat_map(move |(column, nodes)| nodes.iter().map(move |node| (*node, [row, column])))
         })
-    }
-
-    /// Returns all nodes, row by row.
-    pub(super) fn nodes(&self) -> impl Iterator<Item = usize> {
-        self.blocks.iter().flatten().flatten().copied()
     }
 }
 
 /// Returns at most `limit` names for the values, and the index of each value's name.
-fn axis(values: &[Option<&str>], limit: usize) -> (Vec<String>, Vec<usize>) {
-    let mut counts: BTreeMap<Option<&str>, usize> = BTreeMap::new();
-    for value in values {
-        *counts.entry(*value).or_default() += 1;
+fn axis<R: Ord + Copy>(
+    values: &[Option<&str>],
+    limit: usize,
+    rank: impl Fn(usize) -> R,
+) -> (Vec<String>, Vec<usize>) {
+    let mut counts: BTreeMap<Option<&str>, (R, Reverse<usize>)> = BTreeMap::new();
+    for (node, value) in values.iter().enumerate() {
+        let (lowest, Reverse(n)) = counts.entry(*value).or_insert((rank(node), Reverse(0)));
+        (*lowest, *n) = (rank(node).min(*lowest), *n + 1);
     }
     let mut kept: Vec<Option<&str>> = counts.keys().copied().collect();
     if kept.len() > limit.max(1) {
-        kept.sort_by_key(|value| Reverse(counts[value]));
+        kept.sort_by_key(|value| counts[value]);
         kept.truncate(limit.saturating_sub(1));
     }
     kept.sort_by_key(|value| (value.is_none(), *value));

@@ -89,6 +89,8 @@ pub(super) struct Layer {
     pub(super) classes: Vec<Class>,
     /// What is known about a node beyond its class.
     pub(super) details: BTreeMap<usize, String>,
+    /// The total score of each scored node.
+    pub(super) scores: BTreeMap<usize, i64>,
     /// The pod that needs a node.
     pub(super) pod: Option<Arc<PodInfo>>,
     /// The resource that most nodes lack for that pod.
@@ -309,7 +311,7 @@ impl Layer {
             Some((request.saturating_sub(free), *at)).filter(|(shortage, _)| *shortage > 0)
         };
         let shortages: Vec<(i64, usize)> = nodes.iter().filter_map(shortage).collect();
-        let words = |shortage: i64| format!("{resource} {} short", amount::in_series(resource, shortage));
+        let words = |shortage: i64| format!("{resource} {} short", amount::short(resource, shortage));
         self.details.extend(shortages.iter().map(|(shortage, at)| (*at, words(*shortage))));
         let (least, most) = (shortages.iter().min(), shortages.iter().max());
         if let Some((shortage, at)) = least.filter(|least| most.is_some_and(|most| most.0 > least.0)) {
@@ -375,7 +377,9 @@ impl Layer {
             let Some(at) = self.index_of(name) else { continue };
             let share = amount::percent(total.saturating_sub(lowest), highest.saturating_sub(lowest));
             self.marks[at].level = as_level(share.unwrap_or(100));
-            self.details.insert(at, format!("score {total}"));
+            let lead = if *total == highest && lowest < highest { ", highest" } else { "" };
+            self.details.insert(at, format!("score {total}{lead}"));
+            self.scores.insert(at, *total);
         }
         if lowest == highest {
             format!("feasible, score {highest}")
@@ -415,8 +419,17 @@ impl Layer {
         for candidate in &evidence.candidates {
             let victims = &candidate.victims.pods;
             let highest = victims.iter().map(|victim| victim.priority).max().unwrap_or_default();
-            let detail =
-                format!("{}, prio up to {}", counted(victims.len(), "victim"), names::priority(highest));
+            // Budgets are the first criterion.
+            let budgets = match candidate.victims.num_pdb_violations {
+                0 => String::new(),
+                1 => String::from("violates a PDB, "),
+                n => format!("{n} PDB violations, "),
+            };
+            let detail = format!(
+                "{budgets}{}, prio up to {}",
+                counted(victims.len(), "victim"),
+                names::priority(highest)
+            );
             self.details.extend(self.index_of(&candidate.node_name).map(|at| (at, detail)));
             self.leaving.extend(victims.iter().map(|victim| victim.pod.key()));
         }

@@ -4,6 +4,7 @@
 //! bars, as a grid, or with several nodes in a cell.
 
 mod bars;
+mod constraints;
 mod grid;
 mod grouping;
 mod layer;
@@ -68,6 +69,8 @@ impl NodeMap {
     fn sync(&mut self, freshness: Freshness, cx: &Cx<'_>) -> Option<Arc<Picture>> {
         let (grouping, find) = (self.grouping.clone(), self.find.clone());
         let topic = match (Topic::of(cx.selected, cx.view), self.picture.query().map(|query| &query.topic)) {
+            // The keys answer for the selected pod, so the title must name it.
+            (topic, _) if cx.focused => topic,
             (Topic::Pod(_), Some(last @ Topic::Pod(_))) if cx.defers_diagnoses() => last.clone(),
             (Topic::Pod(_), _) if cx.defers_diagnoses() => Topic::Load,
             (topic, _) => topic,
@@ -79,12 +82,7 @@ impl NodeMap {
             move || Picture::new(&query, &view)
         })?;
         if self.cursor_in(&picture).is_none() {
-            let is_match = |node: &usize| picture.is_match[*node];
-            let first = if picture.is_match.len() <= bars::MAX_NODES {
-                picture.groups.by_column().map(|(_, node)| node).find(is_match)
-            } else {
-                picture.groups.nodes().find(is_match)
-            };
+            let first = picture.groups.nodes().map(|(node, _)| node).find(|node| picture.is_match[*node]);
             self.cursor = first.map(|node| picture.layer.nodes[node].name().clone());
         }
         Some(picture)
@@ -196,7 +194,8 @@ impl Pane for NodeMap {
         let grid = {
             let mut measured = self.measured.borrow_mut();
             if measured.0 != nodes.len() {
-                *measured = (nodes.len(), Groups::new(nodes, &self.grouping, Grid::limits(width, u16::MAX)));
+                *measured =
+                    (nodes.len(), Groups::new(nodes, &self.grouping, Grid::limits(width, u16::MAX), |_| ()));
             }
             Grid::preferred(&measured.1, width).height(&measured.1).saturating_add(FOOT)
         };
@@ -241,7 +240,9 @@ impl Pane for NodeMap {
         let area = Rect { x: whole.x + whole.width.min(1), width: whole.width.saturating_sub(2), ..whole };
         let mut body = Rect { height: area.height - FOOT.min(area.height / 3), ..area };
         if !area.is_empty() {
-            self.limits = Grid::limits(body.width, body.height);
+            let has_bars = Bars::can_show(cx.view.scheduler.nodes.len(), area.width, area.height);
+            self.limits =
+                if has_bars { (usize::MAX, usize::MAX) } else { Grid::limits(body.width, body.height) };
         }
         (self.drawn, self.caption) = (None, None);
         let Some(picture) = self.sync(Freshness::Any, cx).filter(|_| !area.is_empty()) else { return };

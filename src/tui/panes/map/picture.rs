@@ -13,7 +13,8 @@ use schedscope_scheduler::framework::NodeInfo;
 use schedscope_scheduler::framework::resource::names as resources;
 use schedscope_session::SessionView;
 
-use super::grouping::{Grouping, Groups};
+use super::constraints::relevant_labels;
+use super::grouping::{Grouping, Groups, Placed};
 use super::layer::{Layer, STATES};
 use super::sign::Sign;
 use super::topic::Topic;
@@ -59,8 +60,8 @@ pub(super) struct Picture {
     pub(super) groups: Groups,
     /// The groups, with the most notable nodes first, so that the nodes that share a cell are alike.
     pub(super) ranked: Groups,
-    /// All nodes in that order, each with its column.
-    pub(super) most_notable: Vec<(usize, usize)>,
+    /// All nodes in that order.
+    pub(super) most_notable: Vec<Placed>,
     /// The phrases about each row, most important first.
     pub(super) notes: Vec<Vec<Phrase>>,
     /// Whether each node passes the filter.
@@ -70,15 +71,17 @@ pub(super) struct Picture {
 impl Picture {
     pub(super) fn new(query: &Query, view: &SessionView) -> Self {
         let layer = Layer::new(&query.topic, view);
-        let groups = Groups::new(&layer.nodes, &query.grouping, query.limits);
+        let groups = Groups::new(&layer.nodes, &query.grouping, query.limits, |node| {
+            (layer.class_of(node).map_or(u8::MAX, |class| class.sign.rank()), layer.marks[node].class)
+        });
         let is_match: Vec<bool> = (0..layer.nodes.len()).map(|node| is_match(&layer, node, query)).collect();
         let rank = |at: &usize| (!is_match[*at], layer.marks[*at].class, Reverse(layer.marks[*at].level));
         let mut ranked = groups.clone();
         for block in ranked.blocks.iter_mut().flatten() {
             block.sort_by_key(rank);
         }
-        let mut most_notable: Vec<_> = groups.by_column().collect();
-        most_notable.sort_by_key(|(_, node)| rank(node));
+        let mut most_notable: Vec<_> = groups.nodes().collect();
+        most_notable.sort_by_key(|(node, _)| rank(node));
         let notes = groups.blocks.iter().map(|row| row_note(&layer, &row.concat())).collect();
         Self { layer, groups, ranked, most_notable, notes, is_match }
     }
@@ -102,6 +105,9 @@ impl Picture {
         phrases.extend(words.map(|words| (words.to_owned(), role)));
         let taints = info.node().into_iter().flat_map(|node| &node.spec.taints).filter(|_| words.is_none());
         phrases.extend(taints.map(|taint| (names::taint(taint), Role::StatusPending)));
+        let labels =
+            self.layer.pod.iter().zip(info.node()).flat_map(|(pod, node)| relevant_labels(&pod.pod, node));
+        phrases.extend(labels.map(|label| (label, Role::Text)));
         phrases.extend(load([info]));
         phrases
     }

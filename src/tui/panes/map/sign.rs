@@ -58,6 +58,15 @@ impl Sign {
         }
     }
 
+    /// Returns how little the nodes with this sign add to an answer. A pod is not meant for those of a high rank.
+    pub(super) const fn rank(self) -> u8 {
+        match self {
+            Self::Load | Self::Selector | Self::NotEvaluated | Self::Unchanged => 2,
+            Self::Taint | Self::TooSmall | Self::Cordon | Self::NotReady => 1,
+            _ => 0,
+        }
+    }
+
     pub(super) const fn is_level(self) -> bool {
         matches!(self, Self::Load | Self::Score)
     }

@@ -216,20 +216,26 @@ impl MatrixPane {
 
     fn options(&self, trace: &CycleTrace) -> ViewOptions {
         let kind = self.kind(trace);
-        let order = match kind {
-            CellKind::Filter => {
-                // A node that was selected without scores comes first.
-                let is_only_feasible = trace.selection.is_some() && trace.score.is_none();
-                let default = if is_only_feasible { Order::Best } else { Order::Visit };
-                self.settings.verdict_order.clone().unwrap_or(default)
-            }
-            CellKind::Score => self.settings.score_order.clone().unwrap_or(Order::Best),
-        };
         let n_nodes = match (kind, &trace.score) {
             (CellKind::Score, Some(score)) => score.nodes.len(),
             _ => trace.nodes().len(),
         };
         let fits = n_nodes <= usize::from(self.settings.height);
+        let order = match kind {
+            CellKind::Filter => {
+                // A node that was selected without scores comes first.
+                let is_only_feasible = trace.selection.is_some() && trace.score.is_none();
+                let default = if is_only_feasible {
+                    Order::Best
+                } else if fits || self.settings.height == 0 {
+                    Order::Visit
+                } else {
+                    Order::Rejected
+                };
+                self.settings.verdict_order.clone().unwrap_or(default)
+            }
+            CellKind::Score => self.settings.score_order.clone().unwrap_or(Order::Best),
+        };
         ViewOptions {
             kind,
             order,
@@ -253,8 +259,10 @@ impl MatrixPane {
             let (trace, height) = (Arc::clone(trace), self.settings.height);
             move || Cache::new(trace, options, height, before.as_deref())
         })?;
-        // A cursor on the first row stays there, whichever node is first now.
-        let is_on_top = self.cursor.index() == Some(0);
+        // A cursor on the first row stays there, whichever node is first now, unless it is on a chosen cell.
+        let is_chosen =
+            self.column.is_some() && self.settings.chosen.is_some_and(|(cycle, _)| cycle == trace.number);
+        let is_on_top = self.cursor.index() == Some(0) && !is_chosen;
         let find = |key: &RowKey| if is_on_top { None } else { cache.row_of(key) };
         self.cursor.sync_by(cache.model.rows.len(), |index| cache.key(index), find);
         if self.cache.query() == Some(&self.settings) && self.seek(&cache) {
@@ -500,6 +508,10 @@ impl Pane for MatrixPane {
             Some(score) if self.kind(trace) == CellKind::Score => Content::lines(score.nodes.len() + 2),
             _ => Content::lines(trace.nodes().len() + 1),
         }
+    }
+
+    fn n_hidden(&self) -> usize {
+        self.cache.get().map_or(0, |cache| cache.model.rows.len().saturating_sub(self.area.height.into()))
     }
 
     fn contexts(&self) -> &'static [Context] {

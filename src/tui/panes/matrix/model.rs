@@ -24,6 +24,8 @@ use crate::panes::{CellKind, names};
 pub(super) enum Order {
     /// The order in which the scheduler visited the nodes.
     Visit,
+    /// Like `Visit`, with the rejected nodes first.
+    Rejected,
     /// By name.
     Name,
     /// By zone, then by name.
@@ -40,7 +42,7 @@ impl Order {
             Self::Visit => Self::Name,
             Self::Name => Self::Zone,
             Self::Zone => Self::Best,
-            Self::Best | Self::Column(_) => Self::Visit,
+            Self::Rejected | Self::Best | Self::Column(_) => Self::Visit,
         }
     }
 
@@ -49,6 +51,7 @@ impl Order {
             Self::Visit if is_reversed => return String::from("last checked first"),
             Self::Best if is_reversed => return String::from("worst first"),
             Self::Visit => "evaluation order",
+            Self::Rejected => "rejections first",
             Self::Name => "by name",
             Self::Zone => "by zone",
             Self::Best => "best first",
@@ -134,6 +137,9 @@ impl Model {
         match &options.order {
             Order::Visit if options.is_reversed => indexes.reverse(),
             Order::Visit => {}
+            Order::Rejected => {
+                sort(&mut indexes, options, |at| !matches!(verdicts[*at], NodeVerdict::Rejected(_)))
+            }
             Order::Name => sort(&mut indexes, options, |at| &**nodes[*at].name()),
             Order::Zone => sort_by_zone(&mut indexes, options.is_reversed, |at| {
                 (zone(Some(&nodes[*at])), &**nodes[*at].name())
@@ -177,7 +183,7 @@ impl Model {
         let total = |index: &usize| score.scores.totals.get(*index).copied().unwrap_or_default();
         match &options.order {
             Order::Visit if options.is_reversed => indexes.reverse(),
-            Order::Visit => {}
+            Order::Visit | Order::Rejected => {}
             Order::Name => sort(&mut indexes, options, |at| &*score.nodes[*at]),
             Order::Zone => {
                 sort_by_zone(&mut indexes, options.is_reversed, |at| (zone(node(*at)), &*score.nodes[*at]))

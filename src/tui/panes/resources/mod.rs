@@ -37,8 +37,11 @@ pub struct ResourcesPane {
 impl ResourcesPane {
     fn sync(&mut self, freshness: Freshness, cx: &Cx<'_>) -> Option<Arc<(Arc<Listing>, Rows<Resource>)>> {
         let unwatched = Unwatched::fetch(&self.list, cx.view);
+        if self.gap.is_some() && unwatched.gap.is_none() {
+            self.rows = Prepared::default();
+        }
         self.gap.clone_from(&unwatched.gap);
-        // The diagnoser's copy of the cluster changes at most once a second and after a read, which limits the work.
+        // The diagnoser's copy of the cluster changes at most once a second, which limits the work for many pods.
         let is_from_view = match self.list.kind {
             ResourceKind::Events => cx.view.fetcher.is_none(),
             kind => kind == ResourceKind::PodDisruptionBudgets,

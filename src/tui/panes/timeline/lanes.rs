@@ -80,7 +80,8 @@ impl<'a> Workload<'a> {
 /// Describes the stage of a pod at a point.
 pub(super) fn status(lane: &Lane, at: Point, cx: &Cx<'_>) -> (String, Role) {
     let Some((_, stage)) = lane.steps.iter().rfind(|(since, _)| since.position <= at.position) else {
-        return ("arrives later".to_owned(), Role::Muted);
+        let is_dropped = lane.dropped_since.is_some_and(|since| since.position <= at.position);
+        return (if is_dropped { "no longer kept" } else { "arrives later" }.to_owned(), Role::Muted);
     };
     let (name, ink) = appearance(*stage, cx);
     match stage {
@@ -118,6 +119,11 @@ pub(super) fn draw(chart: &Chart<'_>, buf: &mut Buffer, y: u16, name: &str, lane
             if *cell != Some(PodStage::Scheduling) || stage.is_final() {
                 *cell = Some(*stage);
             }
+        }
+    }
+    if let Some((since, (first, _))) = lane.dropped_since.zip(lane.steps.front()) {
+        for column in scale.columns_of(since).start..scale.columns_of(*first).start {
+            Ink("…", ".", Role::Muted).put(buf, chart.x + column, y, cx);
         }
     }
     for (x, stage) in (chart.x..).zip(cells) {

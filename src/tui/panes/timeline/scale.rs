@@ -2,8 +2,8 @@
 
 use std::ops::Range;
 
-use schedscope_api::Duration;
 use schedscope_api::time::human_duration;
+use schedscope_api::{Duration, Time};
 use schedscope_debugger::timeline::{Bin, Point, Series, Timeline};
 
 /// Minimum number of columns between two ticks.
@@ -35,6 +35,8 @@ pub(super) struct Scale<'t> {
     pub axis: Axis,
     pub end: Point,
     pub width: u16,
+    /// The start of the session, if its times are those of a real cluster.
+    pub origin: Option<Time>,
 }
 
 impl Scale<'_> {
@@ -90,32 +92,45 @@ impl Scale<'_> {
     /// Returns the column and the label of each tick.
     pub fn ticks(&self) -> Vec<(u16, String)> {
         let millis = |duration: Duration| u64::try_from(duration.as_millis()).unwrap_or(u64::MAX);
+        let origin = self.origin.filter(|_| self.axis == Axis::Time);
+        let offset = origin.map_or(0, |origin| millis(origin.saturating_since(Time::ZERO)));
         let (first, last) = match self.axis {
-            Axis::Time => (millis(self.timeline.begin), millis(self.end.elapsed)),
+            Axis::Time => {
+                [self.timeline.begin, self.end.elapsed].map(|it| millis(it).saturating_add(offset)).into()
+            }
             Axis::Order => (0, self.end.position as u64),
         };
         let least =
             last.saturating_sub(first).saturating_mul(TICK_GAP).div_ceil(u64::from(self.width.max(1)));
         let interval = match self.axis {
-            Axis::Time if least > 500 => (ROUND_SECONDS.into_iter().map(|secs| secs * 1_000))
-                .find(|interval| *interval >= least)
-                .unwrap_or_else(|| round_up(least.div_ceil(86_400_000)).saturating_mul(86_400_000)),
+            Axis::Time if least > 500 || origin.is_some() => {
+                (ROUND_SECONDS.into_iter().map(|secs| secs * 1_000))
+                    .find(|interval| *interval >= least)
+                    .unwrap_or_else(|| round_up(least.div_ceil(86_400_000)).saturating_mul(86_400_000))
+            }
             _ => round_up(least),
         };
         let tick = |n: u64| {
-            let value = n * interval;
+            let value = n * interval - offset;
             let point = Point {
                 position: usize::try_from(value).unwrap_or(usize::MAX),
                 elapsed: Duration::from_millis(value),
             };
             let label = match self.axis {
-                Axis::Time => short_duration(point.elapsed),
+                Axis::Time => moment(origin, point.elapsed),
                 Axis::Order => format!("step {value}"),
             };
             (self.columns_of(point).start, label)
         };
         (first.div_ceil(interval)..=last / interval).map(tick).collect()
     }
+}
+
+/// Formats a time of the session: as the time of day in UTC if there is an origin, and else as a duration.
+pub(super) fn moment(origin: Option<Time>, elapsed: Duration) -> String {
+    let Some(origin) = origin else { return short_duration(elapsed) };
+    let seconds = origin.saturating_since(Time::ZERO).saturating_add(elapsed).as_secs();
+    format!("{:02}:{:02}:{:02}Z", seconds / 3_600 % 24, seconds / 60 % 60, seconds % 60)
 }
 
 /// Returns the first of 1, 2, 5, 10, 20, 50 and so on that is at least `n`.

@@ -211,7 +211,7 @@ fn a_wrong_answer_is_explained_by_the_trace_and_can_be_tried_again() {
     let (typed, evidence) = wrong.unwrap();
     assert_eq!(typed, "small");
     assert!(
-        evidence[0].starts_with("NodeResourcesFit rejects small: cpu 2000m requested, 1000m free"),
+        evidence[0].starts_with("NodeResourcesFit rejects small: cpu 2 requested, 1 free"),
         "{evidence:?}"
     );
     assert!(course.answer("c").unwrap_err().to_string().contains("small | large"));

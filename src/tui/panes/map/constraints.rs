@@ -1,0 +1,36 @@
+//! What a pod needs apart from resources, for which a bar has no length.
+
+use std::collections::BTreeSet;
+
+use schedscope_api::objects::{Node, Pod};
+
+/// Its value repeats the name of the node.
+const HOSTNAME_LABEL: &str = "kubernetes.io/hostname";
+
+/// Returns the labels of a node that a pod's selector, required affinity or spread constraints read, such as `zone=a`.
+pub(super) fn relevant_labels(pod: &Pod, node: &Node) -> Vec<String> {
+    let spec = &pod.spec;
+    let mut keys: BTreeSet<&str> = spec.node_selector.keys().map(|key| &**key).collect();
+    keys.extend(spec.topology_spread_constraints.iter().map(|it| &*it.topology_key));
+    if let Some(affinity) = &*spec.affinity {
+        let selector = affinity.node_affinity.iter().flat_map(|it| &it.required);
+        let terms = selector.flat_map(|it| &it.node_selector_terms);
+        keys.extend(terms.flat_map(|term| &term.match_expressions).map(|it| &*it.key));
+        let rules = affinity.pod_affinity.iter().chain(&affinity.pod_anti_affinity);
+        keys.extend(rules.flat_map(|it| &it.required).map(|it| &*it.topology_key));
+    }
+    keys.remove(HOSTNAME_LABEL);
+    keys.into_iter()
+        .filter_map(|key| Some(format!("{}={}", key.rsplit('/').next()?, node.label(key)?)))
+        .collect()
+}
+
+/// Returns the name of a pod with the host ports and the claims that it holds, such as `dns :53/UDP`.
+pub(super) fn name_with_holdings(pod: &Pod) -> String {
+    let ports = pod.spec.containers.iter().flat_map(|it| &it.ports).filter(|it| it.host_port > 0).map(|it| {
+        let protocol = if it.protocol.is_empty() { "TCP" } else { &it.protocol };
+        format!("{}:{}/{protocol}", it.host_ip, it.host_port)
+    });
+    let claims = pod.claim_names().map(|name| format!("pvc/{name}"));
+    [pod.metadata.name.to_string()].into_iter().chain(ports).chain(claims).collect::<Vec<_>>().join(" ")
+}
