@@ -87,6 +87,8 @@ struct Group {
     /// The pods, oldest first. Empty if they are not created.
     pods: Vec<NamespacedName>,
     age: Option<Duration>,
+    /// The time of the view at which the group had that age.
+    at: Time,
     cause: String,
     fits: bool,
 }
@@ -98,7 +100,7 @@ impl Listing {
         for group in &report.groups {
             let nth = *n_groups.entry(&group.workload).and_modify(|n| *n += 1).or_insert(0);
             let is_simple = group.reason.simply_fits();
-            let group = Arc::new(Group::new(group, nth, report));
+            let group = Arc::new(Group::new(group, nth, report, at));
             if is_simple { &mut simple } else { &mut folded }.push(Arc::clone(&group));
             groups.push(group);
         }
@@ -149,7 +151,7 @@ impl Listing {
 }
 
 impl Group {
-    fn new(group: &PendingGroup, nth: usize, report: &PendingReport) -> Self {
+    fn new(group: &PendingGroup, nth: usize, report: &PendingReport, at: Time) -> Self {
         Self {
             key: Some((group.workload.clone(), nth)),
             namespace: group.workload.key.namespace.to_string(),
@@ -157,6 +159,7 @@ impl Group {
             counts: (group.count, group.total),
             pods: group.pods.iter().map(|pod| pod.key.clone()).collect(),
             age: group.age,
+            at,
             cause: report.warnings.reword(&group.clause()),
             fits: group.reason.is_schedulable(),
         }
@@ -174,6 +177,7 @@ impl Group {
             counts: all.iter().fold((0, 0), |sum, it| (sum.0 + it.counts.0, sum.1 + it.counts.1)),
             pods: Vec::new(),
             age: all.iter().filter_map(|it| it.age).max(),
+            at: first.at,
             cause: common(|it| &it.cause, "Each fits alone, and is not scheduled yet"),
             fits: true,
         }
@@ -191,6 +195,7 @@ impl Item for Arc<Group> {
         let style = |role| cx.theme.style(role);
         let (count, total) = self.counts;
         // The age of the oldest pod grows between two reports.
+        let age = self.age.map(|age| age.saturating_add(cx.view.now - self.at));
         let pod = self.pods.first().and_then(|pod| cx.view.scheduler.pods.get(pod));
         let pod = pod.filter(|pod| !(self.fits && pod.is_assigned()));
         let workload = match self.key {
@@ -201,7 +206,7 @@ impl Item for Arc<Group> {
             cell(&self.namespace, style(Role::Muted)),
             workload,
             cell(format!("{count} of {total}"), style(Role::Number)).ranked(count),
-            duration(pod.map_or(self.age, |pod| cx.view.age_of(pod)), format_age, cx),
+            duration(pod.map_or(age, |pod| cx.view.age_of(pod)), format_age, cx),
             cell(&self.cause, style(if self.fits { Role::Muted } else { Role::Text })),
         ])
         .wrapped(usize::MAX)
