@@ -153,7 +153,12 @@ impl Scheduler {
             None => CycleState::sampled(metering.is_sample()),
         };
         state.skip_evidence = !self.options.is_tracing;
-        Cycle { stamp: metering.stamp(), ..Cycle::new(queued, number, state) }
+        let cycle = Cycle { stamp: metering.stamp(), ..Cycle::new(queued, number, state) };
+        if cycle.state.is_observed() && self.options.gates.has(Behavior::SignatureOnEnqueue) {
+            self.report_phase(&cycle, Phase::Pop);
+            self.report_signing(&cycle);
+        }
+        cycle
     }
 
     /// Starts the trace of a cycle, if tracing is enabled.
@@ -361,13 +366,10 @@ impl Scheduler {
 
     /// Gets a node hint from the profile's batch, if pods can be signed.
     fn take_node_hint(&mut self, cycle: &mut Cycle, framework: &Framework) {
-        if !self.options.is_batching || !self.shared.extenders.is_empty() {
-            return;
+        if cycle.state.is_observed() && !self.options.gates.has(Behavior::SignatureOnEnqueue) {
+            self.report_signing(cycle);
         }
-        if cycle.state.is_observed() {
-            framework.report_signing(&self.shared.handle(framework), &cycle.state, self.signed_pod(cycle));
-        }
-        if !framework.can_sign_pods() {
+        if !self.signs_pods() || !framework.can_sign_pods() {
             return;
         }
         let since = framework.metering.stamp();
@@ -376,6 +378,17 @@ impl Scheduler {
         let hint = batch.node_hint(&self.shared, framework, &self.options, cycle);
         framework.metering.record_node_hint(&cycle.profile_name, &hint, since);
         cycle.node_hint = hint.ok();
+    }
+
+    fn signs_pods(&self) -> bool {
+        self.options.is_batching && self.shared.extenders.is_empty()
+    }
+
+    fn report_signing(&self, cycle: &Cycle) {
+        if let Some(profile) = self.shared.profile(&cycle.profile_name).filter(|_| self.signs_pods()) {
+            let handle = self.shared.handle(&profile.framework);
+            profile.framework.report_signing(&handle, &cycle.state, self.signed_pod(cycle));
+        }
     }
 
     /// Returns the version of the cycle's pod that is signed.

@@ -13,6 +13,7 @@ mod cycle_state;
 mod dump;
 mod explain;
 mod incomplete;
+mod lessons;
 mod profiles;
 mod releases;
 pub mod runs;

@@ -18,6 +18,7 @@ import subprocess
 import sys
 import tarfile
 import tempfile
+import tomllib
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path, PurePosixPath
 
@@ -28,12 +29,14 @@ sys.path.insert(0, str(ROOT / "tests/hunt"))
 from case import ANSWER_FILES, DECIDE, RUN
 from compare import RACY_RELEASES, Rules
 
-CONFIG = "config"
+CALLS, CONFIG = "calls", "config"
 DEFAULT_RELEASE = "1.36.3"
 CASES, CONFIGURATIONS = ROOT / "tests/conformance/data", ROOT / "tests/config"
 # These two archives have the answers of the newest patch release of each minor version.
 CASE_RELEASES, CONFIG_RELEASES = CASES / "releases.tar.zst", CONFIGURATIONS / "releases.tar.zst"
 REGRESSIONS = CASES / "regressions.tar.zst"
+# The plugin calls on the clusters of the lessons.
+LESSON_CALLS = CASES / "lessons.tar.zst"
 # The archives with the inputs of CASE_RELEASES.
 INPUT_ARCHIVES = {DECIDE: ["decide", "extenders", "storage"], RUN: ["run"]}
 EXTENSIONS = {DECIDE: "jsonl", RUN: "txt"}
@@ -104,6 +107,9 @@ class Query:
         command = [oracle, self.kind, "--feature-gates", self.inputs.get("gates", b"").decode().strip()]
         if self.kind == CONFIG:
             command += [name for name in self.inputs if name != "gates"]
+        elif self.kind == CALLS:
+            command += ["--config", "config"] if "config" in self.inputs else []
+            command += [name for name in self.inputs if name.endswith(".yaml")]
         else:
             command += ["--lines", "."] if self.kind == DECIDE else ["--script", "script.txt", "."]
         with tempfile.TemporaryDirectory() as directory:
@@ -123,7 +129,7 @@ class Query:
         stored, new = stored.decode(), new.decode()
         if path == self.error_path:
             return set() if error_words(stored) == error_words(new) else {None}
-        if self.kind == CONFIG:
+        if self.kind in (CALLS, CONFIG):
             return set() if stored == new else {None}
         rules = Rules(self.kind, is_whole_output=not self.release.startswith(RACY_RELEASES))
         return {difference.pod for difference in rules.differences(stored, new)}
@@ -148,6 +154,8 @@ def error_words(text):
 
 
 def queries(archive):
+    if archive.path == LESSON_CALLS:
+        return lesson_queries()
     if archive.has_configurations:
         return configuration_queries(archive)
     return release_queries(archive) if archive.path == CASE_RELEASES else case_queries(archive)
@@ -158,6 +166,16 @@ def case_queries(archive):
         release = files.get("release", DEFAULT_RELEASE.encode()).decode().strip()
         kind = RUN if "script.txt" in files else DECIDE
         yield Query(name, release, kind, files, f"{name}/{ANSWER_FILES[kind]}")
+
+
+def lesson_queries():
+    for path in sorted((ROOT / "recordings/lessons").glob("*.toml")):
+        lesson = tomllib.loads(path.read_text())
+        steps = [step for question in lesson["question"] for step in question.get("do", [])]
+        manifests = [lesson["cluster"], *(step for step in steps if "\n" in step)]
+        inputs = {f"{number}.yaml": text.encode() for number, text in enumerate(manifests)}
+        inputs |= {name: lesson[name].encode() for name in ("config", "gates") if name in lesson}
+        yield Query(path.stem, DEFAULT_RELEASE, CALLS, inputs, f"{path.stem}/calls.txt")
 
 
 def release_queries(archive):

@@ -60,6 +60,8 @@ pub enum CallResult {
     Normalized(Vec<(Str, i64, i64)>),
     /// The plugin's part of the signature, or `None` if it cannot sign the pod.
     Signature(Option<Vec<SignFragment>>),
+    /// The plugins whose entries Clone copies in kube-scheduler. The other entries return themselves.
+    Copied(Vec<&'static str>),
     /// The plugin waits for the API server. A later call has its result.
     Blocked,
     /// The request was sent.
@@ -185,7 +187,7 @@ pub struct PhaseCalls {
 pub struct CallLog {
     /// The trace of the cycle at the same position.
     pub trace: Arc<CycleTrace>,
-    /// The calls of each phase that has any.
+    /// The calls of each phase that has any. Those of Pop were made earlier, when the queue added or updated the pod.
     pub phases: BTreeMap<Phase, PhaseCalls>,
 }
 

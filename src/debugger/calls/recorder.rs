@@ -167,6 +167,7 @@ impl Progress {
                 CallResult::Normalized(scores.map(|((node, raw), new)| (node.clone(), *raw, *new)).collect())
             }
             Returned::Signature(fragments) => CallResult::Signature(fragments.map(<[_]>::to_vec)),
+            Returned::Copied(plugins) => CallResult::Copied(plugins.to_vec()),
             Returned::Blocked => CallResult::Blocked,
         }
     }

@@ -70,6 +70,8 @@ pub enum Returned<'a> {
     Normalized(&'a [i64], &'a [i64]),
     /// The plugin's part of the signature, or `None` if it cannot sign the pod.
     Signature(Option<&'a [SignFragment]>),
+    /// The plugins whose entries Clone copies in kube-scheduler. The other entries return themselves.
+    Copied(&'a [&'static str]),
     /// The plugin waits for the API server, and is reported again with its result.
     Blocked,
 }

@@ -12,7 +12,7 @@ use std::sync::Arc;
 use schedscope_api::Str;
 
 use super::api_write::{ApiWrite, WriteResult};
-use super::call_observer::{Access, Call, CallObserver, Method, StateScope};
+use super::call_observer::{Access, Call, CallObserver, Method, Returned, StateScope};
 use super::saved::{RestoreError, SaveError, StateReader, StateWriter, Value, saved_struct};
 use super::{Framework, Handle, NodeInfo, Plugin, PodInfo};
 use crate::config::plugin_names::is_in_tree;
@@ -117,19 +117,36 @@ impl CycleState {
         }
     }
 
+    /// Reports that Filter stores its result for a node in the entry, which kube-scheduler does under a mutex.
+    #[inline]
+    pub(crate) fn report_locked_write<T: StateData>(&self) {
+        self.report_access::<T>(Access::Modify);
+    }
+
     /// Returns a copy for the dry run of a preemption on a node.
-    pub(super) fn clone_for_dry_run(&self, node: &NodeInfo) -> Self {
-        self.clone_for(StateScope { is_dry_run: true, ..self.scope }, node)
+    pub(super) fn clone_for_dry_run(&self, framework: &Framework, node: &NodeInfo) -> Self {
+        self.clone_for(StateScope { is_dry_run: true, ..self.scope }, framework, node)
     }
 
     /// Returns a copy to which the nominated pods of a node are added.
-    pub(super) fn clone_for_nominated_pods(&self, node: &NodeInfo) -> Self {
-        self.clone_for(StateScope { has_nominated_pods: true, ..self.scope }, node)
+    pub(super) fn clone_for_nominated_pods(&self, framework: &Framework, node: &NodeInfo) -> Self {
+        self.clone_for(StateScope { has_nominated_pods: true, ..self.scope }, framework, node)
     }
 
-    fn clone_for(&self, scope: StateScope, node: &NodeInfo) -> Self {
+    fn clone_for(&self, scope: StateScope, framework: &Framework, node: &NodeInfo) -> Self {
         let copy = Self { scope, ..self.clone() };
-        copy.report(|| Call::step(Method::Clone, node, None));
+        if self.is_observed() {
+            // Without copy-on-write, Clone has to copy every entry that AddPod and RemovePod can change.
+            let can_change = |name: &&str| {
+                let plugin = framework.plugins.pre_filter.iter().find(|plugin| plugin.name() == *name);
+                plugin.and_then(|plugin| plugin.as_pre_filter()?.pre_filter_extensions()).is_some()
+            };
+            let copied: Vec<_> = self.entries.iter().map(|entry| entry.plugin).filter(can_change).collect();
+            copy.report(|| Call {
+                returned: Returned::Copied(&copied),
+                ..Call::step(Method::Clone, node, None)
+            });
+        }
         copy
     }
 

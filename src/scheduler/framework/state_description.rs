@@ -15,6 +15,9 @@ const MAX_ROWS: usize = 200;
 /// Maximum number of bytes of `Debug` output that are formatted.
 const MAX_DEBUG_BYTES: usize = 4096;
 
+/// The prefix of the keys that kube-scheduler does not have.
+const OWN_PREFIX: &str = "schedscope/";
+
 /// The cycle that a described entry belongs to.
 #[derive(Clone, Copy)]
 pub struct StateContext<'a> {
@@ -64,9 +67,19 @@ impl StateDescription {
         Self { key: key.into(), summary: summary.into(), rows: Vec::new() }
     }
 
+    /// Describes the entry that kube-scheduler stores in every new CycleState, before any plugin runs.
+    pub fn pods_to_activate() -> Self {
+        Self::new("kubernetes.io/pods-to-activate", "for plugins")
+    }
+
+    /// Returns whether the entry is one that only schedscope's version of an in-tree plugin stores.
+    pub fn is_schedscope_only(&self) -> bool {
+        self.key.starts_with(OWN_PREFIX)
+    }
+
     /// Creates the description of an entry of an in-tree plugin for which kube-scheduler has no key.
     pub(crate) fn without_upstream_key(name: &str, summary: impl Into<String>) -> Self {
-        let mut description = Self::new(format!("schedscope/{name}"), summary);
+        let mut description = Self::new(format!("{OWN_PREFIX}{name}"), summary);
         description.field("kube-scheduler", "does not store this in the CycleState");
         description
     }

@@ -48,6 +48,7 @@ const INTERNALS: &[(&str, &str)] = files! {
     "dry-run"
     "two-passes"
     "volume-phases"
+    "shared-state"
     "batching"
     "multipoint"
     "rules"

@@ -380,9 +380,9 @@ functions! {
         Ok(names(kept.map(|(pod, _)| pod.to_string())))
     };
     "keys" () Keys "the number of keys in the CycleState of the last cycle" => |state, _| {
-        count(internals::entries(state.call_log()?).count())
+        count(internals::keys(state.call_log()?).count())
     };
-    "copied-keys" () Keys "the keys whose entries were changed in a copy of that CycleState" => |state, _| {
+    "copied-keys" () Keys "the keys whose entries were copied by a Clone of that CycleState" => |state, _| {
         Ok(names(internals::copied_keys(state.call_log()?)))
     };
     "field" ("KEY", "FIELD") Entry "the value of a row of that entry; FIELD is the labels that lead to it, separated by spaces" => |state, args| {
@@ -394,6 +394,9 @@ functions! {
     };
     "reads" ("KEY") Entry "the number of calls that read that entry" => |state, args| {
         count(state.call_log()?.counts().readers(entry(state, args)?.0).map(|(_, n)| n).sum())
+    };
+    "writers" ("KEY") Entry "the methods that stored or changed that entry" => |state, args| {
+        Ok(names(state.call_log()?.counts().writers(entry(state, args)?.0).map(|method| method.to_string())))
     };
     "copied-nodes" () Snapshot "the nodes that the last Pop copied to the snapshot, among the 50 that changed last" => |state, _| {
         Ok(names(internals::copied_nodes(&state.view).map(ToString::to_string)))

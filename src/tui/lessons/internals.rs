@@ -42,16 +42,26 @@ pub(super) fn reprieves(log: &CallLog) -> impl Iterator<Item = (NamespacedName, 
     calls.filter_map(|call| Some((call.other_pod.as_ref()?.key(), call)))
 }
 
-/// Iterates over the entries of the CycleState.
+/// Iterates over the entries that plugins have stored in the CycleState.
 pub(super) fn entries(log: &CallLog) -> impl Iterator<Item = (TypeId, StateDescription)> {
-    log.trace.cycle_state.entries().map(|entry| (entry.id(), log.trace.describe(&entry)))
+    let all = log.trace.cycle_state.entries().map(|entry| (entry.id(), log.trace.describe(&entry)));
+    all.filter(|(_, entry)| !entry.is_schedscope_only())
 }
 
-/// Returns the keys of the entries that a plugin changed in a copy of the CycleState.
+/// Iterates over all keys of the CycleState, the scheduler's own first.
+pub(super) fn keys(log: &CallLog) -> impl Iterator<Item = String> {
+    [StateDescription::pods_to_activate().key].into_iter().chain(entries(log).map(|(_, entry)| entry.key))
+}
+
+/// Returns the keys of the entries that Clone copied.
 pub(super) fn copied_keys(log: &CallLog) -> impl Iterator<Item = String> {
-    let changed: BTreeSet<&TypeId> =
-        calls(log).filter(|call| call.is_on_copy()).flat_map(|call| &call.written).collect();
-    entries(log).filter(move |(id, _)| changed.contains(id)).map(|(_, entry)| entry.key)
+    let mut copied = BTreeSet::new();
+    for call in calls(log) {
+        if let CallResult::Copied(plugins) = &call.result {
+            copied.extend(call.state.entries().filter(|it| plugins.contains(&it.plugin())).map(|it| it.id()));
+        }
+    }
+    entries(log).filter(move |(id, _)| copied.contains(id)).map(|(_, entry)| entry.key)
 }
 
 /// Iterates over the rows of an entry, as the labels that lead to a row and its value.

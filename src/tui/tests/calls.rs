@@ -69,7 +69,7 @@ fn preemption() -> String {
 #[test]
 fn an_entry_is_written_once_and_read_on_every_node_also_after_a_step_back() {
     let mut console = Console::new(&two_nodes());
-    assert_has(&console.keys("s"), &["empty after Pop"]);
+    assert_has(&console.keys("s"), &["1 key after Pop", "kubernetes.io/pods-to-activate"]);
     let after_pre_filter = console.keys("s");
     assert_has(&after_pre_filter, &["* PreFilterNodeResourcesFit", "SkipFilterPlugins"]);
     assert_has(&console.keys("s"), &["PreFilter Filter ×2"]);
@@ -96,10 +96,10 @@ fn filter_runs_node_by_node_and_ends_at_the_first_rejection() {
 #[test]
 fn the_phase_line_follows_the_calls_and_signing_is_one_step() {
     let mut console = Console::new(&two_nodes());
-    console.keys("s s s");
-    assert_has(&console.keys("S"), &["[Filter]", "▶ SignPod PodTopologySpread"]);
-    assert_has(&console.keys("S"), &["▶ a Filter NodeUnschedulable"]);
-    assert_has(&console.keys("backspace backspace"), &["[PreFilter]"]);
+    assert_has(&console.keys("s S"), &["At enqueue, call 8 of 8", "▶ SignPod PodTopologySpread"]);
+    assert_has(&console.keys("S"), &["[PreFilter]", "▶ PreFilter NodeAffinity"]);
+    assert_has(&console.keys("s s S"), &["[Filter]", "▶ a Filter NodeUnschedulable"]);
+    assert_has(&console.keys("backspace"), &["[PreFilter]"]);
 }
 
 #[test]
@@ -133,7 +133,7 @@ fn a_rule_that_rejects_only_with_a_nominated_pod_names_it() {
 fn a_dry_run_changes_a_copy_and_reprieves_the_higher_priority_first() {
     let mut console = Console::new(&preemption());
     console.keys("n");
-    assert_has(&console.step_to("▶ a Clone"), &["a copy for a: 0 copied"]);
+    assert_has(&console.step_to("▶ a Clone"), &["a copy for a: 1 copied"]);
     let removed = console.step_to("▶ a RemovePod old InterPodAffinity");
     assert_has(&removed, &["1 copied", "shared", "0 pods, cpu 0 of 4", "antiAffinityCounts"]);
     assert_has(&console.step_to("▶ a Reprieve kept"), &["stays (priority 10)"]);

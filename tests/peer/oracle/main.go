@@ -3,6 +3,7 @@
 //
 //	oracle decide [--lines] [--config FILE] [--feature-gates LIST] [--pod NS/NAME]... FILE|DIR...
 //	oracle run [--config FILE] [--feature-gates LIST] --script FILE FILE|DIR...
+//	oracle calls [--config FILE] [--feature-gates LIST] FILE...
 //	oracle config [--feature-gates LIST] [FILE]
 //
 // A DIR expands to its cluster.yaml, pending.yaml and extenders.yaml, and to its config.yaml unless --config is given.
@@ -45,14 +46,23 @@ func popFromBackoffQ() bool {
 func main() {
 	klog.LogToStderr(true)
 	if err := run(os.Args[1:]); err != nil {
-		fmt.Fprintln(os.Stderr, "oracle:", err)
-		os.Exit(1)
+		fail(err)
 	}
+}
+
+func fail(err error) {
+	fmt.Fprintln(os.Stderr, "oracle:", err)
+	os.Exit(1)
+}
+
+// printCalls runs the command calls. calls.go sets it for the release that the lessons teach.
+var printCalls = func([]string, *config.KubeSchedulerConfiguration, io.Writer) error {
+	return fmt.Errorf("calls requires the oracle of the default release")
 }
 
 func run(args []string) error {
 	if len(args) == 0 {
-		return fmt.Errorf("usage: oracle decide|run|config ...")
+		return fmt.Errorf("usage: oracle decide|run|calls|config ...")
 	}
 	fs := flag.NewFlagSet(args[0], flag.ExitOnError)
 	cfgFile := fs.String("config", "", "KubeSchedulerConfiguration")
@@ -157,10 +167,9 @@ func run(args []string) error {
 			out := bufio.NewWriter(os.Stdout)
 			defer out.Flush()
 			return e.script(dir, in, out)
-		}, func(err error) {
-			fmt.Fprintln(os.Stderr, "oracle:", err)
-			os.Exit(1)
-		})
+		}, fail)
+	case "calls":
+		inBubble(func() error { return printCalls(files, cfg, os.Stdout) }, fail)
 	}
 	return fmt.Errorf("unknown command %q", args[0])
 }

@@ -70,7 +70,7 @@ impl<'a> DryRun<'a> {
         Simulation {
             dry_run: self,
             state: match self.state.is_observed() {
-                true => Cow::Owned(self.state.clone_for_dry_run(node)),
+                true => Cow::Owned(self.state.clone_for_dry_run(self.handle.framework, node)),
                 false => Cow::Borrowed(self.state),
             },
             node: node.clone(),
@@ -166,7 +166,8 @@ impl Simulation<'_> {
         nominated.peek()?;
         let mut copy = self.clone();
         if self.state.is_observed() {
-            copy.state = Cow::Owned(self.state.clone_for_nominated_pods(&self.node));
+            copy.state =
+                Cow::Owned(self.state.clone_for_nominated_pods(self.dry_run.handle.framework, &self.node));
         }
         let error = nominated.try_for_each(|other| copy.add_pod(&PodSummary::of(other), other)).err();
         Some(error.unwrap_or_else(|| copy.run_plugins()))

@@ -3,7 +3,7 @@
 //! Mirrors `pkg/scheduler/framework/runtime/framework.go`. The order of the extension points within a cycle
 //! is implemented in the scheduler.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::outcomes::{
@@ -416,7 +416,7 @@ impl Framework {
         let nominated = handle.nominator.nominated_pods_for_node(node.name()).iter();
         let mut nominated = nominated.filter(|other| other.takes_precedence_over(pod)).peekable();
         nominated.peek()?;
-        let (mut state, mut node) = (state.clone_for_nominated_pods(node), node.clone());
+        let (mut state, mut node) = (state.clone_for_nominated_pods(self, node), node.clone());
         for other in nominated {
             node.add_pod(Arc::clone(other));
             let status = self.run_pre_filter_extension_add_pod(handle, &mut state, pod, other, &node);
@@ -998,8 +998,8 @@ outcome
 
     /// Reports each plugin's part of the signature, up to the first plugin that cannot sign the pod.
     pub(crate) fn report_signing(&self, handle: &Handle<'_>, state: &CycleState, pod: &Pod) {
-        let is_signer = |name| self.filter_and_score_plugins().any(|plugin| plugin.name() == name);
-        for plugin in self.all.iter().filter(|plugin| is_signer(plugin.name())) {
+        let mut called = BTreeSet::new();
+        for plugin in self.filter_and_score_plugins().filter(|plugin| called.insert(plugin.name())) {
             let signer = plugin.as_sign().filter(|signer| signer.is_signable(handle, pod));
             let fragments = signer.and_then(|signer| signer.sign_pod(pod).ok());
             state.report(|| {

@@ -172,7 +172,19 @@ pub(super) fn unavailable_claims(
 
 impl FilterPlugin for DynamicResources {
     fn filter(&self, handle: &Handle<'_>, state: &CycleState, pod: &PodInfo, node: &NodeInfo) -> Status {
-        read(state).and_then(|data| filter_node(self, handle, data, &pod.pod, node)).err().unwrap_or_default()
+        let result = read(state).and_then(|data| {
+            let result = filter_node(self, handle, data, &pod.pod, node);
+            // kube-scheduler stores the node's allocation, or the claims that are unavailable there.
+            let stores = || match &result {
+                Ok(()) => data.nodes.get(node.name()).is_some(),
+                Err(status) => *status == Status::unresolvable(NOT_AVAILABLE),
+            };
+            if state.is_observed() && stores() {
+                state.report_locked_write::<StateData>();
+            }
+            result
+        });
+        result.err().unwrap_or_default()
     }
 }
 

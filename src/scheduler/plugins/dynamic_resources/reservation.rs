@@ -20,6 +20,9 @@ impl ReservePlugin for DynamicResources {
     }
 
     fn unreserve(&self, handle: &Handle<'_>, state: &mut CycleState, pod: &PodInfo, node_name: &Str) {
+        if read(state).is_ok_and(|data| data.claims.is_empty()) {
+            return;
+        }
         let Ok(data) = read_mut(state) else { return };
         for claim in data.named_claims() {
             release_in_flight(handle, &claim.metadata.uid, &claim.metadata.key());
@@ -50,6 +53,9 @@ fn write(handle: &Handle<'_>, pod: &Pod, verb: WriteVerb, object: impl Into<Obje
 }
 
 fn reserve(handle: &Handle<'_>, state: &mut CycleState, node_name: &Str) -> Result<(), Status> {
+    if read(state)?.claims.iter().all(PodClaim::is_allocated) {
+        return Ok(());
+    }
     let pod_group_cycle = state.pod_group_cycle;
     let data = read_mut(state)?;
     let on_node = data.nodes.get(node_name).unwrap_or_default();

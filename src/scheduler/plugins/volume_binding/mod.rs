@@ -251,7 +251,10 @@ impl FilterPlugin for VolumeBinding {
         let (Some(claims), Some(node)) = (&data.claims, node.node()) else { return Status::SUCCESS };
         match evaluate_node(claims, node) {
             Err(error) => Status::error(error),
-            Ok(evaluation) if evaluation.reasons.is_empty() => Status::SUCCESS,
+            Ok(evaluation) if evaluation.reasons.is_empty() => {
+                state.report_locked_write::<StateData>();
+                Status::SUCCESS
+            }
             Ok(evaluation) => Status::with_reasons(Code::UnschedulableAndUnresolvable, evaluation.reasons),
         }
     }

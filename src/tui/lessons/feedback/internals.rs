@@ -21,7 +21,7 @@ pub(super) fn calls(log: &CallLog, plugin: &str) -> Vec<String> {
     let total = if made.is_empty() { "none".to_owned() } else { made.join(", ") };
     let savings = internals::calls(log).filter_map(|call| match &call.result {
         CallResult::Status(status) if status.is_skip() && call.plugin == Some(plugin) => {
-            Some(format!("Its {} returns Skip.", call.method))
+            Some(format!("The {} of {plugin} returns Skip.", call.method))
         }
         CallResult::Restricted(nodes) => {
             let nodes: Vec<_> = nodes.iter().collect();
@@ -70,17 +70,12 @@ pub(super) fn reprieves(log: &CallLog) -> Vec<String> {
 pub(super) fn keys(log: &CallLog) -> Vec<String> {
     let copied: Vec<String> = internals::copied_keys(log).collect();
     let has_copy = internals::calls(log).any(|call| call.is_on_copy());
-    let keys = internals::entries(log).map(|(_, entry)| match (has_copy, copied.contains(&entry.key)) {
-        (true, true) => format!("{} is changed in a copy.", entry.key),
-        (true, false) => format!("{} is not changed.", entry.key),
-        (false, _) => format!("{}: {}.", entry.key, entry.summary),
+    let keys = internals::keys(log).map(|key| match (has_copy, copied.contains(&key)) {
+        (true, true) => format!("Clone copies {key}."),
+        (true, false) => format!("{key} is shared."),
+        (false, _) => format!("After {}, the CycleState has the key {key}.", log.trace.phase),
     });
-    let keys: Vec<String> = keys.collect();
-    if keys.is_empty() {
-        vec![format!("No plugin has written a key by the end of {}.", log.trace.phase)]
-    } else {
-        keys
-    }
+    keys.collect()
 }
 
 /// Describes an entry of the CycleState: the rows that share the first label of `field`, or else its readers.

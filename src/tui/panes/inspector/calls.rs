@@ -67,20 +67,31 @@ impl Panel for CallsPanel {
 }
 
 fn overview(log: &CallLog, key: &str, cx: &Cx<'_>) -> Body {
-    let current = pipeline::current(&log.trace, cx);
+    let current = Some(pipeline::current(&log.trace, cx)).filter(|phase| *phase != Phase::Pop);
     let mut rows = Vec::new();
     for (phase, calls) in &log.phases {
-        let lines = [counts(calls, cx)].into_iter().chain(savings(log, *phase, calls));
+        let lines =
+            [counts(calls, cx)].into_iter().chain(savings(log, *phase, calls)).chain(signature(calls));
         rows.extend(lines.enumerate().map(|(index, line)| {
-            let label = if index == 0 { phase.as_str() } else { "" };
-            PanelRow::new(labeled(label, line, cx)).of(Subject::Phase(*phase)).changed(*phase == current)
+            let label = if index == 0 { label(*phase) } else { "" };
+            PanelRow::new(labeled(label, line, cx))
+                .of(Subject::Phase(*phase))
+                .changed(Some(*phase) == current)
         }));
     }
-    let last = match log.phases.get(&current) {
+    let last = match current.and_then(|phase| log.phases.get(&phase)) {
         Some(calls) => format!(" {} {}", cx.glyphs.dot, counts(calls, cx)),
         None => String::new(),
     };
     Body { summary: format!("{key} steps in{last}"), rows, ..Body::default() }
+}
+
+/// Returns when the calls that are listed under a phase were made.
+const fn label(phase: Phase) -> &'static str {
+    match phase {
+        Phase::Pop => "At enqueue",
+        phase => phase.as_str(),
+    }
 }
 
 /// Formats the numbers of calls of a phase, such as `Filter ×12, on 4 nodes`.
@@ -140,14 +151,18 @@ fn savings(log: &CallLog, phase: Phase, calls: &PhaseCalls) -> Vec<String> {
             lines.push("one more node than needed ends the search, and is not counted".to_owned());
         }
     }
-    let signing = calls.calls.iter().rfind(|call| call.method == Method::SignPod);
-    lines.extend(signing.map(|call| match (&call.result, call.plugin) {
+    lines
+}
+
+/// Returns what the SignPod calls of a phase mean for batching.
+fn signature(calls: &PhaseCalls) -> Option<String> {
+    let last = calls.calls.iter().rfind(|call| call.method == Method::SignPod)?;
+    Some(match (&last.result, last.plugin) {
         (CallResult::Signature(None), Some(plugin)) => {
             format!("no signature, so no batching: {plugin} cannot sign")
         }
         _ => "signed: the next pod with this signature can reuse the ranking".to_owned(),
-    }));
-    lines
+    })
 }
 
 fn calls(current: CurrentCall<'_>, key: &str, width: usize, cx: &Cx<'_>) -> Body {
@@ -164,15 +179,15 @@ fn calls(current: CurrentCall<'_>, key: &str, width: usize, cx: &Cx<'_>) -> Body
     if lines.last().is_some_and(|row| row.line.to_string().contains(cx.glyphs.ellipsis)) {
         notes.extend(text::wrap(&result(call, cx).0, width));
     }
-    notes.extend(purpose(call).into_iter().flat_map(|purpose| text::wrap(purpose, width)));
+    notes.extend(purpose(call, phase).into_iter().flat_map(|purpose| text::wrap(purpose, width)));
     if let Some(calls) = log.phases.get(&phase).filter(|calls| !calls.omitted_nodes.is_empty()) {
         let omitted = counted(calls.omitted_nodes.len(), "more node");
         notes.push(format!("Calls on {omitted} are not listed. In all: {}", counts(calls, cx)));
     }
     let (back, out) = (cx.key(Action::BackPhase), cx.key(Action::StepPhase));
-    let (number, dot) = (index + 1, cx.glyphs.dot);
+    let (when, number, dot) = (label(phase), index + 1, cx.glyphs.dot);
     Body {
-        summary: format!("{phase}, call {number} of {} {dot} {key} next, {back} back, {out} out", all.len()),
+        summary: format!("{when}, call {number} of {} {dot} {key} next, {back} back, {out} out", all.len()),
         heading: vec![heading],
         rows: lines.into_iter().zip(shown).map(with_subject).collect(),
         notes: notes.into_iter().map(|note| PanelRow::new(span(note, Role::Muted, cx))).collect(),
@@ -213,10 +228,10 @@ fn result(call: &PluginCall, cx: &Cx<'_>) -> (String, Role) {
         (CallResult::Status(status), Method::Reprieve) => {
             coded(status.code(), format!("victim (priority {priority}): {}", status.message()))
         }
-        (CallResult::Nothing, Method::Clone) if call.scope.has_nominated_pods => {
+        (CallResult::Copied(_), _) if call.scope.has_nominated_pods => {
             ("a copy for the nominated pods".to_owned(), Role::Text)
         }
-        (CallResult::Nothing, Method::Clone) => ("a copy for the dry run".to_owned(), Role::Text),
+        (CallResult::Copied(_), _) => ("a copy for the dry run".to_owned(), Role::Text),
         (CallResult::Nothing, _) => match &call.node {
             Some(node) => {
                 let [used, allocatable] = [node.milli_cpu, node.allocatable_milli_cpu].map(amount::cores);
@@ -274,7 +289,7 @@ fn first_of(mut items: impl Iterator<Item = String>) -> String {
 }
 
 /// Returns why the framework makes a call, unless its name says so.
-fn purpose(call: &PluginCall) -> Option<&'static str> {
+fn purpose(call: &PluginCall, phase: Phase) -> Option<&'static str> {
     let is_skip = matches!(&call.result, CallResult::Status(status) if status.is_skip());
     let is_failure = matches!(&call.result, CallResult::Status(status) if !status.is_success());
     Some(match (call.method, call.pass) {
@@ -284,9 +299,16 @@ fn purpose(call: &PluginCall) -> Option<&'static str> {
         (Method::Filter, _) if is_failure => "The first rejection ends Filter on this node.",
         (_, Some(FilterPass::WithNominatedPods)) => "Pass 1: the pod must fit if the nominated pods arrive.",
         (_, Some(FilterPass::WithoutNominatedPods)) => "Pass 2: the pod must also fit if they never arrive.",
-        (Method::Clone, _) => {
-            "Each entry decides what to copy. Here, shared means that no plugin has changed it."
+        (Method::Filter, _) if !call.written.is_empty() => {
+            "The plugin locks its entry to store this result, because workers share it."
         }
+        (Method::Filter, _) if phase == Phase::Filter => {
+            "kube-scheduler filters nodes in parallel; schedscope takes one at a time."
+        }
+        (Method::SignPod, _) if phase == Phase::Pop => {
+            "Called when the queue added or updated the pod, not in each attempt."
+        }
+        (Method::Clone, _) => "Each entry's Clone runs now, and copies what AddPod and RemovePod can change.",
         (Method::AddPod | Method::RemovePod, _) if call.plugin.is_some() => {
             "The plugin updates its entry, so that PreFilter need not run again."
         }

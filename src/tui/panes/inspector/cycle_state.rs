@@ -53,15 +53,27 @@ impl Described {
         }
         let last_on_original = current.and_then(|it| it.so_far().rfind(|call| !call.is_on_copy()));
         let original = last_on_original.map_or(&trace.cycle_state, |call| &call.state);
+        let calls = || current.into_iter().flat_map(CurrentCall::so_far);
+        let on_copy = current.map(|it| it.call).filter(|call| call.is_on_copy());
+        let last_clone = calls().rfind(|call| call.method == Method::Clone).map(|call| &call.result);
         let describe = |entry: StateEntry<'_>| {
-            let mut copies = current.iter().flat_map(|it| it.call.state.entries());
-            let copy =
-                copies.find(|copy| copy.id() == entry.id() && !std::ptr::addr_eq(copy.data(), entry.data()));
-            let copy = copy.map(|copy| trace.describe(&copy));
-            Entry { id: entry.id(), plugin: entry.plugin(), original: trace.describe(&entry), copy }
+            let (id, plugin) = (entry.id(), entry.plugin());
+            let is_copied = matches!(last_clone, Some(CallResult::Copied(all)) if all.contains(&plugin));
+            let mut copies = on_copy.iter().flat_map(|call| call.state.entries());
+            let copy = copies.find(|copy| is_copied && copy.id() == id).map(|copy| trace.describe(&copy));
+            let has_stored = |position: usize| {
+                let node = trace.nodes().get(position).map(|node| node.name());
+                calls().any(|call| call.node_name() == node && call.written.contains(&id))
+            };
+            let original = match current {
+                Some(current) if current.phase <= Phase::Filter => trace.describe_with(&entry, &has_stored),
+                _ => trace.describe(&entry),
+            };
+            Entry { id, plugin, original, copy }
         };
         // Where only a few rows fit, they are the newest, and not those of plugins that have nothing to do.
         let mut entries: Vec<Entry> = original.entries().map(describe).collect();
+        entries.retain(|entry| !entry.original.is_schedscope_only());
         entries.reverse();
         entries.sort_by_key(|entry| trace.cycle_state.skip_filter_plugins.contains(entry.plugin));
         *self = Self { trace: Arc::downgrade(trace), call, entries };
@@ -78,9 +90,12 @@ impl Panel for CycleStatePanel {
     fn body(&self, width: usize, is_expanded: bool, cx: &Cx<'_>) -> Body {
         let body = Body { name: "CycleState", ..Body::default() };
         let Some(trace) = &cx.view.scheduler.cycle else {
-            return Body { summary: "each cycle starts with an empty one".to_owned(), ..body };
+            return Body { summary: "each cycle starts with a new one".to_owned(), ..body };
         };
         let current = self.n_before.and_then(|n_before| CurrentCall::at(n_before, cx));
+        if current.is_some_and(|it| it.phase == Phase::Pop) {
+            return Body { summary: "none while the pod is in the queue".to_owned(), ..body };
+        }
         let mut described = self.described.borrow_mut();
         described.update(trace, current);
         let entries = &described.entries;
@@ -94,8 +109,9 @@ impl Panel for CycleStatePanel {
             (false, None) => &COLUMNS[..2],
         };
         let counts = counts.unwrap_or_default();
-        let (heading, lines) =
-            table(columns, entries.iter().map(|it| cells(it, &counts, has_copy, cx)), width, cx);
+        let of_plugins = entries.iter().map(|it| cells(it, &counts, has_copy, cx));
+        let (heading, mut lines) = table(columns, of_plugins.chain([initial_cells(has_copy, cx)]), width, cx);
+        let initial = lines.pop().map(|line| line.changed(trace.phase == Phase::Pop));
         let last_phase = log.and_then(|log| log.phases.get(&trace.phase));
         let mut rows = Vec::new();
         for (entry, line) in entries.iter().zip(lines) {
@@ -112,9 +128,9 @@ impl Panel for CycleStatePanel {
                 rows.extend(contents.into_iter().map(|row| row.of(subject.clone())));
             }
         }
-        let heading = if rows.is_empty() { Vec::new() } else { vec![heading] };
+        rows.extend(initial);
         let notes = skips(trace, current, width, cx);
-        Body { summary: summary(trace, entries, current), heading, rows, notes, ..body }
+        Body { summary: summary(trace, entries, current), heading: vec![heading], rows, notes, ..body }
     }
 
     fn follow_call(&mut self, n_before: Option<usize>) {
@@ -123,16 +139,17 @@ impl Panel for CycleStatePanel {
 }
 
 fn summary(trace: &CycleTrace, entries: &[Entry], current: Option<CurrentCall<'_>>) -> String {
-    let keys = counted(entries.len(), "key");
+    // One key is the scheduler's own.
+    let n_keys = entries.len() + 1;
+    let keys = counted(n_keys, "key");
     match current.map(|it| it.call) {
         Some(call) if call.is_on_copy() => {
             let n_copied = entries.iter().filter(|entry| entry.copy.is_some()).count();
             let node = call.node_name().map_or("", |name| &**name);
-            format!("a copy for {node}: {n_copied} copied, {} shared", entries.len() - n_copied)
+            format!("a copy for {node}: {n_copied} copied, {} shared", n_keys - n_copied)
         }
         Some(call) => format!("{keys} after this {}", call.method),
         None if trace.next.is_none() => format!("discarded when the cycle ended, with {keys}"),
-        None if entries.is_empty() => format!("empty after {}", trace.phase),
         None => format!("{keys} after {}", trace.phase),
     }
 }
@@ -151,6 +168,14 @@ fn cells(entry: &Entry, counts: &CallCounts, has_copy: bool, cx: &Cx<'_>) -> Vec
         },
         text(&readers.collect::<Vec<_>>().join(", "), Role::Number),
     ]
+}
+
+/// Returns the cells of the entry that every CycleState starts with.
+fn initial_cells(has_copy: bool, cx: &Cx<'_>) -> Vec<Cell> {
+    let StateDescription { key, summary, .. } = StateDescription::pods_to_activate();
+    let origin = if has_copy { "shared" } else { Phase::Pop.as_str() };
+    let texts = [(&*key, Role::Name), (&summary, Role::Text), (origin, Role::Muted), ("", Role::Number)];
+    texts.map(|(text, role)| cell(text, cx.theme.style(role))).into()
 }
 
 fn value_of(row: &StateRow) -> String {

@@ -46,7 +46,7 @@ impl Panel for NodesPanel {
         let row = |(line, node): (PanelRow, &NodeVersions<'_>)| {
             line.of(Subject::Node(node.name.clone())).changed(is_changed(node, internals))
         };
-        let mut notes = Vec::new();
+        let mut notes = assume_cache(cx);
         if !is_complete {
             let text = format!(
                 "The {} most recently changed of {}",
@@ -65,6 +65,10 @@ impl Panel for NodesPanel {
         if is_expanded && internals.n_pending_effects > 0 {
             let calls = format!("{} without a response", counted(internals.n_pending_effects, "call"));
             notes.push(PanelRow::new(labeled("API", calls, cx)));
+        }
+        if is_expanded {
+            let text = "API SERVER omits Succeeded and Failed pods, as the scheduler's watch does.";
+            notes.push(PanelRow::new(span(text, Role::Muted, cx)));
         }
         Body {
             name: "API, cache, snapshot",
@@ -88,6 +92,14 @@ impl Panel for NodesPanel {
         let fields = [("NodeInfo", store.to_owned())].into_iter().chain(node_info(info)).chain(assumed);
         fields.map(|(label, value)| labeled(&format!("  {label:<16}"), value, cx)).collect()
     }
+}
+
+/// Lists the changes to volumes and claims that plugins read although no watch has reported them.
+fn assume_cache(cx: &Cx<'_>) -> Vec<PanelRow> {
+    let all = &cx.view.scheduler.assumptions;
+    let first = all.iter().take(N_NAMED).map(|it| format!("{} {} {}", it.kind, it.object.name, it.change));
+    let rest = (all.len() > N_NAMED).then(|| format!("and {} more", all.len() - N_NAMED));
+    first.chain(rest).map(|text| PanelRow::new(labeled("assume cache", text, cx))).collect()
 }
 
 fn summary(stores: &NodeStores) -> String {

@@ -57,6 +57,8 @@ impl Panel for OrderPanel {
         let has_just_run = view.cycle.as_ref().is_some_and(|trace| trace.phase == Phase::Filter);
         let result = search.into_iter().flat_map(|search| result(search, start, snapshot.num_nodes(), cx));
         rows.extend(result.map(|line| PanelRow::new(line).changed(has_just_run)));
+        let workers = "kube-scheduler: in parallel, 16 by default; schedscope: 1";
+        rows.push(PanelRow::new(labeled("workers", workers, cx)));
 
         let summary = match filter.and_then(|filter| filter.nominated_node.as_ref()) {
             Some(node) => format!("no search: {node} was evaluated first and passed"),

@@ -111,7 +111,7 @@ fn the_keys_of_each_mechanism_show_it_and_at_least_50_are_taught() {
         missing.extend(absent.map(|text| format!("{mechanism}: no {text:?} in\n{screen}")));
     }
     assert!(missing.is_empty(), "{}", missing.join("\n"));
-    assert_eq!(numbers, (1..=58).collect::<Vec<_>>());
+    assert_eq!(numbers, (1..=59).collect::<Vec<_>>());
     assert_eq!(unplayed, ["Startup"], "only this needs a cluster");
     assert!(n_taught >= 50, "{n_taught}");
 }

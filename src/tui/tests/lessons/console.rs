@@ -155,7 +155,7 @@ fn an_answer_shows_its_panel_of_the_inspector_and_the_keys_of_the_pane_work_at_o
     assert!(screen.contains("PreFilterResult restricts the search"), "{screen}");
     console.keys("S");
     let screen = console.screen(120, 36);
-    assert!(screen.contains("Filter, call 11 of"), "{screen}");
+    assert!(screen.contains("Filter, call 1 of"), "{screen}");
 }
 
 #[test]

@@ -93,7 +93,7 @@ fn reasons_state_the_facts_of_the_lessons_manifests() {
         ("reading", 2, "NodePorts, NodeAffinity", &["NodePorts rejects no node", "rejects node-4"]),
         ("reading", 2, "Taint", &["Taint is not the full name"]),
         ("skip", 1, "4", &["NodeAffinity restricts the search to node-1 and node-3"]),
-        ("skip", 2, "2", &["Its PreFilter returns Skip"]),
+        ("skip", 2, "2", &["The PreFilter of NodePorts returns Skip"]),
         ("cycle-state", 1, "3500m", &["2 + 500m = [?]", "1500m"]),
         ("timers", 1, "1s", &["Attempt 2 at [?] (the unschedulablePods timeout)"]),
         ("heaps", 2, "checkout", &["checkout (priority 100) is in podErrorBackoffQ"]),
