@@ -184,7 +184,7 @@ fn from_write(
         WriteVerb::Delete => ("delete", ""),
         WriteVerb::Update => ("update", ""),
         WriteVerb::UpdateStatus => ("update", "/status"),
-        WriteVerb::PatchStatus => ("patch", "/status"),
+        WriteVerb::PatchStatus | WriteVerb::RemoveReservation => ("patch", "/status"),
     };
     let (body_summary, undo) = match object {
         Object::PersistentVolume(volume) => {
@@ -243,6 +243,9 @@ fn undo_claim(verb: WriteVerb, key: &NamespacedName, exists: bool, kubectl: &Con
             command: None,
             note: "the finalizer is removed with the allocation, which is released automatically".to_owned(),
         },
+        WriteVerb::RemoveReservation => {
+            Undo { command: None, note: "the next attempt of the pod reserves the claim again".to_owned() }
+        }
         WriteVerb::UpdateStatus | WriteVerb::PatchStatus => {
             let patch = patch_status("resourceclaim", key, &json!({"allocation": null, "reservedFor": null}));
             Undo::new(Some(patch), "releases the devices; do not run it while a pod uses them", kubectl)

@@ -206,7 +206,7 @@ pub fn delete(object: &Object) -> ApiRequest {
 
 /// Builds the PATCH of the status fields that are set in `object`.
 ///
-/// The status of a pod or a claim has other writers, and the projection of their fields is incomplete, so only the
+/// The status of a pod has other writers, and the projection of their fields is incomplete, so only the
 /// scheduler's own fields are sent. An empty list of these is removed.
 pub fn patch_status(object: &Object) -> ApiRequest {
     let all = to_json(object).get("status").cloned().unwrap_or_default();
@@ -219,11 +219,19 @@ pub fn patch_status(object: &Object) -> ApiRequest {
             }
             own
         }
-        Object::ResourceClaim(_) => json!({"reservedFor": all["reservedFor"]}),
         _ => all,
     };
     let path = path_of(object.kind(), &object.key(), "status");
     ApiRequest { method: "PATCH", path, content_type: MERGE, body: json!({"status": status}) }
+}
+
+/// Builds the PATCH that deletes the consumers that `claim` lists. The UID protects a new claim of the same name.
+pub fn remove_reservation(claim: &Object) -> ApiRequest {
+    let fields = to_json(claim);
+    let consumers = fields["status"]["reservedFor"].as_array().into_iter().flatten();
+    let deletions: Vec<Value> = consumers.map(|it| json!({"$patch": "delete", "uid": it["uid"]})).collect();
+    let body = json!({"metadata": {"uid": &*claim.metadata().uid}, "status": {"reservedFor": deletions}});
+    ApiRequest::strategic_merge(path_of(claim.kind(), &claim.key(), "status"), body)
 }
 
 /// Builds the PUT of an object or its status. `server` is the full object from the server, and `current` is the
@@ -334,9 +342,12 @@ mod tests {
         );
 
         let device = json!({"driver": "d", "pool": "p", "device": "a", "conditions": conditions});
-        let claim =
-            Object::deserialize_kind(Kind::ResourceClaim, json!({"status": {"devices": [device]}})).unwrap();
-        assert_eq!(patch_status(&claim).body, json!({"status": {"reservedFor": null}}));
+        let consumer = json!({"resource": "pods", "name": "web", "uid": "pod-1"});
+        let claim = json!({"metadata": {"uid": "claim-1"}, "status": {"devices": [device], "reservedFor": [consumer]}});
+        assert_eq!(
+            remove_reservation(&Object::deserialize_kind(Kind::ResourceClaim, claim).unwrap()).body,
+            json!({"metadata": {"uid": "claim-1"}, "status": {"reservedFor": [{"$patch": "delete", "uid": "pod-1"}]}})
+        );
     }
 
     #[test]

@@ -353,6 +353,9 @@ impl Writer {
                 return Ok(write.object);
             }
             WriteVerb::PatchStatus => self.send_with_retry(&requests::patch_status(&write.object)).await?,
+            WriteVerb::RemoveReservation => {
+                self.send_with_retry(&requests::remove_reservation(&write.object)).await?
+            }
             WriteVerb::Update | WriteVerb::UpdateStatus => {
                 let path = requests::path_of(kind, &write.object.key(), "");
                 let get = ApiRequest { method: "GET", path, content_type: "", body: Value::Null };

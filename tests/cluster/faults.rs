@@ -150,6 +150,51 @@ fn throttled_request_is_retried_after_retry_after() {
 
 #[test]
 #[ignore = "needs a real control plane, built with Go"]
+fn failed_binding_removes_only_the_reservation_of_its_own_pod() {
+    let mut fixture = FaultFixture::new(&["n0"]);
+    let pool = json!({"name": "n0", "generation": 1, "resourceSliceCount": 1});
+    let slice =
+        json!({"driver": "gpu.example.com", "nodeName": "n0", "pool": pool, "devices": [{"name": "d0"}]});
+    let claim = json!({"devices": {"requests": [{"name": "r", "exactly": {"deviceClassName": "gpu"}}]}});
+    for (plural, kind, metadata, spec) in [
+        ("resourceslices", "ResourceSlice", json!({"name": "n0"}), slice),
+        ("deviceclasses", "DeviceClass", json!({"name": "gpu"}), json!({})),
+        ("resourceclaims", "ResourceClaim", json!({"name": "gpu", "namespace": "default"}), claim),
+    ] {
+        let object =
+            json!({"apiVersion": "resource.k8s.io/v1", "kind": kind, "metadata": metadata, "spec": spec});
+        fixture.cluster.create(plural, object);
+    }
+    fixture.start();
+    let create_consumer = |name: &str| {
+        let pod = json!({
+            "apiVersion": "v1", "kind": "Pod", "metadata": {"name": name, "namespace": "default"},
+            "spec": {
+                "schedulerName": "ours", "containers": [{"name": "c", "image": "x"}],
+                "resourceClaims": [{"name": "r", "resourceClaimName": "gpu"}],
+            },
+        });
+        fixture.cluster.create("pods", pod);
+    };
+    create_consumer("bound");
+    fixture.wait_bound("bound");
+    fixture.proxy.fault("POST", &[&binding("failing")], Fault::Respond(500, None), usize::MAX);
+    create_consumer("failing");
+    wait_for("Unreserve has patched the claim", || {
+        fixture.proxy.exchanges("PATCH", "/resourceclaims/gpu/status").iter().any(|it| it.status == 200)
+    });
+    wait_for("only the bound pod is a consumer", || {
+        let claims =
+            fixture.cluster.list("resource.k8s.io/v1", "ResourceClaim", "resourceclaims", Some("default"));
+        claims[0]["status"]["reservedFor"]
+            .as_array()
+            .is_some_and(|all| all.len() == 1 && all[0]["name"] == "bound")
+    });
+    fixture.end();
+}
+
+#[test]
+#[ignore = "needs a real control plane, built with Go"]
 fn failed_binding_is_retried_and_pod_is_bound_once() {
     let mut fixture = FaultFixture::new(&["n0"]);
     fixture.start();

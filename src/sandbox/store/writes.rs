@@ -55,6 +55,13 @@ fn merged(old: &Object, write: &ApiWrite) -> Object {
                 .clone_from(&new.status.node_allocatable_resource_claim_statuses);
             pod.into()
         }
+        (Object::ResourceClaim(old), Object::ResourceClaim(removed))
+            if write.verb == WriteVerb::RemoveReservation =>
+        {
+            let mut claim = ResourceClaim::clone(old);
+            claim.status.reserved_for.retain(|it| !removed.status.reserved_for.contains(it));
+            claim.into()
+        }
         (Object::ResourceClaim(old), Object::ResourceClaim(new)) => {
             let (rest, status) = if is_status { (old, new) } else { (new, old) };
             let mut status = status.status.clone();

@@ -17,6 +17,9 @@ pub enum WriteVerb {
     UpdateStatus,
     /// PATCH of the status fields that are set in the object.
     PatchStatus,
+    /// PATCH of a ResourceClaim's status that deletes the consumers in the object's `reservedFor`. The other consumers
+    /// stay, because other binding cycles add and remove theirs concurrently.
+    RemoveReservation,
     /// DELETE of the object. Its UID, if set, is a precondition.
     Delete,
 }
@@ -27,7 +30,7 @@ impl WriteVerb {
         match self {
             Self::Create => "create",
             Self::Update | Self::UpdateStatus => "update",
-            Self::PatchStatus => "patch",
+            Self::PatchStatus | Self::RemoveReservation => "patch",
             Self::Delete => "delete",
         }
     }
@@ -66,7 +69,7 @@ pub struct ApiFailure {
 /// The result of a write: the object as now stored, or its last state if it was deleted.
 pub type WriteResult = Result<Object, ApiFailure>;
 
-saved_enum!(WriteVerb { Create, Update, UpdateStatus, PatchStatus, Delete });
+saved_enum!(WriteVerb { Create, Update, UpdateStatus, PatchStatus, Delete, RemoveReservation });
 saved_struct!(ApiWrite { verb, object });
 saved_enum!(ApiFailureReason { NotFound, Conflict, Other });
 saved_struct!(ApiFailure { reason, message => Message });

@@ -210,7 +210,7 @@ impl RunApi {
                 self.write(write.object.clone());
                 find(self)
             }
-            WriteVerb::PatchStatus => {
+            WriteVerb::PatchStatus | WriteVerb::RemoveReservation => {
                 self.write(patched(find(self)?, &write.object));
                 find(self)
             }
@@ -315,7 +315,7 @@ fn truncate_times(pod: &mut Pod) {
     }
 }
 
-/// Applies a status patch: the whole status of a claim, or the device-related status fields of a pod.
+/// Applies a status patch: the removal of a claim's consumers, or the device-related status fields of a pod.
 fn patched(mut object: Object, new: &Object) -> Object {
     match (&mut object, new) {
         (Object::Pod(pod), Object::Pod(new)) => {
@@ -329,7 +329,7 @@ fn patched(mut object: Object, new: &Object) -> Object {
         }
         (Object::ResourceClaim(claim), Object::ResourceClaim(new)) => {
             let claim = Arc::make_mut(claim);
-            claim.status = new.status.clone();
+            claim.status.reserved_for.retain(|it| !new.status.reserved_for.contains(it));
             if let Some(allocation) = &mut claim.status.allocation {
                 let at = allocation.allocation_timestamp.map(Time::truncate_to_second);
                 allocation.allocation_timestamp = at;

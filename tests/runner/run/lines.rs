@@ -112,7 +112,7 @@ pub(super) fn write(write: &ApiWrite, old: Option<&Object>) -> Option<String> {
     let sub = match write.verb {
         WriteVerb::Update => "",
         WriteVerb::UpdateStatus => "/status",
-        WriteVerb::Create | WriteVerb::Delete => return None,
+        WriteVerb::Create | WriteVerb::Delete | WriteVerb::RemoveReservation => return None,
         WriteVerb::PatchStatus => {
             let (Some(Object::Pod(old)), Object::Pod(new)) = (old, &write.object) else { return None };
             return Some(format!("patch {key} {}", device_statuses(old, new)));

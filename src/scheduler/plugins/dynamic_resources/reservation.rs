@@ -27,7 +27,7 @@ impl ReservePlugin for DynamicResources {
         for claim in data.named_claims() {
             release_in_flight(handle, &claim.metadata.uid, &claim.metadata.key());
             if claim.status.allocation.is_some() && is_reserved_for(&pod.pod, claim) {
-                write(handle, &pod.pod, WriteVerb::PatchStatus, without_reservation(handle, claim, &pod.pod));
+                write(handle, &pod.pod, WriteVerb::RemoveReservation, reservation_of(&pod.pod, claim));
             }
         }
         if let Some(PodClaim { claim: extended_claim, in_flight_uid, .. }) = data.extended_claim() {
@@ -117,12 +117,10 @@ fn release_in_flight(handle: &Handle<'_>, uid: &Uid, key: &NamespacedName) {
     }
 }
 
-/// Returns the latest version of the claim with the pod removed from `reservedFor`.
-fn without_reservation(handle: &Handle<'_>, claim: &ResourceClaim, pod: &Pod) -> ResourceClaim {
-    let cached = handle
-        .state(|devices: &DeviceState| devices.claims.get(handle.objects, &claim.metadata.key()).cloned());
-    let mut claim = cached.flatten().map_or_else(|| claim.clone(), Arc::unwrap_or_clone);
-    claim.status.reserved_for.retain(|consumer| consumer.uid != *pod.uid());
+/// Returns the claim with only the pod in `reservedFor`.
+fn reservation_of(pod: &Pod, claim: &ResourceClaim) -> ResourceClaim {
+    let mut claim = claim.clone();
+    claim.status.reserved_for.retain(|consumer| consumer.uid == *pod.uid());
     claim.metadata.resource_version.clear();
     claim
 }
