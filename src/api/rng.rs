@@ -1,7 +1,7 @@
 //! The deterministic random number generator of the scheduler core.
 //!
 //! The algorithm is SplitMix64. Its sequence must never change, because it is part of the recording format.
-//! It is used only where kube-scheduler is also random: to break ties between nodes with equal total scores
+//! It is used only where kube-scheduler's choice is unpredictable: to break ties between nodes with equal total scores
 //! and between equal preemption candidates.
 
 /// A seeded generator; equal seeds give equal sequences on every machine.

@@ -18,7 +18,7 @@ const MAX_COMPARISONS: usize = 1_000;
 pub enum Agreement {
     /// The decisions are equal.
     Same,
-    /// Both nodes have the highest total, so the tie is broken at random.
+    /// Both nodes have the highest total, so either can be selected.
     Tie,
     /// This scheduler makes the same decision on a state that the cluster's scheduler can have had.
     Timing,

@@ -20,7 +20,7 @@ use schedscope_scheduler::framework::Framework;
 use schedscope_scheduler::framework::extender::{ExtenderCall, ExtenderResponse};
 use schedscope_scheduler::input::{Command, Input};
 use schedscope_scheduler::transport::ExtenderTransport;
-use schedscope_scheduler::{Scheduler, SchedulerError, SchedulerOptions};
+use schedscope_scheduler::{Scheduler, SchedulerError, SchedulerOptions, TieBreak};
 
 use crate::change_feed::{ChangeFeed, FeedEntry};
 use crate::controllers::manager::{ControllersView, workloads};
@@ -380,6 +380,9 @@ impl Sandbox {
         self.api.prediction = Some(variation);
         if let Some(seed) = variation.tie_seed(self.scheduler.seed()) {
             self.scheduler.reseed(seed);
+        }
+        if variation.takes_first_tied_node {
+            self.scheduler.set_tie_break(TieBreak::ByName);
         }
         self.controllers.set_starts_manager_on_apply(false);
         self

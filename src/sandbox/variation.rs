@@ -23,6 +23,8 @@ pub struct Variation {
     /// Selects the order of simultaneous events. 0 is the simulation's own.
     shuffle: u64,
     is_reversed: bool,
+    /// Whether every tie goes to the same node. Random ties spread pods, but kube-scheduler piles them up since v1.35.
+    pub(crate) takes_first_tied_node: bool,
     /// Whether pods stop long before their grace period ends.
     pub stops_fast: bool,
     /// Whether the scheduler reacts to the deletion of a pod before the pod's controller does.
@@ -36,11 +38,12 @@ impl Variation {
         let new = |shuffle, is_reversed, stops_fast, has_slow_controllers| Self {
             shuffle,
             is_reversed,
+            takes_first_tied_node: false,
             stops_fast,
             has_slow_controllers,
         };
         let all = [
-            new(1, false, false, false),
+            Self { takes_first_tied_node: true, ..new(1, false, false, false) },
             new(1, true, false, false),
             new(4, false, true, true),
             new(2, false, true, false),

@@ -580,6 +580,8 @@ impl Scheduler {
         let Some(best) = totals.iter().max().copied() else { return no_node() };
         let ties = || totals.iter().enumerate().filter(|(_, total)| **total == best).map(|(index, _)| index);
         let n_ties = ties().count();
+        // DIVERGES: Since v1.35, kube-scheduler breaks a tie by the order in which its Filter workers finished; here
+        // every tied node is equally likely in all releases.
         let choice = match (n_ties, self.options.tie_break) {
             (0 | 1, _) | (_, TieBreak::ByName) => 0,
             (n, TieBreak::Random) => self.shared.rng.borrow_mut().below(n),

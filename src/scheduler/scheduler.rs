@@ -12,7 +12,9 @@ use crate::config::Gate;
 use crate::framework::extender::EXTENDER_NAME;
 use crate::framework::meter::Measurement;
 use crate::framework::runtime::{QueueingHintMap, Registry};
-use crate::framework::{CallResult, ExternalCall, Framework, HandleRequest, NominatingInfo, Snapshot};
+use crate::framework::{
+    CallResult, ExternalCall, Framework, HandleRequest, NominatingInfo, Snapshot, TieBreak,
+};
 use crate::queue::{
     HintResult, MoveLogLevel, PluginHint, QueueMove, QueueOptions, QueueProfile, SchedulingQueue,
 };
@@ -166,6 +168,12 @@ impl Scheduler {
     /// Restarts the random numbers that break ties, to sample another outcome. Not for a scheduler that is recorded.
     pub fn reseed(&mut self, seed: u64) {
         *self.shared.rng.get_mut() = Rng::new(seed);
+    }
+
+    /// Changes how ties are broken, to sample another outcome. Not for a scheduler that is recorded.
+    pub const fn set_tie_break(&mut self, tie_break: TieBreak) {
+        self.options.tie_break = tie_break;
+        self.shared.tie_break = tie_break;
     }
 
     /// Handles one input. A `now` that precedes an earlier input is clamped to that input's time.

@@ -33,6 +33,28 @@ fn drain_that_depends_on_the_order_of_evictions_is_unsafe_under_any_names() {
     }
 }
 
+/// kube-scheduler v1.36.3 puts nearly all pods with requests of 0 on one node: see docs/conformance.md.
+#[test]
+fn one_run_piles_up_tied_pods_so_that_a_daemon_set_finds_a_node_full() {
+    let dir = TestDir::new();
+    let spec = json!({"containers": [{"name": "c", "image": "x", "resources": {"requests": {"cpu": "0", "memory": "0"}}}]});
+    let status = json!({"allocatable": {"cpu": "4", "memory": "8Gi", "pods": "6"}});
+    let list = |kind: &str, field: &str, value: &Value| {
+        let item = |i| json!({"apiVersion": "v1", "kind": kind, "metadata": {"name": format!("n{i}")}, field: value});
+        json!({"apiVersion": "v1", "kind": "List", "items": (0..6).map(item).collect::<Vec<_>>()}).to_string()
+    };
+    dir.write("nodes.json", list("Node", "status", &status));
+    dir.write("pods.json", list("Pod", "spec", &spec));
+    let labels = json!({"app": "agent"});
+    let agent = json!({
+        "apiVersion": "apps/v1", "kind": "DaemonSet", "metadata": {"name": "agent"},
+        "spec": {"selector": {"matchLabels": labels}, "template": {"metadata": {"labels": labels}, "spec": spec}},
+    });
+    dir.write("agent.json", agent.to_string());
+    let report = dir.json_of(&["whatif", "add", "pods.json", "add", "agent.json", "-f", "nodes.json"]);
+    assert_eq!(report["runs"], json!({"total": 8, "unsafe": 1, "dependsOn": "order"}), "{report}");
+}
+
 #[test]
 fn drain_can_take_as_long_as_the_longest_grace_period() {
     let report = what_if("drain-long-grace-period", "drain n1 -f cluster.yaml");

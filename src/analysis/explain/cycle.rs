@@ -161,7 +161,7 @@ pub fn leader(trace: &CycleTrace) -> String {
     let Some((first, _)) = leaders.next() else { return String::new() };
     let n_others = leaders.count();
     if n_others > 0 {
-        return format!("{} tie at {best}; the tie is broken at random", counted(n_others + 1, "node"));
+        return format!("{} tie at {best}; any of them can be selected", counted(n_others + 1, "node"));
     }
     match totals().filter(|(_, total)| *total < best).min_by_key(|(_, total)| std::cmp::Reverse(*total)) {
         Some((name, total)) => {
@@ -208,7 +208,7 @@ fn selection_text(trace: &CycleTrace, selection: &SelectionTrace, named: &str) -
             if trace.number == RECONSTRUCTED_CYCLE && matches!(trace.outcome, CycleOutcome::Bound { .. }) {
                 format!("{n} tie{total}; the cluster's scheduler chose {host}")
             } else {
-                format!("{n} tie{total}; {host} was chosen at random (seeded)")
+                format!("{n} tie{total}; schedscope drew {host}, kube-scheduler may differ")
             }
         }
     }

@@ -191,7 +191,7 @@ pub fn score_comparison(scores: &PairScores, is_feasible: bool) -> String {
             format!("{has} {total} points, {} fewer than {node} ({best}).", best - total)
         }
         Some((best, node)) if best == total => {
-            format!("{has} {total} points, the same as {node}: the tie would be broken at random.")
+            format!("{has} {total} points, the same as {node}: either could be selected.")
         }
         Some((best, node)) => {
             format!("{has} {total} points, {} more than the next, {node} ({best}).", total - best)

@@ -17,7 +17,7 @@ use super::text::{counted, listed};
 pub enum NodeOutcome {
     /// The node was selected.
     Chosen,
-    /// The node ties for the highest total score. The tie is broken at random.
+    /// The node ties for the highest total score.
     Tie {
         /// Number of tied nodes.
         n_nodes: usize,
@@ -181,7 +181,7 @@ impl NodeOutcome {
             Self::Tie { n_nodes } => {
                 let n = counted(*n_nodes, "node");
                 vec![format!(
-                    "Tie: {n} have the highest total; one is selected at random. One more point would win."
+                    "Tie: {n} have the highest total; any of them can be selected. One more point would win."
                 )]
             }
             Self::NotConsidered(reason) => vec![reason.clone()],

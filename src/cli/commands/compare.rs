@@ -326,7 +326,7 @@ fn render_placements(results: &[ConfigResult], format: TextFormat, is_verbose: b
     if different.is_empty() {
         return text + ".\n";
     }
-    text.push_str(". Ties that are broken at random can contribute to this.\n\n");
+    text.push_str(". Ties between nodes can contribute to this.\n\n");
     let n_listed = if is_verbose { different.len() } else { MAX_LISTED_PODS };
     let name = |result: &ConfigResult| match format {
         TextFormat::Text => visible(&result.name),

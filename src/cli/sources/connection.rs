@@ -102,7 +102,7 @@ pub(crate) fn lease(configuration: &SchedulerConfig) -> LeaseName {
     }
 }
 
-/// Returns a seed from the clock. Tie-breaking in a live cluster is random; a recording stores the seed.
+/// Returns a seed from the clock. A recording stores it.
 pub(crate) fn random_seed() -> u64 {
     #[expect(clippy::disallowed_methods, reason = "the command line reads the clock")]
     let since_epoch = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();

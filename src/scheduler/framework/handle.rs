@@ -47,10 +47,10 @@ impl PodNominator for NoNominations {
 /// How to choose among nodes that tie.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Default)]
 pub enum TieBreak {
-    /// At random, as kube-scheduler does, using the core's seeded generator.
+    /// At random, using the core's seeded generator.
     #[default]
     Random,
-    /// The first by name, for comparisons with other implementations.
+    /// The first by name. Pods that tie repeatedly pile up on one node, as they can in kube-scheduler since v1.35.
     ByName,
 }
 

@@ -136,7 +136,7 @@ const fn role_of(agreement: Agreement) -> Role {
 const fn meaning(agreement: Agreement) -> &'static str {
     match agreement {
         Agreement::Same => "Both schedulers agree.",
-        Agreement::Tie => "Tie broken at random: both nodes have the highest score.",
+        Agreement::Tie => "A tie: both nodes have the highest score.",
         Agreement::Timing => "Timing: both agree on a state that the cluster's scheduler can have had.",
         Agreement::Sampling => {
             "Sampling: the cluster's scheduler may not have evaluated the better node (percentageOfNodesToScore). This \

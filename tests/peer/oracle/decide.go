@@ -57,7 +57,7 @@ type decisionJSON struct {
 	SkipScore  []string                         `json:"skippedScores,omitempty"`
 	Scores     map[string][]scoreJSON           `json:"scores,omitempty"` // feasible nodes
 	Totals     map[string]int64                 `json:"totals,omitempty"`
-	Best       []string                         `json:"best,omitempty"`          // the nodes that share the highest total; one of them is chosen at random
+	Best       []string                         `json:"best,omitempty"`          // the nodes that share the highest total; any of them can be chosen
 	Feasible   int                              `json:"feasibleNodes,omitempty"` // nodes that the cycle found; fewer than in scores with sampling or a nominated node
 	Host       string                           `json:"host,omitempty"`          // the selected node, unless it is random
 	Outcome    string                           `json:"outcome"`                 // "fits", "unschedulable", "gated", "error", "ignored"

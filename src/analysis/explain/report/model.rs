@@ -328,7 +328,7 @@ pub struct ChoiceReport {
     /// The node's total score, if nodes were scored.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub total: Option<i64>,
-    /// All nodes that tie for the highest total. The tie is broken at random.
+    /// All nodes that tie for the highest total. The scheduler can select any of them.
     pub ties: Vec<String>,
     /// The best node below the highest total.
     #[serde(skip_serializing_if = "Option::is_none")]

@@ -163,7 +163,7 @@ const fn selection_text(selection: SelectionReason) -> &'static str {
         SelectionReason::BatchHint => "reused the ranking of the previous cycle",
         SelectionReason::HighestTotal => "the highest total score",
         SelectionReason::Operator => "picked by the operator",
-        SelectionReason::Tie => "tie broken at random",
+        SelectionReason::Tie => "one of several tied nodes",
     }
 }
 

@@ -176,7 +176,7 @@ pub(super) fn not_selected(trace: &CycleTrace, answer: &str) -> Option<Vec<Strin
         }
         NodeOutcome::NotConsidered(reason) => vec![format!("{node}: {reason}")],
         NodeOutcome::Tie { n_nodes } => {
-            vec![format!("{n_nodes} nodes share the highest total score; the tie was broken at random.")]
+            vec![format!("{n_nodes} nodes share the highest total score; any of them can be selected.")]
         }
         NodeOutcome::Chosen => return None,
     })

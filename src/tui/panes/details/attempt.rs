@@ -287,7 +287,10 @@ pub(super) const fn phase_description(phase: Phase) -> &'static str {
         Phase::PostFilter => "No node fits. Plugins try to make the pod schedulable, usually by preemption.",
         Phase::PreScore => "Each plugin prepares to score the feasible nodes, or skips Score.",
         Phase::Score => "Each plugin scores each node from 0 to 100, multiplied by its weight.",
-        Phase::Select => "The highest total wins; ties are broken at random.",
+        Phase::Select => {
+            "The highest total wins. schedscope breaks a tie at random. Since v1.35, kube-scheduler favors the node \
+             that passed Filter first."
+        }
         Phase::Assume => "The pod is added to its node in the cache, before it is bound.",
         Phase::Reserve => "Plugins reserve resources for the pod.",
         Phase::Permit => "Plugins approve the pod, make it wait, or reject it.",
