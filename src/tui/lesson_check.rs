@@ -1,17 +1,16 @@
-//! Checks a lesson's expected answers against the scheduler's actual results, and that the console shows the
-//! states from which they were computed.
+//! Checks a lesson's expected answers against the scheduler's actual results, and takes it in a small terminal.
+
+mod learner;
 
 use std::sync::Arc;
 
 use schedscope_scheduler::framework::runtime::Registry;
-use schedscope_session::{Backend as _, SandboxBackend};
 
+use crate::lessons::play::PlayedQuestion;
 use crate::lessons::{
     Answer, Course, CourseError, Lesson, LessonError, PlayError, Played, Progress, Question, play,
 };
-use crate::settings::Appearance;
-use crate::shell::{Effect, Shell};
-use crate::theme::{ColorDepth, Theme};
+use learner::{Learner, Obstacle};
 
 /// A problem in a lesson that parsed successfully.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -22,8 +21,8 @@ pub enum LessonProblem {
     /// The console cannot open the lesson.
     #[error(transparent)]
     Course(#[from] CourseError),
-    /// The expected answer differs from the actual one, or the choices do not contain exactly one correct
-    /// answer.
+    /// The expected answer differs from the actual one, the choices do not contain exactly one correct
+    /// answer, or the console does not show what the question says.
     #[error(transparent)]
     Answer(#[from] LessonError),
 }
@@ -41,7 +40,7 @@ pub fn check(lesson: &Lesson, registry: &Registry) -> Result<Vec<Answer>, Vec<Le
             lesson.diagnostic(question.place, format!("question {}, {field}", i + 1), reason).into()
         }));
     }
-    found.extend(take_in_console(lesson, &played, registry).err());
+    found.extend(take_in_console(lesson, &played, registry).unwrap_or_else(|error| vec![error.into()]));
     if found.is_empty() {
         Ok(played.questions.into_iter().map(|question| question.answer).collect())
     } else {
@@ -49,34 +48,66 @@ pub fn check(lesson: &Lesson, registry: &Registry) -> Result<Vec<Answer>, Vec<Le
     }
 }
 
-/// Takes the lesson in a console without a terminal, and compares its session with each question and answer.
-fn take_in_console(lesson: &Lesson, played: &Played, registry: &Registry) -> Result<(), LessonProblem> {
-    let course = Course::open(Arc::from([lesson.clone()]), 0, registry.clone(), Progress::default(), None)?;
-    let mut session = SandboxBackend::new(course.initial());
-    let mut shell = Shell::new(
-        Arc::new(session.view(0)),
-        Appearance::with_theme(Theme::dark(ColorDepth::TrueColor), false),
-    );
-    let mut effects = shell.open_course(course);
+/// Takes the lesson in a console without a terminal. Returns what a learner cannot see or do.
+fn take_in_console(
+    lesson: &Lesson,
+    played: &Played,
+    registry: &Registry,
+) -> Result<Vec<LessonProblem>, CourseError> {
+    let mut course =
+        Course::open(Arc::from([lesson.clone()]), 0, registry.clone(), Progress::default(), None)?;
+    let mut learner = Learner::new(&course);
+    let mut found = Vec::new();
     for (i, (question, played)) in lesson.questions.iter().zip(&played.questions).enumerate() {
-        let stages = [("do", played.posed_at, "lesson reveal"), ("until", played.answered_at, "answer")];
-        for ((field, n_operations, next_line), digest) in stages.into_iter().zip(played.digests) {
-            for effect in effects {
-                if let Effect::Session(command) = effect {
-                    session.command(command);
-                }
-            }
-            if (session.position().index, session.target().scheduler().digest()) != (n_operations, digest) {
-                let reason =
-                    "the console shows a different state than the answer is computed from".to_owned();
-                return Err(lesson
-                    .diagnostic(question.place, format!("question {}, {field}", i + 1), reason)
-                    .into());
-            }
-            effects = shell.run_line(next_line);
+        let mut report = |field: &str, result: Result<(), Obstacle>| {
+            let field = format!("question {}, {field}", i + 1);
+            found.extend(
+                result.err().map(|it| lesson.diagnostic(question.place, field, it.to_string()).into()),
+            );
+        };
+        if i == 0 {
+            report("text", Learner::new(&course).follow(&lesson.text));
+        } else {
+            course.reveal()?;
+            course.advance()?;
+            learner.enter("answer");
         }
+        report("do", learner.is_at(played.posed_at, played.digests[0]));
+        report("hints", follow_hints(question, &course));
+        report("ask", learner.follow(&question.ask));
+        learner.enter("lesson reveal");
+        report("until", learner.is_at(played.answered_at, played.digests[1]));
+        if !question.evidence.is_empty() {
+            report(
+                "evidence",
+                learner.sees(&question.evidence).and_then(|()| answer_incorrectly(question, played, &course)),
+            );
+            report("because", learner.can_read(&question.because));
+        }
+        report("because", learner.follow(&question.because));
     }
-    Ok(())
+    Ok(found)
+}
+
+fn follow_hints(question: &Question, course: &Course) -> Result<(), Obstacle> {
+    let mut learner = Learner::new(course);
+    question.hints.iter().try_for_each(|hint| {
+        learner.enter("lesson hint");
+        learner.follow(hint)
+    })
+}
+
+/// Checks that the evidence stays covered after an incorrect answer, and that the keys of the feedback uncover it.
+fn answer_incorrectly(question: &Question, played: &PlayedQuestion, course: &Course) -> Result<(), Obstacle> {
+    let mut guesses = question.choices.iter().map(String::as_str).chain(["yes", "no", "0", "1"]);
+    let guess = guesses.find(|guess| played.answer.is(guess) == Some(false));
+    let (guess, evidence) = (guess.ok_or(Obstacle::NoIncorrectAnswer)?, &question.evidence);
+    let mut learner = Learner::new(course);
+    learner.cannot_see(evidence)?;
+    learner.enter(&format!("answer {guess}"));
+    learner.cannot_see(evidence)?;
+    learner.follow(&learner.feedback())?;
+    learner.sees(evidence).map_err(|_| Obstacle::NotUncovered)
 }
 
 fn compare(question: &Question, answer: &Answer) -> Vec<(&'static str, String)> {

@@ -2,6 +2,8 @@
 
 use std::ops::Range;
 
+use crate::action::{Action, Context};
+use crate::keymap::Keymap;
 use crate::lessons::{Block, MenuItem};
 use crate::theme::Role;
 use crate::widgets::glyphs::Glyphs;
@@ -22,6 +24,7 @@ struct Writer<'a> {
     lines: Vec<LessonLine>,
     width: usize,
     glyphs: &'a Glyphs,
+    keymap: &'a Keymap,
 }
 
 impl Writer<'_> {
@@ -73,9 +76,11 @@ impl Writer<'_> {
             Block::Incorrect(answer, reason) => {
                 let mark = (Role::StatusUnschedulable, glyphs.failure);
                 self.result(mark, &format!("Incorrect: {answer}"), reason);
-                if reason.is_empty() {
-                    self.paragraph((Role::Text, "  "), "Step forward to see why, or try again.", Role::Text);
-                }
+            }
+            Block::Actions(actions) => {
+                let how =
+                    press(actions, self.keymap).unwrap_or_else(|| "Step forward or show a pane".to_owned());
+                self.paragraph((Role::Text, "  "), &format!("{how} to see why, or try again."), Role::Text);
             }
             Block::Correct(answer, evidence) => {
                 self.result((Role::StatusSuccess, glyphs.success), &format!("Correct: {answer}"), evidence);
@@ -92,9 +97,22 @@ impl Writer<'_> {
     }
 }
 
+/// Names the keys of actions, unless one of them has no key.
+fn press(actions: &[Action], keymap: &Keymap) -> Option<String> {
+    let keys = actions.chunk_by(PartialEq::eq).map(|run| {
+        let key = keymap.key_for(*run.first()?, &[Context::Stepper, Context::Global])?;
+        Some(match run.len() {
+            1 => key,
+            2 => format!("{key} twice"),
+            n => format!("{key} {n} times"),
+        })
+    });
+    Some(format!("Press {}", keys.collect::<Option<Vec<_>>>()?.join(", then ")))
+}
+
 /// Renders blocks as lines.
-pub fn lines(blocks: &[Block], width: usize, glyphs: &Glyphs) -> Vec<LessonLine> {
-    let mut writer = Writer { lines: Vec::new(), width, glyphs };
+pub fn lines(blocks: &[Block], width: usize, glyphs: &Glyphs, keymap: &Keymap) -> Vec<LessonLine> {
+    let mut writer = Writer { lines: Vec::new(), width, glyphs, keymap };
     for block in blocks {
         writer.block(block);
     }

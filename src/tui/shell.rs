@@ -176,6 +176,11 @@ impl Shell {
             draw::draw(buf, &self.model, &mut self.workspace, &mut self.overlays, self.lesson.as_mut());
     }
 
+    /// Returns the area of the panes in the last frame.
+    pub(crate) fn panes_area(&self) -> Rect {
+        self.screen.places.iter().map(|place| place.area).reduce(Rect::union).unwrap_or_default()
+    }
+
     /// Draws the screen again at its current size, and returns it with its theme.
     pub(crate) fn screenshot(&mut self) -> (Buffer, Theme) {
         let mut buf = Buffer::empty(self.screen.area);
@@ -924,7 +929,7 @@ impl Shell {
         let (pane, panel) = look.split_once('/').unwrap_or((look, ""));
         if let Some(id) = pane_named(pane) {
             if id == PaneId::Inspector {
-                self.workspace.replace_pane(Box::new(InspectorPane::showing(panel)));
+                self.workspace.replace_pane(Box::new(InspectorPane::showing(panel, step.evidence.clone())));
             }
             self.focus_pane(id);
         }
@@ -988,8 +993,7 @@ impl Shell {
 
     /// Takes the lesson text if it has changed. Empty otherwise.
     pub(crate) fn take_unread_lesson_text(&mut self) -> Vec<String> {
-        let glyphs = &self.model.appearance.glyphs;
-        self.lesson.as_mut().map(|lesson| lesson.take_unread_text(glyphs)).unwrap_or_default()
+        self.lesson.as_mut().map(|lesson| lesson.take_unread_text(&self.model.appearance)).unwrap_or_default()
     }
 
     /// Renders the focused pane's title and filtered contents as text. Also returns whether the contents were

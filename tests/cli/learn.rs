@@ -51,7 +51,7 @@ fn lesson_runs_in_plain_mode_and_saves_progress() {
     for words in [
         "Filtering by resource requests",
         "Incorrect: 3",
-        "Step forward to see why",
+        "Step forward or show a pane to see why",
         "NodeResourcesFit rejects node-1",
         "answer yes | answer no",
         "Correct: 1",

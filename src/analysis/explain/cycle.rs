@@ -208,7 +208,7 @@ fn selection_text(trace: &CycleTrace, selection: &SelectionTrace, named: &str) -
             if trace.number == RECONSTRUCTED_CYCLE && matches!(trace.outcome, CycleOutcome::Bound { .. }) {
                 format!("{n} tie{total}; the cluster's scheduler chose {host}")
             } else {
-                format!("{n} tie{total}; schedscope drew {host}, kube-scheduler may differ")
+                format!("{n} tie{total}; schedscope chose {host} at random")
             }
         }
     }

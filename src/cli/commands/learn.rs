@@ -24,7 +24,7 @@ use crate::cli::{console, directories, exit_code};
                   2 a lesson cannot be read."
 )]
 pub struct LearnArgs {
-    /// Run every question headless and compare the scheduler's result with the expected answer
+    /// Take the lessons headless, and verify their answers, evidence and instructions
     #[arg(long)]
     pub check: bool,
     /// List the lessons and show which are completed
@@ -202,10 +202,7 @@ fn check_all(lessons: &[Lesson], program: &Program) -> anyhow::Result<u8> {
         }
     }
     if n_failed > 0 {
-        text.push_str(&format!(
-            "{n_failed} of {} lessons do not match the scheduler's results\n",
-            lessons.len()
-        ));
+        text.push_str(&format!("{n_failed} of {} lessons failed the check\n", lessons.len()));
         print(&text)?;
         return Ok(exit_code::DIFFERENT);
     }

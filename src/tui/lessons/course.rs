@@ -7,16 +7,19 @@ use std::rc::Rc;
 use std::sync::Arc;
 
 use schedscope_api::NamespacedName;
+use schedscope_debugger::Operation;
 use schedscope_sandbox::Sandbox;
 use schedscope_scheduler::framework::runtime::Registry;
 use schedscope_session::Preset;
 
 use super::answer::normalize;
+use super::evidence_row::EvidenceRow;
 use super::feedback;
 use super::file::{Lesson, Question};
 use super::play::{PlayError, Played, PlayedQuestion, play};
 use super::progress::{Done, Progress, ProgressStore};
 use super::script::object_name;
+use crate::action::Action;
 
 /// The reason that a course command was rejected.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -74,8 +77,10 @@ pub enum Block {
     Question(usize, usize, String),
     /// A hint.
     Hint(String),
-    /// An incorrect answer and the reason why it is incorrect, which is empty until the learner has stepped.
+    /// An incorrect answer and the reason why it is incorrect, which is empty if it would reveal the result.
     Incorrect(String, Vec<String>),
+    /// The actions with which the learner can see why an answer is incorrect, in order.
+    Actions(Vec<Action>),
     /// The learner's correct answer and its explanation.
     Correct(String, Vec<String>),
     /// The correct answer, shown on request, and its explanation.
@@ -120,6 +125,8 @@ pub struct CourseStep {
     pub preset: Option<Preset>,
     /// The pane to focus.
     pub look: Option<String>,
+    /// The rows that the pane must keep in view.
+    pub evidence: Vec<EvidenceRow>,
     /// The pod that the question is about.
     pub pod: Option<NamespacedName>,
     /// A notification to display in addition to the blocks.
@@ -240,10 +247,37 @@ impl Course {
         was_withheld != self.is_reason_withheld()
     }
 
-    /// Whether the reason for an incorrect answer would reveal the results of steps that the learner has not run.
+    /// Whether the learner has given an incorrect answer to the current question.
+    pub(crate) const fn has_incorrect_answer(&self) -> bool {
+        !self.state.wrong.is_empty()
+    }
+
+    /// Returns the rows that show the answer to the current question.
+    pub(crate) fn evidence(&self) -> &[EvidenceRow] {
+        self.question().map_or(&[], |question| &question.evidence)
+    }
+
+    /// Whether the reason for an incorrect answer would reveal the evidence, or the results of steps that the learner
+    /// has not run.
     fn is_reason_withheld(&self) -> bool {
         let is_ahead = |it: &PlayedQuestion| it.answered_at > it.posed_at && self.n_operations <= it.posed_at;
-        !self.is_revealed() && !self.state.wrong.is_empty() && self.played_question().is_some_and(is_ahead)
+        let reveals = !self.evidence().is_empty() || self.played_question().is_some_and(is_ahead);
+        !self.is_revealed() && self.has_incorrect_answer() && reveals
+    }
+
+    /// Returns the actions that lead from a question to its evidence, or else to the reason for an incorrect answer.
+    fn actions(&self, question: &PlayedQuestion) -> Vec<Action> {
+        let operations = self.played.ops.get(question.posed_at..question.answered_at).unwrap_or_default();
+        let actions = operations.iter().map(|operation| match operation {
+            Operation::StepPhase => Action::StepPhase,
+            Operation::StepCycle => Action::StepCycle,
+            _ => Action::AdvanceToTimeout,
+        });
+        match self.evidence() {
+            [] => actions.take(1).collect(),
+            _ if operations.is_empty() => vec![Action::FocusNext],
+            _ => actions.collect(),
+        }
     }
 
     fn played_question(&self) -> Option<&PlayedQuestion> {
@@ -253,12 +287,11 @@ impl Course {
     /// Returns the step that moves the session to the point at which the current question is posed.
     pub fn step(&self) -> CourseStep {
         let n_ops = self.played_question().map_or(0, |question| question.posed_at);
-        let look = self.lesson().and_then(|lesson| lesson.look.as_deref());
-        // If no step leads to the answer, the inspector already shows it.
-        let is_known = self.played_question().is_some_and(|question| question.answered_at == n_ops);
-        let look = look
-            .map(|look| if is_known && look.starts_with("inspector") { "nodes" } else { look }.to_owned());
-        CourseStep { preset: Some(self.preset(n_ops)), look, ..CourseStep::default() }
+        // The pane of the answer can be shown at once if the rows that have the answer are covered.
+        let covered = self.question().filter(|question| !question.evidence.is_empty());
+        let look = covered.and_then(|question| question.look.clone()).or_else(|| self.lesson()?.look.clone());
+        let evidence = self.evidence().to_vec();
+        CourseStep { preset: Some(self.preset(n_ops)), look, evidence, ..CourseStep::default() }
     }
 
     fn preset(&self, n_ops: usize) -> Preset {
@@ -272,7 +305,8 @@ impl Course {
         };
         let pod = question.answer.call().argument("POD").map(object_name);
         let look = question.look.clone().or_else(|| self.lesson()?.look.clone());
-        CourseStep { preset: Some(self.preset(played.answered_at)), look, pod, notice: None }
+        let evidence = question.evidence.clone();
+        CourseStep { preset: Some(self.preset(played.answered_at)), look, evidence, pod, notice: None }
     }
 
     /// Submits an answer: the text of a choice, or any text if the question has no choices.
@@ -303,7 +337,8 @@ impl Course {
                 let reason = reason.iter().map(|line| feedback::conceal(line, &played.answer)).collect();
                 self.state.wrong.retain(|before| before.typed != typed);
                 self.state.wrong.push(Wrong { typed, reason, n_hints: self.state.n_hints });
-                Ok(CourseStep::default())
+                // The actions that lead to the evidence start where the question is posed.
+                Ok(if self.evidence().is_empty() { CourseStep::default() } else { self.step() })
             }
         }
     }
@@ -436,6 +471,7 @@ impl Course {
                 blocks.extend(hints.by_ref().take(wrong.n_hints));
                 let reason = if self.is_reason_withheld() { Vec::new() } else { wrong.reason.clone() };
                 blocks.push(Block::Incorrect(wrong.typed.clone(), reason));
+                blocks.extend(self.is_reason_withheld().then(|| Block::Actions(self.actions(played))));
             }
             blocks.extend(hints);
             return blocks;

@@ -8,6 +8,7 @@ use toml::Spanned;
 use schedscope_api::manifest::{Place, Source};
 use schedscope_sandbox::edit::parse::ReadError;
 
+use super::evidence_row::EvidenceRow;
 use super::expression::Expression;
 use super::script::{ScriptStep, Until};
 
@@ -114,6 +115,8 @@ pub struct Question {
     pub because: String,
     /// The pane to focus when the answer is shown.
     pub look: Option<String>,
+    /// The rows of that pane that show the answer. They are covered until the learner has answered.
+    pub evidence: Vec<EvidenceRow>,
     /// The line and column of `expect`, for error messages.
     pub place: (usize, usize),
     /// The line and column of `answer`.
@@ -161,6 +164,8 @@ struct RawQuestion {
     #[serde(default)]
     because: String,
     look: Option<Text>,
+    #[serde(default)]
+    evidence: Vec<Text>,
 }
 
 /// The value of `expect`: a string, an integer or a boolean.
@@ -256,6 +261,8 @@ impl Reader<'_> {
             Expected::YesNo(yes) => if yes { "yes" } else { "no" }.to_owned(),
         };
         let look = self.pane(document.look, &field("look"));
+        let row = |text| EvidenceRow::new(&self.non_empty(text, &field("evidence")));
+        let evidence = document.evidence.iter().map(row).collect();
         Some(Question {
             ask,
             answer: answer?,
@@ -266,6 +273,7 @@ impl Reader<'_> {
             hints: document.hints.iter().map(|hint| reflow(hint)).collect(),
             because: reflow(&document.because),
             look,
+            evidence,
             place,
             answer_location: self.place(answer_at),
         })

@@ -12,10 +12,12 @@
 pub mod answer;
 pub mod bundled;
 pub mod course;
+mod evidence_row;
 pub mod expression;
 pub mod feedback;
 pub mod file;
 pub mod functions;
+pub(crate) mod instruction;
 mod internals;
 pub mod play;
 pub mod progress;
@@ -23,6 +25,7 @@ pub mod script;
 
 pub use answer::Answer;
 pub use course::{Block, Course, CourseError, CourseStep, MenuItem};
+pub use evidence_row::EvidenceRow;
 pub use expression::{Expression, LessonState};
 pub use file::{Lesson, LessonError, Question};
 pub use play::{PlayError, Played, play};

@@ -40,7 +40,7 @@ pub(super) fn draw(
 
     let is_zoomed = workspace.arrangement.is_zoomed;
     let (lesson_area, main) =
-        lesson.as_ref().map_or((Rect::ZERO, screen), |it| it.split(screen, is_zoomed, &appearance.glyphs));
+        lesson.as_ref().map_or((Rect::ZERO, screen), |it| it.split(screen, is_zoomed, appearance));
     let has_focus = !lesson.as_ref().is_some_and(|lesson| lesson.is_focused());
     // The warning belongs to the status bar, which moves up by one row.
     let warning = input::headline(view).filter(|_| main.height > MIN_HEIGHT);
@@ -111,6 +111,7 @@ pub(super) fn draw(
         footer::draw(footer, buf, &contents, &model.chrome_cx());
 
         if let Some(lesson) = lesson {
+            map.contents.iter().for_each(|(_, area)| lesson.draw_evidence(*area, buf, appearance));
             lesson.draw(lesson_area, buf, appearance);
         }
         // An overlay can act on the cluster, so it must not cover the mode and the cluster's name.

@@ -19,7 +19,6 @@ use crate::overlays::Overlay;
 use crate::overlays::input::Input;
 use crate::overlays::lesson::{LessonList, ListedLesson};
 use crate::theme::Role;
-use crate::widgets::glyphs::Glyphs;
 use crate::widgets::{frame, text};
 
 /// The key contexts of the focused panel.
@@ -35,6 +34,7 @@ const TOP_PANEL_MIN_HEIGHT: u16 = 10;
 /// The frame, and a column of padding on each side.
 const MARGIN: Margin = Margin::new(2, 1);
 const PLAIN_WIDTH: usize = 100;
+const COVER: &str = "  [?] The rows that show the answer are covered.";
 
 pub(super) struct LessonPanel {
     course: Course,
@@ -221,38 +221,88 @@ impl LessonPanel {
     }
 
     /// Takes the lesson text as plain lines if it is unread.
-    pub(super) fn take_unread_text(&mut self, glyphs: &Glyphs) -> Vec<String> {
+    pub(super) fn take_unread_text(&mut self, appearance: &ActiveAppearance) -> Vec<String> {
         if !std::mem::take(&mut self.has_unread_text) {
             return Vec::new();
         }
         let (position, title) = self.title();
         let mut lines = vec![format!("{position}: {}", text::clean(title))];
-        lines.extend(lesson_text::lines(&self.course.blocks(), PLAIN_WIDTH, glyphs).into_iter().map(
-            |line| line.parts.into_iter().map(|(_, part)| part).collect::<String>().trim_end().to_owned(),
-        ));
+        lines.extend(
+            lesson_text::lines(&self.course.blocks(), PLAIN_WIDTH, &appearance.glyphs, &appearance.keymap)
+                .into_iter()
+                .map(|line| {
+                    line.parts.into_iter().map(|(_, part)| part).collect::<String>().trim_end().to_owned()
+                }),
+        );
         lines.push(lesson_text::commands(&self.course.menu()));
         lines
     }
 
     /// Returns the text and the menu for a panel of this width.
-    fn contents(&self, width: u16, glyphs: &Glyphs) -> (Vec<LessonLine>, Vec<LessonLine>) {
+    fn contents(&self, width: u16, appearance: &ActiveAppearance) -> (Vec<LessonLine>, Vec<LessonLine>) {
+        let ActiveAppearance { glyphs, keymap, .. } = appearance;
         let width = usize::from(width.saturating_sub(2 * MARGIN.horizontal));
         let selected = self.is_focused.then_some(self.selected);
         let menu = lesson_text::menu(&self.course.menu(), selected, width, glyphs);
-        (lesson_text::lines(&self.course.blocks(), width, glyphs), menu)
+        (lesson_text::lines(&self.course.blocks(), width, glyphs, keymap), menu)
     }
 
-    /// Returns only the question, or else the takeaway with its instructions, for a panel of this width that has shrunk.
-    fn question(&self, width: u16, glyphs: &Glyphs) -> Vec<LessonLine> {
-        let mut blocks = self.course.blocks();
-        blocks.retain(|block| matches!(block, Block::Question(..) | Block::Because(_)));
-        let blocks = blocks.split_off(blocks.len().saturating_sub(1));
-        lesson_text::lines(&blocks, usize::from(width.saturating_sub(2 * MARGIN.horizontal)), glyphs)
+    /// Returns the text of a panel of this width that has shrunk: the question with its last instruction, or else the
+    /// result with the takeaway.
+    fn summary(&self, width: u16, appearance: &ActiveAppearance) -> Vec<LessonLine> {
+        let all = self.course.blocks();
+        let last = all.len().saturating_sub(1);
+        let kept = all.into_iter().enumerate().filter_map(|(index, block)| match block {
+            Block::Question(..) if !self.course.is_revealed() => Some(block),
+            Block::Hint(_) | Block::Actions(_) if index == last => Some(block),
+            Block::Correct(answer, _) if self.is_focused || index == last => {
+                Some(Block::Correct(answer, Vec::new()))
+            }
+            Block::Revealed(answer, _) if self.is_focused || index == last => {
+                Some(Block::Revealed(answer, Vec::new()))
+            }
+            Block::Done(..) if self.is_focused => Some(block),
+            Block::Because(_) => Some(block),
+            _ => None,
+        });
+        let width = usize::from(width.saturating_sub(2 * MARGIN.horizontal));
+        let mut lines =
+            lesson_text::lines(&kept.collect::<Vec<_>>(), width, &appearance.glyphs, &appearance.keymap);
+        lines.retain(|line| !line.parts.is_empty());
+        lines
+    }
+
+    /// Whether the panes show the evidence for the answer, so that the focused panel may omit its own explanation.
+    fn yields_to_evidence(&self) -> bool {
+        self.course.is_revealed() && !self.course.evidence().is_empty() && self.scroll.requested.is_none()
+    }
+
+    /// Covers or marks the question's evidence in the drawn contents of a pane. After an incorrect answer, the learner
+    /// uncovers it by going to the panes.
+    pub(super) fn draw_evidence(&self, contents: Rect, buf: &mut Buffer, appearance: &ActiveAppearance) {
+        let ActiveAppearance { theme, glyphs, .. } = appearance;
+        let is_visible = self.course.is_revealed() || self.course.has_incorrect_answer() && !self.is_focused;
+        let is_evidence =
+            |row: &Rect| self.course.evidence().iter().any(|it| it.matches(&text::drawn(buf, *row)));
+        let rows: Vec<Rect> = contents.intersection(buf.area).rows().filter(is_evidence).collect();
+        for (index, row) in rows.into_iter().enumerate() {
+            if is_visible {
+                buf.set_string(row.x.saturating_sub(1), row.y, glyphs.next, theme.style(Role::Accent));
+                buf.set_style(row, theme.style(Role::Selection));
+                continue;
+            }
+            Clear.render(row, buf);
+            buf.set_style(row, theme.style(Role::Screen));
+            // The number of rows may be the answer.
+            if index == 0 {
+                buf.set_stringn(row.x, row.y, COVER, row.width.into(), theme.style(Role::Accent));
+            }
+        }
     }
 
     /// Returns the areas of the panel, which may be empty, and of the rest of the console. On a very small
     /// screen, they overlap.
-    pub(super) fn split(&self, screen: Rect, is_zoomed: bool, glyphs: &Glyphs) -> (Rect, Rect) {
+    pub(super) fn split(&self, screen: Rect, is_zoomed: bool, appearance: &ActiveAppearance) -> (Rect, Rect) {
         if is_zoomed && !self.is_focused {
             return (Rect::ZERO, screen);
         }
@@ -262,11 +312,20 @@ impl LessonPanel {
             return (Rect { x: rest.right(), width, ..screen }, rest);
         }
         let framed = |n_lines: usize| text::length(n_lines + 2);
-        let (text, menu) = self.contents(screen.width, glyphs);
+        let (text, menu) = self.contents(screen.width, appearance);
         // A blank line separates the menu from the text.
         let needed = framed(text.len() + 1 + menu.len());
         let available = screen.height.saturating_sub(MIN_HEIGHT);
-        let height = if self.is_focused {
+        let leaves_room = needed <= screen.height.saturating_sub(PANES_HEIGHT);
+        let summary = framed(self.summary(screen.width, appearance).len());
+        let with_menu = summary.saturating_add(text::length(menu.len()));
+        let height = if leaves_room {
+            needed
+        } else if !self.is_focused {
+            if summary <= available { summary } else { 0 }
+        } else if self.yields_to_evidence() && with_menu <= available {
+            with_menu
+        } else {
             if available < needed.min(TOP_PANEL_MIN_HEIGHT) {
                 return (Rect { height: screen.height.saturating_sub(1), ..screen }, screen);
             }
@@ -274,16 +333,9 @@ impl LessonPanel {
             let mut anchors = (0..text.len()).filter(|at| text[*at].is_anchor);
             let question = anchors.next().filter(|_| anchors.next().is_some()).unwrap_or(0);
             let newest = newest_text(&text, usize::from(available).saturating_sub(3 + menu.len()));
-            let is_tight =
-                self.scroll.requested.is_none() && needed > screen.height.saturating_sub(PANES_HEIGHT);
-            let n_skipped = if is_tight && question > 0 { question.max(newest) } else { 0 };
+            let n_skipped =
+                if self.scroll.requested.is_none() && question > 0 { question.max(newest) } else { 0 };
             (needed - text::length(n_skipped)).min(available)
-        } else if needed <= screen.height.saturating_sub(PANES_HEIGHT) {
-            needed
-        } else {
-            Some(framed(self.question(screen.width, glyphs).len()))
-                .filter(|height| *height <= available)
-                .unwrap_or(0)
         };
         (Rect { height, ..screen }, Rect { y: screen.y + height, height: screen.height - height, ..screen })
     }
@@ -309,12 +361,14 @@ impl LessonPanel {
 
         let body = area.inner(MARGIN);
         let height = usize::from(body.height);
-        let (mut text, mut menu) = self.contents(area.width, glyphs);
+        let (mut text, mut menu) = self.contents(area.width, appearance);
         let n_lines = text.len() + menu.len();
+        let is_summary = n_lines > height && (!self.is_focused || self.yields_to_evidence());
         if n_lines < height {
             text.push(LessonLine::default());
-        } else if n_lines > height && !self.is_focused {
-            (text, menu) = (self.question(area.width, glyphs), Vec::new());
+        } else if is_summary {
+            text = self.summary(area.width, appearance);
+            menu.retain(|_| self.is_focused);
         }
         let text_height = height.saturating_sub(menu.len()).min(text.len());
         let first = self
@@ -334,18 +388,18 @@ impl LessonPanel {
             }));
         }
         let border = Rect { y: area.bottom() - 1, height: 1, ..area };
-        frame::put_title(border, buf, &self.hints(area.width, appearance), glyphs);
+        frame::put_title(border, buf, &self.hints(area.width, is_summary, appearance), glyphs);
     }
 
     /// Returns as many key hints as fit in the bottom border.
-    fn hints(&self, width: u16, appearance: &ActiveAppearance) -> Line<'static> {
+    fn hints(&self, width: u16, is_summary: bool, appearance: &ActiveAppearance) -> Line<'static> {
         let Scroll { first, height, n_lines, .. } = self.scroll;
         let hints: &[(bool, &[Action], &str)] = &[
             (!self.is_focused, &[Action::Back], "back to the lesson"),
             (self.is_focused && first + height < n_lines, &[Action::PageDown], "more below"),
             (self.is_focused, &[Action::ScrollLeft, Action::ScrollRight], "select"),
             (self.is_focused, &[Action::Open], "confirm"),
-            (self.is_focused && first > 0, &[Action::PageUp], "more above"),
+            (self.is_focused && (first > 0 || is_summary), &[Action::PageUp], "more above"),
             (self.is_focused, &[Action::FocusNext], "panes"),
         ];
         let mut line = Line::default();

@@ -423,6 +423,11 @@ fn available(buf: &Buffer, x: u16, y: u16, max_width: u16) -> u16 {
     if area.is_empty() || area.x != x { 0 } else { area.width }
 }
 
+/// Returns the text that is drawn in an area, row after row.
+pub(crate) fn drawn(buf: &Buffer, area: Rect) -> String {
+    area.positions().filter_map(|position| buf.cell(position)).map(|cell| cell.symbol()).collect()
+}
+
 #[cfg(test)]
 mod tests {
     use super::super::glyphs::{ASCII, UNICODE};

@@ -330,10 +330,7 @@ fn prediction_is_never_described_as_bound() {
 fn node_selection_is_explained() {
     let sentence = |trace: &CycleTrace| explain::selection(trace).unwrap_or_default();
     assert_eq!(explain::selection(&trace(Stage::Scored)), None);
-    assert_eq!(
-        sentence(&trace(Stage::Tied)),
-        "2 nodes tie at 419; schedscope drew b-1, kube-scheduler may differ"
-    );
+    assert_eq!(sentence(&trace(Stage::Tied)), "2 nodes tie at 419; schedscope chose b-1 at random");
     let mut trace = trace(Stage::Selected);
     trace.selection.as_mut().unwrap().reason = SelectionReason::OnlyFeasible;
     assert_eq!(sentence(&trace), "only b-1 fits, so nothing is scored");

@@ -57,6 +57,13 @@ impl Panel for CallsPanel {
         Body { name: "Calls", ..body }
     }
 
+    fn folded_rows(&self, width: usize, cx: &Cx<'_>) -> Vec<PanelRow> {
+        let log = call_log(cx).filter(|_| self.n_before.is_none());
+        let phase = log.and_then(|log| log.phases.get(&pipeline::current(&log.trace, cx)));
+        let calls = phase.into_iter().flat_map(|phase| &phase.calls);
+        table(&COLUMNS, calls.map(|call| cells(call, false, width, cx)), width, cx).1
+    }
+
     fn is_primary(&self) -> bool {
         false
     }
@@ -228,10 +235,15 @@ fn result(call: &PluginCall, cx: &Cx<'_>) -> (String, Role) {
         (CallResult::Status(status), Method::Reprieve) => {
             coded(status.code(), format!("victim (priority {priority}): {}", status.message()))
         }
-        (CallResult::Copied(_), _) if call.scope.has_nominated_pods => {
-            ("a copy for the nominated pods".to_owned(), Role::Text)
+        (CallResult::Copied(plugins), _) => {
+            let what = if plugins.is_empty() {
+                "a copy".to_owned()
+            } else {
+                format!("{} copied", plugins.join(", "))
+            };
+            let purpose = if call.scope.has_nominated_pods { "nominated pods" } else { "dry run" };
+            (format!("{what} for the {purpose}"), Role::Text)
         }
-        (CallResult::Copied(_), _) => ("a copy for the dry run".to_owned(), Role::Text),
         (CallResult::Nothing, _) => match &call.node {
             Some(node) => {
                 let [used, allocatable] = [node.milli_cpu, node.allocatable_milli_cpu].map(amount::cores);

@@ -164,7 +164,7 @@ fn cells(entry: &Entry, counts: &CallCounts, has_copy: bool, cx: &Cx<'_>) -> Vec
         match &entry.copy {
             Some(copy) => text(&format!("copied: {}", copy.summary), Role::Accent),
             None if has_copy => text("shared", Role::Muted),
-            None => text(&writers.join(", "), Role::Muted),
+            None => text(&writers.join(","), Role::Muted),
         },
         text(&readers.collect::<Vec<_>>().join(", "), Role::Number),
     ]
@@ -184,7 +184,7 @@ fn value_of(row: &StateRow) -> String {
 }
 
 /// Returns the lines of an entry. Where a copy differs, they have both values. If `is_brief`, the other lines of a
-/// copy are omitted.
+/// copy are omitted. An entry whose fields are all empty has none.
 fn contents(entry: &Entry, is_brief: bool, cx: &Cx<'_>) -> Vec<PanelRow> {
     let shown = entry.copy.as_ref().unwrap_or(&entry.original);
     let rows = &shown.rows;
@@ -218,7 +218,8 @@ fn contents(entry: &Entry, is_brief: bool, cx: &Cx<'_>) -> Vec<PanelRow> {
         lines.push(PanelRow::new(Line::from(spans)));
     }
     originals.iter().for_each(|(path, row)| add_change(path, Some(*row), None));
-    if !is_brief || entry.copy.is_none() {
+    let is_empty = rows.iter().all(|row| row.value == "none");
+    if !is_empty && (!is_brief || entry.copy.is_none()) {
         changes.append(&mut lines);
     }
     changes

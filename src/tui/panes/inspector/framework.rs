@@ -66,15 +66,20 @@ impl Panel for FrameworkPanel {
             line.of(Subject::Plugin { plugin: plugin.name.into(), phase: phase.unwrap_or(Phase::Pop) })
         };
         let legend = "Numbers are the call order; +: listed at the point; off: disabled there";
-        let mut notes = vec![startup(cx.view.live.as_deref(), cx), span(legend, Role::Muted, cx).into()];
+        let mut notes = vec![span(legend, Role::Muted, cx).into()];
         if !profile.disabled_defaults.is_empty() {
             notes.push(labeled("disabled", listed(&profile.disabled_defaults, 6), cx));
         }
         if width < FULL_NAMES_FROM {
             let names: Vec<String> = points.iter().map(|(point, short)| format!("{short} {point}")).collect();
-            notes.extend(names.chunks(4).map(|names| Line::from(span(names.join(", "), Role::Muted, cx))));
+            notes.extend(names.chunks(5).map(|names| Line::from(span(names.join(", "), Role::Muted, cx))));
         }
         notes.push(labeled("latency", latency(cx), cx));
+        // Only a live scheduler has a startup to report.
+        notes.insert(
+            if cx.view.live.is_some() { 0 } else { notes.len() },
+            startup(cx.view.live.as_deref(), cx),
+        );
         let instances = counted(profile.instances.len(), "instance");
         Body {
             name: "Framework",

@@ -21,6 +21,7 @@ use super::cycle::pipeline;
 use super::find::Find;
 use super::{Cx, Outcome, Pane, PaneId, Subject};
 use crate::action::{Action, Context};
+use crate::lessons::EvidenceRow;
 use crate::panes::predicted::cycle_name;
 use crate::theme::Role;
 use crate::widgets::cursor::Cursor;
@@ -57,6 +58,8 @@ pub struct InspectorPane {
     focus: usize,
     /// Whether the user has gone to the focused panel, which then gets its lines before any other.
     is_chosen: bool,
+    /// The panel that a lesson asks about, and its rows that stay in view. One panel is then shown at a time.
+    question: Option<(usize, Vec<EvidenceRow>)>,
     find: Find,
     stepper: CallStepper,
     /// Whether the user has stepped into a phase.
@@ -82,6 +85,7 @@ impl Default for InspectorPane {
             slots: panels.into_iter().map(slot).collect(),
             focus: 0,
             is_chosen: false,
+            question: None,
             find: Find::default(),
             stepper: CallStepper::Out,
             is_in_phase: false,
@@ -93,9 +97,18 @@ impl Default for InspectorPane {
 
 impl InspectorPane {
     /// Creates the pane with the space given to the panel of this name, or shared if there is no such panel.
-    pub(crate) fn showing(panel: &str) -> Self {
+    pub(crate) fn showing(panel: &str, evidence: Vec<EvidenceRow>) -> Self {
         let index = PANEL_NAMES.iter().position(|name| *name == panel);
-        Self { focus: index.unwrap_or(0), is_chosen: index.is_some(), ..Self::default() }
+        Self {
+            focus: index.unwrap_or(0),
+            is_chosen: index.is_some(),
+            question: index.filter(|_| !evidence.is_empty()).map(|index| (index, evidence)),
+            ..Self::default()
+        }
+    }
+
+    fn is_evidence(&self, line: &Line<'_>) -> bool {
+        self.question.iter().flat_map(|(_, evidence)| evidence).any(|it| it.matches(&line.to_string()))
     }
 
     /// Returns the width of a panel's lines.
@@ -108,6 +121,11 @@ impl InspectorPane {
         let is_expanded =
             self.is_chosen && index == self.focus || self.find.is_on() || self.area.height >= EXPANDED_FROM;
         let mut body = self.slots[index].panel.body(self.width().into(), is_expanded, cx);
+        if self.question.as_ref().is_some_and(|(panel, _)| *panel == index) {
+            let folded = self.slots[index].panel.folded_rows(self.width().into(), cx);
+            body.rows.extend(folded.into_iter().filter(|row| self.is_evidence(&row.line)));
+            body.notes.sort_by_key(|note| !self.is_evidence(&note.line));
+        }
         if self.find.is_on() {
             for rows in [&mut body.rows, &mut body.notes] {
                 rows.retain(|row| self.find.matches([row.line.to_string().trim()]));
@@ -129,7 +147,8 @@ impl InspectorPane {
         let with_subject = |is_changed: bool| {
             rows.iter().position(|row| row.subject.is_some() && row.is_changed == is_changed)
         };
-        let first = || with_subject(true).or_else(|| with_subject(false));
+        let evidence = || rows.iter().rposition(|row| self.is_evidence(&row.line));
+        let first = || evidence().or_else(|| with_subject(true)).or_else(|| with_subject(false));
         let row = if *has_moved { cursor.index() } else { first() };
         Some(row.unwrap_or(0).min(rows.len().checked_sub(1)?))
     }
@@ -149,13 +168,18 @@ impl InspectorPane {
         (self.focus, self.is_chosen) = (index % n_shown, true);
     }
 
-    /// Passes the current call to the panels. Stepping in focuses the calls, and stepping out the CycleState.
+    /// Passes the current call to the panels. Stepping in focuses the calls, and stepping out the panel of the
+    /// question or else the CycleState.
     fn sync_stepper(&mut self, cx: &Cx<'_>) {
         let n_before = self.stepper.sync(cx);
         self.slots.iter_mut().for_each(|slot| slot.panel.follow_call(n_before));
         if self.is_in_phase != n_before.is_some() {
             self.is_in_phase = n_before.is_some();
-            (self.focus, self.is_chosen) = (if self.is_in_phase { CALLS } else { 0 }, false);
+            (self.focus, self.is_chosen) = match &self.question {
+                _ if self.is_in_phase => (CALLS, false),
+                Some((index, _)) => (*index, true),
+                None => (0, false),
+            };
             self.slots[0].has_moved = false;
         }
     }
@@ -182,6 +206,9 @@ impl InspectorPane {
         if self.is_in_phase {
             // Fixed, so that the calls do not move when an entry unfolds.
             return vec![total / 2, total - total / 2];
+        }
+        if self.question.is_some() && !self.find.is_on() {
+            return (0..needs.len()).map(|index| if index == self.focus { total } else { 0 }).collect();
         }
         let demands = |lines: &dyn Fn(usize, u16) -> u16| -> Vec<Demand> {
             let demand = |(index, need): (usize, &usize)| Demand {
@@ -234,8 +261,13 @@ impl InspectorPane {
         let heights: Vec<usize> = share(area.height - 1, &demands).into_iter().map(usize::from).collect();
         let details =
             &details[..details.len().min(heights[1].saturating_sub(body.rows.len().min(ROWS_KEPT)))];
-        let cursor = &mut self.slots[index].cursor;
+        let Slot { cursor, has_moved, .. } = &mut self.slots[index];
         cursor.set_height(heights[1] - details.len());
+        if let Some(row) = cursor.index().filter(|_| !*has_moved) {
+            // The rows above are its context, so scroll no further than this height requires.
+            cursor.select(0, |row| row);
+            cursor.select(row, |row| row);
+        }
         let selected = cursor.index().filter(|_| index == self.focus);
 
         let mut lines: Vec<(&PanelRow, Option<usize>)> = Vec::new();
@@ -323,6 +355,10 @@ impl Pane for InspectorPane {
 
     fn handle(&mut self, action: Action, cx: &Cx<'_>) -> Outcome {
         let stepped = self.step(action, cx);
+        if action == Action::Back && self.question.is_some() {
+            // The same key returns to the lesson.
+            return Outcome::Ignored;
+        }
         if stepped != Outcome::Ignored {
             return stepped;
         }

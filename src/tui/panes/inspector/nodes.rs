@@ -89,7 +89,11 @@ impl Panel for NodesPanel {
         };
         let assumed = node.assumed.iter().map(ToString::to_string).collect();
         let assumed = (!node.assumed.is_empty()).then(|| ("Assumed in cache", list(assumed)));
-        let fields = [("NodeInfo", store.to_owned())].into_iter().chain(node_info(info)).chain(assumed);
+        let (empty, filled): (Vec<_>, Vec<_>) =
+            node_info(info).into_iter().partition(|(_, it)| it.is_empty());
+        let empty: Vec<&str> = empty.into_iter().map(|(label, _)| label).collect();
+        let empty = (!empty.is_empty()).then(|| ("Empty", empty.join(", ")));
+        let fields = [("NodeInfo", store.to_owned())].into_iter().chain(filled).chain(assumed).chain(empty);
         fields.map(|(label, value)| labeled(&format!("  {label:<16}"), value, cx)).collect()
     }
 }
@@ -190,7 +194,7 @@ fn node_info(info: &NodeInfo) -> [(&'static str, String); 6] {
 }
 
 fn list(items: Vec<String>) -> String {
-    Some(items).filter(|it| !it.is_empty()).map_or("none".to_owned(), |it| explain::listed(&it, N_NAMED))
+    if items.is_empty() { String::new() } else { explain::listed(&items, N_NAMED) }
 }
 
 /// Names a watch event, and the structures that its handlers updated.

@@ -21,6 +21,11 @@ pub(super) trait Panel {
         Vec::new()
     }
 
+    /// Returns the rows that the body only counts. A lesson shows those that are its evidence.
+    fn folded_rows(&self, _width: usize, _cx: &Cx<'_>) -> Vec<PanelRow> {
+        Vec::new()
+    }
+
     /// Returns whether the panel gets lines before the user goes to it. The others get only those that are left.
     fn is_primary(&self) -> bool {
         true

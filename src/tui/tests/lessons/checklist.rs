@@ -79,6 +79,15 @@ fn start(arguments: &str, question: &str) -> Console {
 
 #[test]
 fn the_keys_of_each_mechanism_show_it_and_at_least_50_are_taught() {
+    play_checklist(120, 48);
+}
+
+#[test]
+fn the_keys_of_each_mechanism_show_it_at_80x24() {
+    play_checklist(80, 24);
+}
+
+fn play_checklist(width: u16, height: u16) {
     let (mut numbers, mut unplayed, mut n_taught, mut missing) = (Vec::new(), Vec::new(), 0, Vec::new());
     for line in PAGE.lines() {
         let cells: Vec<&str> = line.split('|').map(|cell| cell.trim().trim_matches('`')).collect();
@@ -99,14 +108,15 @@ fn the_keys_of_each_mechanism_show_it_and_at_least_50_are_taught() {
                 continue;
             }
             for key in step.split_whitespace() {
-                console.screen(120, 48);
+                console.screen(width, height);
                 console.keys(key);
             }
         }
         // The lesson's own text is above the status line, and does not count.
-        let screen = console.screen(120, 48);
+        let screen = console.screen(width, height);
         let (_, panes) = screen.split_once("‖ paused").unwrap_or_else(|| panic!("{mechanism}:\n{screen}"));
-        let panes = panes.split_whitespace().collect::<Vec<_>>().join(" ");
+        // A text can continue on the next line of its pane.
+        let panes = panes.replace("│\n│", " ").split_whitespace().collect::<Vec<_>>().join(" ");
         let absent = texts.split("`, `").filter(|text| !panes.contains(text));
         missing.extend(absent.map(|text| format!("{mechanism}: no {text:?} in\n{screen}")));
     }

@@ -130,9 +130,11 @@ fn lesson_shows_its_cluster_beside_the_question() {
 fn every_lesson_opens_with_the_map_or_the_inspector() {
     for lesson in super::course() {
         let screen = Console::open(&lesson.id).screen(120, 36);
-        // The inspector would show the answer to the first question about in-flight events.
-        let pane =
-            if lesson.course == "internals" && lesson.id != "in-flight" { "inspector" } else { "nodes" };
+        let pane = if lesson.course == "internals" && lesson.id != "rules" || lesson.id == "sampling" {
+            "inspector"
+        } else {
+            "nodes"
+        };
         assert!(screen.contains(&format!("├ {pane} ")) || screen.contains(&format!("╭ {pane} ")), "{screen}");
     }
 }
@@ -167,6 +169,39 @@ fn at_80x24_an_answer_shows_rows_of_the_inspector_and_its_instructions_stay() {
     console.keys("s");
     let screen = console.screen(80, 24);
     assert!(screen.contains("The skew is measured"), "{screen}");
+}
+
+#[test]
+fn evidence_is_covered_at_every_size_until_the_keys_after_an_incorrect_answer_are_pressed() {
+    for (width, height) in [(80, 24), (120, 36), (200, 60)] {
+        let mut console = Console::open("heaps");
+        console.command("lesson reveal");
+        console.keys("enter tab");
+        assert!(!console.screen(width, height).contains("next pop"));
+        console.command("answer checkout");
+        let screen = console.screen(width, height);
+        assert!(screen.contains("Press tab to see why") && !screen.contains("next pop"), "{screen}");
+        console.keys("tab");
+        assert!(console.screen(width, height).contains("next pop: default/report-job"));
+    }
+}
+
+#[test]
+fn one_escape_returns_from_the_inspector_to_the_lesson() {
+    for keys in ["s s s m m esc", "s s s S S esc"] {
+        let mut console = Console::open("skip");
+        console.keys(keys);
+        assert!(console.screen(80, 24).contains("enter confirm"), "{keys}");
+    }
+}
+
+#[test]
+fn the_explanation_that_gives_way_to_the_evidence_is_one_key_away() {
+    let mut console = Console::open("skip");
+    console.command("lesson reveal");
+    assert!(!console.screen(80, 24).contains("NodeAffinity restricts"));
+    console.keys("pgup");
+    assert!(console.screen(80, 24).contains("NodeAffinity restricts"));
 }
 
 #[test]
@@ -232,7 +267,7 @@ fn correct_answer_advances_the_session_and_an_incorrect_one_does_not() {
     let mut console = Console::open("filter");
     console.keys("enter 3 enter");
     let screen = console.screen(120, 36);
-    assert!(screen.contains("Incorrect: 3") && screen.contains("Step forward to see why"), "{screen}");
+    assert!(screen.contains("Incorrect: 3") && screen.contains("Press n to see why"), "{screen}");
     assert!(!screen.contains("NodeResourcesFit rejects"), "{screen}");
     assert_eq!(console.n_cycles(), 0);
     console.keys("n b esc");

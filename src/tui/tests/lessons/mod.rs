@@ -66,6 +66,7 @@ fn lessons_are_short_and_explain_every_answer() {
         for question in &lesson.questions {
             assert!(!question.because.is_empty(), "{}: {}", lesson.id, question.ask);
             assert!(question.because.chars().count() <= 330, "{}: {}", lesson.id, question.because);
+            assert!(lesson.course != "internals" || !question.evidence.is_empty(), "{}", question.ask);
             assert!(question.ask.ends_with(['?', '.']), "{}: {}", lesson.id, question.ask);
         }
     }
@@ -160,6 +161,36 @@ fn wrong_expected_answer_is_reported_with_actual_value_and_location() {
             "lesson.toml:34:10: question 2, expect: expected \"2\", but the scheduler computed feasible(web) = 1",
         ]
     );
+}
+
+#[test]
+fn check_reports_what_a_learner_cannot_see_or_do_at_80x24() {
+    let problems = |fields: &str| {
+        let lesson = read(&format!("{SMALL}look = 'inspector/calls'\n{fields}\n"));
+        let problems = check(&lesson, &in_tree_registry()).err().unwrap_or_default();
+        problems.iter().map(ToString::to_string).collect::<String>()
+    };
+    let valid = "evidence = ['on 2 nodes']\nbecause = 'Press b, then s until \"[Filter]\" appears to see \"on 2 nodes\".'";
+    assert_eq!(problems(valid), "");
+    let long = format!("evidence = ['on 2 nodes']\nbecause = '{}'", "word ".repeat(300));
+    for (fields, problem) in [
+        (
+            "evidence = ['on 9 nodes']",
+            "question 2, evidence: at 80x24, no row of the panes contains \"on 9 nodes\"",
+        ),
+        ("evidence = ['next panel']", "\"next panel\" is visible before the answer"),
+        (
+            "because = 'Press b, then s twice: \"[Score]\".'",
+            "because: at 80x24, no row of the panes contains",
+        ),
+        ("because = 'Press m until \"Nowhere\" appears.'", "contains \"Nowhere\""),
+        ("hints = ['Press f9.']", "hints: the key f9 changes nothing"),
+        ("because = 'Press s a few times.'", "cannot play `s a few times`"),
+        (&long, "the lesson panel does not show all of"),
+    ] {
+        let found = problems(fields);
+        assert!(found.contains(problem), "{fields}: {found}");
+    }
 }
 
 #[test]

@@ -22,6 +22,15 @@ fn reason(course: &mut Course, answer: &str) -> String {
     course.answer(answer).unwrap();
     match course.blocks().pop() {
         Some(Block::Incorrect(_, lines)) => lines.join("\n"),
+        // A question with evidence explains only after the answer.
+        Some(Block::Actions(actions)) if !actions.is_empty() => {
+            assert!(course.blocks().contains(&Block::Incorrect(answer.to_owned(), Vec::new())));
+            let mut revealed = course.clone();
+            revealed.reveal().unwrap();
+            let lines =
+                |block| if let Block::Revealed(_, lines) = block { Some(lines.join("\n")) } else { None };
+            revealed.blocks().into_iter().find_map(lines).unwrap()
+        }
         other => panic!("{answer}: {other:?}"),
     }
 }
@@ -94,8 +103,8 @@ fn reasons_state_the_facts_of_the_lessons_manifests() {
         ("reading", 2, "Taint", &["Taint is not the full name"]),
         ("skip", 1, "4", &["NodeAffinity restricts the search to node-1 and node-3"]),
         ("skip", 2, "2", &["The PreFilter of NodePorts returns Skip"]),
-        ("cycle-state", 1, "3500m", &["2 + 500m = [?]", "1500m"]),
-        ("timers", 1, "1s", &["Attempt 2 at [?] (the unschedulablePods timeout)"]),
+        ("cycle-state", 1, "3500m", &["2 + 500m = 2500m", "1500m"]),
+        ("timers", 1, "1s", &["Attempt 2 at 5m30s (the unschedulablePods timeout)"]),
         ("heaps", 2, "checkout", &["checkout (priority 100) is in podErrorBackoffQ"]),
         ("dry-run", 1, "batch, indexer", &["With batch added back: Insufficient cpu"]),
         ("reading", 3, "yes", &["NodeResourcesFit rejects node-1"]),

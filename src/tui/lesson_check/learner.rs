@@ -1,0 +1,148 @@
+//! A simulated learner, who has the default keys and knows only what a terminal of 80x24 shows.
+
+use std::sync::Arc;
+
+use ratatui::buffer::Buffer;
+use ratatui::layout::{Margin, Rect};
+
+use schedscope_session::{Backend as _, SandboxBackend};
+
+use crate::keymap::Key;
+use crate::lessons::instruction::{Input, InvalidInput, instructions};
+use crate::lessons::{Course, EvidenceRow};
+use crate::settings::Appearance;
+use crate::shell::{Effect, Shell};
+use crate::theme::{ColorDepth, Theme};
+use crate::widgets::text;
+
+const SCREEN: Rect = Rect::new(0, 0, 80, 24);
+/// How often a learner presses a key in search of a row before giving up.
+const PRESSES_MAX: usize = 30;
+
+/// What keeps a learner from following a lesson.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum Obstacle {
+    #[error("the console shows a different state than the answer is computed from")]
+    OtherState,
+    #[error("at 80x24, no row of the panes contains {:?}", .0.text())]
+    MissingRow(EvidenceRow),
+    #[error("{:?} is visible before the answer", .0.text())]
+    NotCovered(EvidenceRow),
+    #[error("the keys that are named after an incorrect answer do not lead to the row")]
+    NotUncovered,
+    #[error("cannot find an incorrect answer to try: add choices")]
+    NoIncorrectAnswer,
+    #[error("at 80x24, the lesson panel does not show all of `{0}`")]
+    Unreadable(String),
+    #[error("the key {0} changes nothing on the screen")]
+    NoEffect(Key),
+    #[error(transparent)]
+    Instruction(#[from] InvalidInput),
+}
+
+pub(super) struct Learner {
+    shell: Shell,
+    session: SandboxBackend,
+    screen: Buffer,
+}
+
+impl Learner {
+    /// Opens a console at the course's current question.
+    pub(super) fn new(course: &Course) -> Self {
+        let mut session = SandboxBackend::new(course.initial());
+        let appearance = Appearance::with_theme(Theme::dark(ColorDepth::TrueColor), false);
+        let mut shell = Shell::new(Arc::new(session.view(0)), appearance);
+        let effects = shell.open_course(course.clone());
+        let mut learner = Self { shell, session, screen: Buffer::empty(SCREEN) };
+        learner.apply(effects);
+        learner
+    }
+
+    fn apply(&mut self, effects: Vec<Effect>) {
+        for effect in effects {
+            if let Effect::Session(command) = effect {
+                self.session.command(command);
+            }
+        }
+        self.shell.on_view(Arc::new(self.session.view(0)));
+        self.shell.draw(&mut self.screen);
+    }
+
+    pub(super) fn enter(&mut self, line: &str) {
+        let effects = self.shell.run_line(line);
+        self.apply(effects);
+    }
+
+    fn press(&mut self, key: Key) -> Result<(), Obstacle> {
+        let before = self.screen.clone();
+        let effects = self.shell.on_key(key);
+        self.apply(effects);
+        if self.screen == before { Err(Obstacle::NoEffect(key)) } else { Ok(()) }
+    }
+
+    fn press_until(&mut self, key: Key, row: &EvidenceRow) -> Result<(), Obstacle> {
+        for _ in 0..PRESSES_MAX {
+            self.press(key)?;
+            if self.is_drawn(row) {
+                return Ok(());
+            }
+        }
+        Err(Obstacle::MissingRow(row.clone()))
+    }
+
+    /// Plays the instructions in a paragraph. Each must stay on the screen until it is done.
+    pub(super) fn follow(&mut self, paragraph: &str) -> Result<(), Obstacle> {
+        for instruction in instructions(paragraph)? {
+            for input in &instruction.inputs {
+                self.can_read(instruction.sentence)?;
+                match input {
+                    Input::Repeat(key, n) => (0..*n).try_for_each(|_| self.press(*key))?,
+                    Input::Until(key, row) => self.press_until(*key, row)?,
+                    Input::Command(line) => self.enter(line),
+                }
+            }
+            self.can_read(instruction.sentence)?;
+            self.sees(&instruction.promised)?;
+        }
+        Ok(())
+    }
+
+    pub(super) fn is_at(&self, n_operations: usize, digest: u64) -> Result<(), Obstacle> {
+        let state = (self.session.position().index, self.session.target().scheduler().digest());
+        if state == (n_operations, digest) { Ok(()) } else { Err(Obstacle::OtherState) }
+    }
+
+    fn is_drawn(&self, row: &EvidenceRow) -> bool {
+        self.shell.panes_area().rows().any(|area| row.matches(&text::drawn(&self.screen, area)))
+    }
+
+    pub(super) fn sees(&self, rows: &[EvidenceRow]) -> Result<(), Obstacle> {
+        rows.iter()
+            .find(|row| !self.is_drawn(row))
+            .map_or(Ok(()), |row| Err(Obstacle::MissingRow(row.clone())))
+    }
+
+    pub(super) fn cannot_see(&self, rows: &[EvidenceRow]) -> Result<(), Obstacle> {
+        rows.iter()
+            .find(|row| self.is_drawn(row))
+            .map_or(Ok(()), |row| Err(Obstacle::NotCovered(row.clone())))
+    }
+
+    /// Returns the text above the panes as one line.
+    fn lesson_text(&self) -> String {
+        let area = Rect { height: self.shell.panes_area().y, ..SCREEN }.inner(Margin::new(1, 0));
+        text::drawn(&self.screen, area).split_whitespace().collect::<Vec<_>>().join(" ")
+    }
+
+    pub(super) fn can_read(&self, text: &str) -> Result<(), Obstacle> {
+        // A line can also end inside a word.
+        let letters = |text: &str| text.replace(char::is_whitespace, "");
+        let is_drawn = letters(&self.lesson_text()).contains(&letters(text));
+        if is_drawn { Ok(()) } else { Err(Obstacle::Unreadable(text.to_owned())) }
+    }
+
+    /// Returns the text that follows an incorrect answer.
+    pub(super) fn feedback(&self) -> String {
+        self.lesson_text().rsplit_once("Incorrect: ").unwrap_or_default().1.to_owned()
+    }
+}
