@@ -6,6 +6,7 @@
 use super::Features;
 use super::checker::check;
 use super::plan::{Plan, PlanError, plan};
+use super::quantity_strings::misleading_comparisons;
 use super::syntax::parse;
 use super::syntax::source::{Issue, Source};
 use super::types::Type;
@@ -43,7 +44,8 @@ pub(super) fn compile(
 ) -> Result<Plan, Failure> {
     let parsed = parse(&Source::new(expression)).map_err(Failure::Issues)?;
     let checked = check(&parsed.root, &parsed.positions, declared).map_err(Failure::Issues)?;
-    let issues = validate(&parsed.root, &checked, &parsed.positions);
+    let mut issues = validate(&parsed.root, &checked, &parsed.positions);
+    issues.extend(misleading_comparisons(&parsed.root, &checked, &parsed.positions, declared));
     if !issues.is_empty() {
         return Err(Failure::Issues(issues));
     }

@@ -8,13 +8,22 @@ use super::plan::{
     Attribute, Base, Call, Fold, Node, Plan, PlannedEntry, Qualifier, QualifierKey, Slot, can_select, invoke,
 };
 use super::stack::with_stack;
+use super::surcharge::surcharge;
 use super::text::{go_type, go_value};
 use super::value::{Fatal, Fault, Outcome, Value};
 use super::variables::Data;
 
+/// What an evaluation may cost.
+#[derive(Clone, Copy)]
+pub(super) struct Budget {
+    pub(super) limit: u64,
+    /// Whether calls also pay their [`surcharge`].
+    pub(super) has_surcharges: bool,
+}
+
 /// Evaluates a plan and returns the result and its cost.
-pub(super) fn evaluate(plan: &Plan, globals: &[(&str, Data)], limit: u64) -> (Outcome, u64) {
-    let mut evaluator = Evaluator { plan, globals, slots: vec![None; plan.inits.len()], cost: 0, limit };
+pub(super) fn evaluate(plan: &Plan, globals: &[(&str, Data)], budget: Budget) -> (Outcome, u64) {
+    let mut evaluator = Evaluator { plan, globals, slots: vec![None; plan.inits.len()], cost: 0, budget };
     let outcome = evaluator.eval(&plan.root);
     (outcome, evaluator.cost)
 }
@@ -24,13 +33,13 @@ struct Evaluator<'p> {
     globals: &'p [(&'p str, Data)],
     slots: Vec<Option<Outcome>>,
     cost: u64,
-    limit: u64,
+    budget: Budget,
 }
 
 impl Evaluator<'_> {
     fn charge(&mut self, cost: u64) -> Result<(), Fault> {
         self.cost = self.cost.saturating_add(cost);
-        if self.cost > self.limit { Err(Fault::Fatal(Fatal::CostLimit)) } else { Ok(()) }
+        if self.cost > self.budget.limit { Err(Fault::Fatal(Fatal::CostLimit)) } else { Ok(()) }
     }
 
     fn eval(&mut self, node: &Node) -> Outcome {
@@ -170,6 +179,9 @@ impl Evaluator<'_> {
         // The cost of a call is computed from its arguments, even if one of them has failed.
         if cost::is_too_large(&call.function, &args) {
             return Err(Fault::Fatal(Fatal::CostLimit));
+        }
+        if self.budget.has_surcharges {
+            self.charge(surcharge(call, &args, self.budget.limit))?;
         }
         let outcome = match fault {
             Some(fault) => Err(fault),

@@ -3,17 +3,43 @@
 use std::fmt;
 
 use super::compile::{Failure, compile};
-use super::eval::evaluate;
+use super::eval::{Budget, evaluate};
 use super::plan::Plan;
+use super::quantity_strings::COMPARED_AS_STRINGS;
 use super::types::Type;
 use super::value::{Fault, Value};
 use super::variables::{Data, Declarations};
 
 /// The cost limit of one evaluation. It is lower than that of a device selector, because an expression is evaluated
 /// for every node.
-const MAX_COST: u64 = 100_000;
+const BUDGET: Budget = Budget { limit: 100_000, has_surcharges: true };
 /// Number of characters of the expression that an error quotes.
 const QUOTED_CHARS: usize = 20;
+/// The conversions that resolve type errors, by parts of their messages. The first match applies.
+const CONVERSIONS: &[(&[&str], &str)] = &[
+    (
+        &["(kubernetes.Quantity, kubernetes.Quantity)"],
+        "Quantities have methods in place of operators: isGreaterThan, isLessThan, add and sub.",
+    ),
+    (
+        &["(int, kubernetes.Quantity)", "(kubernetes.Quantity, int)", "int, not kubernetes.Quantity"],
+        "Convert the quantity: quantity('16Gi').asInteger(). One CPU is 1000 milliCPU.",
+    ),
+    (
+        &["(string, int)", "(int, string)", "(string, double)", "(double, string)", "int, not string"],
+        "Quantities are strings: convert one with quantity(x).asInteger() or quantity(x).asApproximateFloat(), and \
+         other digits with int(x).",
+    ),
+    (
+        &["kubernetes.Quantity", COMPARED_AS_STRINGS],
+        "Convert both sides: quantity(x).isGreaterThan(quantity('16Gi')), or quantity(x) == quantity('16Gi').",
+    ),
+    (
+        &["(int, double)", "(double, int)"],
+        "Convert the integer: double(x) * 0.8. Or use only integers: x * 8 / 10.",
+    ),
+    (&["int, not double"], "Convert the result: int(x)."),
+];
 
 /// The type that an expression must have.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -75,7 +101,7 @@ impl Expression {
     }
 
     fn evaluate(&self, variables: &[(&str, Data)]) -> Result<Value, RuntimeError> {
-        evaluate(&self.0, variables, MAX_COST).0.map_err(RuntimeError)
+        evaluate(&self.0, variables, BUDGET).0.map_err(RuntimeError)
     }
 }
 
@@ -105,11 +131,19 @@ impl ExpressionError {
     pub fn message(&self) -> &str {
         &self.message
     }
+
+    /// Returns sentences that suggest a conversion, if one can resolve the error.
+    pub fn suggestion(&self) -> Option<&'static str> {
+        let applies = |parts: &[&str]| parts.iter().any(|part| self.message.contains(part));
+        CONVERSIONS.iter().find(|(parts, _)| applies(parts)).map(|(_, suggestion)| *suggestion)
+    }
 }
 
 impl fmt::Display for ExpressionError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Some(offset) = self.offset else { return f.write_str(&self.message) };
+        let message =
+            self.suggestion().map_or_else(|| self.message.clone(), |it| format!("{}. {it}", self.message));
+        let Some(offset) = self.offset else { return f.write_str(&message) };
         let before: String = self.text.chars().take(offset).collect();
         if before.contains('\n') {
             write!(f, "line {}, ", before.split('\n').count())?;
@@ -118,9 +152,9 @@ impl fmt::Display for ExpressionError {
         let mut rest = self.text.chars().skip(offset).take_while(|c| *c != '\n');
         let quoted: String = rest.by_ref().take(QUOTED_CHARS).collect();
         match rest.next() {
-            _ if quoted.is_empty() => write!(f, "at the end: {}", self.message),
-            Some(_) => write!(f, "at `{quoted}…`: {}", self.message),
-            None => write!(f, "at `{quoted}`: {}", self.message),
+            _ if quoted.is_empty() => write!(f, "at the end: {message}"),
+            Some(_) => write!(f, "at `{quoted}…`: {message}"),
+            None => write!(f, "at `{quoted}`: {message}"),
         }
     }
 }

@@ -19,9 +19,11 @@ mod functions;
 mod inference;
 mod map;
 mod plan;
+mod quantity_strings;
 mod regex;
 mod semver;
 mod stack;
+mod surcharge;
 mod syntax;
 mod text;
 mod time;
@@ -104,7 +106,8 @@ impl DeviceSelector {
             return (Err(EvalError(EvalReason::Attribute(error.clone()))), 0);
         }
         let variables = [("device", Data(Value::device(device.inner())))];
-        let (outcome, cost) = eval::evaluate(&self.plan, &variables, MAX_COST);
+        let budget = eval::Budget { limit: MAX_COST, has_surcharges: false };
+        let (outcome, cost) = eval::evaluate(&self.plan, &variables, budget);
         let result = match outcome {
             Ok(Value::Bool(matches)) => Ok(matches),
             Ok(other) => Err(Fault::new(text::not_a_bool(&other))),

@@ -6,6 +6,8 @@
 mod classes;
 mod translate;
 
+use regex_syntax::hir::{Class, Hir, HirKind};
+
 use translate::translate;
 
 /// Maximum size of a compiled expression, in bytes.
@@ -68,6 +70,13 @@ impl Regex {
         compiled.map(Self).map_err(|_| Reason::TooLarge.at(pattern))
     }
 
+    /// Returns the length of a pattern, plus its literal bytes and character ranges with repetitions written out.
+    /// Compiling takes time in proportion to this.
+    pub(super) fn expanded_size(pattern: &str) -> u64 {
+        let parsed = translate(pattern).ok().and_then(|it| regex_syntax::parse(&it).ok());
+        parsed.as_ref().map_or(0, expanded_size).saturating_add(pattern.len() as u64)
+    }
+
     pub(super) fn is_match(&self, text: &str) -> bool {
         self.0.is_match(text)
     }
@@ -80,5 +89,16 @@ impl Regex {
     /// Returns all non-overlapping matches.
     pub(super) fn find_all<'t>(&self, text: &'t str) -> impl Iterator<Item = &'t str> {
         self.0.find_iter(text).map(|found| found.as_str())
+    }
+}
+
+fn expanded_size(expression: &Hir) -> u64 {
+    match expression.kind() {
+        HirKind::Literal(literal) => literal.0.len() as u64,
+        HirKind::Class(Class::Unicode(class)) => class.ranges().len() as u64,
+        HirKind::Repetition(it) => {
+            expanded_size(&it.sub).saturating_mul(it.max.unwrap_or(it.min).max(1).into())
+        }
+        other => other.subs().iter().map(expanded_size).fold(1, u64::saturating_add),
     }
 }

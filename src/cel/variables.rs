@@ -17,6 +17,8 @@ pub enum Shape {
     Int,
     /// `string`.
     String,
+    /// A `string` that is a quantity in canonical form. Comparing the order of such strings is an error.
+    Quantity,
     /// `dyn`: any value. Its use is checked only during evaluation.
     Dyn,
     /// A list of elements of this type.
@@ -27,6 +29,15 @@ pub enum Shape {
     Object(&'static str, Vec<(&'static str, Self)>),
 }
 
+impl Shape {
+    fn holds_quantities(&self) -> bool {
+        match self {
+            Self::List(element) | Self::Map(element) => element.holds_quantities(),
+            other => matches!(other, Self::Quantity),
+        }
+    }
+}
+
 type Fields = Vec<(&'static str, Type)>;
 
 /// The variables of an expression, and the object types that they contain.
@@ -34,6 +45,8 @@ type Fields = Vec<(&'static str, Type)>;
 pub struct Declarations {
     variables: Fields,
     objects: BTreeMap<&'static str, Fields>,
+    /// The fields that hold [`Shape::Quantity`], each after the name of its object type.
+    pub(super) quantity_fields: Vec<(&'static str, &'static str)>,
 }
 
 impl Declarations {
@@ -57,6 +70,7 @@ impl Declarations {
         Self {
             variables: vec![("device", device.clone()), (types::DEVICE, Type::Type(Some(device.into())))],
             objects: [(types::DEVICE, fields)].into(),
+            quantity_fields: Vec::new(),
         }
     }
 
@@ -68,11 +82,13 @@ impl Declarations {
         match shape {
             Shape::Bool => Type::Bool,
             Shape::Int => Type::Int,
-            Shape::String => Type::String,
+            Shape::String | Shape::Quantity => Type::String,
             Shape::Dyn => Type::Dyn,
             Shape::List(element) => Type::list(self.declare(element)),
             Shape::Map(value) => Type::map(Type::String, self.declare(value)),
             Shape::Object(name, fields) => {
+                let quantities = fields.iter().filter(|(_, shape)| shape.holds_quantities());
+                self.quantity_fields.extend(quantities.map(|(field, _)| (*name, *field)));
                 let fields = self.declare_all(fields);
                 self.objects.insert(name, fields);
                 Type::Struct(name)
@@ -90,6 +106,17 @@ impl Declarations {
             _ => return self.variables.iter().find(|(other, _)| *other == name).map(|(_, ty)| ty.clone()),
         };
         Some(Type::Type(Some(named.into())))
+    }
+
+    /// Returns the names that can follow a path such as `["node", "spec"]`. The variables follow the empty path.
+    pub fn names_after(&self, path: &[&str]) -> Vec<&'static str> {
+        let fields = path.iter().try_fold(self.variables.as_slice(), |fields, name| {
+            let (_, Type::Struct(object)) = fields.iter().find(|(field, _)| field == name)? else {
+                return None;
+            };
+            self.fields(object)
+        });
+        fields.unwrap_or_default().iter().map(|(name, _)| *name).collect()
     }
 
     /// Returns the fields of a declared object type.

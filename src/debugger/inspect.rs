@@ -27,7 +27,7 @@ pub enum Inspect {
     Pair(NamespacedName, Str),
     /// An object and its related objects.
     Object(Kind, NamespacedName),
-    /// The plugin calls of the displayed cycle. Requires a history.
+    /// The plugin calls of the displayed cycle, which require a history, and the scheduler's internal structures.
     Calls,
 }
 
@@ -127,6 +127,11 @@ impl Inspector {
     /// Discards the result, because the same position now has another state.
     pub fn invalidate(&mut self) {
         self.inspected = None;
+    }
+
+    /// Returns whether the query asks for [`Scheduler::internals`]. Unlike a result, they also follow a running session.
+    pub fn needs_internals(&self) -> bool {
+        self.query == Some(Inspect::Calls)
     }
 
     /// Removes the query, so that no later step repeats it.

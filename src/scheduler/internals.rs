@@ -25,8 +25,6 @@ pub struct Internals {
     pub nodes: NodeStores,
     /// The heaps of the queue, and the in-flight pods and events.
     pub queue: QueueInternals,
-    /// The profiles with their plugins.
-    pub profiles: Profiles,
     /// The index in the snapshot at which the next search starts (`nextStartNodeIndex`).
     pub next_start_index: usize,
     /// The size of a search of all nodes, with the profile of the newest cycle.

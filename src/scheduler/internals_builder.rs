@@ -9,7 +9,7 @@ use schedscope_api::{NamespacedName, Object, Time};
 
 use super::Scheduler;
 use super::internals::{
-    HandledEvent, Heap, HeapName, InFlightEntry, Internals, LISTED_MAX, NodeStores, Profiles, QueueEntry,
+    HandledEvent, Heap, HeapName, InFlightEntry, Internals, LISTED_MAX, NodeStores, QueueEntry,
     QueueInternals, QueueSizes, StepStart, WatchAction,
 };
 
@@ -27,8 +27,9 @@ impl Scheduler {
         };
     }
 
-    /// Returns the internal state, given the contents of the queue.
-    pub(super) fn internals(&self, pending: &PendingPods) -> Internals {
+    /// Returns the internal state. While the result exists, the scheduler must copy the parts of its cache and snapshot
+    /// that it changes, so request it only to show it.
+    pub fn internals(&self) -> Internals {
         let snapshot = self.used_snapshot().cloned().unwrap_or_default();
         let nodes = NodeStores::new(&self.shared.objects, &self.cache, snapshot);
         let profile = self.newest_trace().and_then(|trace| self.shared.profile(&trace.profile));
@@ -38,8 +39,7 @@ impl Scheduler {
         Internals {
             sampling: self.node_sampling(framework, n_nodes),
             nodes,
-            queue: self.queue_internals(pending),
-            profiles: Profiles::new(&self.shared.profiles, &self.options),
+            queue: self.queue_internals(&self.queue.pending_pods(self.shared.now)),
             next_start_index: self.next_start_node_index,
             watch_events: self.log.watch_events.iter().cloned().collect(),
             step_start: self.log.step_start,

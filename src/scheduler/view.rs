@@ -13,7 +13,7 @@ use crate::framework::{ClusterEvent, NodeInfo};
 use schedscope_api::objects::{Pod, PodDisruptionBudget, PodGroup, ResourceClaim};
 use schedscope_api::{Duration, Kind, NamespacedName, SharedMap, Str, Time};
 
-use super::internals::Internals;
+use super::internals::Profiles;
 use super::pod_group_trace::GroupTrace;
 use super::pod_log::PodLog;
 use super::pod_names::PodNames;
@@ -277,8 +277,8 @@ pub struct View {
     pub pod_groups: Vec<Arc<PodGroup>>,
     /// A bounded history of moves between queues, oldest first.
     pub moves: Arc<VecDeque<QueueMoveRecord>>,
-    /// The cache, the snapshot, the heaps of the queue and the profiles.
-    pub internals: Arc<Internals>,
+    /// The profiles with their plugins.
+    pub profiles: Profiles,
     /// Number of entries dropped from `history`, `events` and `moves` to stay within their limits.
     pub n_dropped: u64,
 }

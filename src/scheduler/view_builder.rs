@@ -11,6 +11,7 @@ use schedscope_api::{NamespacedName, Str, Time, Uid};
 
 use super::Scheduler;
 use super::cycle::BindingStage;
+use super::internals::Profiles;
 use super::plugin_view;
 use super::pod_group_trace::GroupTrace;
 use super::trace::{CycleTrace, Phase};
@@ -96,7 +97,7 @@ impl Scheduler {
             pdbs: self.shared.objects.pod_disruption_budgets.values().map(Arc::clone).collect(),
             pod_groups: self.shared.objects.pod_groups.values().map(Arc::clone).collect(),
             moves: Arc::clone(&self.log.moves),
-            internals: Arc::new(self.internals(&pending)),
+            profiles: Profiles::new(&self.shared.profiles, &self.options),
             n_dropped: self.log.n_dropped,
         }
     }

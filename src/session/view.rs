@@ -23,6 +23,7 @@ use schedscope_sandbox::controllers::RunningControllers;
 use schedscope_sandbox::controllers::manager::ControllersView;
 use schedscope_sandbox::faults::FaultsView;
 use schedscope_scheduler::config::Rule;
+use schedscope_scheduler::internals::Internals;
 use schedscope_scheduler::view::View;
 
 use crate::causes::Diagnoser;
@@ -94,6 +95,8 @@ pub struct SessionView {
     pub latency: Option<Arc<LatencyView>>,
     /// The result of the latest inspection.
     pub inspected: Option<Arc<Inspected>>,
+    /// The scheduler's internal structures, while the inspector may be showing them.
+    pub internals: Option<Arc<Internals>>,
     /// Finds the causes for Pending pods. While the session runs, its state is up to a second older than the view.
     pub diagnoser: Option<Arc<Diagnoser>>,
     /// Reads what is not watched. Set while `live` shows the present; a console cannot make `serve` list its cluster.
@@ -142,6 +145,7 @@ impl SessionView {
             rules: Vec::new(),
             latency: None,
             inspected: None,
+            internals: None,
             diagnoser: None,
             fetcher: None,
             comparison: None,

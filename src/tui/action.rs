@@ -169,7 +169,7 @@ macro_rules! actions {
 actions! {
     StepCycle "cycle" [Stepper] hint 2 "cycle" "Finish the current scheduling cycle, or run the next one";
     StepPhase "phase" [Stepper] hint 4 "phase" "Run the next phase of the scheduling cycle";
-    StepInto "into" [Cycle Inspector] hint 6 "calls" "Step into the last phase, one plugin call at a time";
+    StepInto "into" [Queues Cycle Matrix Inspector] hint 6 "calls" "Step into the last phase, one plugin call at a time";
     BackCycle "back cycle" [Stepper] hint 7 "back" "Step back to the start of the current or last cycle";
     BackPhase "back phase" [Stepper] "Step back one phase";
     ToggleRun "toggle-run" [Stepper] hint 5 "run" "Run or pause";

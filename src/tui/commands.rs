@@ -67,6 +67,7 @@ enum Arg {
     File,
     Weight,
     Rule,
+    RuleField,
     Marker,
     Change,
     Fault,

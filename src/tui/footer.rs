@@ -191,6 +191,12 @@ fn applies(action: Action, footer: &Footer<'_>, cx: &ChromeCx<'_>) -> bool {
         Action::Open => footer.overlay_hints.is_none() && footer.selected.is_some(),
         Action::Back => footer.can_escape || footer.can_return_to_cluster,
         Action::StepCycle | Action::StepPhase if footer.steps_selected_pod => can_control && is_pending,
+        // In the other panes, this hint would displace that for stepping back.
+        Action::StepInto
+            if !footer.contexts.iter().any(|it| matches!(it, Context::Cycle | Context::Inspector)) =>
+        {
+            false
+        }
         Action::BackCycle => can_control && view.scheduler.cycle.is_some(),
         Action::AdvanceToTimeout => can_control && view.next_timeout.is_some() && !is_live,
         Action::NextMarker => can_control && has_marker_ahead(view),

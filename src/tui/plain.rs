@@ -160,6 +160,8 @@ impl Plain {
     async fn handle_line(&mut self, line: &str) -> Result<Option<ExitReason>, TuiError> {
         let n_opened = self.shell.n_details_opened();
         let selected = self.shell.selected().cloned();
+        let is_command = !matches!(self.shell.expected_input(), Some(ExpectedInput::Text));
+        let words: Vec<&str> = line.trim_start_matches(':').split_whitespace().collect();
         let Some(effects) = self.submit(line)? else { return Ok(None) };
         for effect in effects {
             if let Some(reason) = self.apply_effect(effect).await? {
@@ -168,7 +170,9 @@ impl Plain {
         }
         self.print_updates()?;
         self.print_overlays()?;
-        if self.shell.n_details_opened() > n_opened {
+        if is_command && matches!(words[..], ["show", name, ..] if pane_named(name).is_some()) {
+            self.show(&words[1..])?;
+        } else if self.shell.n_details_opened() > n_opened {
             self.show(&[PaneId::Details.as_str()])?;
         } else if let Some(action) =
             Action::parse(line.trim_start_matches(':')).filter(|action| action.is_pane_action())
@@ -209,6 +213,11 @@ impl Plain {
             (_, ["help" | "h" | "?", query @ ..]) => print(&help(&query.join(" ")))?,
             (_, ["where"]) => print(&status_summary(self.shell.view()))?,
             (_, ["show", "input"]) => return Ok(Some(self.shell.run_line(command))),
+            // The pane is printed once the session has answered its query.
+            (_, ["show", name, ..]) if let Some(id) = pane_named(name) => {
+                self.shell.focus_pane(id);
+                return Ok(Some(self.shell.take_effects()));
+            }
             (_, ["show", rest @ ..]) => self.show(rest)?,
             (_, ["select", kind @ ("pod" | "node"), name]) => {
                 return Ok(Some(self.shell.run_line(&format!("describe {kind} {name}"))));

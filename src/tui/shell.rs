@@ -242,11 +242,14 @@ impl Shell {
         self.model.run_request.set_awaiting_reply(is_awaiting_reply);
     }
 
-    /// Sets whether a job is late or a command is awaiting its reply. This is shown only for large clusters;
-    /// in small ones it would flicker.
+    /// Sets whether a job is late or a command is awaiting its reply. In a small cluster, this is shown only after
+    /// a delay, because it would flicker.
     pub fn set_redraw_pending(&mut self, is_pending: bool) {
-        self.model.is_redraw_pending =
-            is_pending && self.model.jobs().is_some() && self.model.view.failure.is_none();
+        const DELAY: Duration = Duration::from_millis(500);
+        let model = &mut self.model;
+        model.slow_from = is_pending.then(|| model.slow_from.unwrap_or(model.now + DELAY));
+        let is_slow = model.slow_from.is_some_and(|at| at <= model.now || model.jobs().is_some());
+        model.is_redraw_pending = is_slow && model.view.failure.is_none();
     }
 
     /// Enables background jobs. The caller must call [`Shell::take_jobs`] after each frame, run the jobs and
@@ -464,7 +467,7 @@ impl Shell {
     }
 
     /// Ends an input. The calls of a cycle are queried only for the inspector, because each step runs the cycle again.
-    fn take_effects(&mut self) -> Vec<Effect> {
+    pub(crate) fn take_effects(&mut self) -> Vec<Effect> {
         let may_query = self.model.session_role != Some(SessionRole::Observer);
         let is_in_inspector = may_query && self.focused() == PaneId::Inspector;
         let has_changed = mem::replace(&mut self.was_in_inspector, is_in_inspector) != is_in_inspector;

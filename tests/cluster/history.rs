@@ -15,6 +15,7 @@ use schedscope_cluster::extender::HttpTransport;
 use schedscope_cluster::mutation_log::OperatorSettings;
 use schedscope_cluster::read_only::ReadOnlyClient;
 use schedscope_debugger::breakpoints::{Condition, DebugCommand};
+use schedscope_debugger::inspect::Inspect;
 use schedscope_debugger::search::SeekTo;
 use schedscope_recording::{Header, Masking};
 use schedscope_sandbox::edit::Edit;
@@ -25,8 +26,8 @@ use schedscope_scheduler::plugins::registry::in_tree_registry;
 use schedscope_session::flight::{AutosaveSettings, FlightRecorder, FlightSettings, RecordingFormat};
 use schedscope_session::live::{Headless, LiveSetup, SessionThread, WriteAccess, spawn};
 use schedscope_session::{
-    BackTo, Command, ForkView, LiveCommand, NavigateCommand, RecordCommand, RecordTo, RunCommand, RunState,
-    SessionHandle, SessionView,
+    AnalysisCommand, BackTo, Command, ForkView, LiveCommand, NavigateCommand, RecordCommand, RecordTo,
+    RunCommand, RunState, SessionHandle, SessionView,
 };
 
 use super::harness::{ControlPlane, Options};
@@ -135,8 +136,16 @@ fn editing_a_fork_does_not_change_the_live_cluster() {
     session.send(RunCommand::StepCycle);
     session.send(NavigateCommand::Seek(SeekTo::Position(0)));
     until(&session, "the beginning", |view| view.scheduler.counts.cycles == 0 && view.fork_view.is_some());
+    assert!(past.internals.is_none());
+    session.send(AnalysisCommand::Inspect(Inspect::Calls));
+    until(&session, "the inspector has the past", |view| {
+        view.internals.is_some() && view.fork_view.is_some()
+    });
     session.send(NavigateCommand::ToEnd);
-    until(&session, "the live cluster", |view| view.fork_view.is_none() && view.scheduler.counts.cycles >= 3);
+    let live = until(&session, "the live cluster", |view| {
+        view.fork_view.is_none() && view.scheduler.counts.cycles >= 3
+    });
+    assert!(live.internals.is_some(), "the inspector is still open");
 
     session.send(NavigateCommand::Fork);
     until(&session, "the fork", |view| view.fork_view == Some(ForkView::Fork));

@@ -68,7 +68,7 @@ fn prompts_and_results_are_printed_in_full() {
 #[test]
 fn opened_page_is_printed() {
     let (printed, _) = plain(&["sandbox"], &["show inspector", "explain db/redis-1", "explain db/redis-1"]);
-    assert!(printed.contains("API, cache, snapshot"), "{printed}");
+    assert!(printed.contains("API, cache, snapshot") && printed.contains("next pop"), "{printed}");
     assert_eq!(printed.matches("pod db/redis-1, every plugin, each node").count(), 2, "{printed}");
 }
 

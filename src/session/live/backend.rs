@@ -462,6 +462,12 @@ impl Backend for LiveBackend {
 
     fn execute(&mut self, command: Command) -> Result<Reply, CommandError> {
         use NavigateCommand::{ToBranch, ToEnd};
+        // A query outlasts the history or fork in which it was made, because its pane stays open.
+        match &command {
+            Command::Analyze(AnalysisCommand::Inspect(query)) => self.inspector.set_query(query.clone()),
+            Command::Analyze(AnalysisCommand::StopInspecting) => self.inspector.clear(),
+            _ => {}
+        }
         match (command, self.displayed()) {
             (Command::Live(command), _) => self.control(command),
             (Command::LoadPreset(_) | Command::CancelJob(_) | Command::Quit, _) => {
@@ -500,14 +506,10 @@ impl Backend for LiveBackend {
             ) => self.record(command),
             (Command::Run(command), Displayed::Cluster) => self.stepping.execute(&mut self.engine, command),
             (Command::Edit(edit), Displayed::Cluster) => self.edit(&edit),
-            (Command::Analyze(AnalysisCommand::Inspect(query)), Displayed::Cluster) => {
-                self.inspector.set_query(query);
-                Ok(Reply::Done)
-            }
-            (Command::Analyze(AnalysisCommand::StopInspecting), Displayed::Cluster) => {
-                self.inspector.clear();
-                Ok(Reply::Done)
-            }
+            (
+                Command::Analyze(AnalysisCommand::Inspect(_) | AnalysisCommand::StopInspecting),
+                Displayed::Cluster,
+            ) => Ok(Reply::Done),
 
             // An analysis runs on a fork, in which a predicted binding has been made.
             (Command::Analyze(AnalysisCommand::Fix(query)), Displayed::Cluster) => {
@@ -718,7 +720,11 @@ impl Backend for LiveBackend {
     fn view(&mut self, n_processed: u64) -> SessionView {
         let scheduler = self.engine.scheduler();
         self.stepping.breakpoints.update_watches(scheduler);
-        let inspected = self.inspector.view(scheduler, None, None, &self.job);
+        let history_view = self.history_view();
+        let is_shown = history_view.as_ref().is_none_or(|history| history.shown.is_none());
+        let inspected = is_shown.then(|| self.inspector.view(scheduler, None, None, &self.job)).flatten();
+        // An attached console without control can open the inspector, but cannot send a query.
+        let needs_internals = is_shown && (self.inspector.needs_internals() || self.headless.is_some());
         let now = now();
         let supplement = self.fetcher.as_ref().and_then(|fetcher| fetcher.last_supplement());
         let diagnoser =
@@ -746,12 +752,13 @@ impl Backend for LiveBackend {
                 .collect(),
             latency: self.latencies.as_ref().map(|latencies| Arc::new(latencies.view())),
             inspected,
+            internals: needs_internals.then(|| Arc::new(scheduler.internals())),
             diagnoser,
             fetcher: self.fetcher.clone(),
             notice: self.notices.latest().cloned(),
             ..SessionView::new(self.target.context.as_str().into(), Arc::new(self.scheduler_view()))
         };
-        match self.history_view() {
+        match history_view {
             Some(history) => history.merge_into(view),
             None => view,
         }

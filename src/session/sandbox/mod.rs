@@ -606,6 +606,7 @@ impl Backend for SandboxBackend {
             faults: target.sandbox().map(Sandbox::faults).unwrap_or_default(),
             latency: self.latencies.as_ref().map(|latencies| Arc::new(latencies.view())),
             inspected,
+            internals: self.inspector.needs_internals().then(|| Arc::new(target.scheduler().internals())),
             comparison: self.comparison().cloned(),
             analysis: self.analysis().cloned(),
             what_if,

@@ -61,6 +61,53 @@ fn failed_evaluation_or_score_out_of_range_ends_the_cycle_with_an_error() {
 }
 
 #[test]
+fn compiling_patterns_and_comparing_objects_count_against_the_cost_limit() {
+    let exceeds_limit = |n: usize, body: &str| {
+        let sandbox = scheduled_with(&format!("filter Mine lists.range({n}).all(a, {body})"), "");
+        let is_exceeded = events(&sandbox).concat().contains("cost limit exceeded");
+        assert_eq!(node_of(&sandbox, "web").is_empty(), is_exceeded, "{body}: {:?}", events(&sandbox));
+        is_exceeded
+    };
+    for body in [
+        "!node.metadata.name.matches('x' + string(a))",
+        "node.metadata.name.find('x' + string(a)) == ''",
+        "node.pods == node.pods",
+        "!(pod in node.pods)",
+        "sets.contains([pod], [pod])",
+    ] {
+        assert_eq!([100, 1000].map(|n| exceeds_limit(n, body)), [false, true], "{body}");
+    }
+    assert!(exceeds_limit(1, r"!node.metadata.name.matches('\\pL{200}' + string(a))"));
+    assert!(!exceeds_limit(1000, "!node.metadata.name.matches('^x[0-9]+$') && node.metadata.name != 'x'"));
+}
+
+#[test]
+fn mistake_with_numbers_is_rejected_with_a_conversion_that_works() {
+    let error = |arguments: &str| cluster("").edit(&rule(arguments)).err().map(|error| error.to_string());
+    let (cpu, request) = ("node.status.allocatable.cpu", "pod.spec.containers[0].resources.requests['cpu']");
+    // Each corrected expression is false for `big`.
+    for (mistake, suggestion, corrected) in [
+        ("'8' > CPU", "isGreaterThan", "quantity('8').isGreaterThan(quantity(CPU))"),
+        ("CPU < REQUEST", "as strings", "quantity(CPU).sub(4).isLessThan(quantity(REQUEST))"),
+        ("CPU == '4000m'", "== quantity(", "quantity(CPU) == quantity('4000m')"),
+        ("CPU < 8", "asInteger", "quantity(CPU).asInteger() < 8"),
+        ("quantity(CPU) < quantity('8')", "isLessThan", "quantity(CPU).isLessThan(quantity('8'))"),
+        ("size(node.pods) >= quantity('1')", "asInteger", "size(node.pods) >= quantity('1').asInteger()"),
+        ("size(node.pods) * 0.8 > 0.5", "double(x)", "double(size(node.pods)) * 0.8 > 0.5"),
+    ] {
+        let filter =
+            |text: &str| format!("filter Mine {}", text.replace("CPU", cpu).replace("REQUEST", request));
+        let message = error(&filter(mistake)).expect(mistake);
+        assert!(message.contains(suggestion), "{mistake}: {message}");
+        assert_eq!(node_of(&scheduled_with(&filter(corrected), ""), "web"), "small", "{corrected}");
+    }
+    assert_eq!(
+        error("filter Mine node.metadata.name > 'm' && pod.metadata.creationTimestamp > '2020-01'"),
+        None
+    );
+}
+
+#[test]
 fn preemption_helps_only_against_a_rule_that_reads_the_pods_of_the_node() {
     let spec = ", priority: 10, nodeSelector: {kubernetes.io/hostname: small}";
     for expression in ["node.pods.all(p, p.metadata.name != 'db')", "dyn(node).requested.milliCPU == 0"] {

@@ -51,6 +51,8 @@ pub struct Candidate {
     pub action: Option<Action>,
     /// Whether the line can run without further input.
     pub is_complete: bool,
+    /// Whether more can follow without a space, as after a directory, a field or a setting such as `cpu=`.
+    pub(crate) continues: bool,
     /// What the command requires to have an effect.
     pub(crate) requirement: Option<Requirement>,
 }
@@ -64,6 +66,7 @@ pub(crate) fn command_names() -> impl Iterator<Item = Candidate> {
         action: Action::parse(info.name),
         is_complete: info.arguments.is_empty()
             || info.arguments.starts_with('[') && info.arguments.ends_with(']'),
+        continues: false,
         requirement: info.requirement,
     });
     let actions =
@@ -107,6 +110,7 @@ fn complete_argument(info: &CommandInfo, rest: &str, cx: &CommandCx<'_>) -> Vec<
         ("delete" | "describe" | "edit", ["node"]) | ("fault", [_]) => Some(Arg::Node),
         ("describe", ["plugin"]) => Some(Arg::Plugin),
         ("edit", ["rule"]) => Some(Arg::Rule),
+        ("rule", ["filter" | "score", _, ..]) => Some(Arg::RuleField),
         ("edit", [_]) => Some(Arg::Editable),
         ("break" | "watch", _) | ("run" | "back", ["to", ..]) => Some(Arg::Condition),
         ("whatif", ["drain" | "remove" | "cordon" | "uncordon" | "taint" | "label" | "down" | "up"]) => {
@@ -138,6 +142,9 @@ fn complete_argument(info: &CommandInfo, rest: &str, cx: &CommandCx<'_>) -> Vec<
         .map(|(_, word)| Candidate {
             line: format!("{prefix} {word}"),
             action: Action::parse(&format!("{prefix} {word}")),
+            continues: kind == Arg::RuleField
+                || word.ends_with('/')
+                || word.strip_suffix('=').is_some_and(|rest| rest.ends_with(char::is_alphabetic)),
             is_complete: match (kind, n_previous) {
                 (Arg::Editable, 0) => matches!(word.as_str(), "config" | "workload"),
                 (Arg::Rule, _) => matches!(previous, "delete" | "rule"),
@@ -170,8 +177,11 @@ fn complete_fault(typed: &str) -> Vec<Candidate> {
 
 /// Returns whether the completions of an argument are templates for the user to fill in.
 const fn is_template(kind: Arg) -> bool {
-    use Arg::{Change, Condition, Kind, Label, NodeSetting, PodSetting, Taint, Workload};
-    matches!(kind, Kind | Taint | Label | PodSetting | NodeSetting | Workload | Condition | Change)
+    use Arg::{Change, Condition, Kind, Label, NodeSetting, PodSetting, RuleField, Taint, Workload};
+    matches!(
+        kind,
+        Kind | Taint | Label | PodSetting | NodeSetting | Workload | Condition | Change | RuleField
+    )
 }
 
 fn words(info: &CommandInfo, kind: Arg, previous: &[&str], typed: &str, cx: &CommandCx<'_>) -> Vec<String> {
@@ -217,6 +227,7 @@ fn words(info: &CommandInfo, kind: Arg, previous: &[&str], typed: &str, cx: &Com
         Arg::Condition => condition_words(previous, typed, cx),
         Arg::File => paths(typed),
         Arg::Rule => cx.view.rules.iter().map(|rule| rule.name.clone()).collect(),
+        Arg::RuleField => super::rule::fields(typed),
         Arg::Weight => owned(&["1", "2", "5", "10"]),
         Arg::Marker => {
             let markers = cx.view.timeline.marks.iter().filter(|mark| !mark.is_note);

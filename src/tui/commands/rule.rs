@@ -15,8 +15,6 @@ A rule is a plugin written as a CEL expression over pod and node:
 
 :rule filter SsdOnly node.metadata.labels[?'disk'].orValue('') == 'ssd'
 :rule score Emptiest 100 - size(node.pods)";
-const QUANTITY_HINT: &str =
-    "\n\nQuantities are strings: use quantity(), or a number such as node.allocatable.milliCPU.";
 /// Number of characters that an error shows before its position, and from it on.
 const EXCERPT: (usize, usize) = (36, 22);
 
@@ -33,18 +31,25 @@ pub(super) fn rule(call: &Invocation<'_>) -> ParseResult {
             Err(RuleError::InvalidName) => return Err(CommandLineError::InvalidRuleName(rule.name.clone())),
             Err(RuleError::Expression(error)) => {
                 let excerpt = error.offset().map(|offset| excerpt(&rule.expression, offset));
-                let is_about_quantity =
-                    ["(string, int)", "(int, string)"].iter().any(|it| error.message().contains(it));
-                let hint = if is_about_quantity { QUANTITY_HINT } else { "" };
+                let hint = error.suggestion().map(|it| format!("\n\n{it}")).unwrap_or_default();
                 return Err(CommandLineError::InvalidExpression {
                     message: error.message().to_owned(),
-                    excerpt: excerpt.unwrap_or_default() + hint,
+                    excerpt: excerpt.unwrap_or_default() + &hint,
                 });
             }
             _ => {}
         }
     }
     session(Edit::Rule(change))
+}
+
+/// Completes the field at the end of a word of an expression, such as `size(node.po`.
+pub(super) fn fields(word: &str) -> Vec<String> {
+    let stem = word.trim_end_matches(char::is_alphanumeric);
+    let path = stem.rsplit(|it: char| !it.is_alphanumeric() && it != '.').next().unwrap_or_default();
+    let path: Vec<&str> = path.split_terminator('.').collect();
+    let fields = if path.is_empty() { Vec::new() } else { RulePlugin::fields(&path) };
+    fields.into_iter().map(|field| format!("{stem}{field}")).collect()
 }
 
 /// Returns lines to append to a message: a part of the expression that fits a dialog, and a caret under `offset`.

@@ -315,6 +315,8 @@ impl PlaybackPoint<'_> {
         SessionView {
             position: Position { index, end: index, ..view.position },
             timeline,
+            // The keys of an export can open the inspector, but there is no session to query.
+            internals: Some(Arc::new(scheduler.internals())),
             is_observed: self.outline.header.observed,
             run_state,
             speed,

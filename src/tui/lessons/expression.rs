@@ -8,6 +8,7 @@ use std::sync::Arc;
 use schedscope_api::{NamespacedName, ObjectStore, Time};
 use schedscope_debugger::breakpoints::{ComparisonText, Relation};
 use schedscope_debugger::calls::{CallLog, CallsError};
+use schedscope_scheduler::internals::Internals;
 use schedscope_scheduler::trace::CycleTrace;
 use schedscope_scheduler::view::View;
 
@@ -21,6 +22,8 @@ pub struct LessonState {
     pub start: Time,
     /// The scheduler view.
     pub view: Arc<View>,
+    /// The scheduler's internal structures.
+    pub internals: Internals,
     /// The objects in the sandbox API.
     pub objects: ObjectStore,
     /// The traces of all scheduling cycles so far, oldest first.

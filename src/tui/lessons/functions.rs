@@ -399,7 +399,7 @@ functions! {
         Ok(names(state.call_log()?.counts().writers(entry(state, args)?.0).map(|method| method.to_string())))
     };
     "copied-nodes" () Snapshot "the nodes that the last Pop copied to the snapshot, among the 50 that changed last" => |state, _| {
-        Ok(names(internals::copied_nodes(&state.view).map(ToString::to_string)))
+        Ok(names(internals::copied_nodes(&state.internals).map(ToString::to_string)))
     };
     "requested" ("NODE") NodePods "the requested CPU in the node's NodeInfo" => |state, args| {
         let node = argument(args, 0)?;
@@ -407,7 +407,7 @@ functions! {
         Ok(Answer::Name(amount::cpu(info.requested().milli_cpu)))
     };
     "updated" () WatchEvent "which of cache and queue the last watch event updated" => |state, _| {
-        let event = state.view.internals.watch_events.last();
+        let event = state.internals.watch_events.last();
         let is_in_cache = event.is_some_and(|it| it.generation.is_some());
         let is_in_queue = event.is_some_and(|it| it.is_queued_pod || it.queue_before != it.queue_after);
         let updated = [("cache", is_in_cache), ("queue", is_in_queue)].into_iter().filter(|(_, is_updated)| *is_updated);
@@ -420,7 +420,7 @@ functions! {
         Ok(Answer::Time(queued(state, args)?.1.info.timestamp.saturating_since(state.start)))
     };
     "next-pop" () Heaps "the pod that the next Pop takes without waiting, or none" => |state, _| {
-        let next = state.view.internals.queue.next_pop();
+        let next = state.internals.queue.next_pop();
         Ok(Answer::name_or_none(next.map(|(_, entry)| Answer::pod(entry.info.pod().key()))))
     };
     "points" ("PLUGIN") CallOrder "the extension points at which the profile of the last cycle calls the plugin" => |state, args| {
@@ -437,7 +437,7 @@ fn entry(state: &LessonState, args: &[String]) -> Result<(TypeId, StateDescripti
 
 fn queued<'a>(state: &'a LessonState, args: &[String]) -> Result<(HeapName, &'a QueueEntry), EvalError> {
     let key = object_name(argument(args, 0)?);
-    let entry = internals::queued(&state.view).find(|(_, entry)| entry.info.pod().key() == key);
+    let entry = internals::queued(&state.internals).find(|(_, entry)| entry.info.pod().key() == key);
     entry.ok_or_else(|| EvalError::NotFound("queued pod", key.to_string()))
 }
 

@@ -7,7 +7,7 @@ use schedscope_api::{NamespacedName, Str};
 use schedscope_debugger::calls::{ApiRequest, CallLog, CallResult, PluginCall};
 use schedscope_scheduler::framework::StateDescription;
 use schedscope_scheduler::framework::call_observer::Method;
-use schedscope_scheduler::internals::{HeapName, ProfileView, QueueEntry, SnapshotCopy};
+use schedscope_scheduler::internals::{HeapName, Internals, ProfileView, QueueEntry, SnapshotCopy};
 use schedscope_scheduler::trace::Phase;
 use schedscope_scheduler::view::View;
 
@@ -72,17 +72,17 @@ pub(super) fn fields(entry: &StateDescription) -> impl Iterator<Item = (String, 
 }
 
 /// Iterates over the recently changed nodes that the last Pop copied to the snapshot.
-pub(super) fn copied_nodes(view: &View) -> impl Iterator<Item = &Str> {
-    let nodes = &view.internals.nodes;
+pub(super) fn copied_nodes(internals: &Internals) -> impl Iterator<Item = &Str> {
+    let nodes = &internals.nodes;
     nodes.recent().filter(|name| nodes.get(name).copy == Some(SnapshotCopy::Copied))
 }
 
 /// Iterates over the first pods of each structure of the queue.
-pub(super) fn queued(view: &View) -> impl Iterator<Item = (HeapName, &QueueEntry)> {
-    view.internals.queue.heaps.iter().flat_map(|heap| heap.first.iter().map(|entry| (heap.name, entry)))
+pub(super) fn queued(internals: &Internals) -> impl Iterator<Item = (HeapName, &QueueEntry)> {
+    internals.queue.heaps.iter().flat_map(|heap| heap.first.iter().map(|entry| (heap.name, entry)))
 }
 
 /// Returns the profile of the last cycle.
 pub(super) fn profile(view: &View) -> Option<ProfileView> {
-    view.internals.profiles.get(&view.cycle.as_ref()?.profile)
+    view.profiles.get(&view.cycle.as_ref()?.profile)
 }

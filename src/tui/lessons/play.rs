@@ -302,6 +302,7 @@ impl Run {
             calls: call_log(&debugger).map(Arc::new),
             start: self.sandbox.start(),
             view: Arc::new(view),
+            internals: self.sandbox.scheduler().internals(),
             objects: self.sandbox.api().objects().clone(),
             attempts,
         }

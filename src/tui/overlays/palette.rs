@@ -65,11 +65,11 @@ impl Palette {
     /// Copies the selected candidate into the input line.
     fn insert_candidate(&mut self) {
         let Some(candidate) = self.candidate() else { return };
-        // No space after a directory or a setting such as `cpu=`, because the word continues.
-        let continues = candidate.line.ends_with('/')
-            || candidate.line.strip_suffix('=').is_some_and(|rest| rest.ends_with(char::is_alphabetic));
-        let separator =
-            if continues || candidate.is_complete && candidate.arguments.is_empty() { "" } else { " " };
+        let separator = if candidate.continues || candidate.is_complete && candidate.arguments.is_empty() {
+            ""
+        } else {
+            " "
+        };
         self.editor.set(format!("{}{separator}", candidate.line));
         self.selected_row = None;
     }

@@ -37,6 +37,8 @@ pub(super) struct Model {
     pub(super) job_queue: Option<Jobs>,
     /// Whether a pending result will change the screen.
     pub(super) is_redraw_pending: bool,
+    /// When the current wait for a reply or a job becomes noticeable.
+    pub(super) slow_from: Option<Duration>,
     /// Whether the introduction to the sample cluster is shown.
     pub(super) has_welcome: bool,
     /// The changes of the last step, which are highlighted.
@@ -80,6 +82,7 @@ impl Model {
             job_progress: None,
             job_queue: None,
             is_redraw_pending: false,
+            slow_from: None,
             has_welcome: false,
             changes: Changes::default(),
             pending_changes: None,
@@ -114,7 +117,7 @@ impl Model {
 
     /// Returns when the screen next changes without input.
     pub(super) fn deadline(&self) -> Option<Duration> {
-        let deadlines = [self.changes.highlighted_until(), self.notice_end()];
+        let deadlines = [self.changes.highlighted_until(), self.notice_end(), self.slow_from];
         deadlines.into_iter().flatten().filter(|at| *at > self.now).min()
     }
 

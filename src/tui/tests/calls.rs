@@ -183,3 +183,11 @@ fn no_size_panics_inside_a_dry_run() {
         screen(&mut console.shell, size);
     }
 }
+
+#[test]
+fn the_key_steps_in_from_each_pane_of_the_stepping_layout() {
+    for pane in ["1", "2", "3"] {
+        let screen = Console::new(&two_nodes()).keys(&format!("{pane} s s s S"));
+        assert_has(&screen, &["· Filter, call 1 of"]);
+    }
+}

@@ -8,6 +8,7 @@ use schedscope_sandbox::faults::FaultChange;
 use schedscope_sandbox::testkit::plugins::Calls;
 use schedscope_sandbox::testkit::sandboxes::{apply, build, node, pod, sandbox};
 use schedscope_scheduler::SchedulerOptions;
+use schedscope_session::SessionView;
 use schedscope_tui::panes::{PaneId, Subject};
 use schedscope_tui::shell::Shell;
 
@@ -16,8 +17,13 @@ use super::fixture;
 
 const SIZE: (u16, u16) = (100, 24);
 
+fn view(sandbox: &Sandbox) -> SessionView {
+    let scheduler = sandbox.scheduler();
+    SessionView { internals: Some(Arc::new(scheduler.internals())), ..fixture::session(scheduler.view()) }
+}
+
 fn open(sandbox: &Sandbox) -> Shell {
-    let mut shell = dark_shell(fixture::session(sandbox.scheduler().view()));
+    let mut shell = dark_shell(view(sandbox));
     press(&mut shell, "i");
     shell
 }
@@ -94,13 +100,13 @@ fn pop_copies_only_the_nodes_that_changed() {
 fn marks_do_not_depend_on_the_screen_that_was_shown_before() {
     let mut sandbox = sandbox(&(node("a", "4") + &pod("web", "1", "", "")));
     step_phases(&mut sandbox, 5);
-    let (assumed, mut shell) = (sandbox.scheduler().view(), open(&sandbox));
+    let (assumed, mut shell) = (view(&sandbox), open(&sandbox));
     let is_marked = |shell: &mut Shell| lines(shell).iter().any(|line| line.starts_with("* a "));
     assert!(is_marked(&mut shell));
     step_phases(&mut sandbox, 1);
-    shell.on_view(Arc::new(fixture::session(sandbox.scheduler().view())));
+    shell.on_view(Arc::new(view(&sandbox)));
     assert!(!is_marked(&mut shell), "Reserve does not change the cache");
-    shell.on_view(Arc::new(fixture::session(assumed)));
+    shell.on_view(Arc::new(assumed));
     assert!(is_marked(&mut shell));
 }
 

@@ -1,11 +1,13 @@
 //! Tests for `:rule`.
 
+use std::time::Duration;
+
 use schedscope_sandbox::edit::Edit;
 use schedscope_scheduler::config::{Rule, RulePoint};
 use schedscope_session::{Command, SessionView};
 use schedscope_tui::shell::Effect;
 
-use super::console::{dark_shell, screen, session, type_command};
+use super::console::{dark_shell, press, screen, session, type_command, type_text};
 use super::live_view::on_live;
 
 /// Returns the changes that a command line sends, and the screen.
@@ -56,5 +58,30 @@ fn errors_show_the_usage_for_a_missing_name_and_how_to_compare_a_quantity() {
     ] {
         let (sent, screen) = run(session(1), line);
         assert!(sent.is_empty() && screen.contains(part), "{screen}");
+    }
+}
+
+#[test]
+fn tab_completes_a_field_and_help_has_the_syntax() {
+    let mut shell = dark_shell(session(1));
+    press(&mut shell, ":");
+    type_text(&mut shell, "rule score A 100 - size(node.spec.tai");
+    press(&mut shell, "tab");
+    type_text(&mut shell, ")");
+    let line = screen(&mut shell, (80, 24));
+    assert!(line.contains("100 - size(node.spec.taints)"), "{line}");
+    for line in ["help rule", "help CEL"] {
+        assert!(run(session(1), line).1.contains("EXPRESSION"), "{line}");
+    }
+}
+
+#[test]
+fn a_cycle_that_takes_long_is_shown_in_a_small_cluster_too() {
+    let mut shell = dark_shell(session(1));
+    for (seconds, is_pending, is_shown) in [(0, true, false), (1, true, true), (2, false, false)] {
+        let is_frame_due = shell.set_now(Duration::from_secs(seconds));
+        shell.set_redraw_pending(is_pending);
+        assert_eq!(screen(&mut shell, (80, 24)).contains("updating"), is_shown, "after {seconds}s");
+        assert!(is_frame_due || !is_shown);
     }
 }

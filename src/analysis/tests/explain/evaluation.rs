@@ -255,11 +255,11 @@ fn node_and_plugin_views_list_recently_rejected_pods() {
 fn snapshot_lags_the_cache_until_the_next_cycle() {
     let mut sandbox = sandbox(&(node("a", "4") + &pod("one", "1", "", "") + &pod("two", "1", "", "")));
     sandbox.step_cycle();
-    let internals = sandbox.scheduler().view().internals;
+    let internals = sandbox.scheduler().internals();
     let name = Str::from("a");
     let node = internals.nodes.get(&name);
     let n_pods = [node.cached, node.snapshot].map(|info| info.unwrap().pods().len());
     assert_eq!((node.n_reported_pods, n_pods, internals.nodes.n_outdated()), (Some(1), [1, 0], 1));
-    let profile = internals.profiles.get("default-scheduler").unwrap();
+    let profile = sandbox.scheduler().view().profiles.get("default-scheduler").unwrap();
     assert!(profile.at(ExtensionPoint::Score).contains(&("TaintToleration", Some(3))));
 }

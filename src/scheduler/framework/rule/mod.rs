@@ -44,6 +44,11 @@ impl RulePlugin {
         let name = static_name(&rule.name).ok_or(RuleError::TooManyNames)?;
         Ok(Self { name, point: rule.point, text, expression })
     }
+
+    /// Returns the fields that a rule can read below a path such as `["node", "spec"]`, or its variables for none.
+    pub fn fields(path: &[&str]) -> Vec<&'static str> {
+        DECLARATIONS.names_after(path)
+    }
 }
 
 fn failure(node: &NodeInfo, error: &RuntimeError) -> Status {

@@ -99,7 +99,7 @@ values! {
     i64: Int, |value| Data::int(*value);
     Str: String, |text| Data::string(Arc::clone(text));
     String: String, |text| Data::string(text.as_str());
-    Quantity: String, |amount| Data::string(amount.to_string());
+    Quantity: Quantity, |amount| Data::string(amount.to_string());
     TaintEffect: String, |effect| Data::string(effect.as_str());
     Option<Time>: String, |time| Data::string(time.map(|time| time.to_rfc3339()).unwrap_or_default());
     Volume: Dyn, |volume| Data::map(volume.iter().map(|(key, it)| (key.as_str().into(), Data::json(it))));

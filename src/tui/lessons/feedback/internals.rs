@@ -3,6 +3,7 @@
 use schedscope_analysis::explain::{counted, listed};
 use schedscope_debugger::calls::{CallLog, CallResult};
 use schedscope_scheduler::framework::call_observer::Method;
+use schedscope_scheduler::internals::Internals;
 use schedscope_scheduler::view::View;
 
 use super::queue::cycle_result;
@@ -33,8 +34,8 @@ pub(super) fn calls(log: &CallLog, plugin: &str) -> Vec<String> {
     [calls].into_iter().chain(savings).chain([cycle_result(&log.trace)]).collect()
 }
 
-pub(super) fn order(log: &CallLog, view: &View) -> Vec<String> {
-    let zones = view.internals.nodes.zones().filter(|zone| !zone.name.is_empty());
+pub(super) fn order(log: &CallLog, internals: &Internals) -> Vec<String> {
+    let zones = internals.nodes.zones().filter(|zone| !zone.name.is_empty());
     let zones = zones.map(|zone| format!("Zone {}: {}.", zone.name, listed(zone.nodes, NAMES_MAX)));
     [format!("Filter evaluates {}.", listed(internals::visited(log), NAMES_MAX))]
         .into_iter()
@@ -92,8 +93,8 @@ pub(super) fn entry(log: &CallLog, key: &str, field: Option<&str>) -> Option<Vec
     Some(rows.map(|(path, value)| format!("{path}: {value}")).collect())
 }
 
-pub(super) fn snapshot(view: &View) -> Vec<String> {
-    let nodes = &view.internals.nodes;
+pub(super) fn snapshot(internals: &Internals) -> Vec<String> {
+    let nodes = &internals.nodes;
     let previous = nodes.last_update().map_or(0, |update| update.previous_generation);
     let generations = nodes.snapshot().list().iter();
     let generations =
@@ -101,8 +102,8 @@ pub(super) fn snapshot(view: &View) -> Vec<String> {
     [format!("Before Pop, the snapshot had generation {previous}.")].into_iter().chain(generations).collect()
 }
 
-pub(super) fn watch_event(view: &View) -> Option<Vec<String>> {
-    let event = view.internals.watch_events.last()?;
+pub(super) fn watch_event(internals: &Internals) -> Option<Vec<String>> {
+    let event = internals.watch_events.last()?;
     let (before, after) = (event.queue_before, event.queue_after);
     let cache = event.generation.map_or("is unchanged".to_owned(), |it| format!("has generation {it}"));
     Some(vec![
@@ -111,12 +112,12 @@ pub(super) fn watch_event(view: &View) -> Option<Vec<String>> {
             "In-flight events in the queue: {}, then {}.",
             before.in_flight_events, after.in_flight_events
         ),
-        format!("The snapshot has generation {}.", view.internals.nodes.snapshot().generation()),
+        format!("The snapshot has generation {}.", internals.nodes.snapshot().generation()),
     ])
 }
 
 pub(super) fn heaps(state: &LessonState) -> Vec<String> {
-    let pods = internals::queued(&state.view).map(|(heap, entry)| {
+    let pods = internals::queued(&state.internals).map(|(heap, entry)| {
         let (pod, since) =
             (entry.info.pod(), Answer::Time(entry.info.timestamp.saturating_since(state.start)));
         format!(

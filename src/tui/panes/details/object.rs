@@ -91,7 +91,7 @@ fn subject(kind: Kind, key: NamespacedName) -> Subject {
 
 pub(super) fn profile(page: &mut Page, name: &Str, cx: &Cx<'_>) {
     page.title(vec![("profile ".to_owned(), Role::Muted), (name.to_string(), Role::Strong)]);
-    let profiles = &cx.view.scheduler.internals.profiles;
+    let profiles = &cx.view.scheduler.profiles;
     let Some(profile) = profiles.get(name) else {
         let others: Vec<&str> = profiles.names().map(|name| &**name).collect();
         page.text(

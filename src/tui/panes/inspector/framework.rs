@@ -116,7 +116,7 @@ impl Panel for FrameworkPanel {
 /// Returns the profile of the cycle on screen, or else the first.
 fn profile(cx: &Cx<'_>) -> Option<ProfileView> {
     let view = &cx.view.scheduler;
-    let profiles = &view.internals.profiles;
+    let profiles = &view.profiles;
     view.cycle.iter().map(|trace| &trace.profile).chain(profiles.names()).find_map(|name| profiles.get(name))
 }
 

@@ -29,11 +29,13 @@ const N_NAMED: usize = 6;
 /// The number of nodes up to which the rows never change places.
 const N_ALWAYS_SORTED: usize = 4;
 
+const NAME: &str = "API, cache, snapshot";
+
 pub(super) struct NodesPanel;
 
 impl Panel for NodesPanel {
     fn body(&self, width: usize, is_expanded: bool, cx: &Cx<'_>) -> Body {
-        let internals = &cx.view.scheduler.internals;
+        let Some(internals) = &cx.view.internals else { return Body::waiting(NAME) };
         let stores = &internals.nodes;
         let mut names: Vec<&Str> = stores.recent().collect();
         let is_complete = names.len() >= stores.n_cached();
@@ -71,7 +73,7 @@ impl Panel for NodesPanel {
             notes.push(PanelRow::new(span(text, Role::Muted, cx)));
         }
         Body {
-            name: "API, cache, snapshot",
+            name: NAME,
             summary: summary(stores),
             heading: vec![heading],
             rows: lines.into_iter().zip(&nodes).map(row).collect(),
@@ -80,8 +82,8 @@ impl Panel for NodesPanel {
     }
 
     fn details(&self, subject: &Subject, cx: &Cx<'_>) -> Vec<Line<'static>> {
-        let Some(name) = subject.node() else { return Vec::new() };
-        let node = cx.view.scheduler.internals.nodes.get(name);
+        let (Some(name), Some(internals)) = (subject.node(), &cx.view.internals) else { return Vec::new() };
+        let node = internals.nodes.get(name);
         let (info, store) = match (node.snapshot, node.cached) {
             (Some(info), _) => (info, "in the snapshot, as plugins receive it"),
             (None, Some(info)) => (info, "in the cache; plugins receive it after the next Pop"),
@@ -194,7 +196,7 @@ fn node_info(info: &NodeInfo) -> [(&'static str, String); 6] {
 }
 
 fn list(items: Vec<String>) -> String {
-    if items.is_empty() { String::new() } else { explain::listed(&items, N_NAMED) }
+    Some(items).filter(|it| !it.is_empty()).map(|it| explain::listed(&it, N_NAMED)).unwrap_or_default()
 }
 
 /// Names a watch event, and the structures that its handlers updated.

@@ -19,12 +19,14 @@ const N_ZONES: usize = 12;
 /// The columns that the label of a line takes.
 const LABEL: usize = 11;
 
+const NAME: &str = "Node order";
+
 pub(super) struct OrderPanel;
 
 impl Panel for OrderPanel {
     fn body(&self, width: usize, _is_expanded: bool, cx: &Cx<'_>) -> Body {
         let view = &cx.view.scheduler;
-        let internals = &view.internals;
+        let Some(internals) = &cx.view.internals else { return Body::waiting(NAME) };
         let snapshot = view.cycle.as_ref().map_or(internals.nodes.snapshot(), |trace| &trace.snapshot);
         let filter = view.cycle.as_ref().and_then(|trace| trace.filter.as_ref());
         let search = filter.and_then(|filter| filter.search);
@@ -68,7 +70,7 @@ impl Panel for OrderPanel {
                 counted(sampling.n_nodes, "node")
             ),
         };
-        Body { name: "Node order", summary, rows, ..Body::default() }
+        Body { name: NAME, summary, rows, ..Body::default() }
     }
 
     fn is_primary(&self) -> bool {

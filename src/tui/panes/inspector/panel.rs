@@ -51,6 +51,11 @@ pub(super) struct Body {
 }
 
 impl Body {
+    /// Returns the contents of a panel whose data the session has not sent.
+    pub(super) fn waiting(name: &'static str) -> Self {
+        Self { name, summary: "waiting for the scheduler".to_owned(), ..Self::default() }
+    }
+
     /// Returns the number of lines, without the title.
     pub(super) const fn height(&self) -> usize {
         self.heading.len() + self.rows.len() + self.notes.len()

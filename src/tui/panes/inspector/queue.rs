@@ -7,7 +7,9 @@ use ratatui::text::{Line, Span};
 use schedscope_analysis::explain::{self, counted, listed};
 use schedscope_api::time::{go_duration, human_duration};
 use schedscope_api::{Duration, Str, Time};
-use schedscope_scheduler::internals::{Backoff, Heap, HeapName, InFlightEntry, QueueEntry, QueueInternals};
+use schedscope_scheduler::internals::{
+    Backoff, Heap, HeapName, InFlightEntry, Internals, QueueEntry, QueueInternals,
+};
 
 use super::panel::{Body, Panel, PanelRow, labeled, span, table};
 use crate::panes::{Cx, Subject, names};
@@ -30,15 +32,18 @@ const BAR: u16 = 4;
 /// The width from which the column of a heap has room for bars and labels.
 const WIDE_FROM: usize = 21;
 
+const NAME: &str = "Queue";
+
 pub(super) struct QueuePanel;
 
 impl Panel for QueuePanel {
     fn body(&self, width: usize, is_expanded: bool, cx: &Cx<'_>) -> Body {
-        let queue = &cx.view.scheduler.internals.queue;
+        let Some(internals) = &cx.view.internals else { return Body::waiting(NAME) };
+        let queue = &internals.queue;
         let entries: Vec<&QueueEntry> = queue.heaps.iter().flat_map(|heap| &heap.first).collect();
-        let mut body = Body { name: "Queue", summary: summary(queue), ..Body::default() };
+        let mut body = Body { name: NAME, summary: summary(queue), ..Body::default() };
         body.heading = heaps(queue, width, is_expanded, cx);
-        body.notes = in_flight(queue, width, is_expanded, cx);
+        body.notes = in_flight(internals, width, is_expanded, cx);
         if is_expanded && !entries.is_empty() {
             let (heading, lines) = table(&COLUMNS, entries.iter().map(|entry| cells(entry, cx)), width, cx);
             let row = |(line, entry): (PanelRow, &&QueueEntry)| {
@@ -61,7 +66,7 @@ impl Panel for QueuePanel {
     }
 
     fn details(&self, subject: &Subject, cx: &Cx<'_>) -> Vec<Line<'static>> {
-        let heaps = cx.view.scheduler.internals.queue.heaps.iter();
+        let heaps = cx.view.internals.iter().flat_map(|internals| &internals.queue.heaps);
         let mut entries = heaps.flat_map(|heap| &heap.first);
         let Some(entry) = entries.find(|it| subject.pod() == Some(&it.info.pod().key())) else {
             return Vec::new();
@@ -198,7 +203,8 @@ fn calculation(backoff: Backoff, cx: &Cx<'_>) -> String {
 }
 
 /// Draws the pops and events in their order. If they do not fit, the oldest are counted instead.
-fn in_flight(queue: &QueueInternals, width: usize, is_expanded: bool, cx: &Cx<'_>) -> Vec<PanelRow> {
+fn in_flight(internals: &Internals, width: usize, is_expanded: bool, cx: &Cx<'_>) -> Vec<PanelRow> {
+    let queue = &internals.queue;
     if queue.in_flight.is_empty() {
         return vec![PanelRow::new(labeled("in flight", "no pod, so no event is kept", cx))];
     }
@@ -218,7 +224,6 @@ fn in_flight(queue: &QueueInternals, width: usize, is_expanded: bool, cx: &Cx<'_
     let last = entries.len() - 1;
     let start = (0..last).rev().take_while(|start| text::line_width(&line(*start)) <= width).last();
     let has_events = queue.in_flight.iter().any(|entry| matches!(entry, InFlightEntry::Event(..)));
-    let internals = &cx.view.scheduler.internals;
     let mut recent =
         internals.watch_events.iter().filter(|it| it.number > internals.step_start.n_watch_events);
     let is_changed = recent.any(|it| it.queue_after.in_flight_events > it.queue_before.in_flight_events);

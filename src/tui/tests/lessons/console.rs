@@ -142,10 +142,17 @@ fn every_lesson_opens_with_the_map_or_the_inspector() {
 #[test]
 fn the_steps_of_the_first_question_are_applied_when_a_lesson_opens() {
     let mut console = Console::open("binding");
-    console.keys("n");
+    console.keys("n i");
     let view = console.session.view();
     assert!(
-        view.scheduler.internals.nodes.get(&"node-1".into()).assumed.iter().any(|pod| &*pod.name == "web")
+        view.internals
+            .as_ref()
+            .unwrap()
+            .nodes
+            .get(&"node-1".into())
+            .assumed
+            .iter()
+            .any(|pod| &*pod.name == "web")
     );
 }
 
@@ -212,6 +219,15 @@ fn an_incorrect_answer_leaves_the_map_on_the_screen() {
         let screen = console.screen(width, height);
         assert!(screen.contains("catalog is a victim only on node-1"), "{screen}");
         assert!(screen.contains("Incorrect: catalog") && screen.contains("catalog 100"), "{screen}");
+    }
+}
+
+#[test]
+fn internals_are_built_only_while_the_inspector_is_shown() {
+    let mut console = Console::open("queues");
+    for (key, is_built) in [("n", false), ("i", true), ("n", true), ("2", false)] {
+        console.keys(key);
+        assert_eq!(console.session.view().internals.is_some(), is_built, "after {key}");
     }
 }
 
