@@ -193,6 +193,27 @@ fn evidence_is_covered_at_every_size_until_the_keys_after_an_incorrect_answer_ar
     }
 }
 
+/// A row that has a different text at another width would not be covered there.
+#[test]
+fn all_evidence_is_also_found_on_larger_screens() {
+    let mut missing = Vec::new();
+    for lesson in super::course().iter().filter(|lesson| !lesson.questions[0].evidence.is_empty()) {
+        let mut console = Console::open(&lesson.id);
+        for question in &lesson.questions {
+            console.command("lesson reveal");
+            for (width, height) in [(120, 36), (160, 48)] {
+                let screen = console.screen(width, height);
+                let panes =
+                    screen.split_once("‖ paused").unwrap().1.split_whitespace().collect::<Vec<_>>().join(" ");
+                let absent = question.evidence.iter().filter(|row| !panes.contains(row.text()));
+                missing.extend(absent.map(|row| format!("no {:?} in\n{screen}", row.text())));
+            }
+            console.command("answer");
+        }
+    }
+    assert!(missing.is_empty(), "{}", missing.join("\n"));
+}
+
 #[test]
 fn one_escape_returns_from_the_inspector_to_the_lesson() {
     for keys in ["s s s m m esc", "s s s S S esc"] {
