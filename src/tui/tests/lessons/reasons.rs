@@ -49,7 +49,7 @@ fn open(id: &str, question: usize) -> Course {
 }
 
 #[test]
-fn every_incorrect_answer_of_every_lesson_has_a_reason() {
+fn every_incorrect_answer_of_every_lesson_has_a_reason_or_keys_and_a_later_explanation() {
     for lesson in course() {
         let played = play(&lesson, &in_tree_registry()).unwrap();
         let mut course = open(&lesson.id, 1);
