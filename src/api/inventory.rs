@@ -11,7 +11,9 @@ use crate::objects::{ObjectMeta, Pod};
 use crate::reported::Reported;
 use crate::startup::StartupError;
 use crate::workloads::WorkloadKind;
-use crate::{ClusterVersion, KubernetesVersion, NamespacedName, SelectedVersion, Str, Time, VersionSource};
+use crate::{
+    ClusterVersion, KubernetesVersion, NamespacedName, ObjectStore, SelectedVersion, Str, Time, VersionSource,
+};
 
 /// How much of a kind an input contains.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -259,6 +261,23 @@ impl Inventory {
             None => (self.kubelet_versions.iter().filter_map(parse).max()?, VersionSource::Kubelets),
         };
         Some(ClusterVersion { version, source })
+    }
+
+    /// Adds what a dump that was taken at the time `now` would state about the pods of a watched cluster.
+    pub fn capture(&mut self, objects: &ObjectStore, now: Time) {
+        let as_listed = |pod: &Pod| PendingPod {
+            uid: pod.uid().clone(),
+            node: pod.spec.node_name.clone(),
+            created: pod.metadata.creation_timestamp,
+            container: None,
+        };
+        let pods = &objects.pods;
+        self.pending_pods = pods.unassigned().values().map(|pod| (pod.key(), as_listed(pod))).collect();
+        self.terminating_pods = pods
+            .values()
+            .filter_map(|pod| pod.metadata.deletion_timestamp.map(|at| (pod.key(), at)))
+            .collect();
+        self.captured_at = Some(now);
     }
 
     /// Returns what the input states about a pod, unless the pod has been replaced or bound since it was loaded.

@@ -10,12 +10,12 @@ use std::sync::Arc;
 use schedscope_api::inventory::Inventory;
 use schedscope_api::objects::Pod;
 use schedscope_api::watch::WatchEvent;
-use schedscope_api::{Kind, Object, Time, Uid};
+use schedscope_api::{Duration, Kind, Object, Time, Uid};
 use schedscope_observation::Delivery;
 use schedscope_recording::{InputSink, MarkKind, handle_input};
 use schedscope_scheduler::effect::{ApiFailure, ApiFailureReason, Effect, EffectId, EffectKind};
 use schedscope_scheduler::framework::Framework;
-use schedscope_scheduler::framework::extender::{ExtenderResponse, ExtenderVerb};
+use schedscope_scheduler::framework::extender::ExtenderVerb;
 use schedscope_scheduler::input::{Command, Input};
 use schedscope_scheduler::plan::{Outdated, Plan};
 use schedscope_scheduler::trace::CycleOutcome;
@@ -26,25 +26,14 @@ use crate::confirmation::{Confirmations, Proposal, Resolution};
 use crate::control::{Control, Leadership};
 use crate::disagreement::Analyzer;
 use crate::heartbeat::Heartbeat;
-use crate::informers::{Informers, Report};
+use crate::informers::{InformerState, Informers, Report};
 use crate::observer::{Decision, Observer};
 use crate::writer::DISARMED_MESSAGE;
 
 /// Maximum number of withheld writes retained for the caller.
 const MAX_WITHHELD: usize = 4_096;
-
-/// A period during which the session was armed.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct ArmedPeriod {
-    /// The number of the first cycle.
-    pub first: u64,
-    /// The number of the last cycle. `None` while still armed.
-    pub last: Option<u64>,
-    /// The start time.
-    pub from: Time,
-    /// The end time. `None` while still armed.
-    pub to: Option<Time>,
-}
+/// Maximum time between two inputs of a recorded scheduler.
+const MAX_IDLE: Duration = Duration::from_secs(15);
 
 /// A scheduler on a live cluster.
 #[derive(Debug)]
@@ -74,8 +63,6 @@ pub struct Engine {
     now: Time,
     /// Number of effects withheld in observe mode.
     n_withheld: u64,
-    /// The periods during which the session was armed.
-    armed_periods: Vec<ArmedPeriod>,
     /// The most recent withheld writes, if their retention is enabled.
     withheld: Option<VecDeque<Effect>>,
     heartbeat: Heartbeat,
@@ -93,8 +80,10 @@ impl Engine {
         kinds: &[Kind],
     ) -> Result<Self, SchedulerError> {
         let verifier_options = SchedulerOptions { is_tracing: false, ..options.clone() };
+        let mut scheduler = Scheduler::new(profiles, options)?;
+        scheduler.handle(Time::ZERO, Input::Command(Command::Observe));
         Ok(Self {
-            scheduler: Scheduler::new(profiles, options)?,
+            scheduler,
             verifier: Scheduler::new(verifier_profiles, verifier_options)?,
             analyzer: Analyzer::default(),
             informers: Informers::new(kinds),
@@ -109,7 +98,6 @@ impl Engine {
             events: None,
             now: Time::ZERO,
             n_withheld: 0,
-            armed_periods: Vec::new(),
             withheld: None,
             heartbeat: Heartbeat::default(),
         })
@@ -174,11 +162,6 @@ impl Engine {
         self.control.is_paused = is_paused;
     }
 
-    /// Returns the number of pods of the scheduler's profiles that have no node in the cluster.
-    pub(crate) fn n_unscheduled(&self) -> usize {
-        self.informers.objects().pods.unassigned().values().filter(|pod| self.is_ours(pod)).count()
-    }
-
     /// Returns the number of effects withheld in observe mode.
     pub fn n_withheld(&self) -> u64 {
         self.n_withheld
@@ -192,11 +175,6 @@ impl Engine {
     /// Takes the writes withheld since the last call.
     pub fn take_withheld(&mut self) -> impl Iterator<Item = Effect> + use<> {
         self.withheld.as_mut().map(std::mem::take).unwrap_or_default().into_iter()
-    }
-
-    /// Returns the periods during which the session was armed.
-    pub fn armed_periods(&self) -> &[ArmedPeriod] {
-        &self.armed_periods
     }
 
     /// Returns the plan that awaits confirmation. No cycle advances until it is resolved.
@@ -221,27 +199,38 @@ impl Engine {
 
     /// Changes the leadership, which starts or stops writing.
     pub fn set_leadership(&mut self, leadership: Leadership, now: Time) {
-        let was_armed = self.control.is_armed();
         self.control.leadership = leadership;
-        let n_cycles = self.scheduler.counts().cycles;
-        match (was_armed, self.control.is_armed()) {
-            (false, true) => {
-                self.armed_periods.push(ArmedPeriod { first: n_cycles + 1, last: None, from: now, to: None });
-                // Predictions assume writes that were withheld, and one that is unfinished would go on to bind.
-                if n_cycles > 0 {
-                    self.predicted_binds.clear();
-                    self.input(Input::Command(Command::Restart), now);
-                }
+        self.update_observing(now);
+    }
+
+    /// Starts or ends an observed period if arming has changed. That waits for the initial lists, with which every
+    /// recording starts.
+    fn update_observing(&mut self, now: Time) {
+        match (self.control.is_armed(), self.scheduler.observed_periods().is_observing()) {
+            (true, true) if self.informers.has_started() => {
+                self.predicted_binds.clear();
+                self.input(Input::Command(Command::Operate), now);
             }
-            (true, false) => {
-                if let Some(period) = self.armed_periods.last_mut() {
-                    period.last = Some(n_cycles);
-                    period.to = Some(now);
-                }
+            (false, false) => {
+                self.now = self.now.max(now);
+                self.handle(Input::Command(Command::Observe));
                 self.resolve(Resolution::Withdrawn, now);
+                self.proceed();
             }
             _ => {}
         }
+    }
+
+    /// Returns when the scheduler next needs [`Input::Timeout`].
+    ///
+    /// Time passes in a recording only with its inputs, and pods also age in a cluster in which nothing happens. It does
+    /// not pass while a watch fails, because the objects may be outdated.
+    pub fn next_timeout(&self) -> Option<Time> {
+        let is_lagging =
+            self.informers.iter().any(|(_, it)| matches!(it.state, InformerState::Lagging { .. }));
+        let is_recorded = self.capture.is_some() && self.informers.has_started() && !is_lagging;
+        let idle = is_recorded.then(|| self.now + MAX_IDLE);
+        self.scheduler.poll_timeout().into_iter().chain(idle).min()
     }
 
     /// Sets whether new decisions require confirmation. A plan that is already waiting keeps waiting.
@@ -318,6 +307,7 @@ impl Engine {
             self.verifier.handle(now, input.clone());
             self.input(input, now);
         }
+        self.update_observing(now);
         if let Some(Err(reason)) = self.proposal().map(|proposal| proposal.plan.check_pods(&self.scheduler)) {
             self.resolve(Resolution::Outdated(reason), now);
         }
@@ -514,31 +504,18 @@ impl Engine {
             }
             withheld.push_back(effect.clone());
         }
-        let id = effect.id;
-        let result = match &effect.kind {
-            EffectKind::Bind { pod, uid, node } => {
+        match (&effect.kind, effect.predicted_result()) {
+            (EffectKind::Bind { pod, uid, node }, _) => {
                 if let Some(pod) = self.informers.objects().pods.get(pod) {
                     self.observer.predict(pod, Decision::Node(node.clone()), self.now);
                 }
-                self.predicted_binds.insert(uid.clone(), id);
-                return;
+                self.predicted_binds.insert(uid.clone(), effect.id);
             }
-            EffectKind::Event(_) => return,
-            EffectKind::CallExtender(call) if call.verb != ExtenderVerb::Bind => {
-                // Extender calls other than bind do not modify the cluster.
-                self.cluster_effects.push_back(effect);
-                return;
-            }
-            EffectKind::CallExtender(_) => Input::ExtenderResponded {
-                id,
-                answer: ExtenderResponse::Failed("binding is disabled in observe mode".to_owned()),
-            },
-            EffectKind::Write(write) => Input::Written { id, result: Ok(write.object.clone()) },
-            EffectKind::PatchPodStatus { .. }
-            | EffectKind::PatchPodGroupStatus { .. }
-            | EffectKind::DeletePod { .. } => Input::EffectDone { id, result: Ok(()) },
-        };
-        self.handle(result);
+            (_, Some(result)) => self.handle(result),
+            // Extender calls other than bind do not modify the cluster.
+            (EffectKind::CallExtender(_), None) => self.cluster_effects.push_back(effect),
+            (_, None) => {}
+        }
     }
 }
 

@@ -8,7 +8,7 @@ use crate::alternatives::BestMatch;
 use crate::confirmation::Proposal;
 use crate::connect::Target;
 use crate::control::Control;
-use crate::engine::{ArmedPeriod, Engine};
+use crate::engine::Engine;
 use crate::informers::{InformerState, Informers, PartialView};
 use crate::mutation_log::OperatorView;
 use crate::observer::{Agreement, Comparison, Decision, Share};
@@ -98,24 +98,11 @@ pub struct LiveView {
     pub open: Vec<(NamespacedName, Decision, Duration)>,
     /// Number of effects withheld in observe mode.
     pub n_withheld: u64,
-    /// The periods during which the session was armed.
-    pub armed_periods: Vec<ArmedPeriod>,
     /// The arming state and recent writes.
     pub operator: Arc<OperatorView>,
 }
 
 impl LiveView {
-    /// Returns whether a cycle was only a prediction, whose effects were not executed.
-    pub fn is_predicted(&self, number: u64) -> bool {
-        let mut periods = self.armed_periods.iter();
-        !periods.any(|period| period.first <= number && period.last.is_none_or(|last| number <= last))
-    }
-
-    /// Returns whether the session was armed at the given time.
-    pub fn was_writing(&self, at: Time) -> bool {
-        self.armed_periods.iter().any(|period| period.from < at && period.to.is_none_or(|to| at < to))
-    }
-
     /// Creates a snapshot of the session.
     pub fn new(engine: &Engine, target: &Target, operator: OperatorView) -> Self {
         let observer = engine.observer();
@@ -125,7 +112,7 @@ impl LiveView {
             target: target.clone(),
             profiles: engine.scheduler().profiles().map(|profile| profile.profile_name.clone()).collect(),
             control: engine.control().clone(),
-            n_unscheduled: engine.n_unscheduled(),
+            n_unscheduled: engine.scheduler().n_unscheduled(),
             proposal: engine.proposal().cloned(),
             informers: InformerRow::all(engine.informers()),
             has_started: engine.informers().has_started(),
@@ -136,7 +123,6 @@ impl LiveView {
             partial,
             open: open.map(|(pod, decision, age)| (pod.clone(), decision.clone(), age)).collect(),
             n_withheld: engine.n_withheld(),
-            armed_periods: engine.armed_periods().to_vec(),
             operator: Arc::new(operator),
         }
     }

@@ -106,8 +106,14 @@ impl Cursor {
 
     /// Applies an operation, after storing the phases that have been stepped on a copy.
     pub fn apply(&mut self, op: Operation) -> OperationResult {
-        for _ in 0..self.mid_cycle.take().map_or(0, |mid_cycle| mid_cycle.n_phases) {
-            self.history.apply(Operation::StepPhase);
+        if let Some(MidCycle { target, n_phases }) = self.mid_cycle.take() {
+            // A fork has discarded the predictions, so another pod may be first in its queue.
+            let scheduler = target.scheduler();
+            let predicted = scheduler.newest_trace().filter(|_| scheduler.observed_periods().is_observing());
+            let pop = predicted.map(|trace| Operation::Pop(trace.pod_key()));
+            for phase in pop.into_iter().chain(std::iter::repeat(Operation::StepPhase)).take(n_phases) {
+                self.history.apply(phase);
+            }
         }
         self.history.apply(op)
     }

@@ -66,7 +66,6 @@ pub struct Debugger {
     scan: Option<ScanProgress>,
     /// Set if this is the history of a live session.
     live: Option<LiveBranch>,
-    is_observed: bool,
 }
 
 impl Debugger {
@@ -86,7 +85,6 @@ impl Debugger {
     ) -> Result<Self, HeaderError> {
         let mut debugger = Self::with_history(recorded.history(registry, limits)?);
         debugger.scan = Some(ScanProgress::new(recorded));
-        debugger.is_observed = recorded.header.observed;
         debugger.marks.all.clone_from(&recorded.marks);
         debugger.cursor.stop_at_divergence();
         Ok(debugger)
@@ -96,7 +94,7 @@ impl Debugger {
     /// checkpoints and to forks.
     pub fn of_live(start: &LiveCheckpoint, header: &Header, limits: HistoryLimits) -> Self {
         let (live, history) = LiveBranch::new(start, header, limits);
-        Self { live: Some(live), is_observed: header.observed, ..Self::with_history(history) }
+        Self { live: Some(live), ..Self::with_history(history) }
     }
 
     fn with_history(history: History<Target>) -> Self {
@@ -112,13 +110,7 @@ impl Debugger {
             pending_seek: None,
             scan: None,
             live: None,
-            is_observed: false,
         }
-    }
-
-    /// Returns whether the history is that of a scheduler that only observed a cluster, so its cycles are predictions.
-    pub const fn is_observed(&self) -> bool {
-        self.is_observed
     }
 
     /// Replaces the target and discards the history. Keeps the breakpoints and the job handle.
@@ -222,7 +214,7 @@ impl Debugger {
     /// Returns the timeline of the current branch, updating it incrementally.
     pub fn timeline(&mut self) -> Arc<Timeline> {
         let scanned_to = self.scanned_to();
-        self.timeline.update(&self.cursor.history, scanned_to, &self.marks, self.is_observed)
+        self.timeline.update(&self.cursor.history, scanned_to, &self.marks)
     }
 
     /// Returns the branches, or an empty list if there is only one.
@@ -419,7 +411,7 @@ impl Debugger {
             _ => false,
         };
         if !must_wait {
-            let go_to = |position| search::go_to(&mut self.cursor, position, self.is_observed);
+            let go_to = |position| search::go_to(&mut self.cursor, position);
             return found.map_or(SeekResult::NotFound, go_to);
         }
         self.pending_seek = Some((to.clone(), self.branch_and_position()));

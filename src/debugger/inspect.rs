@@ -74,6 +74,9 @@ fn run_query(
     };
     let guard = job.begin(label);
     let evaluate = |pod: &NamespacedName, node: Option<&Str>| {
+        let is_observing = scheduler.observed_periods().is_observing();
+        let reported = debugger.filter(|_| is_observing).map(|debugger| debugger.target().as_reported());
+        let scheduler = reported.as_ref().map_or(scheduler, |target| target.scheduler());
         let Some(object) = scheduler.objects().pods.get(pod) else {
             return InspectResult::Unavailable(format!("Pod {pod} not found."));
         };

@@ -141,6 +141,8 @@ pub struct OperationSummary {
     pub depths: [u32; 3],
     /// Whether the operation was an edit that succeeded.
     pub is_edit: bool,
+    /// Whether the scheduler only observed.
+    pub is_predicted: bool,
     /// The stages that pods entered during the operation.
     pub stage_changes: Box<[StageChange]>,
     /// The last cycle that ended during the operation, if any.
@@ -180,6 +182,7 @@ impl OperationSummary {
             failed: counts.failed,
             depths: QueueName::ALL.map(|queue| u32::try_from(scheduler.queue_len(queue)).unwrap_or(u32::MAX)),
             is_edit: false,
+            is_predicted: scheduler.observed_periods().is_observing(),
             stage_changes: scheduler.stage_changes_after(before.stage_changes).cloned().collect(),
             attempt: scheduler.last_attempt_after(before.outcomes).map(Arc::new),
             changed: changed.into(),

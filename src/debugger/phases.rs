@@ -18,7 +18,11 @@ pub(crate) fn stepping_copy(target: &Target, entry: &StoredOperation<Target>) ->
     let recorded = entry.op.input_group().into_iter().flat_map(|group| group.extender_responses());
     let responses = recorded.chain(&entry.external.responses).cloned();
     let sandbox = match target {
-        Target::Replay(replay) => replay.fork(false, |sandbox| sandbox.begin_capture(responses)),
+        Target::Replay(replay) => {
+            let mut sandbox = replay.resume(|sandbox| sandbox.begin_capture(responses));
+            sandbox.settle();
+            sandbox
+        }
         Target::Sandbox(sandbox) => {
             let mut sandbox = sandbox.clone();
             sandbox.begin_capture(responses);

@@ -2,7 +2,7 @@
 //!
 //! Effects are not executed, because their results are in the recording, and the scheduler is continuously
 //! verified against the recording. To fork, a sandbox is built from the scheduler's objects and the pending
-//! effects are executed against it.
+//! effects are executed against it. Those of a scheduler that only observes were never sent, and are discarded.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -11,13 +11,13 @@ use schedscope_api::Time;
 use schedscope_api::inventory::Inventory;
 use schedscope_recording::input_group::{InputGroup, InputGroupKind};
 use schedscope_recording::lazy::LazyRecord;
-use schedscope_recording::{Divergence, Header, HeaderError, Record, Replayer};
+use schedscope_recording::{Divergence, Header, Record, Replayer};
 use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::controllers::{ClusterInput, Controllers};
 use schedscope_sandbox::store::object_limit::ObjectLimit;
 use schedscope_scheduler::Scheduler;
 use schedscope_scheduler::effect::{Effect, EffectId, EffectKind};
-use schedscope_scheduler::input::Input;
+use schedscope_scheduler::input::{Command, Input};
 
 use crate::operation::ExternalInput;
 
@@ -72,12 +72,21 @@ impl Replay {
         }
     }
 
-    /// Returns a replay whose scheduler has the same objects, and has made no decision. No input can follow.
-    pub(crate) fn without_predictions(&self) -> Result<Self, HeaderError> {
-        let (header, predictor) = (self.replayer.header(), self.replayer.scheduler());
-        let scheduler = header.scheduler_with(predictor.registry(), predictor.objects(), self.now)?;
-        let replayer = Replayer::with_scheduler(scheduler, header);
-        Ok(Self { replayer, pending: PendingEffects::default(), ..self.clone() })
+    /// See [`Target::as_reported`](crate::Target::as_reported).
+    pub(crate) fn as_reported(&self) -> Self {
+        let mut reported = self.clone();
+        let awaits_binding = self.pending.0.values().any(|it| matches!(it.kind, EffectKind::Bind { .. }));
+        if self.is_observing() || awaits_binding {
+            reported.replayer.input(self.now, Input::Command(Command::Operate));
+            reported.pending = PendingEffects::default();
+            // A header need not state it, but only a real cluster leaves a Binding unanswered, unless a fault is injected.
+            Arc::make_mut(&mut reported.inventory).is_snapshot = true;
+        }
+        reported
+    }
+
+    fn is_observing(&self) -> bool {
+        self.replayer.scheduler().observed_periods().is_observing()
     }
 
     /// Adopts the coverage of the informers during an operation of a live session.
@@ -134,19 +143,9 @@ impl Replay {
         }
     }
 
-    /// Returns a sandbox that continues from this state. Calls `prepare` before anything runs in it.
+    /// Returns a sandbox that continues from this state without its predictions. Calls `prepare` before anything runs in it.
     pub(crate) fn fork(&self, with_controllers: bool, prepare: impl FnOnce(&mut Sandbox)) -> Sandbox {
-        let captured_at = self.inventory.is_snapshot.then_some(self.now);
-        let effects = self.pending.0.values().cloned();
-        let mut sandbox = Sandbox::resume(self.replayer.scheduler().clone(), self.start, self.now, effects)
-            .with_inventory(Inventory { captured_at, ..Inventory::clone(&self.inventory) });
-        sandbox.set_object_limit(self.object_limit);
-        prepare(&mut sandbox);
-        for (id, failure) in self.replayer.scheduler().pending_effect_failures(UNKNOWN_CALL) {
-            if !self.pending.0.contains_key(&id) {
-                sandbox.input(failure);
-            }
-        }
+        let mut sandbox = without_predictions(self.resume(prepare));
         if with_controllers {
             let input = ClusterInput::resumed(sandbox.api().objects());
             return sandbox.with_controllers(Controllers::new(self.seed).with_input(input));
@@ -154,4 +153,47 @@ impl Replay {
         sandbox.settle();
         sandbox
     }
+
+    /// Returns a sandbox with the same scheduler, which has not settled. One that only observes writes nothing there either.
+    pub(crate) fn resume(&self, prepare: impl FnOnce(&mut Sandbox)) -> Sandbox {
+        let scheduler = self.replayer.scheduler();
+        let mut inventory = Inventory::clone(&self.inventory);
+        if inventory.is_snapshot {
+            inventory.capture(scheduler.objects(), self.now);
+        }
+        let effects = self.pending.0.values().filter(|_| !self.is_observing()).cloned();
+        let mut sandbox =
+            Sandbox::resume(scheduler.clone(), self.start, self.now, effects).with_inventory(inventory);
+        sandbox.set_object_limit(self.object_limit);
+        prepare(&mut sandbox);
+        for (id, failure) in scheduler.pending_effect_failures(UNKNOWN_CALL) {
+            if !self.is_observing() && !self.pending.0.contains_key(&id) {
+                sandbox.input(failure);
+            }
+        }
+        sandbox
+    }
+}
+
+/// Makes a scheduler that only observes operate the sandbox, starting from the objects. An unfinished cycle is repeated
+/// up to the same phase, so that the user can change the cycle on screen.
+pub(crate) fn without_predictions(mut sandbox: Sandbox) -> Sandbox {
+    if !sandbox.scheduler().observed_periods().is_observing() {
+        return sandbox;
+    }
+    let progress = |scheduler: &Scheduler| {
+        scheduler.newest_trace().filter(|_| scheduler.is_in_cycle()).map(|it| (it.uid().clone(), it.phase))
+    };
+    let unfinished = progress(sandbox.scheduler());
+    sandbox.input(Input::Command(Command::Operate));
+    // This replaces the state that analyses treat as their input.
+    let inventory = Inventory::clone(sandbox.inventory());
+    let mut sandbox = sandbox.with_inventory(inventory);
+    if let Some((uid, phase)) = unfinished {
+        sandbox.input(Input::Command(Command::Pop(uid)));
+        while progress(sandbox.scheduler()).is_some_and(|(_, reached)| reached < phase)
+            && sandbox.step_phase()
+        {}
+    }
+    sandbox
 }

@@ -123,13 +123,14 @@ pub(crate) fn has_passed_unscanned(cursor: &Cursor, found: Option<usize>) -> boo
 }
 
 /// Seeks to a position that `find` returned.
-pub(crate) fn go_to(cursor: &mut Cursor, position: usize, is_observed: bool) -> SeekResult {
+pub(crate) fn go_to(cursor: &mut Cursor, position: usize) -> SeekResult {
     if cursor.history.job().check().is_err() || !cursor.go_to_position(position) {
         return SeekResult::NotFound;
     }
     let summary = summary_before(&cursor.history, position);
     let text = summary.and_then(|summary| summary.attempt.as_deref()).map(cycle_text);
-    SeekResult::Found(text.map(|text| if is_observed { format!("predicted {text}") } else { text }))
+    let is_predicted = summary.is_some_and(|summary| summary.is_predicted);
+    SeekResult::Found(text.map(|text| if is_predicted { format!("predicted {text}") } else { text }))
 }
 
 fn summary_before(history: &History<Target>, position: usize) -> Option<&OperationSummary> {

@@ -6,14 +6,14 @@ use schedscope_api::inventory::Inventory;
 use schedscope_api::watch::WatchEvent;
 use schedscope_api::{Duration, Str, Time};
 use schedscope_recording::input_group::changed_object;
-use schedscope_recording::{Divergence, HeaderError, Record};
+use schedscope_recording::{Divergence, Record};
 use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::store::object_limit::ObjectLimit;
 use schedscope_scheduler::Scheduler;
 
 use crate::history::{Applied, Machine};
 use crate::operation::{ExternalInput, LogLengths, Operation, OperationResult, OperationSummary};
-use crate::replay::Replay;
+use crate::replay::{Replay, without_predictions};
 
 /// Number of lines of a snapshot that take about as long to restore as an operation takes to replay.
 const SNAPSHOT_LINES_PER_OPERATION: u64 = 8;
@@ -122,8 +122,8 @@ impl Target {
         }
     }
 
-    /// Returns the sandbox, after turning a replay into one. That executes the replay's pending effects and
-    /// starts the default controllers.
+    /// Returns the sandbox, after turning a replay into one. That executes the replay's pending effects, or discards its
+    /// predictions, and starts the default controllers.
     pub fn fork(&mut self) -> &mut Sandbox {
         match self {
             Self::Sandbox(sandbox) => sandbox,
@@ -134,15 +134,13 @@ impl Target {
         }
     }
 
-    /// Returns a replay's objects as the watches reported them, without the recorded scheduler's assumed pods and
-    /// nominations. Returns a clone of a sandbox.
-    ///
-    /// # Errors
-    /// Returns an error if no scheduler can be built from the recording's header.
-    pub fn without_predictions(&self) -> Result<Self, HeaderError> {
+    /// Returns the state from which an analysis starts: that of the watch events, without predictions and without
+    /// bindings that the API server has not confirmed. No recorded input can follow.
+    #[must_use]
+    pub fn as_reported(&self) -> Self {
         match self {
-            Self::Replay(replay) => replay.without_predictions().map(Self::Replay),
-            Self::Sandbox(_) => Ok(self.clone()),
+            Self::Replay(replay) => Self::Replay(replay.as_reported()),
+            Self::Sandbox(sandbox) => without_predictions(sandbox.clone()).into(),
         }
     }
 
@@ -151,7 +149,7 @@ impl Target {
     pub fn to_sandbox(&self) -> Sandbox {
         match self {
             Self::Replay(replay) => replay.fork(true, |_| {}),
-            Self::Sandbox(sandbox) => sandbox.clone().without_faults(),
+            Self::Sandbox(sandbox) => without_predictions(sandbox.clone()).without_faults(),
         }
     }
 
@@ -159,7 +157,7 @@ impl Target {
     pub fn to_sandbox_without_controllers(&self) -> Sandbox {
         match self {
             Self::Replay(replay) => replay.fork(false, |_| {}),
-            Self::Sandbox(sandbox) => sandbox.clone(),
+            Self::Sandbox(sandbox) => without_predictions(sandbox.clone()),
         }
     }
 }

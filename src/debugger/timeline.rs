@@ -22,7 +22,7 @@ use crate::operation::{LogLengths, Operation, OperationSummary};
 use crate::target::Target;
 use lanes::LaneBuilder;
 pub use lanes::{LANES_MAX, Lane, Lanes, Point};
-pub use series::{Bin, Depths, ObservedCounts, Series, WaitHistogram};
+pub use series::{Bin, Depths, ObservedCounts, PredictedCounts, Series, WaitHistogram};
 
 /// Maximum number of edits on a timeline. The oldest are dropped first.
 const EDITS_MAX: usize = 256;
@@ -91,15 +91,8 @@ impl TimelineCache {
         Self { origin, counter: Counter::default(), counted: None, marks_key: None, timeline: Arc::default() }
     }
 
-    /// Counts the new operations up to position `scanned_to` and returns the timeline. `is_observed` is whether the
-    /// recorded inputs are those of a scheduler that only observes.
-    pub fn update(
-        &mut self,
-        history: &History<Target>,
-        scanned_to: usize,
-        marks: &Marks,
-        is_observed: bool,
-    ) -> Arc<Timeline> {
+    /// Counts the new operations up to position `scanned_to` and returns the timeline.
+    pub fn update(&mut self, history: &History<Target>, scanned_to: usize, marks: &Marks) -> Arc<Timeline> {
         let (branch, start, begin) = (history.branch(), history.start(), history.machine().start());
         let mut has_changed = self.timeline.end.position != history.end() - start;
         if self.counted != Some((branch, start))
@@ -118,7 +111,7 @@ impl TimelineCache {
             if entry.op.is_restore() {
                 self.counter.totals = Some(totals(&entry.summary));
             }
-            if let Some(group) = entry.op.input_group().filter(|_| is_observed) {
+            if let Some(group) = entry.op.input_group().filter(|_| entry.summary.is_predicted) {
                 group.timed_inputs().for_each(|(time, input, _)| self.counter.observed.add(time, input));
             }
             self.counter.add(at, &entry.summary);
@@ -215,8 +208,12 @@ impl Counter {
         }
         let (peak, last) = (summary.depths, summary.depths);
         let observed = std::mem::take(&mut self.observed);
-        let bin =
-            Bin { attempts, failed, preempted, bound, observed, waits, peak, last, position: at.position };
+        let bin = Bin { attempts, observed, waits, peak, last, position: at.position, ..Bin::default() };
+        let bin = if summary.is_predicted {
+            Bin { predicted: PredictedCounts { failed, preempted, bound }, ..bin }
+        } else {
+            Bin { failed, preempted, bound, ..bin }
+        };
         if bin.n_queued() > timeline.total.n_queued() {
             timeline.peak_at = at;
         }

@@ -13,7 +13,7 @@ use schedscope_recording::input_group::InputGroup;
 use schedscope_recording::{IndexedSegment, RecordingIndex};
 use schedscope_scheduler::Scheduler;
 use schedscope_scheduler::framework::runtime::Registry;
-use schedscope_scheduler::input::Input;
+use schedscope_scheduler::input::{Command, Input};
 
 use crate::history::History;
 use crate::target::Target;
@@ -157,7 +157,10 @@ impl WatchLog for HistoryLog<'_> {
     fn initial_state(&self, segment: usize) -> Result<Scheduler, LogError> {
         let target = self.history.copy_at(self.history.branch(), self.positions(segment)?.start);
         let target = target.ok_or_else(|| log_error(MissingSegment(segment)))?;
-        Ok(target.without_predictions().map_err(log_error)?.scheduler().clone())
+        let mut scheduler = target.scheduler().clone();
+        scheduler.handle(target.now(), Input::Command(Command::Operate));
+        scheduler.set_tracing(false);
+        Ok(scheduler)
     }
 
     fn inventory(&self, _at: Time) -> Inventory {

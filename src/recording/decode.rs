@@ -76,6 +76,7 @@ struct Fields<'a> {
     end: Option<String>,
     gap: Option<GapFields>,
     snapshot: Option<u64>,
+    operating: Option<bool>,
 }
 
 #[derive(Deserialize)]
@@ -146,6 +147,7 @@ pub(super) fn line(line: &[u8]) -> Result<Line, DecodeError> {
         digest: fields.digest()?,
         gap: None,
         is_first: false,
+        is_operating: fields.operating.unwrap_or_default(),
         line: 0,
         n_lines,
         body: Vec::new(),
@@ -165,6 +167,15 @@ fn input_prefix(line: &[u8]) -> Option<(Time, &[u8])> {
 /// Returns false if the line of an input is certainly not a watch event.
 pub(super) fn may_be_watch_event(line: &[u8]) -> bool {
     input_prefix(line).is_none_or(|(_, name)| matches!(name, b"added" | b"updated" | b"deleted"))
+}
+
+/// Returns whether the scheduler operates after the input in this line, if the input sets that.
+pub(super) fn sets_operating(line: &[u8]) -> Option<bool> {
+    match input_prefix(line)?.1 {
+        b"observe" => Some(false),
+        b"operate" => Some(true),
+        _ => None,
+    }
 }
 
 const fn group_kind(input: &[u8]) -> InputGroupKind {
@@ -362,7 +373,8 @@ impl Fields<'_> {
                 node: Str::from(required(self.node, "node")?),
             }),
             "abort" => Input::Command(Command::Abort { message: required(self.message, "message")? }),
-            "restart" => Input::Command(Command::Restart),
+            "observe" => Input::Command(Command::Observe),
+            "operate" | "restart" => Input::Command(Command::Operate),
             "allow" => Input::Command(Command::AllowWaitingPod {
                 uid: Str::from(required(self.uid, "uid")?),
                 plugin: required(self.plugin, "plugin")?,

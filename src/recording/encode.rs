@@ -197,8 +197,11 @@ impl Line {
             Command::Abort { message } => {
                 self.value("abort").field("message", message);
             }
-            Command::Restart => {
-                self.value("restart");
+            Command::Observe => {
+                self.value("observe");
+            }
+            Command::Operate => {
+                self.value("operate");
             }
             Command::AllowWaitingPod { uid, plugin } => {
                 self.value("allow").field("uid", &**uid).field("plugin", plugin);
@@ -234,8 +237,10 @@ impl Line {
         n_lines: u64,
         inputs: u64,
         parts: &[(&str, u64)],
+        is_operating: bool,
     ) -> &mut Self {
-        self.begin().time(at).field("snapshot", &n_lines).digest_fields(inputs, parts)
+        self.begin().time(at).field("snapshot", &n_lines).digest_fields(inputs, parts);
+        if is_operating { self.field("operating", &true) } else { self }
     }
 
     pub(super) fn snapshot_object(&mut self, object: &Object, masking: &Masking) -> &mut Self {

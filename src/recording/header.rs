@@ -11,7 +11,7 @@ use schedscope_api::{
 use schedscope_scheduler::config::{FeatureGates, LoadOptions, Release, SchedulerConfig};
 use schedscope_scheduler::framework::extender::Extender;
 use schedscope_scheduler::framework::runtime::{Registry, build_profiles};
-use schedscope_scheduler::input::Input;
+use schedscope_scheduler::input::{Command, Input};
 use schedscope_scheduler::tasks::TaskMode;
 use schedscope_scheduler::{QueueOptions, Scheduler, SchedulerOptions, TieBreak};
 
@@ -70,8 +70,8 @@ pub struct Header {
     /// Whether names are pseudonyms.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub redacted: bool,
-    /// Whether the scheduler ran beside the cluster's own. Its cycles are then predictions, and only the watch events
-    /// show what happened.
+    /// Whether the scheduler starts in an [observed period](schedscope_scheduler::observed_periods), as that of every
+    /// session on a real cluster does. Inputs and snapshots have the later periods.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub observed: bool,
     /// What the objects cover, if they were read from a cluster. See [`Header::inventory`].
@@ -168,7 +168,7 @@ impl Header {
         Self { cluster_version: unsupported.map(|selected| selected.cluster.version.to_string()), ..self }
     }
 
-    /// Marks the recording as that of a session that only observes.
+    /// Marks the recording as that of a session that starts by observing.
     #[must_use]
     pub fn as_observed(self) -> Self {
         Self { observed: true, ..self }
@@ -293,7 +293,12 @@ impl Header {
         let frameworks =
             build_profiles(&config.profiles, registry, &config.gates).map_err(|error| profiles(&error))?;
         let options = SchedulerOptions { is_tracing, ..self.options()? };
-        Scheduler::new(frameworks.into_values().collect(), options).map_err(|error| profiles(&error))
+        let mut scheduler =
+            Scheduler::new(frameworks.into_values().collect(), options).map_err(|error| profiles(&error))?;
+        if self.observed {
+            scheduler.handle(Time::ZERO, Input::Command(Command::Observe));
+        }
+        Ok(scheduler)
     }
 
     /// Builds a scheduler that has listed `objects` at the time `now`, and has run no cycle.

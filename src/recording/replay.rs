@@ -355,7 +355,7 @@ pub(crate) fn object_changes(before: &ObjectStore, after: &ObjectStore) -> Vec<I
 pub struct CheckReport {
     /// The version of the recorded cluster, once the header is read.
     pub version: Option<SelectedVersion>,
-    /// Whether the recorded cycles are predictions. See [`Header::observed`].
+    /// Whether the scheduler only observes at the end, so that its last cycles are predictions.
     pub is_observed: bool,
     /// Number of lines read, including the header.
     pub lines: u64,
@@ -396,7 +396,6 @@ pub fn check<R: BufRead>(
     let mut replayer = Replayer::new(reader.header(), registry, false)?;
     report.lines = 1;
     report.version = reader.header().version();
-    report.is_observed = reader.header().observed;
     report.compares_digests = replayer.compares_digests();
     let mut tree = InputTree::default();
     while let Some(entry) = reader.next_entry()? {
@@ -427,6 +426,7 @@ pub fn check<R: BufRead>(
         };
         report.inputs = replayer.inputs();
         report.last = replayer.now();
+        report.is_observed = replayer.scheduler().observed_periods().is_observing();
         outcome?;
     }
     Ok(())

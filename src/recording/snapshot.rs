@@ -62,6 +62,8 @@ pub struct RecordedSnapshot {
     pub gap: Option<Gap>,
     /// Whether no input and no other snapshot leads to this one.
     pub is_first: bool,
+    /// Whether a scheduler that started by observing operates the cluster. An index needs this without decoding the state.
+    pub(crate) is_operating: bool,
     /// The number of its first line.
     pub line: u64,
     /// Number of lines after the first.

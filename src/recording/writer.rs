@@ -162,7 +162,9 @@ impl<W: Write> RecordingWriter<W> {
             + parts.len()
             + inputs.len()
             + usize::from(has_plugin_data);
-        self.begin_snapshot(at, gap, n_lines as u64, &scheduler.digest_parts())?;
+        let periods = scheduler.observed_periods();
+        let is_operating = !periods.is_empty() && !periods.is_observing();
+        self.begin_snapshot(at, gap, n_lines as u64, &scheduler.digest_parts(), is_operating)?;
         for command in commands {
             self.line.snapshot_input("command", at, &Input::Command(command), &self.masking);
             self.write_line()?;
@@ -196,16 +198,17 @@ impl<W: Write> RecordingWriter<W> {
         gap: Option<Gap>,
         n_lines: u64,
         digest: &[(&str, u64)],
+        is_operating: bool,
     ) -> io::Result<()> {
         self.end_segment()?;
-        self.summary.add_snapshot(at, gap);
+        self.summary.add_snapshot(at, gap, is_operating);
         if let Some(gap) = gap {
             self.line.gap(at, gap);
             self.write_line()?;
         }
         // A segment must not refer to the objects of earlier ones.
         self.objects = ObjectStore::default();
-        self.line.snapshot(at, n_lines, self.inputs, digest);
+        self.line.snapshot(at, n_lines, self.inputs, digest, is_operating);
         self.write_line()
     }
 
@@ -241,7 +244,13 @@ impl<W: Write> RecordingWriter<W> {
 
     /// Writes the lines of a snapshot from another recording, after `gap`.
     pub(super) fn copy_snapshot(&mut self, snapshot: &RecordedSnapshot, gap: Option<Gap>) -> io::Result<()> {
-        self.begin_snapshot(snapshot.at, gap, snapshot.n_lines, &borrowed(&snapshot.digest))?;
+        self.begin_snapshot(
+            snapshot.at,
+            gap,
+            snapshot.n_lines,
+            &borrowed(&snapshot.digest),
+            snapshot.is_operating,
+        )?;
         snapshot.lines().try_for_each(|line| {
             self.line.copy(line);
             self.write_line()

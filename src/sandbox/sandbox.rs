@@ -775,6 +775,11 @@ impl Sandbox {
     }
 
     fn execute_effect(&mut self, effect: Effect) {
+        if self.scheduler.observed_periods().is_observing()
+            && let Some(result) = effect.predicted_result()
+        {
+            return self.handle(result);
+        }
         let id = effect.id;
         let retries_binds = self.scheduler.gates().has(schedscope_scheduler::config::Behavior::BindRetry);
         if let Some(failed) = self.faults.fail_call(&effect, self.now, retries_binds) {

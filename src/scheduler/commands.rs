@@ -46,7 +46,8 @@ impl Scheduler {
             Command::Activate(pods) => self.queue.activate(&self.shared.queue_env(), &pods),
             Command::SetWeight { plugin, weight } => self.set_weight(&plugin, weight),
             Command::Configure { configuration } => self.configure(&configuration),
-            Command::Restart => reconfigure::restart(self),
+            Command::Observe => self.observed_periods.set_observing(true, self.shared.now, self.counts),
+            Command::Operate => reconfigure::operate(self),
             Command::AllowWaitingPod { uid, plugin } => self.shared.waiting_pods.allow(&uid, &plugin),
             Command::RejectWaitingPod { uid, plugin, message } => {
                 self.shared.waiting_pods.reject(&uid, &plugin, &message);

@@ -3,8 +3,9 @@
 use std::sync::Arc;
 
 use crate::framework::ApiWrite;
-use crate::framework::extender::ExtenderCall;
+use crate::framework::extender::{ExtenderCall, ExtenderResponse, ExtenderVerb};
 use crate::framework::saved::{RestoreError, Saved, StateReader, StateWriter, Value};
+use crate::input::Input;
 use schedscope_api::objects::{Condition, Pod, PodCondition, PodGroup};
 use schedscope_api::{Duration, NamespacedName, Str, Uid};
 
@@ -89,5 +90,25 @@ impl Saved for EffectId {
 
     fn restore(saved: &Value, reader: &StateReader<'_>) -> Result<Self, RestoreError> {
         u64::restore(saved, reader).map(Self)
+    }
+}
+
+impl Effect {
+    /// Returns the result that a prediction assumes for a write that is withheld, or `None` for any other effect.
+    /// An Event has no result.
+    pub fn predicted_result(&self) -> Option<Input> {
+        let id = self.id;
+        match &self.kind {
+            EffectKind::Event(_) => None,
+            EffectKind::CallExtender(call) => (call.verb == ExtenderVerb::Bind).then(|| {
+                let answer = ExtenderResponse::Failed("binding is disabled in observe mode".to_owned());
+                Input::ExtenderResponded { id, answer }
+            }),
+            EffectKind::Write(write) => Some(Input::Written { id, result: Ok(write.object.clone()) }),
+            EffectKind::Bind { .. }
+            | EffectKind::PatchPodStatus { .. }
+            | EffectKind::PatchPodGroupStatus { .. }
+            | EffectKind::DeletePod { .. } => Some(Input::EffectDone { id, result: Ok(()) }),
+        }
     }
 }

@@ -94,9 +94,11 @@ pub enum Command {
         /// A `KubeSchedulerConfiguration` without extenders, as JSON.
         configuration: String,
     },
-    /// Restarts the scheduler with the same configuration. It forgets its cycles, assumptions and backoffs, and
-    /// queues all pending pods in the order of their creation.
-    Restart,
+    /// Starts an [observed period](crate::observed_periods): the driver withholds writes from now on.
+    Observe,
+    /// Ends an observed period, and discards everything that no watch event has confirmed. A scheduler that has run a
+    /// cycle restarts: it forgets its assumptions and backoffs, and queues all pending pods in the order of their creation.
+    Operate,
     /// Allows a waiting pod on behalf of a Permit plugin.
     AllowWaitingPod {
         /// The pod's UID.

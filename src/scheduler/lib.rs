@@ -50,6 +50,7 @@ mod metrics_switch;
 mod named_enum;
 pub mod node_choice;
 mod nominated_pass;
+pub mod observed_periods;
 mod options;
 mod pending_effect;
 pub mod plan;

@@ -143,8 +143,12 @@ impl Scheduler {
     }
 }
 
-/// Executes [`Command::Restart`].
-pub(super) fn restart(scheduler: &mut Scheduler) {
+/// Executes [`Command::Operate`].
+pub(super) fn operate(scheduler: &mut Scheduler) {
+    scheduler.observed_periods.set_observing(false, scheduler.shared.now, scheduler.counts);
+    if scheduler.counts.cycles == 0 {
+        return;
+    }
     match Scheduler::new(scheduler.profiles().cloned().collect(), scheduler.options.clone()) {
         Ok(mut restarted) => {
             restarted.reconfigurations = Arc::clone(&scheduler.reconfigurations);
@@ -160,6 +164,7 @@ fn take_over(mut restarted: Scheduler, old: &Scheduler, arrival: fn(&Object) -> 
     restarted.shared.rng = old.shared.rng.clone();
     restarted.next_effect_id = old.next_effect_id;
     restarted.counts = old.counts;
+    restarted.observed_periods = old.observed_periods.clone();
     restarted.n_outcomes = old.n_outcomes;
     restarted.log = old.log.clone();
     // The traces name the old plugins, and are not those of the last cycle if the restart abandons one.

@@ -29,6 +29,7 @@ use super::diagnostic_log::DiagnosticLog;
 use super::effect::{ApiFailure, Effect, EffectId, EffectKind};
 use super::input::{Command, Input};
 use super::internals::WatchAction;
+use super::observed_periods::ObservedPeriods;
 use super::options::SchedulerOptions;
 use super::pending_effect::PendingEffect;
 use super::pod_group_cycle::GroupCycle;
@@ -94,6 +95,7 @@ pub struct Scheduler {
     pub(crate) last_messages: SharedHashMap<Uid, Str>,
     pub(crate) counts: Counts,
     pub(crate) n_outcomes: u64,
+    pub(crate) observed_periods: ObservedPeriods,
     pub(crate) log: DiagnosticLog,
     pub(crate) internal_errors: VecDeque<String>,
     pub(crate) observer: Option<Arc<dyn CycleObserver>>,
@@ -154,6 +156,7 @@ impl Scheduler {
             last_messages: SharedHashMap::default(),
             counts: Counts::default(),
             n_outcomes: 0,
+            observed_periods: ObservedPeriods::default(),
             log: DiagnosticLog::default(),
             internal_errors: VecDeque::new(),
             observer: None,
@@ -231,6 +234,11 @@ impl Scheduler {
     /// Returns the time of the last input.
     pub fn now(&self) -> Time {
         self.shared.now
+    }
+
+    /// Returns the periods in which the cycles were only predictions.
+    pub const fn observed_periods(&self) -> &ObservedPeriods {
+        &self.observed_periods
     }
 
     /// Returns the next effect to execute.

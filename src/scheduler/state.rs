@@ -19,7 +19,7 @@ use super::{Scheduler, batch::Batch};
 use crate::config::Gate;
 use crate::config::plugin_names::is_in_tree;
 use crate::framework::saved::{items, save_fields, with_field};
-use crate::framework::{Framework, StateReader, StateWriter};
+use crate::framework::{Framework, Saved as _, StateReader, StateWriter};
 pub use crate::framework::{RestoreError, SaveError, Text};
 
 /// The version of [`StateSnapshot::state`].
@@ -103,6 +103,7 @@ impl Scheduler {
         let invalid = || RestoreError::expected("a valid configuration").within("commands");
         let mut restored =
             Self::new(self.profiles().cloned().collect(), self.options.clone()).map_err(|_| invalid())?;
+        restored.observed_periods = self.observed_periods.clone();
         restored.log.is_lean = self.log.is_lean;
         for command in &snapshot.commands {
             match command {
@@ -204,6 +205,9 @@ impl Scheduler {
             counts: self.counts,
             n_outcomes: self.n_outcomes,
         );
+        if !self.observed_periods.is_empty() {
+            state["observed_periods"] = self.observed_periods.save(writer);
+        }
         state["queue"] = self.queue.save(writer);
         state["cache"] = self.cache.save(&shared.snapshot, writer);
         state["plugins"] = shared.states.save(writer)?;
@@ -244,6 +248,9 @@ impl Scheduler {
         self.done_after_patch = reader.field(saved, "done_after_patch")?;
         self.counts = reader.field(saved, "counts")?;
         self.n_outcomes = reader.field(saved, "n_outcomes")?;
+        if saved.get("observed_periods").is_some() {
+            self.observed_periods = reader.field(saved, "observed_periods")?;
+        }
         let uids: Vec<Uid> = reader.field(saved, "message_uids")?;
         self.last_messages = uids.into_iter().zip(reader.field::<Vec<Str>>(saved, "messages")?).collect();
         for (profile, mut batch) in reader.field::<Vec<(Str, Batch)>>(saved, "batches")? {

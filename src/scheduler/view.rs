@@ -14,6 +14,7 @@ use schedscope_api::objects::{Pod, PodDisruptionBudget, PodGroup, ResourceClaim}
 use schedscope_api::{Duration, Kind, NamespacedName, SharedMap, Str, Time};
 
 use super::internals::Profiles;
+use super::observed_periods::ObservedPeriods;
 use super::pod_group_trace::GroupTrace;
 use super::pod_log::PodLog;
 use super::pod_names::PodNames;
@@ -229,6 +230,10 @@ pub struct View {
     pub release: Release,
     /// Counts.
     pub counts: Counts,
+    /// See [`Scheduler::n_unscheduled`](crate::Scheduler::n_unscheduled).
+    pub n_unscheduled: usize,
+    /// The periods in which the cycles were only predictions.
+    pub observed_periods: ObservedPeriods,
     /// All non-terminal pods as of the latest watch events. An assumed pod has no node here yet.
     pub pods: Pods,
     /// The search index of the pods' names.

@@ -73,6 +73,8 @@ impl Scheduler {
             now,
             release: self.gates().release(),
             counts,
+            n_unscheduled: self.n_unscheduled(),
+            observed_periods: self.observed_periods.clone(),
             pods: Pods::clone(&self.shared.objects.pods),
             pod_names: self.log.pod_names.clone(),
             active_q,
@@ -178,6 +180,11 @@ impl Scheduler {
     pub fn moves_after(&self, n: u64) -> impl Iterator<Item = &QueueMoveRecord> {
         let n_new = usize::try_from(self.log.n_moves.saturating_sub(n)).unwrap_or(usize::MAX);
         self.log.moves.iter().skip(self.log.moves.len().saturating_sub(n_new))
+    }
+
+    /// Returns the number of pods of the profiles that have no node according to the watch events.
+    pub fn n_unscheduled(&self) -> usize {
+        self.shared.objects.pods.unassigned().len().saturating_sub(self.log.foreign_pods.len())
     }
 
     /// Returns the cumulative counters, such as cycles, bindings and evictions. The other counts are set only

@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use schedscope_analysis::causes::{ClusterState, Diagnosis, diagnose};
 use schedscope_analysis::pending::{PendingQuery, PendingReport, Reason};
 use schedscope_analysis::{Analysis as _, AnalysisError};
-use schedscope_api::inventory::{Inventory, PendingPod};
+use schedscope_api::inventory::Inventory;
 use schedscope_api::objects::Pod;
 use schedscope_api::{NamespacedName, Time};
 use schedscope_cluster::metrics::plugin_latency::Latencies;
@@ -82,13 +82,8 @@ impl Cluster {
         if !inventory.is_snapshot || inventory.captured_at == Some(*now) {
             return;
         }
-        let (inventory, pods) = (Arc::make_mut(inventory), &scheduler.objects().pods);
-        inventory.pending_pods = pods.unassigned().values().map(|pod| (pod.key(), as_listed(pod))).collect();
-        inventory.terminating_pods = pods
-            .values()
-            .filter_map(|pod| pod.metadata.deletion_timestamp.map(|at| (pod.key(), at)))
-            .collect();
-        inventory.captured_at = Some(*now);
+        let inventory = Arc::make_mut(inventory);
+        inventory.capture(scheduler.objects(), *now);
         if let Some(supplement) = supplement {
             supplement.add_to(inventory, scheduler.objects(), *now);
         }
@@ -109,19 +104,13 @@ impl Cluster {
     }
 }
 
-/// Returns what a dump would state about a pod without a node.
-fn as_listed(pod: &Pod) -> PendingPod {
-    let created = pod.metadata.creation_timestamp;
-    PendingPod { uid: pod.uid().clone(), node: pod.spec.node_name.clone(), created, container: None }
-}
-
 type Displaced = Mutex<BTreeMap<NamespacedName, Arc<Reason>>>;
 
 /// Finds the root causes of the Pending pods in one state of a cluster.
 #[derive(Debug)]
 pub struct Diagnoser {
     cluster: Mutex<Cluster>,
-    /// An observed replay, whose state without predictions replaces `cluster` on first use, because that takes time.
+    /// A target whose reported state replaces `cluster` on first use, because that takes time.
     predictor: Mutex<Option<Target>>,
     /// The latest results, newest first, because a page is built again for every view.
     recent: Mutex<VecDeque<(NamespacedName, Arc<Diagnosis>)>>,
@@ -152,13 +141,8 @@ impl Diagnoser {
 
     fn lock_cluster(&self) -> MutexGuard<'_, Cluster> {
         let mut cluster = lock(&self.cluster);
-        let predictor = lock(&self.predictor).take();
-        match predictor.map(|target| self.budget.spend(|| target.without_predictions())) {
-            Some(Ok(observed)) => *cluster = Cluster::of_target(&observed),
-            Some(Err(error)) => {
-                tracing::warn!(target: "replay", "the causes include predicted pods: {error}")
-            }
-            None => {}
+        if let Some(predictor) = lock(&self.predictor).take() {
+            *cluster = Cluster::of_target(&self.budget.spend(|| predictor.as_reported()));
         }
         cluster.complete_inventory(self.supplement.as_deref());
         cluster
@@ -268,18 +252,14 @@ struct Current {
 
 impl Diagnosers {
     /// Returns the diagnoser for a sandbox or a replay. `position` is `None` while the session runs.
-    pub(crate) fn of_target(
-        &mut self,
-        target: &Target,
-        position: Option<Position>,
-        is_observed: bool,
-    ) -> Arc<Diagnoser> {
+    pub(crate) fn of_target(&mut self, target: &Target, position: Option<Position>) -> Arc<Diagnoser> {
         self.expire();
         self.current.take_if(|current| current.position != position);
         let current = self.current.get_or_insert_with(|| {
             let lifetime = position.is_none().then_some(REFRESH_INTERVAL);
             let diagnoser = Arc::new(Diagnoser::new(Cluster::of_target(target), Arc::clone(&self.budget)));
-            *lock(&diagnoser.predictor) = is_observed.then(|| target.clone());
+            let is_observing = target.scheduler().observed_periods().is_observing();
+            *lock(&diagnoser.predictor) = is_observing.then(|| target.clone());
             Current { diagnoser, position, made: Instant::now(), lifetime }
         });
         Arc::clone(&current.diagnoser)

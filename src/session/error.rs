@@ -6,7 +6,6 @@ use schedscope_cluster::informers::PartialView;
 use schedscope_cluster::read_only::ReadOnly;
 use schedscope_debugger::CannotStep;
 use schedscope_debugger::breakpoints::BreakpointError;
-use schedscope_recording::HeaderError;
 use schedscope_recording::recorder::RecorderError;
 use schedscope_sandbox::edit::EditError;
 use schedscope_sandbox::edit::parse::ParseError;
@@ -40,8 +39,6 @@ pub enum CommandError {
 
     #[error(transparent)]
     Analysis(#[from] AnalysisError),
-    #[error("cannot build the observed state of the cluster: {0}")]
-    ObservedState(#[source] HeaderError),
     #[error("pod {0} not found")]
     PodNotFound(NamespacedName),
     #[error("no fixes yet: run :fix first")]
@@ -92,8 +89,6 @@ pub enum CommandError {
     NodesNotListed,
     #[error("cannot arm on a partial view: {0}. A scheduler requires cluster-wide read access")]
     PartialView(#[from] PartialView),
-    #[error("nothing to fix: {pod} is predicted to fit on {node}; its details show the cluster's verdict")]
-    PredictedToFit { pod: NamespacedName, node: Str },
     #[error("already armed")]
     AlreadyArmed,
     #[error("that plan is no longer waiting")]
@@ -117,7 +112,6 @@ impl CommandError {
             | Self::NotRecording
             | Self::LiveTime
             | Self::NotSynced
-            | Self::PredictedToFit { .. }
             | Self::AlreadyArmed
             | Self::PlanWaiting
             | Self::PlanNotWaiting => NoticeLevel::Info,

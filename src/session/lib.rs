@@ -41,7 +41,7 @@ pub use input::{InputView, LoadMessages};
 pub use recording::RecordingControl;
 pub use reply::{Reply, RetryResult};
 pub use sandbox::SandboxBackend;
-pub use sandbox::explained::{Explained, HistorySubject};
+pub use sandbox::explained::{Explained, HistorySubject, explain_in_replay};
 pub use scan::{Scan, SpawnError};
 pub use schedscope_observation::RECONSTRUCTED_CYCLE;
 pub use spawn::{spawn_replay, spawn_sandbox, spawn_served};

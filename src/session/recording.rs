@@ -39,8 +39,7 @@ impl RecordingControl {
         // The header of a replay describes the program that recorded it.
         let app = env!("CARGO_PKG_VERSION").to_owned();
         Self {
-            // Only sandboxes and forks are recorded here, and their bindings are not those of a cluster.
-            header: Some(Header { app, digest_version: DIGEST_VERSION, observed: false, ..header }),
+            header: Some(Header { app, digest_version: DIGEST_VERSION, ..header }),
             masking,
             file: file.map(file_name).unwrap_or_default(),
             ..Self::default()

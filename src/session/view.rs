@@ -75,8 +75,6 @@ pub struct SessionView {
     pub fork_view: Option<ForkView>,
     /// Set while a recording is being replayed.
     pub replay: Option<Arc<ReplayView>>,
-    /// Whether the history was recorded beside the cluster's own scheduler, so that its cycles are predictions.
-    pub is_observed: bool,
     /// The latest explanation of what the cluster did in an observed history.
     pub explained: Option<Arc<Explained>>,
     /// Set if the cycle in `scheduler` is the reconstruction of a decision of the cluster's scheduler.
@@ -135,7 +133,6 @@ impl SessionView {
             live: None,
             fork_view: None,
             replay: None,
-            is_observed: false,
             explained: None,
             certainty: None,
             recorder: None,

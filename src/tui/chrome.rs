@@ -234,9 +234,9 @@ fn clock_label(view: &SessionView) -> &'static str {
     }
 }
 
-/// Returns whether the screen is a replay or an export of an observed recording, and not a fork of it.
-const fn shows_observed_recording(view: &SessionView) -> bool {
-    view.is_observed && view.live.is_none() && (view.position.is_recorded || view.replay.is_none())
+/// Returns whether the screen is a replay or an export of an observed period.
+fn shows_observed_recording(view: &SessionView) -> bool {
+    observes_in(view) && view.live.is_none()
 }
 
 /// Formats a time as `:goto` accepts it: `03:10:04Z`.
@@ -297,23 +297,21 @@ fn position(cx: &ChromeCx<'_>) -> Vec<Segment> {
 /// Returns the label and the number of the pods bound in this session. A session that only observes binds none.
 pub(crate) fn bound_count(view: &SessionView) -> (&'static str, u64) {
     let counts = &view.scheduler.counts;
-    match view.live.as_ref().filter(|_| view.fork_view != Some(ForkView::Fork)) {
-        Some(live) if live.armed_periods.is_empty() => ("predicted", counts.bound + counts.binding as u64),
+    match view.live.as_ref().filter(|_| view.fork_view.is_none()) {
+        _ if is_all_predicted(view) => ("predicted", counts.bound + counts.binding as u64),
+        // A write that is in flight when the session is disarmed still completes.
         Some(live) => ("newly bound", live.operator.n_bound),
-        None if view.is_observed => ("predicted", counts.bound + counts.binding as u64),
-        None => ("newly bound", counts.bound),
+        None => ("newly bound", view.scheduler.observed_periods.count_outside(counts, |it| it.bound)),
     }
 }
 
 fn right_segments(n_log_dropped: u64, cx: &ChromeCx<'_>) -> Vec<Segment> {
     let counts = &cx.view.scheduler.counts;
-    // A pod with a predicted node has left the queues, and is still Pending in the cluster.
-    let is_cluster = cx.view.fork_view != Some(ForkView::Fork) && cx.view.live.is_some();
-    let has_predictions = is_cluster && observes_in(cx.view) || shows_observed_recording(cx.view);
-    let n_predicted = if has_predictions { counts.waiting + counts.binding } else { 0 };
-    let pending = match &cx.view.live {
-        Some(live) if live.control.is_armed() && cx.view.fork_view.is_none() => live.n_unscheduled,
-        _ => counts.active + counts.backoff + counts.unschedulable + n_predicted,
+    // A pod with a predicted or unconfirmed node has left the queues, and is still Pending in the cluster.
+    let pending = if cx.view.scheduler.observed_periods.is_empty() {
+        counts.active + counts.backoff + counts.unschedulable
+    } else {
+        cx.view.scheduler.n_unscheduled
     };
     let (bound, n_bound) = bound_count(cx.view);
     let mut segments = vec![
@@ -328,10 +326,10 @@ fn right_segments(n_log_dropped: u64, cx: &ChromeCx<'_>) -> Vec<Segment> {
         segments.insert(3, labeled(rank, "not evaluated", &n.to_string(), cx));
     }
     // The scheduler's own counter includes predictions.
-    let (preempted, n_preempted) = match cx.view.live.as_ref().filter(|_| is_cluster) {
+    let (preempted, n_preempted) = match cx.view.live.as_ref().filter(|_| cx.view.fork_view.is_none()) {
         _ if is_all_predicted(cx.view) => ("would preempt", counts.preempted),
         Some(live) => ("preempted", live.operator.n_evicted),
-        None => ("preempted", counts.preempted),
+        None => ("preempted", cx.view.scheduler.observed_periods.count_outside(counts, |it| it.preempted)),
     };
     if n_preempted > 0 {
         segments.push(labeled(8, preempted, &n_preempted.to_string(), cx));

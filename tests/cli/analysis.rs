@@ -102,7 +102,7 @@ fn fix_exit_code_reports_whether_a_fix_exists() {
         (
             0,
             &*format!(
-                "No fix is needed: pod shop/web is scheduled on n1 without changes.\n\n{}\n",
+                "No fix is needed: pod shop/web can be scheduled on n1 without changes.\n\n{}\n",
                 super::SOURCE
             )
         )

@@ -26,7 +26,8 @@ const KINDS: [Kind; 2] = [Kind::Node, Kind::Pod];
 
 /// Returns settings with a memory budget and no other limit.
 pub fn settings(memory: usize) -> FlightSettings {
-    let format = RecordingFormat { header: header(), masking: Masking::default(), redact_with: None };
+    let format =
+        RecordingFormat { header: header().as_observed(), masking: Masking::default(), redact_with: None };
     let (duration, autosave) = (Duration::from_secs(1_000_000), AutosaveSettings::default());
     FlightSettings { format, memory, duration, disk: None, autosave }
 }

@@ -6,14 +6,18 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
 use schedscope_api::objects::{Pod, PodCondition};
-use schedscope_api::{Kind, NamespacedName};
+use schedscope_api::{Duration, Kind, NamespacedName, Time};
+use schedscope_cluster::control::Leadership;
 use schedscope_cluster::informers::Report;
 use schedscope_debugger::Debugger;
 use schedscope_debugger::history::HistoryLimits;
+use schedscope_debugger::inspect::{Inspect, InspectResult};
 use schedscope_debugger::recorded::RecordedSession;
-use schedscope_recording::Masking;
+use schedscope_recording::{Masking, RecordingIndex};
 use schedscope_sandbox::testkit::sandboxes::{node, pod};
+use schedscope_scheduler::input::Input;
 use schedscope_scheduler::plugins::registry::in_tree_registry;
+use schedscope_scheduler::trace::Phase;
 use schedscope_session::live::history::HistoryCommand;
 use schedscope_session::{
     AnalysisCommand, AnalysisResult, Backend as _, HistorySubject, NavigateCommand, RecordCommand, RecordTo,
@@ -28,8 +32,9 @@ use schedscope_tui::settings::Appearance;
 use schedscope_tui::shell::{Effect, Shell};
 use schedscope_tui::theme::ColorDepth;
 
-use super::live_cluster::{Cluster, settings};
+use super::live_cluster::Cluster;
 use super::player::open_replay;
+use crate::support::process::Command;
 
 const OWNER: &str =
     ", ownerReferences: [{apiVersion: apps/v1, kind: StatefulSet, name: db, uid: db, controller: true}]";
@@ -37,9 +42,7 @@ const OWNER: &str =
 /// Observes a cluster whose scheduler binds `db-0` to the large node, as its default scoring does, and `odd` to the
 /// small one, as it does not. `db-0` is then deleted.
 fn observed_cluster() -> Cluster {
-    let mut settings = settings(1 << 24);
-    settings.format.header = settings.format.header.as_observed();
-    let mut cluster = Cluster::with_settings(&(node("large", "16") + &node("small", "2")), settings);
+    let mut cluster = Cluster::new(&(node("large", "16") + &node("small", "2")), 1 << 24);
     for (name, metadata, node) in [("db-0", OWNER, "large"), ("odd", "", "small")] {
         cluster.create(&pod(name, "1", &format!(", uid: {name}{metadata}"), ""));
         cluster.step();
@@ -174,9 +177,7 @@ fn a_deleted_pod_and_its_workload_are_explained() {
 
 #[test]
 fn a_real_tie_is_attributed_to_the_scheduler_of_the_cluster() {
-    let mut settings = settings(1 << 24);
-    settings.format.header = settings.format.header.as_observed();
-    let mut cluster = Cluster::with_settings(&(node("a", "2") + &node("b", "2")), settings);
+    let mut cluster = Cluster::new(&(node("a", "2") + &node("b", "2")), 1 << 24);
     cluster.create(&pod("web", "1", ", uid: web", ""));
     cluster.step();
     cluster.bind("web", "b");
@@ -194,6 +195,20 @@ fn fixes_start_from_the_observed_objects_without_predicted_placements() {
     console.input(":goto end\n:fix early\n");
     let result = console.backend.analysis().map(|(_, result)| &**result);
     assert!(matches!(result, Some(AnalysisResult::Fix(report)) if report.cause().is_some()), "{result:?}");
+}
+
+#[test]
+fn a_predicted_pod_takes_no_room_in_the_evaluation_of_another() {
+    let mut cluster = observed_cluster();
+    for name in ["first", "second"] {
+        cluster.create(&pod(name, "15", &format!(", uid: {name}"), ""));
+        cluster.step();
+    }
+    let mut console = Console::new(cluster);
+    console.input(":goto end\n");
+    console.backend.command(AnalysisCommand::Inspect(Inspect::Pod(NamespacedName::new("default", "second"))));
+    let result = &console.backend.inspected().unwrap().result;
+    assert!(matches!(result, InspectResult::Evaluation(it) if it.n_feasible == 1), "{result:?}");
 }
 
 #[test]
@@ -220,7 +235,7 @@ fn the_inspector_marks_a_predicted_cycle_and_its_unsent_binding() {
 fn a_live_session_explains_a_binding_without_leaving_the_cluster() {
     let subject = HistorySubject::Pod(NamespacedName::new("default", "odd"), None);
     let view = observed_cluster().send(AnalysisCommand::Explain(subject));
-    assert!(view.is_observed && view.shown.is_none());
+    assert!(view.shown.is_none());
     assert!(view.live_tail.as_ref().is_some_and(|(_, position)| position.is_recorded));
     let report = view.explained.as_ref().unwrap().result.as_ref().unwrap().as_ref().unwrap();
     assert_eq!(report.explanation.decision.as_ref().unwrap().node.as_deref(), Some("small"));
@@ -236,8 +251,132 @@ fn the_recording_of_a_fork_is_not_observed() {
     let path = directory.path().join("fork.rec");
     backend.command(NavigateCommand::Fork);
     backend.command(RecordCommand::Save(RecordTo::File(path.clone())));
-    let fork = RecordedSession::read(&std::fs::read(path).unwrap()[..]).unwrap();
-    assert!(recorded.header.observed && !fork.header.observed);
+    let fork = RecordingIndex::of_file(&path).unwrap();
+    assert!(!fork.is_observed_at(fork.span().1));
+}
+
+/// Adds the pods `stuck-0` and `stuck-1`, which are predicted to fit, and which the cluster's scheduler never attempts.
+fn with_dead_scheduler(mut cluster: Cluster) -> Cluster {
+    for name in ["stuck-0", "stuck-1"] {
+        let metadata = format!(", uid: {name}, creationTimestamp: '{}'", cluster.now.to_rfc3339());
+        cluster.create(&pod(name, "100m", &metadata, ""));
+        cluster.step();
+    }
+    let end = cluster.now + Duration::from_secs(180);
+    while cluster.now < end {
+        cluster.now = cluster.engine.next_timeout().expect("time passes without watch events");
+        cluster.engine.input(Input::Timeout, cluster.now);
+    }
+    cluster.poll();
+    cluster
+}
+
+/// Runs a command on a recording, and returns its exit code and its output.
+fn run(recording: &[u8], args: &[&str]) -> (i32, String) {
+    let file = tempfile::NamedTempFile::new().unwrap();
+    std::fs::write(file.path(), recording).unwrap();
+    let output = Command::schedscope().args(args).arg("--rec").arg(file.path()).output().unwrap();
+    (output.status.code().unwrap(), String::from_utf8([output.stdout, output.stderr].concat()).unwrap())
+}
+
+#[test]
+fn pods_that_a_dead_scheduler_leaves_pending_are_stuck_in_every_report() {
+    let recording = recording(with_dead_scheduler(observed_cluster()));
+    for args in [&["pending"][..], &["explain", "stuck-0"], &["fix", "stuck-1"]] {
+        let (code, output) = run(&recording, &[args, &["-o", "json"]].concat());
+        assert!(code != 0 && output.contains("\"scheduler-down\""), "{args:?}: {output}");
+    }
+}
+
+#[test]
+fn a_fork_starts_without_the_predicted_placements_and_counts_only_its_own_bindings() {
+    let mut console = Console::new(with_dead_scheduler(observed_cluster()));
+    assert_has(&console.input(":goto end\n"), &["predicted 4", "pending 2"]);
+    assert_has(&console.input(":fork\n"), &["newly bound 0", "pending 2"]);
+    assert_eq!(console.shell.view().scheduler.pods.values().filter(|pod| !pod.is_assigned()).count(), 2);
+    let screen = console.input("n2");
+    assert_has(&screen, &["newly bound 1", "pending 1", "cycle 5"]);
+    assert!(!screen.contains("predicted cycle 5"), "{screen}");
+}
+
+#[test]
+fn stepping_through_a_predicted_cycle_binds_no_pod() {
+    let mut console = Console::new(with_dead_scheduler(observed_cluster()));
+    console.input(":goto 3\ni");
+    for _ in Phase::ALL {
+        assert_has(&console.input("s"), &["OBSERVED", "pending 2"]);
+        let nodes = &console.shell.view().internals.as_ref().unwrap().nodes;
+        let n_reported = |node: &str| nodes.get(&node.into()).n_reported_pods;
+        assert_eq!([n_reported("large"), n_reported("small")], [Some(0), Some(1)]);
+    }
+}
+
+#[test]
+fn a_drain_is_not_safe_while_the_scheduler_is_dead() {
+    let mut cluster = observed_cluster();
+    cluster.create(&pod("db-0", "100m", &format!(", uid: db-again{OWNER}"), ", nodeName: large"));
+    let (code, output) = run(&recording(with_dead_scheduler(cluster)), &["whatif", "drain", "large"]);
+    assert!(code == 3 && output.contains("the scheduler may be down"), "{output}");
+}
+
+#[test]
+fn a_fork_in_a_predicted_cycle_continues_with_the_same_pod() {
+    let mut console = Console::new(with_dead_scheduler(observed_cluster()));
+    assert_has(&console.input(":goto 3\n2ssss"), &["[Filter]", "predicted cycle 4", "default/stuck-1"]);
+    let screen = console.input(":cycle pick small\nn");
+    let pods = &console.shell.view().scheduler.pods;
+    let node = |name| &*pods.get(&NamespacedName::new("default", name)).unwrap().spec.node_name;
+    assert_eq!([node("stuck-0"), node("stuck-1")], ["", "small"], "{screen}");
+}
+
+/// Continues [`observed_cluster`]: the session is armed and binds `ours`, and is then disarmed and observes `theirs`.
+/// A segment starts in each period. Also returns a time in the armed one.
+fn armed_for_one_pod() -> (Cluster, Time) {
+    let mut cluster = observed_cluster();
+    cluster.engine.set_leadership(Leadership::Unguarded, cluster.now);
+    cluster.flight.start_segment(cluster.now, cluster.engine.scheduler());
+    cluster.create(&pod("ours", "1", ", uid: ours", ""));
+    cluster.step();
+    let armed_at = cluster.now;
+    for effect in cluster.engine.take_cluster_effects() {
+        cluster.engine.input(Input::EffectDone { id: effect.id, result: Ok(()) }, cluster.now);
+    }
+    cluster.bind("ours", "large");
+    cluster.create(&pod("theirs", "1", ", uid: theirs", ""));
+    cluster.engine.set_leadership(Leadership::None, cluster.now);
+    cluster.step();
+    cluster.bind("theirs", "large");
+    cluster.flight.start_segment(cluster.now, cluster.engine.scheduler());
+    cluster.create(&node("last", "1"));
+    (cluster, armed_at)
+}
+
+#[test]
+fn a_recording_knows_in_which_periods_it_only_observed() {
+    let (cluster, armed_at) = armed_for_one_pod();
+    let index = RecordingIndex::of_bytes("mixed", recording(cluster).into()).unwrap();
+    let (start, end) = index.span();
+    assert_eq!([start, armed_at, end].map(|at| index.is_observed_at(at)), [true, false, true]);
+
+    // The segment is read alone, so only its snapshot can state that the session was armed.
+    let segments = &index.segments()[index.segment_at(armed_at)..];
+    assert!(segments[0].start > start);
+    let session = RecordedSession::of_segments(segments).unwrap();
+    let debugger = Debugger::of_recording(&session, &in_tree_registry(), HistoryLimits::default());
+    let mut console = Console::with_backend(SandboxBackend::with_debugger(debugger.unwrap()));
+    let screen = console.input(":goto 3\n2");
+    assert!(screen.contains("newly bound 1") && !screen.contains("predicted"), "{screen}");
+    assert_has(&console.input(":goto end\n"), &["OBSERVED", "predicted cycle 4", "newly bound 1"]);
+}
+
+#[test]
+fn only_a_decision_from_an_armed_period_is_explained_with_the_recorded_cycle() {
+    let recording = recording(armed_for_one_pod().0);
+    for (pod, is_reconstructed) in [("db-0", true), ("ours", false), ("theirs", true)] {
+        let (_, output) = run(&recording, &["explain", pod]);
+        assert_has(&output, &["was bound to large"]);
+        assert_eq!(output.contains("The decision is reproduced"), is_reconstructed, "{output}");
+    }
 }
 
 #[test]

@@ -64,7 +64,7 @@ pub fn report_header(report: &FixReport) -> Vec<String> {
             return lines;
         }
         Outcome::Fits { node, .. } | Outcome::Bound { node } | Outcome::Preempts { node, .. } => {
-            format!("pod {pod} is scheduled on {node} without changes")
+            format!("pod {pod} can be scheduled on {node} without changes")
         }
         Outcome::Finished => format!("pod {pod} has finished"),
     };

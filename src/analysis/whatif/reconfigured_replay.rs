@@ -271,7 +271,7 @@ impl Lockstep {
             Input::Command(Command::NextPhase) => self.phase(started_cycle),
             Input::Command(Command::Pop(uid)) => self.pop(&uid),
             Input::Timeout => self.sandbox.fire_timers(),
-            Input::Command(Command::ResumeTask(_)) => {}
+            Input::Command(Command::ResumeTask(_) | Command::Observe) => {}
             Input::Command(Command::SetWeight { .. } | Command::Configure { .. }) => {
                 self.record_omitted("configuration changes");
             }

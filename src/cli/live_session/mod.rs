@@ -78,10 +78,8 @@ impl SessionPlan<'_> {
         let Self { config, inventory, options, writes, .. } = self;
         let transport = Arc::new(HttpTransport::new(&Extender::all_from_config(&config.extenders))?);
         let kinds = connection::watched_kinds(config);
-        let is_armed = writes.as_ref().is_ok_and(|access| access.is_armed);
         let header = Header::new(config, &options, now(), &cluster.target.context)
-            .map(|header| header.with_version(inventory.version))
-            .map(|header| if is_armed { header } else { header.as_observed() });
+            .map(|header| header.with_version(inventory.version).as_observed());
         let mut profiles = setup::profiles(config, program)?;
         if let Ok(WriteAccess { registry: Some(registry), .. }) = &writes {
             let meter = Arc::new(SchedulerMeter::new(Arc::clone(registry)));

@@ -81,9 +81,9 @@ impl RecordedPosition {
         }
     }
 
-    /// Returns whether the cycles at the position are predictions.
+    /// Returns whether the cycles at the position are predictions. A position without a time counts as the end.
     pub fn is_observed(&self) -> bool {
-        self.index.segments().get(self.segment()).is_some_and(|segment| segment.header().observed)
+        self.index.is_observed_at(self.time.unwrap_or(self.index.span().1))
     }
 
     /// Returns what a report about the recording as it was recorded is based on.

@@ -73,13 +73,19 @@ impl RecordingSource {
         Ok(self.open().and_then(RecordingReader::new).with_context(|| self.name())?.header().clone())
     }
 
+    /// Returns whether the recorded scheduler only observes at the end.
+    pub(crate) fn is_observed(&self) -> anyhow::Result<bool> {
+        let index = self.header()?.observed.then(|| self.index()).transpose()?;
+        Ok(index.is_some_and(|index| index.is_observed_at(index.span().1)))
+    }
+
     /// Returns what a report about the recording as it was recorded is based on.
     pub(crate) fn provenance(&self) -> anyhow::Result<Provenance> {
         let header = self.header()?;
         header.release().with_context(|| self.name())?;
         Ok(Provenance::recorded(
             self.name(),
-            header.observed,
+            self.is_observed()?,
             Release::select(header.version().map(|version| version.cluster)),
         ))
     }

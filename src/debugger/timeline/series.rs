@@ -54,6 +54,17 @@ impl ObservedCounts {
     }
 }
 
+/// What a scheduler that only observes would have done.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct PredictedCounts {
+    /// Cycles that would have failed.
+    pub failed: u64,
+    /// Pods that it would have preempted.
+    pub preempted: u64,
+    /// Pods that it would have bound, counted when the cluster binds them.
+    pub bound: u64,
+}
+
 /// Scheduling activity in one interval.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Bin {
@@ -65,7 +76,9 @@ pub struct Bin {
     pub preempted: u64,
     /// Pods bound.
     pub bound: u64,
-    /// What the cluster did, if it is only observed. The other counts are then predictions.
+    /// The predictions, which the three counts above do not include.
+    pub predicted: PredictedCounts,
+    /// What the cluster did while it was only observed.
     pub observed: ObservedCounts,
     /// The waits of the bound pods.
     pub waits: WaitHistogram,
@@ -89,6 +102,9 @@ impl Bin {
         self.failed += next.failed;
         self.preempted += next.preempted;
         self.bound += next.bound;
+        self.predicted.failed += next.predicted.failed;
+        self.predicted.preempted += next.predicted.preempted;
+        self.predicted.bound += next.predicted.bound;
         self.observed.bound += next.observed.bound;
         self.observed.evicted += next.observed.evicted;
         for (millis, n) in &next.waits.0 {

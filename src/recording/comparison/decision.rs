@@ -44,6 +44,8 @@ pub enum NodeResult {
 pub struct Decision {
     /// The cycle number.
     pub cycle: u64,
+    /// Whether the cycle was only a prediction.
+    pub is_predicted: bool,
     /// The selected node, if any.
     pub node: Option<Str>,
     /// Why the node was selected.
@@ -59,6 +61,7 @@ impl Decision {
     pub fn new(trace: &CycleTrace, own_node: Option<&Str>, other_node: Option<&Str>) -> Self {
         Self {
             cycle: trace.number,
+            is_predicted: false,
             node: trace.selection.as_ref().map(|selection| selection.host.clone()),
             selection: trace.selection.as_ref().map(|selection| selection.reason),
             own_node: own_node.map(|node| node_result(trace, node)),

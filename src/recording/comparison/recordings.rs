@@ -96,7 +96,8 @@ fn trace_decisions<R: BufRead>(
                 let difference = &mut pods[index];
                 let decision =
                     Decision::new(trace, difference.final_node(side), difference.final_node(1 - side));
-                difference.decisions[side] = Some(decision);
+                let is_predicted = replayer.scheduler().observed_periods().contains_cycle(trace.number);
+                difference.decisions[side] = Some(Decision { is_predicted, ..decision });
             }
         }
     }

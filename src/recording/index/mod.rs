@@ -242,6 +242,12 @@ impl RecordingIndex {
         ends.map(|(first, last)| (first.start, last.end)).unwrap_or_default()
     }
 
+    /// Returns whether the recorded scheduler only observed at a time, so that another one made the decisions.
+    pub fn is_observed_at(&self, time: Time) -> bool {
+        let segment = self.segments.get(self.segment_at(time));
+        segment.is_some_and(|it| it.header().observed && !it.summary.is_operating_at(time))
+    }
+
     /// Returns the position of the last segment that starts at or before `time`, or else 0.
     pub fn segment_at(&self, time: Time) -> usize {
         self.segments.iter().rposition(|segment| segment.start <= time).unwrap_or(0)
@@ -281,7 +287,7 @@ fn scan(
                     ));
                     (origin, lines.start) = (point.unwrap_or(origin), lines.end);
                 }
-                summary.add_snapshot(snapshot.at, snapshot.gap);
+                summary.add_snapshot(snapshot.at, snapshot.gap, snapshot.is_operating);
             }
             Ok(Some(Entry::Other(record))) => summary.has_rewinds |= matches!(record, Record::Rewind { .. }),
             end => break end.map(drop),

@@ -34,6 +34,9 @@ pub(crate) struct Summary {
     times: Option<(u64, u64)>,
     pub gap: Option<Gap>,
     pub has_rewinds: bool,
+    /// The times, in nanoseconds, at which the scheduler starts and stops operating, in turn.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    operating: Vec<u64>,
     /// The CRC-32 of the names in watch events, and of each prefix that ends before a `-`.
     names: BTreeSet<u32>,
     has_more_names: bool,
@@ -49,13 +52,27 @@ impl Summary {
         self.has_more_names || self.names.contains(&crc32fast::hash(name.as_bytes()))
     }
 
-    pub fn add_snapshot(&mut self, at: Time, gap: Option<Gap>) {
+    pub fn is_operating_at(&self, at: Time) -> bool {
+        self.operating.iter().filter(|change| **change <= at.as_nanos()).count() % 2 == 1
+    }
+
+    fn set_operating(&mut self, at: Time, is_operating: bool) {
+        if is_operating != (self.operating.len() % 2 == 1) {
+            self.operating.push(at.as_nanos());
+        }
+    }
+
+    pub fn add_snapshot(&mut self, at: Time, gap: Option<Gap>, is_operating: bool) {
         self.add_time(at);
+        self.set_operating(at, is_operating);
         self.gap = gap;
     }
 
     pub fn add_input(&mut self, at: Time, line: &[u8]) {
         self.add_time(at);
+        if let Some(is_operating) = decode::sets_operating(line) {
+            self.set_operating(at, is_operating);
+        }
         if !decode::may_be_watch_event(line) {
             return;
         }

@@ -213,7 +213,8 @@ impl Redactor {
                 Command::SelectNode { uid: uid(pod), node: self.names.name(node).into() }
             }
             Command::Abort { message } => Command::Abort { message: self.names.message(message) },
-            Command::Restart => Command::Restart,
+            Command::Observe => Command::Observe,
+            Command::Operate => Command::Operate,
             Command::Pop(pod) => Command::Pop(uid(pod)),
             Command::ResumeTask(task) => Command::ResumeTask(match task {
                 BackgroundTask::Preemption(pod) => BackgroundTask::Preemption(uid(pod)),

@@ -511,13 +511,6 @@ impl Backend for LiveBackend {
                 Displayed::Cluster,
             ) => Ok(Reply::Done),
 
-            // An analysis runs on a fork, in which a predicted binding has been made.
-            (Command::Analyze(AnalysisCommand::Fix(query)), Displayed::Cluster) => {
-                if let Some(node) = self.predicted_node(&query.pod) {
-                    return Err(CommandError::PredictedToFit { pod: query.pod, node });
-                }
-                self.forward(HistoryCommand::Session(Command::Analyze(AnalysisCommand::Fix(query))))
-            }
             (Command::StepPod(pod, step), Displayed::Cluster) => {
                 // A pod with a predicted node has no next cycle, so the one that made the prediction is stepped.
                 // Arming requeues such pods.
@@ -637,7 +630,7 @@ impl Backend for LiveBackend {
     fn poll(&mut self, _elapsed: Duration, _has_message: impl FnMut() -> bool) -> Refresh {
         self.engine.heartbeat().beat();
         let mut refresh = if self.has_viewers() { Refresh::After(TICK) } else { Refresh::Never };
-        if self.engine.scheduler().poll_timeout().is_some_and(|at| at <= now()) {
+        if self.engine.next_timeout().is_some_and(|at| at <= now()) {
             self.engine.input(Input::Timeout, now());
             refresh = CHANGED;
         }
@@ -685,7 +678,7 @@ impl Backend for LiveBackend {
         if self.can_run() {
             return Some(Duration::ZERO);
         }
-        let timers = self.engine.scheduler().poll_timeout().into_iter().chain(self.engine.next_analysis_at());
+        let timers = self.engine.next_timeout().into_iter().chain(self.engine.next_analysis_at());
         let review = self.review.due_in().filter(|_| self.is_observing());
         timers
             .map(|at| at.saturating_since(now()))
@@ -722,7 +715,8 @@ impl Backend for LiveBackend {
         self.stepping.breakpoints.update_watches(scheduler);
         let history_view = self.history_view();
         let is_shown = history_view.as_ref().is_none_or(|history| history.shown.is_none());
-        let inspected = is_shown.then(|| self.inspector.view(scheduler, None, None, &self.job)).flatten();
+        let reported = if self.engine.control().is_armed() { scheduler } else { self.engine.verifier() };
+        let inspected = is_shown.then(|| self.inspector.view(reported, None, None, &self.job)).flatten();
         // An attached console without control can open the inspector, but cannot send a query.
         let needs_internals = is_shown && (self.inspector.needs_internals() || self.headless.is_some());
         let now = now();

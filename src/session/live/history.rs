@@ -68,8 +68,6 @@ pub struct HistoryView {
     pub analysis: Option<Numbered<AnalysisResult>>,
     /// The current what-if query.
     pub what_if: Option<Arc<WhatIfView>>,
-    /// Whether the live scheduler only observes.
-    pub is_observed: bool,
     /// The latest explanation of what the cluster did.
     pub explained: Option<Arc<Explained>>,
     /// The latest notice.
@@ -106,7 +104,7 @@ impl HistoryView {
             (view.timeline, view.position) = live_tail;
         }
         let (comparison, analysis) = (self.comparison.clone(), self.analysis.clone());
-        (view.is_observed, view.explained) = (self.is_observed, self.explained.clone());
+        view.explained.clone_from(&self.explained);
         SessionView {
             branches: Arc::clone(&self.branches),
             comparison,
@@ -370,7 +368,6 @@ impl Backend for HistoryBackend {
             branches: debugger.branch_views(),
             comparison: self.sandbox.comparison().cloned(),
             analysis: self.sandbox.analysis().cloned(),
-            is_observed: debugger.is_observed(),
             explained: self.sandbox.explained.clone(),
             notice: self.sandbox.notice().cloned(),
             checkpoints: (debugger.history().n_checkpoints(), debugger.history().checkpoint_bytes()),

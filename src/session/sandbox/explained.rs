@@ -1,16 +1,17 @@
-//! Explains what the cluster did in an observed history, whose own cycles are only predictions.
+//! Explains what happened to a pod or a workload in the history of a real cluster.
 
 use std::sync::Arc;
 
 use schedscope_analysis::explain::report::{
-    FoundPod, HistoryError, HistoryQuery, HistoryReport, explain_workload,
+    FoundPod, HistoryError, HistoryQuery, HistoryReport, RecordedCycle, explain_workload,
 };
 use schedscope_api::workloads::WorkloadKind;
 use schedscope_api::{NamespacedName, Str, Time};
 use schedscope_debugger::Debugger;
+use schedscope_debugger::decision::find_decision;
 use schedscope_debugger::watch_log::HistoryLog;
 use schedscope_observation::{Certainty, ClusterHistory};
-use schedscope_scheduler::trace::CycleTrace;
+use schedscope_scheduler::trace::{CycleOutcome, CycleTrace, Phase};
 
 /// What to explain from the history. It need not exist at the current position, so its namespace may be unknown, and is
 /// then empty.
@@ -36,7 +37,7 @@ pub struct Explained {
 impl Explained {
     pub(super) fn new(debugger: &Debugger, subject: HistorySubject) -> Self {
         let (at, log) = (debugger.target().now(), HistoryLog::new(debugger.history()));
-        let result = report(&subject, at, &mut ClusterHistory::new(&log));
+        let result = report(&subject, debugger, &mut ClusterHistory::new(&log));
         Self { subject, at, result }
     }
 
@@ -49,10 +50,11 @@ impl Explained {
 
 fn report(
     subject: &HistorySubject,
-    at: Time,
+    debugger: &Debugger,
     history: &mut ClusterHistory<'_>,
 ) -> Result<Option<HistoryReport>, HistoryError> {
     let (HistorySubject::Pod(key, _) | HistorySubject::Workload(_, key)) = subject;
+    let (at, periods) = (debugger.target().now(), debugger.target().scheduler().observed_periods());
     let query = HistoryQuery {
         namespace: (!key.namespace.is_empty()).then(|| key.namespace.to_string()),
         name: key.name.to_string(),
@@ -63,7 +65,41 @@ fn report(
         HistorySubject::Workload(kind, _) => explain_workload(kind.as_str(), &query, history),
         HistorySubject::Pod(_, node) => {
             let found = FoundPod::find(&HistoryQuery { against: node.clone(), ..query }, history)?;
-            found.map_or(Ok(None), |pod| pod.explain(history, None))
+            let Some(pod) = found else { return Ok(None) };
+            if periods.contains_time(pod.history.decision_at(at).map_or(at, |decision| decision.at)) {
+                return pod.explain(history, None);
+            }
+            explain_in_replay(&pod, debugger, history)
         }
     }
+}
+
+/// Reports a pod's decision with its last cycle before the position of `replay`. If there is none, or it was only a
+/// prediction, the decision is reconstructed from `history`. Returns `None` if nothing has happened to the pod.
+///
+/// # Errors
+/// See [`FoundPod::explain`].
+pub fn explain_in_replay(
+    pod: &FoundPod,
+    replay: &Debugger,
+    history: &mut ClusterHistory<'_>,
+) -> Result<Option<HistoryReport>, HistoryError> {
+    let periods = replay.target().scheduler().observed_periods();
+    let is_applied = |trace: &CycleTrace| {
+        let is_unanswered =
+            trace.phase == Phase::Bind && matches!(trace.outcome, CycleOutcome::Binding { .. });
+        !periods.contains_cycle(trace.number) && (pod.history.pod.is_assigned() || !is_unanswered)
+    };
+    let Some(decision) = find_decision(replay, &pod.history.pod).filter(|it| is_applied(&it.trace)) else {
+        return pod.explain(history, None);
+    };
+    // A replay has no workloads, but its fork infers them.
+    let sandbox = decision.before.to_sandbox_without_controllers();
+    let cycle = RecordedCycle {
+        scheduler: decision.before.scheduler(),
+        sandbox: &sandbox,
+        trace: &decision.trace,
+        preemption: decision.preemption.as_ref().filter(|it| !periods.contains_cycle(it.number)),
+    };
+    pod.explain(history, Some(&cycle))
 }

@@ -428,11 +428,11 @@ impl SandboxBackend {
         match command {
             AnalysisCommand::Compare(a, b) => return self.analyses.compare(&self.debugger, a, b),
             AnalysisCommand::Fix(query) => {
-                let target = self.analyzed_target()?;
+                let target = self.target().as_reported();
                 return self.analyses.find_fixes(&target, query, &self.job);
             }
             AnalysisCommand::Capacity { pod, may_preempt } => {
-                let target = self.analyzed_target()?;
+                let target = self.target().as_reported();
                 return self.analyses.capacity(&target, pod, may_preempt, &self.job);
             }
             AnalysisCommand::TryFix(index) => return self.try_fix(index),
@@ -440,7 +440,7 @@ impl SandboxBackend {
                 return self.what_if.apply(&mut self.debugger, &mut self.playback);
             }
             AnalysisCommand::WhatIf(text) => {
-                let target = self.analyzed_target()?;
+                let target = self.target().as_reported();
                 self.what_if.start(target, &text)?;
                 self.playback.pause();
             }
@@ -450,16 +450,6 @@ impl SandboxBackend {
             AnalysisCommand::StopInspecting => self.inspector.clear(),
         }
         Ok(Reply::Done)
-    }
-
-    /// Returns the state from which an analysis starts. In an observed history, that has no predictions.
-    fn analyzed_target(&self) -> Result<Target, CommandError> {
-        if !(self.debugger.is_observed() && self.position().is_recorded) {
-            return Ok(self.target().clone());
-        }
-        let mut observed = self.target().without_predictions().map_err(CommandError::ObservedState)?;
-        observed.scheduler_mut().set_tracing(true);
-        Ok(observed)
     }
 
     fn explain(&mut self, subject: HistorySubject) {
@@ -575,12 +565,12 @@ impl Backend for SandboxBackend {
             self.input = Arc::new(InputView::of_target(self.target()));
         }
         let position = (!self.playback.is_running()).then(|| self.position());
-        let (target, is_observed) = (self.debugger.target(), self.debugger.is_observed());
+        let target = self.debugger.target();
         let mut scheduler = target.scheduler().view();
         let (reconstructed, certainty) = self.reconstruction.clone().unzip();
         scheduler.cycle = reconstructed.or(scheduler.cycle);
         SessionView {
-            diagnoser: Some(self.diagnosers.of_target(target, position, is_observed)),
+            diagnoser: Some(self.diagnosers.of_target(target, position)),
             now: target.now(),
             input: Arc::clone(&self.input),
             loaded: self.loaded.clone(),
@@ -597,7 +587,6 @@ impl Backend for SandboxBackend {
             branches: self.debugger.branch_views(),
             debug: self.debug_view(),
             replay: self.replay_view().map(Arc::new),
-            is_observed,
             explained: self.explained.clone(),
             certainty,
             recorder: self.recorder_view(),

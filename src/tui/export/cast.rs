@@ -148,7 +148,10 @@ impl Asciicast<'_> {
             Some(last) => attempts_since(&view.scheduler, last)
                 .into_iter()
                 .map(|line| {
-                    let outcome = outcome_text(&line.outcome, view.is_observed);
+                    let outcome = outcome_text(
+                        &line.outcome,
+                        view.scheduler.observed_periods.contains_cycle(line.number),
+                    );
                     let pod = line.pod.to_string();
                     (line.number, format!("cycle {}: {} {}", line.number, clean(&pod), clean(&outcome)))
                 })

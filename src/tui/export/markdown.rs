@@ -22,6 +22,10 @@ use super::{ExportError, Range, outcome_text, play_range};
 use crate::export::playback::{Mark, Outline, PlaybackPoint};
 use crate::widgets::text::clean;
 
+const OBSERVING: &str = "The scheduler only observes from here on: every cycle is a prediction, and nothing was written. \
+                         `schedscope explain POD --rec FILE` shows what the cluster did.";
+const OPERATING: &str = "The scheduler applies its decisions from here on.";
+
 /// Options for the Markdown export.
 #[derive(Clone, Debug)]
 pub struct MarkdownOptions {
@@ -47,7 +51,7 @@ pub fn markdown(
         options,
         out,
         start: outline.header.start,
-        is_observed: outline.header.observed,
+        was_predicted: false,
         in_progress: None,
         seen: 0,
         summary: Vec::new(),
@@ -69,6 +73,7 @@ pub fn markdown(
 }
 
 struct InProgressCycle {
+    is_predicted: bool,
     trace: Arc<CycleTrace>,
     outcome: CycleOutcome,
     events: Vec<ObjectEvent>,
@@ -78,7 +83,8 @@ struct Report<'a> {
     options: &'a MarkdownOptions,
     out: &'a mut dyn Write,
     start: Time,
-    is_observed: bool,
+    /// Whether the last cycle in the report was a prediction.
+    was_predicted: bool,
     in_progress: Option<InProgressCycle>,
     /// The number of the last cycle seen, before or within the range.
     seen: u64,
@@ -102,13 +108,6 @@ impl Report<'_> {
             escape(&range.from.to_string()),
             escape(&range.to.to_string()),
         )?;
-        if self.is_observed {
-            writeln!(
-                self.out,
-                "Observed beside the cluster's own scheduler: every cycle is a prediction, and nothing was written. \
-                 `schedscope explain POD --rec FILE` shows what the cluster did.\n"
-            )?;
-        }
         if header.redacted {
             writeln!(self.out, "Names are pseudonyms.\n")?;
         }
@@ -147,10 +146,15 @@ impl Report<'_> {
     }
 
     fn end_attempt(&mut self) -> io::Result<()> {
-        let Some(InProgressCycle { trace, outcome, events }) = self.in_progress.take() else { return Ok(()) };
+        let Some(InProgressCycle { trace, outcome, events, is_predicted }) = self.in_progress.take() else {
+            return Ok(());
+        };
+        if std::mem::replace(&mut self.was_predicted, is_predicted) != is_predicted {
+            writeln!(self.out, "{}\n", if is_predicted { OBSERVING } else { OPERATING })?;
+        }
         self.seen = trace.number;
         let pod = trace.pod_key().to_string();
-        let outcome_text = outcome_text(&outcome, self.is_observed);
+        let outcome_text = outcome_text(&outcome, is_predicted);
         self.summary.push((trace.number, trace.started, pod.clone(), outcome_text.clone()));
         writeln!(self.out, "## Cycle {}: {}, {}\n", trace.number, escape(&pod), escape(&outcome_text))?;
         self.attempt(&trace, &outcome)?;
@@ -170,7 +174,7 @@ impl Report<'_> {
             self.verdicts(phase, trace.verdicts(phase))?;
         }
         // The Events of a prediction were never written.
-        for event in events.iter().filter(|_| !self.is_observed) {
+        for event in events.iter().filter(|_| !is_predicted) {
             writeln!(
                 self.out,
                 "- Event {} {} at {}: {}",
@@ -350,7 +354,8 @@ fn in_progress(trace: &Arc<CycleTrace>, view: &View) -> InProgressCycle {
     let outcome = line.map_or_else(|| trace.outcome.clone(), |line| line.outcome.clone());
     let pod = trace.pod_key();
     let events = view.events.iter().filter(|event| event.regarding == pod && event.at >= trace.started);
-    InProgressCycle { trace: Arc::clone(trace), outcome, events: events.cloned().collect() }
+    let is_predicted = view.observed_periods.contains_cycle(trace.number);
+    InProgressCycle { is_predicted, trace: Arc::clone(trace), outcome, events: events.cloned().collect() }
 }
 
 /// Returns the rows of the Filter table: one per node, or one per verdict if there are more than `max` nodes.

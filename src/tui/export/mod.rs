@@ -179,13 +179,13 @@ fn attempts_since(view: &View, number: u64) -> Vec<CycleSummary> {
     view.history.iter().filter(|line| line.number > number).cloned().collect()
 }
 
-/// Describes an outcome. `is_observed` is whether it is from an observed recording, in which it is a prediction.
-fn outcome_text(outcome: &CycleOutcome, is_observed: bool) -> String {
+/// Describes an outcome.
+fn outcome_text(outcome: &CycleOutcome, is_predicted: bool) -> String {
     match outcome {
-        CycleOutcome::Binding { node } | CycleOutcome::Bound { node } if is_observed => {
+        CycleOutcome::Binding { node } | CycleOutcome::Bound { node } if is_predicted => {
             format!("predicted for {node}")
         }
-        _ if is_observed => format!("predicted: {}", outcome_text(outcome, false)),
+        _ if is_predicted => format!("predicted: {}", outcome_text(outcome, false)),
         CycleOutcome::InProgress => "in progress".to_owned(),
         CycleOutcome::Tried { node } => format!("fits on {node}"),
         CycleOutcome::Waiting { node } => format!("waiting on {node}"),

@@ -192,7 +192,7 @@ impl Outline {
             }
             if let Record::Input { at, input, .. } = &record {
                 player.at = next_number;
-                if self.header.observed {
+                if replay.scheduler().observed_periods().is_observing() {
                     player.timeline.add_cluster_input(*at, input);
                 }
             }
@@ -317,7 +317,7 @@ impl PlaybackPoint<'_> {
             timeline,
             // The keys of an export can open the inspector, but there is no session to query.
             internals: Some(Arc::new(scheduler.internals())),
-            is_observed: self.outline.header.observed,
+            now,
             run_state,
             speed,
             elapsed: self.elapsed(),

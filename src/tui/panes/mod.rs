@@ -293,6 +293,7 @@ impl Subject {
             {
                 None
             }
+            Self::Evaluation(pod, _) if !predicted::observes_in(view) && is_pending(pod) => None,
             Self::Evaluation(pod, node) => Some(HistorySubject::Pod(pod.clone(), node.clone())),
             Self::WorkloadHistory(kind, key) => Some(HistorySubject::Workload(*kind, key.clone())),
             _ => None,

@@ -18,8 +18,7 @@ pub fn cycle_decision(number: u64, cx: &Cx<'_>) -> Decision {
 
 /// Like [`cycle_decision`], for callers without a drawing context.
 pub(crate) fn decision_in(view: &SessionView, number: u64) -> Decision {
-    let is_predicted = view.live.as_ref().map_or(view.is_observed, |live| live.is_predicted(number))
-        && real_name(view, number).is_none();
+    let is_predicted = view.scheduler.observed_periods.contains_cycle(number);
     if is_predicted { Decision::Predicted } else { Decision::Applied }
 }
 
@@ -43,14 +42,14 @@ pub(super) fn history_mark(cx: &Cx<'_>) -> Option<Span<'static>> {
     is_all_predicted(cx.view).then(|| Span::raw(format!(" {} predicted", cx.glyphs.dot)))
 }
 
-/// Returns whether the displayed branch has the decisions of the cluster's scheduler. A fork has its own.
-pub(crate) const fn has_real_history(view: &SessionView) -> bool {
-    view.is_observed && view.position.is_recorded
+/// Returns whether the displayed branch has the watch events of a real cluster. A fork has its own.
+pub(crate) fn has_real_history(view: &SessionView) -> bool {
+    !view.scheduler.observed_periods.is_empty() && view.position.is_recorded
 }
 
-/// Returns whether every cycle of the session is a prediction.
+/// Returns whether every cycle so far is a prediction.
 pub(crate) fn is_all_predicted(view: &SessionView) -> bool {
-    view.live.as_ref().map_or(view.is_observed, |live| live.armed_periods.is_empty())
+    view.scheduler.observed_periods.has_only_observed()
 }
 
 /// Returns whether the session's current decisions are applied or are predictions.
@@ -65,15 +64,20 @@ pub fn note(event: &ObjectEvent, cx: &Cx<'_>) -> String {
 
 /// Returns whether the Event was not written to the cluster.
 pub(crate) fn is_unwritten(event: &ObjectEvent, cx: &Cx<'_>) -> bool {
-    cx.view.live.as_ref().map_or(cx.view.is_observed, |live| !live.was_writing(event.at))
+    cx.view.scheduler.observed_periods.contains_time(event.at)
 }
 
-/// Returns whether the session is live and read-only, or replays one that was.
+/// Returns whether the scheduler only observes at the displayed position.
 pub fn observes(cx: &Cx<'_>) -> bool {
     observes_in(cx.view)
 }
 
 /// Like [`observes`], for callers without a drawing context.
 pub(crate) fn observes_in(view: &SessionView) -> bool {
-    view.live.as_ref().map_or(view.is_observed, |live| !live.control.is_armed())
+    view.scheduler.observed_periods.is_observing()
+}
+
+/// Returns whether the nodes of the view hold pods that the cluster has not bound.
+pub(super) fn has_predicted_pods(view: &SessionView) -> bool {
+    observes_in(view) && view.scheduler.counts.binding > 0
 }

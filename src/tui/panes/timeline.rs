@@ -188,7 +188,7 @@ fn end(view: &SessionView) -> Point {
 /// Returns the start of a session that follows a real cluster.
 fn origin(view: &SessionView) -> Option<Time> {
     let since_epoch = view.now.saturating_since(Time::ZERO).saturating_sub(view.elapsed);
-    (view.live.is_some() || view.is_observed).then(|| Time::ZERO + since_epoch)
+    (!view.scheduler.observed_periods.is_empty()).then(|| Time::ZERO + since_epoch)
 }
 
 /// Describes when the queues were longest.
@@ -212,7 +212,7 @@ fn sentences(axis: Axis, view: &SessionView) -> Vec<String> {
     let subject = if is_all_predicted(view) { "Predicted queues" } else { "Queues" };
     let queues = format!("{subject}: {}; {}.", depths.join(", "), peak(axis, view));
     let tracks = Track::of(&timeline.total).into_iter();
-    let tracks = tracks.map(|track| format!("{}: {}.", track.name(view), track.summary(view)));
+    let tracks = tracks.map(|track| format!("{}: {}.", track.name(), track.summary(view)));
     let marks = timeline
         .edits
         .iter()
@@ -368,7 +368,8 @@ impl Pane for TimelinePane {
         let workload = may_have_lanes.then(|| Workload::selected(&self.find, cx));
         let workload = workload.filter(|it| self.shows_lanes || it.name.is_some() || self.find.is_on());
         let rows = self.rows(area.height, workload.as_ref().map_or(0, |it| it.lanes.len()), view);
-        let least = if is_all_predicted(view) { PREDICTED_LABELS } else { LABELS };
+        let has_predictions = Track::of(&view.timeline.total).into_iter().any(Track::is_predicted);
+        let least = if has_predictions { PREDICTED_LABELS } else { LABELS };
         let labels =
             if rows.lanes > 0 { (area.width / 6).clamp(least, 32) } else { least }.min(area.width / 3);
         let remarks = if area.width >= 3 * REMARKS { REMARKS } else { 0 };

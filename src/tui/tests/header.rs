@@ -104,5 +104,5 @@ fn pods_with_a_predicted_node_count_as_pending() {
     let counts = &mut Arc::make_mut(&mut view.scheduler).counts;
     (counts.active, counts.backoff, counts.unschedulable, counts.waiting, counts.binding) = (0, 0, 13, 0, 3);
     assert!(header(on_live(view.clone(), false, ""), 200).contains("pending 16"));
-    assert!(header(on_live(view, true, ""), 200).contains("pending 13"));
+    assert!(header(view, 200).contains("pending 13"));
 }

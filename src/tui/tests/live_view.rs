@@ -14,6 +14,7 @@ use schedscope_cluster::observer::{Agreement, Comparison, Decision, Share};
 use schedscope_cluster::preflight::UserIdentity;
 use schedscope_cluster::view::{InformerRow, LiveView};
 use schedscope_scheduler::plan::{Change, Plan};
+use schedscope_scheduler::view::Counts;
 use schedscope_session::SessionView;
 
 /// Returns a live view that observes or, if `is_armed`, requires confirmation for each binding. `suffix` is
@@ -88,14 +89,18 @@ pub fn live(is_armed: bool, suffix: &str) -> LiveView {
         best_match: None,
         open: vec![(pod("b"), Decision::Node(name("node-3")), Duration::from_secs(61))],
         n_withheld: 2,
-        armed_periods: Vec::new(),
         operator: Arc::new(operator),
     }
 }
 
 /// Adds the live view to a session view.
-pub fn on_live(view: SessionView, is_armed: bool, suffix: &str) -> SessionView {
+pub fn on_live(mut view: SessionView, is_armed: bool, suffix: &str) -> SessionView {
+    let periods = &mut Arc::make_mut(&mut view.scheduler).observed_periods;
+    periods.set_observing(true, Time::ZERO, Counts::default());
+    periods.set_observing(!is_armed, Time::ZERO, Counts::default());
     let counts = &view.scheduler.counts;
     let n_unscheduled = counts.active + counts.backoff + counts.unschedulable;
+    let n_predicted = if is_armed { 0 } else { counts.waiting + counts.binding };
+    Arc::make_mut(&mut view.scheduler).n_unscheduled = n_unscheduled + n_predicted;
     SessionView { live: Some(Arc::new(LiveView { n_unscheduled, ..live(is_armed, suffix) })), ..view }
 }

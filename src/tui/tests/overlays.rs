@@ -68,7 +68,7 @@ pub fn comparison() -> BranchComparison {
     };
     let decision = |cycle: u64, node: &str, own: NodeResult, other: NodeResult| {
         let node = Some(Str::from(node));
-        Some(Decision { cycle, node, selection: None, own_node: Some(own), other_node: Some(other) })
+        Some(Decision { cycle, node, own_node: Some(own), other_node: Some(other), ..Decision::default() })
     };
     let end =
         |node: Option<&str>| Some(PodFinalState { node: node.map(Str::from), ..PodFinalState::default() });

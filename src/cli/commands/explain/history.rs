@@ -1,14 +1,12 @@
 //! `schedscope explain --rec`: reports what happened to a pod or a workload in a recording.
 
 use anyhow::Context as _;
-use schedscope_analysis::explain::report::{
-    FoundPod, HistoryQuery, HistoryReport, RecordedCycle, explain_workload,
-};
-use schedscope_debugger::decision::find_decision;
+use schedscope_analysis::explain::report::{FoundPod, HistoryQuery, HistoryReport, explain_workload};
 use schedscope_debugger::watch_log::{HistoryLog, RecordingLog};
 use schedscope_debugger::{Debugger, PositionSpec};
 use schedscope_observation::{ClusterHistory, PodEvent, PodHistory};
 use schedscope_sandbox::edit::parse::workload_kind;
+use schedscope_session::explain_in_replay;
 
 use crate::cli::program::Program;
 use crate::cli::sources::recorded_state::RecordedPosition;
@@ -49,7 +47,8 @@ pub(super) fn find(
     if let Some((namespace, name)) = subject::pod_name(text, flag).filter(|_| !is_known_kind)
         && let Some(pod) = FoundPod::find(&query_for(namespace, name), &history).with_context(in_recording)?
     {
-        if recording.is_observed() {
+        let asked = at.unwrap_or(history.time_span().1);
+        if recording.index.is_observed_at(pod.history.decision_at(asked).map_or(asked, |it| it.at)) {
             return pod.explain(&mut history, None).with_context(in_recording);
         }
         // A pod that is Pending at the position is evaluated there.
@@ -57,13 +56,14 @@ pub(super) fn find(
         if at.is_some_and(|at| settled.is_none_or(|event| event.at > at)) {
             return Ok(None);
         }
-        return match &replay {
-            Some(replay) => explain_recorded(&pod, replay, &mut history),
+        let report = match &replay {
+            Some(replay) => explain_in_replay(&pod, replay, &mut history),
             None => {
                 let replay = replay_while_pending(recording, &pod.history, settled, program)?;
-                explain_recorded(&pod, &replay, &mut history)
+                explain_in_replay(&pod, &replay, &mut history)
             }
         };
+        return Ok(report?);
     }
     let Some((namespace, kind, name)) = workload else { return Ok(None) };
     let kind = workload_kind(kind).map_or(kind, |known| known.as_str());
@@ -83,26 +83,6 @@ fn replay_while_pending(
     // The cycle of a pod that was already pending can precede its first event.
     let first = first.unwrap_or(0).min(last).saturating_sub(1);
     recording.replay_segments(first..=last, PositionSpec::End, program)
-}
-
-/// Reports the pod's last cycle in `replay`.
-fn explain_recorded(
-    pod: &FoundPod,
-    replay: &Debugger,
-    history: &mut ClusterHistory<'_>,
-) -> anyhow::Result<Option<HistoryReport>> {
-    let Some(decision) = find_decision(replay, &pod.history.pod) else {
-        return Ok(pod.explain(history, None)?);
-    };
-    // A replay has no workloads, but its fork infers them.
-    let sandbox = decision.before.to_sandbox_without_controllers();
-    let cycle = RecordedCycle {
-        scheduler: decision.before.scheduler(),
-        sandbox: &sandbox,
-        trace: &decision.trace,
-        preemption: decision.preemption.as_ref(),
-    };
-    Ok(pod.explain(history, Some(&cycle))?)
 }
 
 /// Returns the namespace, kind and name if `text` can be `[NAMESPACE/]KIND/NAME`. `flag` is the value of `--namespace`.

@@ -52,7 +52,7 @@ pub(super) fn run(args: &DiffArgs, program: &Program) -> anyhow::Result<u8> {
     let text = match args.output {
         OutputFormat::Table => {
             let sources = format!("\nA: {}\nB: {}\n", clean(&a.to_string()), clean(&b.to_string()));
-            table(&comparison, releases, headers.map(|header| header.observed)) + &sources
+            table(&comparison, releases) + &sources
         }
         OutputFormat::Json => {
             let mut document = document(&comparison, releases);
@@ -64,8 +64,7 @@ pub(super) fn run(args: &DiffArgs, program: &Program) -> anyhow::Result<u8> {
     Ok(if comparison.pods.is_empty() { exit_code::OK } else { exit_code::DIFFERENT })
 }
 
-fn table(comparison: &RunDifference, [release_a, release_b]: [Release; 2], is_observed: [bool; 2]) -> String {
-    let labels = is_observed.map(|is_observed| if is_observed { "predicted: " } else { "" });
+fn table(comparison: &RunDifference, [release_a, release_b]: [Release; 2]) -> String {
     let mut text = String::new();
     if release_a != release_b {
         text.push_str(&format!("A is Kubernetes {release_a}, and B is {release_b}\n\n"));
@@ -75,13 +74,15 @@ fn table(comparison: &RunDifference, [release_a, release_b]: [Release; 2], is_ob
         for (side, name) in ["A", "B"].into_iter().enumerate() {
             text.push_str(&format!("  {name}: {}\n", clean(&outcome_text(moved.ends[side].as_ref()))));
             if let Some(decision) = &moved.decisions[side] {
+                let label = if decision.is_predicted { "predicted: " } else { "" };
                 for line in reason_lines(decision, moved.final_node(1 - side)) {
-                    text.push_str(&format!("     {}{}\n", labels[side], clean(&line)));
+                    text.push_str(&format!("     {label}{}\n", clean(&line)));
                 }
             }
         }
         if let Some(causes) = causes(moved) {
-            let title = if is_observed.contains(&true) { "Predicted cause" } else { "Cause" };
+            let is_predicted = moved.decisions.iter().flatten().any(|it| it.is_predicted);
+            let title = if is_predicted { "Predicted cause" } else { "Cause" };
             text.push_str(&format!("  {title}: {}\n", clean(&causes.join(", "))));
         }
     }

@@ -20,7 +20,7 @@ use schedscope_session::SessionView;
 use super::sign::Sign;
 use super::topic::{Topic, finished_what_if};
 use crate::panes::names;
-use crate::panes::predicted::{decision_in, real_name};
+use crate::panes::predicted::{decision_in, has_predicted_pods, real_name};
 
 /// A state of a node, with its sign, its name and its test.
 type State = (Sign, &'static str, fn(&Node) -> bool);
@@ -216,11 +216,10 @@ impl Layer {
 
     /// Marks the remaining nodes by their state or their load.
     fn with_load(mut self, view: &SessionView) -> Self {
-        let is_predicted = decision_in(view, view.scheduler.counts.cycles) == Decision::Predicted;
         if self.title.is_empty() {
             self.title = String::from("load of each node's fullest resource");
         }
-        if is_predicted && view.scheduler.counts.binding > 0 {
+        if has_predicted_pods(view) {
             self.title.push_str(", with predicted pods");
         }
         self.paint_states();
@@ -253,6 +252,9 @@ impl Layer {
             0 => format!("why each node rejects {}", pod.key()),
             _ => format!("where {} fits", pod.key()),
         };
+        if has_predicted_pods(view) {
+            layer.title.push_str("; load with predicted pods");
+        }
         if let Outcome::Preempts { node, victims } = &diagnosis.outcome {
             let label = format!("would preempt {} on {node}", counted(victims.len(), "pod"));
             layer.paint_winner(node, &label, "would preempt");

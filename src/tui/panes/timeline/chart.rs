@@ -8,11 +8,10 @@ use ratatui::style::Style;
 
 use schedscope_api::Duration;
 use schedscope_debugger::timeline::{Bin, Point, TimelineMark};
-use schedscope_session::{ForkView, SessionView};
+use schedscope_session::SessionView;
 
 use super::scale::{Axis, Column, Scale, short_duration};
 use crate::panes::Cx;
-use crate::panes::predicted::is_all_predicted;
 use crate::theme::Role;
 use crate::widgets::text;
 
@@ -57,6 +56,9 @@ pub(super) enum Track {
     Bound,
     Failed,
     Preempted,
+    WouldBind,
+    WouldFail,
+    WouldPreempt,
     /// A percentile of the waits.
     Wait(u64),
 }
@@ -71,6 +73,9 @@ impl Track {
             Self::Wait(99),
             Self::Failed,
             Self::Preempted,
+            Self::WouldBind,
+            Self::WouldFail,
+            Self::WouldPreempt,
             Self::Wait(50),
         ];
         let is_shown = |track: &Self| match track {
@@ -88,6 +93,9 @@ impl Track {
             Self::Bound => bin.bound,
             Self::Failed => bin.failed,
             Self::Preempted => bin.preempted,
+            Self::WouldBind => bin.predicted.bound,
+            Self::WouldFail => bin.predicted.failed,
+            Self::WouldPreempt => bin.predicted.preempted,
             Self::Wait(percent) => bin
                 .waits
                 .percentile(percent)
@@ -95,11 +103,11 @@ impl Track {
         }
     }
 
-    pub fn name(self, view: &SessionView) -> String {
+    pub fn name(self) -> String {
         match self {
-            Self::Bound if is_all_predicted(view) => "would bind".to_owned(),
-            Self::Failed if is_all_predicted(view) => "would fail".to_owned(),
-            Self::Preempted if is_all_predicted(view) => "would preempt".to_owned(),
+            Self::WouldBind => "would bind".to_owned(),
+            Self::WouldFail => "would fail".to_owned(),
+            Self::WouldPreempt => "would preempt".to_owned(),
             Self::ObservedBound | Self::Bound => "bound".to_owned(),
             Self::ObservedEvicted => "evicted".to_owned(),
             Self::Failed => "failed".to_owned(),
@@ -114,27 +122,18 @@ impl Track {
         match self {
             Self::Wait(_) => format!("{} overall", short_duration(Duration::from_millis(self.value(total)))),
             Self::ObservedBound | Self::ObservedEvicted => format!("{} observed", self.value(total)),
-            _ if is_all_predicted(view) => format!("{} predicted", self.value(total)),
-            _ => match self.n_written(view).filter(|n| *n < self.value(total)) {
-                Some(n) => format!("{n} of {} real", self.value(total)),
-                None => format!("{} in total", self.value(total)),
-            },
+            _ if self.is_predicted() => format!("{} predicted", self.value(total)),
+            _ => format!("{} in total", self.value(total)),
         }
     }
 
-    /// Returns the number of writes that reached a live cluster. The track also has the session's predictions.
-    fn n_written(self, view: &SessionView) -> Option<u64> {
-        let live = view.live.as_ref().filter(|_| view.fork_view != Some(ForkView::Fork))?;
-        match self {
-            Self::Bound => Some(live.operator.n_bound),
-            Self::Preempted => Some(live.operator.n_evicted),
-            _ => None,
-        }
+    pub const fn is_predicted(self) -> bool {
+        matches!(self, Self::WouldBind | Self::WouldFail | Self::WouldPreempt)
     }
 
-    fn role(self, view: &SessionView) -> Role {
+    const fn role(self) -> Role {
         match self {
-            Self::Bound | Self::Failed | Self::Preempted if is_all_predicted(view) => Role::Muted,
+            Self::WouldBind | Self::WouldFail | Self::WouldPreempt => Role::Muted,
             Self::ObservedBound | Self::Bound => Role::Accent,
             Self::Failed => Role::StatusUnschedulable,
             Self::ObservedEvicted | Self::Preempted => Role::StatusUnresolvable,
@@ -222,7 +221,7 @@ impl Chart<'_> {
         let max = values.iter().copied().max().unwrap_or(0).max(1);
         // An eighth of a row stays free, so that the tracks do not touch.
         let top = max.saturating_add(max.div_ceil((u64::from(height) * 8).max(2) - 1));
-        let role = track.role(self.cx.view);
+        let role = track.role();
         for (x, value) in (self.x..).zip(values) {
             self.bar(buf, Rect::new(x, y, 1, height), &[(value, Ink("█", "#", role))], top);
         }
@@ -235,7 +234,7 @@ impl Chart<'_> {
                 self.label(buf, y, &peak.to_string());
             }
         }
-        self.label(buf, bottom, &track.name(self.cx.view));
+        self.label(buf, bottom, &track.name());
         self.remark(buf, bottom, 0, &track.summary(self.cx.view), role);
     }
 

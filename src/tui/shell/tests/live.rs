@@ -71,7 +71,6 @@ fn live() -> LiveView {
         best_match: None,
         open: vec![(NamespacedName::new("shop", "b"), Decision::Node("n3".into()), Duration::ZERO)],
         n_withheld: 0,
-        armed_periods: Vec::new(),
         operator: Arc::new(operator),
     }
 }
