@@ -2,6 +2,7 @@
 
 use std::cell::RefCell;
 use std::error::Error;
+use std::io;
 use std::ops::{Range, RangeInclusive};
 use std::rc::Rc;
 
@@ -10,7 +11,7 @@ use schedscope_api::inventory::Inventory;
 use schedscope_observation::{LogError, Segment, WatchLog};
 use schedscope_recording::files::InputBudget;
 use schedscope_recording::input_group::InputGroup;
-use schedscope_recording::{IndexedSegment, RecordingIndex};
+use schedscope_recording::{Damage, IndexedSegment, ReadError, RecordingIndex};
 use schedscope_scheduler::Scheduler;
 use schedscope_scheduler::framework::runtime::Registry;
 use schedscope_scheduler::input::{Command, Input};
@@ -24,6 +25,28 @@ const MAX_GROUPS: usize = 8_192;
 #[derive(Debug, thiserror::Error)]
 #[error("the history does not have segment {0}")]
 struct MissingSegment(usize);
+
+/// A segment of a [`RecordingIndex`] cannot be read, although others may be. See [`RecordingIndex::skip_damage`].
+#[derive(Debug, thiserror::Error)]
+#[error("{damage}")]
+pub struct DamagedSegment {
+    /// The position of the segment in the index.
+    pub segment: usize,
+    damage: Damage,
+}
+
+impl DamagedSegment {
+    /// Classifies the error from reading a segment.
+    ///
+    /// # Errors
+    /// Returns the error itself if the segment only exceeds `--max-input-size`, which the user can raise.
+    pub fn new(segment: usize, damage: Damage) -> Result<Self, Damage> {
+        match &damage.error {
+            ReadError::Io(error) if error.kind() == io::ErrorKind::FileTooLarge => Err(damage),
+            _ => Ok(Self { segment, damage }),
+        }
+    }
+}
 
 fn log_error(error: impl Error + Send + Sync + 'static) -> LogError {
     LogError(Box::new(error))
@@ -52,7 +75,8 @@ impl<'a> RecordingLog<'a> {
         if let Some((_, text)) = self.last_read.borrow().as_ref().filter(|(last, _)| *last == segment) {
             return Ok(Rc::clone(text));
         }
-        let text = Rc::new(self.indexed(segment)?.read().map_err(log_error)?);
+        let classified = |damage| DamagedSegment::new(segment, damage).map_or_else(log_error, log_error);
+        let text = Rc::new(self.indexed(segment)?.read().map_err(classified)?);
         self.last_read.replace(Some((segment, Rc::clone(&text))));
         Ok(text)
     }

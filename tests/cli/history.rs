@@ -655,3 +655,50 @@ fn every_preemption_of_a_real_scheduler_is_reproduced() {
         assert!(is_reproduced, "{}", victim.pod.key());
     }
 }
+
+/// Returns a recording whose three segments each bind one pod of `sts/db`, a minute apart. Segment `damaged` is overwritten
+/// in the middle.
+fn with_damaged_segment(damaged: usize) -> Recording {
+    let mut cluster = Cluster::new();
+    let mut ends = vec![cluster.memory.bytes().len()];
+    for (name, node) in [("db-0", "n0"), ("db-1", "n1"), ("db-2", "n0")] {
+        if ends.len() > 1 {
+            cluster.now += Duration::from_secs(30);
+            cluster.snapshot(None);
+            cluster.now += Duration::from_secs(30);
+        }
+        cluster.create_with(name, 1, 0, owned_by_db);
+        cluster.bind(name, node);
+        cluster.writer.flush().unwrap();
+        ends.push(cluster.memory.bytes().len());
+    }
+    cluster.writer.end("end of test").unwrap();
+    let mut bytes = cluster.memory.bytes();
+    bytes[ends[damaged].midpoint(ends[damaged + 1])..][..4].fill(0xAA);
+    let dir = TestDir::new();
+    dir.write("a.rec.zst/segment-1-000000-1.rec.zst", bytes);
+    Recording(dir)
+}
+
+#[test]
+fn a_damaged_segment_is_named_and_the_others_still_answer() {
+    for (damaged, intact) in [(1, "db-2  Bound to n0\n"), (2, "db-1  Bound to n1\n")] {
+        let done = with_damaged_segment(damaged).explain("sts/db", "");
+        assert!(done.stderr.contains("segment-1-000000-1.rec.zst: line "), "{done:?}");
+        assert!(done.code == 0 && done.stdout.contains("db-0  Bound to n0\n"), "{done:?}");
+        assert!(done.stdout.contains(intact), "{done:?}");
+        assert_eq!(done.stdout.contains("Events are missing from"), damaged == 1, "{done:?}");
+    }
+    let done = with_damaged_segment(2).0.run(&["pending", "--rec", "a.rec.zst"]);
+    assert!(done.code == 0 && done.stderr.contains("segment-1-000000-1.rec.zst: line "), "{done:?}");
+}
+
+#[test]
+fn a_segment_that_a_question_does_not_need_is_not_read() {
+    let recording = with_damaged_segment(1);
+    for (pod, position) in [("db-0", "@03:10:05"), ("db-2", "")] {
+        let done = recording.explain(pod, position);
+        assert!(done.code == 0 && done.stdout.contains("was bound to n0"), "{done:?}");
+        assert!(!done.stderr.contains("damaged"), "{done:?}");
+    }
+}

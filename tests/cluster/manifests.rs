@@ -224,6 +224,15 @@ fn observer_applies_alone_is_admitted_and_its_roles_allow_no_more_than_documente
     for request in ["create pods --subresource binding", "delete pods", "create events", "get secrets"] {
         assert!(!can(observer, request), "{request}");
     }
+    for namespace in ["default", "kube-system", "schedscope"] {
+        let listed = run(&format!("auth can-i --list --no-headers -n {namespace} --as {observer}")).stdout;
+        let rules = String::from_utf8(listed).unwrap();
+        assert!(rules.contains("tokenreviews"), "{rules}");
+        for rule in rules.lines().filter(|rule| !rule.contains("reviews.auth")) {
+            let mut verbs = rule.trim_end().trim_end_matches(']').rsplit('[').next().unwrap().split(' ');
+            assert!(verbs.all(|verb| ["get", "list", "watch"].contains(&verb)), "{rule}");
+        }
+    }
 
     // The scheduler can be added without a conflict.
     succeed("apply --server-side -k .");

@@ -23,8 +23,17 @@ use crate::support::process::Command;
 use crate::support::wait::wait_for;
 
 const N_CLIENTS: usize = 4;
-/// The two tests together cover more than 1,000 pods.
-const MIN_PODS: usize = 501;
+
+/// The size of a test.
+struct Scale {
+    /// Number of rollouts, each of which creates 100 pods.
+    n_rollouts: usize,
+    min_pods: usize,
+    /// The binary is run for one of this many pods, and of this many victims. The library explains all of them.
+    sampling: (usize, usize),
+}
+
+const SMALL: Scale = Scale { n_rollouts: 2, min_pods: 501, sampling: (120, 25) };
 
 fn containers(millicores: usize, mebibytes: usize) -> Value {
     let requests = json!({"cpu": format!("{millicores}m"), "memory": format!("{mebibytes}Mi")});
@@ -71,7 +80,7 @@ fn is_running(pod: &Value) -> bool {
 }
 
 /// Runs a workload that needs more than the 40 CPUs of the cluster.
-fn run_workload(cluster: &ControlPlane) {
+fn run_workload(cluster: &ControlPlane, n_rollouts: usize) {
     // Admission reads these from a cache, so they are created long before their first use.
     for (name, value) in [("medium", 100), ("high", 1000)] {
         let class = json!({"apiVersion": "scheduling.k8s.io/v1", "kind": "PriorityClass", "metadata": {"name": name}, "value": value});
@@ -82,7 +91,7 @@ fn run_workload(cluster: &ControlPlane) {
     create_workload(cluster, "Deployment", "web", 70, 200);
     burst(cluster, "first", 140, small);
     wait_for_pods(cluster, "web", |pods| pods.len() == 70 && pods.iter().all(is_running));
-    for revision in ["2", "3"] {
+    for revision in (2..2 + n_rollouts).map(|revision| revision.to_string()) {
         let patch = json!({"spec": {"template": {"metadata": {"labels": {"revision": revision}}}}});
         cluster.patch("apps/v1", "Deployment", "deployments", ("default", "web"), patch);
         burst(cluster, &format!("during{revision}"), 30, small);
@@ -192,7 +201,7 @@ fn check_command(recording: &Path, pod: &PodHistory) {
     assert_eq!(output.status.code() == Some(3), is_unknown, "{report}");
 }
 
-fn answers_match_the_cluster(program: &Path, arguments: &[&str], version: &str) {
+fn answers_match_the_cluster(program: &Path, arguments: &[&str], version: &str, scale: &Scale) {
     let directory = tempfile::tempdir().unwrap();
     let recording = directory.path().join("observed.rec.zst");
     let reported = {
@@ -213,7 +222,7 @@ fn answers_match_the_cluster(program: &Path, arguments: &[&str], version: &str) 
             recording.to_str().unwrap(),
         ];
         let live = Live::start(&cluster.kubeconfig(), &flags);
-        run_workload(&cluster);
+        run_workload(&cluster, scale.n_rollouts);
         let reported = Reported::read(&cluster);
         cluster.create_pod("end", "default-scheduler", "0");
         live.next_where("the last binding", |line| {
@@ -256,11 +265,11 @@ fn answers_match_the_cluster(program: &Path, arguments: &[&str], version: &str) 
         unexplained.len(),
         victims.len()
     );
-    assert!(n_pods >= MIN_PODS && reported.nodes.len() >= 400 && victims.len() >= 30);
+    assert!(n_pods >= scale.min_pods && reported.nodes.len() >= 400 && victims.len() >= 30);
     assert!(unexplained.len() * 100 <= n_pods);
 
     let decided = pods.iter().filter(|pod| pod.decision_at(Time::ZERO).is_some());
-    for pod in decided.step_by(120).chain(victims.into_iter().step_by(25)) {
+    for pod in decided.step_by(scale.sampling.0).chain(victims.into_iter().step_by(scale.sampling.1)) {
         check_command(&recording, pod);
     }
 }
@@ -268,11 +277,18 @@ fn answers_match_the_cluster(program: &Path, arguments: &[&str], version: &str) 
 #[test]
 #[ignore = "needs a real control plane, built with Go, and kube-scheduler v1.34"]
 fn decisions_of_scheduler_1_34_are_reconstructed_from_a_recording() {
-    answers_match_the_cluster(&kube_scheduler_1_34(), &[], "1.34");
+    answers_match_the_cluster(&kube_scheduler_1_34(), &[], "1.34", &SMALL);
 }
 
 #[test]
 #[ignore = "needs a real control plane, built with Go"]
 fn decisions_of_scheduler_1_36_are_reconstructed_from_a_recording() {
-    answers_match_the_cluster(controlplane(), &["kube-scheduler"], "1.36");
+    answers_match_the_cluster(controlplane(), &["kube-scheduler"], "1.36", &SMALL);
+}
+
+#[test]
+#[ignore = "soak test: takes half an hour, and needs a real control plane, built with Go"]
+fn soak_the_binary_explains_each_of_1000_pods() {
+    let scale = Scale { n_rollouts: 7, min_pods: 1_000, sampling: (1, 1) };
+    answers_match_the_cluster(controlplane(), &["kube-scheduler"], "1.36", &scale);
 }

@@ -52,27 +52,33 @@ fn pod(name: &str, cpu: &str) -> Value {
     json!({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": name}, "spec": {"containers": [container]}})
 }
 
-fn bind(sandbox: &Sandbox, pod: &str) {
+fn binding(pod: &str) -> Value {
     let target = json!({"kind": "Node", "name": "node-1"});
-    let binding = json!({"apiVersion": "v1", "kind": "Binding", "metadata": {"name": pod}, "target": target});
-    sandbox.create(&format!("{PODS}/{pod}/binding"), &binding);
+    json!({"apiVersion": "v1", "kind": "Binding", "metadata": {"name": pod}, "target": target})
+}
+
+fn bind(sandbox: &Sandbox, pod: &str) {
+    sandbox.create(&format!("{PODS}/{pod}/binding"), &binding(pod));
+}
+
+async fn client_of(sandbox: &Sandbox) -> kube::Client {
+    let connection = Connection { kubeconfig: Some(sandbox.kubeconfig()), ..Connection::default() };
+    let (config, _) = connect::configure(&connection).await.unwrap();
+    connect::client(config, &connection, &Terminal::default()).await.unwrap()
+}
+
+fn json_request(method: &str, path: &str, body: &Value) -> http::Request<Vec<u8>> {
+    let builder = http::Request::builder().method(method).uri(path);
+    builder.header("content-type", "application/json").body(body.to_string().into_bytes()).unwrap()
 }
 
 #[test]
 fn read_only_client_sends_no_write_although_its_credentials_allow_it() {
     let sandbox = Sandbox::start(1024);
     sandbox.create_pod("old");
-    let connection = Connection { kubeconfig: Some(sandbox.kubeconfig()), ..Connection::default() };
-    let request = |method: &str, path: &str| {
-        let builder = http::Request::builder().method(method).uri(path);
-        builder
-            .header("content-type", "application/json")
-            .body(pod("new", "1").to_string().into_bytes())
-            .unwrap()
-    };
+    let request = |method: &str, path: &str| json_request(method, path, &pod("new", "1"));
     Runtime::new().unwrap().block_on(async {
-        let (config, _) = connect::configure(&connection).await.unwrap();
-        let unrestricted = connect::client(config, &connection, &Terminal::default()).await.unwrap();
+        let unrestricted = client_of(&sandbox).await;
         let restricted = ReadOnlyClient::new(unrestricted.clone());
         let (client, old) = (restricted.as_client(), format!("{PODS}/old"));
         let mut exec = request("GET", &format!("{old}/exec"));
@@ -214,4 +220,60 @@ fn live_output_has_every_decision_and_does_not_wait_for_a_prediction_at_exit() {
     });
     assert_eq!(live.terminate().code(), Some(0));
     assert!(!live.stderr().contains("Timed out"), "{}", live.stderr());
+}
+
+/// Returns the sum of the samples of a metric.
+fn sum(metrics: &str, name: &str) -> f64 {
+    let samples = metrics.lines().filter(|line| line.starts_with(name));
+    samples.map(|line| line.rsplit(' ').next().unwrap().parse::<f64>().unwrap()).sum()
+}
+
+/// Creates, binds and deletes the pods with these numbers.
+async fn churn(sandbox: &Sandbox, numbers: std::ops::Range<u32>) {
+    let client = client_of(sandbox).await;
+    for name in numbers.map(|number| format!("p{number}")) {
+        for request in [
+            json_request("POST", PODS, &pod(&name, "10m")),
+            json_request("POST", &format!("{PODS}/{name}/binding"), &binding(&name)),
+            json_request("DELETE", &format!("{PODS}/{name}"), &json!({"gracePeriodSeconds": 0})),
+        ] {
+            client.request_text(request).await.unwrap();
+        }
+    }
+}
+
+#[test]
+#[cfg(target_os = "linux")]
+#[ignore = "soak test: takes minutes"]
+fn soak_disk_and_memory_level_off_within_a_small_budget() {
+    const PODS_PER_ROUND: u32 = 500;
+    const DISK_BYTES: u64 = 1 << 20;
+    let directory = tempfile::tempdir().unwrap();
+    let path = directory.path().to_str().unwrap();
+    let disk = format!("--history-disk={DISK_BYTES}");
+    let observer = start(&[
+        "--observe",
+        "--history-duration=24h",
+        "--history-memory=32Mi",
+        &disk,
+        "--history-dir",
+        path,
+    ]);
+    wait_for("the observer is ready", || get(&observer, "/readyz").starts_with("HTTP/1.1 200"));
+    let mut resident = Vec::new();
+    for round in 0..20 {
+        let n_pods = (round + 1) * PODS_PER_ROUND;
+        Runtime::new().unwrap().block_on(churn(&observer.sandbox, n_pods - PODS_PER_ROUND..n_pods));
+        let is_current = |metrics: &str| sum(metrics, "schedscope_decisions_total") >= f64::from(n_pods);
+        let metrics = metrics_when(&observer, "every binding is observed", is_current);
+        resident.push(sum(&metrics, "process_resident_memory_bytes"));
+        // A file may be pruned while the directory is listed.
+        let files = directory.path().read_dir().unwrap().filter_map(|entry| entry.unwrap().metadata().ok());
+        let n_bytes: u64 = files.map(|file| file.len()).sum();
+        eprintln!("{n_pods} pods: {n_bytes} bytes on disk, {:?} resident", resident.last());
+        assert!(n_bytes <= DISK_BYTES);
+    }
+    // The budget is full after 2,000 pods, and the allocator settles later.
+    let (filling, full) = (resident[2] - resident[0], resident[19] - resident[9]);
+    assert!(full < filling, "the last 5,000 pods took more memory than 1,000 at the start: {resident:?}");
 }

@@ -183,18 +183,18 @@ impl AnalysisTarget {
     ///
     /// It is never freed: the process exits after the command, and freeing 100,000 pods takes longer than most analyses.
     pub fn load(args: &AnalysisArgs, program: &Program) -> anyhow::Result<&'static mut Self> {
-        Self::load_with(args, args.recording()?.as_ref(), program)
+        Self::load_with(args, args.recording()?.as_mut(), program)
     }
 
     /// Like [`Self::load`], if the caller has already resolved `--rec`.
     pub fn load_with(
         args: &AnalysisArgs,
-        recording: Option<&RecordedPosition>,
+        recording: Option<&mut RecordedPosition>,
         program: &Program,
     ) -> anyhow::Result<&'static mut Self> {
         let mut target = if let Some((location, recording)) = args.rec.as_ref().zip(recording) {
             // Like the target, the replay is never freed.
-            let replay = Box::leak(Box::new(recording.replay(program)?));
+            let replay = Box::leak(Box::new(recording.skipping_damage(|it| it.replay(program))?));
             let is_observed = replay.target().scheduler().observed_periods().is_observing();
             let cluster =
                 load_recording(replay.target().as_reported(), location, &args.input.gates, program)?;

@@ -4,11 +4,14 @@ use std::ops::RangeInclusive;
 use std::path::Path;
 
 use anyhow::{Context as _, anyhow, bail};
+use schedscope_analysis::explain::report::HistoryError;
 use schedscope_api::Time;
 use schedscope_debugger::history::HistoryLimits;
 use schedscope_debugger::recorded::{Ending, RecordedSession};
 use schedscope_debugger::search::{SeekResult, SeekTo};
+use schedscope_debugger::watch_log::DamagedSegment;
 use schedscope_debugger::{Debugger, PositionSpec};
+use schedscope_observation::LogError;
 use schedscope_recording::{Divergence, ReadError, RecordingIndex};
 use schedscope_scheduler::config::Release;
 
@@ -46,16 +49,43 @@ impl RecordedPosition {
                 _ => print_notice(&format!("{damage}; the rest is ignored")),
             }
         }
-        found.time = found.resolve_time()?;
-        if let Some(time) = found.time
-            && let Some([before, after, ..]) = found.index.segments().get(found.segment()..)
+        found.locate()?;
+        Ok(found)
+    }
+
+    /// Runs a query. If it meets a damaged segment, names that in a notice, and runs the query again without the damage.
+    pub fn skipping_damage<T>(&mut self, query: impl Fn(&Self) -> anyhow::Result<T>) -> anyhow::Result<T> {
+        loop {
+            let error = match query(self) {
+                Ok(answer) => return Ok(answer),
+                Err(error) => error,
+            };
+            let damaged = match error.downcast_ref() {
+                Some(HistoryError::Log(LogError(cause))) => cause.downcast_ref::<DamagedSegment>(),
+                _ => error.downcast_ref(),
+            };
+            match damaged {
+                Some(damaged) if self.index.skip_damage(damaged.segment) => {
+                    print_notice(&format!("{damaged}; the rest of that segment is ignored"));
+                }
+                _ => return Err(error),
+            }
+            self.locate()?;
+        }
+    }
+
+    /// Finds the time of the position. Prints a notice if it is in a gap.
+    fn locate(&mut self) -> anyhow::Result<()> {
+        self.time = self.resolve_time()?;
+        if let Some(time) = self.time
+            && let Some([before, after, ..]) = self.index.segments().get(self.segment()..)
             && after.gap.is_some()
             && time > before.end
         {
             let [from, to] = [before.end, after.start].map(Time::to_rfc3339);
-            print_notice(&format!("{} has a gap from {from} to {to}: using the state before it", found.name));
+            print_notice(&format!("{} has a gap from {from} to {to}: using the state before it", self.name));
         }
-        Ok(found)
+        Ok(())
     }
 
     fn resolve_time(&self) -> anyhow::Result<Option<Time>> {
@@ -119,8 +149,16 @@ impl RecordedPosition {
         program: &Program,
     ) -> anyhow::Result<Debugger> {
         let name = &self.name;
-        let segments = self.index.segments().get(segments).unwrap_or_default();
-        let session = RecordedSession::of_segments(segments).with_context(|| name.clone())?;
+        let session =
+            RecordedSession::of_segments(self.index.segments().get(segments.clone()).unwrap_or_default());
+        let is_complete = session.as_ref().is_ok_and(|it| matches!(it.ending, Ending::Complete(_)));
+        if !is_complete && !self.index.has_rewinds() {
+            let damage = |segment| {
+                DamagedSegment::new(segment, self.index.segments().get(segment)?.read().err()?).ok()
+            };
+            segments.into_iter().find_map(damage).map_or(Ok(()), Err)?;
+        }
+        let session = session.with_context(|| name.clone())?;
         let is_damaged = match &session.ending {
             Ending::Complete(_) => !self.index.damage().is_empty(),
             Ending::Truncated(reason) | Ending::Corrupt(reason) => {

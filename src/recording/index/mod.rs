@@ -109,6 +109,15 @@ impl IndexedSegment {
         segment.map_err(|error| Damage { part: self.file.name.clone(), error })
     }
 
+    /// Returns the part before the first line that cannot be read. `None` if that part is empty, or is the whole segment.
+    fn readable_part(&self) -> Option<Self> {
+        let mut scanned = Vec::new();
+        scan(&self.file, self.origin, &mut scanned).err()?;
+        let is_part = |it: &Self| it.lines.start == self.lines.start && it.lines.end < self.lines.end;
+        let part = scanned.into_iter().find(is_part).filter(|it| it.summary.span().is_some())?;
+        Some(Self { gap: self.gap, is_restart: self.is_restart, ..part })
+    }
+
     fn reader_until(&self, last_line: u64) -> Result<RecordingReader<impl BufRead + use<>>, ReadError> {
         let mut reader = self.file.reader_at(self.origin)?;
         reader.select_lines(self.lines.start..last_line)?;
@@ -123,7 +132,7 @@ impl IndexedSegment {
 /// Returns the error that ended the reading.
 pub fn read_segments(segments: &[IndexedSegment], records: &mut Vec<LazyRecord>) -> Result<(), ReadError> {
     let budget = InputBudget::default();
-    for run in segments.chunk_by(|a, b| Arc::ptr_eq(&a.file, &b.file)) {
+    for run in segments.chunk_by(|a, b| Arc::ptr_eq(&a.file, &b.file) && a.lines.end == b.lines.start) {
         let Some((first, last)) = run.first().zip(run.last()) else { continue };
         let mut reader = first.reader_until(last.lines.end)?;
         let start = reader.bytes_read();
@@ -229,6 +238,23 @@ impl RecordingIndex {
     /// Returns the files that are indexed only up to an error. Damage in other parts is found when they are read.
     pub fn damage(&self) -> &[Damage] {
         &self.damage
+    }
+
+    /// Shortens a segment that cannot be read to the lines before its damage, or else removes it. A gap follows it.
+    /// Returns false, and changes nothing, if no segment would remain.
+    pub fn skip_damage(&mut self, segment: usize) -> bool {
+        let Some(damaged) = self.segments.get(segment) else { return false };
+        let (readable, is_restart) = (damaged.readable_part(), damaged.is_restart);
+        let is_removed = readable.is_none();
+        if is_removed && self.segments.len() == 1 {
+            return false;
+        }
+        if let Some(next) = self.segments.get_mut(segment + 1) {
+            next.gap = Some(Gap::Unknown);
+            next.is_restart |= is_removed && is_restart;
+        }
+        self.segments.splice(segment..=segment, readable);
+        true
     }
 
     /// Returns whether the segments contain more than one branch. Their times and events are then not one sequence.

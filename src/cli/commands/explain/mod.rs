@@ -64,10 +64,10 @@ pub(super) fn run(args: &ExplainArgs, program: &Program) -> anyhow::Result<u8> {
         ReportFormat::Markdown => Some(TextFormat::Markdown),
         ReportFormat::Json => None,
     };
-    let recording = args.target.recording()?;
+    let mut recording = args.target.recording()?;
     let is_as_recorded = !args.target.run && !args.target.input.gates.is_set();
     if let (Some((location, recording)), Some(name)) =
-        (args.target.rec.as_ref().zip(recording.as_ref()), &name)
+        (args.target.rec.as_ref().zip(recording.as_mut()), &name)
         && is_as_recorded
     {
         let query = HistoryQuery {
@@ -76,7 +76,7 @@ pub(super) fn run(args: &ExplainArgs, program: &Program) -> anyhow::Result<u8> {
             against: against.map(Str::from),
             ..HistoryQuery::default()
         };
-        if let Some(report) = history::find(recording, name, &query, program)? {
+        if let Some(report) = recording.skipping_damage(|it| history::find(it, name, &query, program))? {
             return print_history(report, &recording.provenance(location), args, format);
         }
         if args.target.whole_recording().is_some() {
@@ -88,7 +88,7 @@ pub(super) fn run(args: &ExplainArgs, program: &Program) -> anyhow::Result<u8> {
         "--since requires a recorded decision or the events of a workload, but this query evaluates one state of the \
          cluster. Omit it, or see docs/explain.md#recorded-decisions"
     );
-    let target = AnalysisTarget::load_with(&args.target, recording.as_ref(), program)?;
+    let target = AnalysisTarget::load_with(&args.target, recording.as_mut(), program)?;
     // Resolving a workload may create a pod for it.
     let loaded = target.cluster.sandbox().cloned();
     let ResolvedPod { key, is_hypothetical, .. } = match Subject::of(target.resolve_pod(
