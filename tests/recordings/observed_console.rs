@@ -246,7 +246,7 @@ fn the_recording_of_a_fork_is_not_observed() {
     let recorded = RecordedSession::read(&recording(observed_cluster())[..]).unwrap();
     let debugger = Debugger::of_recording(&recorded, &in_tree_registry(), HistoryLimits::default());
     let mut backend = SandboxBackend::with_debugger(debugger.unwrap());
-    backend.set_recording_control(RecordingControl::new(recorded.header.clone(), Masking::default(), None));
+    backend.set_recording_control(RecordingControl::new(recorded.header, Masking::default(), None));
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join("fork.rec");
     backend.command(NavigateCommand::Fork);
