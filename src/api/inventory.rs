@@ -183,6 +183,8 @@ pub struct Inventory {
     /// When the snapshot was taken: the time that the dump records, or else its newest plausible timestamp. Ages
     /// are relative to it.
     pub captured_at: Option<Time>,
+    /// Whether `captured_at` is a time of the session's clock. The simulated clock is unrelated to that of a dump.
+    pub has_session_clock: bool,
     /// The latest `FailedScheduling` Event of each pod.
     pub scheduling_events: BTreeMap<NamespacedName, SchedulingEvent>,
     /// The latest Event of each reason for which a pod does not start or is not created, by the kind and key of the
@@ -278,6 +280,7 @@ impl Inventory {
             .filter_map(|pod| pod.metadata.deletion_timestamp.map(|at| (pod.key(), at)))
             .collect();
         self.captured_at = Some(now);
+        self.has_session_clock = true;
     }
 
     /// Returns what the input states about a pod, unless the pod has been replaced or bound since it was loaded.

@@ -12,7 +12,7 @@ use schedscope_recording::comparison::{Decision, DifferenceCause, PodDifference,
 use schedscope_scheduler::trace::CycleTrace;
 
 use crate::history::{BranchId, History};
-use crate::operation::Operation;
+use crate::operation::{Operation, applied_counts};
 use crate::phases::{group_stepping_copy, visit_traces};
 use crate::target::Target;
 
@@ -36,8 +36,8 @@ pub struct BranchView {
     pub change: String,
     /// Number of operations after the fork point.
     pub n_ops: usize,
-    /// Numbers of bound pods, failed cycles and all cycles at the end of the branch.
-    pub totals: (u64, u64, u64),
+    /// Numbers of bound pods and failed cycles at the end of the branch, without predictions.
+    pub totals: (u64, u64),
 }
 
 /// A comparison of two branches.
@@ -100,9 +100,7 @@ pub(crate) fn views(history: &History<Target>, is_live: bool) -> Vec<BranchView>
                 from_elapsed: before.map_or(Duration::ZERO, |entry| entry.summary.at - start),
                 change,
                 n_ops: end - from.min(end),
-                totals: last
-                    .map(|entry| (entry.summary.bound, entry.summary.failed, entry.summary.cycles))
-                    .unwrap_or_default(),
+                totals: last.map(|entry| entry.summary.applied).unwrap_or_default(),
             }
         })
         .collect()
@@ -197,9 +195,9 @@ impl BranchRun {
             }
             true
         })?;
-        let counts = target.scheduler().counts();
+        let (bound, failed) = applied_counts(target.scheduler());
         let outcome = RunOutcome::from_final_state(target.fork().api().objects());
-        Some(Self { attempts, outcome, beyond, bound: counts.bound, failed: counts.failed })
+        Some(Self { attempts, outcome, beyond, bound, failed })
     }
 
     fn attempts_of(&self, pod: &NamespacedName) -> &[Decision] {

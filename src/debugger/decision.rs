@@ -31,7 +31,7 @@ struct FoundCycle {
 }
 
 /// Returns the last scheduling cycle of `pod` before the current position of a replay, or `None` if the recording has
-/// none. `pod` is the last version of the pod.
+/// none. Predictions do not count. `pod` is the last version of the pod.
 ///
 /// Only the segments in which the pod was pending are replayed, latest first.
 pub fn find_decision(debugger: &Debugger, pod: &Pod) -> Option<RecordedDecision> {
@@ -142,9 +142,11 @@ fn last_cycle(
         }
         let Target::Replay(replay) = &mut copy else { break };
         replay.play(history.entry(position)?.op.input_group()?, |_, replayer| {
+            let periods = replayer.scheduler().observed_periods();
             let trace = replayer
                 .scheduler()
                 .trace_of(&key)
+                .filter(|trace| !periods.contains_cycle(trace.number))
                 .filter(|trace| trace.uid() == pod.uid() && trace.number > n_earlier && is_match(trace));
             match (trace, &mut last) {
                 (None, _) => {}

@@ -137,6 +137,8 @@ pub struct OperationSummary {
     pub preempted: u64,
     /// Total failed cycles so far.
     pub failed: u64,
+    /// The parts of `bound` and `failed` that were not predictions.
+    pub applied: (u64, u64),
     /// The numbers of pods in activeQ, backoffQ and unschedulablePods.
     pub depths: [u32; 3],
     /// Whether the operation was an edit that succeeded.
@@ -149,6 +151,12 @@ pub struct OperationSummary {
     pub attempt: Option<Arc<CycleSummary>>,
     /// Objects that the operation changed.
     pub changed: Box<[(Kind, NamespacedName)]>,
+}
+
+/// Returns the numbers of bound pods and of failed cycles, without predictions.
+pub(crate) fn applied_counts(scheduler: &Scheduler) -> (u64, u64) {
+    let (periods, counts) = (scheduler.observed_periods(), scheduler.counts());
+    (periods.count_outside(&counts, |it| it.bound), periods.count_outside(&counts, |it| it.failed))
 }
 
 /// The lengths of a scheduler's logs before an operation.
@@ -180,6 +188,7 @@ impl OperationSummary {
             bound: counts.bound,
             preempted: counts.preempted,
             failed: counts.failed,
+            applied: applied_counts(scheduler),
             depths: QueueName::ALL.map(|queue| u32::try_from(scheduler.queue_len(queue)).unwrap_or(u32::MAX)),
             is_edit: false,
             is_predicted: scheduler.observed_periods().is_observing(),

@@ -180,7 +180,7 @@ pub(super) fn sets_operating(line: &[u8]) -> Option<bool> {
 
 const fn group_kind(input: &[u8]) -> InputGroupKind {
     match input {
-        b"added" => InputGroupKind::Load,
+        b"added" | b"operate" => InputGroupKind::Load,
         b"scheduleOne" => InputGroupKind::Cycle,
         b"nextPhase" | b"pop" => InputGroupKind::Phase,
         b"timeout" => InputGroupKind::Timeout,

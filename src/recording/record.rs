@@ -62,7 +62,7 @@ pub enum Record {
 /// The kind of an input group, determined by its first record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum InputGroupKind {
-    /// The initial cluster state.
+    /// The initial cluster state, and the arming of a session that operates from the start.
     Load,
     /// A snapshot that no input leads to: the first, or one after a gap. The group has no inputs.
     Restore,
@@ -80,7 +80,7 @@ impl InputGroupKind {
     /// Returns the kind of group that `input` starts if it is the first of its session.
     pub(crate) const fn from_input(input: &Input) -> Self {
         match input {
-            Input::Added(_) => Self::Load,
+            Input::Added(_) | Input::Command(Command::Operate) => Self::Load,
             Input::Command(Command::ScheduleOne) => Self::Cycle,
             Input::Command(Command::NextPhase | Command::Pop(_)) => Self::Phase,
             Input::Timeout => Self::Timeout,

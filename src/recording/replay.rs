@@ -355,8 +355,8 @@ pub(crate) fn object_changes(before: &ObjectStore, after: &ObjectStore) -> Vec<I
 pub struct CheckReport {
     /// The version of the recorded cluster, once the header is read.
     pub version: Option<SelectedVersion>,
-    /// Whether the scheduler only observes at the end, so that its last cycles are predictions.
-    pub is_observed: bool,
+    /// Whether the scheduler never operated, so that all of its cycles are predictions.
+    pub has_only_observed: bool,
     /// Number of lines read, including the header.
     pub lines: u64,
     /// Number of inputs passed to the scheduler.
@@ -426,7 +426,7 @@ pub fn check<R: BufRead>(
         };
         report.inputs = replayer.inputs();
         report.last = replayer.now();
-        report.is_observed = replayer.scheduler().observed_periods().is_observing();
+        report.has_only_observed = replayer.scheduler().observed_periods().has_only_observed();
         outcome?;
     }
     Ok(())

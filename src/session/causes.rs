@@ -93,7 +93,9 @@ impl Cluster {
     fn into_sandbox(self) -> (Sandbox, Option<Time>) {
         match self {
             Self::Sandbox(sandbox) => {
-                let now = sandbox.inventory().pending_pods.is_empty().then(|| sandbox.now());
+                let inventory = sandbox.inventory();
+                let now =
+                    (inventory.has_session_clock || inventory.pending_pods.is_empty()).then(|| sandbox.now());
                 (*sandbox, now)
             }
             Self::Scheduler(scheduler, inventory, now) => {

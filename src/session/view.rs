@@ -157,7 +157,7 @@ impl SessionView {
     /// the dump was taken plus the simulated time, because the simulated clock is unrelated to the dump's.
     pub fn age_of(&self, pod: &Pod) -> Option<Duration> {
         let inventory = &self.input.inventory;
-        if inventory.is_snapshot && inventory.pending_pod(pod).is_some() {
+        if inventory.is_snapshot && !inventory.has_session_clock && inventory.pending_pod(pod).is_some() {
             return age_in_snapshot(inventory, pod).map(|age| age.saturating_add(self.elapsed));
         }
         // The clocks of an API server and of this machine may differ.

@@ -512,7 +512,9 @@ impl Printed {
             self.warning = warning;
         }
         let Some(cycle) = &view.scheduler.cycle else {
-            self.cycle = None;
+            // A restarted scheduler has no current cycle, but keeps those that were printed.
+            let last = self.cycle.take().map(|(number, _)| number.min(view.scheduler.counts.cycles));
+            self.cycle = last.map(|number| (number, String::new()));
             return lines;
         };
         // The report that a reconstruction belongs to states its result.
@@ -527,7 +529,7 @@ impl Printed {
                 "Cycle {}, {}: {}.",
                 past.number,
                 past.pod,
-                outcome_text(&past.outcome, decision_in(view, past.number))
+                outcome_text(&past.outcome, decision_in(view, past.number)).trim_end_matches('.')
             ));
         }
         let current = format!(

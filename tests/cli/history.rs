@@ -401,6 +401,8 @@ fn a_workload_lists_the_events_of_its_own_pods_after_it_is_gone() {
     let text = recording.assert_reports("deploy/web", "", 0, &parts);
     assert!(!text.contains("web-api"), "{text}");
     recording.assert_reports("deploy/web --since 1h", "", 0, &[": 1 pod preempted, 1 deleted."]);
+    let text = recording.assert_reports("deploy/web", "@04:00", 0, &["Next: schedscope explain web-5d8f-x"]);
+    assert!(!text.contains("05:10"), "{text}");
     assert_eq!(recording.json("shop/deploy/web")["events"].as_array().unwrap().len(), 4);
 }
 

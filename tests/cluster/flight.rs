@@ -138,6 +138,8 @@ fn the_ring_of_a_killed_scheduler_replays_to_its_last_second() {
         names().count() == n_files + 1
             && save(&["--from", text(&ring), "--previous", "-o", "-"]).status.success()
     });
+    let notices = String::from_utf8(save(&["--from", text(&ring), "-o", "-"]).stderr).unwrap();
+    assert!(notices.contains("save it with --previous 1"), "{notices}");
     let replayed = saved(&["--from", text(&ring), "--previous"]);
     assert!(replayed.starts_with_snapshot && replayed.n_digests >= 2, "{replayed:?}");
     let (unwritten, undigested) = (killed_at - replayed.last_input, killed_at - replayed.last_digest);

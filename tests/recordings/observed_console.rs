@@ -297,6 +297,7 @@ fn a_fork_starts_without_the_predicted_placements_and_counts_only_its_own_bindin
     let screen = console.input("n2");
     assert_has(&screen, &["newly bound 1", "pending 1", "cycle 5"]);
     assert!(!screen.contains("predicted cycle 5"), "{screen}");
+    assert_has(&console.input(":branch\n"), &["0 bound, 0 failed", "1 bound, 0 failed"]);
 }
 
 #[test]
@@ -376,7 +377,37 @@ fn only_a_decision_from_an_armed_period_is_explained_with_the_recorded_cycle() {
         let (_, output) = run(&recording, &["explain", pod]);
         assert_has(&output, &["was bound to large"]);
         assert_eq!(output.contains("The decision is reproduced"), is_reconstructed, "{output}");
+        assert!(!output.contains("its cycles are predictions"), "{output}");
     }
+}
+
+#[test]
+fn a_rejection_from_an_armed_period_is_explained_although_it_changed_no_pod() {
+    let mut cluster = observed_cluster();
+    cluster.engine.set_leadership(Leadership::Unguarded, cluster.now);
+    cluster.create(&pod("huge", "100", ", uid: huge", ""));
+    cluster.step();
+    cluster.engine.set_leadership(Leadership::None, cluster.now);
+    cluster.create(&node("last", "1"));
+    assert_has(&run(&recording(cluster), &["explain", "huge"]).1, &["was rejected in cycle 3"]);
+}
+
+#[test]
+fn the_recording_of_a_session_that_operates_from_the_start_does_not_open_as_observed() {
+    let mut cluster = Cluster::new(&node("large", "16"), 1 << 24);
+    cluster.engine.set_leadership(Leadership::Unguarded, cluster.now);
+    cluster.create(&pod("ours", "1", ", uid: ours", ""));
+    cluster.step();
+    assert_has(&Console::new(cluster).input(""), &["schedscope replay", "cycle 0"]);
+}
+
+#[test]
+fn a_fork_keeps_the_ages_of_pods() {
+    let mut console = Console::new(with_dead_scheduler(observed_cluster()));
+    console.input(":goto end\n:fork\n");
+    let view = console.shell.view();
+    let pod = view.scheduler.pods.get(&NamespacedName::new("default", "stuck-0")).unwrap();
+    assert_eq!(view.age_of(pod), Some(view.now - pod.metadata.creation_timestamp.unwrap()));
 }
 
 #[test]

@@ -372,7 +372,12 @@ impl<'a> Review<'a> {
     fn admission(&self, pod: &Pod) -> Admission {
         let is_admitted = match self.loaded.pods.get(&pod.key()) {
             Some(pod) => {
-                pod.is_assigned() || pod.metadata.controller().is_some() || !pod.status.conditions.is_empty()
+                let is_stored =
+                    self.answer.sandbox.inventory().pending_pod(pod).is_some_and(|it| it.created.is_some());
+                is_stored
+                    || pod.is_assigned()
+                    || pod.metadata.controller().is_some()
+                    || !pod.status.conditions.is_empty()
             }
             None => owner_key(pod).is_some_and(|owner| self.owners.contains(&owner)),
         };

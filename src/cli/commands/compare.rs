@@ -252,10 +252,10 @@ fn compare_recording(
     let gates = recorded_release::gates(&header.feature_gates().with_context(context)?, version, flags)?;
     let RunSummary { totals, outcome } =
         recorded_summary(&mut || recorded.open(), registry).with_context(context)?;
-    let is_observed = recorded.is_observed()?;
-    if is_observed {
+    if header.observed {
         print_notice(
-            "as recorded: the placements are the cluster's, and the attempts and preemptions are predictions",
+            "as recorded: the placements are the cluster's, and attempts and preemptions are predictions unless the \
+             session was armed",
         );
     }
     let mut results =
@@ -291,7 +291,7 @@ fn compare_recording(
         let warnings = cluster_warnings(&ObjectStore::default(), &omissions);
         results.push(ConfigResult { name, totals, outcome, warnings });
     }
-    Ok((results, Provenance::recorded(recorded.name(), is_observed, version)))
+    Ok((results, Provenance::recorded(recorded.name(), recorded.has_only_observed()?, version)))
 }
 
 /// The placements of the pods that all runs have to schedule.

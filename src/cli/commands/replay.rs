@@ -156,8 +156,9 @@ fn verify(args: &ReplayArgs, recorded: &RecordingSource, program: &Program) -> a
         print_notice(&format!("{file}: {error}"));
     }
     // The error above already reports a header that cannot be read.
-    let provenance =
-        report.version.map(|version| Provenance::recorded(recorded.name(), report.is_observed, version));
+    let provenance = report
+        .version
+        .map(|version| Provenance::recorded(recorded.name(), report.has_only_observed, version));
     match args.output {
         OutputFormat::Table if code == exit_code::INVALID_INPUT => {}
         OutputFormat::Table => {

@@ -24,7 +24,7 @@ pub(crate) enum ClusterSource {
     /// Files, named after the first.
     Files(String),
     Recording(String),
-    /// A recording of a session that ran beside the cluster's own scheduler.
+    /// A recording of a session that only observed the cluster's own scheduler.
     ObservedRecording(String),
     Sample(&'static str),
     Scenario(String),
@@ -58,9 +58,9 @@ pub(crate) struct VersionDocument {
 
 impl Provenance {
     /// Describes a recording that is replayed with its own configuration.
-    pub const fn recorded(name: String, is_observed: bool, kubernetes: SelectedVersion) -> Self {
+    pub const fn recorded(name: String, has_only_observed: bool, kubernetes: SelectedVersion) -> Self {
         Self {
-            source: if is_observed {
+            source: if has_only_observed {
                 ClusterSource::ObservedRecording(name)
             } else {
                 ClusterSource::Recording(name)

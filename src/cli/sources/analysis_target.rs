@@ -195,13 +195,16 @@ impl AnalysisTarget {
         let mut target = if let Some((location, recording)) = args.rec.as_ref().zip(recording) {
             // Like the target, the replay is never freed.
             let replay = Box::leak(Box::new(recording.skipping_damage(|it| it.replay(program))?));
-            let is_observed = replay.target().scheduler().observed_periods().is_observing();
             let cluster =
                 load_recording(replay.target().as_reported(), location, &args.input.gates, program)?;
             let version = Release::select(cluster.inventory().version.map(|version| version.cluster));
             Self {
                 cluster,
-                provenance: Provenance::recorded(location.clone(), is_observed, version),
+                provenance: Provenance::recorded(
+                    location.clone(),
+                    recording.index.has_only_observed(),
+                    version,
+                ),
                 kubectl: ConnectionFlags::default(),
                 configuration_source: None,
                 schedulers: Vec::new(),

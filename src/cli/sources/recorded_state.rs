@@ -120,7 +120,7 @@ impl RecordedPosition {
     pub fn provenance(&self, location: &str) -> Provenance {
         let version = self.index.segments().get(self.segment()).and_then(|it| it.header().version());
         let version = Release::select(version.map(|version| version.cluster));
-        Provenance::recorded(location.to_owned(), self.is_observed(), version)
+        Provenance::recorded(location.to_owned(), self.index.has_only_observed(), version)
     }
 
     /// Replays the recording up to the position. Reads only one segment if the position has a time.

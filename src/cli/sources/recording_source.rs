@@ -73,10 +73,9 @@ impl RecordingSource {
         Ok(self.open().and_then(RecordingReader::new).with_context(|| self.name())?.header().clone())
     }
 
-    /// Returns whether the recorded scheduler only observes at the end.
-    pub(crate) fn is_observed(&self) -> anyhow::Result<bool> {
-        let index = self.header()?.observed.then(|| self.index()).transpose()?;
-        Ok(index.is_some_and(|index| index.is_observed_at(index.span().1)))
+    /// See [`RecordingIndex::has_only_observed`].
+    pub(crate) fn has_only_observed(&self) -> anyhow::Result<bool> {
+        Ok(self.header()?.observed && self.index()?.has_only_observed())
     }
 
     /// Returns what a report about the recording as it was recorded is based on.
@@ -85,7 +84,7 @@ impl RecordingSource {
         header.release().with_context(|| self.name())?;
         Ok(Provenance::recorded(
             self.name(),
-            self.is_observed()?,
+            self.has_only_observed()?,
             Release::select(header.version().map(|version| version.cluster)),
         ))
     }

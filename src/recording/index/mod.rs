@@ -274,6 +274,11 @@ impl RecordingIndex {
         segment.is_some_and(|it| it.header().observed && !it.summary.is_operating_at(time))
     }
 
+    /// Returns whether the recorded scheduler never operated, so that all of its cycles are predictions.
+    pub fn has_only_observed(&self) -> bool {
+        self.segments.iter().all(|it| it.header().observed && !it.summary.has_operated())
+    }
+
     /// Returns the position of the last segment that starts at or before `time`, or else 0.
     pub fn segment_at(&self, time: Time) -> usize {
         self.segments.iter().rposition(|segment| segment.start <= time).unwrap_or(0)

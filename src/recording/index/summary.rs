@@ -56,6 +56,10 @@ impl Summary {
         self.operating.iter().filter(|change| **change <= at.as_nanos()).count() % 2 == 1
     }
 
+    pub fn has_operated(&self) -> bool {
+        !self.operating.is_empty()
+    }
+
     fn set_operating(&mut self, at: Time, is_operating: bool) {
         if is_operating != (self.operating.len() % 2 == 1) {
             self.operating.push(at.as_nanos());

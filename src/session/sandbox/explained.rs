@@ -66,7 +66,8 @@ fn report(
         HistorySubject::Pod(_, node) => {
             let found = FoundPod::find(&HistoryQuery { against: node.clone(), ..query }, history)?;
             let Some(pod) = found else { return Ok(None) };
-            if periods.contains_time(pod.history.decision_at(at).map_or(at, |decision| decision.at)) {
+            let decision = pod.history.decision_at(at);
+            if periods.has_only_observed() || decision.is_some_and(|it| periods.contains_time(it.at)) {
                 return pod.explain(history, None);
             }
             explain_in_replay(&pod, debugger, history)
@@ -74,8 +75,8 @@ fn report(
     }
 }
 
-/// Reports a pod's decision with its last cycle before the position of `replay`. If there is none, or it was only a
-/// prediction, the decision is reconstructed from `history`. Returns `None` if nothing has happened to the pod.
+/// Reports a pod's decision with its last cycle before the position of `replay`. If there is none other than
+/// predictions, the decision is reconstructed from `history`. Returns `None` if nothing has happened to the pod.
 ///
 /// # Errors
 /// See [`FoundPod::explain`].
@@ -84,11 +85,10 @@ pub fn explain_in_replay(
     replay: &Debugger,
     history: &mut ClusterHistory<'_>,
 ) -> Result<Option<HistoryReport>, HistoryError> {
-    let periods = replay.target().scheduler().observed_periods();
     let is_applied = |trace: &CycleTrace| {
         let is_unanswered =
             trace.phase == Phase::Bind && matches!(trace.outcome, CycleOutcome::Binding { .. });
-        !periods.contains_cycle(trace.number) && (pod.history.pod.is_assigned() || !is_unanswered)
+        pod.history.pod.is_assigned() || !is_unanswered
     };
     let Some(decision) = find_decision(replay, &pod.history.pod).filter(|it| is_applied(&it.trace)) else {
         return pod.explain(history, None);
@@ -99,7 +99,7 @@ pub fn explain_in_replay(
         scheduler: decision.before.scheduler(),
         sandbox: &sandbox,
         trace: &decision.trace,
-        preemption: decision.preemption.as_ref().filter(|it| !periods.contains_cycle(it.number)),
+        preemption: decision.preemption.as_ref(),
     };
     pod.explain(history, Some(&cycle))
 }

@@ -110,7 +110,7 @@ fn put_branch(
     is_current: bool,
     cx: &OverlayCx<'_>,
 ) {
-    let (bound, failed, _) = branch.totals;
+    let (bound, failed) = branch.totals;
     let ops = counted(branch.n_ops, "step");
     let end = format!("{ops}, {bound} bound, {failed} failed");
     let end_width = u16::try_from(text::width(&end)).unwrap_or(0).min(area.width / 2);

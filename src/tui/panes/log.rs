@@ -357,6 +357,7 @@ pub(crate) fn outcome_text(outcome: &CycleOutcome, decision: Decision) -> String
             format!("nominated to {node}: {message}")
         }
         CycleOutcome::Unschedulable { message, nominated_node: None } => format!("unschedulable: {message}"),
+        CycleOutcome::Error { message } if is_predicted => format!("would fail: {message}"),
         CycleOutcome::Error { message } => format!("error: {message}"),
         CycleOutcome::Skipped { reason } => format!("skipped: {reason}"),
     }

@@ -50,7 +50,7 @@ pub fn view() -> SessionView {
         from_elapsed: Duration::from_secs(3 * number as u64),
         change: change.to_owned(),
         n_ops: 40 - number,
-        totals: (20, 3, 25),
+        totals: (20, 3),
     };
     let branches = vec![
         branch(0, None, "the session"),

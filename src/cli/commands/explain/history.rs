@@ -48,7 +48,8 @@ pub(super) fn find(
         && let Some(pod) = FoundPod::find(&query_for(namespace, name), &history).with_context(in_recording)?
     {
         let asked = at.unwrap_or(history.time_span().1);
-        if recording.index.is_observed_at(pod.history.decision_at(asked).map_or(asked, |it| it.at)) {
+        let is_observed = |decision: &PodEvent| recording.index.is_observed_at(decision.at);
+        if recording.index.has_only_observed() || pod.history.decision_at(asked).is_some_and(is_observed) {
             return pod.explain(&mut history, None).with_context(in_recording);
         }
         // A pod that is Pending at the position is evaluated there.

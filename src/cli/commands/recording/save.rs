@@ -15,7 +15,7 @@ use schedscope_cluster::download::Download;
 use schedscope_cluster::exec_auth::Terminal;
 use schedscope_recording::recorder::{new_file, remove_partial_file};
 use schedscope_recording::{Compression, JoinError, JoinReport, Part, join};
-use schedscope_session::flight::{SAVED, open_segments};
+use schedscope_session::flight::{SAVED, history_paths, open_segments};
 use schedscope_session::serving::recording::RECORDING_PATH;
 use schedscope_tui::commands::parse_duration;
 
@@ -87,6 +87,15 @@ pub(super) fn run(args: &SaveArgs) -> anyhow::Result<u8> {
         human_duration(report.last.saturating_since(report.start)),
         report.last.to_rfc3339(),
     ));
+    let n_later = args.previous.unwrap_or(0) + 1;
+    if let Some(directory) = args.from.as_ref().filter(|path| path.is_dir())
+        && args.since.is_none_or(|since| since > report.last.saturating_since(report.start))
+        && history_paths(directory)?.len() > n_later
+    {
+        print_notice(&format!(
+            "the history before a restart is not included: save it with --previous {n_later}"
+        ));
+    }
     Ok(if report.damage.is_empty() { exit_code::OK } else { exit_code::TRUNCATED })
 }
 

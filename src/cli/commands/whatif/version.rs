@@ -90,7 +90,7 @@ fn for_recording(
     let query = UpgradeQuery { current, target, feature_gates, configuration: None, schedulers: Vec::new() };
     let report =
         query.for_recording(&|| recorded.open(), &program.registry).with_context(|| recorded.name())?;
-    Ok((report, Provenance::recorded(recorded.name(), recorded.is_observed()?, current)))
+    Ok((report, Provenance::recorded(recorded.name(), recorded.has_only_observed()?, current)))
 }
 
 /// Returns the verdict with its reason.

@@ -176,7 +176,8 @@ impl Item for Resource {
 fn age(since: Time, view: &SessionView) -> Duration {
     let in_session = view.now.saturating_since(since);
     let is_from_input = view.live.is_none() && (since > view.now || in_session > view.elapsed);
-    match view.input.inventory.captured_at.filter(|_| is_from_input) {
+    let inventory = &view.input.inventory;
+    match inventory.captured_at.filter(|_| is_from_input && !inventory.has_session_clock) {
         Some(captured) => captured.saturating_since(since).saturating_add(view.elapsed),
         None => in_session,
     }

@@ -98,7 +98,7 @@ impl FoundPod {
             let what = if event.is_end() { "deleted".to_owned() } else { format!("preempted on {node}") };
             let remark = format!("An earlier pod with this name was {what} {}.", when(event));
             explanation.diagnosis.remarks.push(remark);
-            report.related = selector(namesake);
+            report.related = selector(namesake, history.time_span().1);
         }
         events.sort_by_key(|event| event.at);
         explanation.events = events.iter().filter(|event| event.at >= since).map(event_report).collect();
@@ -224,7 +224,9 @@ impl FoundPod {
         let (key, node) = (pod.key(), &pod.spec.node_name);
         let headline = match &events.first()?.kind {
             _ if self.history.is_pending() => return None,
-            _ if !pod.is_assigned() => format!("Pod {key} had no node, and no decision for it was observed"),
+            _ if !pod.is_assigned() => {
+                format!("Pod {key} had no node, and no binding or rejection of it was observed")
+            }
             PodEventKind::Created => {
                 format!("Pod {key} was created with the node name {node}, so no scheduler selected that node")
             }

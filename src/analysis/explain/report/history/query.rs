@@ -112,9 +112,9 @@ pub(super) fn gap_remark(history: &ClusterHistory<'_>, from: Time, to: Time) -> 
     Some(format!("Events are missing from {} to {}{others}.", start.to_rfc3339(), end.to_rfc3339()))
 }
 
-/// Returns a pod's name with a time at which a query selects that pod and its last decision.
-pub(super) fn selector(pod: &PodHistory) -> Option<(NamespacedName, Time)> {
-    let last = pod.events.last()?;
+/// Returns a pod's name with a time at which a query selects that pod and its last decision up to `until`.
+pub(super) fn selector(pod: &PodHistory, until: Time) -> Option<(NamespacedName, Time)> {
+    let last = pod.events.iter().rfind(|event| event.at <= until)?;
     // At the end of a gap, another pod may have the name.
     let last = last.gap_start.filter(|_| last.is_end()).unwrap_or(last.at);
     let rounded = last.truncate_to_second();

@@ -81,7 +81,7 @@ pub fn explain_workload(
     Ok(Some(HistoryReport {
         explanation,
         warnings,
-        related: related.and_then(selector),
+        related: related.and_then(|pod| selector(pod, to)),
         ..HistoryReport::default()
     }))
 }
