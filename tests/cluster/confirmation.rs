@@ -92,7 +92,7 @@ fn victims_are_shown_before_they_are_touched_and_are_counted_once() {
     assert_eq!(cluster.pods(), before);
     terminal.send("y").wait_text("bind default/urgent to n0").wait_text("preempted 2");
     assert_eq!((cluster.pods().len(), bound(&cluster)), (1, 0));
-    terminal.escape().send("8").wait_text("2 of 4 real");
+    terminal.escape().send("8").wait_text("2 in total").wait_text("would preempt").wait_text("2 predicted");
 }
 
 #[test]
@@ -178,7 +178,7 @@ fn a_volume_is_claimed_only_after_the_answer_and_on_the_picked_node() {
     assert!(done("update")["confirmedBy"].is_string());
     let text = std::fs::read_to_string(&recording).unwrap();
     assert!(
-        ["restart", "abort", "selectNode"].iter().all(|input| text.contains(&format!("\"in\":\"{input}\"")))
+        ["operate", "abort", "selectNode"].iter().all(|input| text.contains(&format!("\"in\":\"{input}\"")))
     );
     let checked = Command::schedscope().args(["replay", "--check"]).arg(&recording).output().unwrap();
     assert!(checked.status.success(), "{checked:?}");
