@@ -1,8 +1,7 @@
 //! `schedscope recording save`: saves the history of a running or dead instance as a recording.
 
-use std::fmt::Display;
 use std::fs::File;
-use std::io::{self, BufRead, BufReader, BufWriter, IsTerminal as _, Write};
+use std::io::{self, BufRead, BufReader, BufWriter, IsTerminal as _, Read, Write};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -53,13 +52,14 @@ pub struct SaveArgs {
     pub connection: ConnectionArgs,
 }
 
+/// Maximum number of bytes that are read after the end record of a transfer.
+const MAX_TRAILER_BYTES: u64 = 16 << 20;
+
 /// The recordings to join, oldest first.
 type Parts = Box<dyn Iterator<Item = Part<Box<dyn BufRead>>>>;
 
-fn single(name: impl Display, reader: impl io::Read + 'static) -> Parts {
-    let source: Box<dyn BufRead> = Box::new(BufReader::new(reader));
-    Box::new(std::iter::once(Part { name: name.to_string(), source: Ok(source) }))
-}
+/// A recording that a running instance sends.
+type Transfer = Box<dyn Read>;
 
 /// Saves the recording, prints a summary and returns the exit code.
 pub(super) fn run(args: &SaveArgs) -> anyhow::Result<u8> {
@@ -100,27 +100,43 @@ pub(super) fn run(args: &SaveArgs) -> anyhow::Result<u8> {
 }
 
 fn save(args: &SaveArgs, sink: impl Write, compression: Compression) -> anyhow::Result<JoinReport> {
-    let (source, parts) = match (&args.from, &args.connection.server) {
-        (Some(path), _) => (path.display().to_string(), open_path(args, path)),
+    let (source, transfer) = match (&args.from, &args.connection.server) {
+        (Some(path), _) => {
+            let source = path.display().to_string();
+            let parts = open_path(args, path).with_context(|| source.clone())?;
+            return join_parts(parts, &source, sink, compression);
+        }
         (None, Some(_)) => ("--server".to_owned(), request_over_https(args)),
         (None, None) => request_over_socket(args)?,
     };
-    let parts = parts.with_context(|| source.clone())?;
-    let mut report = match join(parts, BufWriter::new(sink), compression, SAVED) {
-        Err(error @ JoinError::Empty) => return Err(error).context(source),
-        result => result?,
-    };
+    let mut transfer = BufReader::new(transfer.with_context(|| source.clone())?);
+    let part = Part { name: source.clone(), source: Ok(&mut transfer) };
+    let mut report = join_parts([part], &source, sink, compression)?;
     // Files can be damaged, or have no end if their process is running or was killed. A transfer can be repeated.
-    if args.from.is_none() {
-        if let Some(damage) = report.damage.pop() {
-            return Err(damage.into());
-        }
-        ensure!(
-            !report.is_truncated,
-            "{source}: the recording ended early; the log of the instance has the reason"
-        );
+    if let Some(damage) = report.damage.pop() {
+        return Err(damage.into());
+    }
+    ensure!(
+        !report.is_truncated,
+        "{source}: the recording ended early; the log of the instance has the reason"
+    );
+    // The instance logs a transfer as complete only if it is read to its end.
+    if let Err(error) = io::copy(&mut transfer.take(MAX_TRAILER_BYTES), &mut io::sink()) {
+        print_notice(&format!("{source}: the connection failed after the end of the recording: {error}"));
     }
     Ok(report)
+}
+
+fn join_parts(
+    parts: impl IntoIterator<Item = Part<impl BufRead>>,
+    source: &str,
+    sink: impl Write,
+    compression: Compression,
+) -> anyhow::Result<JoinReport> {
+    match join(parts, BufWriter::new(sink), compression, SAVED) {
+        Err(error @ JoinError::Empty) => Err(error).context(source.to_owned()),
+        result => Ok(result?),
+    }
 }
 
 fn open_path(args: &SaveArgs, path: &Path) -> anyhow::Result<Parts> {
@@ -129,13 +145,14 @@ fn open_path(args: &SaveArgs, path: &Path) -> anyhow::Result<Parts> {
             args.since.is_none() && args.previous.is_none(),
             "--since and --previous require a directory"
         );
-        return Ok(single(path.display(), File::open(path)?));
+        let file: Box<dyn BufRead> = Box::new(BufReader::new(File::open(path)?));
+        return Ok(Box::new(std::iter::once(Part { name: path.display().to_string(), source: Ok(file) })));
     }
     let segments = open_segments(path, args.previous.unwrap_or(0), args.since.unwrap_or(Duration::MAX))?;
     Ok(Box::new(segments))
 }
 
-fn request_over_https(args: &SaveArgs) -> anyhow::Result<Parts> {
+fn request_over_https(args: &SaveArgs) -> anyhow::Result<Transfer> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     let connection = connection::from_args(&args.connection);
     let client = runtime.block_on(async {
@@ -143,21 +160,21 @@ fn request_over_https(args: &SaveArgs) -> anyhow::Result<Parts> {
         connect::client(config, &connection, &Terminal::default()).await
     })?;
     let query = args.since.map(|since| format!("?since={}ms", since.as_millis())).unwrap_or_default();
-    Ok(single("--server", Download::start(runtime, &client, &format!("{RECORDING_PATH}{query}"))?))
+    Ok(Box::new(Download::start(runtime, &client, &format!("{RECORDING_PATH}{query}"))?))
 }
 
 #[cfg(unix)]
-fn request_over_socket(args: &SaveArgs) -> anyhow::Result<(String, anyhow::Result<Parts>)> {
+fn request_over_socket(args: &SaveArgs) -> anyhow::Result<(String, anyhow::Result<Transfer>)> {
     let path = crate::cli::console::socket::path(args.socket.as_ref())?;
     let recording =
         schedscope_tui::remote::save::RemoteRecording::request(&path, args.since.unwrap_or(Duration::MAX))
             .map_err(|error| {
                 anyhow::anyhow!("{error}; `schedscope serve --console-socket` opens the socket")
             });
-    Ok((path.display().to_string(), recording.map(|recording| single(path.display(), recording))))
+    Ok((path.display().to_string(), recording.map(|recording| Box::new(recording) as Transfer)))
 }
 
 #[cfg(not(unix))]
-fn request_over_socket(_: &SaveArgs) -> anyhow::Result<(String, anyhow::Result<Parts>)> {
+fn request_over_socket(_: &SaveArgs) -> anyhow::Result<(String, anyhow::Result<Transfer>)> {
     anyhow::bail!("specify --from or --server")
 }
