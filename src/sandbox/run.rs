@@ -173,11 +173,12 @@ fn run_steps(
             n_idle += 1;
         }
         if n_idle > 2 * sandbox.scheduler().n_pending() + 2 {
-            // Further attempts are pointless until a terminating pod is gone, however long its grace period is.
+            // Further attempts are pointless until a pod is evicted or gone, however long that takes.
             // Delayed calls and events are awaited only once, because every further attempt may add some.
             let delayed = sandbox.faults.last_timeout().filter(|_| !has_waited_for_faults);
             has_waited_for_faults |= delayed.is_some();
-            let Some(at) = delayed.or_else(|| sandbox.api().next_timeout()) else { return true };
+            let departures = [sandbox.api().next_timeout(), sandbox.controllers.next_eviction()];
+            let Some(at) = delayed.or_else(|| departures.into_iter().flatten().min()) else { return true };
             let to = at.max(sandbox.now() + TICK);
             if !apply(sandbox, RunStep::TimeTo(to)) {
                 return false;

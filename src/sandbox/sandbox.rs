@@ -384,7 +384,7 @@ impl Sandbox {
         if variation.takes_first_tied_node {
             self.scheduler.set_tie_break(TieBreak::ByName);
         }
-        self.controllers.set_starts_manager_on_apply(false);
+        self.controllers.start_prediction(&self.inventory, self.api.objects());
         self
     }
 

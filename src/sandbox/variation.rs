@@ -67,7 +67,7 @@ impl Variation {
     }
 
     /// Returns how long a bound pod takes to become ready, unless it does so immediately.
-    pub(crate) fn start_time(self) -> Option<Duration> {
+    pub fn start_time(self) -> Option<Duration> {
         (self.stops_fast && self.has_slow_controllers).then_some(SLOW_START)
     }
 

@@ -84,7 +84,7 @@ fn gke_pod_moves_to_the_other_node_when_its_node_is_drained() {
     let dir = field_case("gke-scheduler-name-drain", &["cluster.yaml"]);
     let done = dir.run(&["whatif", "drain", "n1", "-f", "cluster.yaml", "-o", "json"]);
     let drained = report(&done);
-    assert_eq!((done.code, &drained["verdict"]), (0, &json!("safe")), "{done:?}");
+    assert_eq!((done.code, &drained["verdict"]), (0, &json!("briefDowntime")), "{done:?}");
     assert_eq!((&drained["pods"][0]["from"], &drained["pods"][0]["to"]), (&json!("n1"), &json!("n2")));
     assert!(
         done.stdout.contains("gke-optimize-utilization") && done.stdout.contains("approximat"),

@@ -61,8 +61,16 @@ fn field_case(case: &str) -> TestDir {
 fn whatif_drain_reports_unschedulable_and_moved_pods() {
     let done = dir().run(&["whatif", "drain", "a", "-f", "cluster.yaml"]);
     assert_eq!((done.code, done.notices()), (1, ""));
-    let start = "UNSAFE: 1 pod cannot be scheduled and 1 pod is rescheduled. The input has no PodDisruptionBudgets, \
-                 so none was checked.\n\n1 pod cannot be scheduled:\n  shop/web-1-x, now on a\n    Cause: ";
+    let start = "\
+DEGRADED: rs/web-1 in shop has no ready pod until a replacement has started; rs/web-1 in shop is left with 1 of 2 \
+replicas. 1 pod cannot be scheduled and 1 pod is rescheduled. The input has no PodDisruptionBudgets, so none was checked.
+
+NAMESPACE  WORKLOAD  IMPACT    READY  LOWEST      FOR  AFTER
+shop       rs/web-1  degraded      2       0  startup      1
+
+1 pod cannot be scheduled:
+  shop/web-1-x, now on a
+    Cause: ";
     assert!(done.stdout.starts_with(start), "{}", done.stdout);
     let message =
         "Scheduler's message: 0/2 nodes are available: 1 Insufficient cpu, 1 node(s) were unschedulable";
@@ -80,15 +88,15 @@ fn whatif_drain_reports_unschedulable_and_moved_pods() {
 fn whatif_drain_does_not_report_pods_that_were_pending_anyway() {
     let done =
         field_case("drain-counts-pending-as-moved").run(&["whatif", "drain", "n1", "-f", "cluster.yaml"]);
-    assert!(done.code == 0 && done.stdout.starts_with("SAFE: 1 pod is rescheduled. "), "{done:?}");
+    assert!(done.code == 0 && done.stdout.contains("has started. 1 pod is rescheduled. "), "{done:?}");
     assert!(!done.stdout.contains("batch"), "{done:?}");
 }
 
 #[test]
 fn whatif_drain_names_the_flag_that_deletes_empty_dir_data() {
     let done = field_case("drain-emptydir-unmentioned").run(&["whatif", "drain", "n1", "-f", "cluster.yaml"]);
-    let start = "SAFE: 1 pod is rescheduled. 1 pod loses its emptyDir data. ";
-    assert!(done.code == 0 && done.stdout.starts_with(start), "{done:?}");
+    let effects = ". 1 pod is rescheduled. 1 pod loses its emptyDir data. ";
+    assert!(done.code == 0 && done.stdout.lines().next().unwrap().contains(effects), "{done:?}");
     assert!(done.stdout.contains("\n  kubectl drain n1 --delete-emptydir-data\n\nSource: "), "{done:?}");
 }
 
@@ -120,7 +128,7 @@ fn whatif_drain_cannot_tell_what_an_unknown_controller_does() {
     )]);
     let done = dir.run(&["whatif", "add", "1", "like", "a", "drain", "a", "-f", "cluster.yaml"]);
     assert!(
-        done.code == 3 && done.stdout.starts_with("UNKNOWN: 2 pods have an unknown controller."),
+        done.code == 3 && done.stdout.starts_with("UNKNOWN: pool/web-1 in shop has no ready pod until a replacement has started. 2 pods have an unknown controller."),
         "{done:?}"
     );
 }
@@ -130,7 +138,7 @@ fn whatif_json_has_a_schema_and_before_and_after_totals() {
     let done = dir().run(&["whatif", "add", "1", "like", "b", "-o", "json", "-f", "cluster.yaml"]);
     assert_eq!(done.code, 0, "{done:?}");
     let report = parsed(&done.stdout);
-    assert_eq!(report["schema"], "schedscope.dev/whatif/v2");
+    assert_eq!(report["schema"], "schedscope.dev/whatif/v3");
     assert_eq!(report["changes"], json!(["add 1 like b"]));
     assert_eq!((&report["before"]["nodes"], &report["after"]["nodes"]), (&json!(2), &json!(3)));
     assert_eq!((&report["verdict"], &report["pods"]), (&json!("safe"), &json!([])));
@@ -155,7 +163,7 @@ fn whatif_combines_changes_and_rejects_invalid_ones() {
         "cluster.yaml",
     ]);
     assert_eq!(done.code, 0, "{done:?}");
-    assert!(done.stdout.starts_with("**SAFE: 2 pods are rescheduled. "), "{}", done.stdout);
+    assert!(done.stdout.starts_with("**BRIEF DOWNTIME: rs/web-1 in shop "), "{}", done.stdout);
     assert!(done.stdout.contains("|  | BEFORE | AFTER |\n| --- | ---: | ---: |\n"), "{}", done.stdout);
     let wrong = |args: &[&str]| {
         let done = dir.run(&[&["whatif"], args, &["-f", "cluster.yaml"]].concat());

@@ -105,5 +105,5 @@ fn read_write_once_volume_stalls_a_rolling_update_but_not_a_recreation() {
     let report = release("release.yaml");
     assert_eq!(report["verdict"], "stalls", "{report}");
     assert!(report["rollouts"][0]["messages"].to_string().contains("ReadWriteOnce"), "{report}");
-    assert_eq!(release("recreate.yaml")["verdict"], "rollsOut");
+    assert_eq!(release("recreate.yaml")["verdict"], "briefDowntime");
 }

@@ -62,7 +62,7 @@ fn whatif_and_compare_read_a_live_cluster_without_writing() {
     cluster.create_pod("waits-1", "default-scheduler", "1");
     let (output, report) = run_json(&cluster, &["whatif", "drain", "a"]);
     assert_eq!(output.status.code(), Some(0), "{output:?}");
-    assert_eq!(report["schema"], "schedscope.dev/whatif/v2");
+    assert_eq!(report["schema"], "schedscope.dev/whatif/v3");
     let moved: Vec<&Value> = report["pods"].as_array().unwrap().iter().map(|it| &it["to"]).collect();
     assert!(moved.len() == 2 && moved.iter().all(|node| *node == "b"), "{report}");
     assert_eq!((&report["after"]["placed"], &report["after"]["pending"]), (&json!(3), &json!(0)));

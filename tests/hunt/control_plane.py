@@ -73,9 +73,22 @@ class ControlPlane(contextlib.ExitStack):
         self.callback(process.kill)
         return process
 
-    def kubectl(self, *arguments):
+    def kubectl(self, *arguments, **streams):
         cache = self.directory / "cache"
-        return self.spawn([program("SCHEDSCOPE_KUBECTL"), "--kubeconfig", self.kubeconfig, "--cache-dir", cache, *arguments])
+        return self.spawn([program("SCHEDSCOPE_KUBECTL"), "--kubeconfig", self.kubeconfig, "--cache-dir", cache, *arguments], **streams)
+
+    def watch_pods(self):
+        """Returns the current pods, and a function that returns all watch events since."""
+        pods, path = self.request("GET", "/api/v1/pods"), self.directory / "pod-events"
+        url = f"/api/v1/pods?watch=true&resourceVersion={pods['metadata']['resourceVersion']}"
+        watch = self.kubectl("get", "--raw", url, stdout=self.enter_context(path.open("w")))
+
+        def events():
+            if watch.poll() is not None:
+                sys.exit("error: the watch of the pods has ended")
+            return [json.loads(line) for line in path.read_text().splitlines()]
+
+        return pods["items"], events
 
     def request(self, method, path, body=None):
         media_type = "application/merge-patch+json" if method == "PATCH" else "application/json"

@@ -3,7 +3,8 @@
 
 Each seed is a case: a few nearly full nodes with random workloads, budgets, spread, priorities and a quota, and a
 drain, an outage or a release. The cases of a batch share the cluster, on disjoint nodes. The exit code is 1 if a
-verdict that is stated as certain is wrong, or more than a tenth are not stated as certain.
+verdict or a workload's availability that is stated as certain is wrong, or more than a tenth of the verdicts are not
+stated as certain. The length of a downtime is not compared, because the simulated kubelets stop pods at once.
 The programs come from the variables of the control plane tests.
 """
 
@@ -27,6 +28,8 @@ QUIET_SECONDS = 12
 
 # The real verdict of a case, and whether the prediction was right, wrong or not certain.
 Result = collections.namedtuple("Result", "change verdict outcome")
+# A workload's ready pods before the change and at the end, and whether it was left without any at some time.
+Availability = collections.namedtuple("Availability", "before after drops_to_zero")
 
 
 class Case:
@@ -168,27 +171,60 @@ def retry_refused_creations(cluster):
     return pods() != before
 
 
-def real_verdict(cluster, case, drain, is_preempted):
+def real_availability(case, name, pods, events):
+    """Follows the ready pods of a workload from the list before the change through the watch events since."""
+
+    def is_own(pod):
+        return pod["metadata"]["namespace"] == case.name and pod["metadata"]["labels"]["app"] == name
+
+    def is_ready(pod):
+        conditions = {(it["type"], it["status"]) for it in pod["status"].get("conditions", [])}
+        return ("Ready", "True") in conditions and "deletionTimestamp" not in pod["metadata"]
+
+    def is_on_dead_node(pod):
+        return case.change == "down" and pod["spec"].get("nodeName") in case.targets
+
+    before = [pod for pod in pods if is_own(pod) and is_ready(pod)]
+    ready = {pod["metadata"]["uid"] for pod in before if not is_on_dead_node(pod)}
+    lowest = len(ready)
+    for event in events:
+        if is_own(pod := event["object"]):
+            serves = event["type"] != "DELETED" and is_ready(pod) and not is_on_dead_node(pod)
+            (ready.add if serves else ready.discard)(pod["metadata"]["uid"])
+            lowest = min(lowest, len(ready))
+    return Availability(len(before), len(ready), bool(before) and lowest == 0)
+
+
+def judge_workload(report, name, real):
+    """Returns whether the report is right about a workload. One that it does not list is stated to be unaffected."""
+    for row in report["workloads"]:
+        if row["workload"].split("/")[1] == name:
+            stated = Availability(row["before"], row["after"], row["before"] > 0 and row["lowest"] == 0)
+            return "not certain" if not row["certain"] else "right" if stated == real else "wrong"
+    return "right" if real == Availability(real.before, real.before, False) else "wrong" if report["certain"] else "not certain"
+
+
+def real_verdict(cluster, case, drain, is_preempted, workloads):
     """Returns the verdict that describes the cluster after the change of a case."""
     if drain and drain.poll() is None:
         return "blocked"
     if drain and drain.returncode != 0:
         sys.exit(f"error: {case.name}: kubectl drain exited with code {drain.returncode}")
-    workloads = [cluster.get(workload) for workload in case.workloads]
-    released = workloads.pop(0) if case.change == "release" else None
-    # A StatefulSet's status still counts a pod that is stuck Terminating on a dead node as ready.
-    pods = cluster.request("GET", f"/api/v1/namespaces/{case.name}/pods")["items"]
-    running = [pod for pod in pods if pod["status"]["phase"] == "Running" and "deletionTimestamp" not in pod["metadata"]]
-    n_running = collections.Counter(pod["metadata"]["labels"]["app"] for pod in running)
-    if is_preempted or any(n_running[workload["metadata"]["name"]] < workload["spec"]["replicas"] for workload in workloads):
+    if is_preempted or any(it.before > 0 and it.after == 0 for it in workloads):
         return "unsafe"
-    if not released:
-        return "safe"
-    counts = [released["status"].get(field, 0) for field in ("replicas", "updatedReplicas", "readyReplicas")]
-    return "rollsOut" if set(counts) == {released["spec"]["replicas"]} else "stalls"
+    if case.change == "release":
+        released = cluster.get(case.workloads[0])
+        counts = {released["status"].get(field, 0) for field in ("replicas", "updatedReplicas", "readyReplicas")}
+        if counts != {released["spec"]["replicas"]}:
+            return "stalls"
+    if any(it.after < it.before for it in workloads):
+        return "degraded"
+    if any(it.drops_to_zero for it in workloads):
+        return "briefDowntime"
+    return "rollsOut" if case.change == "release" else "safe"
 
 
-def run_batch(options, cases):
+def run_batch(options, cases, workload_outcomes):
     results = []
     dump = options.directory / f"{cases[0].name}-dump.json"
     with ControlPlane() as cluster:
@@ -199,13 +235,21 @@ def run_batch(options, cases):
         subprocess.run(command, stderr=subprocess.DEVNULL, check=True, timeout=TIMEOUT_SECONDS)
         earlier = preemptions(cluster)
         predictions = [predict(options, case, dump) for case in cases]
+        pods, watched = cluster.watch_pods()
         drains = [start_change(cluster, case) for case in cases]
         cluster.wait_until_quiet(QUIET_SECONDS)
         while retry_refused_creations(cluster):
             cluster.wait_until_quiet(QUIET_SECONDS)
         preempted = {namespace for namespace, _ in preemptions(cluster) - earlier}
+        events = watched()
         for case, (report, command), drain in zip(cases, predictions, drains):
-            real = real_verdict(cluster, case, drain, case.name in preempted)
+            names = [workload["metadata"]["name"] for workload in case.workloads]
+            workloads = {name: real_availability(case, name, pods, events) for name in names}
+            for name, real in workloads.items():
+                workload_outcomes[outcome := judge_workload(report, name, real)] += 1
+                if outcome == "wrong":
+                    print(f"{case.name}: wrong: {name} has {real}\n    {command}", flush=True)
+            real = real_verdict(cluster, case, drain, case.name in preempted, workloads.values())
             outcome = "not certain" if not report["certain"] else "right" if report["verdict"] == real else "wrong"
             results.append(Result(case.change, real, outcome))
             if outcome != "right":
@@ -223,14 +267,15 @@ def main():
         help="the build to test (default: SCHEDSCOPE_BINARY or the development build)")
     options = parser.parse_args()
     options.directory.mkdir(parents=True, exist_ok=True)
-    results = []
+    results, workloads = [], collections.Counter()
     for start in range(0, len(options.seeds), options.batch):
-        results += run_batch(options, [Case(seed) for seed in options.seeds[start : start + options.batch]])
+        results += run_batch(options, [Case(seed) for seed in options.seeds[start : start + options.batch]], workloads)
     for (change, verdict), count in sorted(collections.Counter((it.change, it.verdict) for it in results).items()):
         print(f"{change} {verdict}: {count}")
     counts = collections.Counter(result.outcome for result in results)
-    print(f"{counts['right']} right, {counts['wrong']} wrong, {counts['not certain']} not stated as certain")
-    return 1 if counts["wrong"] or counts["not certain"] * 10 > len(results) else 0
+    for subject, it in (("verdicts", counts), ("workloads", workloads)):
+        print(f"{subject}: {it['right']} right, {it['wrong']} wrong, {it['not certain']} not stated as certain")
+    return 1 if counts["wrong"] or workloads["wrong"] or counts["not certain"] * 10 > len(results) else 0
 
 
 if __name__ == "__main__":

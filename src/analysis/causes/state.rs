@@ -51,22 +51,31 @@ impl<'a> ClusterState<'a> {
 
     /// Returns the top controller of a pod, or the pod if it has none or is a static pod.
     pub fn workload_of(self, pod: &Pod) -> WorkloadName {
+        match self.workloads.and_then(|workloads| workloads.owners(pod).pop()) {
+            Some(Owner::Workload(top)) if top.workload.kind() != WorkloadKind::ReplicaSet => {
+                named(pod, top.workload.kind_name(), &top.workload.metadata.name)
+            }
+            Some(Owner::Unknown(top)) if Some(top) != pod.metadata.controller() => {
+                named(pod, &top.kind, &top.name)
+            }
+            _ => self.replica_owner(pod),
+        }
+    }
+
+    /// Returns the controller of which a pod is a replica: its own, or that of its ReplicaSet. An operator's resource
+    /// above that may have several such workloads, whose pods do not stand in for each other.
+    pub(crate) fn replica_owner(self, pod: &Pod) -> WorkloadName {
         let namespace = &pod.metadata.namespace;
-        let named = |kind: &str, name: &str| WorkloadName {
-            kind: kind.into(),
-            key: NamespacedName::new(namespace.clone(), name),
-        };
+        let named = |kind: &str, name: &str| named(pod, kind, name);
         let Some(controller) = pod.metadata.controller().filter(|owner| owner.kind != "Node") else {
             return named("Pod", &pod.metadata.name);
         };
-        match self.workloads.and_then(|workloads| workloads.owners(pod).pop()) {
-            Some(Owner::Workload(top)) if top.workload.kind() != WorkloadKind::ReplicaSet => {
-                return named(top.workload.kind_name(), &top.workload.metadata.name);
-            }
-            Some(Owner::Unknown(top)) if top != controller => return named(&top.kind, &top.name),
-            _ => {}
-        }
         if controller.kind == "ReplicaSet" {
+            if let Some(Owner::Workload(parent)) =
+                self.workloads.and_then(|it| it.owners(pod).get(1).copied())
+            {
+                return named(parent.workload.kind_name(), &parent.workload.metadata.name);
+            }
             let key = NamespacedName::new(namespace.clone(), controller.name.as_str());
             if let Some(top) = self.objects().replica_sets.get(&key).and_then(|set| set.metadata.controller())
             {
@@ -141,6 +150,10 @@ impl<'a> ClusterState<'a> {
         holders.sort_by_key(|holder| std::cmp::Reverse(holder.amount));
         holders
     }
+}
+
+fn named(pod: &Pod, kind: &str, name: &str) -> WorkloadName {
+    WorkloadName { kind: kind.into(), key: NamespacedName::new(pod.metadata.namespace.clone(), name) }
 }
 
 /// Returns the kind and name of a pod's direct controller, or of the pod if it has none or is a static pod.

@@ -17,39 +17,39 @@ fn what_if(objects: &[&str], change: &str) -> WhatIfReport {
 }
 
 /// Returns the nodes `a`, `b`, ... with these numbers of CPUs.
-fn nodes(cpus: &[&str]) -> String {
+pub fn nodes(cpus: &[&str]) -> String {
     ["a", "b", "c"].iter().zip(cpus).map(|(name, cpu)| node(name, cpu)).collect()
 }
 
 /// Returns a pod that requests one CPU. Its controller and its `app` label are its name without the last part.
-fn owned(kind: &str, name: &str, node: &str, metadata: &str, spec: &str) -> String {
+pub fn owned(kind: &str, name: &str, node: &str, metadata: &str, spec: &str) -> String {
     let (app, _) = name.rsplit_once('-').unwrap();
     let owner = format!("{{apiVersion: apps/v1, kind: {kind}, name: {app}, uid: {app}, controller: true}}");
     let metadata = format!(", labels: {{app: {app}}}, ownerReferences: [{owner}]{metadata}");
     pod(name, "1", &metadata, &format!(", nodeName: '{node}'{spec}"))
 }
 
-fn replica(name: &str, node: &str) -> String {
+pub fn replica(name: &str, node: &str) -> String {
     owned("ReplicaSet", name, node, "", "")
 }
 
 /// Returns the pods `web-0`, `web-1`, ... on these nodes.
-fn web(nodes: &[&str]) -> String {
+pub fn web(nodes: &[&str]) -> String {
     nodes.iter().enumerate().map(|(n, node)| replica(&format!("web-{n}"), node)).collect()
 }
 
-fn with_status(object: &str, status: &str) -> String {
+pub fn with_status(object: &str, status: &str) -> String {
     object.replace("---\n", &format!("status: {status}\n---\n"))
 }
 
-fn budget(name: &str, rule: &str) -> String {
+pub fn budget(name: &str, rule: &str) -> String {
     format!(
         "apiVersion: policy/v1\nkind: PodDisruptionBudget\nmetadata: {{name: {name}, namespace: default}}\n\
          spec: {{{rule}, selector: {{matchLabels: {{app: web}}}}}}\n---\n"
     )
 }
 
-fn effects(report: &WhatIfReport) -> Vec<String> {
+pub fn effects(report: &WhatIfReport) -> Vec<String> {
     report.pods.iter().map(|effect| format!("{} {}", effect.pod.name, effect.outcome.code())).collect()
 }
 
@@ -115,7 +115,8 @@ fn blocked_drain_names_the_budget_and_its_numbers() {
         what_if(&[&nodes(&["4", "4"]), &web(&["a"]), &others, &budget("web", "minAvailable: 1")], "drain a");
     assert_eq!(
         text::summary(&report),
-        "BLOCKED: 1 of 3 evictions is refused by a PodDisruptionBudget. The other 2 pods are rescheduled."
+        "BLOCKED: 1 of 3 evictions is refused by a PodDisruptionBudget; rs/api in default has no ready pod until a \
+         replacement has started. The other 2 pods are rescheduled."
     );
     assert_eq!(
         text::blocker_message(&report.drain.unwrap().blocked[0].blocker),
@@ -136,7 +137,7 @@ fn replacement_that_fits_nowhere_blocks_the_next_eviction() {
         pending.message.as_ref().unwrap().split(". ").next(),
         Some("0/2 nodes are available: 1 Insufficient cpu, 1 node(s) were unschedulable")
     );
-    assert_eq!(what_if(&[&cluster], "drain b").verdict(), Verdict::Unsafe);
+    assert_eq!(what_if(&[&cluster], "drain b").verdict(), Verdict::Degraded);
     assert_eq!(what_if(&[&cluster], "add 1 like a drain a").verdict(), Verdict::Safe);
 }
 
@@ -185,7 +186,7 @@ fn nodes_are_drained_in_the_order_given() {
     let pinned = owned("ReplicaSet", "web-0", "a", "", ", nodeSelector: {kubernetes.io/hostname: a}");
     let cluster = [nodes(&["4", "4", "4"]), pinned, replica("web-1", "b"), replica("api-0", "b")].concat();
     let drain = |change| what_if(&[&cluster, &budget("web", "minAvailable: 1")], change);
-    assert_eq!(drain("drain b a").verdict(), Verdict::Unsafe);
+    assert_eq!(drain("drain b a").verdict(), Verdict::Degraded);
     for change in ["drain a b", "drain a drain b"] {
         let report = drain(change);
         assert_eq!(report.verdict(), Verdict::Blocked, "{change}");
@@ -240,7 +241,7 @@ fn overlapping_budgets_and_pods_without_a_scale_block_a_drain() {
 
 #[test]
 fn budget_with_an_empty_selector_covers_its_namespace_and_one_without_covers_nothing() {
-    for (selector, verdict) in [(", selector: {}", Verdict::Blocked), ("", Verdict::Safe)] {
+    for (selector, verdict) in [(", selector: {}", Verdict::Blocked), ("", Verdict::BriefDowntime)] {
         let budget =
             budget("all", "maxUnavailable: 0").replace(", selector: {matchLabels: {app: web}}", selector);
         assert_eq!(what_if(&[&nodes(&["4", "4"]), &web(&["a"]), &budget], "drain a").verdict(), verdict);
@@ -309,17 +310,12 @@ fn replacement_that_preempts_is_unsafe() {
 }
 
 #[test]
-fn downtime_and_autoscaler_annotations_are_notes_of_a_safe_drain() {
+fn autoscaler_annotations_are_notes_of_a_drain() {
     let pinned = ", annotations: {cluster-autoscaler.kubernetes.io/safe-to-evict: 'false'}";
     let annotation = "metadata: {annotations: {karpenter.sh/do-not-disrupt: 'true'}, ";
     let a = node("a", "4").replace("metadata: {", annotation);
     let report = what_if(&[&a, &node("b", "4"), &owned("ReplicaSet", "web-0", "a", pinned, "")], "drain a");
-    assert_eq!(notes(&report), ["downtime", "autoscaler-pod-annotation", "autoscaler-node-annotation"]);
-    assert_eq!(
-        text::summary(&report),
-        "SAFE: 1 pod is rescheduled. 1 pod has no other replica to serve meanwhile. The input has no \
-         PodDisruptionBudgets, so none was checked."
-    );
+    assert_eq!(notes(&report), ["autoscaler-pod-annotation", "autoscaler-node-annotation"]);
     assert!(notes(&what_if(&[&nodes(&["4", "4"]), &web(&["a", "b"])], "drain a")).is_empty());
 }
 
@@ -328,7 +324,10 @@ fn pods_that_are_pending_anyway_are_not_affected_by_a_drain() {
     let pending: String = (0..6).map(|n| replica(&format!("batch-{n}"), "")).collect();
     let too_large = pod("huge", "99", "", "");
     let report = what_if(&[&nodes(&["8", "8", "8"]), &web(&["a"]), &pending, &too_large], "drain a");
-    assert_eq!((report.verdict(), effects(&report)), (Verdict::Safe, vec!["web-0 moved".to_owned()]));
+    assert_eq!(
+        (report.verdict(), effects(&report)),
+        (Verdict::BriefDowntime, vec!["web-0 moved".to_owned()])
+    );
 }
 
 #[test]
@@ -384,11 +383,8 @@ fn evicting_most_pods_of_a_stateful_set_is_noted() {
     let cluster =
         [nodes(&["4", "4"]), member("db-0", "a"), member("db-1", "a"), member("db-2", "b")].concat();
     let report = what_if(&[&cluster], "drain a");
-    assert_eq!(notes(&report), ["quorum"]);
-    assert!(
-        text::summary(&report).contains("2 pods are evicted at once, so a StatefulSet may lose its quorum")
-    );
-    assert!(notes(&what_if(&[&cluster], "drain b")).is_empty());
+    assert!(text::summary(&report).contains("sts/db in default may lose its quorum"));
+    assert!(!text::summary(&what_if(&[&cluster], "drain b")).contains("quorum"));
 }
 
 #[test]
@@ -460,7 +456,7 @@ fn replacement_of_a_deleted_pod_by_an_operator_is_unknown() {
 /// See <https://kubernetes.io/docs/concepts/workloads/controllers/statefulset/#deployment-and-scaling-guarantees>.
 #[test]
 fn ordered_stateful_set_replaces_an_evicted_pod_only_after_lower_ordinals_are_ready() {
-    for (policy, expected) in [("OrderedReady", Verdict::Unsafe), ("Parallel", Verdict::Safe)] {
+    for (policy, expected) in [("OrderedReady", Verdict::Unsafe), ("Parallel", Verdict::BriefDowntime)] {
         let set = format!(
             "apiVersion: apps/v1\nkind: StatefulSet\nmetadata: {{name: db, uid: db, resourceVersion: '1'}}\n\
              spec: {{replicas: 2, podManagementPolicy: {policy}, selector: {{matchLabels: {{app: db}}}}, template: \

@@ -19,7 +19,11 @@ use crate::causes::Cause;
 pub(super) fn actions<'a>(report: &'a WhatIfReport, start: &Sandbox, end: &'a Sandbox) -> Vec<Action<'a>> {
     let mut actions = match report.simulated_verdict() {
         Verdict::Blocked | Verdict::Unsafe | Verdict::Stalls => failures(report, end),
-        Verdict::Unknown | Verdict::NoEffect | Verdict::RollsOut | Verdict::Safe => {
+        // That nothing worse happens depends on the pods that do recover.
+        Verdict::Downtime | Verdict::Degraded => {
+            [failures(report, end), successes(report, start, end)].concat()
+        }
+        Verdict::Unknown | Verdict::BriefDowntime | Verdict::NoEffect | Verdict::RollsOut | Verdict::Safe => {
             successes(report, start, end)
         }
     };
@@ -48,7 +52,7 @@ fn successes<'a>(report: &'a WhatIfReport, start: &Sandbox, end: &'a Sandbox) ->
         }
         let refills_budget =
             budgets_of(end.api(), pod).iter().any(|it| consumed.contains(&it.metadata.key()));
-        if effect.is_in_rollout || refills_budget {
+        if (effect.is_in_rollout || refills_budget) && effect.setback.is_none() {
             actions.push(Action::Awaits(pod));
         }
     }

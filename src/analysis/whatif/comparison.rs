@@ -12,20 +12,19 @@ use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::controllers::pod_replacement::{
     EvictionOutcome, controller_reference, eviction_outcome, is_controlled_by,
 };
-use schedscope_sandbox::controllers::prediction::waits_for_volume;
+use schedscope_sandbox::controllers::prediction::{crashes, waits_for_volume};
 use schedscope_sandbox::edit::Edit;
 use schedscope_sandbox::run::pod_result;
+use schedscope_sandbox::store::node_state::has_lost_node;
 use schedscope_sandbox::workloads::Owner;
 
-use super::effect::{PodEffect, PodOutcome};
+use super::availability::Availability;
+use super::effect::{PodEffect, PodOutcome, Setback};
 use super::lineage::{Departure, Lineage};
+use super::readiness::serving_pods;
 use super::simulation::Observations;
 use crate::causes::{ClusterState, WorkloadName};
 use crate::rollout::Rollout;
-
-const WAITS_FOR_SIBLINGS: &str =
-    "The StatefulSet recreates the pod only when those with lower ordinals are ready";
-pub(super) const WAITS_FOR_VOLUME: &str = "The replacement has a node but cannot start, because its ReadWriteOnce volume is attached to another node";
 
 /// A sandbox at the end of a run, with what was observed during it.
 pub(super) struct Run {
@@ -88,69 +87,132 @@ impl Comparison<'_> {
         let replacement = end.api().objects().pods.get(copy.unwrap_or(&key));
         Some(PodEffect {
             replacement: replacement.map(|new| new.key()),
-            workload: ClusterState::of(self.start).workload_of(pod),
-            outcome: PodOutcome::Preempted,
-            from: None,
             to: replacement.and_then(|new| node_of(new)),
-            cause: None,
-            message: None,
-            is_in_rollout: false,
-            pod: key,
+            ..PodEffect::new(key, ClusterState::of(self.start).replica_owner(pod), PodOutcome::Preempted)
         })
+    }
+
+    /// Measures the workloads that lose a pod according to `effects`, sorted by name. Jobs serve nobody.
+    pub fn availability(&self, effects: &[PodEffect]) -> Vec<Availability> {
+        let mut losses: BTreeMap<&WorkloadName, Vec<(&PodEffect, &Arc<Pod>)>> = BTreeMap::new();
+        for effect in effects.iter().filter(|effect| &*effect.workload.kind != "Job") {
+            let pod = self.start.api().objects().pods.get(&effect.pod);
+            if let Some(pod) = pod.filter(|pod| pod.is_assigned() && !pod.is_terminating()) {
+                losses.entry(&effect.workload).or_default().push((effect, pod));
+            }
+        }
+        let serving = serving_pods(self.start, losses.keys().copied());
+        losses
+            .iter()
+            .filter_map(|(workload, losses)| self.measure(workload, serving.get(workload)?, losses))
+            .collect()
+    }
+
+    /// Returns `None` if the workload only loses pods that it is meant to lose.
+    fn measure(
+        &self,
+        workload: &WorkloadName,
+        serving: &BTreeSet<Uid>,
+        losses: &[(&PodEffect, &Arc<Pod>)],
+    ) -> Option<Availability> {
+        let [unchanged, ready] = [self.unchanged, self.changed]
+            .map(|run| run.observed.readiness.count(workload, serving, self.start.now()));
+        let removed =
+            || losses.iter().filter(|(effect, _)| effect.outcome == PodOutcome::Removed).map(|(_, pod)| pod);
+        let intended = match self.rollouts.iter().find(|rollout| rollout.workload == *workload) {
+            Some(rollout) => rollout.replicas.desired,
+            None if ready.after() == 0 && removed().any(|pod| self.serves_other_nodes(pod, workload)) => 1,
+            None => ready.before - removed().filter(|pod| serving.contains(pod.uid())).count(),
+        };
+        let required = intended.min(ready.before).min(unchanged.after());
+        let has_unknown_recovery = losses.iter().any(|(effect, _)| match effect.outcome {
+            PodOutcome::ReplacementUnknown => ready.after() >= required,
+            outcome => outcome == PodOutcome::NotEvaluated,
+        });
+        let is_affected = removed().count() < losses.len() || ready.lowest() < required;
+        let workload = workload.clone();
+        is_affected.then_some(Availability {
+            workload,
+            ready,
+            required,
+            has_unknown_recovery,
+            in_other_runs: None,
+        })
+    }
+
+    /// Whether a DaemonSet's pod that goes away with its node is behind a Service, as an ingress controller is.
+    fn serves_other_nodes(&self, pod: &Pod, workload: &WorkloadName) -> bool {
+        let mut services = self.start.api().objects().services.values();
+        is_controlled_by(pod, "DaemonSet")
+            && !self.is_deleted(pod, workload)
+            && services.any(|it| it.selects(pod))
     }
 
     fn departure(&self, departure: &Departure, is_victim: bool) -> PodEffect {
         let Departure { pod, workload, replacement } = departure;
         let is_evicted = self.evicts_from(&pod.spec.node_name);
         let pinned = self.pinned_node(pod).filter(|_| is_evicted && replacement.is_some());
-        let lacks_volume = replacement.as_ref().is_some_and(|new| waits_for_volume(new));
-        let to = pinned.or_else(|| node_of(replacement.as_ref()?)).filter(|_| !lacks_volume);
-        let is_gone =
-            self.changed.sandbox.api().objects().pods.get(&pod.key()).is_none_or(|it| it.uid() != pod.uid());
-        let is_recreated = eviction_outcome(pod) == EvictionOutcome::Recreated;
-        let waits_for_siblings = replacement.is_none()
-            && is_controlled_by(pod, "StatefulSet")
-            && is_evicted
-            && is_gone
-            && !self.is_deleted(pod, workload)
-            && !self.has_rollout(workload);
+        let to = pinned.or_else(|| node_of(replacement.as_ref()?));
         let outcome = match replacement {
             _ if is_victim => PodOutcome::Preempted,
-            Some(new) if self.is_foreign(new) => PodOutcome::NotEvaluated,
-            Some(_) if to.as_ref().is_some_and(|node| self.drained.contains(node)) => PodOutcome::Returns,
-            Some(_)
-                if !has_known_controller(pod)
-                    && (is_evicted || is_recreated && self.is_deleted(pod, workload)) =>
-            {
-                PodOutcome::ReplacementUnknown
-            }
-            Some(_) if to.is_none() => PodOutcome::Pending,
-            Some(_) if is_evicted => PodOutcome::Moved,
-            Some(_) => PodOutcome::Replaced,
-            None if eviction_outcome(pod) == EvictionOutcome::NodeBound => PodOutcome::Removed,
-            None if !is_evicted || self.is_deleted(pod, workload) => PodOutcome::Removed,
-            None if self.changed.sandbox.api().rejections().get(&controller_reference(pod)).is_some() => {
-                PodOutcome::Rejected
-            }
-            None if waits_for_siblings => PodOutcome::Pending,
-            // A Job does not replace the pod if it has finished in the meantime.
-            None if self.has_rollout(workload) || is_controlled_by(pod, "Job") => PodOutcome::Removed,
-            None => PodOutcome::Lost,
+            Some(new) => self.outcome_of_replaced(departure, new, to.as_ref()),
+            None => self.outcome_of_unreplaced(departure),
         };
         PodEffect {
-            pod: pod.key(),
             replacement: replacement.as_ref().map(|new| new.key()),
-            workload: workload.clone(),
-            outcome,
             from: node_of(pod),
-            message: match replacement {
-                Some(_) if lacks_volume => Some(WAITS_FOR_VOLUME.to_owned()),
-                None if outcome == PodOutcome::Pending => Some(WAITS_FOR_SIBLINGS.to_owned()),
-                _ => replacement.as_ref().filter(|_| to.is_none()).and_then(|new| self.message(new)),
+            message: replacement.as_ref().filter(|_| to.is_none()).and_then(|new| self.message(new)),
+            setback: match replacement {
+                Some(new) => failure_to_start(new),
+                None => self.failure_to_replace(pod).filter(|_| outcome == PodOutcome::Lost),
             },
             to,
-            cause: None,
             is_in_rollout: !is_victim && !is_evicted && self.has_rollout(workload),
+            ..PodEffect::new(pod.key(), workload.clone(), outcome)
+        }
+    }
+
+    fn outcome_of_replaced(
+        &self,
+        Departure { pod, workload, .. }: &Departure,
+        new: &Pod,
+        to: Option<&Str>,
+    ) -> PodOutcome {
+        let is_evicted = self.evicts_from(&pod.spec.node_name);
+        let is_copy = is_evicted
+            || eviction_outcome(pod) == EvictionOutcome::Recreated && self.is_deleted(pod, workload);
+        match to {
+            None if self.is_foreign(new) => PodOutcome::NotEvaluated,
+            Some(node) if self.drained.contains(node) => PodOutcome::Returns,
+            _ if is_copy && !has_known_controller(pod) => PodOutcome::ReplacementUnknown,
+            None => PodOutcome::Pending,
+            Some(_) if failure_to_start(new).is_some() => PodOutcome::NotReady,
+            Some(_) if is_evicted => PodOutcome::Moved,
+            Some(_) => PodOutcome::Replaced,
+        }
+    }
+
+    fn outcome_of_unreplaced(&self, Departure { pod, workload, .. }: &Departure) -> PodOutcome {
+        let is_recreated = eviction_outcome(pod) == EvictionOutcome::Recreated;
+        let end = self.changed.sandbox.api();
+        if is_recreated && end.rejections().get(&controller_reference(pod)).is_some() {
+            return PodOutcome::Rejected;
+        }
+        let is_missed = self.evicts_from(&pod.spec.node_name) && !self.is_deleted(pod, workload)
+            || is_recreated && self.edits.contains(&Edit::DeletePod(pod.key()));
+        // A Job does not replace the pod if it has finished in the meantime.
+        let may_be_surplus = self.has_rollout(workload)
+            || is_controlled_by(pod, "Job") && !end.objects().pods.contains_key(&pod.key())
+            || eviction_outcome(pod) == EvictionOutcome::NodeBound;
+        if is_missed && !may_be_surplus { PodOutcome::Lost } else { PodOutcome::Removed }
+    }
+
+    fn failure_to_replace(&self, pod: &Pod) -> Option<Setback> {
+        pod.metadata.controller()?;
+        match self.changed.sandbox.api().objects().pods.get(&pod.key()) {
+            Some(remaining) if remaining.is_terminating() => Some(Setback::DeletionUnconfirmed),
+            Some(_) => Some(Setback::NotEvicted),
+            None => is_controlled_by(pod, "StatefulSet").then_some(Setback::LowerOrdinals),
         }
     }
 
@@ -179,15 +241,11 @@ impl Comparison<'_> {
                 _ => continue,
             };
             effects.push(PodEffect {
-                pod: pod.key(),
-                replacement: None,
-                workload: workload.clone(),
-                outcome,
                 from: from.cloned().flatten(),
                 to,
-                cause: None,
                 message: self.message(pod),
                 is_in_rollout: self.has_rollout(workload),
+                ..PodEffect::new(pod.key(), workload.clone(), outcome)
             });
         }
         effects
@@ -242,6 +300,16 @@ impl Comparison<'_> {
 
     fn message(&self, pod: &Pod) -> Option<String> {
         Some(pod_result(&self.changed.sandbox, &pod.key(), pod.uid()).message).filter(|text| !text.is_empty())
+    }
+}
+
+fn failure_to_start(pod: &Pod) -> Option<Setback> {
+    if waits_for_volume(pod) {
+        Some(Setback::VolumeAttached)
+    } else if crashes(pod) {
+        Some(Setback::Crashes)
+    } else {
+        has_lost_node(pod).then_some(Setback::NodeUnreachable)
     }
 }
 

@@ -16,8 +16,9 @@ use schedscope_sandbox::store::grace_period;
 use schedscope_sandbox::store::node_state::is_out_of_service;
 
 use super::budgets::{Blocker, budgets_of, refusal};
-use super::effect::{PodEffect, PodOutcome};
-use crate::causes::{ClusterState, WorkloadName};
+use super::effect::{PodEffect, PodOutcome, Setback};
+use super::readiness::whole_seconds;
+use crate::causes::ClusterState;
 
 /// The annotations, with their values, that keep an autoscaler from evicting a pod or removing a node.
 const AUTOSCALER_ANNOTATIONS: [(&str, &str); 5] = [
@@ -48,8 +49,6 @@ const SYSTEM_PATHS: [&str; 16] = [
     "/var/log",
     "/var/run",
 ];
-/// The smallest number of members with which a quorum survives the loss of one.
-const MIN_QUORUM_MEMBERS: usize = 3;
 /// The longest drain that needs no note.
 const MAX_USUAL_DURATION: Duration = Duration::from_secs(300);
 
@@ -84,10 +83,6 @@ pub enum DrainNote {
     EmptyDir,
     /// The pods move to other nodes, and the data in their hostPath volumes does not.
     HostPath,
-    /// The pods are the only ready ones of their workloads, and nothing keeps one of them running.
-    Downtime,
-    /// The pods are the majority of the ready pods of their StatefulSets, and no budget spaces their evictions.
-    Quorum,
     /// The pods belong to Jobs, so their work is interrupted.
     JobInterrupted,
     /// The pods are not ready. Their replacements are assumed to become ready.
@@ -117,8 +112,6 @@ impl DrainNote {
             Self::NotReached => "not-reached",
             Self::EmptyDir => "emptydir",
             Self::HostPath => "hostpath",
-            Self::Downtime => "downtime",
-            Self::Quorum => "quorum",
             Self::JobInterrupted => "job-interrupted",
             Self::NotReady => "not-ready",
             Self::GracePeriod(_) => "grace-period",
@@ -216,23 +209,20 @@ impl DrainPlan {
         let keys: BTreeSet<&NamespacedName> = blocked.iter().flat_map(|group| &group.pods).collect();
         effects.retain(|effect| !keys.contains(&effect.pod));
         effects.extend(keys.iter().filter_map(|key| self.pods.get(*key)).map(|pod| PodEffect {
-            pod: pod.key(),
-            replacement: None,
-            workload: ClusterState::of(start).workload_of(pod),
-            outcome: PodOutcome::Blocked,
             from: Some(pod.spec.node_name.clone()),
             to: Some(pod.spec.node_name.clone()),
-            cause: None,
-            message: None,
-            is_in_rollout: false,
+            ..PodEffect::new(pod.key(), ClusterState::of(start).replica_owner(pod), PodOutcome::Blocked)
         }));
         let n_evictions =
             self.to_remove().filter(|pod| !pod.is_terminating() || keys.contains(&pod.key())).count();
         let mut notes = self.notes(start);
         let moved = effects.iter().filter(|effect| effect.outcome == PodOutcome::Moved);
-        let with_host_data =
-            moved.filter_map(|effect| self.pods.get(&effect.pod)).filter(|pod| has_host_data(pod));
-        let host_paths = with_host_data.map(|pod| (DrainNote::HostPath, pod.key()));
+        let moved = moved.filter_map(|effect| self.pods.get(&effect.pod));
+        let host_paths =
+            moved.clone().filter(|pod| has_host_data(pod)).map(|pod| (DrainNote::HostPath, pod.key()));
+        let not_ready = moved
+            .filter(|pod| !counts_as_ready(start.api(), pod))
+            .map(|pod| (DrainNote::NotReady, pod.key()));
         let remains = |pod: &&Arc<Pod>| {
             end.api()
                 .objects()
@@ -242,7 +232,7 @@ impl DrainPlan {
         };
         let waiting = self.to_remove().filter(remains).map(|pod| pod.key());
         let not_reached = waiting.filter(|key| !keys.contains(key)).map(|key| (DrainNote::NotReached, key));
-        for (note, pod) in not_reached.chain(host_paths).chain(self.interrupted(start, end, effects)) {
+        for (note, pod) in not_reached.chain(host_paths).chain(not_ready) {
             notes.entry(note).or_default().push(pod);
         }
         let bare: Vec<&Arc<Pod>> =
@@ -273,8 +263,7 @@ impl DrainPlan {
     pub fn max_duration(&self, start: Time, terminations: &[(Time, Arc<Pod>)]) -> Duration {
         let evicted = terminations.iter().filter(|(_, pod)| self.pods.contains_key(&pod.key()));
         let end = evicted.map(|(began, pod)| pod.metadata.deletion_timestamp.unwrap_or(*began)).max();
-        let duration = end.unwrap_or(start).saturating_since(start);
-        Duration::from_secs(duration.saturating_add(Duration::from_millis(500)).as_secs())
+        whole_seconds(end.unwrap_or(start).saturating_since(start))
     }
 
     /// Records how long the drain can take, with a note if that is long.
@@ -294,7 +283,9 @@ impl DrainPlan {
     }
 
     fn blocked(&self, start: &Sandbox, end: &Sandbox, effects: &[PodEffect]) -> Vec<BlockedPods> {
-        let unavailable = effects.iter().filter(|effect| effect.to.is_none());
+        let unavailable = effects
+            .iter()
+            .filter(|effect| effect.to.is_none() || effect.setback == Some(Setback::VolumeAttached));
         let unavailable: Vec<&Arc<Pod>> =
             unavailable.filter_map(|effect| start.api().objects().pods.get(&effect.pod)).collect();
         let mut groups: Vec<BlockedPods> = Vec::new();
@@ -325,60 +316,6 @@ impl DrainPlan {
         }
         notes
     }
-
-    /// Returns the rescheduled pods whose workload has no ready pod, or no quorum, for a while.
-    fn interrupted(
-        &self,
-        start: &Sandbox,
-        end: &Sandbox,
-        effects: &[PodEffect],
-    ) -> Vec<(DrainNote, NamespacedName)> {
-        let is_ready = |pod: &Pod| !pod.is_terminating() && counts_as_ready(start.api(), pod);
-        let mut evicted: BTreeMap<&WorkloadName, Vec<&Arc<Pod>>> = BTreeMap::new();
-        for effect in effects.iter().filter(|effect| effect.outcome == PodOutcome::Moved) {
-            let pod = self.pods.get(&effect.pod).filter(|pod| is_ready(pod) && !is_controlled_by(pod, "Job"));
-            let is_protected = |pod: &&Arc<Pod>| {
-                budgets_of(end.api(), pod).iter().any(|budget| budget.status.desired_healthy > 0)
-            };
-            if let Some(pod) = pod.filter(|pod| !is_protected(pod)) {
-                evicted.entry(&effect.workload).or_default().push(pod);
-            }
-        }
-        let namespaces: BTreeSet<Str> = evicted.keys().map(|it| it.key.namespace.clone()).collect();
-        let mut n_ready: BTreeMap<WorkloadName, usize> = BTreeMap::new();
-        for namespace in &namespaces {
-            let pods: Vec<&Arc<Pod>> = start.api().objects().pods_in(namespace).collect();
-            for replicas in pods.chunk_by(|a, b| are_siblings(a, b)) {
-                let Some(workload) = replicas.first().map(|pod| ClusterState::of(start).workload_of(pod))
-                else {
-                    continue;
-                };
-                if evicted.contains_key(&workload) {
-                    *n_ready.entry(workload).or_default() +=
-                        replicas.iter().filter(|pod| is_ready(pod)).count();
-                }
-            }
-        }
-        let mut notes = Vec::new();
-        for (workload, pods) in evicted {
-            let total = n_ready.get(workload).copied().unwrap_or_default();
-            let is_stateful = pods.iter().all(|pod| is_controlled_by(pod, "StatefulSet"));
-            if pods.len() == total {
-                notes.extend(pods.iter().map(|pod| (DrainNote::Downtime, pod.key())));
-            }
-            if is_stateful && total >= MIN_QUORUM_MEMBERS && 2 * pods.len() > total {
-                notes.extend(pods.iter().map(|pod| (DrainNote::Quorum, pod.key())));
-            }
-        }
-        notes
-    }
-}
-
-/// Returns whether two pods of a namespace are equal in everything that determines their top controller.
-fn are_siblings(a: &Pod, b: &Pod) -> bool {
-    a.metadata.owner_references == b.metadata.owner_references
-        && a.metadata.controller().is_some_and(|owner| owner.kind != "Node")
-        && a.metadata.labels == b.metadata.labels
 }
 
 /// Returns whether a pod has a hostPath volume that may hold its own data. Mounts are not loaded, so a read-only one counts.
@@ -425,7 +362,6 @@ fn pod_notes(start: &Sandbox, pod: &Pod) -> Vec<DrainNote> {
         return notes;
     }
     notes.extend(is_controlled_by(pod, "Job").then_some(DrainNote::JobInterrupted));
-    notes.extend((!counts_as_ready(start.api(), pod)).then_some(DrainNote::NotReady));
     notes.extend((!finalizers(pod).is_empty()).then_some(DrainNote::Finalizers));
     let budgets = budgets_of(start.api(), pod).into_iter();
     let without_status = budgets.filter(|budget| budget.status == PodDisruptionBudgetStatus::default());

@@ -13,8 +13,10 @@ pub enum PodOutcome {
     Pending,
     /// Admission rejects the pod's replacement.
     Rejected,
-    /// The pod is evicted and no controller recreates it.
+    /// The pod is evicted or its node fails, and no controller recreates it.
     Lost,
+    /// The pod's replacement has a node, and does not become ready.
+    NotReady,
     /// A pod with a higher priority preempts the pod.
     Preempted,
     /// The pod's replacement runs on a drained node.
@@ -47,6 +49,7 @@ impl PodOutcome {
             Self::Pending => "pending",
             Self::Rejected => "rejected",
             Self::Lost => "lost",
+            Self::NotReady => "notReady",
             Self::Preempted => "preempted",
             Self::Returns => "returns",
             Self::ReplacementUnknown => "replacementUnknown",
@@ -62,6 +65,23 @@ impl PodOutcome {
     }
 }
 
+/// Why a pod is not running again, if that is not up to the scheduler or to admission.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Setback {
+    /// The pod tolerates its unreachable node, so it is never evicted.
+    NotEvicted,
+    /// The controller waits for the pod's deletion, which no kubelet confirms.
+    DeletionUnconfirmed,
+    /// The StatefulSet waits for its pods with lower ordinals.
+    LowerOrdinals,
+    /// The replacement's ReadWriteOnce volume is attached to another node.
+    VolumeAttached,
+    /// The pod crashes, and so does its replacement.
+    Crashes,
+    /// The replacement is scheduled on an unreachable node.
+    NodeUnreachable,
+}
+
 /// A pod that a change affects.
 #[derive(Clone, Debug, PartialEq)]
 pub struct PodEffect {
@@ -69,7 +89,7 @@ pub struct PodEffect {
     pub pod: NamespacedName,
     /// The pod that replaces it in the simulation.
     pub replacement: Option<NamespacedName>,
-    /// The pod's top controller.
+    /// The controller of which the pod is a replica.
     pub workload: WorkloadName,
     /// What happens to the pod.
     pub outcome: PodOutcome,
@@ -81,22 +101,41 @@ pub struct PodEffect {
     pub cause: Option<Cause>,
     /// kube-scheduler's message, if the pod or its replacement is Pending.
     pub message: Option<String>,
+    /// What else keeps the pod from running again.
+    pub setback: Option<Setback>,
     /// Whether the effect is part of a rollout, whose status accounts for it.
     pub is_in_rollout: bool,
 }
 
 impl PodEffect {
+    /// Creates an effect without a replacement, nodes or reasons.
+    pub const fn new(pod: NamespacedName, workload: WorkloadName, outcome: PodOutcome) -> Self {
+        Self {
+            pod,
+            replacement: None,
+            workload,
+            outcome,
+            from: None,
+            to: None,
+            cause: None,
+            message: None,
+            setback: None,
+            is_in_rollout: false,
+        }
+    }
+
     /// Returns the name of the pod, or of its replacement, after the change.
     pub fn current(&self) -> &NamespacedName {
         self.replacement.as_ref().unwrap_or(&self.pod)
     }
 
-    /// Whether the effect makes the change unsafe.
+    /// Whether the pod does not run after the change, or is disrupted although the change is not about it.
     pub const fn is_harmful(&self) -> bool {
-        use PodOutcome::{Lost, Pending, Preempted, Rejected, ReplacementUnknown, Returns};
+        use PodOutcome::{Lost, NotReady, Pending, Preempted, Rejected, ReplacementUnknown, Returns};
         !self.is_in_rollout
             && match self.outcome {
                 Pending | Rejected | Lost | Preempted | Returns => true,
+                NotReady => !matches!(self.setback, Some(Setback::Crashes)),
                 // Whether or not the controller recreates the pod, it does not run.
                 ReplacementUnknown => self.to.is_none(),
                 _ => false,

@@ -7,13 +7,14 @@ use schedscope_api::objects::Pod;
 use schedscope_api::{NamespacedName, PodChange, Uid};
 use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::controllers::pod_replacement::{EvictionOutcome, eviction_outcome};
+use schedscope_sandbox::store::node_state::has_lost_node;
 
 use crate::causes::{ClusterState, WorkloadName};
 
 /// Maximum length of a chain of replacements that is followed.
 const MAX_GENERATIONS: usize = 64;
 
-/// A pod that was on a node at the start and is gone or terminating at the end.
+/// A pod that was on a node at the start and is gone, terminating or on a failed node at the end.
 pub(super) struct Departure {
     pub pod: Arc<Pod>,
     pub workload: WorkloadName,
@@ -36,7 +37,7 @@ impl Lineage {
         for (key, old) in old_pods.unassigned() {
             if let Some(pod) = new_pods.get(key).filter(|pod| pod.uid() == old.uid() && !pod.is_terminating())
             {
-                arrivals.entry(ClusterState::of(end).workload_of(pod)).or_default().push(Arc::clone(pod));
+                arrivals.entry(ClusterState::of(end).replica_owner(pod)).or_default().push(Arc::clone(pod));
             }
         }
         let changes: Vec<PodChange<'_>> = new_pods.changes_since(old_pods).collect();
@@ -44,14 +45,15 @@ impl Lineage {
             let Some(pod) = new.filter(|pod| !pod.is_terminating()) else { continue };
             if old.is_none_or(|old| old.uid() != pod.uid()) {
                 by_origin.insert(origin(start, end, key), pod);
-                created.entry(ClusterState::of(end).workload_of(pod)).or_default().insert(key.clone(), pod);
+                created.entry(ClusterState::of(end).replica_owner(pod)).or_default().insert(key.clone(), pod);
             }
         }
         let mut departures = Vec::new();
         for &PodChange { key, old, new } in &changes {
             let Some(pod) = old.filter(|pod| pod.is_assigned() && !pod.is_terminating()) else { continue };
-            if new.is_none_or(|new| new.uid() != pod.uid() || new.is_terminating()) {
-                let workload = ClusterState::of(start).workload_of(pod);
+            let is_stranded = |new: &Pod| has_lost_node(new) && !has_lost_node(pod);
+            if new.is_none_or(|new| new.uid() != pod.uid() || new.is_terminating() || is_stranded(new)) {
+                let workload = ClusterState::of(start).replica_owner(pod);
                 let replacement =
                     by_origin.get(key).and_then(|new| created.get_mut(&workload)?.remove(&new.key()));
                 departures.push(Departure {

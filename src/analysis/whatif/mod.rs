@@ -2,6 +2,7 @@
 //! configurations, and compares the outcomes.
 
 mod actions;
+mod availability;
 mod budgets;
 mod comparison;
 mod drain;
@@ -9,18 +10,21 @@ mod effect;
 mod lineage;
 mod measures;
 mod query;
+mod readiness;
 pub mod reconfigured_replay;
 pub mod recorded;
 mod report;
 mod runs;
 mod simulation;
+mod summary;
 pub mod text;
 pub mod upgrade;
 
+pub use availability::{Availability, Impact, ReadyCount};
 pub use budgets::{Blocker, BudgetRefusal, BudgetShortage, BudgetViolation};
 pub(crate) use drain::has_host_data;
 pub use drain::{BlockedPods, DrainFlag, DrainNote, DrainReport};
-pub use effect::{PodEffect, PodOutcome};
+pub use effect::{PodEffect, PodOutcome, Setback};
 pub use measures::{Measures, ResourceMeasure, RunSummary, Totals};
 pub use query::WhatIfQuery;
 pub use report::{Verdict, WhatIfReport};

@@ -9,10 +9,12 @@ use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::controllers::pod_replacement::{controller_reference, is_controlled_by};
 use schedscope_sandbox::edit::Edit;
 use schedscope_sandbox::job::JobHandle;
+use schedscope_sandbox::store::node_state::has_lost_node;
 use schedscope_sandbox::store::{ObjectRef, Rejection};
 use schedscope_sandbox::variation::Variation;
 
 use super::actions::actions;
+use super::availability::compare_runs;
 use super::budgets::violations;
 use super::comparison::{Comparison, Run};
 use super::drain::DrainPlan;
@@ -79,13 +81,16 @@ impl Experiment<'_> {
         let max_duration = self.plan.max_duration(self.start.now(), &end.observed.terminations);
         let n_cycles: u64 = worst.totals.iter().map(|totals| totals.attempts.0).sum();
         let mut verdicts = vec![(Variation::default(), worst.simulated_verdict())];
+        let mut workloads = vec![worst.workloads.clone()];
         for variation in Variation::repeats(n_cycles) {
             let (report, run) = self.sample(variation)?;
             verdicts.push((variation, report.simulated_verdict()));
+            workloads.push(report.workloads.clone());
             if report.simulated_verdict() < worst.simulated_verdict() {
                 (worst, end) = (report, run);
             }
         }
+        compare_runs(&mut worst.workloads, &workloads);
         worst.runs = Runs::new(&verdicts);
         if let Some(drain) = worst.drain.as_mut().filter(|drain| drain.blocked.is_empty()) {
             self.plan.add_duration(drain, max_duration);
@@ -116,6 +121,12 @@ impl Experiment<'_> {
             rollouts: &rollouts,
         };
         let mut pods = comparison.effects();
+        let workloads = comparison.availability(&pods);
+        // The DaemonSet and static pods of a failed node stop serving, but stay.
+        let stays = |pod: &NamespacedName| {
+            end.api().objects().pods.get(pod).is_some_and(|it| has_lost_node(it) && !it.is_terminating())
+        };
+        pods.retain(|effect| effect.outcome != PodOutcome::Removed || !stays(&effect.pod));
         let drain = plan.report(start, end, &mut pods);
         pods.sort_by(|a, b| (a.outcome, &a.workload, &a.pod).cmp(&(b.outcome, &b.workload, &b.pod)));
 
@@ -129,6 +140,7 @@ impl Experiment<'_> {
         let messages = messages.filter(|(edit, _)| !matches!(edit, Edit::Drain { .. }));
         let report = WhatIfReport {
             messages: messages.map(|(_, message)| message.clone()).collect(),
+            workloads,
             pods,
             drain,
             rollouts,

@@ -1,10 +1,12 @@
 //! The result of a what-if analysis, and its verdict.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use schedscope_sandbox::edit::Edit;
 use schedscope_sandbox::store::Rejection;
 
+use super::availability::{Availability, Impact};
 use super::budgets::BudgetViolation;
 use super::drain::DrainReport;
 use super::effect::{PodEffect, PodOutcome};
@@ -18,17 +20,23 @@ use crate::rollout::{Rollout, RolloutState};
 pub enum Verdict {
     /// A drain never finishes.
     Blocked,
-    /// A pod is not rescheduled, is lost or is preempted.
+    /// A workload is down until someone acts, a pod is preempted, or a new pod does not run.
     Unsafe,
     /// A rollout does not finish.
     Stalls,
+    /// A workload has no ready pod for more than a minute.
+    Downtime,
+    /// A workload has fewer ready pods until someone acts.
+    Degraded,
     /// The answer depends on a controller, a scheduler or objects that are not simulated.
     Unknown,
+    /// A workload has no ready pod while its pods restart, as any workload with one replica does.
+    BriefDowntime,
     /// The changes make nodes available, and no Pending pod is scheduled.
     NoEffect,
     /// The changes edit workloads, and no rollout stalls.
     RollsOut,
-    /// No pod is worse off.
+    /// All workloads keep serving, and regain their replicas.
     Safe,
 }
 
@@ -39,7 +47,10 @@ impl Verdict {
             Self::Blocked => "blocked",
             Self::Unsafe => "unsafe",
             Self::Stalls => "stalls",
+            Self::Downtime => "downtime",
+            Self::Degraded => "degraded",
             Self::Unknown => "unknown",
+            Self::BriefDowntime => "briefDowntime",
             Self::NoEffect => "noEffect",
             Self::RollsOut => "rollsOut",
             Self::Safe => "safe",
@@ -48,7 +59,7 @@ impl Verdict {
 
     /// Whether the answer is yes.
     pub const fn is_positive(self) -> bool {
-        matches!(self, Self::RollsOut | Self::Safe)
+        matches!(self, Self::BriefDowntime | Self::RollsOut | Self::Safe)
     }
 }
 
@@ -59,6 +70,8 @@ pub struct WhatIfReport {
     pub edits: Arc<[Edit]>,
     /// The result message of each change that is not a drain.
     pub messages: Vec<String>,
+    /// The workloads that lose a pod, sorted by impact and name.
+    pub workloads: Vec<Availability>,
     /// The affected pods, sorted by outcome, workload and name.
     pub pods: Vec<PodEffect>,
     /// Set if a change is a drain.
@@ -104,6 +117,19 @@ impl WhatIfReport {
         self.drain.is_none() && self.count(PodOutcome::Displaced) > self.count(PodOutcome::Scheduled)
     }
 
+    /// Whether the changes do harm for which no workload's lack of ready replicas accounts.
+    fn has_unmeasured_harm(&self) -> bool {
+        let short = self.workloads.iter().filter(|it| it.ready.after() < it.required);
+        let short: BTreeSet<_> = short.map(|it| (&it.workload.kind, &it.workload.key)).collect();
+        let is_unmeasured = |effect: &PodEffect| {
+            matches!(effect.outcome, PodOutcome::Preempted | PodOutcome::Returns)
+                || !short.contains(&(&effect.workload.kind, &effect.workload.key))
+        };
+        self.pods.iter().any(|effect| effect.is_harmful() && is_unmeasured(effect))
+            || self.other_rejections().any(|it| !short.contains(&(&it.workload.kind, &it.workload.key)))
+            || self.displaces_pods()
+    }
+
     /// Whether a drain is blocked wherever pods are scheduled.
     pub(super) fn is_certainly_blocked(&self) -> bool {
         self.drain.iter().flat_map(|drain| &drain.blocked).any(|it| it.blocker.is_independent_of_scheduling())
@@ -127,22 +153,26 @@ impl WhatIfReport {
     /// Returns the first verdict that applies to the simulation, in the order of [`Verdict`].
     pub(super) fn simulated_verdict(&self) -> Verdict {
         let has = |outcome| self.count(outcome) > 0;
+        let worst = self.workloads.iter().map(Availability::impact).min().unwrap_or(Impact::Serving);
         let is_unchanged =
             |effect: &PodEffect| matches!(effect.outcome, PodOutcome::StillPending | PodOutcome::Added);
         if self.is_certainly_blocked() || has(PodOutcome::Blocked) && !has(PodOutcome::NotEvaluated) {
             Verdict::Blocked
-        } else if self.pods.iter().any(PodEffect::is_harmful)
-            || self.other_rejections().next().is_some()
-            || self.displaces_pods()
-        {
+        } else if worst == Impact::Down || self.has_unmeasured_harm() {
             Verdict::Unsafe
         } else if self.rollouts.iter().any(Rollout::fails) {
             Verdict::Stalls
+        } else if worst == Impact::Downtime {
+            Verdict::Downtime
+        } else if worst == Impact::Degraded {
+            Verdict::Degraded
         } else if has(PodOutcome::ReplacementUnknown)
             || has(PodOutcome::NotEvaluated)
             || self.rollouts.iter().any(|rollout| rollout.state == RolloutState::Unknown)
         {
             Verdict::Unknown
+        } else if worst == Impact::BriefDowntime {
+            Verdict::BriefDowntime
         } else if self.drain.is_some() {
             Verdict::Safe
         } else if !self.rollouts.is_empty() {

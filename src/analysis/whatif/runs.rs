@@ -11,6 +11,8 @@ pub enum Chance {
     Order,
     /// How much of their grace periods pods use.
     StopTime,
+    /// Whether replacements are ready before the pods that they replace have stopped.
+    StartTime,
     /// Whether the scheduler or a controller reacts first to the deletion of a pod.
     ControllerDelay,
 }
@@ -21,6 +23,7 @@ impl Chance {
         match self {
             Self::Order => "order",
             Self::StopTime => "stopTime",
+            Self::StartTime => "startTime",
             Self::ControllerDelay => "controllerDelay",
         }
     }
@@ -54,6 +57,8 @@ impl Runs {
             Some(Chance::StopTime)
         } else if decides(|it| it.has_slow_controllers) {
             Some(Chance::ControllerDelay)
+        } else if decides(|it| it.start_time().is_some()) {
+            Some(Chance::StartTime)
         } else {
             Some(Chance::Order)
         };

@@ -14,6 +14,7 @@ use schedscope_sandbox::run::{RunStep, run_with_observer};
 use schedscope_sandbox::scenario::Scenario;
 
 use super::measures::{RunSummary, Totals, measure};
+use super::readiness::ReadinessLog;
 use crate::analysis::{Analysis, AnalysisError, scratch_copy};
 
 /// Runs a copy of a sandbox until it is idle or its scenario ends. Progress is the number of scheduling cycles.
@@ -39,6 +40,7 @@ pub(super) struct Observations {
     pub nominations: BTreeMap<Str, BTreeSet<NamespacedName>>,
     /// The pods whose graceful deletion began, in order, each with that time.
     pub terminations: Vec<(Time, Arc<Pod>)>,
+    pub readiness: ReadinessLog,
     /// Result message of each change.
     pub messages: Vec<String>,
     pub summary: RunSummary,
@@ -48,6 +50,7 @@ pub(super) struct Observations {
 #[derive(Default)]
 struct Watcher {
     outcome: RunOutcome,
+    readiness: ReadinessLog,
     nominations: BTreeMap<Str, BTreeSet<NamespacedName>>,
     victims: Vec<Arc<Pod>>,
     terminations: Vec<(Time, Arc<Pod>)>,
@@ -66,6 +69,7 @@ impl Watcher {
     fn observe(&mut self, sandbox: &Sandbox) {
         let now = sandbox.now();
         for event in sandbox.last_events() {
+            self.readiness.observe(sandbox, event);
             match event {
                 WatchEvent::Added(Object::Pod(pod)) => self.outcome.on_pod_changed(now, pod),
                 WatchEvent::Modified { old: Object::Pod(old), new: Object::Pod(new) } => {
@@ -119,6 +123,9 @@ pub(super) fn simulate(
     for edit in edits {
         messages.push(sandbox.capture_events(|sandbox| apply_edit(sandbox, edit))?);
         watcher.observe(sandbox);
+        if let Edit::NodeDown(node) | Edit::NodeUp(node) = edit {
+            watcher.readiness.observe_node(sandbox, node, matches!(edit, Edit::NodeUp(_)));
+        }
     }
     let is_complete = run_with_observer(sandbox, cycle_time, &mut |sandbox, step| {
         watcher.observe(sandbox);
@@ -149,6 +156,7 @@ pub(super) fn simulate(
         victims: watcher.victims,
         nominations: watcher.nominations,
         terminations: watcher.terminations,
+        readiness: watcher.readiness,
         messages,
     })
 }

@@ -3,135 +3,45 @@
 use std::fmt::Display;
 
 use schedscope_api::NamespacedName;
-use schedscope_api::inventory::Coverage;
 use schedscope_api::objects::{IntOrString, PodDisruptionBudget};
 use schedscope_api::time::format_age;
 
+use super::availability::{Availability, Impact};
 use super::budgets::{Blocker, BudgetRefusal, BudgetShortage, BudgetViolation};
-use super::comparison::WAITS_FOR_VOLUME;
-use super::drain::{DrainNote, DrainReport};
-use super::effect::{PodEffect, PodOutcome};
-use super::report::{Verdict, WhatIfReport};
-use super::runs::{Chance, Runs};
+use super::drain::DrainNote;
+use super::effect::{PodEffect, PodOutcome, Setback};
+pub use super::summary::summary;
 use crate::causes::Cause;
-use crate::explain::{counted, first_and_more, listed};
+use crate::explain::{counted, first_and_more};
 
 /// Maximum number of names in a sentence.
-const MAX_NAMES: usize = 3;
+pub(super) const MAX_NAMES: usize = 3;
 
-/// Returns the first line of a report: the verdict in capitals and the reason for it.
-pub fn summary(report: &WhatIfReport) -> String {
-    let verdict = report.verdict();
-    let mut sentences = match (report.simulated_verdict(), &report.drain) {
-        (Verdict::Blocked, Some(drain)) => blocked_sentences(report, drain),
-        (simulated, _) => vec![effect_sentence(report, simulated)],
+/// The headings for [`availability_cells`].
+pub const AVAILABILITY_COLUMNS: [&str; 5] = ["IMPACT", "READY", "LOWEST", "FOR", "AFTER"];
+
+/// Returns a workload's impact, and its ready pods: before, at the lowest, for how long, and after.
+pub fn availability_cells(workload: &Availability) -> [String; 5] {
+    let (ready, impact) = (&workload.ready, workload.impact());
+    let word = |impact| match impact {
+        Impact::BriefDowntime => "brief downtime",
+        Impact::AlreadyDown => "already down",
+        Impact::Serving => "keeps serving",
+        Impact::Down | Impact::Downtime | Impact::Degraded | Impact::Unknown => impact.code(),
     };
-    if let Some(first) = sentences.first_mut().filter(|_| report.checked_verdict().is_none()) {
-        first.insert_str(0, "the simulation is incomplete. In it, ");
-    }
-    if let Some(drain) = &report.drain {
-        let side_effects = [
-            (DrainNote::EmptyDir, "loses its emptyDir data", "lose their emptyDir data"),
-            (DrainNote::HostPath, "leaves its hostPath data behind", "leave their hostPath data behind"),
-            (
-                DrainNote::Downtime,
-                "has no other replica to serve meanwhile",
-                "have no other replica to serve meanwhile",
-            ),
-            (
-                DrainNote::Quorum,
-                "is evicted, so its StatefulSet may lose its quorum",
-                "are evicted at once, so a StatefulSet may lose its quorum",
-            ),
-        ];
-        for (note, one, several) in side_effects {
-            let pods = drain.notes.get(&note).filter(|_| verdict == Verdict::Safe);
-            sentences.extend(pods.map(|pods| pods_that(pods.len(), one, several)));
-        }
-        sentences.extend(drain.absent_budgets.as_ref().map(|coverage| match coverage {
-            Coverage::Listed => "The cluster has no PodDisruptionBudgets".to_owned(),
-            _ => "The input has no PodDisruptionBudgets, so none was checked".to_owned(),
-        }));
-    }
-    verdict_line(report, verdict, &sentences.join(". "))
-}
-
-/// Returns `VERDICT: reason.`, and states how many runs have the verdict unless all do.
-pub fn verdict_line(report: &WhatIfReport, verdict: Verdict, reason: &str) -> String {
-    let word = match verdict {
-        Verdict::Blocked => "BLOCKED",
-        Verdict::Unsafe => "UNSAFE",
-        Verdict::Stalls => "STALLS",
-        Verdict::Unknown => "UNKNOWN",
-        Verdict::NoEffect => "NO EFFECT",
-        Verdict::RollsOut => "ROLLS OUT",
-        Verdict::Safe => "SAFE",
+    let label = match workload.in_other_runs.filter(|other| *other != impact) {
+        Some(other) => format!("{}, or {}", word(impact), word(other)),
+        None => word(impact).to_owned(),
     };
-    let Runs { total, n_worst, depends_on, .. } = report.runs;
-    let depends_on = depends_on.filter(|_| report.verdict() == report.simulated_verdict());
-    let Some(chance) = depends_on else { return format!("{word}: {reason}.") };
-    let factor = match chance {
-        Chance::Order => "the order in which pods are evicted and scheduled, or on ties between nodes",
-        Chance::StopTime => "how fast pods stop",
-        Chance::ControllerDelay => "whether a waiting pod is scheduled before a deleted one is recreated",
+    let time = match ready.time_at_lowest() {
+        _ if ready.lowest() == ready.before => "-".to_owned(),
+        _ if impact == Impact::Unknown => "?".to_owned(),
+        None => "lasting".to_owned(),
+        Some(time) if time.is_zero() => "startup".to_owned(),
+        Some(time) => format_age(time),
     };
-    format!("{word} in {n_worst} of {total} runs: it depends on {factor}. In such a run, {reason}.")
-}
-
-fn blocked_sentences(report: &WhatIfReport, drain: &DrainReport) -> Vec<String> {
-    let (n_blocked, total) = (report.count(PodOutcome::Blocked), drain.n_evictions);
-    let by_budgets = drain.blocked.iter().filter(|group| !group.blocker.budgets().is_empty());
-    let n_refused: usize = by_budgets.map(|group| group.pods.len()).sum();
-    let part = |n: usize, one: &str, several: &str| {
-        (n > 0)
-            .then(|| format!("{n} of {} {}", counted(total, "eviction"), if n == 1 { one } else { several }))
-    };
-    let parts = [
-        part(n_refused, "is refused by a PodDisruptionBudget", "are refused by a PodDisruptionBudget"),
-        part(n_blocked.saturating_sub(n_refused), "never finishes", "never finish"),
-    ];
-    let mut sentences = vec![listed(&parts.into_iter().flatten().collect::<Vec<_>>(), MAX_NAMES)];
-    let others = clauses(report);
-    match report.count(PodOutcome::Moved) {
-        1 if n_blocked + 1 == total && others.len() == 1 => {
-            sentences.push("The other pod is rescheduled".to_owned())
-        }
-        n @ 2.. if n_blocked + n == total && others.len() == 1 => {
-            sentences.push(format!("The other {n} pods are rescheduled"));
-        }
-        _ if others.is_empty() => {}
-        _ => sentences.push(listed(&others, usize::MAX)),
-    }
-    sentences
-}
-
-fn effect_sentence(report: &WhatIfReport, verdict: Verdict) -> String {
-    let mut clauses = clauses(report);
-    let stalled: Vec<String> =
-        report.rollouts.iter().filter(|it| it.fails()).map(|it| it.workload.to_string()).collect();
-    if !stalled.is_empty() {
-        let clause = format!("the rollout of {} does not finish", listed(&stalled, MAX_NAMES));
-        clauses.insert(if verdict == Verdict::Stalls { 0 } else { clauses.len() }, clause);
-    } else if !report.rollouts.is_empty() {
-        let verb = if report.rollouts.len() == 1 { "is" } else { "are" };
-        clauses.push(format!("{} {verb} updated", counted(report.rollouts.len(), "workload")));
-    }
-    match &report.drain {
-        _ if !clauses.is_empty() => listed(&clauses, usize::MAX),
-        Some(drain) if drain.n_evictions == 0 => "no pod has to be evicted".to_owned(),
-        _ => "no pod is affected".to_owned(),
-    }
-}
-
-/// Returns one clause per outcome that occurs, worst first. The blocked pods are not included.
-fn clauses(report: &WhatIfReport) -> Vec<String> {
-    let mut outcomes: Vec<PodOutcome> = report.pods.iter().map(|effect| effect.outcome).collect();
-    outcomes.dedup();
-    outcomes.retain(|outcome| !matches!(outcome, PodOutcome::Blocked | PodOutcome::Rejected));
-    let n_rejected: usize = report.other_rejections().map(|rejection| rejection.count).sum();
-    let counts = outcomes.into_iter().map(|outcome| (outcome, report.count(outcome)));
-    let counts = std::iter::once((PodOutcome::Rejected, n_rejected)).chain(counts);
-    counts.filter(|(_, n)| *n > 0).map(|(outcome, n)| heading(outcome, n)).collect()
+    let after = if impact == Impact::Unknown { "?".to_owned() } else { ready.after().to_string() };
+    [label, ready.before.to_string(), ready.lowest().to_string(), time, after]
 }
 
 /// Returns the clause for `n` pods with an outcome, such as `2 pods are rescheduled`.
@@ -141,6 +51,9 @@ pub fn heading(outcome: PodOutcome, n: usize) -> String {
         PodOutcome::Pending => ("cannot be scheduled", "cannot be scheduled"),
         PodOutcome::Rejected => ("is rejected by admission", "are rejected by admission"),
         PodOutcome::Lost => ("is lost", "are lost"),
+        PodOutcome::NotReady => {
+            ("is rescheduled but does not become ready", "are rescheduled but do not become ready")
+        }
         PodOutcome::Preempted => ("is preempted", "are preempted"),
         PodOutcome::Returns => ("returns to a drained node", "return to a drained node"),
         PodOutcome::ReplacementUnknown => ("has an unknown controller", "have an unknown controller"),
@@ -156,7 +69,7 @@ pub fn heading(outcome: PodOutcome, n: usize) -> String {
     pods_that(n, one, several)
 }
 
-fn pods_that(n: usize, one: &str, several: &str) -> String {
+pub(super) fn pods_that(n: usize, one: &str, several: &str) -> String {
     format!("{} {}", counted(n, "pod"), if n == 1 { one } else { several })
 }
 
@@ -165,9 +78,6 @@ pub fn details(effect: &PodEffect) -> Vec<String> {
     let workload = &effect.workload;
     let explanation = match effect.outcome {
         PodOutcome::Lost if &*workload.kind == "Pod" => Some("No controller recreates it.".to_owned()),
-        PodOutcome::Lost => {
-            Some(format!("{workload} does not replace a pod until its deletion is confirmed by a kubelet."))
-        }
         PodOutcome::Preempted if effect.replacement.is_none() => Some("It is not recreated.".to_owned()),
         PodOutcome::Returns => Some(
             "The pod template tolerates node.kubernetes.io/unschedulable or sets nodeName, so cordoning does not \
@@ -180,9 +90,8 @@ pub fn details(effect: &PodEffect) -> Vec<String> {
         )),
         _ => None,
     };
-    let is_own_message =
-        effect.outcome == PodOutcome::NotEvaluated || effect.message.as_deref() == Some(WAITS_FOR_VOLUME);
-    let source = if is_own_message { "Reason" } else { "Scheduler's message" };
+    let source = if effect.outcome == PodOutcome::NotEvaluated { "Reason" } else { "Scheduler's message" };
+    let setback = effect.setback.map(|setback| setback_message(setback).to_owned());
     let cause = effect.cause.as_ref().map(|cause| match cause {
         Cause::Cordoned { .. } if effect.from.is_some() => {
             format!("Cause: {cause}, and the pod's node selector or affinity matches no other node.")
@@ -190,7 +99,28 @@ pub fn details(effect: &PodEffect) -> Vec<String> {
         cause => format!("Cause: {cause}."),
     });
     let message = effect.message.as_ref().map(|message| format!("{source}: {message}"));
-    [explanation, cause, local_volume_advice(effect), message].into_iter().flatten().collect()
+    [explanation, setback, cause, local_volume_advice(effect), message].into_iter().flatten().collect()
+}
+
+/// Returns why a pod is not running again.
+pub const fn setback_message(setback: Setback) -> &'static str {
+    match setback {
+        Setback::NotEvicted => {
+            "The pod tolerates the unreachable node, so it is neither evicted nor replaced."
+        }
+        Setback::DeletionUnconfirmed => {
+            "Its controller does not replace the pod until a kubelet confirms the deletion. Restore the node or, once \
+             it is powered off, give it the taint node.kubernetes.io/out-of-service."
+        }
+        Setback::LowerOrdinals => {
+            "The StatefulSet recreates the pod only when those with lower ordinals are ready."
+        }
+        Setback::VolumeAttached => {
+            "The replacement cannot start, because its ReadWriteOnce volume is attached to another node."
+        }
+        Setback::Crashes => "The pod crashes now, so its replacement is expected to crash too.",
+        Setback::NodeUnreachable => "The replacement tolerates an unreachable node, and is scheduled there.",
+    }
 }
 
 /// Returns what to do about an evicted pod that a local volume ties to its cordoned node.
@@ -329,17 +259,8 @@ pub fn note_message(note: &DrainNote, pods: &[NamespacedName]) -> String {
                 "The emptyDir data of {names} is deleted. kubectl requires --delete-emptydir-data for that."
             )
         }
-        DrainNote::Downtime => {
-            format!(
-                "Downtime until the replacement is ready, because no other replica keeps running: {names}."
-            )
-        }
         DrainNote::HostPath => format!(
             "Data in hostPath volumes stays on the drained node, and the replacement starts without it: {names}."
-        ),
-        DrainNote::Quorum => format!(
-            "Most of a StatefulSet's ready pods are evicted at once: {names}. If the application needs a quorum, first \
-             add a PodDisruptionBudget with maxUnavailable: 1."
         ),
         DrainNote::JobInterrupted => format!(
             "Job pods are interrupted, and count toward backoffLimit unless a podFailurePolicy ignores evictions: \

@@ -1,6 +1,7 @@
 //! Services and pod-owning controllers, reduced to the selectors that default topology spreading reads.
 
 use super::meta::{LabelSelector, Labels, ObjectMeta};
+use super::pod::Pod;
 
 api_types! {
     /// A `v1` Service. Its selector determines the default topology spread constraints of its pods.
@@ -38,5 +39,15 @@ api_types! {
     pub struct LabelSelectorSpec {
         #[serde(skip_serializing_if = "Option::is_none")]
         pub selector: Option<LabelSelector>,
+    }
+}
+
+impl Service {
+    /// Whether a pod is among the endpoints once it is ready. A Service without a selector selects none.
+    pub fn selects(&self, pod: &Pod) -> bool {
+        let selector = &self.spec.selector;
+        self.metadata.namespace == pod.metadata.namespace
+            && !selector.is_empty()
+            && selector.iter().all(|(key, value)| pod.metadata.labels.get(key) == Some(value))
     }
 }

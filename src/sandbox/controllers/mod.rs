@@ -15,6 +15,7 @@
 //! numbers from one seed and iterate in a defined order.
 
 pub(crate) mod context;
+mod crashes;
 pub mod device_drivers;
 mod drain;
 mod event_log;
@@ -34,6 +35,7 @@ pub(crate) mod workload_status;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use schedscope_api::inventory::Inventory;
 use schedscope_api::watch::WatchEvent;
 use schedscope_api::workloads::{ControllerObject, NodeGroup, Workload, WorkloadKind};
 use schedscope_api::{NamespacedName, Object, ObjectStore, Str, Time};
@@ -417,17 +419,15 @@ impl Controllers {
         &self.state.resumed
     }
 
-    /// Evicts the pods that do not tolerate a node's NoExecute taints, in a prediction.
-    pub(crate) fn on_no_execute_taint(
-        &mut self,
-        node: &Str,
-        api: &mut SandboxApi,
-        now: Time,
-    ) -> Result<(), EditError> {
-        if api.prediction.is_some() && !self.has_manager() {
-            manager::node_lifecycle::evict_intolerant(&mut self.state.context(api, now), node)?;
-        }
-        Ok(())
+    /// Starts to predict from the state that the input reports.
+    pub(crate) fn start_prediction(&mut self, inventory: &Inventory, objects: &ObjectStore) {
+        self.starts_manager_on_apply = false;
+        self.running.prediction.crashes.add_reported(inventory, objects);
+    }
+
+    /// Returns when the next pod is evicted because its `tolerationSeconds` expire.
+    pub(crate) fn next_eviction(&self) -> Option<Time> {
+        self.state.timers.next_eviction()
     }
 
     /// Sets whether applying a workload starts the optional controllers. By default it does, except in a snapshot.

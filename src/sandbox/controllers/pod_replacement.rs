@@ -87,6 +87,11 @@ impl Controller for PodReplacement {
         if !matches!(item, Item::Replacements) {
             return;
         }
+        if let Some(variation) = cx.api.prediction {
+            // Any controller may be the one that gets the rest of a quota.
+            self.due.sort_by_key(Pod::key);
+            variation.arrange(&mut self.due);
+        }
         for old in self.due.drain(..) {
             let name = if is_stateful(&old) { old.metadata.name.clone() } else { free_name(cx.api, &old) };
             let new = recreated_pod(&old, name);

@@ -9,20 +9,28 @@ use std::collections::{BTreeMap, BTreeSet};
 use schedscope_api::objects::{Node, PersistentVolumeClaim, Pod, Taint, TaintEffect};
 use schedscope_api::watch::WatchEvent;
 use schedscope_api::workloads::WorkloadKind;
-use schedscope_api::{Kind, NamespacedName, Object, ObjectStore, Str};
+use schedscope_api::{Duration, Kind, NamespacedName, Object, ObjectStore, Str};
 
 use super::context::{Controller, ControllerContext, Item};
+use super::crashes::Crashes;
+use super::manager::node_lifecycle::{evict, mark_ready, mark_unreachable, toleration_time};
 use super::manager::workloads;
 use super::manager::workloads::store::{WorkloadKey, WorkloadOrigin};
-use super::pod_replacement::own_claims;
+use super::pod_replacement::{EvictionOutcome, eviction_outcome, own_claims};
 use super::timers::Timer;
 use crate::edit::cluster::pods_on;
 use crate::edit::kubectl::UNSCHEDULABLE_TAINT;
-use crate::store::node_state::{has_taint, is_unreachable, keeps_terminating_pods};
+use crate::store::node_state::{
+    NODE_NOT_READY, has_lost_node, has_taint, is_unreachable, keeps_terminating_pods,
+};
 use crate::store::{pod_condition, set_condition};
 
 /// The reason of the Ready condition of a pod whose volume is attached to another node.
 const MULTI_ATTACH: &str = "MultiAttach";
+/// The reason of the Ready condition of a pod that replaces a crashing one.
+const CRASHES: &str = "CrashLoopBackOff";
+/// A longer toleration counts as indefinite.
+const MAX_TOLERATION: Duration = Duration::from_secs(7 * 24 * 3600);
 
 /// Stands in for the node lifecycle, pod garbage collection and attach/detach controllers, and resumes the
 /// controllers of workloads whose pods are bound.
@@ -34,6 +42,7 @@ pub(super) struct PredictionController {
     were_unreachable: BTreeSet<Str>,
     /// The StatefulSets that have to replace a pod.
     to_resume: BTreeSet<WorkloadKey>,
+    pub crashes: Crashes,
 }
 
 impl Controller for PredictionController {
@@ -41,6 +50,7 @@ impl Controller for PredictionController {
         if !is_enabled(cx) {
             return;
         }
+        self.crashes.observe(event);
         // A StatefulSet may replace a pod with one of another revision, or only after its other pods are ready.
         if let Object::Pod(pod) = event.object()
             && let Some(set) = idle_owner(cx, pod, &[WorkloadKind::StatefulSet])
@@ -85,8 +95,10 @@ impl Controller for PredictionController {
     }
 
     fn on_timer(&mut self, cx: &mut ControllerContext<'_>, timer: &Timer) {
-        if let Timer::Start(pod) = timer {
-            cx.queue.insert(Item::Pod(pod.clone()));
+        match timer {
+            Timer::Start(pod) => _ = cx.queue.insert(Item::Pod(pod.clone())),
+            Timer::Evict(pod) if is_enabled(cx) => evict_unless_tolerant(cx, pod),
+            _ => {}
         }
     }
 }
@@ -110,12 +122,18 @@ impl PredictionController {
         }
     }
 
-    /// Lets a bound pod become ready once it has started, unless another node has one of its volumes.
+    /// Lets a bound pod become ready once it has started, unless something keeps it from serving.
     fn start_pod(&mut self, cx: &mut ControllerContext<'_>, key: &NamespacedName) {
         let waited_for = self.waiting.remove(key);
         let Some(pod) = cx.pod(key).filter(|pod| pod.is_assigned()) else { return };
         let waits_for = if has_volume_elsewhere(cx.api.objects(), &pod) {
             Some(MULTI_ATTACH)
+        } else if self.crashes.contains(&pod) {
+            Some(CRASHES)
+        } else if cx.api.objects().node(&pod.spec.node_name).is_some_and(|node| is_unreachable(node))
+            && eviction_outcome(&pod) != EvictionOutcome::NodeBound
+        {
+            Some(NODE_NOT_READY)
         } else {
             cx.timers.is_set(&Timer::Start(key.clone())).then_some("ContainersNotReady")
         };
@@ -132,6 +150,51 @@ impl PredictionController {
 
 fn is_enabled(cx: &ControllerContext<'_>) -> bool {
     cx.api.prediction.is_some() && !cx.has_manager
+}
+
+/// Handles the failure of a node that has just been tainted as unreachable. Its pods stop serving now, and their
+/// tolerations count from the time at which the node lifecycle controller notices.
+pub(crate) fn lose_node(cx: &mut ControllerContext<'_>, name: &Str) {
+    if is_enabled(cx) {
+        mark_unreachable(cx, name);
+        evict_intolerant(cx, name, cx.settings.node_monitor_grace);
+    }
+}
+
+/// Reverses [`lose_node`] for the pods that are still there.
+pub(crate) fn restore_node(cx: &mut ControllerContext<'_>, name: &Str) {
+    if !is_enabled(cx) {
+        return;
+    }
+    mark_ready(cx, name);
+    for pod in pods_on(cx.api, name).iter().filter(|pod| has_lost_node(pod)) {
+        let mut ready = Pod::clone(pod);
+        set_condition(&mut ready.status, pod_condition("Ready", "True", "", ""), cx.now);
+        cx.update_pod(pod, ready);
+    }
+}
+
+/// Evicts each pod of a node when it no longer tolerates the NoExecute taints, which take effect after `delay`.
+pub(crate) fn evict_intolerant(cx: &mut ControllerContext<'_>, name: &Str, delay: Duration) {
+    let Some(node) = cx.api.objects().node(name).cloned().filter(|_| is_enabled(cx)) else { return };
+    for pod in pods_on(cx.api, name) {
+        let stays = is_unreachable(&node) && eviction_outcome(&pod) == EvictionOutcome::NodeBound;
+        match toleration_time(&pod, &node).filter(|time| *time <= MAX_TOLERATION && !stays) {
+            Some(time) if (delay + time).is_zero() => evict_unless_tolerant(cx, &pod.key()),
+            Some(time) => cx.timers.set_at_latest(Timer::Evict(pod.key()), cx.now + delay + time),
+            None => {}
+        }
+    }
+}
+
+fn evict_unless_tolerant(cx: &mut ControllerContext<'_>, key: &NamespacedName) {
+    cx.timers.cancel(&Timer::Evict(key.clone()));
+    if let Some(pod) = cx.pod(key).filter(|pod| !pod.is_terminating())
+        && let Some(node) = cx.api.objects().node(&pod.spec.node_name).cloned()
+        && let Some(time) = toleration_time(&pod, &node)
+    {
+        evict(cx, &pod, &node, time.as_secs());
+    }
 }
 
 /// Starts the top controller of a pod, if it is an [`idle_owner`].
@@ -171,6 +234,11 @@ pub fn waits_for_volume(pod: &Pod) -> bool {
     pod.condition("Ready").is_some_and(|condition| condition.reason == MULTI_ATTACH)
 }
 
+/// Whether a prediction has bound the pod in place of one that crashes.
+pub fn crashes(pod: &Pod) -> bool {
+    pod.condition("Ready").is_some_and(|condition| condition.reason == CRASHES)
+}
+
 fn has_volume_elsewhere(objects: &ObjectStore, pod: &Pod) -> bool {
     let namespace = &pod.metadata.namespace;
     pod.claim_names().any(|name| {
@@ -190,7 +258,7 @@ fn has_volume_elsewhere(objects: &ObjectStore, pod: &Pod) -> bool {
 /// Whether a pod has attached its volumes.
 fn has_started(pod: &Pod) -> bool {
     let is_ready = pod.condition("Ready").is_none_or(|condition| condition.status == "True");
-    pod.is_assigned() && (is_ready || pod.status.phase == "Running")
+    pod.is_assigned() && (is_ready || has_lost_node(pod) || pod.status.phase == "Running")
 }
 
 /// Returns whether a bound claim's volume can be attached to only one node. Access modes are not enforced for a

@@ -96,6 +96,10 @@ impl Timers {
         self.by_time.first()
     }
 
+    pub(super) fn next_eviction(&self) -> Option<Time> {
+        self.by_time.iter().find(|(_, timer)| matches!(timer, Timer::Evict(_))).map(|(at, _)| *at)
+    }
+
     /// Pops the earliest timer that is due. If time has passed several deadlines, provisioning completes first.
     pub(super) fn pop_due(&mut self, now: Time) -> Option<Timer> {
         let provisioning = self.times.iter().take_while(|(timer, _)| matches!(timer, Timer::Provision(..)));

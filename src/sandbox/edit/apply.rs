@@ -1,15 +1,15 @@
 //! Applies an [`Edit`] to a sandbox.
 
-use schedscope_api::NamespacedName;
 use schedscope_api::manifest::Source;
 use schedscope_api::workloads::WorkloadKind;
+use schedscope_api::{Duration, NamespacedName};
 
 use super::{
     DrainMode, Edit, EditError, EditOutcome, EditTarget, WorkloadSelector, cluster, kubectl, new_node,
     replace, restart, rule, scheduler,
 };
-use crate::controllers::Controllers;
 use crate::controllers::manager::workloads;
+use crate::controllers::{Controllers, prediction};
 use crate::faults::{CallFault, Fault, FaultChange};
 use crate::sandbox::{Sandbox, TICK};
 use crate::store::{ApiError, SandboxApi, eviction};
@@ -71,7 +71,7 @@ fn dispatch(sandbox: &mut Sandbox, edit: &Edit) -> Result<EditOutcome, EditError
         Edit::Taint { node, taint } => {
             let outcome = kubectl::taint(api, node, taint)?;
             if taint.ends_with(":NoExecute") {
-                controllers.on_no_execute_taint(node, api, now)?;
+                prediction::evict_intolerant(&mut controllers.context(api, now), node, Duration::ZERO);
             }
             Ok(outcome)
         }
@@ -93,13 +93,16 @@ fn dispatch(sandbox: &mut Sandbox, edit: &Edit) -> Result<EditOutcome, EditError
             Ok((manager, mut cx)) => manager.kubelets.node_down(&mut cx, node),
             Err(_) => {
                 let outcome = cluster::add_unreachable_taints(api, node)?;
-                controllers.on_no_execute_taint(node, api, now)?;
+                prediction::lose_node(&mut controllers.context(api, now), node);
                 Ok(outcome)
             }
         },
         Edit::NodeUp(node) => match controllers.manager(api, now) {
             Ok((manager, mut cx)) => manager.kubelets.node_up(&mut cx, node),
-            Err(_) => cluster::remove_unreachable_taints(api, node),
+            Err(_) => {
+                prediction::restore_node(&mut controllers.context(api, now), node);
+                cluster::remove_unreachable_taints(api, node)
+            }
         },
         Edit::Scale { workload, replicas } => match find_workload(controllers, api, workload)? {
             Some(key) => {

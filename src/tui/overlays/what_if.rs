@@ -1,4 +1,4 @@
-//! The what-if overlay: the verdict, a map of the moves, the affected pods and cluster totals before and after a change.
+//! The what-if overlay: the verdict, the affected workloads and pods, a map of the moves, and the totals that change.
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Layout, Rect};
@@ -8,7 +8,10 @@ use schedscope_analysis::whatif::{PodEffect, PodOutcome, Totals, Verdict, WhatIf
 use schedscope_api::NamespacedName;
 use schedscope_session::{AnalysisCommand, Command, SessionView, WhatIfStatus, WhatIfView};
 
-use super::{Overlay, OverlayCx, OverlayOutcome, dialog, put_hints, put_table, put_wrapped, result_dialog};
+use super::{
+    Overlay, OverlayCx, OverlayOutcome, availability, dialog, put_hints, put_table, put_wrapped,
+    result_dialog,
+};
 use crate::action::{Action, Context};
 use crate::panes::map::NodeMap;
 use crate::panes::{Content, Cx, Pane as _};
@@ -57,6 +60,7 @@ fn pod_row<'a>(report: &WhatIfReport, effect: &'a PodEffect) -> Row<'a> {
         PodOutcome::Pending | PodOutcome::Displaced => ("does not fit", Role::StatusUnschedulable),
         PodOutcome::Rejected => ("rejected", Role::StatusError),
         PodOutcome::Lost => ("lost", Role::StatusError),
+        PodOutcome::NotReady => ("not ready", Role::Warning),
         PodOutcome::Preempted => ("preempted", Role::StatusError),
         PodOutcome::Returns => ("returns", Role::StatusError),
         PodOutcome::ReplacementUnknown => ("unknown", Role::Warning),
@@ -171,9 +175,12 @@ impl WhatIfOverlay {
             .map(|it| text::length(text::wrap(it, usize::from(width.saturating_sub(2))).len()));
         let n_rows = text::length(rows.len()).max(1).saturating_add(1);
         let n_map = self.map_height(screen, width, report, cx);
+        let n_workloads = availability::height(&report.workloads).min(screen.height / 3);
         let size = (
             width,
-            [n_headline, n_rows, n_message, n_totals, n_map].into_iter().fold(1, u16::saturating_add),
+            [n_headline, n_workloads, n_rows, n_message, n_totals, n_map]
+                .into_iter()
+                .fold(1, u16::saturating_add),
         );
         let inner = result_dialog(screen, size, 20, &title(view), &report.warnings, buf, cx);
         if inner.height < 3 {
@@ -189,8 +196,10 @@ impl WhatIfOverlay {
         );
         let role = match report.verdict() {
             Verdict::Safe | Verdict::RollsOut => Role::StatusSuccess,
-            Verdict::Unknown | Verdict::NoEffect => Role::Warning,
-            Verdict::Blocked | Verdict::Unsafe | Verdict::Stalls => Role::StatusError,
+            Verdict::Degraded | Verdict::Unknown | Verdict::BriefDowntime | Verdict::NoEffect => {
+                Role::Warning
+            }
+            Verdict::Blocked | Verdict::Unsafe | Verdict::Stalls | Verdict::Downtime => Role::StatusError,
         };
         // Lines are handed out in the order of importance.
         let mut left = inner.height - 1;
@@ -202,12 +211,14 @@ impl WhatIfOverlay {
         let n_headline = take(n_headline.min(inner.height.saturating_sub(3).max(1)), 0);
         let mut n_pods = take(n_rows.min(3), 0);
         let n_message = take(n_message, 0);
+        let n_workloads = take(n_workloads, availability::MIN_HEIGHT);
         n_pods += take(n_rows.min(FIRST_POD_ROWS) - n_pods, 0);
         let (n_map, n_totals) = (take(n_map, MIN_MAP_ROWS), take(n_totals, n_totals));
         n_pods += take(n_rows - n_pods, 0);
-        let [top, pods, below, map, bottom] =
-            Layout::vertical([n_headline, n_pods, n_message, n_map, n_totals]).areas(inner);
+        let [top, workloads, pods, below, map, bottom] =
+            Layout::vertical([n_headline, n_workloads, n_pods, n_message, n_map, n_totals]).areas(inner);
         put_wrapped(top, buf, &headline, 0, role, cx);
+        availability::render(workloads, buf, &report.workloads, cx);
         put_table(pods, buf, &mut self.table, (&COLUMNS, &rows), "No pods are affected.", cx);
         put_wrapped(below, buf, &message, 0, Role::Text, cx);
         if n_map > 0 {

@@ -4,7 +4,8 @@ use std::sync::Arc;
 
 use schedscope_analysis::causes::WorkloadName;
 use schedscope_analysis::whatif::{
-    BudgetViolation, Measures, PodEffect, PodOutcome, ResourceMeasure, Totals, WhatIfReport,
+    Availability, BudgetViolation, Measures, PodEffect, PodOutcome, ReadyCount, ResourceMeasure, Totals,
+    WhatIfReport,
 };
 use schedscope_api::{Duration, NamespacedName, Str};
 use schedscope_recording::comparison::Waits;
@@ -44,16 +45,19 @@ fn totals(placed: usize, pending: usize, mean: u64) -> Totals {
 
 fn effect(pod: &str, outcome: PodOutcome, to: Option<&str>) -> PodEffect {
     let pod = NamespacedName::new("shop", pod);
-    PodEffect {
-        workload: WorkloadName { kind: "Pod".into(), key: pod.clone() },
-        pod,
-        replacement: None,
-        outcome,
-        from: Some("a-1".into()),
-        to: to.map(Str::from),
-        cause: None,
-        message: None,
-        is_in_rollout: false,
+    let workload = WorkloadName { kind: "Pod".into(), key: pod.clone() };
+    PodEffect { from: Some("a-1".into()), to: to.map(Str::from), ..PodEffect::new(pod, workload, outcome) }
+}
+
+/// Returns a workload with its ready pods before the change, and from each of these seconds on.
+fn workload(kind: &str, name: &str, before: usize, steps: &[(u64, usize)]) -> Availability {
+    let steps = steps.iter().map(|(seconds, count)| (Duration::from_secs(*seconds), *count)).collect();
+    Availability {
+        workload: WorkloadName { kind: kind.into(), key: NamespacedName::new("shop", name) },
+        ready: ReadyCount { before, steps },
+        required: before,
+        has_unknown_recovery: false,
+        in_other_runs: None,
     }
 }
 
@@ -61,6 +65,10 @@ fn report() -> WhatIfReport {
     let message = "0/12 nodes are available: 1 node(s) were unschedulable, 11 Insufficient memory.";
     WhatIfReport {
         edits: [Edit::Cordon("a-1".into())].into(),
+        workloads: vec![
+            workload("Pod", "debug", 1, &[(0, 0)]),
+            workload("Deployment", "web", 4, &[(0, 3), (0, 2), (15, 1), (30, 2)]),
+        ],
         pods: vec![
             PodEffect {
                 message: Some(message.to_owned()),

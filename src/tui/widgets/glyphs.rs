@@ -158,6 +158,15 @@ pub const ASCII: Glyphs = Glyphs {
 };
 
 impl Glyphs {
+    /// Returns the fill levels, lowest first. A full block would merge with the cell above it.
+    pub(crate) const fn levels(&self) -> &'static [&'static str] {
+        if self.is_ascii {
+            &["0", "1", "2", "3", "4", "5", "6", "7", "8", "9"]
+        } else {
+            &["▁", "▂", "▃", "▄", "▅", "▆", "▇"]
+        }
+    }
+
     /// Returns the ASCII or the Unicode set.
     pub const fn new(is_ascii: bool) -> Self {
         if is_ascii { ASCII } else { UNICODE }

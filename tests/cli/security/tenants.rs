@@ -49,7 +49,7 @@ fn report(done: &RunOutput) -> Value {
 fn configuration_of_a_tenant_is_mentioned_and_not_used() {
     let objects = cluster("default-scheduler") + &config_map("tenant", "notes", WITHOUT_FIT);
     let report = report(&drain(&[("cluster.json", &objects)]));
-    assert_eq!(report["verdict"], "unsafe");
+    assert_eq!(report["verdict"], "degraded");
     assert_eq!(report["schedulerConfiguration"], json!({"kind": "default"}));
     let note =
         report["warnings"].as_array().unwrap().iter().find(|it| it["code"] == "SchedulerUntrusted").unwrap();
@@ -83,7 +83,7 @@ fn flags_of_a_tenants_pod_in_a_dump_do_not_affect_an_upgrade() {
 #[test]
 fn scheduler_name_selects_no_preset_of_another_distribution() {
     let objects = cluster("gke.io/optimize-utilization-scheduler");
-    for (version, verdict) in [("v1.35.2-gke.1200", "unsafe"), ("v1.35.2", "unknown")] {
+    for (version, verdict) in [("v1.35.2-gke.1200", "degraded"), ("v1.35.2", "unknown")] {
         let version = json!({"serverVersion": {"gitVersion": version}}).to_string();
         let done = drain(&[("cluster.json", &objects), ("version.json", &version)]);
         assert_eq!(report(&done)["verdict"], verdict, "{done:?}");
@@ -95,7 +95,7 @@ fn log_file_of_a_container_is_not_a_manifest() {
     let forged = config_map("kube-system", "forged", WITHOUT_FIT);
     for path in ["bundle/app/web-0.log", "bundle/logs/web-0", "bundle/podlogs/tenant-web.yaml"] {
         let done = drain(&[("bundle/cluster.json", &cluster("default-scheduler")), (path, &forged)]);
-        assert_eq!(report(&done)["verdict"], "unsafe", "{path}");
+        assert_eq!(report(&done)["verdict"], "degraded", "{path}");
     }
 }
 
@@ -139,7 +139,7 @@ fn objects_in_a_namespace_or_a_bundle_named_logs_are_read() {
         ("prod-logs/kubectl/get_nodes", "prod-logs/kubectl/shop/get_all"),
     ] {
         let done = drain(&[(of_nodes, &nodes.join("\n")), (of_pods, &pods.join("\n"))]);
-        assert_eq!(report(&done)["verdict"], "unsafe", "{of_pods}");
+        assert_eq!(report(&done)["verdict"], "degraded", "{of_pods}");
     }
 }
 
@@ -194,7 +194,7 @@ fn file_without_a_manifest_extension_configures_only_if_it_is_named() {
     let forged = config_map("kube-system", "forged", WITHOUT_FIT);
     let dir = TestDir::with(&[("cluster.json", &cluster("default-scheduler")), ("p/a-stdout.txt", &forged)]);
     let found = dir.run(&["whatif", "drain", "a", "-f", ".", "-o", "json"]);
-    assert_eq!(report(&found)["verdict"], "unsafe");
+    assert_eq!(report(&found)["verdict"], "degraded");
     assert!(found.stderr.contains("a-stdout.txt: its scheduler settings"), "{found:?}");
     dir.write("saved.txt", cluster("default-scheduler") + &forged);
     let named = dir.run(&["whatif", "drain", "a", "-f", "saved.txt", "-o", "json"]);

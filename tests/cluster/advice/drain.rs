@@ -81,7 +81,7 @@ fn check_scheduled(state: &State) -> Result<()> {
 fn drain(testbed: &Testbed, before: &State, command: &str, expected: &Outcomes) -> Result<&'static str> {
     let kubectl = testbed.shell.spawn(command);
     let mut has_succeeded = false;
-    testbed.wait_until("the drain has finished or is blocked", |state| {
+    let after = testbed.wait_until("the drain has finished or is blocked", |state| {
         check_scheduled(state)?;
         let (status, output) = (kubectl.process.status(), kubectl.process.stdout());
         let outcomes = observed(before, state, &output);
@@ -99,11 +99,23 @@ fn drain(testbed: &Testbed, before: &State, command: &str, expected: &Outcomes) 
         }
         Ok(())
     })?;
-    let are_all_moved = expected.keys().all(|key| key.ends_with(" moved"));
-    Ok(match (has_succeeded, are_all_moved) {
-        (false, _) => "blocked",
-        (true, false) => "unsafe",
-        (true, true) => "safe",
+    let serving = || before.pods.iter().filter(|pod| pod.is_ready() && !pod.is_of_job()).map(Pod::workload);
+    let is_replaced_at_once = |workload| {
+        !before.pods_of(workload).any(|pod| after.contains(pod))
+            && !kubectl.process.stderr().contains("will retry")
+    };
+    Ok(if !has_succeeded {
+        "blocked"
+    } else if serving().any(|it| after.n_ready(it) == 0)
+        || expected.keys().any(|it| it.ends_with(" preempted"))
+    {
+        "unsafe"
+    } else if serving().any(|it| after.n_ready(it) < before.n_ready(it)) {
+        "degraded"
+    } else if serving().any(is_replaced_at_once) {
+        "briefDowntime"
+    } else {
+        "safe"
     })
 }
 
@@ -129,8 +141,15 @@ fn check(testbed: &Testbed, namespace: &str, case: &Case) -> Result<()> {
 
     let verdict = drain(testbed, &before, command, &case.pods)?;
     ensure!(report["verdict"] == verdict, "the verdict is {}, but the drain is {verdict}", report["verdict"]);
-    ensure!(printed.stdout.starts_with(&verdict.to_uppercase()), "the text does not start with the verdict");
-    ensure!(printed.code == i32::from(verdict != "safe"), "the exit code is {}", printed.code);
+    ensure!(
+        printed.stdout.replace(' ', "").starts_with(&verdict.to_uppercase()),
+        "the text does not start with the verdict"
+    );
+    ensure!(
+        printed.code == i32::from(!["safe", "briefDowntime"].contains(&verdict)),
+        "the exit code is {}",
+        printed.code
+    );
     let outcomes = predicted(&report);
     ensure!(outcomes == case.pods, "the predicted outcomes are {outcomes:?}, not {:?}", case.pods);
     Ok(())

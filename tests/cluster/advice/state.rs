@@ -24,6 +24,10 @@ impl Pod {
         self.0["metadata"]["ownerReferences"].is_array()
     }
 
+    pub fn is_of_job(&self) -> bool {
+        self.0["metadata"]["ownerReferences"][0]["kind"] == "Job"
+    }
+
     pub fn is_bound(&self) -> bool {
         self.0["spec"]["nodeName"].is_string()
     }

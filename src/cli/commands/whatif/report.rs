@@ -1,7 +1,7 @@
 //! Formats a what-if report as plain text, Markdown or JSON.
 
 use schedscope_analysis::explain::report::TextFormat;
-use schedscope_analysis::whatif::{DrainReport, PodEffect, PodOutcome, Verdict, WhatIfReport, text};
+use schedscope_analysis::whatif::{Availability, DrainReport, PodEffect, PodOutcome, WhatIfReport, text};
 use schedscope_api::NamespacedName;
 use schedscope_api::shell::ConnectionFlags;
 use schedscope_tui::widgets::text::clean;
@@ -9,25 +9,13 @@ use serde_json::{Value, json};
 
 use crate::cli::commands::whatif::rollout_report;
 use crate::cli::output::rejections;
-use crate::cli::output::tables::markdown;
+use crate::cli::output::tables::{markdown, table};
 use crate::cli::output::totals::{before_and_after, totals_document};
 
 /// The schema identifier of the JSON output.
-const SCHEMA: &str = "schedscope.dev/whatif/v2";
+const SCHEMA: &str = "schedscope.dev/whatif/v3";
 /// Maximum number of entries per list without `-v`.
 const MAX_LISTED: usize = 20;
-
-/// Returns the verdict with its reason.
-fn summary(report: &WhatIfReport) -> String {
-    let is_about_rollouts = matches!(report.verdict(), Verdict::Stalls | Verdict::RollsOut)
-        || report.checked_verdict() == Some(Verdict::Unknown)
-            && report.pods.iter().all(|effect| effect.is_in_rollout);
-    let rollouts = rollout_report::verdict(&report.rollouts).filter(|_| is_about_rollouts);
-    rollouts.map_or_else(
-        || text::summary(report),
-        |(verdict, reason)| text::verdict_line(report, verdict, &reason),
-    )
-}
 
 /// Formats the report. With `is_verbose`, it has all affected pods and the totals.
 pub(super) fn render(
@@ -37,10 +25,11 @@ pub(super) fn render(
     kubectl: &ConnectionFlags,
 ) -> String {
     let mut out = Writer::new(format, is_verbose);
-    out.strong(&summary(report));
+    out.strong(&text::summary(report));
     if let Some(drain) = &report.drain {
         out.blocked(drain, report.count(PodOutcome::Blocked));
     }
+    out.workloads(&report.workloads);
     if !report.rollouts.is_empty() {
         out.text.push('\n');
         out.text.push_str(rollout_report::render(&report.rollouts, format).trim_start_matches('\n'));
@@ -158,6 +147,21 @@ impl Writer {
         }
     }
 
+    fn workloads(&mut self, workloads: &[Availability]) {
+        if workloads.is_empty() {
+            return;
+        }
+        let row = |it: &Availability| {
+            let names = [it.workload.key.namespace.to_string(), it.workload.to_string()];
+            names.into_iter().chain(text::availability_cells(it)).collect()
+        };
+        let rows: Vec<Vec<String>> = workloads.iter().take(self.max_listed).map(row).collect();
+        let header = [["NAMESPACE", "WORKLOAD"].as_slice(), &text::AVAILABILITY_COLUMNS].concat();
+        self.line("");
+        self.text.push_str(&table(self.format, &header, &rows, 3));
+        self.more(1, workloads.len() - rows.len());
+    }
+
     fn blocked(&mut self, drain: &DrainReport, n_pods: usize) {
         if n_pods == 0 {
             return;
@@ -215,7 +219,7 @@ pub(super) fn document(report: &WhatIfReport, kubectl: &ConnectionFlags) -> Valu
     json!({
         "schema": SCHEMA,
         "verdict": report.verdict().code(),
-        "summary": summary(report),
+        "summary": text::summary(report),
         "certain": report.is_certain(),
         "runs": {
             "total": report.runs.total,
@@ -225,6 +229,7 @@ pub(super) fn document(report: &WhatIfReport, kubectl: &ConnectionFlags) -> Valu
         "changes": report.edits.iter().map(ToString::to_string).collect::<Vec<_>>(),
         "messages": report.messages,
         "drain": report.drain.as_ref().map(|drain| drain_document(drain, kubectl)),
+        "workloads": report.workloads.iter().map(|it| availability_document(it, report)).collect::<Vec<_>>(),
         "pods": report.pods.iter().map(effect_document).collect::<Vec<_>>(),
         "rollouts": rollout_report::document(&report.rollouts),
         "rejected": rejections::documents(&report.rejected),
@@ -258,6 +263,25 @@ fn drain_document(drain: &DrainReport, kubectl: &ConnectionFlags) -> Value {
     })
 }
 
+fn availability_document(workload: &Availability, report: &WhatIfReport) -> Value {
+    let ready = &workload.ready;
+    let steps = ready.steps.iter().map(|(at, count)| json!({"seconds": at.as_secs(), "ready": count}));
+    let is_known = report.checked_verdict().is_some() && !workload.has_unknown_recovery;
+    json!({
+        "namespace": &*workload.workload.key.namespace,
+        "workload": workload.workload.to_string(),
+        "impact": workload.impact().code(),
+        "before": ready.before,
+        "lowest": ready.lowest(),
+        "secondsAtLowest": ready.time_at_lowest().map(|time| time.as_secs()),
+        "after": ready.after(),
+        "losesMajority": workload.loses_majority(),
+        "certain": is_known && workload.in_other_runs.is_none(),
+        "impactInOtherRuns": workload.in_other_runs.map(|impact| impact.code()),
+        "steps": steps.collect::<Vec<_>>(),
+    })
+}
+
 fn effect_document(effect: &PodEffect) -> Value {
     json!({
         "pod": effect.pod.to_string(),
@@ -268,6 +292,7 @@ fn effect_document(effect: &PodEffect) -> Value {
         "to": effect.to.as_deref(),
         "cause": effect.cause.as_ref().map(|cause| json!({"code": cause.code(), "message": cause.to_string()})),
         "schedulerMessage": effect.message,
+        "reason": effect.setback.map(text::setback_message),
         "inRollout": effect.is_in_rollout,
     })
 }

@@ -3,55 +3,14 @@
 use schedscope_analysis::explain::report::TextFormat;
 use schedscope_analysis::explain::{counted, first_and_more};
 use schedscope_analysis::rollout::{Hold, PendingPods, Replicas, Rollout, RolloutState, Stall};
-use schedscope_analysis::whatif::Verdict;
 use schedscope_tui::widgets::text::clean;
 use serde_json::{Value, json};
 
 use crate::cli::output::rejections;
 use crate::cli::output::tables::{markdown, table};
 
-/// Maximum number of workloads or pods that a sentence names.
+/// Maximum number of pods that a sentence names.
 const MAX_NAMED: usize = 3;
-
-/// Returns the verdict and its reason, which is not sanitized, or `None` if no workload has changed.
-pub(super) fn verdict(rollouts: &[Rollout]) -> Option<(Verdict, String)> {
-    let names = |matches: fn(&Rollout) -> bool| {
-        let matching: Vec<_> = rollouts.iter().filter(|it| matches(it)).map(|it| &it.workload).collect();
-        (matching.len(), first_and_more(matching.into_iter(), MAX_NAMED))
-    };
-    let total = counted(rollouts.len(), "workload");
-    let failing: Vec<&Rollout> = rollouts.iter().filter(|it| it.fails()).collect();
-    let (n_unknown, unknown) = names(|it| it.state == RolloutState::Unknown);
-    let (n_held, held) = names(|it| matches!(it.state, RolloutState::Held(_)));
-    Some(match (failing.as_slice(), rollouts) {
-        (_, []) => return None,
-        ([only], _) => (Verdict::Stalls, format!("{} {}", only.workload, failure(only))),
-        ([_, ..], _) => (
-            Verdict::Stalls,
-            format!("{} of {total} do not roll out: {}", failing.len(), names(Rollout::fails).1),
-        ),
-        _ if n_unknown > 0 => {
-            (Verdict::Unknown, format!("the pods of {unknown} are for a scheduler that is not simulated"))
-        }
-        _ if n_held > 0 => (
-            Verdict::RollsOut,
-            format!("no rollout stalls, but the spec of {held} holds back some or all of its pods"),
-        ),
-        (_, [only]) => (Verdict::RollsOut, format!("{} finishes", only.workload)),
-        _ => (Verdict::RollsOut, format!("all {total} finish")),
-    })
-}
-
-/// Describes where a rollout fails, as the predicate of a sentence.
-fn failure(rollout: &Rollout) -> String {
-    let Replicas { desired, updated_available, .. } = rollout.replicas;
-    match rollout.exceeded_deadline.filter(|_| rollout.is_finished()) {
-        Some(deadline) => {
-            format!("exceeds its progress deadline of {}s before it finishes", deadline.as_secs())
-        }
-        None => format!("stops at {updated_available} of {} updated and available", counted(desired, "pod")),
-    }
-}
 
 /// Formats a table of all rollouts, followed by the reasons for those that do not simply finish.
 pub(super) fn render(rollouts: &[Rollout], format: TextFormat) -> String {

@@ -20,6 +20,7 @@ use crate::controllers::event_log::EventMessage;
 use crate::controllers::pod_replacement::is_controlled_by;
 use crate::store::SandboxApi;
 use crate::store::eviction::{counts_as_ready, covering, covers};
+use crate::store::node_state::has_lost_node;
 
 const NAME: &str = "disruption-controller";
 
@@ -228,10 +229,12 @@ impl BudgetEstimator {
     }
 }
 
-/// Returns the status that the cluster reported, or computes one if there is none or a workload has been edited.
+/// Returns the status that the cluster reported, or computes one if there is none or an edit has outdated it.
 fn initial_status(cx: &ControllerContext<'_>, budget: &PodDisruptionBudget) -> PodDisruptionBudgetStatus {
-    let is_edited = covered(cx.api, budget)
-        .any(|pod| cx.workloads.controller_of(&pod.metadata).is_some_and(|owner| owner.is_simulated));
+    let is_edited = covered(cx.api, budget).any(|pod| {
+        has_lost_node(pod)
+            || cx.workloads.controller_of(&pod.metadata).is_some_and(|owner| owner.is_simulated)
+    });
     if budget.status != PodDisruptionBudgetStatus::default() && !is_edited {
         return budget.status.clone();
     }

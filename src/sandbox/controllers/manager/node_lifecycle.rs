@@ -18,12 +18,12 @@ use super::pods::{changed_pod, is_active, set_condition, set_disruption_target};
 use super::settings::ControllerKind;
 use crate::controllers::context::{Controller, ControllerContext, Item};
 use crate::controllers::event_log::EventMessage;
-use crate::controllers::pod_replacement::{EvictionOutcome, eviction_outcome};
 use crate::controllers::timers::Timer;
 use crate::edit::cluster::pods_on;
 use crate::edit::kubectl::UNSCHEDULABLE_TAINT;
-use crate::store::ApiError;
 use crate::store::admission::{DEFAULT_TOLERATION_SECONDS, NOT_READY_TAINT, UNREACHABLE_TAINT};
+use crate::store::eviction::counts_as_ready;
+use crate::store::node_state::NODE_NOT_READY;
 
 const NAME: &str = "node-lifecycle-controller";
 const EVICTION: &str = "taint-eviction-controller";
@@ -127,7 +127,7 @@ fn sync_taints(cx: &mut ControllerContext<'_>, name: &Str) {
 }
 
 /// Marks a node as unreachable after its grace period expired without a heartbeat.
-fn mark_unreachable(cx: &mut ControllerContext<'_>, name: &Str) {
+pub(crate) fn mark_unreachable(cx: &mut ControllerContext<'_>, name: &Str) {
     let Some(old) = cx.api.objects().node(name).cloned() else { return };
     let mut node = Node::clone(&old);
     for type_ in REPORTED_BY_KUBELET {
@@ -145,15 +145,19 @@ fn mark_unreachable(cx: &mut ControllerContext<'_>, name: &Str) {
     let event =
         EventMessage::warning("NodeNotReady", "its kubelet has stopped posting node status").repeatable();
     cx.log_node_event(NAME, name, event);
-    for pod in cx.pods_on(name) {
+    for pod in pods_on(cx.api, name) {
+        // A prediction needs the reason to tell which pods are ready again when the node returns.
+        if !cx.has_manager && !counts_as_ready(cx.api, &pod) {
+            continue;
+        }
         let mut not_ready = Pod::clone(&pod);
-        set_condition(&mut not_ready, "Ready", false, "NodeNotReady", cx.now);
+        set_condition(&mut not_ready, "Ready", false, NODE_NOT_READY, cx.now);
         cx.update_pod(&pod, not_ready);
     }
 }
 
 /// Marks a node as ready after its heartbeats resume.
-pub(super) fn mark_ready(cx: &mut ControllerContext<'_>, name: &Str) {
+pub(crate) fn mark_ready(cx: &mut ControllerContext<'_>, name: &Str) {
     let Some(old) = cx.api.objects().node(name).cloned() else { return };
     let mut node = Node::clone(&old);
     for condition in &mut node.status.conditions {
@@ -186,31 +190,13 @@ impl NodeLifecycleController {
         let pod = cx.pod(key).filter(|pod| pod.is_assigned() && is_active(pod));
         let node = pod.as_ref().and_then(|pod| cx.api.objects().node(&pod.spec.node_name).cloned());
         let (Some(pod), Some(node)) = (pod, node) else { return self.cancel(cx, key) };
-        let mut min_seconds: Option<i64> = None;
-        for taint in node.spec.taints.iter().filter(|taint| taint.effect == TaintEffect::NoExecute) {
-            // The first matching toleration applies.
-            let mut tolerations = pod.spec.tolerations.iter();
-            let Some(seconds) = tolerations
-                .find(|it| tolerates(it, &taint.key, &taint.value, &taint.effect, false))
-                .map(|toleration| toleration.toleration_seconds)
-                // A loaded pod may lack the tolerations that admission gives every pod.
-                .or_else(|| {
-                    matches!(&*taint.key, NOT_READY_TAINT | UNREACHABLE_TAINT)
-                        .then_some(Some(DEFAULT_TOLERATION_SECONDS))
-                })
-            else {
-                self.cancel(cx, key);
-                return evict(cx, &pod, &node, 0);
-            };
-            min_seconds = [min_seconds, seconds].into_iter().flatten().min();
-        }
-        let Some(seconds) = min_seconds else { return self.cancel(cx, key) };
-        if seconds <= 0 {
+        let Some(time) = toleration_time(&pod, &node) else { return self.cancel(cx, key) };
+        if time.is_zero() {
             self.cancel(cx, key);
             evict(cx, &pod, &node, 0);
         } else if !self.since.contains_key(key) {
             self.since.insert(key.clone(), cx.now);
-            cx.timers.set(Timer::Evict(key.clone()), cx.now + Duration::from_secs(seconds.unsigned_abs()));
+            cx.timers.set(Timer::Evict(key.clone()), cx.now + time);
         }
     }
 
@@ -230,31 +216,24 @@ impl NodeLifecycleController {
     }
 }
 
-/// Evicts at once the pods that a node's NoExecute taints would evict eventually. This stands in for the controller
-/// in a prediction.
-pub(crate) fn evict_intolerant(cx: &mut ControllerContext<'_>, node: &Str) -> Result<(), ApiError> {
-    let mut taints = cx.api.objects().node(node).map(|node| node.spec.taints.clone()).unwrap_or_default();
-    taints.retain(|taint| taint.effect == TaintEffect::NoExecute);
-    let is_unreachable = taints.iter().any(|taint| &*taint.key == UNREACHABLE_TAINT);
-    for pod in pods_on(cx.api, node).iter().filter(|pod| is_active(pod)) {
-        let is_tolerated = |taint: &Taint| {
-            let mut tolerations = pod.spec.tolerations.iter();
-            let toleration =
-                tolerations.find(|it| tolerates(it, &taint.key, &taint.value, &taint.effect, false));
-            toleration.is_some_and(|it| it.toleration_seconds.is_none())
-        };
-        if taints.iter().all(is_tolerated)
-            || is_unreachable && eviction_outcome(pod) == EvictionOutcome::NodeBound
-        {
-            continue;
+/// Returns how long a pod tolerates the NoExecute taints of a node, or `None` if it does so indefinitely.
+pub(crate) fn toleration_time(pod: &Pod, node: &Node) -> Option<Duration> {
+    let seconds = |taint: &Taint| {
+        let mut tolerations = pod.spec.tolerations.iter();
+        match tolerations.find(|it| tolerates(it, &taint.key, &taint.value, &taint.effect, false)) {
+            Some(toleration) => toleration.toleration_seconds,
+            // A loaded pod may lack the tolerations that admission gives every pod.
+            None if matches!(&*taint.key, NOT_READY_TAINT | UNREACHABLE_TAINT) => {
+                Some(DEFAULT_TOLERATION_SECONDS)
+            }
+            None => Some(0),
         }
-        cx.replace_on_deletion(pod);
-        cx.api.delete_pod(&pod.key(), cx.now)?;
-    }
-    Ok(())
+    };
+    let taints = node.spec.taints.iter().filter(|taint| taint.effect == TaintEffect::NoExecute);
+    taints.filter_map(seconds).min().map(|seconds| Duration::from_secs(seconds.max(0).unsigned_abs()))
 }
 
-fn evict(cx: &mut ControllerContext<'_>, pod: &Pod, node: &Node, waited: u64) {
+pub(crate) fn evict(cx: &mut ControllerContext<'_>, pod: &Pod, node: &Node, waited: u64) {
     let key = pod.key();
     let mut marked = Pod::clone(pod);
     let message = "Taint manager: deleting due to NoExecute taint";

@@ -7,10 +7,6 @@ use schedscope_scheduler::plugins::names;
 use crate::panes::Cx;
 use crate::theme::Role;
 
-/// The fill levels. A full block would merge with the cell above it.
-const LEVELS: [&str; 7] = ["▁", "▂", "▃", "▄", "▅", "▆", "▇"];
-const ASCII_LEVELS: [&str; 10] = ["0", "1", "2", "3", "4", "5", "6", "7", "8", "9"];
-
 /// How a class of nodes is drawn.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Sign {
@@ -105,7 +101,7 @@ impl Sign {
     /// Returns the glyph and its style. `level` is a percentage, which only the level signs show.
     pub(super) fn draw(self, level: u8, cx: &Cx<'_>) -> (&'static str, Style) {
         let (unicode, ascii, role) = self.look();
-        let levels = levels(cx);
+        let levels = cx.glyphs.levels();
         let filled = levels[(usize::from(level) * levels.len() / 100).min(levels.len() - 1)];
         match self {
             Self::Load => (filled, cx.theme.load(level)),
@@ -116,12 +112,8 @@ impl Sign {
 
     /// Returns what stands for the sign in a legend: its glyph, or all of its levels.
     pub(super) fn key(self, cx: &Cx<'_>) -> Vec<(&'static str, Style)> {
-        let n = if self.is_level() { levels(cx).len() } else { 1 };
+        let n = if self.is_level() { cx.glyphs.levels().len() } else { 1 };
         let level = |step: usize| u8::try_from(step * 100 / (n - 1).max(1)).unwrap_or(100);
         (0..n).map(|step| self.draw(level(step), cx)).collect()
     }
-}
-
-const fn levels(cx: &Cx<'_>) -> &'static [&'static str] {
-    if cx.glyphs.is_ascii { &ASCII_LEVELS } else { &LEVELS }
 }

@@ -1,0 +1,154 @@
+//! The ready replicas of a workload over simulated time, and what they mean for its users.
+
+use schedscope_api::Duration;
+
+use crate::causes::WorkloadName;
+
+/// The longest downtime that counts as a restart: twice the default termination grace period.
+const MAX_BRIEF_DOWNTIME: Duration = Duration::from_secs(60);
+/// The smallest number of members with which a quorum survives the loss of one.
+const MIN_QUORUM_MEMBERS: usize = 3;
+
+/// What a change does to a workload. The variants are ordered by severity, worst first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Impact {
+    /// It has no ready pod until someone acts.
+    Down,
+    /// It has no ready pod for more than a minute, and then recovers.
+    Downtime,
+    /// It has fewer ready pods until someone acts.
+    Degraded,
+    /// Its recovery is up to a controller or a scheduler that is not simulated.
+    Unknown,
+    /// It has no ready pod while its pods restart.
+    BriefDowntime,
+    /// It has no ready pod, with or without the change.
+    AlreadyDown,
+    /// It keeps a ready pod, and regains the others.
+    Serving,
+}
+
+impl Impact {
+    /// Returns the stable name in JSON output.
+    pub const fn code(self) -> &'static str {
+        match self {
+            Self::Down => "down",
+            Self::Downtime => "downtime",
+            Self::Degraded => "degraded",
+            Self::Unknown => "unknown",
+            Self::BriefDowntime => "briefDowntime",
+            Self::AlreadyDown => "alreadyDown",
+            Self::Serving => "serving",
+        }
+    }
+}
+
+/// A number of ready pods over time. The time that containers take to start is not known, and not included.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ReadyCount {
+    /// The number before the change.
+    pub before: usize,
+    /// Each later number, with the time since the change in whole seconds. Several may have the same time.
+    pub steps: Vec<(Duration, usize)>,
+}
+
+impl ReadyCount {
+    /// Returns the number once nothing changes any more.
+    pub fn after(&self) -> usize {
+        self.steps.last().map_or(self.before, |(_, count)| *count)
+    }
+
+    /// Returns the lowest number at any time.
+    pub fn lowest(&self) -> usize {
+        self.steps.iter().map(|(_, count)| *count).fold(self.before, usize::min)
+    }
+
+    /// Whether there are ready pods at first, and none at some time.
+    pub fn drops_to_zero(&self) -> bool {
+        self.before > 0 && self.lowest() == 0
+    }
+
+    /// Returns the total time at the lowest number after the first step, or `None` if that number lasts.
+    pub fn time_at_lowest(&self) -> Option<Duration> {
+        let lowest = self.lowest();
+        let periods = self.steps.iter().zip(self.steps.iter().skip(1));
+        let lengths =
+            periods.filter(|(from, _)| from.1 == lowest).map(|(from, to)| to.0.saturating_sub(from.0));
+        (self.after() > lowest).then(|| lengths.sum())
+    }
+
+    /// Returns the lowest number in a period, including its ends.
+    pub fn lowest_between(&self, from: Duration, to: Duration) -> usize {
+        let (earlier, later) = self.steps.split_at(self.steps.partition_point(|(at, _)| *at < from));
+        let initial = earlier.last().map_or(self.before, |(_, count)| *count);
+        later.iter().take_while(|(at, _)| *at <= to).map(|(_, count)| *count).fold(initial, usize::min)
+    }
+}
+
+/// The availability of a workload that loses a pod because of a change.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Availability {
+    /// The controller that owns the replicas, or a pod without one.
+    pub workload: WorkloadName,
+    /// Its pods that are ready, are not terminating, and whose node is not down.
+    pub ready: ReadyCount,
+    /// The number of ready pods at which it has recovered: as many as before, unless it is meant to shrink.
+    pub required: usize,
+    /// Whether a replacement is up to a controller or a scheduler that is not simulated.
+    pub has_unknown_recovery: bool,
+    /// The worst impact in the runs that end with another number, or differ in whether it drops to zero.
+    pub in_other_runs: Option<Impact>,
+}
+
+impl Availability {
+    /// Classifies the ready pods over time.
+    pub fn impact(&self) -> Impact {
+        let (ready, after) = (&self.ready, self.ready.after());
+        if self.has_unknown_recovery {
+            Impact::Unknown
+        } else if after == 0 {
+            if self.required == 0 { Impact::AlreadyDown } else { Impact::Down }
+        } else if ready.drops_to_zero() && ready.time_at_lowest() > Some(MAX_BRIEF_DOWNTIME) {
+            Impact::Downtime
+        } else if after < self.required {
+            Impact::Degraded
+        } else if ready.drops_to_zero() {
+            Impact::BriefDowntime
+        } else {
+            Impact::Serving
+        }
+    }
+
+    /// Whether a StatefulSet keeps some of its ready pods, but not the majority.
+    pub fn loses_majority(&self) -> bool {
+        &*self.workload.kind == "StatefulSet"
+            && self.required >= MIN_QUORUM_MEMBERS
+            && (1..=self.required / 2).contains(&self.ready.lowest())
+    }
+
+    /// Returns the availability of the same workload in a run that does not touch it.
+    fn unaffected(&self) -> Self {
+        let ready = ReadyCount { before: self.ready.before, steps: Vec::new() };
+        Self { ready, has_unknown_recovery: false, in_other_runs: None, ..self.clone() }
+    }
+}
+
+/// Records in the workloads of the `reported` run how all `runs` differ from it, and sorts them by impact and name.
+/// Each run must be sorted by name.
+pub(super) fn compare_runs(reported: &mut Vec<Availability>, runs: &[Vec<Availability>]) {
+    let position =
+        |run: &[Availability], of: &Availability| run.binary_search_by(|it| it.workload.cmp(&of.workload));
+    for other in runs.iter().flatten().filter(|it| it.impact() < Impact::AlreadyDown) {
+        if let Err(at) = position(reported, other) {
+            reported.insert(at, other.unaffected());
+        }
+    }
+    let outcome = |it: &Availability| (it.ready.after(), it.ready.drops_to_zero());
+    for workload in reported.iter_mut() {
+        let unaffected = workload.unaffected();
+        let others = runs.iter().map(|run| position(run, workload).map_or(&unaffected, |at| &run[at]));
+        let worst = others.filter(|it| outcome(it) != outcome(workload)).map(Availability::impact).min();
+        workload.in_other_runs = worst;
+    }
+    reported.sort_by_cached_key(Availability::impact);
+}

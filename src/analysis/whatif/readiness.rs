@@ -1,0 +1,92 @@
+//! Records when pods start and stop serving during a run.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use schedscope_api::objects::Pod;
+use schedscope_api::watch::WatchEvent;
+use schedscope_api::{Duration, Object, Str, Time, Uid};
+use schedscope_sandbox::Sandbox;
+use schedscope_sandbox::store::eviction::{counts_as_ready, is_serving};
+
+use super::availability::ReadyCount;
+use crate::causes::{ClusterState, WorkloadName};
+
+/// For each workload, whether one of its pods serves from a given time on. An entry may repeat a pod's state.
+#[derive(Default)]
+pub(super) struct ReadinessLog(BTreeMap<WorkloadName, Vec<(Time, Uid, bool)>>);
+
+impl ReadinessLog {
+    /// Processes one of the sandbox's latest watch events.
+    pub fn observe(&mut self, sandbox: &Sandbox, event: &WatchEvent) {
+        let Object::Pod(pod) = event.object() else { return };
+        if !pod.is_assigned() {
+            return;
+        }
+        // Between its binding and its first status, a pod has no condition that shows that it has not started.
+        let current = sandbox.api().objects().pods.get(&pod.key()).filter(|it| it.uid() == pod.uid());
+        let has_started = current.is_none_or(|it| counts_as_ready(sandbox.api(), it));
+        let exists = !matches!(event, WatchEvent::Deleted(_));
+        self.record(sandbox, pod, exists && has_started && serves(sandbox, pod));
+    }
+
+    /// Records that a node has just failed or returned, which the status of its pods shows only later.
+    pub fn observe_node(&mut self, sandbox: &Sandbox, node: &Str, is_up: bool) {
+        for pod in sandbox.api().objects().pods.on_node(node) {
+            self.record(sandbox, pod, is_up && serves(sandbox, pod));
+        }
+    }
+
+    fn record(&mut self, sandbox: &Sandbox, pod: &Pod, is_serving: bool) {
+        let workload = ClusterState::of(sandbox).replica_owner(pod);
+        self.0.entry(workload).or_default().push((sandbox.now(), pod.uid().clone(), is_serving));
+    }
+
+    /// Counts the pods of a workload, of which those in `serving` served at the time `start`.
+    pub fn count(&self, workload: &WorkloadName, serving: &BTreeSet<Uid>, start: Time) -> ReadyCount {
+        let mut count = ReadyCount { before: serving.len(), steps: Vec::new() };
+        let mut serving: BTreeSet<&Uid> = serving.iter().collect();
+        for (at, pod, is_serving) in self.0.get(workload).into_iter().flatten() {
+            let has_changed = if *is_serving { serving.insert(pod) } else { serving.remove(pod) };
+            if has_changed {
+                count.steps.push((whole_seconds(at.saturating_since(start)), serving.len()));
+            }
+        }
+        count
+    }
+}
+
+/// Rounds away the ticks with which a sandbox orders simultaneous events.
+pub(super) fn whole_seconds(duration: Duration) -> Duration {
+    Duration::from_secs(duration.saturating_add(Duration::from_millis(500)).as_secs())
+}
+
+/// Returns the serving pods of each of these workloads. It reads each of their namespaces once.
+pub(super) fn serving_pods<'a>(
+    sandbox: &Sandbox,
+    workloads: impl Iterator<Item = &'a WorkloadName>,
+) -> BTreeMap<&'a WorkloadName, BTreeSet<Uid>> {
+    let mut serving: BTreeMap<_, _> = workloads.map(|workload| (workload, BTreeSet::new())).collect();
+    let namespaces: BTreeSet<&Str> = serving.keys().map(|workload| &workload.key.namespace).collect();
+    for namespace in namespaces {
+        let pods: Vec<&Arc<Pod>> = sandbox.api().objects().pods_in(namespace).collect();
+        for replicas in pods.chunk_by(|a, b| are_siblings(a, b)) {
+            if let Some(found) = serving.get_mut(&ClusterState::of(sandbox).replica_owner(replicas[0])) {
+                found.extend(replicas.iter().filter(|pod| serves(sandbox, pod)).map(|pod| pod.uid().clone()));
+            }
+        }
+    }
+    serving
+}
+
+/// A pod that the simulation binds stays in the phase Pending, so the phase counts only for a pod of the input.
+fn serves(sandbox: &Sandbox, pod: &Pod) -> bool {
+    is_serving(sandbox.api(), pod)
+        && (pod.status.phase != "Pending" || sandbox.inventory().pending_pod(pod).is_none())
+}
+
+fn are_siblings(a: &Pod, b: &Pod) -> bool {
+    a.metadata
+        .controller()
+        .is_some_and(|owner| owner.kind != "Node" && b.metadata.controller() == Some(owner))
+}

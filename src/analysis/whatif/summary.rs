@@ -1,0 +1,216 @@
+//! The first line of a what-if report. It is not sanitized.
+
+use schedscope_api::inventory::Coverage;
+use schedscope_api::time::format_age;
+
+use super::availability::{Availability, Impact};
+use super::drain::{DrainNote, DrainReport};
+use super::effect::PodOutcome;
+use super::report::{Verdict, WhatIfReport};
+use super::runs::{Chance, Runs};
+use super::text::{MAX_NAMES, heading, pods_that};
+use crate::explain::{counted, first_and_more, listed};
+use crate::rollout::{Replicas, Rollout, RolloutState};
+
+/// Returns the first line of a report: the verdict in capitals and the reason for it.
+pub fn summary(report: &WhatIfReport) -> String {
+    let verdict = report.simulated_verdict();
+    let mut reasons = workload_clauses(&report.workloads);
+    if let Some(rollouts) = rollout_clause(&report.rollouts, verdict) {
+        reasons.insert(if verdict == Verdict::Stalls { 0 } else { reasons.len() }, rollouts);
+    }
+    let mut sentences = match &report.drain {
+        Some(drain) if verdict == Verdict::Blocked => {
+            let mut sentences = blocked_sentences(report, drain);
+            reasons.insert(0, sentences.remove(0));
+            sentences
+        }
+        _ => vec![listed(&clauses(report), usize::MAX)],
+    };
+    sentences.insert(0, reasons.join("; "));
+    sentences.retain(|sentence| !sentence.is_empty());
+    if sentences.is_empty() {
+        let is_empty_drain = report.drain.as_ref().is_some_and(|drain| drain.n_evictions == 0);
+        sentences
+            .push(if is_empty_drain { "no pod has to be evicted" } else { "no pod is affected" }.to_owned());
+    }
+    if report.checked_verdict().is_none() {
+        sentences[0].insert_str(0, "the simulation is incomplete. In it, ");
+    }
+    if let Some(drain) = &report.drain {
+        let side_effects = [
+            (DrainNote::EmptyDir, "loses its emptyDir data", "lose their emptyDir data"),
+            (DrainNote::HostPath, "leaves its hostPath data behind", "leave their hostPath data behind"),
+        ];
+        for (note, one, several) in side_effects {
+            let pods = drain.notes.get(&note).filter(|_| report.verdict().is_positive());
+            sentences.extend(pods.map(|pods| pods_that(pods.len(), one, several)));
+        }
+        sentences.extend(drain.absent_budgets.as_ref().map(|coverage| match coverage {
+            Coverage::Listed => "The cluster has no PodDisruptionBudgets".to_owned(),
+            _ => "The input has no PodDisruptionBudgets, so none was checked".to_owned(),
+        }));
+    }
+    verdict_line(report, &sentences.join(". "))
+}
+
+/// Returns `VERDICT: reason.`, and states how many runs have the verdict unless all do.
+fn verdict_line(report: &WhatIfReport, reason: &str) -> String {
+    let word = match report.verdict() {
+        Verdict::Blocked => "BLOCKED",
+        Verdict::Unsafe => "UNSAFE",
+        Verdict::Stalls => "STALLS",
+        Verdict::Downtime => "DOWNTIME",
+        Verdict::Degraded => "DEGRADED",
+        Verdict::BriefDowntime if report.drain.is_none() && !report.rollouts.is_empty() => {
+            "ROLLS OUT WITH BRIEF DOWNTIME"
+        }
+        Verdict::BriefDowntime => "BRIEF DOWNTIME",
+        Verdict::Unknown => "UNKNOWN",
+        Verdict::NoEffect => "NO EFFECT",
+        Verdict::RollsOut => "ROLLS OUT",
+        Verdict::Safe => "SAFE",
+    };
+    let Runs { total, n_worst, depends_on, .. } = report.runs;
+    let depends_on = depends_on.filter(|_| report.verdict() == report.simulated_verdict());
+    let Some(chance) = depends_on else { return format!("{word}: {reason}.") };
+    let factor = match chance {
+        Chance::Order => "the order in which pods are evicted and scheduled, or on ties between nodes",
+        Chance::StopTime => "how fast pods stop",
+        Chance::StartTime => "how fast pods start",
+        Chance::ControllerDelay => "whether a waiting pod is scheduled before a deleted one is recreated",
+    };
+    format!("{word} in {n_worst} of {total} runs: it depends on {factor}. In such a run, {reason}.")
+}
+
+/// Returns one clause for each way in which workloads do not simply keep serving, worst first.
+fn workload_clauses(workloads: &[Availability]) -> Vec<String> {
+    let mut clauses = Vec::new();
+    let mut add = |matches: fn(&Availability) -> bool, predicate: fn(&[&Availability]) -> String| {
+        let group: Vec<&Availability> = workloads.iter().filter(|it| matches(it)).collect();
+        let name = |it: &&Availability| format!("{} in {}", it.workload, it.workload.key.namespace);
+        if !group.is_empty() {
+            let names: Vec<String> = group.iter().map(name).collect();
+            clauses.push(format!("{} {}", listed(&names, MAX_NAMES), predicate(&group)));
+        }
+    };
+    add(
+        |it| it.impact() == Impact::Down,
+        |group| format!("{} down until someone acts", verb(group, "is", "are")),
+    );
+    add(
+        |it| it.ready.drops_to_zero() && !matches!(it.impact(), Impact::Down | Impact::AlreadyDown),
+        downtime,
+    );
+    add(|it| !it.has_unknown_recovery && (1..it.required).contains(&it.ready.after()), degradation);
+    add(Availability::loses_majority, |group| format!("may lose {} quorum", verb(group, "its", "their")));
+    add(
+        |it| it.impact() == Impact::AlreadyDown,
+        |group| format!("{} no ready pod with or without the change", verb(group, "has", "have")),
+    );
+    clauses
+}
+
+const fn verb(group: &[&Availability], one: &'static str, several: &'static str) -> &'static str {
+    if group.len() == 1 { one } else { several }
+}
+
+fn downtime(group: &[&Availability]) -> String {
+    let has = verb(group, "has", "have");
+    let times = || group.iter().map(|it| it.ready.time_at_lowest());
+    match times().max().flatten().filter(|time| !time.is_zero()) {
+        None => format!("{has} no ready pod until a replacement has started"),
+        Some(longest) => {
+            let bound = if times().all(|time| time == Some(longest)) { "" } else { "up to " };
+            format!("{has} no ready pod for {bound}{} plus startup time", format_age(longest))
+        }
+    }
+}
+
+fn degradation(group: &[&Availability]) -> String {
+    let is_interrupted = group.iter().any(|it| it.ready.drops_to_zero());
+    let serves = if is_interrupted {
+        verb(group, "is left", "are left")
+    } else {
+        verb(group, "keeps serving", "keep serving")
+    };
+    match group {
+        [only] => format!("{serves} with {} of {} replicas", only.ready.after(), only.required),
+        _ => format!("{serves} with fewer replicas"),
+    }
+}
+
+/// Returns whether the rollouts finish, or `None` if there are none, or that is beside the point of the verdict.
+fn rollout_clause(rollouts: &[Rollout], verdict: Verdict) -> Option<String> {
+    let names = |matches: fn(&Rollout) -> bool| {
+        let matching: Vec<_> = rollouts.iter().filter(|it| matches(it)).map(|it| &it.workload).collect();
+        (!matching.is_empty()).then(|| first_and_more(matching.into_iter(), MAX_NAMES))
+    };
+    let total = counted(rollouts.len(), "workload");
+    let subject = if matches!(verdict, Verdict::Stalls | Verdict::RollsOut) { "" } else { "the rollout of " };
+    let failing: Vec<&Rollout> = rollouts.iter().filter(|it| it.fails()).collect();
+    if let [only] = failing.as_slice() {
+        Some(format!("{subject}{} {}", only.workload, failure(only)))
+    } else if let Some(names) = names(Rollout::fails) {
+        Some(format!("{} of {total} do not roll out: {names}", failing.len()))
+    } else if let Some(names) = names(|it| it.state == RolloutState::Unknown) {
+        Some(format!("the pods of {names} are for a scheduler that is not simulated"))
+    } else if rollouts.is_empty() || verdict < Verdict::Downtime {
+        None
+    } else if let Some(names) = names(|it| matches!(it.state, RolloutState::Held(_))) {
+        Some(format!("no rollout stalls, but the spec of {names} holds back some or all of its pods"))
+    } else if let [only] = rollouts {
+        Some(format!("{subject}{} finishes", only.workload))
+    } else {
+        Some(format!("all {total} finish"))
+    }
+}
+
+/// Describes where a rollout fails, as the predicate of a sentence.
+fn failure(rollout: &Rollout) -> String {
+    let Replicas { desired, updated_available, .. } = rollout.replicas;
+    match rollout.exceeded_deadline.filter(|_| rollout.is_finished()) {
+        Some(deadline) => {
+            format!("exceeds its progress deadline of {}s before it finishes", deadline.as_secs())
+        }
+        None => format!("stops at {updated_available} of {} updated and available", counted(desired, "pod")),
+    }
+}
+
+fn blocked_sentences(report: &WhatIfReport, drain: &DrainReport) -> Vec<String> {
+    let (n_blocked, total) = (report.count(PodOutcome::Blocked), drain.n_evictions);
+    let by_budgets = drain.blocked.iter().filter(|group| !group.blocker.budgets().is_empty());
+    let n_refused: usize = by_budgets.map(|group| group.pods.len()).sum();
+    let part = |n: usize, one: &str, several: &str| {
+        (n > 0)
+            .then(|| format!("{n} of {} {}", counted(total, "eviction"), if n == 1 { one } else { several }))
+    };
+    let parts = [
+        part(n_refused, "is refused by a PodDisruptionBudget", "are refused by a PodDisruptionBudget"),
+        part(n_blocked.saturating_sub(n_refused), "never finishes", "never finish"),
+    ];
+    let mut sentences = vec![listed(&parts.into_iter().flatten().collect::<Vec<_>>(), MAX_NAMES)];
+    let others = clauses(report);
+    match report.count(PodOutcome::Moved) {
+        1 if n_blocked + 1 == total && others.len() == 1 => {
+            sentences.push("The other pod is rescheduled".to_owned())
+        }
+        n @ 2.. if n_blocked + n == total && others.len() == 1 => {
+            sentences.push(format!("The other {n} pods are rescheduled"));
+        }
+        _ if others.is_empty() => {}
+        _ => sentences.push(listed(&others, usize::MAX)),
+    }
+    sentences
+}
+
+/// Returns one clause per outcome that occurs, worst first. The blocked pods are not included.
+fn clauses(report: &WhatIfReport) -> Vec<String> {
+    let mut outcomes: Vec<PodOutcome> = report.pods.iter().map(|effect| effect.outcome).collect();
+    outcomes.dedup();
+    outcomes.retain(|outcome| !matches!(outcome, PodOutcome::Blocked | PodOutcome::Rejected));
+    let n_rejected: usize = report.other_rejections().map(|rejection| rejection.count).sum();
+    let counts = outcomes.into_iter().map(|outcome| (outcome, report.count(outcome)));
+    let counts = std::iter::once((PodOutcome::Rejected, n_rejected)).chain(counts);
+    counts.filter(|(_, n)| *n > 0).map(|(outcome, n)| heading(outcome, n)).collect()
+}
