@@ -7,12 +7,15 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use crate::control_plane::Component;
 use crate::objects::{ObjectMeta, Pod};
 use crate::reported::Reported;
 use crate::startup::StartupError;
+use crate::webhooks::PodWebhook;
 use crate::workloads::WorkloadKind;
 use crate::{
-    ClusterVersion, KubernetesVersion, NamespacedName, ObjectStore, SelectedVersion, Str, Time, VersionSource,
+    ClusterVersion, Duration, KubernetesVersion, NamespacedName, ObjectStore, SelectedVersion, Str, Time,
+    VersionSource,
 };
 
 /// How much of a kind an input contains.
@@ -30,6 +33,27 @@ pub enum Coverage {
     Forbidden,
     /// Listing the kind failed for another reason, or has not finished.
     Unavailable,
+}
+
+impl Coverage {
+    /// Whether the input has all objects of the kind in a namespace.
+    pub fn is_complete_in(&self, namespace: &str) -> bool {
+        match self {
+            Self::Namespaces(listed) => listed.contains(namespace),
+            other => *other == Self::Listed,
+        }
+    }
+}
+
+/// The Lease of the leader of a component.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Lease {
+    /// `spec.renewTime`.
+    pub renewed: Time,
+    /// `spec.leaseDurationSeconds`.
+    pub duration: Duration,
+    /// The time from the renewal until the input was captured.
+    pub age: Duration,
 }
 
 /// The latest `FailedScheduling` Event of a pod.
@@ -123,11 +147,22 @@ pub struct WorkloadWithoutPods {
     pub found: usize,
 }
 
-/// A workload whose status is older than its spec, or that has neither a status nor pods.
+/// What the controller of a workload has not processed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Unprocessed {
+    /// The workload has neither a status nor pods.
+    Creation,
+    /// Its status is older than its spec.
+    Update,
+    /// Its status counts a pod that no longer exists.
+    PodDeletion,
+}
+
+/// A workload whose status lags behind.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct UnprocessedWorkload {
-    /// Whether the controller has processed an earlier generation.
-    pub has_status: bool,
+    /// What the status does not reflect.
+    pub change: Unprocessed,
     /// The workload's creation time. An object does not record when it was changed, so with a status, this is when
     /// any controller last created a pod, if that is later.
     pub silent_since: Time,
@@ -204,6 +239,10 @@ pub struct Inventory {
     pub terminating_pods: BTreeMap<NamespacedName, Time>,
     /// The workloads whose current generation their controller has not processed, by kind and key.
     pub unprocessed_workloads: BTreeMap<(Str, NamespacedName), UnprocessedWorkload>,
+    /// The Leases of the control plane that the input has.
+    pub leases: BTreeMap<Component, Lease>,
+    /// The webhooks that have to admit new pods, by the kind and name of their configuration.
+    pub pod_webhooks: BTreeMap<(&'static str, Str), Vec<Arc<PodWebhook>>>,
     /// The invalid objects that were not loaded.
     pub skipped_objects: Vec<SkippedObject>,
     /// The kinds of which a list is truncated, damaged or only one page, each with such a file.
@@ -251,6 +290,14 @@ impl Inventory {
         self.unused_settings
             .extend(emulated.map(|version| UnusedSetting::EmulatedVersion { pod: None, version }));
         self.server_version = Some(version);
+    }
+
+    /// Sets when the input was captured, and with that the ages of its Leases.
+    pub(crate) fn set_captured_at(&mut self, time: Option<Time>) {
+        self.captured_at = time;
+        for lease in self.leases.values_mut() {
+            lease.age = time.unwrap_or(lease.renewed).saturating_since(lease.renewed);
+        }
     }
 
     /// Returns the version of the API server, or else that of the newest kubelet.

@@ -35,6 +35,7 @@ pub mod transcript;
 pub mod url;
 pub mod version;
 pub mod watch;
+pub mod webhooks;
 pub mod wildcard;
 pub mod workloads;
 

@@ -7,6 +7,7 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use schedscope_api::control_plane::Halted;
 use schedscope_api::inventory::Inventory;
 use schedscope_api::manifest::{FileOptions, Loaded, Loader, ManifestErrors, Source};
 use schedscope_api::objects::{Node, Pod};
@@ -388,6 +389,18 @@ impl Sandbox {
         self
     }
 
+    /// Stops the work of the components that are down.
+    #[must_use]
+    pub const fn with_halted(mut self, halted: Halted) -> Self {
+        self.api.halted = halted;
+        self
+    }
+
+    /// Returns the work that is not done, because a component is down.
+    pub const fn halted(&self) -> Halted {
+        self.api.halted
+    }
+
     /// Starts the workload controllers that a prediction has started in `other`, so that the two are comparable.
     pub fn resume_controllers_of(&mut self, other: &Self) {
         for key in other.controllers.resumed() {
@@ -483,7 +496,8 @@ impl Sandbox {
 
     /// Whether a step would do anything.
     pub fn can_step(&self) -> bool {
-        self.scheduler.can_schedule() || self.scheduler.has_stepped_binding_cycle()
+        !self.api.halted.scheduling
+            && (self.scheduler.can_schedule() || self.scheduler.has_stepped_binding_cycle())
     }
 
     fn step(&mut self, command: Command) -> bool {
@@ -612,8 +626,8 @@ impl Sandbox {
     /// Whether the sandbox is idle, apart from the periodic flush of unschedulable pods and from calls that hang.
     pub fn is_settled(&self) -> bool {
         let is_hung = self.faults.has_hung_call() && !self.scheduler.has_timed_work();
-        !self.scheduler.can_schedule()
-            && (is_hung || !self.scheduler.has_pending_work())
+        let is_idle = !self.scheduler.can_schedule() && (is_hung || !self.scheduler.has_pending_work());
+        (is_idle || self.api.halted.scheduling)
             && self.faults.next_timeout().is_none()
             && self.api.next_timeout().is_none()
             && !self.controllers.has_pending_work()

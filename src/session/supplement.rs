@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use schedscope_api::dump::{ClusterDump, DumpMetadata, Outcome};
-use schedscope_api::inventory::{Coverage, Inventory};
+use schedscope_api::inventory::{Coverage, Inventory, Unprocessed};
 use schedscope_api::manifest::{FileOptions, LoadOptions, Loader, ManifestErrors, Source};
 use schedscope_api::workloads::{ControllerObject, Workload, WorkloadKind};
 use schedscope_api::{Kind, ObjectStore, Time};
@@ -77,12 +77,15 @@ impl Supplement {
         inventory.scheduling_events = read.scheduling_events;
         inventory.failure_events = read.failure_events;
         inventory.reported = read.reported;
+        inventory.leases = read.leases;
         for (key, pod) in read.pending_pods {
             if objects.pods.get(&key).is_some_and(|it| it.status.phase == "Pending") {
                 inventory.pending_pods.entry(key).or_insert(pod);
             }
         }
         inventory.unprocessed_workloads = read.unprocessed_workloads;
+        // The read has only the Pending pods, so it cannot show that one is missing.
+        inventory.unprocessed_workloads.retain(|_, it| it.change != Unprocessed::PodDeletion);
         if inventory.unprocessed_workloads.is_empty() {
             return;
         }
@@ -91,7 +94,8 @@ impl Supplement {
         let age = now.saturating_since(read.captured_at.unwrap_or(now));
         for workload in inventory.unprocessed_workloads.values_mut() {
             // The read had only the Pending pods, and proves no silence after it.
-            let last_sign = last_created.filter(|_| workload.has_status).unwrap_or(Time::ZERO);
+            let last_sign =
+                last_created.filter(|_| workload.change != Unprocessed::Creation).unwrap_or(Time::ZERO);
             workload.silent_since = last_sign.max(workload.silent_since + age);
         }
     }

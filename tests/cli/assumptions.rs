@@ -246,7 +246,7 @@ fn objects_with_the_same_uid_are_identified_by_name() {
 }
 
 #[test]
-fn unready_control_plane_makes_a_drain_unknown_unless_a_tenant_could_have_created_it() {
+fn unready_control_plane_makes_a_drain_unsafe_unless_a_tenant_could_have_created_it() {
     for component in ["kube-scheduler", "kube-controller-manager"] {
         let instance = |namespace: &str, node: &str, ready: &str| {
             let mut instance = pod(HOUR_AGO, "Running");
@@ -260,7 +260,9 @@ fn unready_control_plane_makes_a_drain_unknown_unless_a_tenant_could_have_create
             instance
         };
         let down = later_with(&[instance("kube-system", "n3", "False")]);
-        assert_unknown("drain n1", &down, &format!("no {component} pod is ready"));
+        let (code, report) = what_if("drain n1", &down);
+        let start = format!("UNSAFE: {component} is down");
+        assert!(code == 1 && report["summary"].as_str().unwrap().starts_with(&start), "{report}");
         assert_safe(&later_with(&[
             instance("kube-system", "n3", "False"),
             instance("kube-system", "n2", "True"),
@@ -403,4 +405,47 @@ fn running_pods_without_nodes_get_an_answer() {
     let pods = running_pod("shop", "ReplicationController", NOW).to_string();
     let done = TestDir::with(&[("pods.json", pods.as_str())]).run(&["pending", "-f", "pods.json"]);
     assert!(done.code == 0 && done.stdout.contains("No Pending pods"), "{done:?}");
+}
+
+fn lease(name: &str, namespace: &str, renewed: &str) -> Value {
+    json!({
+        "apiVersion": "coordination.k8s.io/v1", "kind": "Lease", "metadata": {"name": name, "namespace": namespace},
+        "spec": {"leaseDurationSeconds": 15, "renewTime": renewed},
+    })
+}
+
+#[test]
+fn expired_lease_stops_replacements_and_rollouts() {
+    for (name, outcome) in [("kube-scheduler", "pending"), ("kube-controller-manager", "lost")] {
+        let expired = later_with(&[lease(name, "kube-system", HOUR_AGO)]);
+        let (code, report) = what_if("drain n1", &expired);
+        assert_eq!((code, &report["pods"][0]["outcome"]), (1, &json!(outcome)), "{report}");
+        assert!(report["components"][0]["message"].as_str().unwrap().contains("renewed 60m ago"), "{report}");
+        assert_eq!(what_if("add release.yaml", &expired).1["rollouts"][0]["reason"], "controlPlane");
+        assert_safe(&later_with(&[lease(name, "kube-system", NOW), lease(name, "shop", HOUR_AGO)]));
+    }
+}
+
+#[test]
+fn expired_lease_proves_nothing_if_its_component_has_acted_since_or_all_leases_are_as_old() {
+    let [manager, scheduler] =
+        ["kube-controller-manager", "kube-scheduler"].map(|it| lease(it, "kube-system", HOUR_AGO));
+    assert_safe(&later_with(&[manager.clone(), running_pod("shop", "ReplicationController", NOW)]));
+    assert_unknown("drain n1", &later_with(&[manager, scheduler]), "Lease was last renewed 60m ago");
+}
+
+#[test]
+fn new_pod_is_stuck_at_once_if_the_lease_of_the_scheduler_has_expired() {
+    let cluster = later_with(&[lease("kube-scheduler", "kube-system", HOUR_AGO), pod(NOW, "Pending")]);
+    let report =
+        TestDir::with(&[("c.yaml", cluster.as_str())]).json_of(&["fix", "shop/other", "-f", "c.yaml"]);
+    assert_eq!(report["cause"]["code"], "scheduler-down", "{report}");
+}
+
+#[test]
+fn status_that_counts_a_deleted_pod_shows_that_the_controller_does_not_act() {
+    let cluster = include_str!("../data/verdicts/evicted-pod-never-replaced/cluster.yaml");
+    assert_unknown("drain node-a", cluster, "counts a pod that no longer exists");
+    let done = run("pending", "evicted-pod-never-replaced/cluster.yaml");
+    assert!(done.code == 1 && done.stdout.contains("has not processed the deletion of a pod"), "{done:?}");
 }

@@ -389,7 +389,8 @@ fn documented_resources() -> Vec<String> {
 
 #[test]
 fn documented_kubectl_commands_and_role_cover_the_resources_of_a_dump() {
-    let resources: BTreeSet<String> = built_in_resources().into_iter().map(|it| it.resource).collect();
+    let resources: BTreeSet<String> =
+        built_in_resources().into_iter().map(|it| it.resource).chain(["leases".to_owned()]).collect();
     let lists = documented_resources();
     let documented = lists.iter().flat_map(|list| list.split(','));
     assert_eq!(

@@ -107,6 +107,8 @@ fn go_program(variable: &str, build: &[&str], package: &str) -> Result<PathBuf, 
 pub struct Options<'a> {
     /// Whether to also run kube-scheduler.
     pub has_scheduler: bool,
+    /// Whether that scheduler holds a Lease.
+    pub has_lease: bool,
     /// Whether to record every request in an audit log.
     pub has_audit: bool,
     /// Whether `/version` reports the release. This requires another build.
@@ -384,6 +386,16 @@ fn spawn(dir: &Path, port: u16, options: Options<'_>) -> Process {
     command.env("GOGC", "400");
     if options.has_scheduler {
         command.arg("--scheduler");
+    }
+    if options.has_lease {
+        let configuration = json!({
+            "apiVersion": "kubescheduler.config.k8s.io/v1", "kind": "KubeSchedulerConfiguration",
+            "clientConnection": {"kubeconfig": dir.join("kubeconfig")},
+            "leaderElection": {"leaseDuration": "100s", "renewDeadline": "90s"},
+        });
+        let path = dir.join("scheduler.json");
+        std::fs::write(&path, configuration.to_string()).unwrap();
+        command.arg("--scheduler-config").arg(path);
     }
     if options.has_audit {
         command.arg("--audit");

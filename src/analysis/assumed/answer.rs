@@ -132,7 +132,7 @@ impl<'a> Answer<'a> {
         let mut doubted = Vec::new();
         // Handwritten manifests define the whole cluster, so nothing about it is assumed.
         if let Some(snapshot) = &snapshot {
-            let explicit = actions.iter().flat_map(|it| it.assumptions(objects));
+            let explicit = actions.iter().flat_map(|it| it.assumptions(objects, inventory));
             review.findings.assumptions = explicit.chain(self.implied_assumptions()).collect();
             doubted = doubts(&review.findings.assumptions, snapshot);
         }
@@ -176,7 +176,7 @@ impl<'a> Answer<'a> {
             self.pods.iter().filter(|(pod, outcome)| *outcome == Outcome::Scheduled && !pod.is_assigned());
         // The diagnosis of the pod itself covers its binding.
         fitting
-            .flat_map(move |(pod, _)| Action::Binds(pod).assumptions(objects))
+            .flat_map(move |(pod, _)| Action::Binds(pod).assumptions(objects, self.sandbox.inventory()))
             .filter(|it| !matches!(it, Assumption::BindingSucceeds(_)))
     }
 

@@ -3,7 +3,9 @@
 use std::fmt;
 use std::sync::Arc;
 
+use schedscope_api::inventory::Inventory;
 use schedscope_api::objects::{Pod, PodDisruptionBudget};
+use schedscope_api::webhooks::PodWebhook;
 use schedscope_api::{NamespacedName, ObjectStore, Str};
 
 use super::dependencies::claim_keys;
@@ -24,6 +26,8 @@ pub(crate) enum Action<'a> {
     CountsPods,
     /// It gave up an eviction because this budget never allows one.
     StopsAt(&'a PodDisruptionBudget),
+    /// It rejected a pod because this webhook had no serving pod.
+    FailsToCall(&'a PodWebhook),
     /// It left a pod Pending that another node could take.
     LeavesPending,
 }
@@ -44,6 +48,10 @@ pub(super) enum Assumption {
     ControllerActs(PodSource),
     /// Admission accepts these pods unchanged.
     AdmittedUnchanged(PodSource),
+    /// The webhook with this name answers.
+    WebhookAnswers(Str),
+    /// The webhook with this name is called, and has no pods besides those of the input.
+    WebhookFails(Str),
     /// The kubelet of this node starts and stops pods.
     KubeletRuns(Str),
     /// Nothing that is not simulated keeps these pods from being bound.
@@ -62,12 +70,18 @@ pub(super) enum Assumption {
 
 impl Action<'_> {
     /// Returns what the action takes for granted. `objects` are those at the end of the simulation.
-    pub(super) fn assumptions(self, objects: &ObjectStore) -> Vec<Assumption> {
+    pub(super) fn assumptions(self, objects: &ObjectStore, inventory: &Inventory) -> Vec<Assumption> {
         match self {
             Self::Creates(pod) => {
                 let controller =
                     pod.metadata.controller().map(|_| Assumption::ControllerActs(PodSource::of(pod)));
-                controller.into_iter().chain([Assumption::AdmittedUnchanged(PodSource::of(pod))]).collect()
+                let webhooks =
+                    inventory.pod_webhooks.values().flatten().filter(|it| it.selects(pod, objects));
+                let webhooks = webhooks.map(|webhook| Assumption::WebhookAnswers(webhook.name.clone()));
+                webhooks
+                    .chain(controller)
+                    .chain([Assumption::AdmittedUnchanged(PodSource::of(pod))])
+                    .collect()
             }
             Self::Binds(pod) => {
                 let drivers = claim_keys(pod).filter_map(|claim| csi_driver(objects, &claim));
@@ -79,6 +93,7 @@ impl Action<'_> {
             Self::UsesKubelet(node) => vec![Assumption::KubeletRuns(node.clone())],
             Self::CountsPods => vec![Assumption::PodsComplete],
             Self::StopsAt(budget) => vec![Assumption::NobodyReactsToCordon(budget.metadata.key())],
+            Self::FailsToCall(webhook) => vec![Assumption::WebhookFails(webhook.name.clone())],
             Self::LeavesPending => vec![Assumption::NoNodeAdded],
         }
     }
@@ -143,6 +158,8 @@ impl Assumption {
             Self::SchedulerRuns(_) => "SchedulerRuns",
             Self::ControllerActs(_) => "ControllerActs",
             Self::AdmittedUnchanged(_) => "AdmittedUnchanged",
+            Self::WebhookAnswers(_) => "WebhookAnswers",
+            Self::WebhookFails(_) => "WebhookFails",
             Self::KubeletRuns(_) => "KubeletRuns",
             Self::BindingSucceeds(_) => "BindingSucceeds",
             Self::BecomesReady(_) => "BecomesReady",
@@ -156,9 +173,11 @@ impl Assumption {
     /// Returns the name of the object that the assumption is about.
     pub(super) fn object(&self) -> Option<String> {
         match self {
-            Self::SchedulerRuns(name) | Self::KubeletRuns(name) | Self::DriverRuns(name) => {
-                Some(name.to_string())
-            }
+            Self::SchedulerRuns(name)
+            | Self::KubeletRuns(name)
+            | Self::DriverRuns(name)
+            | Self::WebhookAnswers(name)
+            | Self::WebhookFails(name) => Some(name.to_string()),
             Self::ControllerActs(source)
             | Self::AdmittedUnchanged(source)
             | Self::BindingSucceeds(source)
@@ -174,6 +193,8 @@ impl Assumption {
             Self::SchedulerRuns(_) => "the scheduler runs",
             Self::ControllerActs(_) => "controllers create their pods",
             Self::AdmittedUnchanged(_) => "admission accepts new pods unchanged",
+            Self::WebhookAnswers(_) => "admission webhooks answer",
+            Self::WebhookFails(_) => "an admission webhook fails",
             Self::KubeletRuns(_) => "kubelets start and stop pods",
             Self::BindingSucceeds(_) => "pods that fit are bound",
             Self::BecomesReady(_) => "new pods become ready",

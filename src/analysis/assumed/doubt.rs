@@ -6,9 +6,10 @@ use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use schedscope_api::inventory::Coverage;
+use schedscope_api::control_plane::Component;
+use schedscope_api::inventory::{Coverage, Unprocessed};
 use schedscope_api::objects::{OwnerReference, Pod, PodDisruptionBudget};
-use schedscope_api::{NamespacedName, ObjectStore, Str, Time, control_plane};
+use schedscope_api::{NamespacedName, ObjectStore, Str, Time};
 use schedscope_sandbox::LoadedState;
 
 use super::assumption::{Assumption, PodSource};
@@ -18,6 +19,7 @@ use crate::causes::outside::{
     MAX_EVALUATIONS, inactive_controller, is_overdue, reported_rejection, unattempted_pod, unready_condition,
 };
 use crate::causes::{ClusterState, OutsideCause, TerminationBlock, as_clause, outside};
+use crate::observed::control_plane::{ComponentState, Outage, last_created};
 
 const POD_SECURITY: &str = "pod-security.kubernetes.io/enforce";
 /// The labels that autoscalers set on the nodes that they create.
@@ -34,10 +36,13 @@ pub struct Doubt {
 enum Observation {
     /// This pod fits, and no scheduler has attempted it or any later pod.
     Unattempted(NamespacedName),
-    /// The controller of this workload has not processed its current generation.
-    Unreconciled(Str, NamespacedName),
-    /// No static pod of this component of the control plane is ready.
-    ComponentDown(&'static str),
+    /// The controller of this workload has not processed a change.
+    Unreconciled(Str, NamespacedName, Unprocessed),
+    ComponentDown(Component, Outage),
+    /// This webhook has `matchConditions`.
+    ConditionalWebhook(Str),
+    /// The input may lack this Service of a webhook, or its pods.
+    UnseenWebhook(NamespacedName),
     PodSecurity {
         namespace: Str,
         level: Str,
@@ -102,23 +107,27 @@ fn evidence_against(
             if &**name != "default-scheduler" {
                 return unattempted;
             }
-            unattempted.or_else(|| component_down(objects, "kube-scheduler"))
+            unattempted.or_else(|| component_down(loaded, Component::Scheduler))
         }
         // One process runs the controllers of all workloads. If it has acted since, the fault is that of one workload.
         Assumption::ControllerActs(source) => {
-            let is_evidence = |id: &&(Str, NamespacedName)| {
+            let is_evidence = |id: &(Str, NamespacedName)| {
                 inactive_controller(inventory, id).is_some_and(|it| {
                     source.belongs_to(&id.0, &id.1) || last_created() <= Some(it.silent_since)
                 })
             };
-            match inventory.unprocessed_workloads.keys().find(is_evidence) {
-                Some((kind, key)) => Some(Observation::Unreconciled(kind.clone(), key.clone())),
-                None => component_down(objects, "kube-controller-manager"),
+            match inventory.unprocessed_workloads.iter().find(|(id, _)| is_evidence(id)) {
+                Some(((kind, key), it)) => {
+                    Some(Observation::Unreconciled(kind.clone(), key.clone(), it.change))
+                }
+                None => component_down(loaded, Component::ControllerManager),
             }
         }
         Assumption::AdmittedUnchanged(source) => {
             pod_security(loaded, &source.key.namespace).or_else(|| failed_create(loaded, source))
         }
+        Assumption::WebhookAnswers(name) => failed_call(loaded, name),
+        Assumption::WebhookFails(name) => webhook_may_not_fail(loaded, name),
         Assumption::KubeletRuns(name) => {
             let unready = unready_condition(objects, name).map(|_| Observation::NodeNotReady(name.clone()));
             unready.or_else(|| stuck_on_node(cluster, name))
@@ -148,27 +157,43 @@ fn evidence_against(
     }
 }
 
-/// Returns when a controller last created a pod.
-fn last_created(objects: &ObjectStore) -> Option<Time> {
-    let is_created = |pod: &&Arc<Pod>| pod.metadata.controller().is_some_and(|owner| owner.kind != "Node");
-    objects.pods.values().filter(is_created).filter_map(|pod| pod.metadata.creation_timestamp).max()
-}
-
 /// Even an empty cluster has the Service `default/kubernetes`, which shows that other namespaces were listed.
 fn has_only_system_namespace(objects: &ObjectStore) -> bool {
     let mut namespaces = objects.pods.namespaces().chain(objects.services.keys().map(|key| &key.namespace));
     !objects.pods.is_empty() && namespaces.all(|name| &**name == "kube-system")
 }
 
-/// Only static pods count: a Deployment with such a name is an addition to a managed control plane.
-fn component_down(objects: &ObjectStore, component: &'static str) -> Option<Observation> {
-    let namespaces = control_plane::NAMESPACES.map(Str::from);
-    let trusted = namespaces.iter().flat_map(|namespace| objects.pods_in(namespace));
-    let instances = trusted.filter(|pod| {
-        pod.metadata.name.contains(component)
-            && pod.metadata.controller().is_some_and(|owner| owner.kind == "Node")
-    });
-    are_all_unready(instances).then_some(Observation::ComponentDown(component))
+fn component_down(loaded: &LoadedState, component: Component) -> Option<Observation> {
+    let state =
+        ComponentState::of(component, loaded.scheduler.objects(), &loaded.inventory, &BTreeMap::new());
+    Some(Observation::ComponentDown(component, state.outage?))
+}
+
+/// Finds a controller of any workload that has not created a pod since it failed to call a webhook.
+fn failed_call(loaded: &LoadedState, webhook: &str) -> Option<Observation> {
+    let error = format!("failed calling webhook {webhook:?}");
+    let all = loaded.inventory.failure_events.iter();
+    let mut failed = all.filter(|(_, events)| events.iter().any(|event| event.message.contains(&error)));
+    failed.find_map(|((kind, key), _)| {
+        failed_create(loaded, &PodSource { kind: kind.clone(), key: key.clone() })
+    })
+}
+
+fn webhook_may_not_fail(loaded: &LoadedState, name: &Str) -> Option<Observation> {
+    let (objects, inventory) = (loaded.scheduler.objects(), &loaded.inventory);
+    let webhook = inventory.pod_webhooks.values().flatten().find(|webhook| webhook.name == *name)?;
+    if webhook.has_match_conditions {
+        return Some(Observation::ConditionalWebhook(name.clone()));
+    }
+    let key = webhook.service.as_ref()?;
+    let is_complete = |kind| inventory.coverage(kind).is_complete_in(&key.namespace);
+    let is_seen = match objects.services.get(key) {
+        Some(service) => {
+            is_complete("Pod") || objects.pods_in(&key.namespace).any(|pod| service.selects(pod))
+        }
+        None => is_complete("Service"),
+    };
+    (!is_seen).then(|| Observation::UnseenWebhook(key.clone()))
 }
 
 /// Whether there are pods, and each reports that it is not ready.
@@ -295,7 +320,8 @@ impl Doubt {
         match self.evidence {
             Observation::Unattempted(_) => "the scheduler may be down",
             Observation::Unreconciled(..) => "the controller manager may be down",
-            Observation::ComponentDown(_) => "the control plane is not ready",
+            Observation::ComponentDown(..) => "the control plane is not ready",
+            Observation::ConditionalWebhook(_) | Observation::UnseenWebhook(_) => "a webhook may reject pods",
             Observation::PodSecurity { .. } => "Pod Security not evaluated",
             Observation::FailedCreate(_) => "admission may reject pods",
             Observation::NodeNotReady(_) => "nodes not ready",
@@ -313,10 +339,24 @@ impl Doubt {
     pub(super) fn message(&self) -> String {
         let evidence = match &self.evidence {
             Observation::Unattempted(pod) => format!("pod {pod} fits and has had no scheduling attempt"),
-            Observation::Unreconciled(kind, key) => {
+            Observation::Unreconciled(kind, key, Unprocessed::PodDeletion) => {
+                format!("the status of {kind} {key} counts a pod that no longer exists")
+            }
+            Observation::Unreconciled(kind, key, _) => {
                 format!("the status of {kind} {key} is older than its spec")
             }
-            Observation::ComponentDown(component) => format!("no {component} pod is ready"),
+            Observation::ComponentDown(component, Outage::NotReady) => {
+                format!("no {} pod is ready", component.info().name)
+            }
+            Observation::ComponentDown(component, outage) => {
+                format!("{} may be down: {outage}", component.info().name)
+            }
+            Observation::ConditionalWebhook(name) => {
+                format!("the matchConditions of {name} are not evaluated")
+            }
+            Observation::UnseenWebhook(service) => {
+                format!("the input may lack Service {service} or its pods")
+            }
             Observation::PodSecurity { namespace, level } => {
                 format!(
                     "namespace {namespace} enforces the Pod Security level {level}, which is not evaluated"
@@ -350,7 +390,10 @@ impl Doubt {
             Observation::Unreconciled(..) => {
                 "Check that kube-controller-manager renews its lease: kubectl get leases -n kube-system -o yaml"
             }
-            Observation::ComponentDown(_) => {
+            Observation::ConditionalWebhook(_) => {
+                "Check whether they exempt these pods: kubectl get mutatingwebhookconfigurations,validatingwebhookconfigurations -o yaml"
+            }
+            Observation::ComponentDown(..) => {
                 "Restore the control plane first. To list its pods: kubectl get pods -n kube-system"
             }
             Observation::PodSecurity { .. } => {
@@ -369,7 +412,9 @@ impl Doubt {
             Observation::Rejected(_) => {
                 "Create a new dump, and specify the scheduler's configuration with --config."
             }
-            Observation::OnlySystemPods => "Create a complete dump with: schedscope dump -o cluster.tar.gz",
+            Observation::OnlySystemPods | Observation::UnseenWebhook(_) => {
+                "Create a complete dump with: schedscope dump -o cluster.tar.gz"
+            }
             Observation::DriverUnregistered(_) => {
                 "Install the driver, or check its node plugin: kubectl get csinodes -o yaml"
             }

@@ -75,6 +75,8 @@ pub enum Stall {
     OldPodPending(NamespacedName),
     /// The input reports this bound pod as not ready.
     NotReady(NamespacedName),
+    /// The scheduler or the controllers are down.
+    ControlPlane,
     /// The controller creates no more pods for another reason, such as a name that is in use.
     Other,
 }
@@ -128,7 +130,11 @@ impl Rollout {
             n_replaced: 0,
             waiting_for_volumes,
             lost_volume_node,
-            pending: diagnose_pending(sandbox, &progress.pods),
+            pending: if sandbox.halted().scheduling {
+                Vec::new()
+            } else {
+                diagnose_pending(sandbox, &progress.pods)
+            },
             rejection: progress.rejection,
             exceeded_deadline: progress.exceeded_deadline.filter(|_| state != RolloutState::Unknown),
             state,
@@ -175,6 +181,8 @@ fn state(sandbox: &Sandbox, progress: &RolloutProgress, replicas: Replicas) -> R
     let is_updating = progress.pods.iter().any(|it| !it.is_updated && !it.is_below_partition);
     let is_missing_pods = progress.pods.len() < replicas.desired;
     RolloutState::Stalled(match (evaluated.first(), hold, not_ready) {
+        _ if sandbox.halted().controllers => Stall::ControlPlane,
+        (Some(_), ..) if sandbox.halted().scheduling => Stall::ControlPlane,
         (Some(first), ..) if waits_for_deletion => Stall::OldPodPending(first.pod.key()),
         (Some(_), ..) => Stall::Pending,
         _ if !foreign.is_empty() => return RolloutState::Unknown,

@@ -4,6 +4,7 @@
 mod availability;
 mod capacity;
 mod causes;
+mod components;
 mod devices;
 mod explain;
 mod fix;

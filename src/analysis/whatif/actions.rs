@@ -81,6 +81,7 @@ fn failures<'a>(report: &'a WhatIfReport, end: &'a Sandbox) -> Vec<Action<'a>> {
     let blocked = report.drain.iter().flat_map(|drain| &drain.blocked);
     let mut actions: Vec<Action<'a>> =
         blocked.filter_map(|group| group.blocker.permanent_budget()).map(Action::StopsAt).collect();
+    actions.extend(report.unavailable_webhooks().into_iter().map(Action::FailsToCall));
     let mut pending = report.pods.iter().filter(|effect| effect.outcome == PodOutcome::Pending).peekable();
     let has_pending = pending.peek().is_some();
     let is_tied_to_node = pending.any(|effect| {

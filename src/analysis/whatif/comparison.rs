@@ -202,7 +202,9 @@ impl Comparison<'_> {
             || is_recreated && self.edits.contains(&Edit::DeletePod(pod.key()));
         // A Job does not replace the pod if it has finished in the meantime.
         let may_be_surplus = self.has_rollout(workload)
-            || is_controlled_by(pod, "Job") && !end.objects().pods.contains_key(&pod.key())
+            || is_controlled_by(pod, "Job")
+                && !end.objects().pods.contains_key(&pod.key())
+                && !self.changed.sandbox.halted().controllers
             || eviction_outcome(pod) == EvictionOutcome::NodeBound;
         if is_missed && !may_be_surplus { PodOutcome::Lost } else { PodOutcome::Removed }
     }
@@ -210,6 +212,7 @@ impl Comparison<'_> {
     fn failure_to_replace(&self, pod: &Pod) -> Option<Setback> {
         pod.metadata.controller()?;
         match self.changed.sandbox.api().objects().pods.get(&pod.key()) {
+            _ if self.changed.sandbox.halted().controllers => Some(Setback::NoControllers),
             Some(remaining) if remaining.is_terminating() => Some(Setback::DeletionUnconfirmed),
             Some(_) => Some(Setback::NotEvicted),
             None => is_controlled_by(pod, "StatefulSet").then_some(Setback::LowerOrdinals),

@@ -68,6 +68,10 @@ impl PodOutcome {
 /// Why a pod is not running again, if that is not up to the scheduler or to admission.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Setback {
+    /// No controller runs that could replace the pod.
+    NoControllers,
+    /// No scheduler runs that could find a node for it.
+    NoScheduler,
     /// The pod tolerates its unreachable node, so it is never evicted.
     NotEvicted,
     /// The controller waits for the pod's deletion, which no kubelet confirms.

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use schedscope_api::objects::Pod;
-use schedscope_api::{Duration, NamespacedName};
+use schedscope_api::{Duration, NamespacedName, Str};
 use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::controllers::pod_replacement::{controller_reference, is_controlled_by};
 use schedscope_sandbox::edit::Edit;
@@ -18,13 +18,14 @@ use super::availability::compare_runs;
 use super::budgets::violations;
 use super::comparison::{Comparison, Run};
 use super::drain::DrainPlan;
-use super::effect::{PodEffect, PodOutcome};
+use super::effect::{PodEffect, PodOutcome, Setback};
 use super::report::{Verdict, WhatIfReport};
 use super::runs::Runs;
 use super::simulation::{apply_edit, simulate};
 use crate::analysis::{Analysis, AnalysisError};
 use crate::assumed::{Answer, Aspect, Outcome};
 use crate::causes::{Cause, ClusterState, Diagnosis, diagnose};
+use crate::observed::ComponentState;
 use crate::rollout::{rollouts, working_copy};
 
 /// Maximum number of different pods whose cause is determined. Each takes a full evaluation.
@@ -55,7 +56,9 @@ impl Analysis for WhatIfQuery {
                 apply_edit(&mut start, &Edit::Activate(pod))?;
             }
         }
-        let experiment = Experiment { base, start: &start, edits: &edits, plan: &plan, job };
+        let components = [BTreeMap::new(), node_changes(&edits)]
+            .map(|changes| ComponentState::affected(base.api().objects(), base.inventory(), &changes));
+        let experiment = Experiment { base, components, start: &start, edits: &edits, plan: &plan, job };
         let (mut report, end) = experiment.worst_sample()?;
         let end = &end;
         add_causes(end, &mut report.pods, job)?;
@@ -67,6 +70,8 @@ impl Analysis for WhatIfQuery {
 /// A validated query, which can be run with different variations.
 struct Experiment<'a> {
     base: &'a Sandbox,
+    /// The control plane without and with the changes.
+    components: [Vec<ComponentState>; 2],
     start: &'a Sandbox,
     edits: &'a Arc<[Edit]>,
     plan: &'a DrainPlan,
@@ -100,13 +105,14 @@ impl Experiment<'_> {
 
     /// Returns the report of one variation, without causes and warnings, and the run with the changes.
     fn sample(&self, variation: Variation) -> Result<(WhatIfReport, Run), AnalysisError> {
-        let Self { base, start, edits, plan, job } = *self;
+        let Self { base, components: [ref before, ref after], start, edits, plan, job } = *self;
         let run = |mut sandbox: Sandbox, edits: &[Edit]| -> Result<Run, AnalysisError> {
             let observed = simulate(&mut sandbox, edits, Duration::ZERO, job)?;
             Ok(Run { sandbox, observed })
         };
-        let mut baseline = start.clone().with_prediction(variation);
-        let changed = run(baseline.clone(), edits)?;
+        let mut baseline =
+            start.clone().with_prediction(variation).with_halted(ComponentState::halted(before));
+        let changed = run(baseline.clone().with_halted(ComponentState::halted(after)), edits)?;
         let end = &changed.sandbox;
         // What a controller would also do without the changes is not their effect.
         baseline.resume_controllers_of(end);
@@ -140,6 +146,7 @@ impl Experiment<'_> {
         let messages = messages.filter(|(edit, _)| !matches!(edit, Edit::Drain { .. }));
         let report = WhatIfReport {
             messages: messages.map(|(_, message)| message.clone()).collect(),
+            components: after.clone(),
             workloads,
             pods,
             drain,
@@ -152,6 +159,16 @@ impl Experiment<'_> {
         };
         Ok((report, changed))
     }
+}
+
+/// Returns the nodes that fail or are removed (false), and those that return (true).
+fn node_changes(edits: &[Edit]) -> BTreeMap<&Str, bool> {
+    let changes = edits.iter().filter_map(|edit| match edit {
+        Edit::NodeDown(node) | Edit::RemoveNode(node) => Some((node, false)),
+        Edit::NodeUp(node) => Some((node, true)),
+        _ => None,
+    });
+    changes.collect()
 }
 
 /// Applies the edits to a copy, so that an invalid one is reported before the slow runs. Returns their drains.
@@ -184,6 +201,10 @@ fn add_causes(end: &Sandbox, effects: &mut [PodEffect], job: &JobHandle) -> Resu
     for effect in effects.iter_mut().filter(|it| it.to.is_none() && it.outcome != PodOutcome::NotEvaluated) {
         let pod = end.api().objects().pods.get(effect.current());
         let Some(pod) = pod.filter(|pod| !pod.is_assigned()) else { continue };
+        if end.halted().scheduling {
+            (effect.setback, effect.message) = (Some(Setback::NoScheduler), None);
+            continue;
+        }
         let is_replica =
             ["ReplicaSet", "ReplicationController", "Job"].iter().any(|it| is_controlled_by(pod, it));
         let key = if is_replica { controller_reference(pod) } else { ObjectRef::new("Pod", pod.key()) };
@@ -251,7 +272,8 @@ fn answer<'a>(report: &WhatIfReport, end: &'a Sandbox) -> Answer<'a> {
     }));
     let mut blockers = report.drain.iter().flat_map(|drain| &drain.blocked).map(|group| &group.blocker);
     let is_certain = blockers.any(|it| it.is_independent_of_scheduling() && !it.may_yield_to_cordon())
-        || !report.rejected.is_empty()
+        || !report.rejected.is_empty() && report.unavailable_webhooks().is_empty()
+        || report.components.iter().any(|state| state.outage.is_some()) && report.cannot_recover()
         || report.count(PodOutcome::Lost) + report.count(PodOutcome::Preempted) > 0;
     aspects.extend(is_certain.then_some(Aspect::Certain));
     Answer { sandbox: end, pods: pods.collect(), aspects }

@@ -7,7 +7,8 @@ use schedscope_api::objects::Pod;
 use schedscope_api::watch::WatchEvent;
 use schedscope_api::{Duration, Object, Str, Time, Uid};
 use schedscope_sandbox::Sandbox;
-use schedscope_sandbox::store::eviction::{counts_as_ready, is_serving};
+use schedscope_sandbox::store::eviction::counts_as_ready;
+use schedscope_sandbox::store::node_state::is_serving;
 
 use super::availability::ReadyCount;
 use crate::causes::{ClusterState, WorkloadName};
@@ -81,7 +82,8 @@ pub(super) fn serving_pods<'a>(
 
 /// A pod that the simulation binds stays in the phase Pending, so the phase counts only for a pod of the input.
 fn serves(sandbox: &Sandbox, pod: &Pod) -> bool {
-    is_serving(sandbox.api(), pod)
+    is_serving(sandbox.api().objects(), pod)
+        && counts_as_ready(sandbox.api(), pod)
         && (pod.status.phase != "Pending" || sandbox.inventory().pending_pod(pod).is_none())
 }
 

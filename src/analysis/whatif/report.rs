@@ -1,10 +1,12 @@
 //! The result of a what-if analysis, and its verdict.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use schedscope_api::webhooks::PodWebhook;
 use schedscope_sandbox::edit::Edit;
 use schedscope_sandbox::store::Rejection;
+use schedscope_sandbox::store::denial::Denial;
 
 use super::availability::{Availability, Impact};
 use super::budgets::BudgetViolation;
@@ -13,6 +15,7 @@ use super::effect::{PodEffect, PodOutcome};
 use super::measures::Totals;
 use super::runs::Runs;
 use crate::assumed::{Checked, Warnings};
+use crate::observed::{ComponentState, Outage};
 use crate::rollout::{Rollout, RolloutState};
 
 /// The answer to a what-if query. The variants are ordered by severity, worst first.
@@ -20,7 +23,7 @@ use crate::rollout::{Rollout, RolloutState};
 pub enum Verdict {
     /// A drain never finishes.
     Blocked,
-    /// A workload is down until someone acts, a pod is preempted, or a new pod does not run.
+    /// A workload or the control plane is down until someone acts, a pod is preempted, or a new pod does not run.
     Unsafe,
     /// A rollout does not finish.
     Stalls,
@@ -70,6 +73,8 @@ pub struct WhatIfReport {
     pub edits: Arc<[Edit]>,
     /// The result message of each change that is not a drain.
     pub messages: Vec<String>,
+    /// The components of the control plane that are down, or whose instances change.
+    pub components: Vec<ComponentState>,
     /// The workloads that lose a pod, sorted by impact and name.
     pub workloads: Vec<Availability>,
     /// The affected pods, sorted by outcome, workload and name.
@@ -117,6 +122,23 @@ impl WhatIfReport {
         self.drain.is_none() && self.count(PodOutcome::Displaced) > self.count(PodOutcome::Scheduled)
     }
 
+    /// Returns the webhooks that keep pods from being created, sorted by name.
+    pub(super) fn unavailable_webhooks(&self) -> Vec<&PodWebhook> {
+        let webhooks = self.rejected.iter().filter_map(|rejection| match rejection.error.denial()? {
+            Denial::WebhookUnavailable { webhook, .. } => Some((&webhook.name, &**webhook)),
+            _ => None,
+        });
+        BTreeMap::from_iter(webhooks).into_values().collect()
+    }
+
+    /// Whether the changes take the control plane down, or remove pods that nothing can replace.
+    pub(super) fn cannot_recover(&self) -> bool {
+        let mut outages = self.components.iter().filter_map(|state| state.outage);
+        let loses_pods = self.pods.iter().any(PodEffect::is_harmful);
+        outages.any(|outage| outage == Outage::LosesInstances || loses_pods)
+            || loses_pods && !self.unavailable_webhooks().is_empty()
+    }
+
     /// Whether the changes do harm for which no workload's lack of ready replicas accounts.
     fn has_unmeasured_harm(&self) -> bool {
         let short = self.workloads.iter().filter(|it| it.ready.after() < it.required);
@@ -158,7 +180,7 @@ impl WhatIfReport {
             |effect: &PodEffect| matches!(effect.outcome, PodOutcome::StillPending | PodOutcome::Added);
         if self.is_certainly_blocked() || has(PodOutcome::Blocked) && !has(PodOutcome::NotEvaluated) {
             Verdict::Blocked
-        } else if worst == Impact::Down || self.has_unmeasured_harm() {
+        } else if worst == Impact::Down || self.has_unmeasured_harm() || self.cannot_recover() {
             Verdict::Unsafe
         } else if self.rollouts.iter().any(Rollout::fails) {
             Verdict::Stalls

@@ -10,12 +10,13 @@ use super::report::{Verdict, WhatIfReport};
 use super::runs::{Chance, Runs};
 use super::text::{MAX_NAMES, heading, pods_that};
 use crate::explain::{counted, first_and_more, listed};
+use crate::observed::Outage;
 use crate::rollout::{Replicas, Rollout, RolloutState};
 
 /// Returns the first line of a report: the verdict in capitals and the reason for it.
 pub fn summary(report: &WhatIfReport) -> String {
     let verdict = report.simulated_verdict();
-    let mut reasons = workload_clauses(&report.workloads);
+    let mut reasons = [component_clauses(report), workload_clauses(&report.workloads)].concat();
     if let Some(rollouts) = rollout_clause(&report.rollouts, verdict) {
         reasons.insert(if verdict == Verdict::Stalls { 0 } else { reasons.len() }, rollouts);
     }
@@ -81,6 +82,25 @@ fn verdict_line(report: &WhatIfReport, reason: &str) -> String {
         Chance::ControllerDelay => "whether a waiting pod is scheduled before a deleted one is recreated",
     };
     format!("{word} in {n_worst} of {total} runs: it depends on {factor}. In such a run, {reason}.")
+}
+
+/// Returns a clause for the components that the changes take down, and one for each that is down anyway.
+fn component_clauses(report: &WhatIfReport) -> Vec<String> {
+    let (mut lost, mut clauses) = (Vec::new(), Vec::new());
+    for state in &report.components {
+        let name = state.component.info().name;
+        match state.outage {
+            Some(Outage::LosesInstances) => lost.push(name),
+            Some(_) => clauses.push(format!("{name} is down")),
+            None => {}
+        }
+    }
+    if !lost.is_empty() {
+        clauses.push(format!("the control plane goes down ({}), so no pod is replaced", lost.join(", ")));
+    }
+    let webhooks = report.unavailable_webhooks().into_iter().take(MAX_NAMES);
+    clauses.extend(webhooks.map(|it| format!("webhook {} has no ready pod to admit new pods", it.name)));
+    clauses
 }
 
 /// Returns one clause for each way in which workloads do not simply keep serving, worst first.

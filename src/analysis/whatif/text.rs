@@ -13,6 +13,7 @@ use super::effect::{PodEffect, PodOutcome, Setback};
 pub use super::summary::summary;
 use crate::causes::Cause;
 use crate::explain::{counted, first_and_more};
+use crate::observed::{ComponentState, Outage};
 
 /// Maximum number of names in a sentence.
 pub(super) const MAX_NAMES: usize = 3;
@@ -105,6 +106,8 @@ pub fn details(effect: &PodEffect) -> Vec<String> {
 /// Returns why a pod is not running again.
 pub const fn setback_message(setback: Setback) -> &'static str {
     match setback {
+        Setback::NoControllers => "It is replaced only when the control plane works again.",
+        Setback::NoScheduler => "It gets a node only when the control plane works again.",
         Setback::NotEvicted => {
             "The pod tolerates the unreachable node, so it is neither evicted nor replaced."
         }
@@ -297,6 +300,21 @@ pub fn note_message(note: &DrainNote, pods: &[NamespacedName]) -> String {
         }
         DrainNote::DaemonSet => format!("DaemonSet pods stay: {names}."),
         DrainNote::Mirror => format!("Static pods stay: {names}."),
+    }
+}
+
+/// Returns the state of a component of the control plane.
+pub fn component_message(state: &ComponentState) -> String {
+    let ComponentState { component, before, after, needed, outage } = state;
+    let name = component.info().name;
+    let counts = format!(
+        "{} before and {after} after the change, and needs {needed}",
+        counted(*before, "ready instance")
+    );
+    match outage {
+        None => format!("{name} keeps working: it has {counts}."),
+        Some(Outage::LosesInstances) => format!("{name} goes down: it has {counts}."),
+        Some(outage) => format!("{name} is down: {outage}. Restore it before the change."),
     }
 }
 

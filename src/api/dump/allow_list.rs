@@ -216,6 +216,15 @@ const CONFIGURATION: Retain = Fields(
     ],
 );
 
+/// A URL, a path and an expression can hold credentials.
+const WEBHOOK: Retain = Fields(
+    "failurePolicy name namespaceSelector objectSelector rules",
+    &[
+        ("clientConfig", &Fields("", &[("service", &Fields("name namespace", &[]))])),
+        ("matchConditions", &Fields("name", &[])),
+    ],
+);
+
 /// The fields of a kind that is not built in. Most custom controllers follow the conventions of Deployments.
 const CUSTOM: Retain = Fields("", &[("spec", &WORKLOAD_SPEC), ("status", &CUSTOM_STATUS)]);
 
@@ -231,6 +240,10 @@ fn fields_of(api_version: &str, kind: &str) -> &'static Retain {
         "Scheduler" if group == "config.openshift.io" => {
             &Fields("", &[("spec", &Fields("defaultNodeSelector mastersSchedulable profile", &[]))])
         }
+        "Lease" if group == "coordination.k8s.io" => {
+            &Fields("", &[("spec", &Fields("leaseDurationSeconds renewTime", &[]))])
+        }
+        _ if api_version == crate::webhooks::API_VERSION => &Fields("", &[("webhooks", &WEBHOOK)]),
         _ if !is_built_in => &CUSTOM,
         "Pod" => &Fields("", &[("spec", &POD_SPEC), ("status", &POD_STATUS)]),
         "Node" => &Fields("", &[("spec", &Fields("taints unschedulable", &[])), ("status", &NODE_STATUS)]),

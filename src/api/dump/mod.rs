@@ -169,7 +169,7 @@ impl DumpMetadata {
     /// Records the facts in the inventory of an input that contains this dump.
     pub fn apply_to(&self, inventory: &mut Inventory) {
         inventory.is_snapshot = true;
-        inventory.captured_at = self.captured_at.or(inventory.captured_at);
+        inventory.set_captured_at(self.captured_at.or(inventory.captured_at));
         if let Some(version) = &self.server_version {
             inventory.set_server_version(version.clone(), self.emulated_version.clone());
         }

@@ -5,7 +5,7 @@
 
 use serde::Deserialize as _;
 
-use super::decode::Decoder;
+use super::decode::{DecodeError, Decoder};
 use super::event::Events as _;
 use super::item::{Autoscaler, Item, Timestamps};
 use super::observations;
@@ -14,11 +14,11 @@ use super::tree::{Anchors, Builder, Node, entries, get, get_path, items, text, t
 use super::yaml::Yaml;
 use crate::conversion::api_group;
 use crate::dump::{SchedulerPod, scheduler_flags};
-use crate::inventory::{FailureEvent, SchedulingEvent, UnreadyContainer};
+use crate::inventory::{FailureEvent, Lease, SchedulingEvent, UnreadyContainer};
 use crate::objects::Pod;
 use crate::startup::{STARTUP_EVENT_REASONS, StartupError};
 use crate::url::mask_urls;
-use crate::{NamespacedName, Time, control_plane};
+use crate::{Duration, NamespacedName, Time, control_plane, webhooks};
 
 const CONFIGURATION_KIND: &str = "KubeSchedulerConfiguration";
 
@@ -145,7 +145,11 @@ pub(super) fn collect(
             into.extend(event(nodes, root, last_seen));
             into.extend(observations::of_event(nodes, root, last_seen));
         }
-        ("coordination.k8s.io", "Lease") => into.push(timestamps(time(&["spec", "renewTime"]))),
+        ("coordination.k8s.io", "Lease") => {
+            let renewed = time(&["spec", "renewTime"]);
+            into.push(timestamps(renewed));
+            into.extend(renewed.and_then(|renewed| lease(nodes, root, renewed)));
+        }
         ("autoscaling", "HorizontalPodAutoscaler") if !is_stored(nodes, root) => {
             into.extend(autoscaler(nodes, root, format!("{version}/{kind}"), default_namespace));
         }
@@ -162,6 +166,31 @@ pub(super) fn collect(
         }
         _ => {}
     }
+}
+
+fn lease(nodes: &[Node<'_>], root: usize, renewed: Time) -> Option<Item> {
+    let metadata = |field| text_at(nodes, root, &["metadata", field]);
+    metadata("namespace").filter(|namespace| *namespace == control_plane::LEASE_NAMESPACE)?;
+    let component =
+        control_plane::Component::elected().find(|it| metadata("name") == Some(it.info().name))?;
+    let seconds = get_path(nodes, root, &["spec", "leaseDurationSeconds"]);
+    let seconds = seconds.and_then(|at| u32::deserialize(Decoder::new(nodes, at)).ok()).unwrap_or_default();
+    let lease = Lease { renewed, duration: Duration::from_secs(seconds.into()), age: Duration::ZERO };
+    Some(Item::Lease(Box::new((component, lease))))
+}
+
+/// Returns the webhooks for pods, if the object is a webhook configuration.
+pub(super) fn pod_webhooks(
+    nodes: &[Node<'_>],
+    root: usize,
+    version: &str,
+    kind: &str,
+) -> Option<Result<Item, DecodeError>> {
+    let (kind, _) =
+        webhooks::CONFIGURATIONS.into_iter().find(|it| it.0 == kind && version == webhooks::API_VERSION)?;
+    let name = text_at(nodes, root, &["metadata", "name"])?;
+    let configuration = webhooks::Configuration::deserialize(Decoder::new(nodes, root));
+    Some(configuration.map(|it| Item::Webhooks(it.for_pods(kind, name))))
 }
 
 fn autoscaler(nodes: &[Node<'_>], root: usize, type_name: String, default_namespace: &str) -> Option<Item> {

@@ -3,15 +3,18 @@
 use std::borrow::Cow;
 use std::cell::RefCell;
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 use super::error::Segment;
 use super::interner::Interner;
 use super::limits::DecodeBudget;
 use super::tree::Problem;
+use crate::control_plane::Component;
 use crate::dump::{DumpMetadata, SchedulerPod};
-use crate::inventory::{FailureEvent, PendingPod, PodColumns, SchedulingEvent, UnreadyContainer};
+use crate::inventory::{FailureEvent, Lease, PendingPod, PodColumns, SchedulingEvent, UnreadyContainer};
 use crate::objects::ObjectMeta;
 use crate::reported::{ObjectId, ReportedObject};
+use crate::webhooks::PodWebhook;
 use crate::workloads::ControllerObject;
 use crate::{NamespacedName, Object, Str, Time};
 
@@ -135,6 +138,10 @@ pub(super) enum Item {
     Reported(Box<(ObjectId, ReportedObject)>),
     /// The times of an Event or a Lease.
     Timestamps(Box<Timestamps>),
+    /// The Lease of a component of the control plane.
+    Lease(Box<(Component, Lease)>),
+    /// The webhooks of one configuration that have to admit new pods.
+    Webhooks(Vec<Arc<PodWebhook>>),
     /// The version of a node's kubelet.
     KubeletVersion(String),
     /// A node's name, and the number of volumes that its kubelet uses.
@@ -175,6 +182,8 @@ impl Item {
                 | Self::FailureEvent(_)
                 | Self::Reported(_)
                 | Self::Timestamps(_)
+                | Self::Lease(_)
+                | Self::Webhooks(_)
                 | Self::KubeletVersion(_)
                 | Self::VolumesInUse(_)
                 | Self::Scheduler(_)

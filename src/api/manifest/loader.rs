@@ -358,6 +358,17 @@ impl Loader {
                 self.capture_time.add_creation(times.created);
                 self.capture_time.add_written(times.written, &times.namespace);
             }
+            Item::Lease(found) => {
+                let (component, lease) = *found;
+                if inventory.leases.get(&component).is_none_or(|known| known.renewed < lease.renewed) {
+                    inventory.leases.insert(component, lease);
+                }
+            }
+            Item::Webhooks(webhooks) => {
+                if let Some(first) = webhooks.first() {
+                    inventory.pod_webhooks.insert(first.configuration.clone(), webhooks);
+                }
+            }
             Item::KubeletVersion(version) => {
                 inventory.kubelet_versions.insert(version);
             }
@@ -541,7 +552,7 @@ impl Loader {
             loaded.origins.push(Origin { offset, ..Origin::clone(&origin) });
         }
         loaded.inventory.kinds = coverage.finish(&namespaces);
-        loaded.inventory.captured_at = capture_time.finish();
+        loaded.inventory.set_captured_at(capture_time.finish());
         loaded.dumps.iter().for_each(|dump| dump.apply_to(&mut loaded.inventory));
         if !loaded.generated.is_empty() {
             loaded.generate_names(options.seed, |_, _| false);

@@ -425,6 +425,10 @@ impl<'t> ObjectReader<'t, '_> {
             return;
         }
         let namespace = self.options.default_namespace.unwrap_or("default");
+        let invalid = |error| Item::Invalid(self.decode_problem(root, kind, error));
+        into.items.extend(
+            facts::pod_webhooks(self.nodes, root, version, kind).map(|it| it.unwrap_or_else(invalid)),
+        );
         facts::collect(self.nodes, root, version, kind, namespace, &mut into.items);
         into.items.push(Item::Unused(TypeMeta::new(version, kind).into()));
         match self.classify(root, version, kind) {

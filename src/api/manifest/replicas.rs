@@ -6,7 +6,7 @@ use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::item::Autoscaler;
 use super::loaded::Loaded;
-use crate::inventory::{Coverage, UnprocessedWorkload, WorkloadWithoutPods};
+use crate::inventory::{Coverage, Unprocessed, UnprocessedWorkload, WorkloadWithoutPods};
 use crate::objects::ObjectMeta;
 use crate::workloads::{ControllerObject, Workload, WorkloadKind, WorkloadStatus};
 use crate::{Kind, NamespacedName, Object, Str, Time};
@@ -83,10 +83,12 @@ pub(super) fn find_unprocessed_workloads(
     loaded: &Loaded,
 ) -> BTreeMap<(Str, NamespacedName), UnprocessedWorkload> {
     let mut pods: FxHashMap<&str, Vec<&ObjectMeta>> = FxHashMap::default();
+    let mut n_owned: FxHashMap<(&str, &str, &str), i32> = FxHashMap::default();
     let mut last_created: Option<Time> = None;
     for pod in loaded.objects.iter().filter(|object| object.kind() == Kind::Pod).map(Object::metadata) {
         pods.entry(&*pod.namespace).or_default().push(pod);
-        if pod.controller().is_some_and(|owner| owner.kind != "Node") {
+        if let Some(owner) = pod.controller().filter(|owner| owner.kind != "Node") {
+            *n_owned.entry((&*pod.namespace, owner.kind.as_str(), owner.name.as_str())).or_default() += 1;
             last_created = last_created.max(pod.creation_timestamp);
         }
     }
@@ -98,20 +100,29 @@ pub(super) fn find_unprocessed_workloads(
             && workload.replicas() != Some(0)
             && !candidates.any(|pod| selector.matches(&pod.labels))
     };
+    let counts_deleted_pod = |workload: &Workload| {
+        let ObjectMeta { namespace, name, .. } = &workload.metadata;
+        let n_pods = n_owned.get(&(&**namespace, workload.kind_name(), &**name)).copied().unwrap_or(0);
+        matches!(workload.kind(), WorkloadKind::ReplicaSet | WorkloadKind::StatefulSet)
+            && loaded.inventory.coverage(Kind::Pod.as_str()).is_complete_in(namespace)
+            && loaded.inventory.skipped_objects.is_empty()
+            && n_pods < workload.status.ready_replicas.min(workload.replicas().unwrap_or(0))
+    };
     // The status of a custom resource follows no common rule.
     let tracked =
         workloads(loaded).filter(|it| it.custom.is_none() && it.metadata.deletion_timestamp.is_none());
     let found = tracked.filter_map(|workload| {
         let Workload { metadata, status, .. } = workload;
-        let has_status = *status != WorkloadStatus::default();
-        let silent_since = if has_status {
-            let is_behind = (1..metadata.generation).contains(&status.observed_generation);
-            metadata.creation_timestamp.max(last_created).filter(|_| is_behind)?
+        let last_sign = metadata.creation_timestamp.max(last_created);
+        let (change, silent_since) = if *status == WorkloadStatus::default() {
+            (Unprocessed::Creation, metadata.creation_timestamp.filter(|_| lacks_all_pods(workload))?)
+        } else if (1..metadata.generation).contains(&status.observed_generation) {
+            (Unprocessed::Update, last_sign?)
         } else {
-            metadata.creation_timestamp.filter(|_| lacks_all_pods(workload))?
+            (Unprocessed::PodDeletion, last_sign.filter(|_| counts_deleted_pod(workload))?)
         };
         let id = (Str::from(workload.kind_name()), workload.key());
-        Some((id, UnprocessedWorkload { has_status, silent_since }))
+        Some((id, UnprocessedWorkload { change, silent_since }))
     });
     found.collect()
 }

@@ -50,6 +50,12 @@ macro_rules! for_each_large_field {
 }
 
 impl Pod {
+    /// Whether this is the mirror of a pod that a kubelet runs from a file.
+    pub fn is_static(&self) -> bool {
+        self.metadata.annotations.contains_key("kubernetes.io/config.mirror")
+            || self.metadata.controller().is_some_and(|owner| owner.kind == "Node")
+    }
+
     /// Returns the number of containers and sidecars (KEP-753), which are those that can be ready.
     pub fn n_lasting_containers(&self) -> usize {
         let sidecars =

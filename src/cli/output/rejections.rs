@@ -52,5 +52,5 @@ pub(crate) fn documents(rejections: &[Rejection]) -> Vec<Value> {
 /// Returns the kind and name of the object whose policy is violated as JSON.
 pub(crate) fn policy_document(denial: &Denial) -> Value {
     let (kind, key) = denial.policy();
-    json!({"kind": kind.as_str(), "name": key.to_string()})
+    json!({"kind": kind, "name": key.to_string()})
 }

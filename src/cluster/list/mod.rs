@@ -13,7 +13,7 @@ use std::collections::BTreeSet;
 use kube::Client;
 use serde_json::Value;
 
-use schedscope_api::Kind;
+use schedscope_api::control_plane::{Component, LEASE_NAMESPACE};
 use schedscope_api::conversion::api_group;
 use schedscope_api::dump::{
     Additions, ClusterDump, ObjectList, Outcome, ResourceOutcome, ResourceType, retain_allowed_fields,
@@ -21,6 +21,7 @@ use schedscope_api::dump::{
 use schedscope_api::inventory::emulated_version;
 use schedscope_api::reported::{RELATED_KINDS, is_relevant_event};
 use schedscope_api::template_digest::TemplateDigest;
+use schedscope_api::{Kind, webhooks};
 
 use crate::clock;
 pub(crate) use discovery::served_version;
@@ -58,7 +59,9 @@ pub enum ReadScope {
 impl ReadScope {
     fn includes(self, resource: &ResourceType) -> bool {
         let kind = Kind::ALL.iter().find(|kind| kind.as_str() == resource.kind);
-        self == Self::Whole || kind.is_none_or(|kind| PARTLY_WATCHED.contains(kind))
+        let explains_pods = kind.is_none_or(|kind| PARTLY_WATCHED.contains(kind))
+            && resource.api_version != webhooks::API_VERSION;
+        self == Self::Whole || explains_pods
     }
 }
 
@@ -105,7 +108,8 @@ pub enum ReadError {
 /// therefore does not appear to have a dangling reference.
 pub fn built_in_resources() -> Vec<ResourceType> {
     let kinds = Kind::ALL.iter().rev().map(|kind| (kind.api_version(), kind.as_str(), kind.resource()));
-    let all = kinds.chain(WORKLOADS.iter().copied()).chain([("v1", "Event", "events")]);
+    let webhooks = webhooks::CONFIGURATIONS.map(|(kind, resource)| (webhooks::API_VERSION, kind, resource));
+    let all = kinds.chain(WORKLOADS.iter().copied()).chain(webhooks).chain([("v1", "Event", "events")]);
     all.map(|(version, kind, resource)| ResourceType::new(version, kind, resource)).collect()
 }
 
@@ -145,6 +149,8 @@ pub async fn read_cluster(client: &Client, options: &ReadOptions) -> Result<Clus
         check_required(&outcome, options)?;
         reader.dump.metadata.resources.push(outcome);
     }
+    reader.read_leases().await;
+    known.insert(("coordination.k8s.io".to_owned(), "Lease".to_owned()));
     reader.owners.insert(("config.openshift.io".to_owned(), "Scheduler".to_owned()));
     reader.owners.extend(RELATED_KINDS.iter().map(|&(group, kind)| (group.to_owned(), kind.to_owned())));
     let mut n_custom = 0;
@@ -221,6 +227,31 @@ impl Reader<'_> {
             Err(error) => outcome = Outcome::Failed { message: error.to_string() },
         }
         ResourceOutcome { resource, outcome }
+    }
+
+    /// Adds the Leases of the control plane. Many clusters hide them, so that is not recorded as a gap.
+    async fn read_leases(&mut self) {
+        let resource = ResourceType::new("coordination.k8s.io/v1", "Lease", "leases");
+        let mut items = Vec::new();
+        for component in Component::elected() {
+            let path = requests::path(
+                &resource.api_version,
+                Some(LEASE_NAMESPACE),
+                &resource.resource,
+                Some(component.info().name),
+            );
+            match requests::get(self.client, &path).await {
+                Ok(lease) => items.extend(self.reduce(&resource, lease)),
+                Err(RequestError::Forbidden | RequestError::NotFound) => {}
+                Err(error) => {
+                    let outcome = Outcome::Failed { message: error.to_string() };
+                    return self.dump.metadata.resources.push(ResourceOutcome { resource, outcome });
+                }
+            }
+        }
+        if !items.is_empty() {
+            self.dump.lists.push(ObjectList { resource, items });
+        }
     }
 
     /// Lists a resource page by page. Starts again if the server no longer has the snapshot of the first page.

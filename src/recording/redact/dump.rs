@@ -6,6 +6,7 @@
 use serde_json::Value;
 
 use schedscope_api::Kind;
+use schedscope_api::control_plane::Component;
 use schedscope_api::dump::{ClusterDump, DumpMetadata, Outcome, ResourceType};
 
 use super::fields::{self, items};
@@ -15,7 +16,7 @@ use super::names::Names;
 /// The information that remains in a redacted dump, in addition to [`super::REDACTION_NOTICE`].
 pub const DUMP_REDACTION_NOTICE: &[&str] = &[
     "Kubernetes versions, and the keys of the annotations that custom plugins read",
-    "the name kube-system, the ordinals of StatefulSet pods, CronJob schedules and time zones, and the scheduler's messages apart from names",
+    "the names of the control plane's components and namespaces, the ordinals of StatefulSet pods, CronJob schedules and time zones, and the scheduler's messages apart from names",
 ];
 
 /// The keys and names that have a meaning in a dump and do not identify a cluster. The annotations among them keep a
@@ -32,7 +33,6 @@ const PUBLIC_NAMES: &[&str] = &[
     "gke.io/optimize-utilization-scheduler",
     "job-name",
     "kube-system",
-    "openshift-kube-scheduler",
     "pod-template-generation",
     "pod-template-hash",
     "rollout.argoproj.io/revision",
@@ -63,6 +63,10 @@ const MESSAGE_WORDS: &str = "a access affinity affinity/selector all allocate al
 pub fn redact_dump(dump: &ClusterDump, annotations: &[&str]) -> serde_json::Result<ClusterDump> {
     let mut names = Names::default();
     PUBLIC_NAMES.iter().chain(annotations).for_each(|name| names.preserve(name));
+    for (namespace, name) in static_pods() {
+        names.preserve(namespace);
+        names.preserve(name);
+    }
     for item in dump.lists.iter().flat_map(|list| &list.items) {
         let object: Value = serde_json::from_str(item)?;
         collect_stateful_sets(&mut names, &object);
@@ -74,6 +78,11 @@ pub fn redact_dump(dump: &ClusterDump, annotations: &[&str]) -> serde_json::Resu
     redact_with(&mut names, dump)?;
     names.shorten();
     redact_with(&mut names, dump)
+}
+
+/// Returns the namespaces and names by which the components of the control plane are recognized.
+fn static_pods() -> impl Iterator<Item = (&'static str, &'static str)> {
+    Component::ALL.into_iter().flat_map(|component| component.info().static_pods).copied()
 }
 
 /// Finds the StatefulSets, as objects or as owners.
@@ -139,7 +148,15 @@ fn object(names: &mut Names, object: &mut Value) -> serde_json::Result<()> {
     let kind = Kind::ALL.iter().copied().find(|kind| object["kind"] == kind.as_str());
     let verdict = scheduler_message(object).map(|text| redact_message(names, text));
     let mut data = object.get_mut("data").map(Value::take);
+    let static_pod = static_pods().find(|(namespace, name)| {
+        let node = object["spec"]["nodeName"].as_str().unwrap_or_default();
+        object["metadata"]["namespace"] == *namespace
+            && object["metadata"]["name"] == format!("{name}-{node}")
+    });
     fields::fields(names, object, kind);
+    if let (Some((_, name)), Some(node)) = (static_pod, object["spec"]["nodeName"].as_str()) {
+        object["metadata"]["name"] = format!("{name}-{node}").into();
+    }
     if let (Some(text), Some(verdict)) = (scheduler_message(object), verdict) {
         *text = verdict;
     }

@@ -14,6 +14,8 @@ const KEYWORDS: &[(&str, &str)] = &[
     ("accessModes", "ReadOnlyMany ReadWriteMany ReadWriteOnce ReadWriteOncePod"),
     ("action", "Restart RestartAllContainers"),
     ("allocationMode", "All ExactCount"),
+    ("apiGroups apiVersions operations resources scope", "*"),
+    ("apiVersions", "v1"),
     ("beta.kubernetes.io/arch kubernetes.io/arch", "386 amd64 arm arm64 ppc64le riscv64 s390x"),
     ("beta.kubernetes.io/os kubernetes.io/os", "linux windows"),
     ("completionMode", "Indexed NonIndexed"),
@@ -26,14 +28,16 @@ const KEYWORDS: &[(&str, &str)] = &[
     ("defaultingType", "List System"),
     ("disruptionMode", "Pod PodGroup"),
     ("effect", "NoExecute NoSchedule None PreferNoSchedule"),
+    ("failurePolicy", "Fail Ignore"),
     ("hostIP", "0.0.0.0"),
     (
         "kind",
-        "ConfigMap CronJob DaemonSet Deployment Event Job Scheduler \
-         Dedicated Managed Shared dedicated managed shared",
+        "ConfigMap CronJob DaemonSet Deployment Event Job Lease MutatingWebhookConfiguration Scheduler \
+         ValidatingWebhookConfiguration Dedicated Managed Shared dedicated managed shared",
     ),
     ("medium", "HugePages Memory"),
     ("nodeAffinityPolicy nodeTaintsPolicy", "Honor Ignore"),
+    ("operations", "CONNECT CREATE DELETE UPDATE"),
     ("operator", "DoesNotExist Equal Exists Gt In Lt NotIn"),
     ("persistentVolumeReclaimPolicy reclaimPolicy whenDeleted whenScaled", "Delete Recycle Retain"),
     ("phase", "Active Available Bound Failed Lost Pending Released Running Succeeded Terminating Unknown"),
@@ -62,8 +66,10 @@ const KEYWORDS: &[(&str, &str)] = &[
          SufficientPods SyncFailed Terminated TerminationByKubelet UnexpectedAdmissionError Unschedulable",
     ),
     ("resource", "podgroups pods"),
+    ("resources", "*/* pods pods/*"),
     ("restartPolicy", "Always Never NotRequired OnFailure RestartContainer"),
     ("schedule", "@annually @daily @hourly @midnight @monthly @weekly @yearly"),
+    ("scope", "Cluster Namespaced"),
     (
         "scopeName scopes",
         "BestEffort CrossNamespacePodAffinity NotBestEffort NotTerminating PriorityClass Terminating \
@@ -143,7 +149,8 @@ const RESOURCES: &str = "configmaps count cpu devices ephemeral-storage memory p
     replicationcontrollers resourcequotas secrets services services.loadbalancers services.nodeports storage";
 
 /// The API groups of kinds that have no [`Kind`].
-const GROUPS: &[&str] = &["batch", "config.openshift.io", "extensions"];
+const GROUPS: &[&str] =
+    &["admissionregistration.k8s.io", "batch", "config.openshift.io", "coordination.k8s.io", "extensions"];
 
 fn words(list: &'static str) -> BTreeSet<&'static str> {
     list.split_ascii_whitespace().collect()

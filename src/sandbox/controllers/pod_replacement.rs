@@ -30,11 +30,9 @@ pub enum EvictionOutcome {
 /// Returns what happens to `pod` if it is removed from its node.
 pub fn eviction_outcome(pod: &Pod) -> EvictionOutcome {
     match pod.metadata.controller().map(|owner| owner.kind.as_str()) {
-        _ if pod.metadata.annotations.contains_key("kubernetes.io/config.mirror") => {
-            EvictionOutcome::NodeBound
-        }
+        _ if pod.is_static() => EvictionOutcome::NodeBound,
         None => EvictionOutcome::Lost,
-        Some("DaemonSet" | "Node") => EvictionOutcome::NodeBound,
+        Some("DaemonSet") => EvictionOutcome::NodeBound,
         Some(_) => EvictionOutcome::Recreated,
     }
 }
@@ -84,7 +82,7 @@ impl Controller for PodReplacement {
     }
 
     fn reconcile(&mut self, cx: &mut ControllerContext<'_>, item: &Item) {
-        if !matches!(item, Item::Replacements) {
+        if !matches!(item, Item::Replacements) || cx.api.halted.controllers {
             return;
         }
         if let Some(variation) = cx.api.prediction {

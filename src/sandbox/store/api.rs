@@ -13,6 +13,7 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
+use schedscope_api::control_plane::Halted;
 use schedscope_api::inventory::Inventory;
 use schedscope_api::manifest::{LoadReport, Loaded, ManifestErrors, Segment, Source};
 use schedscope_api::objects::{Condition, Pod, PodCondition, PodGroup, PodStatus};
@@ -21,6 +22,7 @@ use schedscope_api::{Duration, Kind, NamespacedName, Object, ObjectStore, Shared
 use schedscope_scheduler::config::{FeatureGates, Release};
 
 use super::admission::chain::{AdmissionChain, in_creation_order, is_handwritten, is_new};
+use super::admission::webhooks::Webhooks;
 use super::admission::{DEFAULT_GRACE_PERIOD, quota};
 use super::error::{AdmissionError, AdmissionErrors, ApiError, deletion_conflict, not_found, resource_name};
 use super::node_state::keeps_terminating_pods;
@@ -85,6 +87,10 @@ pub struct SandboxApi {
     pub(super) terminating_namespaces: BTreeSet<Str>,
     /// Set if the sandbox predicts what a real cluster does.
     pub(crate) prediction: Option<Variation>,
+    /// The work that a prediction leaves undone, because a component is down.
+    pub(crate) halted: Halted,
+    /// Apply only in a prediction.
+    webhooks: Webhooks,
     /// The limit on created objects.
     pub quota: ObjectQuota,
 }
@@ -197,6 +203,7 @@ impl SandboxApi {
     /// Sets what is known about the input, which determines whether a missing class is an error.
     pub(crate) fn set_inventory(&mut self, inventory: &Inventory) {
         self.admission.set_inventory(inventory);
+        self.webhooks = Webhooks::new(inventory);
     }
 
     /// Sets the release whose defaults and admission apply, with its default feature gates.
@@ -269,6 +276,11 @@ impl SandboxApi {
             return Err(ApiError::AlreadyExists { resource: resource_name(kind), name: key.name });
         }
         let mut object = if needs_admission {
+            if let (Object::Pod(pod), Some(_)) = (&object, self.prediction) {
+                self.webhooks
+                    .check(&self.objects, pod)
+                    .map_err(|denial| ApiError::forbidden(kind, &key.name, denial))?;
+            }
             self.admission.admit(&self.objects, None, object, now)?
         } else {
             self.admission.restore(&self.objects, object, now)?

@@ -2,8 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
+use std::sync::Arc;
 
 use schedscope_api::objects::ResourceList;
+use schedscope_api::webhooks::PodWebhook;
 use schedscope_api::{Kind, NamespacedName, Quantity, Str};
 
 /// Why an admission plugin denies a pod or a claim.
@@ -64,21 +66,32 @@ pub enum Denial {
         /// The value that the pod requires.
         pod_value: Str,
     },
+    /// A webhook that has to admit the pod cannot answer. kube-apiserver's message also has the URL and the network error.
+    #[error("failed calling webhook {:?}: no endpoints available for service {:?}", .webhook.name, .service.name)]
+    WebhookUnavailable {
+        /// The webhook.
+        webhook: Arc<PodWebhook>,
+        /// Its Service, which does not exist or has no serving pod.
+        service: NamespacedName,
+    },
 }
 
 impl Denial {
     /// Returns the kind and key of the object whose policy is violated.
-    pub fn policy(&self) -> (Kind, NamespacedName) {
+    pub fn policy(&self) -> (&'static str, NamespacedName) {
         match self {
-            Self::ExceededQuota { quota, .. } | Self::UnspecifiedResources { quota, .. } => {
-                (Kind::ResourceQuota, quota.clone())
+            Self::WebhookUnavailable { webhook, .. } => {
+                (webhook.configuration.0, NamespacedName::cluster(webhook.configuration.1.clone()))
             }
-            Self::OutOfRange { range, .. } => (Kind::LimitRange, range.clone()),
+            Self::ExceededQuota { quota, .. } | Self::UnspecifiedResources { quota, .. } => {
+                (Kind::ResourceQuota.as_str(), quota.clone())
+            }
+            Self::OutOfRange { range, .. } => (Kind::LimitRange.as_str(), range.clone()),
             Self::RuntimeClassNotFound(class)
             | Self::OverheadMismatch(class)
             | Self::UndefinedOverhead(class)
             | Self::NodeSelectorConflict { class, .. } => {
-                (Kind::RuntimeClass, NamespacedName::cluster(class.clone()))
+                (Kind::RuntimeClass.as_str(), NamespacedName::cluster(class.clone()))
             }
         }
     }

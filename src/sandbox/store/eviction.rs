@@ -9,7 +9,6 @@ use schedscope_api::{Duration, NamespacedName, Selector, Str, Time};
 
 use super::api::SandboxApi;
 use super::namespaced::in_namespace;
-use super::node_state::is_down;
 
 /// The reason why an eviction was rejected.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -152,13 +151,6 @@ pub(crate) fn is_ready(pod: &Pod) -> bool {
         Some(condition) => condition.status == "True",
         None => pod.status.phase == "Running",
     }
-}
-
-/// Whether a pod serves: it counts as ready, is not terminating, and its node is not down.
-pub fn is_serving(api: &SandboxApi, pod: &Pod) -> bool {
-    !pod.is_terminating()
-        && counts_as_ready(api, pod)
-        && !api.objects().node(&pod.spec.node_name).is_some_and(|node| is_down(node))
 }
 
 /// Whether the pod counts as ready. Without kubelets, a bound pod does unless it has a Ready condition that

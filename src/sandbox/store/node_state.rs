@@ -1,5 +1,6 @@
 //! What the taints and conditions of a node mean for its pods.
 
+use schedscope_api::ObjectStore;
 use schedscope_api::objects::{Node, Pod};
 
 use super::admission::UNREACHABLE_TAINT;
@@ -37,4 +38,12 @@ pub fn is_down(node: &Node) -> bool {
 /// Whether a pod stopped being ready because the simulation lost its node.
 pub fn has_lost_node(pod: &Pod) -> bool {
     pod.condition("Ready").is_some_and(|condition| condition.reason == NODE_NOT_READY)
+}
+
+/// Whether a pod serves: it is on a node that is not down, is not terminating, and is not reported as not ready.
+pub fn is_serving(objects: &ObjectStore, pod: &Pod) -> bool {
+    pod.is_assigned()
+        && !pod.is_terminating()
+        && pod.condition("Ready").is_none_or(|condition| condition.status == "True")
+        && !objects.node(&pod.spec.node_name).is_some_and(|node| is_down(node))
 }

@@ -8,6 +8,7 @@ use std::fmt;
 use schedscope_api::watch::WatchEvent;
 use schedscope_api::{Kind, NamespacedName, Object, Str};
 
+use super::denial::Denial;
 use super::error::ApiError;
 
 /// The kind, namespace and name of an object of any kind.
@@ -96,7 +97,8 @@ impl Rejections {
     }
 
     /// Returns the rejections that may no longer apply after a watch event: those in the namespace of a quota that
-    /// has more room or of a changed LimitRange, or all of them if a class has changed.
+    /// has more room or of a changed LimitRange, all of them if a class has changed, and those of a webhook
+    /// that may have a new pod.
     pub(crate) fn affected_by<'a>(&'a self, event: &'a WatchEvent) -> impl Iterator<Item = &'a Rejection> {
         let is_relevant = match event {
             WatchEvent::Modified { old: Object::ResourceQuota(old), new: Object::ResourceQuota(new) } => {
@@ -113,7 +115,13 @@ impl Rejections {
             ),
         };
         let namespace = &event.object().metadata().namespace;
-        let all = is_relevant.then(|| self.iter()).into_iter().flatten();
-        all.filter(move |it| namespace.is_empty() || it.object.key.namespace == *namespace)
+        let is_bound_pod = matches!(event.object(), Object::Pod(pod) if pod.is_assigned());
+        let all = (is_relevant || is_bound_pod).then(|| self.iter()).into_iter().flatten();
+        all.filter(move |it| match it.error.denial() {
+            Some(Denial::WebhookUnavailable { service, .. }) => {
+                is_bound_pod && service.namespace == *namespace
+            }
+            _ => is_relevant && (namespace.is_empty() || it.object.key.namespace == *namespace),
+        })
     }
 }

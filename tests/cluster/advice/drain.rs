@@ -101,8 +101,7 @@ fn drain(testbed: &Testbed, before: &State, command: &str, expected: &Outcomes) 
     })?;
     let serving = || before.pods.iter().filter(|pod| pod.is_ready() && !pod.is_of_job()).map(Pod::workload);
     let is_replaced_at_once = |workload| {
-        !before.pods_of(workload).any(|pod| after.contains(pod))
-            && !kubectl.process.stderr().contains("will retry")
+        !before.pods_of(workload).any(|pod| after.contains(pod)) && !before.has_budget_for(workload)
     };
     Ok(if !has_succeeded {
         "blocked"

@@ -6,6 +6,7 @@ use anyhow::{Result, ensure};
 use serde::Deserialize;
 use serde_json::Value;
 
+use super::state::{State, text};
 use super::testbed::{Step, Testbed, read_data};
 use crate::support::wait::wait_for;
 
@@ -21,6 +22,15 @@ struct Case {
     changes: Vec<String>,
     #[serde(default)]
     flags: String,
+    unnoticed: Option<Unnoticed>,
+}
+
+/// The same fault while no pod is stuck.
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Unnoticed {
+    when: Vec<Step>,
+    reason: String,
 }
 
 /// Returns the code of the first cause in a report.
@@ -53,6 +63,24 @@ fn check_answers(testbed: &Testbed, namespace: &str, case: &Case) -> Result<()> 
     Ok(())
 }
 
+/// Checks that a drain is predicted to take the workload `web` down, and that it does.
+fn check_drain(testbed: &Testbed, namespace: &str, fault: &Unnoticed) -> Result<()> {
+    testbed.apply(namespace, &fault.when)?;
+    testbed.wait_until("no pod is stuck", State::check_available)?;
+    testbed.shell.succeed("kubectl delete events -A --all")?;
+    testbed.shell.succeed("schedscope dump -o quiet.json && schedscope dump --redact -o redacted.json")?;
+    for source in ["--live", "-f quiet.json", "-f redacted.json"] {
+        let change = "drain -l kubernetes.io/hostname";
+        let report = testbed.shell.json(&format!("schedscope whatif {change} {source}"))?;
+        ensure!(text(&report["summary"]).contains(&fault.reason), "{source}: {report:#}");
+    }
+    let report = testbed.shell.json("schedscope whatif drain n1 n2 --live")?;
+    ensure!(report["verdict"] == "unsafe" && report["workloads"][0]["after"] == 0, "{report:#}");
+    testbed.shell.succeed("kubectl drain n1 n2")?;
+    ensure!(testbed.state().n_ready("web") == 0, "a replacement runs");
+    Ok(())
+}
+
 fn check(name: &str, stop_component: fn(&mut Testbed)) {
     let case = &read_data::<BTreeMap<String, Case>>("faults.yaml")[name];
     let mut testbed = Testbed::start();
@@ -64,7 +92,8 @@ fn check(name: &str, stop_component: fn(&mut Testbed)) {
     let attempt = format!("{evidence} || {{ sleep 2; false; }}");
     wait_for(&format!("`{evidence}` succeeds"), || testbed.shell.succeed(&attempt).is_ok());
     testbed.shell.take_transcript();
-    if let Err(error) = check_answers(&testbed, name, case) {
+    let drain = |()| case.unnoticed.iter().try_for_each(|fault| check_drain(&testbed, name, fault));
+    if let Err(error) = check_answers(&testbed, name, case).and_then(drain) {
         panic!("{error:#}\n{}{}", testbed.shell.take_transcript(), testbed.state());
     }
 }
@@ -103,4 +132,10 @@ fn every_command_names_a_refusal_by_admission() {
 #[ignore = "needs a real control plane, built with Go"]
 fn every_command_gives_a_partial_answer_to_a_user_who_cannot_list_nodes() {
     check("rights", |_| {});
+}
+
+#[test]
+#[ignore = "needs a real control plane, built with Go"]
+fn every_command_names_an_unreachable_webhook() {
+    check("webhook", |_| {});
 }

@@ -5,27 +5,35 @@
 #   cause:    the cause that every command must name
 #   changes:  what-if changes that cannot work while the fault lasts
 #   flags:    the connection flags of the user who asks
+#   unnoticed: steps after which no pod is stuck, and the reason that the verdict of a drain must then give
 
 scheduler:
   given:
   - &n1 {create: node/n1}
   - &n2 {create: node/n2}
   - &web {create: deploy/web, pod: {nodeSelector: {kubernetes.io/os: linux}}}
+  - &spare {create: node/spare}
   when:
   - &scale {run: kubectl scale -n $NS deploy/web --replicas=2}
   workload: deploy/web
   evidence: kubectl get pods -n $NS --no-headers | grep -E 'Pending.* 2m[0-9]+s$'
   cause: scheduler-down
   changes: &changes [drain n1 n2 add 1 like n1, scale deployment/$NS/web 3]
+  unnoticed:
+    when: [&restore {run: kubectl scale -n $NS deploy/web --replicas=1}]
+    reason: kube-scheduler is down
 
 controller-manager:
-  given: [*n1, *n2, *web]
+  given: [*n1, *n2, *web, *spare]
   when:
   - {create: deploy/api}
   workload: deploy/api
   evidence: kubectl get deploy -n $NS api --no-headers | grep -E ' 2m[0-9]+s$'
   cause: controller-inactive
   changes: *changes
+  unnoticed:
+    when: [{run: kubectl delete -n $NS deploy/api}]
+    reason: kube-controller-manager is down
 
 kubelet:
   given:
@@ -57,7 +65,7 @@ provisioner:
   changes: [scale deployment/$NS/db 2]
 
 admission:
-  given: [*n1, *n2, *web]
+  given: [*n1, *n2, *web, *spare]
   when:
   - {run: kubectl label namespace $NS pod-security.kubernetes.io/enforce=restricted}
   - *scale
@@ -65,6 +73,25 @@ admission:
   evidence: kubectl get events -n $NS | grep FailedCreate
   cause: create-failed
   changes: *changes
+
+webhook:
+  given: [*n1, *n2, *web, *spare]
+  when:
+  - {run: kubectl create service clusterip policy -n $NS --tcp=443}
+  - run: >-
+      echo '{"apiVersion": "admissionregistration.k8s.io/v1", "kind": "ValidatingWebhookConfiguration",
+      "metadata": {"name": "policy"}, "webhooks": [{"name": "policy.example.com", "timeoutSeconds": 1,
+      "sideEffects": "None", "admissionReviewVersions": ["v1"],
+      "clientConfig": {"service": {"namespace": "webhook", "name": "policy"}},
+      "rules": [{"apiGroups": [""], "apiVersions": ["*"], "operations": ["CREATE"], "resources": ["pods"]}]}]}'
+      | kubectl create -f -
+  - {run: "while kubectl run probe -n $NS --image=probe --dry-run=server; do sleep 1; done"}
+  - *scale
+  workload: deploy/web
+  evidence: kubectl get events -n $NS | grep FailedCreate
+  cause: create-failed
+  changes: *changes
+  unnoticed: {when: [*restore], reason: has no ready pod to admit new pods}
 
 rights:
   given:

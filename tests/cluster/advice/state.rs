@@ -88,6 +88,10 @@ impl State {
         self.pods.iter().filter(move |pod| pod.workload() == workload)
     }
 
+    pub fn has_budget_for(&self, workload: &str) -> bool {
+        self.budgets.iter().any(|budget| budget["spec"]["selector"]["matchLabels"]["app"] == workload)
+    }
+
     pub fn n_ready(&self, workload: &str) -> usize {
         self.pods_of(workload).filter(|pod| pod.is_ready()).count()
     }

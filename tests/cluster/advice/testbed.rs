@@ -15,7 +15,9 @@ use crate::support::process::{Command, Process};
 use crate::support::wait::{holds_within, wait_for_with};
 
 pub const CONTROLLER_MANAGER_FLAGS: &[&str] = &[
-    "--leader-elect=false",
+    // The Lease has to outlast a restart of the API server.
+    "--leader-elect-lease-duration=100s",
+    "--leader-elect-renew-deadline=90s",
     "--secure-port=0",
     "--kube-api-qps=1000",
     "--kube-api-burst=1000",
@@ -91,7 +93,8 @@ impl Testbed {
     /// Starts a cluster without nodes, and waits until it has run a Deployment.
     pub fn start() -> Self {
         let programs = [(controller_manager(), CONTROLLER_MANAGER_FLAGS), (kubelets(), &["--nodes=0"][..])];
-        let cluster = ControlPlane::start(Options { has_scheduler: true, ..Options::default() });
+        let cluster =
+            ControlPlane::start(Options { has_scheduler: true, has_lease: true, ..Options::default() });
         let log = tempfile::NamedTempFile::new().unwrap();
         let [controller_manager, kubelets] = programs.map(|(program, flags)| {
             let mut command = Command::new(program);

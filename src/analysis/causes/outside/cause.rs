@@ -1,12 +1,12 @@
 //! The list of causes outside the scheduler, with their stable codes.
 
-use schedscope_api::inventory::UnreadyContainer;
+use schedscope_api::inventory::{Unprocessed, UnreadyContainer};
 use schedscope_api::objects::NodeCondition;
 use schedscope_api::startup::StartupError;
 use schedscope_api::{Duration, NamespacedName, Str};
 
 /// How long a component may not act before it is suspected. It covers a change of leader.
-pub(super) const MAX_SILENCE: Duration = Duration::from_secs(120);
+pub(crate) const MAX_SILENCE: Duration = Duration::from_secs(120);
 
 /// Why a pod is Pending, or is not created, if the scheduler's filters are not the cause.
 #[derive(Clone, Debug, PartialEq)]
@@ -34,7 +34,7 @@ pub enum OutsideCause {
     SchedulerDown {
         /// The pod's `schedulerName`.
         name: Str,
-        /// The age of the pod.
+        /// The age of the pod or, if that is new, of the scheduler's expired Lease.
         waited: Duration,
         /// A kube-scheduler pod, if the input has such pods and none of them is ready.
         pod: Option<NamespacedName>,
@@ -123,8 +123,8 @@ pub enum OutsideCause {
     ControllerInactive {
         /// The workload's kind.
         kind: Str,
-        /// Whether the controller has processed an earlier generation.
-        has_status: bool,
+        /// What it has not processed.
+        change: Unprocessed,
     },
     /// A workload has fewer pods than replicas, and the input shows no reason.
     ReplicasMissing,

@@ -3,7 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use schedscope_api::inventory::{Coverage, FailureEvent, Inventory, UnprocessedWorkload};
+use schedscope_api::control_plane::Component;
+use schedscope_api::inventory::{Coverage, FailureEvent, Inventory, Unprocessed, UnprocessedWorkload};
 use schedscope_api::node_selector::RequiredNodeAffinity;
 use schedscope_api::objects::{Labels, ObjectMeta, Pod};
 use schedscope_api::workloads::{Workload, WorkloadKind, WorkloadSpec};
@@ -146,21 +147,27 @@ pub(crate) fn inactive_controller(
 ) -> Option<UnprocessedWorkload> {
     let workload = *inventory.unprocessed_workloads.get(id)?;
     let is_silent = inventory.captured_at?.saturating_since(workload.silent_since) >= MAX_SILENCE;
-    (is_silent && !lacks_pods(inventory, &id.1.namespace)).then_some(workload)
+    // Pods and workloads are listed at different times, which is the likelier reason while the Lease is renewed.
+    let is_race = workload.change == Unprocessed::PodDeletion
+        && inventory
+            .leases
+            .get(&Component::ControllerManager)
+            .is_some_and(|lease| lease.age <= lease.duration);
+    (is_silent && !is_race && !lacks_pods(inventory, &id.1.namespace)).then_some(workload)
 }
 
 /// Returns the missing pods of a workload whose controller does not act.
 fn unprocessed(sandbox: &Sandbox, workload: &Workload) -> Option<MissingPods> {
     let kind = Str::from(workload.kind_name());
-    let UnprocessedWorkload { has_status, silent_since } =
+    let UnprocessedWorkload { change, silent_since } =
         inactive_controller(sandbox.inventory(), &(kind.clone(), workload.key()))?;
     let count = n_missing(sandbox, workload, &sandbox.workloads().pods(workload));
     (count > 0).then(|| MissingPods {
         workload: top_controller(sandbox, workload),
         labels: workload.template().metadata.labels.clone(),
         count,
-        cause: OutsideCause::ControllerInactive { kind, has_status },
-        since: (!has_status).then_some(silent_since),
+        cause: OutsideCause::ControllerInactive { kind, change },
+        since: (change == Unprocessed::Creation).then_some(silent_since),
     })
 }
 

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use schedscope_api::control_plane::Component;
 use schedscope_api::inventory::Inventory;
 use schedscope_api::objects::Pod;
 use schedscope_api::{Duration, NamespacedName, ObjectStore, Str, Time};
@@ -13,6 +14,7 @@ use crate::assumed::RecordedVerdict;
 use crate::assumed::dependencies::claim_keys;
 use crate::causes::labels::nearest;
 use crate::causes::state::ClusterState;
+use crate::observed::control_plane::lease_expiry;
 
 const DEFAULT_SCHEDULER: &str = "default-scheduler";
 const KUBE_SCHEDULER: &str = "kube-scheduler";
@@ -62,7 +64,11 @@ fn time_pending(inventory: &Inventory, pod: &Pod) -> Option<Duration> {
 
 /// Returns the age of a pod whose first attempt is overdue.
 fn time_unattempted(inventory: &Inventory, pod: &Pod) -> Option<Duration> {
-    let waited = time_pending(inventory, pod)?;
+    time_pending(inventory, pod)
+        .filter(|waited| *waited >= MAX_SILENCE && awaits_first_attempt(inventory, pod))
+}
+
+fn awaits_first_attempt(inventory: &Inventory, pod: &Pod) -> bool {
     // PreEnqueue plugins hold back such pods without setting a condition.
     let may_be_held = pod.pod_group_name().is_some()
         || !pod.spec.resource_claims.is_empty()
@@ -70,16 +76,12 @@ fn time_unattempted(inventory: &Inventory, pod: &Pod) -> Option<Duration> {
     let is_attempted = pod.condition("PodScheduled").is_some()
         || !pod.status.nominated_node_name.is_empty()
         || RecordedVerdict::of(pod, inventory).is_some();
-    (waited >= MAX_SILENCE && !may_be_held && !is_attempted).then_some(waited)
-}
-
-fn is_static(pod: &Pod) -> bool {
-    pod.metadata.controller().is_some_and(|owner| owner.kind == "Node")
+    !may_be_held && !is_attempted
 }
 
 /// Returns the pods that the scheduler with this name is responsible for. Static pods have no scheduler.
 fn pods_for<'a>(objects: &'a ObjectStore, name: &'a Str) -> impl Iterator<Item = &'a Arc<Pod>> {
-    objects.pods.values().filter(move |pod| pod.spec.scheduler_name == *name && !is_static(pod))
+    objects.pods.values().filter(move |pod| pod.spec.scheduler_name == *name && !pod.is_static())
 }
 
 fn without_profile(objects: &ObjectStore, inventory: &Inventory, pod: &Pod) -> OutsideCause {
@@ -129,7 +131,7 @@ fn binding_failure(inventory: &Inventory, pod: &Pod) -> Option<OutsideCause> {
 
 /// Returns when each scheduler last attempted a pod.
 pub(crate) fn last_attempts(objects: &ObjectStore, inventory: &Inventory) -> BTreeMap<Str, Time> {
-    let pods = objects.pods.values().filter(|pod| !is_static(pod));
+    let pods = objects.pods.values().filter(|pod| !pod.is_static());
     let conditions = pods.filter_map(|pod| {
         let condition = pod.condition("PodScheduled").filter(|it| it.reason != "SchedulingGated")?;
         Some((pod, condition.last_transition_time?))
@@ -146,8 +148,11 @@ pub(crate) fn last_attempts(objects: &ObjectStore, inventory: &Inventory) -> BTr
 
 fn unattempted(cluster: ClusterState<'_>, pod: &Pod, created: Time) -> Option<OutsideCause> {
     let (objects, inventory) = (cluster.objects(), cluster.inventory?);
-    let waited = time_unattempted(inventory, pod)?;
     let name = &pod.spec.scheduler_name;
+    let waited = time_unattempted(inventory, pod).or_else(|| {
+        let is_concerned = **name == *DEFAULT_SCHEDULER && awaits_first_attempt(inventory, pod);
+        is_concerned.then(|| lease_expiry(Component::Scheduler, objects, inventory))?
+    })?;
     let last_attempt = match cluster.last_attempts {
         Some(known) => known.get(name).copied(),
         None => last_attempts(objects, inventory).remove(name),

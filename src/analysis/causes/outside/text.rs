@@ -2,6 +2,7 @@
 
 use std::fmt::{self, Display, Formatter};
 
+use schedscope_api::inventory::Unprocessed;
 use schedscope_api::inventory::UnreadyContainer;
 use schedscope_api::startup::StartupError;
 use schedscope_api::time::format_age;
@@ -44,8 +45,12 @@ impl Display for OutsideCause {
             Self::Unexplained { name, has_binding_failed: false } => {
                 write!(f, "The pod fits, but {name} attempts only other pods")
             }
-            Self::ControllerInactive { kind, has_status } => {
-                let what = if *has_status { "the latest change" } else { "the workload" };
+            Self::ControllerInactive { kind, change } => {
+                let what = match change {
+                    Unprocessed::Creation => "the workload",
+                    Unprocessed::Update => "the latest change",
+                    Unprocessed::PodDeletion => "the deletion of a pod",
+                };
                 write!(f, "The {kind} controller has not processed {what}")
             }
             Self::UpdateFailed { reason } => write!(f, "Its StatefulSet cannot change the pod ({reason})"),

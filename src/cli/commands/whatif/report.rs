@@ -29,6 +29,7 @@ pub(super) fn render(
     if let Some(drain) = &report.drain {
         out.blocked(drain, report.count(PodOutcome::Blocked));
     }
+    out.list("Control plane", &report.components.iter().map(text::component_message).collect::<Vec<_>>());
     out.workloads(&report.workloads);
     if !report.rollouts.is_empty() {
         out.text.push('\n');
@@ -215,6 +216,12 @@ pub(super) fn document(report: &WhatIfReport, kubectl: &ConnectionFlags) -> Valu
     let violated = report.violated_budgets.iter().map(|violation| {
         json!({"budget": violation.budget.to_string(), "allowed": violation.allowed, "evicted": names(&violation.evicted)})
     });
+    let components = report.components.iter().map(|it| {
+        json!({
+            "name": it.component.info().name, "before": it.before, "after": it.after, "needed": it.needed,
+            "down": it.outage.is_some(), "message": text::component_message(it),
+        })
+    });
     let [before, after] = &report.totals;
     json!({
         "schema": SCHEMA,
@@ -229,6 +236,7 @@ pub(super) fn document(report: &WhatIfReport, kubectl: &ConnectionFlags) -> Valu
         "changes": report.edits.iter().map(ToString::to_string).collect::<Vec<_>>(),
         "messages": report.messages,
         "drain": report.drain.as_ref().map(|drain| drain_document(drain, kubectl)),
+        "components": components.collect::<Vec<_>>(),
         "workloads": report.workloads.iter().map(|it| availability_document(it, report)).collect::<Vec<_>>(),
         "pods": report.pods.iter().map(effect_document).collect::<Vec<_>>(),
         "rollouts": rollout_report::document(&report.rollouts),

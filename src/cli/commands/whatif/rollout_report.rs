@@ -69,6 +69,7 @@ fn reason(rollout: &Rollout) -> (Option<&'static str>, Option<String>) {
         }
         RolloutState::Finished | RolloutState::Unknown => return (None, None),
         RolloutState::Stalled(Stall::Pending) => return (Some("pending"), None),
+        RolloutState::Stalled(Stall::ControlPlane) => return (Some("controlPlane"), None),
         RolloutState::Stalled(Stall::Rejected) => return (Some("rejected"), None),
         RolloutState::Stalled(Stall::OldPodPending(pod)) => (
             "oldPodPending",

@@ -234,6 +234,9 @@ pub(crate) fn toleration_time(pod: &Pod, node: &Node) -> Option<Duration> {
 }
 
 pub(crate) fn evict(cx: &mut ControllerContext<'_>, pod: &Pod, node: &Node, waited: u64) {
+    if cx.api.halted.controllers {
+        return;
+    }
     let key = pod.key();
     let mut marked = Pod::clone(pod);
     let message = "Taint manager: deleting due to NoExecute taint";

@@ -14,6 +14,7 @@ pub(super) mod quota;
 mod runtime_class;
 mod storage;
 mod validation;
+pub(super) mod webhooks;
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, LazyLock};

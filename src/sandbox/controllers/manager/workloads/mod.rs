@@ -75,7 +75,7 @@ impl Controller for WorkloadController {
                     cx.enqueue_with_parent(owner.key());
                 }
             }
-            Item::Workload(key) => reconcile_workload(cx, key),
+            Item::Workload(key) if !cx.api.halted.controllers => reconcile_workload(cx, key),
             _ => {}
         }
     }

@@ -1,0 +1,47 @@
+//! Rejects new pods while a webhook that has to admit them has no serving pod. No webhook is called.
+
+use std::sync::Arc;
+
+use schedscope_api::inventory::{Coverage, Inventory};
+use schedscope_api::objects::Pod;
+use schedscope_api::webhooks::PodWebhook;
+use schedscope_api::{NamespacedName, ObjectStore};
+
+use crate::store::denial::Denial;
+use crate::store::node_state::is_serving;
+
+/// The webhooks whose pods the input can show.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(in crate::store) struct Webhooks(Vec<Arc<PodWebhook>>);
+
+impl Webhooks {
+    pub fn new(inventory: &Inventory) -> Self {
+        let is_visible = |service: &NamespacedName| {
+            let coverages = ["Service", "Pod"].map(|kind| inventory.coverage(kind));
+            coverages.iter().all(|it| **it == Coverage::Present || it.is_complete_in(&service.namespace))
+        };
+        let all = inventory.pod_webhooks.values().flatten();
+        Self(all.filter(|webhook| webhook.service.as_ref().is_some_and(is_visible)).cloned().collect())
+    }
+
+    pub fn check(&self, objects: &ObjectStore, pod: &Pod) -> Result<(), Denial> {
+        for webhook in self.0.iter().filter(|webhook| webhook.selects(pod, objects)) {
+            let Some(key) = &webhook.service else { continue };
+            let service = objects.services.get(key);
+            // The endpoints of a Service without a selector are not pods.
+            let answers = service.is_some_and(|service| {
+                service.spec.selector.is_empty()
+                    || objects
+                        .pods_in(&key.namespace)
+                        .any(|pod| service.selects(pod) && is_serving(objects, pod))
+            });
+            if !answers {
+                return Err(Denial::WebhookUnavailable {
+                    webhook: Arc::clone(webhook),
+                    service: key.clone(),
+                });
+            }
+        }
+        Ok(())
+    }
+}
