@@ -187,6 +187,8 @@ pub enum UnusedSetting {
         /// The entries that differ, in the form of `--feature-gates`.
         gates: String,
     },
+    /// These entries of `--feature-gates` cannot be reproduced for the release.
+    UnsupportedGates(String),
     /// A component emulates an older version (KEP-4330).
     EmulatedVersion {
         /// The scheduler's pod, or `None` for the API server.
@@ -250,6 +252,8 @@ pub struct Inventory {
     /// Whether the collector gathers only chosen namespaces, as OpenShift must-gather does. The Namespace
     /// objects of the input then do not show which namespaces the cluster has.
     pub has_chosen_namespaces: bool,
+    /// Whether the lists of pods are too few for all namespaces, as in `kubectl cluster-info dump` without `-A`.
+    pub omits_namespaces: bool,
     /// The first workload that shows that running pods are missing.
     pub workload_without_pods: Option<WorkloadWithoutPods>,
     /// The length of `status.volumesInUse` of each node that has any.

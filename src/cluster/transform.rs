@@ -12,7 +12,7 @@ use schedscope_api::objects::EVICTION_ANNOTATIONS;
 /// An annotation that contains a copy of the whole object.
 const LAST_APPLIED: &str = "kubectl.kubernetes.io/last-applied-configuration";
 /// Volume types that are available on every node, have no limits and hold no data that an eviction loses.
-const PLAIN_VOLUMES: &[&str] = &["configMap", "secret", "projected", "downwardAPI", "nfs"];
+const PLAIN_VOLUMES: &[&str] = &["configMap", "secret", "projected", "downwardAPI"];
 /// Pod conditions that neither a plugin nor an eviction reads.
 const UNUSED_CONDITIONS: &[&str] = &["ContainersReady", "Initialized", "PodReadyToStartContainers"];
 

@@ -45,10 +45,64 @@ fn assumptions_without_evidence_are_listed_and_are_no_warnings() {
 }
 
 #[test]
-fn new_pods_under_pod_security_make_the_verdict_unknown() {
+fn pod_security_rejects_only_the_pods_that_violate_its_level() {
     for change in ["drain n1", "add release.yaml"] {
-        assert_unknown(change, RESTRICTED, "namespace shop enforces the Pod Security level restricted");
+        let (code, report) = what_if(change, RESTRICTED);
+        assert!(code == 1 && report["rejected"][0].to_string().contains("violates PodSecurity"), "{report}");
+        assert_eq!(what_if(change, &RESTRICTED.replace("enforce: restricted", "enforce: baseline")).0, 0);
     }
+}
+
+#[test]
+fn new_pods_get_the_security_context_that_admission_gave_the_old_ones() {
+    let mutate = |text: &str| {
+        let mut object: Value = serde_saphyr::from_str(text).unwrap();
+        if object["kind"] == "Pod" {
+            object["spec"]["securityContext"] =
+                json!({"runAsNonRoot": true, "seccompProfile": {"type": "RuntimeDefault"}});
+            object["spec"]["containers"][0]["securityContext"] =
+                json!({"allowPrivilegeEscalation": false, "capabilities": {"drop": ["ALL"]}});
+        }
+        format!("---\n{object}\n")
+    };
+    let (code, report) =
+        what_if("add release.yaml", &RESTRICTED.split("\n---\n").map(mutate).collect::<String>());
+    assert_eq!(code, 0, "{report}");
+}
+
+#[test]
+fn budget_over_the_pod_of_an_operator_is_no_certain_block() {
+    let cluster = include_str!("../data/verdicts/drain-budget-of-operator-pod/cluster.yaml");
+    assert_unknown("drain n1", cluster, "owns PodDisruptionBudget storage/engine-n1 or its pods");
+}
+
+#[test]
+fn cluster_info_dump_has_all_pods_only_with_all_namespaces() {
+    let dump = include_str!("../data/verdicts/drain-default-cluster-info-dump/dump.txt");
+    assert_unknown("drain n2", dump, "it has only those of the namespace kube-system");
+    let empty = format!("{:#}\n", json!({"kind": "PodList", "apiVersion": "v1", "items": []}));
+    assert_eq!(what_if("drain n2", &format!("{dump}{empty}{empty}")).0, 0);
+}
+
+#[test]
+fn gate_that_is_not_simulated_matters_only_for_the_pods_that_use_its_feature() {
+    let cluster = include_str!("../data/input/pod-group-v1beta1/cluster.yaml");
+    let dir = TestDir::with(&[("c.yaml", &format!("{cluster}\n---\n{}", pod(NOW, "Pending")))]);
+    for gates in ["--feature-gates=GenericWorkload=true", "--feature-gates="] {
+        let member = dir.run(&["explain", "default/w0", "-f", "c.yaml", gates]);
+        assert!(member.code == 3 && member.stdout.contains("pod groups not simulated"), "{member:?}");
+        assert_eq!(dir.run(&["explain", "shop/other", "-f", "c.yaml", gates]).code, 0);
+    }
+}
+
+#[test]
+fn object_that_a_cluster_serves_in_an_unknown_version_matters_only_for_its_pods() {
+    let claim = json!({
+        "apiVersion": "resource.k8s.io/v9", "kind": "ResourceClaim", "metadata": {"name": "gpu", "namespace": "shop", "uid": "g"},
+    });
+    let cluster = later_with(&[claim]);
+    assert_safe(&cluster);
+    assert_new_pod_is_unknown(&cluster, "resourceClaims: [{name: a, resourceClaimName: gpu}]", "was skipped");
 }
 
 /// Returns a healthy cluster with more objects, four hours after its own were created.

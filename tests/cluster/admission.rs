@@ -257,12 +257,12 @@ fn kind_of(object: &Value) -> Kind {
     *Kind::ALL.iter().find(|kind| object["kind"] == kind.as_str()).unwrap()
 }
 
-fn decode(object: &Value) -> Object {
+pub fn decode(object: &Value) -> Object {
     Object::deserialize_kind(kind_of(object), object).unwrap()
 }
 
 /// Creates a namespaced object and returns it as stored, or the message of the error.
-fn post(cluster: &ControlPlane, object: &Value, query: &str) -> Result<Value, String> {
+pub fn post(cluster: &ControlPlane, object: &Value, query: &str) -> Result<Value, String> {
     let namespace = object["metadata"]["namespace"].as_str().unwrap();
     let path = format!("/api/v1/namespaces/{namespace}/{}{query}", kind_of(object).resource());
     let request = http::Request::post(path).header("Content-Type", "application/json");

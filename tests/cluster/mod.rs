@@ -35,6 +35,7 @@ mod openapi_fields;
 mod operate;
 mod parity;
 mod partial_view;
+mod pod_security;
 mod proxy;
 mod rate;
 mod rbac;

@@ -18,6 +18,7 @@ use schedscope_scheduler::plugins::names;
 use super::assumption::{Action, Assumption};
 use super::dependencies::{Admission, Dependencies, Dependency, Lift, Need, claim_keys};
 use super::doubt::{Doubt, doubts};
+use super::features::Feature;
 use super::gaps::{Evidence, Gaps};
 use super::list::{Findings, Warnings};
 use super::recorded::{
@@ -307,6 +308,12 @@ impl<'a> Review<'a> {
                 let subject = Subject::NotEvaluated(scheduler_name.clone());
                 self.findings.add(Severity::Inconclusive, subject, Effect::MayDiffer, Some(pod.key()));
             }
+            return false;
+        }
+        let feature = Feature::unsimulated(pod, sandbox.scheduler().gates(), sandbox.inventory());
+        if let Some(feature) = feature.filter(|_| outcome != Outcome::Unchanged && !is_confirmed) {
+            let subject = Subject::UnsimulatedFeature(feature);
+            self.findings.add(Severity::Inconclusive, subject, Effect::MayDiffer, Some(pod.key()));
             return false;
         }
         if let Some(how) = sandbox.inventory().approximations.get(scheduler_name) {

@@ -9,6 +9,7 @@ use schedscope_api::webhooks::PodWebhook;
 use schedscope_api::{NamespacedName, ObjectStore, Str};
 
 use super::dependencies::claim_keys;
+use crate::causes::WorkloadName;
 use crate::causes::outside::provisioner::{is_csi_driver, provisioner_of};
 
 /// Something that the simulation did, and on which its verdict depends.
@@ -24,8 +25,8 @@ pub(crate) enum Action<'a> {
     UsesKubelet(&'a Str),
     /// It evicted pods, or counted free capacity.
     CountsPods,
-    /// It gave up an eviction because this budget never allows one.
-    StopsAt(&'a PodDisruptionBudget),
+    /// It gave up an eviction because this budget never allows one. An operator's resource may own it or its pods.
+    StopsAt(&'a PodDisruptionBudget, Option<&'a WorkloadName>),
     /// It rejected a pod because this webhook had no serving pod.
     FailsToCall(&'a PodWebhook),
     /// It left a pod Pending that another node could take.
@@ -63,7 +64,7 @@ pub(super) enum Assumption {
     /// All pods of the nodes are in the input.
     PodsComplete,
     /// Nothing changes this budget or its pods when a node is cordoned.
-    NobodyReactsToCordon(NamespacedName),
+    NobodyReactsToCordon(NamespacedName, Option<WorkloadName>),
     /// No node is added for a Pending pod.
     NoNodeAdded,
 }
@@ -92,7 +93,9 @@ impl Action<'_> {
             Self::Awaits(pod) => vec![Assumption::BecomesReady(PodSource::of(pod))],
             Self::UsesKubelet(node) => vec![Assumption::KubeletRuns(node.clone())],
             Self::CountsPods => vec![Assumption::PodsComplete],
-            Self::StopsAt(budget) => vec![Assumption::NobodyReactsToCordon(budget.metadata.key())],
+            Self::StopsAt(budget, operator) => {
+                vec![Assumption::NobodyReactsToCordon(budget.metadata.key(), operator.cloned())]
+            }
             Self::FailsToCall(webhook) => vec![Assumption::WebhookFails(webhook.name.clone())],
             Self::LeavesPending => vec![Assumption::NoNodeAdded],
         }
@@ -165,7 +168,7 @@ impl Assumption {
             Self::BecomesReady(_) => "BecomesReady",
             Self::DriverRuns(_) => "DriverRuns",
             Self::PodsComplete => "PodsComplete",
-            Self::NobodyReactsToCordon(_) => "NobodyReactsToCordon",
+            Self::NobodyReactsToCordon(..) => "NobodyReactsToCordon",
             Self::NoNodeAdded => "NoNodeAdded",
         }
     }
@@ -182,7 +185,7 @@ impl Assumption {
             | Self::AdmittedUnchanged(source)
             | Self::BindingSucceeds(source)
             | Self::BecomesReady(source) => Some(source.to_string()),
-            Self::NobodyReactsToCordon(budget) => Some(budget.to_string()),
+            Self::NobodyReactsToCordon(budget, _) => Some(budget.to_string()),
             Self::PodsComplete | Self::NoNodeAdded => None,
         }
     }
@@ -200,7 +203,7 @@ impl Assumption {
             Self::BecomesReady(_) => "new pods become ready",
             Self::DriverRuns(_) => "CSI drivers provide the volumes",
             Self::PodsComplete => "the input has all pods of the nodes",
-            Self::NobodyReactsToCordon(_) => "no operator reacts to the cordon",
+            Self::NobodyReactsToCordon(..) => "no operator reacts to the cordon",
             Self::NoNodeAdded => "no node is added",
         }
     }

@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use schedscope_api::control_plane::Component;
 use schedscope_api::inventory::{Coverage, Unprocessed};
-use schedscope_api::objects::{OwnerReference, Pod, PodDisruptionBudget};
+use schedscope_api::objects::Pod;
 use schedscope_api::{NamespacedName, ObjectStore, Str, Time};
 use schedscope_sandbox::LoadedState;
 
@@ -18,10 +18,10 @@ use crate::causes::outside::provisioner::is_driver_missing;
 use crate::causes::outside::{
     MAX_EVALUATIONS, inactive_controller, is_overdue, reported_rejection, unattempted_pod, unready_condition,
 };
-use crate::causes::{ClusterState, OutsideCause, TerminationBlock, as_clause, outside};
+use crate::causes::{ClusterState, OutsideCause, TerminationBlock, WorkloadName, as_clause, outside};
+use crate::explain::listed;
 use crate::observed::control_plane::{ComponentState, Outage, last_created};
 
-const POD_SECURITY: &str = "pod-security.kubernetes.io/enforce";
 /// The labels that autoscalers set on the nodes that they create.
 const AUTOSCALER_LABELS: [&str; 2] = ["karpenter.sh/nodepool", "karpenter.sh/provisioner-name"];
 
@@ -43,10 +43,6 @@ enum Observation {
     ConditionalWebhook(Str),
     /// The input may lack this Service of a webhook, or its pods.
     UnseenWebhook(NamespacedName),
-    PodSecurity {
-        namespace: Str,
-        level: Str,
-    },
     FailedCreate(PodSource),
     NodeNotReady(Str),
     /// No running pod of this ReplicaSet is ready.
@@ -59,12 +55,11 @@ enum Observation {
     /// This pod fits in the simulation, and the cluster's scheduler rejects it.
     Rejected(NamespacedName),
     DriverUnregistered(Str),
-    /// The input looks like the output of kubectl for the namespace kube-system.
-    OnlySystemPods,
+    /// The input looks like the output of kubectl for these namespaces.
+    FewNamespaces(Vec<Str>),
     OperatorOwnsBudget {
         budget: NamespacedName,
-        kind: String,
-        name: String,
+        owner: WorkloadName,
     },
     /// An autoscaler manages the nodes, according to this node or pod.
     Autoscaler(&'static str, NamespacedName),
@@ -83,14 +78,6 @@ pub(super) fn doubts(assumptions: &BTreeSet<Assumption>, loaded: &LoadedState) -
         .into_iter()
         .map(|(evidence, assumption)| Doubt { assumption: assumption.clone(), evidence })
         .collect()
-}
-
-/// Returns the custom resource that owns a budget.
-pub(crate) fn operator_of(budget: &PodDisruptionBudget) -> Option<&OwnerReference> {
-    let is_custom = |owner: &&OwnerReference| {
-        owner.api_version.split_once('/').is_some_and(|(group, _)| group.contains('.'))
-    };
-    budget.metadata.owner_references.iter().find(is_custom)
 }
 
 fn evidence_against(
@@ -123,9 +110,7 @@ fn evidence_against(
                 None => component_down(loaded, Component::ControllerManager),
             }
         }
-        Assumption::AdmittedUnchanged(source) => {
-            pod_security(loaded, &source.key.namespace).or_else(|| failed_create(loaded, source))
-        }
+        Assumption::AdmittedUnchanged(source) => failed_create(loaded, source),
         Assumption::WebhookAnswers(name) => failed_call(loaded, name),
         Assumption::WebhookFails(name) => webhook_may_not_fail(loaded, name),
         Assumption::KubeletRuns(name) => {
@@ -146,12 +131,11 @@ fn evidence_against(
         // Other evidence for missing pods is a gap of the input, which is checked for every answer.
         Assumption::PodsComplete => {
             let is_listed = *inventory.coverage("Pod") == Coverage::Listed;
-            (!is_listed && has_only_system_namespace(objects)).then_some(Observation::OnlySystemPods)
+            (!is_listed && (inventory.omits_namespaces || has_only_system_namespace(objects)))
+                .then(|| Observation::FewNamespaces(objects.pods.namespaces().cloned().collect()))
         }
-        Assumption::NobodyReactsToCordon(budget) => {
-            let owner = operator_of(objects.pod_disruption_budgets.get(budget)?)?;
-            let (kind, name) = (owner.kind.clone(), owner.name.clone());
-            Some(Observation::OperatorOwnsBudget { budget: budget.clone(), kind, name })
+        Assumption::NobodyReactsToCordon(budget, owner) => {
+            Some(Observation::OperatorOwnsBudget { budget: budget.clone(), owner: owner.clone()? })
         }
         Assumption::NoNodeAdded => autoscaler(loaded),
     }
@@ -200,14 +184,6 @@ fn webhook_may_not_fail(loaded: &LoadedState, name: &Str) -> Option<Observation>
 fn are_all_unready<'a>(pods: impl Iterator<Item = &'a Arc<Pod>>) -> bool {
     let mut pods = pods.peekable();
     pods.peek().is_some() && pods.all(|pod| pod.condition("Ready").is_some_and(|it| it.status == "False"))
-}
-
-/// Security contexts are not loaded, so any level that can reject a pod is evidence.
-fn pod_security(loaded: &LoadedState, namespace: &Str) -> Option<Observation> {
-    let object = loaded.scheduler.objects().namespaces.get(&NamespacedName::cluster(namespace.clone()))?;
-    let level = object.metadata.labels.get(POD_SECURITY)?;
-    (&**level != "privileged")
-        .then(|| Observation::PodSecurity { namespace: namespace.clone(), level: level.clone() })
 }
 
 fn failed_create(loaded: &LoadedState, source: &PodSource) -> Option<Observation> {
@@ -312,7 +288,7 @@ impl Doubt {
 
     /// Whether the evidence is that pods may be missing.
     pub(super) const fn is_about_missing_pods(&self) -> bool {
-        matches!(self.evidence, Observation::OnlySystemPods)
+        matches!(self.evidence, Observation::FewNamespaces(_))
     }
 
     /// Returns a few words for a header.
@@ -322,15 +298,14 @@ impl Doubt {
             Observation::Unreconciled(..) => "the controller manager may be down",
             Observation::ComponentDown(..) => "the control plane is not ready",
             Observation::ConditionalWebhook(_) | Observation::UnseenWebhook(_) => "a webhook may reject pods",
-            Observation::PodSecurity { .. } => "Pod Security not evaluated",
             Observation::FailedCreate(_) => "admission may reject pods",
             Observation::NodeNotReady(_) => "nodes not ready",
             Observation::NeverReady(_) => "pods not ready",
             Observation::Stuck { .. } => "pods are stuck in the cluster",
             Observation::Rejected(_) => "the cluster's scheduler disagrees",
             Observation::DriverUnregistered(_) => "CSI driver not registered",
-            Observation::OnlySystemPods => "Pods of kube-system only",
-            Observation::OperatorOwnsBudget { .. } => "an operator manages the budget",
+            Observation::FewNamespaces(_) => "Pods of some namespaces only",
+            Observation::OperatorOwnsBudget { .. } => "an operator may lift the budget",
             Observation::Autoscaler(..) => "an autoscaler may add nodes",
         }
     }
@@ -357,11 +332,6 @@ impl Doubt {
             Observation::UnseenWebhook(service) => {
                 format!("the input may lack Service {service} or its pods")
             }
-            Observation::PodSecurity { namespace, level } => {
-                format!(
-                    "namespace {namespace} enforces the Pod Security level {level}, which is not evaluated"
-                )
-            }
             Observation::FailedCreate(source) => format!("{source} has a FailedCreate Event"),
             Observation::NodeNotReady(node) => format!("node {node} is not ready"),
             Observation::NeverReady(source) => format!("no running pod of {source} is ready"),
@@ -369,10 +339,14 @@ impl Doubt {
                 format!("pod {pod} is stuck: {}", cause.trim_end_matches('.'))
             }
             Observation::Rejected(pod) => format!("the cluster's scheduler rejects pod {pod}, which fits"),
-            Observation::OnlySystemPods => "it has only those of the namespace kube-system".to_owned(),
+            Observation::FewNamespaces(names) => format!(
+                "it has only those of the namespace{} {}",
+                if names.len() == 1 { "" } else { "s" },
+                listed(names, 3)
+            ),
             Observation::DriverUnregistered(driver) => format!("no CSINode lists the driver {driver}"),
-            Observation::OperatorOwnsBudget { budget, kind, name } => {
-                format!("{kind} {name} owns PodDisruptionBudget {budget}")
+            Observation::OperatorOwnsBudget { budget, owner } => {
+                format!("{} {} owns PodDisruptionBudget {budget} or its pods", owner.kind, owner.key.name)
             }
             Observation::Autoscaler(kind, key) => {
                 format!("{kind} {} shows that an autoscaler manages the nodes", key.name)
@@ -396,9 +370,6 @@ impl Doubt {
             Observation::ComponentDown(..) => {
                 "Restore the control plane first. To list its pods: kubectl get pods -n kube-system"
             }
-            Observation::PodSecurity { .. } => {
-                "Check that a pod of the template is admitted: kubectl create --dry-run=server -f POD.yaml"
-            }
             Observation::FailedCreate(_) => {
                 "Read the error: kubectl get events -A --field-selector reason=FailedCreate"
             }
@@ -412,7 +383,7 @@ impl Doubt {
             Observation::Rejected(_) => {
                 "Create a new dump, and specify the scheduler's configuration with --config."
             }
-            Observation::OnlySystemPods | Observation::UnseenWebhook(_) => {
+            Observation::FewNamespaces(_) | Observation::UnseenWebhook(_) => {
                 "Create a complete dump with: schedscope dump -o cluster.tar.gz"
             }
             Observation::DriverUnregistered(_) => {

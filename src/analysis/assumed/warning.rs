@@ -5,6 +5,7 @@ use schedscope_api::{Kind, NamespacedName, SelectedVersion, Str};
 use schedscope_scheduler::config::{NotEvaluated, Release};
 
 use super::doubt::Doubt;
+use super::features::Feature;
 use super::gaps::Evidence;
 use super::recorded::Difference;
 use crate::explain::{counted, listed};
@@ -93,6 +94,8 @@ pub enum Subject {
     NotEvaluated(Str),
     /// Objects of these types, as `apiVersion/kind`, may create pods but are not simulated.
     NotSimulated(Vec<String>),
+    /// Pods use a feature for which the simulation lacks the gates.
+    UnsimulatedFeature(Feature),
     /// These plugins of the configuration do not run.
     OmittedPlugins(Vec<String>),
     /// These extenders of the configuration are not called.
@@ -141,7 +144,9 @@ impl Warning {
             Subject::Missing(..) => "KindMissing",
             Subject::UnreadableFiles(_) => "FilesUnreadable",
             Subject::NotEvaluated(_) => "SchedulerNotEvaluated",
-            Subject::NotSimulated(_) | Subject::UnappliedFiles(_) => "NotSimulated",
+            Subject::NotSimulated(_) | Subject::UnappliedFiles(_) | Subject::UnsimulatedFeature(_) => {
+                "NotSimulated"
+            }
             Subject::OmittedPlugins(_) => "PluginsOmitted",
             Subject::OmittedExtenders(_) => "ExtendersOmitted",
             Subject::Approximate(..) => "ProfileApproximate",
@@ -202,10 +207,13 @@ impl Warning {
             Subject::OmittedExtenders(extenders) => {
                 format!("{} omitted", counted(extenders.len(), "extender"))
             }
+            Subject::UnsimulatedFeature(feature) => format!("{} not simulated", feature.name()),
             Subject::Approximate(..) => "approximate profile".to_owned(),
             Subject::Absent(kinds) => format!("{} absent", counted(kinds.len(), "kind")),
             Subject::InferredOwners(_) => "owners inferred".to_owned(),
-            Subject::UnusedSetting(UnusedSetting::FeatureGates { .. }) => "feature gates differ".to_owned(),
+            Subject::UnusedSetting(
+                UnusedSetting::FeatureGates { .. } | UnusedSetting::UnsupportedGates(_),
+            ) => "feature gates differ".to_owned(),
             Subject::UnusedSetting(UnusedSetting::EmulatedVersion { .. }) => {
                 "emulated version not simulated".to_owned()
             }
@@ -264,6 +272,13 @@ impl Warning {
                 listed(files, N_NAMES)
             ),
             Subject::NotEvaluated(scheduler) => format!("Not evaluated: {pods}: {}", NotEvaluated(scheduler)),
+            Subject::UnsimulatedFeature(feature) => format!(
+                "The simulation lacks feature gates for {}, so the cluster may decide otherwise for {pods}.",
+                feature.name()
+            ),
+            Subject::UnusedSetting(UnusedSetting::UnsupportedGates(gates)) => {
+                format!("{gates} is not simulated for this Kubernetes version, so the default is used.")
+            }
             Subject::NotSimulated(types) => format!(
                 "Not simulated: {}. Pods that these objects would create are not part of the result.",
                 listed(types, 6)
@@ -369,6 +384,9 @@ impl Warning {
             }
             Subject::UntrustedSchedulers(_) => {
                 "If they are those of a scheduler of this cluster, pass its ConfigMap with --config.".to_owned()
+            }
+            Subject::UnsimulatedFeature(_) => {
+                "Pass the scheduler's --feature-gates. If they are not simulated, rely on the pod's Events.".to_owned()
             }
             Subject::NotSimulated(_) => "Add the pods or workloads that they create to the input.".to_owned(),
             Subject::Disagreement(Difference::Fits, reasons)

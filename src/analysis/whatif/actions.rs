@@ -79,8 +79,10 @@ fn consumed_budgets(report: &WhatIfReport, start: &Sandbox, end: &Sandbox) -> BT
 
 fn failures<'a>(report: &'a WhatIfReport, end: &'a Sandbox) -> Vec<Action<'a>> {
     let blocked = report.drain.iter().flat_map(|drain| &drain.blocked);
-    let mut actions: Vec<Action<'a>> =
-        blocked.filter_map(|group| group.blocker.permanent_budget()).map(Action::StopsAt).collect();
+    let mut actions: Vec<Action<'a>> = blocked
+        .filter_map(|group| group.blocker.permanent_refusal())
+        .map(|it| Action::StopsAt(&it.budget, it.operator.as_ref()))
+        .collect();
     actions.extend(report.unavailable_webhooks().into_iter().map(Action::FailsToCall));
     let mut pending = report.pods.iter().filter(|effect| effect.outcome == PodOutcome::Pending).peekable();
     let has_pending = pending.peek().is_some();

@@ -2,13 +2,16 @@
 
 use std::sync::Arc;
 
+use schedscope_api::conversion::api_group;
 use schedscope_api::objects::{Pod, PodDisruptionBudget};
 use schedscope_api::{NamespacedName, Str};
+use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::controllers::manager::disruption::effective_budget_status;
 use schedscope_sandbox::store::SandboxApi;
 use schedscope_sandbox::store::eviction::{self, counts_as_ready, covering, covers};
+use schedscope_sandbox::workloads::Owner;
 
-use crate::assumed::operator_of;
+use crate::causes::WorkloadName;
 
 /// A PodDisruptionBudget and the evicted pods that it covers.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -46,6 +49,8 @@ pub struct BudgetRefusal {
     pub budget: Arc<PodDisruptionBudget>,
     /// Why it allows no disruption.
     pub shortage: BudgetShortage,
+    /// The custom resource that owns the budget or the pod.
+    pub operator: Option<WorkloadName>,
 }
 
 /// Why a budget allows no disruption.
@@ -89,17 +94,19 @@ impl Blocker {
         }
     }
 
-    /// Returns the budget, if it allows no disruption even when all of its pods are healthy.
-    pub(super) fn permanent_budget(&self) -> Option<&PodDisruptionBudget> {
+    /// Returns the refusal, if its budget allows no disruption even when all of its pods are healthy.
+    pub(super) const fn permanent_refusal(&self) -> Option<&BudgetRefusal> {
         match self {
-            Self::Budget(BudgetRefusal { budget, shortage: BudgetShortage::AllowsNone }) => Some(&**budget),
+            Self::Budget(refusal @ BudgetRefusal { shortage: BudgetShortage::AllowsNone, .. }) => {
+                Some(refusal)
+            }
             _ => None,
         }
     }
 
     /// Whether an operator may lift the refusal when the node is cordoned.
     pub(super) fn may_yield_to_cordon(&self) -> bool {
-        self.permanent_budget().and_then(operator_of).is_some()
+        self.permanent_refusal().is_some_and(|refusal| refusal.operator.is_some())
     }
 
     /// Whether the drain is blocked wherever the replacements of other pods are scheduled.
@@ -115,7 +122,8 @@ pub(super) fn budgets_of<'a>(api: &'a SandboxApi, pod: &'a Pod) -> Vec<&'a Arc<P
 
 /// Returns why the Eviction API refuses to evict a pod, if it does. `unavailable` are the pods that were evicted
 /// and are not running again.
-pub(super) fn refusal(api: &SandboxApi, pod: &Pod, unavailable: &[&Arc<Pod>]) -> Option<Blocker> {
+pub(super) fn refusal(sandbox: &Sandbox, pod: &Pod, unavailable: &[&Arc<Pod>]) -> Option<Blocker> {
+    let api = sandbox.api();
     eviction::check(api, pod).err()?;
     let budgets = budgets_of(api, pod);
     let &[budget] = budgets.as_slice() else {
@@ -136,7 +144,23 @@ pub(super) fn refusal(api: &SandboxApi, pod: &Pod, unavailable: &[&Arc<Pod>]) ->
     } else {
         BudgetShortage::OtherPodsUnhealthy
     };
-    Some(Blocker::Budget(BudgetRefusal { budget: Arc::clone(budget), shortage }))
+    Some(Blocker::Budget(BudgetRefusal {
+        budget: Arc::clone(budget),
+        shortage,
+        operator: operator_of(sandbox, budget, pod),
+    }))
+}
+
+/// A custom resource that is simulated as a workload, such as an Argo Rollout, only keeps replicas, and does not count.
+fn operator_of(sandbox: &Sandbox, budget: &PodDisruptionBudget, pod: &Pod) -> Option<WorkloadName> {
+    let top = match sandbox.workloads().owners(pod).pop() {
+        Some(Owner::Unknown(reference)) => Some(reference),
+        _ => None,
+    };
+    let mut owners = budget.metadata.owner_references.iter().chain(top);
+    let owner = owners.find(|owner| api_group(&owner.api_version).contains('.'))?;
+    let key = NamespacedName::new(pod.metadata.namespace.clone(), owner.name.as_str());
+    Some(WorkloadName { kind: owner.kind.as_str().into(), key })
 }
 
 /// Returns the budgets that allow fewer disruptions than they have pods in `evicted`.

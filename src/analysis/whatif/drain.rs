@@ -292,7 +292,7 @@ impl DrainPlan {
         for pod in self.to_remove() {
             let key = pod.key();
             let remaining = end.api().objects().pods.get(&key).filter(|it| it.uid() == pod.uid());
-            let refused = remaining.and_then(|pod| refusal(end.api(), pod, &unavailable));
+            let refused = remaining.and_then(|pod| refusal(end, pod, &unavailable));
             let Some(blocker) = refused.or_else(|| stuck_terminating(start, end, pod)) else { continue };
             match groups.iter_mut().find(|group| group.blocker == blocker) {
                 Some(group) => group.pods.push(key),

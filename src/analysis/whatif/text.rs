@@ -160,7 +160,7 @@ pub fn blocker_message(blocker: &Blocker) -> String {
     }
 }
 
-fn refusal_message(BudgetRefusal { budget, shortage }: &BudgetRefusal) -> String {
+fn refusal_message(BudgetRefusal { budget, shortage, .. }: &BudgetRefusal) -> String {
     let status = &budget.status;
     let subject = format!("PodDisruptionBudget {} ({})", budget.metadata.key(), rule(budget));
     let numbers = format!(
@@ -202,10 +202,10 @@ fn rule(budget: &PodDisruptionBudget) -> String {
 pub fn blocker_advice(blocker: &Blocker) -> String {
     let advice = match blocker {
         _ if blocker.may_yield_to_cordon() => {
-            "An operator manages the budget, and may switch over once the node is cordoned. If it does not, use its \
-             switchover or maintenance procedure."
+            "An operator manages the budget or the pod, and may release it once the node is cordoned. If it does not, \
+             use its switchover or maintenance procedure."
         }
-        Blocker::Budget(BudgetRefusal { budget, shortage }) => match shortage {
+        Blocker::Budget(BudgetRefusal { budget, shortage, .. }) => match shortage {
             BudgetShortage::AllowsNone => match &budget.spec.min_available {
                 Some(IntOrString::Int(minimum)) => {
                     return format!(

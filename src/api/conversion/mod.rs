@@ -1,4 +1,4 @@
-//! Converts objects from older API versions to the versions that [`crate::objects`] and [`crate::workloads`] decode.
+//! Converts objects from other API versions to the versions that [`crate::objects`] and [`crate::workloads`] decode.
 //!
 //! The differences between versions are those of the Deprecated API Migration Guide and the API reference of each
 //! version. Where a default changed between versions, the conversion makes the old default explicit, as the API
@@ -20,8 +20,8 @@ const DEVICE_KINDS: &[&str] = &["DeviceClass", "ResourceClaim", "ResourceClaimTe
 const STORAGE_KINDS: &[&str] =
     &["CSIDriver", "CSINode", "CSIStorageCapacity", "StorageClass", "VolumeAttachment"];
 
-/// The older versions of each kind, newest first.
-const OLDER_VERSIONS: &[(&str, &[&str], Rewrite)] = &[
+/// The other versions of each kind, newest first.
+const OTHER_VERSIONS: &[(&str, &[&str], Rewrite)] = &[
     ("resource.k8s.io/v1beta2", DEVICE_KINDS, same_fields),
     ("resource.k8s.io/v1beta2", &["DeviceTaintRule"], same_fields),
     ("resource.k8s.io/v1alpha3", &["DeviceTaintRule"], same_fields),
@@ -34,6 +34,8 @@ const OLDER_VERSIONS: &[(&str, &[&str], Rewrite)] = &[
     ("policy/v1beta1", &["PodDisruptionBudget"], disruption_budget),
     ("storage.k8s.io/v1beta1", STORAGE_KINDS, same_fields),
     ("storage.k8s.io/v1alpha1", &["CSIStorageCapacity", "VolumeAttachment"], same_fields),
+    ("scheduling.k8s.io/v1beta1", &["PodGroup"], pod_group),
+    ("scheduling.k8s.io/v1alpha3", &["PodGroup"], pod_group),
     ("scheduling.k8s.io/v1beta1", &["PriorityClass"], same_fields),
     ("scheduling.k8s.io/v1alpha1", &["PriorityClass"], same_fields),
     ("node.k8s.io/v1beta1", &["RuntimeClass"], same_fields),
@@ -96,7 +98,7 @@ impl Conversion {
             return Ok(None);
         };
         let older =
-            OLDER_VERSIONS.iter().find(|(older, kinds, _)| *older == version && kinds.contains(&kind));
+            OTHER_VERSIONS.iter().find(|(older, kinds, _)| *older == version && kinds.contains(&kind));
         match older {
             Some((_, _, rewrite)) => Ok(Some(Self { current, rewrite: *rewrite })),
             None if api_group(version) != api_group(current) => Ok(None),
@@ -122,7 +124,7 @@ impl Conversion {
 /// Returns the versions in which a built-in kind can be read, newest first.
 pub fn supported_versions(kind: &str) -> Vec<&'static str> {
     let older =
-        OLDER_VERSIONS.iter().filter(|(_, kinds, _)| kinds.contains(&kind)).map(|(version, ..)| *version);
+        OTHER_VERSIONS.iter().filter(|(_, kinds, _)| kinds.contains(&kind)).map(|(version, ..)| *version);
     current_version(kind).into_iter().chain(older).collect()
 }
 
@@ -134,6 +136,15 @@ pub fn api_group(api_version: &str) -> &str {
 fn current_version(kind: &str) -> Option<&'static str> {
     let object = Kind::ALL.iter().find(|it| it.as_str() == kind).map(|it| it.api_version());
     object.or_else(|| WorkloadKind::ALL.iter().find(|it| it.as_str() == kind).map(|it| it.api_version()))
+}
+
+/// Since v1.37, `disruptionMode` is `{single: {}}` or `{all: {}}`.
+fn pod_group(group: &mut Fields) -> Result<(), ConversionError> {
+    let mode = mapping(group, &["spec"]).and_then(|spec| spec.get_mut("disruptionMode"));
+    if let Some(mode) = mode.filter(|mode| mode.is_object()) {
+        *mode = if mode["all"].is_object() { "PodGroup" } else { "Pod" }.into();
+    }
+    Ok(())
 }
 
 fn mapping<'a>(fields: &'a mut Fields, path: &[&str]) -> Option<&'a mut Fields> {

@@ -26,8 +26,10 @@ enum Retain {
     KubeletMessage,
     /// An Event or a condition with these fields, whose reason decides how much of its message remains.
     Report(&'static Self),
+    /// These fields of a mapping, which is removed if it has none of them.
+    NonEmpty(&'static Self),
 }
-use Retain::{Address, Annotations, Fields, KubeletMessage, Report, Text};
+use Retain::{Address, Annotations, Fields, KubeletMessage, NonEmpty, Report, Text};
 
 /// What is retained in addition to the allow list.
 #[derive(Clone, Copy, Debug, Default)]
@@ -42,6 +44,7 @@ pub struct Additions<'a> {
 const ANNOTATIONS: &[&str] = &[
     "batch.kubernetes.io/job-completion-index",
     "cluster-autoscaler.kubernetes.io/",
+    "container.apparmor.security.beta.kubernetes.io/",
     "controller.kubernetes.io/pod-deletion-cost",
     "deployment.kubernetes.io/",
     "karpenter.sh/do-not-consolidate",
@@ -86,8 +89,28 @@ const METADATA: Retain = Fields(
 const CONDITION_FIELDS: &str = "type status reason lastTransitionTime observedGeneration";
 const CONDITION: Retain = Fields(CONDITION_FIELDS, &[("message", &Text)]);
 
-const CONTAINER: Retain =
-    Fields("name image resources ports resizePolicy restartPolicy restartPolicyRules", &[]);
+const SECURITY_CONTEXT: Retain = Fields(
+    "allowPrivilegeEscalation capabilities privileged procMount runAsNonRoot runAsUser",
+    &[
+        ("appArmorProfile", &Fields("type", &[])),
+        ("seLinuxOptions", &Fields("role type user", &[])),
+        ("seccompProfile", &Fields("type", &[])),
+        ("sysctls", &Fields("name", &[])),
+        ("windowsOptions", &Fields("hostProcess", &[])),
+    ],
+);
+/// Pod Security admission forbids a probe or a hook that connects to another host.
+const HANDLER: Retain = NonEmpty(&Fields("", &[("*", &NonEmpty(&Fields("", &[("host", &Address)])))]));
+const CONTAINER: Retain = Fields(
+    "name image resources ports resizePolicy restartPolicy restartPolicyRules",
+    &[
+        ("lifecycle", &NonEmpty(&Fields("", &[("*", &HANDLER)]))),
+        ("livenessProbe", &HANDLER),
+        ("readinessProbe", &HANDLER),
+        ("securityContext", &NonEmpty(&SECURITY_CONTEXT)),
+        ("startupProbe", &HANDLER),
+    ],
+);
 const CONTAINER_STATE: Retain = Fields(
     "",
     &[
@@ -111,12 +134,13 @@ const VOLUME_SOURCE: Retain = Fields(
     &[("diskURI", &Address), ("volumeClaimTemplate", &CLAIM_TEMPLATE)],
 );
 const POD_SPEC: Retain = Fields(
-    "activeDeadlineSeconds affinity hostNetwork hostUsers nodeName nodeSelector os overhead preemptionPolicy priority \
-     priorityClassName resourceClaims resources restartPolicy runtimeClassName schedulerName schedulingGates \
-     schedulingGroup terminationGracePeriodSeconds tolerations topologySpreadConstraints",
+    "activeDeadlineSeconds affinity hostIPC hostNetwork hostPID hostUsers nodeName nodeSelector os overhead \
+     preemptionPolicy priority priorityClassName resourceClaims resources restartPolicy runtimeClassName schedulerName \
+     schedulingGates schedulingGroup terminationGracePeriodSeconds tolerations topologySpreadConstraints workloadRef",
     &[
         ("containers", &CONTAINER),
         ("initContainers", &CONTAINER),
+        ("securityContext", &NonEmpty(&SECURITY_CONTEXT)),
         ("volumes", &Fields("name", &[("*", &VOLUME_SOURCE)])),
     ],
 );
@@ -386,6 +410,9 @@ fn retain(value: &mut Value, part: &Retain, additions: Additions<'_>) -> bool {
                 additions.annotations.contains(key) || ANNOTATIONS.iter().any(|entry| matches(key, entry))
             });
             return !fields.is_empty();
+        }
+        (value, NonEmpty(fields)) => {
+            return retain(value, fields, additions) && value.as_object().is_some_and(|it| !it.is_empty());
         }
         (value, Report(fields)) => {
             reduce_message(value, additions);

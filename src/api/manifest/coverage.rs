@@ -21,8 +21,8 @@ struct Lists {
     is_cluster_wide: bool,
     /// The namespaces that are listed completely. A list whose items are in one namespace may cover only that.
     scopes: BTreeSet<Str>,
-    /// Whether there is an empty list that does not show its namespace.
-    has_empty: bool,
+    /// The empty lists that do not show their namespaces.
+    n_empty: usize,
 }
 
 impl CoverageEvidence {
@@ -56,16 +56,24 @@ impl CoverageEvidence {
         {
             lists.scopes.insert(scope);
         } else {
-            lists.has_empty = true;
+            lists.n_empty += 1;
         }
+    }
+
+    /// Whether pods were listed namespace by namespace, without kube-public and kube-node-lease. Every cluster has
+    /// those two, and they have no pods.
+    pub(super) fn omits_namespaces(&self) -> bool {
+        self.kinds.get(Kind::Pod.as_str()).is_some_and(|lists| {
+            !lists.scopes.is_empty() && lists.n_empty < 2 && !lists.scopes.contains("kube-public")
+        }) && !self.kinds.contains_key(Kind::Namespace.as_str())
     }
 
     /// Returns the coverage of each kind. `namespaces` are the names of the input's Namespace objects.
     pub(super) fn finish(self, namespaces: &BTreeSet<Str>) -> BTreeMap<Str, Coverage> {
         let knows_all_namespaces = !namespaces.is_empty()
             && self.kinds.get(Kind::Namespace.as_str()).is_some_and(|lists| lists.is_cluster_wide);
-        let coverage = |Lists { is_cluster_wide, scopes, has_empty }| {
-            if is_cluster_wide || (scopes.is_empty() && has_empty) {
+        let coverage = |Lists { is_cluster_wide, scopes, n_empty }| {
+            if is_cluster_wide || (scopes.is_empty() && n_empty > 0) {
                 return Coverage::Listed;
             }
             if scopes.is_empty() {

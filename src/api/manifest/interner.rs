@@ -14,8 +14,8 @@ use serde::{Deserialize, Deserializer, forward_to_deserialize_any};
 use super::decode::{DecodeError, Decoder};
 use super::tree::{Node, Value, entries, get, get_all, get_path, items, text};
 use crate::objects::{
-    Affinity, Container, ContainerStatus, Labels, OwnerReference, Pod, PodStatus, ResourceList, Toleration,
-    TopologySpreadConstraint, Volume,
+    Affinity, Container, ContainerStatus, Labels, OwnerReference, Pod, PodStatus, ResourceList,
+    SecurityContext, Toleration, TopologySpreadConstraint, Volume,
 };
 use crate::workloads::PodTemplate;
 use crate::{Kind, Object, Shared, Str};
@@ -43,6 +43,7 @@ pub(super) struct Interner {
     tolerations: Memo<Shared<Vec<Toleration>>>,
     constraints: Memo<Shared<Vec<TopologySpreadConstraint>>>,
     containers: Memo<Shared<Vec<Container>>>,
+    security_contexts: Memo<Shared<SecurityContext>>,
     volume_fields: Memo<Arc<serde_json::Value>>,
     statuses: Memo<Shared<PodStatus>>,
     container_statuses: Memo<Shared<Vec<ContainerStatus>>>,
@@ -100,20 +101,22 @@ impl Interner {
         let [metadata, spec, status] = get_all(nodes, root, ["metadata", "spec", "status"]);
         let [labels, annotations, owners] =
             get_all(nodes, metadata?, ["labels", "annotations", "ownerReferences"]);
-        let [selector, affinity, tolerations, constraints, containers, init, volumes, policy] = get_all(
-            nodes,
-            spec?,
-            [
-                "nodeSelector",
-                "affinity",
-                "tolerations",
-                "topologySpreadConstraints",
-                "containers",
-                "initContainers",
-                "volumes",
-                "preemptionPolicy",
-            ],
-        );
+        let [selector, affinity, tolerations, constraints, containers, init, volumes, policy, security] =
+            get_all(
+                nodes,
+                spec?,
+                [
+                    "nodeSelector",
+                    "affinity",
+                    "tolerations",
+                    "topologySpreadConstraints",
+                    "containers",
+                    "initContainers",
+                    "volumes",
+                    "preemptionPolicy",
+                    "securityContext",
+                ],
+            );
         let shared = [
             labels,
             annotations,
@@ -126,6 +129,7 @@ impl Interner {
             init,
             volumes,
             policy,
+            security,
             status,
         ];
         let mut pod = Pod::deserialize(Decoder::new(nodes, root).skipping(&shared)).ok()?;
@@ -144,6 +148,7 @@ impl Interner {
         spec.containers = self.containers.decode(nodes, containers, &CONTAINER_FIELDS)?;
         spec.init_containers = self.containers.decode(nodes, init, &CONTAINER_FIELDS)?;
         spec.preemption_policy = self.preemption_policies.decode(nodes, policy, &[])?;
+        spec.security_context = self.security_contexts.decode(nodes, security, &[])?;
         if let Some(volumes) = volumes {
             spec.volumes = self.volumes(nodes, volumes)?.into();
         }

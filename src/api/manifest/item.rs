@@ -346,6 +346,8 @@ pub(super) struct DocumentProblem {
     pub offset: usize,
     /// Whether the rest of the document is lost.
     pub is_syntax: bool,
+    /// Whether a cluster has served the object in a version that is not read. The user cannot correct that.
+    pub is_unsupported: bool,
 }
 
 impl DocumentProblem {

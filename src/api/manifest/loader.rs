@@ -421,7 +421,8 @@ impl Loader {
     }
 
     fn reject(&mut self, mut problem: DocumentProblem, context: &Context<'_>) {
-        if !context.origin.is_lenient {
+        let is_skipped = context.origin.is_lenient || problem.is_unsupported && !self.options.is_strict;
+        if !is_skipped {
             self.errors.add(|| context.error(problem));
             return;
         }
@@ -551,6 +552,7 @@ impl Loader {
             loaded.objects.push(object);
             loaded.origins.push(Origin { offset, ..Origin::clone(&origin) });
         }
+        loaded.inventory.omits_namespaces = coverage.omits_namespaces();
         loaded.inventory.kinds = coverage.finish(&namespaces);
         loaded.inventory.set_captured_at(capture_time.finish());
         loaded.dumps.iter().for_each(|dump| dump.apply_to(&mut loaded.inventory));

@@ -138,9 +138,14 @@ impl<'t> ObjectReader<'t, '_> {
         if !self.is_verbatim()
             && let Some(conversion) = Conversion::find(version, kind).transpose()
         {
+            let is_unsupported = conversion.is_err() && facts::is_stored(self.nodes, root);
             match self.convert(root, kind, conversion) {
                 Ok(nodes) => ObjectReader { nodes: &nodes, ..*self }.object(0, into),
-                Err(error) => into.items.push(Item::Invalid(self.decode_problem(root, kind, error))),
+                Err(error) => {
+                    let problem =
+                        DocumentProblem { is_unsupported, ..*self.decode_problem(root, kind, error) };
+                    into.items.push(Item::Invalid(problem.into()));
+                }
             }
             return;
         }

@@ -25,6 +25,7 @@ mod node;
 mod pod;
 mod policy;
 mod scheduling;
+mod security;
 mod storage;
 mod volume;
 mod workloads;
@@ -63,6 +64,10 @@ pub use policy::{
 pub use scheduling::{
     BasicSchedulingPolicy, GangSchedulingPolicy, PodGroup, PodGroupSchedulingConstraints,
     PodGroupSchedulingPolicy, PodGroupSpec, PodGroupStatus, TopologyConstraint,
+};
+pub use security::{
+    Capabilities, Handler, HandlerTarget, Lifecycle, Named, SeLinuxOptions, SecurityContext, SecurityProfile,
+    WindowsOptions,
 };
 pub use storage::{
     BETA_STORAGE_CLASS_ANNOTATION, CSIDriver, CSIDriverSpec, CSINode, CSINodeDriver, CSINodeSpec,

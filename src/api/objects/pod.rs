@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::meta::{Condition, LabelSelector, Labels, ObjectMeta, is_zero, str_is_empty};
 use super::nullable;
+use super::security::{Handler, Lifecycle, Named, SecurityContext, is_default};
 use super::volume::Volume;
 use crate::shared::Shareable;
 use crate::{NamespacedName, Quantity, Shared, Str, Time, Uid};
@@ -44,6 +45,7 @@ macro_rules! for_each_large_field {
         $function(&mut $pod.spec.topology_spread_constraints, &$other.spec.topology_spread_constraints);
         $function(&mut $pod.spec.containers, &$other.spec.containers);
         $function(&mut $pod.spec.init_containers, &$other.spec.init_containers);
+        $function(&mut $pod.spec.security_context, &$other.spec.security_context);
         $function(&mut $pod.spec.volumes, &$other.spec.volumes);
         $function(&mut $pod.status, &$other.status);
     };
@@ -177,6 +179,14 @@ pub struct PodSpec {
     pub scheduling_gates: Shared<Vec<PodSchedulingGate>>,
     #[serde(default, deserialize_with = "nullable", skip_serializing_if = "std::ops::Not::not")]
     pub host_network: bool,
+    #[serde(default, rename = "hostPID", deserialize_with = "nullable", skip_serializing_if = "is_default")]
+    pub host_pid: bool,
+    #[serde(default, rename = "hostIPC", deserialize_with = "nullable", skip_serializing_if = "is_default")]
+    pub host_ipc: bool,
+    #[serde(default, deserialize_with = "nullable", skip_serializing_if = "is_default")]
+    pub security_context: Shared<SecurityContext>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub os: Shared<Option<Named>>,
     /// Whether the pod uses the host's user namespace; `false` gives it its own (KEP-127).
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub host_users: Option<bool>,
@@ -191,6 +201,9 @@ pub struct PodSpec {
     /// The group that the pod is scheduled with (KEP-4671).
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub scheduling_group: Shared<Option<PodSchedulingGroup>>,
+    /// What v1.35 has in place of `scheduling_group`. It is not simulated.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub workload_ref: Shared<Option<Named>>,
     /// Volumes in unstructured form. The volume plugins read them, and ImageLocality reads image volumes.
     #[serde(default, deserialize_with = "nullable", skip_serializing_if = "Vec::is_empty")]
     pub volumes: Shared<Vec<Volume>>,
@@ -276,7 +289,7 @@ impl Shareable for PodStatus {
 pub type PodCondition = Condition;
 
 api_types! {
-    /// The fields of a container that affect scheduling.
+    /// The fields of a container that affect scheduling or admission.
     pub struct Container {
         pub name: Str,
         #[serde(skip_serializing_if = "str_is_empty")]
@@ -290,6 +303,16 @@ api_types! {
         pub restart_policy: Option<String>,
         #[serde(skip_serializing_if = "Vec::is_empty")]
         pub restart_policy_rules: Vec<ContainerRestartRule>,
+        #[serde(skip_serializing_if = "is_default")]
+        pub security_context: Shared<SecurityContext>,
+        #[serde(skip_serializing_if = "is_default")]
+        pub liveness_probe: Shared<Handler>,
+        #[serde(skip_serializing_if = "is_default")]
+        pub readiness_probe: Shared<Handler>,
+        #[serde(skip_serializing_if = "is_default")]
+        pub startup_probe: Shared<Handler>,
+        #[serde(skip_serializing_if = "is_default")]
+        pub lifecycle: Lifecycle,
     }
 
     /// A rule for handling a container exit (KEP-5307).

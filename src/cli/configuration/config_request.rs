@@ -3,12 +3,13 @@
 use std::path::Path;
 
 use anyhow::anyhow;
+use schedscope_api::inventory::{Inventory, UnusedSetting};
 use schedscope_api::manifest::Source;
 use schedscope_api::{ClusterVersion, SelectedVersion, VersionSource};
 use schedscope_input::InputError;
 use schedscope_recording::files::BaseDirectory;
 use schedscope_sandbox::sample;
-use schedscope_scheduler::config::{FeatureGates, Release, UnknownPlugins};
+use schedscope_scheduler::config::{FeatureGates, PortedGates, Release, UnknownPlugins};
 
 use crate::cli::configuration::config_file::{self, ConfigError};
 use crate::cli::configuration::embedded_config::TrustArgs;
@@ -78,6 +79,22 @@ impl ConfigRequest {
             }
             anyhow!("{error:#}\nThe cluster has Kubernetes {version}. To select another version, use --kubernetes-version")
         })
+    }
+
+    /// Like [`Self::select`], for a simulation. It runs without the gates that cannot be reproduced, which the
+    /// inventory records.
+    pub fn select_supported(
+        &self,
+        inventory: &mut Inventory,
+        program: &Program,
+    ) -> anyhow::Result<ConfigSelection> {
+        let selection = self.select(inventory.detected_version(), program)?;
+        let Err(unsupported) = selection.gates().check_supported() else { return Ok(selection) };
+        inventory.unused_settings.insert(UnusedSetting::UnsupportedGates(unsupported.requested()));
+        let list = format!("{},{}", self.gates.list, unsupported.supported());
+        let gates =
+            GateArgs { list: PortedGates::new(unsupported.release, &list).gates.to_list(), ..self.gates };
+        Self { gates, ..self.clone() }.select(inventory.detected_version(), program)
     }
 
     /// Validates the request before the cluster's version is known. Fails only if no release accepts it.

@@ -196,7 +196,7 @@ pub(crate) fn assemble(
         let skipped = files.map(|files| files.first_skipped(args.verbose)).unwrap_or_default();
         bail!([vec![error], skipped].concat().join("\n"));
     }
-    let selection = request.select(loaded.inventory.detected_version(), program)?;
+    let selection = request.select_supported(&mut loaded.inventory, program)?;
     let ResolvedConfig {
         config: mut configuration,
         version: kubernetes,

@@ -105,6 +105,7 @@ fn field(names: &mut Names, key: &str, value: &mut Value, kind: Option<Kind>) {
                 items.sort_by(|a, b| a.as_str().cmp(&b.as_str()));
             }
         }
+        Value::Object(_) if key == "os" => element(names, key, value, kind),
         // No selector reads the driver of a configuration.
         Value::Object(map) if key == "opaque" => map_fields(names, map, None),
         Value::Object(map) if key == "attributes" && kind == Some(Kind::ResourceSlice) => {
@@ -149,6 +150,9 @@ fn field(names: &mut Names, key: &str, value: &mut Value, kind: Option<Kind>) {
 fn element(names: &mut Names, key: &str, item: &mut Value, kind: Option<Kind>) {
     match item {
         Value::String(text) => *text = string(names, key, text),
+        Value::Object(map) if matches!(key, "os" | "sysctls") => {
+            map.values_mut().for_each(|name| element(names, key, name, kind));
+        }
         Value::Object(map) if key == "resources" => {
             for (key, value) in map.iter_mut() {
                 field(names, if key == "name" { "resourceName" } else { key.as_str() }, value, kind);

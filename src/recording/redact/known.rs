@@ -13,11 +13,16 @@ use schedscope_api::custom_workloads::OPERATOR_KINDS;
 const KEYWORDS: &[(&str, &str)] = &[
     ("accessModes", "ReadOnlyMany ReadWriteMany ReadWriteOnce ReadWriteOncePod"),
     ("action", "Restart RestartAllContainers"),
+    (
+        "add drop",
+        "ALL AUDIT_WRITE CHOWN DAC_OVERRIDE FOWNER FSETID KILL MKNOD NET_BIND_SERVICE SETFCAP SETGID SETPCAP SETUID \
+         SYS_CHROOT",
+    ),
     ("allocationMode", "All ExactCount"),
     ("apiGroups apiVersions operations resources scope", "*"),
     ("apiVersions", "v1"),
     ("beta.kubernetes.io/arch kubernetes.io/arch", "386 amd64 arm arm64 ppc64le riscv64 s390x"),
-    ("beta.kubernetes.io/os kubernetes.io/os", "linux windows"),
+    ("beta.kubernetes.io/os kubernetes.io/os os", "linux windows"),
     ("completionMode", "Indexed NonIndexed"),
     ("concurrencyPolicy", "Allow Forbid Replace"),
     (
@@ -41,9 +46,11 @@ const KEYWORDS: &[(&str, &str)] = &[
     ("operator", "DoesNotExist Equal Exists Gt In Lt NotIn"),
     ("persistentVolumeReclaimPolicy reclaimPolicy whenDeleted whenScaled", "Delete Recycle Retain"),
     ("phase", "Active Available Bound Failed Lost Pending Released Running Succeeded Terminating Unknown"),
+    ("pod-security.kubernetes.io/enforce", "baseline privileged restricted"),
     ("podManagementPolicy", "OrderedReady Parallel"),
     ("podReplacementPolicy", "Failed TerminatingOrFailed"),
     ("preemptionPolicy", "Never PreemptLowerPriority"),
+    ("procMount", "Default Unmasked"),
     ("profile", "HighNodeUtilization LowNodeUtilization NoScoring"),
     ("protocol", "SCTP TCP UDP"),
     ("qosClass", "BestEffort Burstable Guaranteed"),
@@ -90,6 +97,17 @@ const KEYWORDS: &[(&str, &str)] = &[
         "BlockDevice CharDevice Container Directory DirectoryOrCreate File FileOrCreate LeastAllocated MostAllocated \
          Normal OnDelete PersistentVolumeClaim Pod Recreate RequestedToCapacityRatio RollingUpdate Socket Warning",
     ),
+    (
+        "sysctls",
+        "kernel.shm_rmid_forced net.ipv4.ip_local_port_range net.ipv4.ip_local_reserved_ports \
+         net.ipv4.ip_unprivileged_port_start net.ipv4.ping_group_range net.ipv4.tcp_fin_timeout \
+         net.ipv4.tcp_keepalive_intvl net.ipv4.tcp_keepalive_probes net.ipv4.tcp_keepalive_time net.ipv4.tcp_rmem \
+         net.ipv4.tcp_syncookies net.ipv4.tcp_wmem",
+    ),
+    (
+        "type",
+        "Localhost RuntimeDefault Unconfined container_engine_t container_init_t container_kvm_t container_t",
+    ),
     ("unhealthyPodEvictionPolicy", "AlwaysAllow IfHealthyBudget"),
     ("volumeBindingMode", "Immediate WaitForFirstConsumer"),
     ("volumeMode", "Block Filesystem"),
@@ -120,6 +138,7 @@ const QUALIFIED_NAMES: &str = "app.kubernetes.io/component app.kubernetes.io/ins
     node.kubernetes.io/unschedulable openshift.io/node-selector pd.csi.storage.gke.io \
     pdb.kubernetes.io/deprecated-v1beta1-empty-selector-match pv.kubernetes.io/bind-completed \
     pv.kubernetes.io/bound-by-controller pv.kubernetes.io/migrated-to pv.kubernetes.io/provisioned-by \
+    pod-security.kubernetes.io/enforce pod-security.kubernetes.io/enforce-version \
     pxd.portworx.com resource.kubernetes.io/delete-protection resource.kubernetes.io/extended-resource-claim \
     resource.kubernetes.io/pod-claim-name rollout.argoproj.io/revision sandbox.schedscope.dev/node-group \
     sandbox.schedscope.dev/provisioning-error scheduler.alpha.kubernetes.io/node-selector \
@@ -167,7 +186,9 @@ pub(super) fn is_keyword(field: &str, value: &str) -> bool {
         }
         by_field
     });
+    let is_minor_version = || value.strip_prefix("v1.").is_some_and(|minor| minor.parse::<u8>().is_ok());
     BY_FIELD.get(field).is_some_and(|values| values.contains(value))
+        || field == "pod-security.kubernetes.io/enforce-version" && is_minor_version()
 }
 
 pub(super) fn is_qualified_name(name: &str) -> bool {

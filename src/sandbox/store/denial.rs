@@ -66,6 +66,16 @@ pub enum Denial {
         /// The value that the pod requires.
         pod_value: Str,
     },
+    /// The pod violates a Pod Security Standard. kube-apiserver's message also names the offending containers.
+    #[error("violates PodSecurity {policy:?}: {}", .violations.join(", "))]
+    PodSecurity {
+        /// The namespace that enforces it.
+        namespace: Str,
+        /// The level and the version, such as `baseline:latest`.
+        policy: String,
+        /// The violated controls; at least one.
+        violations: Vec<&'static str>,
+    },
     /// A webhook that has to admit the pod cannot answer. kube-apiserver's message also has the URL and the network error.
     #[error("failed calling webhook {:?}: no endpoints available for service {:?}", .webhook.name, .service.name)]
     WebhookUnavailable {
@@ -85,6 +95,9 @@ impl Denial {
             }
             Self::ExceededQuota { quota, .. } | Self::UnspecifiedResources { quota, .. } => {
                 (Kind::ResourceQuota.as_str(), quota.clone())
+            }
+            Self::PodSecurity { namespace, .. } => {
+                (Kind::Namespace.as_str(), NamespacedName::cluster(namespace.clone()))
             }
             Self::OutOfRange { range, .. } => (Kind::LimitRange.as_str(), range.clone()),
             Self::RuntimeClassNotFound(class)

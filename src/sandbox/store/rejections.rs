@@ -97,8 +97,8 @@ impl Rejections {
     }
 
     /// Returns the rejections that may no longer apply after a watch event: those in the namespace of a quota that
-    /// has more room or of a changed LimitRange, all of them if a class has changed, and those of a webhook
-    /// that may have a new pod.
+    /// has more room or of a changed LimitRange, all of them if a class or a namespace has changed, and those of
+    /// a webhook that may have a new pod.
     pub(crate) fn affected_by<'a>(&'a self, event: &'a WatchEvent) -> impl Iterator<Item = &'a Rejection> {
         let is_relevant = match event {
             WatchEvent::Modified { old: Object::ResourceQuota(old), new: Object::ResourceQuota(new) } => {
@@ -109,6 +109,7 @@ impl Rejections {
                 event.object(),
                 Object::ResourceQuota(_)
                     | Object::LimitRange(_)
+                    | Object::Namespace(_)
                     | Object::RuntimeClass(_)
                     | Object::PriorityClass(_)
                     | Object::StorageClass(_)

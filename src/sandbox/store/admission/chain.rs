@@ -11,7 +11,7 @@ use schedscope_scheduler::framework::RequestOptions;
 
 use super::storage::{default_class_for, is_default_class};
 use super::{PodLevelDefaulting, PriorityClasses, admit, default_pod_with, default_tolerations};
-use super::{label_keys, limit_range, quota, runtime_class, validation};
+use super::{label_keys, limit_range, pod_security, quota, runtime_class, validation};
 use crate::store::denial::Denial;
 use crate::store::error::ApiError;
 use crate::store::namespaced::in_namespace;
@@ -194,6 +194,9 @@ impl AdmissionChain {
             _ => {}
         }
         ranges().try_for_each(|range| limit_range::check(range, &object)).map_err(forbidden)?;
+        if let (Object::Pod(pod), None) = (&object, old) {
+            pod_security::check(objects, pod, self.gates.release().version().minor).map_err(forbidden)?;
+        }
         if let (Object::Pod(pod), Some(class)) = (&object, class) {
             runtime_class::check(class, &pod.spec).map_err(forbidden)?;
         }

@@ -10,6 +10,7 @@ pub(crate) mod chain;
 mod label_keys;
 mod limit_range;
 mod pod_level;
+mod pod_security;
 pub(super) mod quota;
 mod runtime_class;
 mod storage;

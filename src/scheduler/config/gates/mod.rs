@@ -134,19 +134,32 @@ pub struct UnsupportedGates {
 
 impl std::error::Error for UnsupportedGates {}
 
+impl UnsupportedGates {
+    /// Returns the unsupported values in the syntax of `--feature-gates`.
+    pub fn requested(&self) -> String {
+        self.list(false)
+    }
+
+    /// Returns the supported values of the same gates.
+    pub fn supported(&self) -> String {
+        self.list(true)
+    }
+
+    fn list(&self, is_inverted: bool) -> String {
+        let settings = self.gates.iter().map(|(gate, on)| format!("{gate}={}", *on != is_inverted));
+        settings.collect::<Vec<_>>().join(",")
+    }
+}
+
 impl fmt::Display for UnsupportedGates {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let list = |is_inverted: bool| {
-            let settings = self.gates.iter().map(|(gate, on)| format!("{gate}={}", *on != is_inverted));
-            settings.collect::<Vec<_>>().join(",")
-        };
         write!(
             f,
             "{} is not supported for Kubernetes {}. To evaluate pods with the default behavior, use \
              --feature-gates {}",
-            list(false),
+            self.requested(),
             self.release,
-            list(true)
+            self.supported()
         )
     }
 }

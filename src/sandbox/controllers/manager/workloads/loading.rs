@@ -11,7 +11,7 @@ use schedscope_api::workloads::{PodTemplate, Workload, WorkloadKind, WorkloadSpe
 use schedscope_api::{NamespacedName, ObjectStore, Str, Uid};
 
 use super::store::{
-    InjectedContainers, Managed, ROLLOUT_HASH, TEMPLATE_HASH, WorkloadKey, WorkloadOrigin, controller_key,
+    Injected, Managed, ROLLOUT_HASH, TEMPLATE_HASH, WorkloadKey, WorkloadOrigin, controller_key,
     controller_uid,
 };
 use super::{deployments, inference, operations, templates};
@@ -178,14 +178,21 @@ fn adopt(cx: &mut ControllerContext<'_>, key: &WorkloadKey, is_snapshot: bool) {
 }
 
 /// Returns the containers that were injected into the pods of a workload, or else into those of an earlier revision.
-fn find_injected(cx: &ControllerContext<'_>, managed: &Managed) -> Option<InjectedContainers> {
+fn find_injected(cx: &ControllerContext<'_>, managed: &Managed) -> Option<Injected> {
     let compare = |managed: &Managed, definition: &Managed| {
         let pods = cx.workloads.pods_of(cx.api, managed.uid());
         let pod = pods.iter().max_by_key(|pod| (managed.is_updated(pod), pod.metadata.creation_timestamp))?;
         let template = &definition.workload.template().spec;
         // If the pod lacks a container of the template, the two are not comparable.
         let is_comparable = templates::not_in(&template.containers, &pod.spec.containers).is_empty();
-        is_comparable.then(|| templates::injected(template, &pod.spec))
+        let mut injected = is_comparable.then(|| templates::injected(template, &pod.spec))?;
+        // The security context of an outdated pod may be that of an earlier template.
+        if !definition.is_updated(pod) && managed.kind() != WorkloadKind::ReplicaSet
+            || managed.revision != definition.revision
+        {
+            injected.security_contexts.clear();
+        }
+        Some(injected)
     };
     let of_children = |owner: &Managed| {
         let mut children = cx.workloads.children(owner);
@@ -198,8 +205,7 @@ fn find_injected(cx: &ControllerContext<'_>, managed: &Managed) -> Option<Inject
     if managed.has_replica_sets() || managed.kind() == WorkloadKind::CronJob {
         return of_children(managed);
     }
-    compare(managed, managed)
-        .or_else(|| Some(InjectedContainers::clone(&cx.workloads.parent(managed)?.injected)))
+    compare(managed, managed).or_else(|| Some(Injected::clone(&cx.workloads.parent(managed)?.injected)))
 }
 
 /// Ranks the evidence that a ReplicaSet has the current template of its owner.

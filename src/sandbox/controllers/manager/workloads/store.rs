@@ -5,9 +5,9 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use schedscope_api::objects::{Container, Labels, Node, ObjectMeta, Pod};
+use schedscope_api::objects::{Container, Labels, Node, ObjectMeta, Pod, SecurityContext};
 use schedscope_api::workloads::{Workload, WorkloadKind, WorkloadSpec};
-use schedscope_api::{NamespacedName, SharedHashMap, SharedMap, Str, Time, Uid};
+use schedscope_api::{NamespacedName, Shared, SharedHashMap, SharedMap, Str, Time, Uid};
 
 use super::daemon_nodes::DaemonNodes;
 use super::job_state::JobState;
@@ -60,11 +60,13 @@ pub enum WorkloadOrigin {
     Inferred,
 }
 
-/// The containers that a workload's pods have in addition to its template, which a mutating webhook has added.
+/// What a workload's pods have in addition to its template, which mutating admission has added.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct InjectedContainers {
+pub(crate) struct Injected {
     pub containers: Vec<Container>,
     pub init_containers: Vec<Container>,
+    /// The declared and the admitted security context, by container name. That of the pod has the empty name.
+    pub security_contexts: BTreeMap<Str, [Shared<SecurityContext>; 2]>,
 }
 
 /// Stands in for the node affinity of an inferred DaemonSet, which its pods do not show.
@@ -108,7 +110,7 @@ pub(crate) struct Managed {
     pub is_held: bool,
     /// Whether the caller manages the pods, so that a prediction must not start the controller.
     pub is_suspended: bool,
-    pub injected: Arc<InjectedContainers>,
+    pub injected: Arc<Injected>,
     pub observed_nodes: Option<Arc<ObservedNodes>>,
     /// For a DaemonSet. If it is `None`, the next sync visits all nodes.
     pub daemon_nodes: Option<DaemonNodes>,

@@ -4,11 +4,11 @@
 //! hashes use the same alphabet but differ from upstream's, which depend on how Go prints structs.
 
 use schedscope_api::names::{ALPHABET, random_suffix};
-use schedscope_api::objects::{Container, ObjectMeta, OwnerReference, Pod, PodSpec};
+use schedscope_api::objects::{Container, ObjectMeta, OwnerReference, Pod, PodSpec, SecurityContext};
 use schedscope_api::workloads::{PodTemplate, Workload, WorkloadKind};
-use schedscope_api::{Rng, Str};
+use schedscope_api::{Rng, Shared, Str};
 
-use super::store::{InjectedContainers, Managed};
+use super::store::{Injected, Managed};
 use crate::store::admission::default_pod;
 
 /// The longest prefix of a generated name (`maxGeneratedNameLength`).
@@ -66,6 +66,16 @@ pub(super) fn owner_reference(workload: &Workload) -> OwnerReference {
 pub(super) fn pod(managed: &Managed, name: Str) -> Pod {
     let template = managed.workload.template();
     let mut spec = template.spec.clone();
+    for (name, [declared, admitted]) in &managed.injected.security_contexts {
+        let container =
+            spec.containers.iter_mut().chain(spec.init_containers.iter_mut()).find(|it| it.name == *name);
+        let context = container
+            .map(|it| &mut it.security_context)
+            .or(name.is_empty().then_some(&mut spec.security_context));
+        if let Some(context) = context.filter(|context| *context == declared) {
+            context.clone_from(admitted);
+        }
+    }
     // A template may take over an injected container in either list.
     let own = [template.spec.containers.as_slice(), template.spec.init_containers.as_slice()].concat();
     for container in not_in(&managed.injected.containers, &own) {
@@ -89,9 +99,19 @@ pub(super) fn pod(managed: &Managed, name: Str) -> Pod {
     }
 }
 
-/// Returns the containers that `pod` has in addition to those of `template`.
-pub(super) fn injected(template: &PodSpec, pod: &PodSpec) -> InjectedContainers {
-    InjectedContainers {
+fn security_contexts(spec: &PodSpec) -> impl Iterator<Item = (&str, &Shared<SecurityContext>)> {
+    let containers = spec.containers.iter().chain(&spec.init_containers);
+    containers.map(|it| (&*it.name, &it.security_context)).chain([("", &spec.security_context)])
+}
+
+/// Returns what `pod` has in addition to `template`.
+pub(super) fn injected(template: &PodSpec, pod: &PodSpec) -> Injected {
+    let changed = security_contexts(template).filter_map(|(name, declared)| {
+        let (_, admitted) = security_contexts(pod).find(|it| it.0 == name && it.1 != declared)?;
+        Some((name.into(), [declared.clone(), admitted.clone()]))
+    });
+    Injected {
+        security_contexts: changed.collect(),
         containers: not_in(&pod.containers, &template.containers),
         init_containers: not_in(&pod.init_containers, &template.init_containers),
     }

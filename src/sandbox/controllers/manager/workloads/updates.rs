@@ -8,7 +8,7 @@ use schedscope_api::workloads::{Workload, WorkloadKind, WorkloadSpec};
 
 use super::job_state::HookPhase;
 use super::operations::{add, remove, simulate, update};
-use super::store::{InjectedContainers, Managed, WorkloadOrigin, WorkloadStore};
+use super::store::{Injected, Managed, WorkloadOrigin, WorkloadStore};
 use super::templates;
 use crate::controllers::context::{ControllerContext, Item};
 use crate::store::{ApiError, Applied};
@@ -124,12 +124,13 @@ pub(crate) fn patch(cx: &mut ControllerContext<'_>, mut workload: Workload) -> A
 
 /// Returns the containers of an inferred template that the real one lacks. If the two have none in common, they
 /// are not comparable.
-fn injected_into(inferred: &PodSpec, real: &PodSpec) -> InjectedContainers {
+fn injected_into(inferred: &PodSpec, real: &PodSpec) -> Injected {
     let injected = templates::injected(real, inferred);
     if injected.containers.len() < inferred.containers.len() {
-        injected
+        // Another security context may be what the release is about.
+        Injected { security_contexts: Default::default(), ..injected }
     } else {
-        InjectedContainers::default()
+        Injected::default()
     }
 }
 

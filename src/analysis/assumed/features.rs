@@ -1,0 +1,57 @@
+//! The features of a pod that the cluster's scheduler may honor, and the simulated one does not.
+
+use schedscope_api::inventory::{Coverage, Inventory, UnusedSetting};
+use schedscope_api::objects::Pod;
+use schedscope_scheduler::config::{FeatureGates, Gate};
+
+/// A part of the API whose effect on scheduling depends on feature gates.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Feature {
+    /// Gang scheduling (KEP-4671).
+    PodGroups,
+    /// Dynamic Resource Allocation (KEP-4381).
+    ResourceClaims,
+}
+
+impl Feature {
+    /// Returns a feature that a pod uses, and that the simulation does not evaluate as the cluster does.
+    pub(super) fn unsimulated(pod: &Pod, gates: &FeatureGates, inventory: &Inventory) -> Option<Self> {
+        let uses = [
+            (Self::PodGroups, pod.spec.scheduling_group.is_some() || pod.spec.workload_ref.is_some()),
+            (Self::ResourceClaims, !pod.spec.resource_claims.is_empty()),
+        ];
+        let mut used = uses.into_iter().filter(|(_, is_used)| *is_used).map(|(feature, _)| feature);
+        used.find(|feature| feature.is_ignored(gates, inventory) || feature.has_other_gates(inventory))
+    }
+
+    /// An API server drops the fields of a disabled feature, so a pod of a cluster that has them shows that it is enabled.
+    fn is_ignored(self, gates: &FeatureGates, inventory: &Inventory) -> bool {
+        let (gate, kind) = match self {
+            Self::PodGroups => (Gate::GenericWorkload, "PodGroup"),
+            Self::ResourceClaims => (Gate::DynamicResourceAllocation, "DeviceClass"),
+        };
+        let is_unsupported = gates.release().unsupported_gates().contains(&gate);
+        !gates.is_enabled(gate)
+            && (inventory.is_snapshot || is_unsupported && *inventory.coverage(kind) != Coverage::Absent)
+    }
+
+    fn has_other_gates(self, inventory: &Inventory) -> bool {
+        let parts_of_names: &[&str] = match self {
+            Self::PodGroups => &["Gang", "PodGroup", "Workload"],
+            Self::ResourceClaims => &["DRA", "DynamicResourceAllocation"],
+        };
+        inventory.unused_settings.iter().any(|setting| match setting {
+            UnusedSetting::FeatureGates { gates, .. } | UnusedSetting::UnsupportedGates(gates) => {
+                parts_of_names.iter().any(|part| gates.contains(part))
+            }
+            UnusedSetting::EmulatedVersion { .. } | UnusedSetting::ServerVersion(_) => false,
+        })
+    }
+
+    pub(super) const fn name(self) -> &'static str {
+        match self {
+            Self::PodGroups => "pod groups",
+            Self::ResourceClaims => "resource claims",
+        }
+    }
+}
