@@ -21,6 +21,7 @@ use schedscope_scheduler::full_evaluation::{PodEvaluation, Rejection};
 
 use crate::analysis::{Analysis, AnalysisError, StopReason, require_profile};
 use crate::assumed::{Action, Answer, Aspect, Outcome, Warnings};
+use crate::causes::{ClusterState, unknown_cause};
 use crate::explain::{FilterSummary, failure_message, first_and_more};
 use crate::rollout::working_copy;
 
@@ -232,7 +233,12 @@ impl Analysis for CapacityQuery {
         for (_, node) in copies {
             *by_node.entry(node).or_default() += 1;
         }
-        add_node_results(&sandbox, rejected.as_ref(), by_node, &mut report);
+        match unknown_cause(ClusterState::of(&sandbox), &self.pod)
+            .filter(|_| report.n == 0 && rejected.is_some())
+        {
+            Some(cause) => report.message = cause.to_string(),
+            None => add_node_results(&sandbox, rejected.as_ref(), by_node, &mut report),
+        }
         report.warnings = warnings(&sandbox, self.pod, &report, rejected);
         Ok(report)
     }

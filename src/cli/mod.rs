@@ -124,7 +124,9 @@ impl Main {
             print_notice(&self.errors.join("\n"));
             return ExitCode::from(exit_code::INVALID_INPUT);
         }
-        match commands::run(arguments, &self.program) {
+        let result = commands::run(arguments, &self.program);
+        output::end_report();
+        match result {
             Ok(code) => code,
             Err(error) => {
                 print_notice(&output::error_chain(&error));

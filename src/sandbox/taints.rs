@@ -52,6 +52,8 @@ pub struct KnownTaint {
     pub resolution: &'static str,
     /// The type of the node condition that the taint mirrors.
     pub condition: Option<&'static str>,
+    /// What a node with that condition is, such as `not ready`.
+    pub state: Option<&'static str>,
     /// The taint's keys. A leading `*` matches any prefix.
     keys: &'static [&'static str],
 }
@@ -62,28 +64,35 @@ const fn known(
     meaning: &'static str,
     resolution: &'static str,
 ) -> KnownTaint {
-    KnownTaint { class, meaning, resolution, condition: None, keys }
+    KnownTaint { class, meaning, resolution, condition: None, state: None, keys }
 }
 
 const fn mirrored(
     keys: &'static [&'static str],
     condition: &'static str,
+    state: &'static str,
     meaning: &'static str,
 ) -> KnownTaint {
     let resolution = "the node controller removes the taint when the condition clears";
-    KnownTaint { class: Condition, meaning, resolution, condition: Some(condition), keys }
+    KnownTaint { class: Condition, meaning, resolution, condition: Some(condition), state: Some(state), keys }
 }
 
 const REPLACED: &str = "the taint stays until the node is deleted, so the pod needs another node";
 
 #[rustfmt::skip]
 const KNOWN: &[KnownTaint] = &[
-    mirrored(&["node.kubernetes.io/not-ready"], "Ready", "the node is not ready"),
-    mirrored(&["node.kubernetes.io/unreachable"], "Ready", "the node is unreachable"),
-    mirrored(&["node.kubernetes.io/memory-pressure"], "MemoryPressure", "the node is under memory pressure"),
-    mirrored(&["node.kubernetes.io/disk-pressure"], "DiskPressure", "the node is under disk pressure"),
-    mirrored(&["node.kubernetes.io/pid-pressure"], "PIDPressure", "the node is under PID pressure"),
-    mirrored(&["node.kubernetes.io/network-unavailable"], "NetworkUnavailable", "the node is without a network"),
+    mirrored(&["node.kubernetes.io/not-ready"], "Ready",
+        "not ready", "the node is not ready"),
+    mirrored(&["node.kubernetes.io/unreachable"], "Ready",
+        "unreachable", "the node is unreachable"),
+    mirrored(&["node.kubernetes.io/memory-pressure"], "MemoryPressure",
+        "under memory pressure", "the node is under memory pressure"),
+    mirrored(&["node.kubernetes.io/disk-pressure"], "DiskPressure",
+        "under disk pressure", "the node is under disk pressure"),
+    mirrored(&["node.kubernetes.io/pid-pressure"], "PIDPressure",
+        "under PID pressure", "the node is under PID pressure"),
+    mirrored(&["node.kubernetes.io/network-unavailable"], "NetworkUnavailable",
+        "without a network", "the node is without a network"),
     known(Cordon, &["node.kubernetes.io/unschedulable"],
         "the node is cordoned", "kubectl uncordon removes the taint"),
     known(Startup, &["node.cloudprovider.kubernetes.io/uninitialized"],

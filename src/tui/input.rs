@@ -123,13 +123,13 @@ pub(crate) fn report(view: &SessionView) -> String {
     sections.iter().filter(|lines| !lines.is_empty()).map(section).collect::<Vec<_>>().join("\n\n")
 }
 
-/// Returns the warnings that precede the result of an analysis, one per line. Empty if there are none.
+/// Returns the warnings that follow the result of an analysis, one per line. Empty if there are none.
 pub(crate) fn result_warnings(warnings: &Warnings) -> String {
-    warnings.iter().map(|warning| clean(&labeled(warning)).into_owned()).collect::<Vec<_>>().join("\n")
+    warnings.relevant().map(|warning| clean(&labeled(warning)).into_owned()).collect::<Vec<_>>().join("\n")
 }
 
 fn labeled(warning: &Warning) -> String {
-    let label = if warning.severity == Severity::Note { "Note" } else { "Warning" };
+    let label = if warning.severity >= Severity::Note { "Note" } else { "Warning" };
     format!("{label}: {}", warning.message())
 }
 

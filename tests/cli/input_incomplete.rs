@@ -3,6 +3,7 @@
 use serde_json::{Value, json};
 
 use super::{FITS, NODE, TestDir};
+use crate::support::process::{Command, program};
 
 const WITHOUT_CLAIMS: &str = include_str!("../data/input/readme-dump-lacks-volumes/cluster.yaml");
 const PENDING_WITHOUT_CLAIMS: &str = include_str!("../data/input/readme-dump-lacks-volumes/pending.yaml");
@@ -24,8 +25,8 @@ fn drain_is_inconclusive_if_a_running_pod_uses_a_claim_that_is_not_in_the_dump()
     let text = dir.run(&["whatif", "drain", "n1", "-f", "dump.yaml"]);
     assert_eq!(text.code, 3);
     assert!(text.stderr.contains(&format!("\nwarning: {message}\n  {remedy}\n")), "{text:?}");
-    assert!(text.stdout.starts_with("INCONCLUSIVE: PersistentVolumeClaims missing. "), "{text:?}");
-    assert!(text.stdout.contains("persistentvolumeclaim \"data-db-0\" is not in the input\n"), "{text:?}");
+    assert!(text.stdout.starts_with("UNKNOWN: PersistentVolumeClaims missing. "), "{text:?}");
+    assert!(text.stdout.contains("PersistentVolumeClaim data-db-0 is not in the input.\n"), "{text:?}");
 
     let markdown = dir.run(&["whatif", "drain", "n1", "-f", "dump.yaml", "-o", "markdown"]);
     assert_eq!(markdown.code, 3);
@@ -150,4 +151,20 @@ fn missing_services_are_noted_for_the_choice_of_a_node_but_not_for_whether_a_pod
         let done = dir.run(&[command, &["-f", "c.yaml"]].concat());
         assert_eq!(done.stderr.contains("Services are not in the input"), has_note, "{done:?}");
     }
+    for flags in [&[][..], &["-v"]] {
+        let done =
+            dir.run(&[&["whatif", "scale", "rs/web", "2", "-n", "shop", "-f", "c.yaml"], flags].concat());
+        assert_eq!(done.stderr.contains("Services are not in the input"), !flags.is_empty(), "{done:?}");
+    }
+}
+
+#[test]
+fn a_terminal_shows_the_verdict_before_the_caveats() {
+    let dir = TestDir::with(&[("dump.yaml", WITHOUT_CLAIMS)]);
+    let mut shell = Command::new("sh");
+    shell.args(["-c", "\"$0\" whatif drain n1 -f dump.yaml 2>&1"]).arg(program()).current_dir(dir.path());
+    let output = String::from_utf8(shell.output().unwrap().stdout).unwrap();
+    let row = |start| output.lines().position(|line| line.starts_with(start));
+    assert_eq!(row("UNKNOWN: "), Some(1), "{output}");
+    assert!(row("warning: ") > row("Source: "), "{output}");
 }

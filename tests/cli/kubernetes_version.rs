@@ -95,8 +95,8 @@ fn a_text_report_warns_once_about_an_unsupported_version() {
     let dir = cluster();
     for command in [&["pending"][..], &["explain", "cache"]] {
         let done = dir.run(&[command, &["-f", "old.yaml"]].concat());
-        assert!(done.stdout.contains("Kubernetes v1.30 simulated as v1.33"), "{done:?}");
-        assert!(!done.stderr.contains("warning: Kubernetes"), "{done:?}");
+        assert_eq!(done.stdout.matches("simulated as v1.33").count(), 1, "{done:?}");
+        assert_eq!(done.stderr.matches("warning: Kubernetes v1.30").count(), 1, "{done:?}");
     }
 }
 

@@ -62,8 +62,8 @@ fn whatif_drain_reports_unschedulable_and_moved_pods() {
     let done = dir().run(&["whatif", "drain", "a", "-f", "cluster.yaml"]);
     assert_eq!((done.code, done.notices()), (1, ""));
     let start = "\
-DEGRADED: rs/web-1 in shop has no ready pod until a replacement has started; rs/web-1 in shop is left with 1 of 2 \
-replicas. 1 pod cannot be scheduled and 1 pod is rescheduled. The input has no PodDisruptionBudgets, so none was checked.
+DEGRADED: rs/web-1 in shop has no ready pod until a replacement has started, and is left with 1 of 2 replicas. \
+1 pod cannot be scheduled and 1 pod is rescheduled.
 
 NAMESPACE  WORKLOAD  IMPACT    READY  LOWEST      FOR  AFTER
 shop       rs/web-1  degraded      2       0  startup      1
@@ -330,4 +330,21 @@ finally:
     );
     let done = dir.run(&["run", "--scenario", "workloads.yaml"]);
     assert_eq!(done.code, 0, "{done:?}");
+}
+
+#[test]
+fn pods_that_do_not_exist_yet_are_named_after_their_workload() {
+    let done = dir().run(&["whatif", "scale", "rs/web-1", "5", "-v", "-n", "shop", "-f", "cluster.yaml"]);
+    let pods: Vec<&str> = done.stdout.lines().filter(|line| line.starts_with("  shop/")).collect();
+    assert_eq!(pods, ["  shop/web-1-* (2 pods)", "  shop/web-1-*: b"], "{done:?}");
+}
+
+#[test]
+fn a_message_of_the_scheduler_is_printed_once() {
+    let cluster = CLUSTER.replacen("{cpu: '2', memory", "{cpu: '1', memory", 1);
+    let cluster = cluster.replacen("name: web-1, uid: u1", "name: api, uid: u2", 1);
+    let cluster = cluster.replacen("{cpu: '2'}", "{cpu: 1500m}", 1);
+    let done = TestDir::with(&[("c.yaml", &cluster)]).run(&["whatif", "drain", "a", "-f", "c.yaml"]);
+    let counts = ["Cause: ", "Scheduler's message: "].map(|label| done.stdout.matches(label).count());
+    assert_eq!(counts, [2, 1], "{done:?}");
 }

@@ -320,11 +320,9 @@ impl<'a> Review<'a> {
             self.findings.add_approximation(scheduler_name, how, Some(pod.key()));
         }
         for gap in &gaps {
-            // The answer would state that the object does not exist, unless the cluster's verdict does.
             if let Need::Object(key) = &gap.dependency.need
-                && !(is_confirmed && self.is_reported_missing(pod, key))
+                && !(is_confirmed && self.recorded(pod).is_some_and(|(_, verdict)| verdict.names(&key.name)))
             {
-                self.findings.unknown.insert((gap.dependency.kind, key.name.clone()));
                 self.add(pod, gap, Severity::Warning, Effect::MayDiffer);
             }
         }
@@ -346,7 +344,10 @@ impl<'a> Review<'a> {
                         }
                         _ if matches!(gap.dependency.need, Need::Ranking)
                             && self.answer.has(Aspect::Feasibility) => {}
-                        _ => self.add(pod, gap, Severity::Note, Effect::MayDiffer),
+                        _ if self.can_change_answer(gap, outcome) => {
+                            self.add(pod, gap, Severity::Note, Effect::MayDiffer)
+                        }
+                        _ => self.add(pod, gap, Severity::Detail, Effect::MayDiffer),
                     }
                 }
             }
@@ -442,10 +443,14 @@ impl<'a> Review<'a> {
         Some((loaded, RecordedVerdict::of(loaded, self.answer.sandbox.inventory())?))
     }
 
-    /// Whether the cluster's verdict for a pod names an object.
-    fn is_reported_missing(&self, pod: &Pod, key: &NamespacedName) -> bool {
-        self.recorded(pod)
-            .is_some_and(|(_, verdict)| verdict.message.split([' ', '"']).any(|word| *word == *key.name))
+    /// Whether what may be missing could change the answer about a pod that fits.
+    fn can_change_answer(&self, gap: &Gap, outcome: Outcome) -> bool {
+        match gap.dependency.need {
+            Need::Minor => false,
+            // Scores matter if the answer is the node of one pod.
+            Need::Ranking => !self.answer.has(Aspect::AllPods) && !self.answer.has(Aspect::Replicas),
+            _ => gap.dependency.may_reject || matches!(outcome, Outcome::Counted),
+        }
     }
 
     /// Compares the simulation with a pod's recorded verdict. Returns whether that confirms its rejection.
@@ -614,7 +619,7 @@ impl<'a> Review<'a> {
         }
         let subject = Subject::InferredOwners(kinds.into_iter().collect());
         for pod in pods {
-            self.findings.add(Severity::Note, subject.clone(), Effect::MayDiffer, Some(pod));
+            self.findings.add(Severity::Detail, subject.clone(), Effect::MayDiffer, Some(pod));
         }
     }
 

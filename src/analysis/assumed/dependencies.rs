@@ -117,6 +117,21 @@ impl<'a> Dependencies<'a> {
     }
 }
 
+/// Returns the objects that a pod refers to, directly or through its claims, and that are not in the store.
+pub(crate) fn missing_objects(
+    objects: &ObjectStore,
+    pod: &Pod,
+) -> impl Iterator<Item = (Kind, NamespacedName)> {
+    let mut list = List { objects, has_taint_rules: false, found: Vec::new() };
+    list.add_volumes(pod);
+    list.add_devices(pod);
+    list.add_placement(pod);
+    list.found.into_iter().filter_map(|dependency| match dependency.need {
+        Need::Object(key) => Some((dependency.kind, key)),
+        _ => None,
+    })
+}
+
 /// The dependencies of one pod.
 struct List<'a> {
     objects: &'a ObjectStore,

@@ -74,7 +74,7 @@ impl Evidence {
 
 /// The kinds that an input lacks, each with its strongest evidence.
 #[derive(Debug)]
-pub(super) struct Gaps<'a> {
+pub(crate) struct Gaps<'a> {
     objects: &'a ObjectStore,
     inventory: &'a Inventory,
     evidence: BTreeMap<Kind, Evidence>,

@@ -15,8 +15,6 @@ use super::warning::{Effect, Severity, Subject, Warning};
 pub struct Warnings {
     warnings: Vec<Warning>,
     verdicts: Vec<ComparedVerdict>,
-    /// The objects that are not in the input but may exist in the cluster.
-    unknown: BTreeSet<(Kind, Str)>,
     assumptions: BTreeSet<Assumption>,
 }
 
@@ -24,6 +22,11 @@ impl Warnings {
     /// Returns the warnings: disagreements first, then the most severe.
     pub fn iter(&self) -> impl Iterator<Item = &Warning> {
         self.warnings.iter()
+    }
+
+    /// Returns those that can change the answer.
+    pub fn relevant(&self) -> impl Iterator<Item = &Warning> {
+        self.iter().filter(|warning| warning.severity != Severity::Detail)
     }
 
     /// Whether there is neither a warning nor a note.
@@ -60,20 +63,16 @@ impl Warnings {
         self.assumptions.iter()
     }
 
-    /// Whether the cluster may have nodes that are not in the input.
-    fn lacks_nodes(&self) -> bool {
-        self.iter().any(|warning| matches!(warning.subject, Subject::Missing(Kind::Node, _)))
-    }
-
     /// Whether the verdict of the answer depends on something that is missing or not simulated.
-    pub(super) fn is_inconclusive(&self) -> bool {
+    pub fn is_inconclusive(&self) -> bool {
         self.iter().any(|warning| warning.severity == Severity::Inconclusive)
     }
 
-    /// Returns the summaries of the warnings on one line, or `None` if there are only notes.
+    /// Returns the summaries of the most severe warnings on one line, or `None` if there are only notes.
     pub fn headline(&self) -> Option<String> {
+        let worst = if self.is_inconclusive() { Severity::Inconclusive } else { Severity::Warning };
         let mut summaries: Vec<String> =
-            self.iter().filter(|warning| warning.severity != Severity::Note).map(Warning::summary).collect();
+            self.iter().filter(|warning| warning.severity == worst).map(Warning::summary).collect();
         summaries.dedup();
         (!summaries.is_empty()).then(|| summaries.join(", "))
     }
@@ -103,40 +102,14 @@ impl Warnings {
         self.verdicts.extend(other.verdicts);
         self.verdicts.sort_by(|a, b| a.pod.cmp(&b.pod));
         self.verdicts.dedup();
-        self.unknown.extend(other.unknown);
         self.assumptions.extend(other.assumptions);
     }
 
-    /// Rewrites the scheduler's statements that an object does not exist, where it is only known that the
-    /// object is not in the input.
-    pub fn reword(&self, text: &str) -> String {
-        let has = |kind| self.unknown.iter().any(|(unknown, _)| *unknown == kind);
-        let mut text = text.to_owned();
-        if self.lacks_nodes() {
-            text = text.replace("no nodes available to schedule pods", "there are no nodes in the input");
+    /// Replaces the names of the affected pods, such as those that only the simulation has.
+    pub(crate) fn rename_pods(&mut self, name_of: impl Fn(&NamespacedName) -> NamespacedName) {
+        for warning in &mut self.warnings {
+            warning.pods = warning.pods.iter().map(&name_of).collect::<BTreeSet<_>>().into_iter().collect();
         }
-        if self.unknown.is_empty() {
-            return text;
-        }
-        // After a rejection at PreFilter, a PostFilter plugin fails with this message, which names no object.
-        if text == "not found" {
-            return String::new();
-        }
-        if has(Kind::PersistentVolume) {
-            text = text.replace("non-existent pv(s)", "pv(s) that are not in the input");
-        }
-        let names: BTreeSet<&str> = self.unknown.iter().map(|(_, name)| &**name).collect();
-        for phrase in [" not found", " does not exist"] {
-            let mut reworded = String::with_capacity(text.len());
-            for part in text.split_inclusive(phrase) {
-                match part.strip_suffix(phrase).filter(|before| names.contains(last_name(before))) {
-                    Some(before) => reworded.extend([before, " is not in the input"]),
-                    None => reworded.push_str(part),
-                }
-            }
-            text = reworded;
-        }
-        text.replace(". not found", "")
     }
 }
 
@@ -145,18 +118,11 @@ fn sort(warnings: &mut [Warning]) {
     warnings.sort_by_key(|warning| !matches!(warning.subject, Subject::Disagreement(..)));
 }
 
-/// Returns the object name at the end of a text such as `persistentvolumeclaim "data"` or `pv-1, which`.
-fn last_name(text: &str) -> &str {
-    let text = text.trim_end_matches(", which").trim_end_matches('"');
-    text.rsplit([' ', '"', '/']).next().unwrap_or_default()
-}
-
 /// Collects findings and merges those with the same subject.
 #[derive(Debug, Default)]
 pub(super) struct Findings {
     found: BTreeMap<Subject, Vec<(Severity, Effect, Option<NamespacedName>)>>,
     pub verdicts: Vec<ComparedVerdict>,
-    pub unknown: BTreeSet<(Kind, Str)>,
     pub assumptions: BTreeSet<Assumption>,
 }
 
@@ -233,21 +199,24 @@ impl Findings {
     pub(crate) fn remove_suspicions(&mut self) {
         self.found.retain(|subject, findings| {
             !matches!(subject, Subject::Missing(..) | Subject::InferredOwners(_))
-                || findings.iter().any(|finding| finding.0 != Severity::Note)
+                || findings.iter().any(|finding| finding.0 < Severity::Note)
         });
     }
 
     /// Merges the findings. If the verdict `is_certain`, no warning makes it inconclusive.
     pub fn finish(self, is_certain: bool) -> Warnings {
         let mut warnings = Vec::new();
-        let (mut absent, mut absent_pods) = (Vec::new(), BTreeSet::new());
+        let mut absent: BTreeMap<Severity, (Vec<Kind>, BTreeSet<NamespacedName>)> = BTreeMap::new();
         for (subject, mut findings) in self.found {
             let Some(severity) = findings.iter().map(|finding| finding.0).min() else { continue };
             findings.retain(|finding| finding.0 == severity);
             let pods: BTreeSet<NamespacedName> = findings.iter().filter_map(|it| it.2.clone()).collect();
-            if let (Severity::Note, Subject::Missing(kind, Evidence::Absent)) = (severity, &subject) {
-                absent.push(*kind);
-                absent_pods.extend(pods);
+            if let (Severity::Note | Severity::Detail, Subject::Missing(kind, Evidence::Absent)) =
+                (severity, &subject)
+            {
+                let (kinds, all_pods) = absent.entry(severity).or_default();
+                kinds.push(*kind);
+                all_pods.extend(pods);
                 continue;
             }
             let effects = findings.iter().filter(|finding| finding.2.is_some()).map(|finding| finding.1);
@@ -262,23 +231,18 @@ impl Findings {
                 is_observed: false,
             });
         }
-        if !absent.is_empty() {
-            let (subject, pods) = (Subject::Absent(absent), absent_pods.into_iter().collect());
-            warnings.push(Warning {
-                severity: Severity::Note,
-                subject,
-                effect: Effect::MayDiffer,
-                pods,
-                is_observed: false,
-            });
+        for (severity, (kinds, pods)) in absent {
+            let (subject, pods) = (Subject::Absent(kinds), pods.into_iter().collect());
+            warnings.push(Warning { severity, subject, effect: Effect::MayDiffer, pods, is_observed: false });
         }
-        // A note repeats a disagreement that has its kind as the likely reason.
-        let disagreements = warnings.iter().filter(|it| matches!(it.subject, Subject::Disagreement(..)));
-        let named: BTreeSet<String> = disagreements.flat_map(Warning::kinds).map(str::to_owned).collect();
+        // A note repeats a disagreement or a doubt that has its kind as the reason.
+        let others =
+            warnings.iter().filter(|it| matches!(it.subject, Subject::Disagreement(..) | Subject::Doubt(_)));
+        let named: BTreeSet<String> = others.flat_map(Warning::kinds).map(str::to_owned).collect();
         warnings.retain(|it| {
             !matches!((it.severity, &it.subject), (Severity::Note, Subject::Missing(kind, _)) if named.contains(kind.as_str()))
         });
         sort(&mut warnings);
-        Warnings { warnings, verdicts: self.verdicts, unknown: self.unknown, assumptions: self.assumptions }
+        Warnings { warnings, verdicts: self.verdicts, assumptions: self.assumptions }
     }
 }

@@ -108,6 +108,11 @@ pub struct ComparedVerdict {
 }
 
 impl RecordedVerdict {
+    /// Whether the message has the name of an object, as it does for one that does not exist.
+    pub(crate) fn names(&self, name: &str) -> bool {
+        self.message.split([' ', '"']).any(|word| word == name)
+    }
+
     /// Returns the verdict for a pod as it was loaded, or `None` if no scheduler has rejected the pod.
     pub fn of(pod: &Pod, inventory: &Inventory) -> Option<Self> {
         if pod.is_assigned() || pod.is_terminal() || !pod.spec.scheduling_gates.is_empty() {

@@ -9,7 +9,7 @@ use serde::Serialize;
 use super::assumption::Assumption;
 use super::list::Warnings;
 use super::recorded::{Agreement, ComparedVerdict};
-use super::warning::{Severity, Subject, Warning};
+use super::warning::{Severity, Warning};
 use crate::explain::report::{TextFormat, escape_markdown};
 use crate::explain::{counted, listed};
 
@@ -21,17 +21,14 @@ pub fn render(warnings: &Warnings, format: TextFormat) -> String {
     warnings.iter().map(|warning| render_one(warning, format)).collect()
 }
 
-/// Renders as plain text the warnings that say more than their summary in the [`preamble`].
-pub fn details(warnings: &Warnings) -> String {
-    let says_more = |warning: &&Warning| {
-        !matches!((&warning.subject, warning.severity), (Subject::UnsupportedVersion(_), Severity::Warning))
-    };
-    warnings.iter().filter(says_more).map(|warning| render_one(warning, TextFormat::Text)).collect()
+/// Renders the warnings that can change the answer.
+pub fn caveats(warnings: &Warnings, format: TextFormat) -> String {
+    warnings.relevant().map(|warning| render_one(warning, format)).collect()
 }
 
 fn render_one(warning: &Warning, format: TextFormat) -> String {
     let (message, remedy) = (one_line(&warning.message()), warning.remedy());
-    let is_note = warning.severity == Severity::Note;
+    let is_note = warning.severity >= Severity::Note;
     match format {
         TextFormat::Text => {
             let remedy = remedy.map(|remedy| format!("  {remedy}\n")).unwrap_or_default();
@@ -48,8 +45,8 @@ fn render_one(warning: &Warning, format: TextFormat) -> String {
     }
 }
 
-/// Renders what the simulation took for granted, one line for each kind of assumption.
-pub fn assumptions(warnings: &Warnings) -> String {
+/// Renders the notes that [`caveats`] omits, and one line for each kind of assumption.
+pub fn details(warnings: &Warnings) -> String {
     let all: Vec<&Assumption> = warnings.assumptions().collect();
     let line = |group: &[&Assumption]| {
         let clause = group.first()?.clause();
@@ -57,29 +54,36 @@ pub fn assumptions(warnings: &Warnings) -> String {
         let objects = if objects.is_empty() { String::new() } else { format!(": {}", listed(&objects, 3)) };
         Some(format!("assumed: {clause}{}\n", one_line(&objects)))
     };
-    all.chunk_by(|a, b| a.code() == b.code()).filter_map(line).collect()
+    let notes = warnings
+        .iter()
+        .filter(|it| it.severity == Severity::Detail)
+        .map(|it| render_one(it, TextFormat::Text));
+    notes.chain(all.chunk_by(|a, b| a.code() == b.code()).filter_map(line)).collect()
 }
 
-/// Renders what precedes a report: that it is inconclusive or has warnings, and the cluster's messages that the
-/// simulation does not reproduce.
+/// Renders the verdict of an inconclusive report that has no word for that, followed by the cluster's messages that
+/// the simulation does not reproduce. The result is empty for any other report.
 pub fn preamble(warnings: &Warnings, format: TextFormat) -> String {
-    let mut lines = Vec::new();
-    if let Some(headline) = warnings.headline() {
-        lines.push(if warnings.is_inconclusive() {
-            format!("INCONCLUSIVE: {headline}. The result below may not hold in the cluster.")
-        } else {
-            format!("WARNING: {headline}. Parts of the result below may not hold in the cluster.")
-        });
-    }
+    let Some(headline) = warnings.headline().filter(|_| warnings.is_inconclusive()) else {
+        return String::new();
+    };
+    let mut lines = vec![format!("INCONCLUSIVE: {headline}. The result below may not hold in the cluster.")];
     lines.extend(message_lines(warnings, |agreement| agreement != Agreement::Agrees));
-    let end = if format == TextFormat::Text && !lines.is_empty() { "\n" } else { "" };
-    paragraphs(&lines, format) + end
+    paragraphs(&lines, format) + if format == TextFormat::Text { "\n" } else { "" }
+}
+
+/// Renders the cluster's messages that the simulation does not reproduce, to follow a report without a [`preamble`].
+pub fn disagreements(warnings: &Warnings, format: TextFormat) -> String {
+    appended(&message_lines(warnings, |agreement| agreement != Agreement::Agrees), format)
 }
 
 /// Renders what follows a report: the cluster's messages that agree with it.
 pub fn epilogue(warnings: &Warnings, format: TextFormat) -> String {
-    let lines = message_lines(warnings, |agreement| agreement == Agreement::Agrees);
-    if lines.is_empty() { String::new() } else { format!("\n{}", paragraphs(&lines, format)) }
+    appended(&message_lines(warnings, |agreement| agreement == Agreement::Agrees), format)
+}
+
+fn appended(lines: &[String], format: TextFormat) -> String {
+    if lines.is_empty() { String::new() } else { format!("\n{}", paragraphs(lines, format)) }
 }
 
 fn paragraphs(lines: &[String], format: TextFormat) -> String {
@@ -172,7 +176,7 @@ pub fn document(warnings: &Warnings) -> WarningsDocument<'_> {
         severity: match warning.severity {
             Severity::Inconclusive => "inconclusive",
             Severity::Warning => "warning",
-            Severity::Note => "note",
+            Severity::Note | Severity::Detail => "note",
         },
         kinds: warning.kinds(),
         pods: warning.pods.iter().map(ToString::to_string).collect(),

@@ -42,8 +42,10 @@ pub enum Severity {
     Inconclusive,
     /// A part of the answer may be wrong.
     Warning,
-    /// Something may be missing, or only scores are affected.
+    /// Something may be missing that would change the answer.
     Note,
+    /// A note about something that affects only scores, or limits that are rarely reached.
+    Detail,
 }
 
 /// How missing objects can change the outcome of pods.
@@ -172,6 +174,7 @@ impl Warning {
         match &self.subject {
             Subject::Missing(kind, _) => vec![*kind],
             Subject::Absent(kinds) => kinds.clone(),
+            Subject::Doubt(doubt) if doubt.is_about_missing_pods() => vec![Kind::Pod],
             Subject::Disagreement(_, reasons) => {
                 let kind = |reason: &LikelyReason| match reason {
                     LikelyReason::Missing(kind, _) => Some(*kind),
@@ -255,7 +258,7 @@ impl Warning {
                     Effect::MayDiffer => format!(" for {pods}"),
                 };
                 let clause = evidence_clause(*kind, evidence);
-                let state = if self.severity == Severity::Note { "may be" } else { "is" };
+                let state = if self.severity >= Severity::Note { "may be" } else { "is" };
                 format!(
                     "The input {state} incomplete: {clause}. This affects {}{consequence}.",
                     purpose(*kind)
@@ -403,7 +406,7 @@ impl Warning {
             _ if self.is_observed => {
                 format!("A recording has only what was watched. To include all {}, read the cluster: omit --rec.", resources())
             }
-            _ if self.severity == Severity::Note => {
+            _ if self.severity >= Severity::Note => {
                 format!("To include them, add the output of: kubectl get {} -A -o yaml", resources())
             }
             _ => format!(

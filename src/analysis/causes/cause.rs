@@ -5,7 +5,7 @@
 use std::fmt;
 
 use schedscope_api::objects::{NodeCondition, NodeSelectorRequirement, Taint};
-use schedscope_api::{NamespacedName, Quantity, Str};
+use schedscope_api::{Kind, NamespacedName, Quantity, Str};
 use schedscope_scheduler::framework::resource::names::HUGEPAGES_PREFIX;
 use schedscope_scheduler::plugins::dynamic_resources::evidence::TaintEvidence;
 
@@ -23,6 +23,13 @@ pub enum Cause {
     NoNodes,
     /// The input has no nodes, but the cluster may have some.
     NodesUnknown,
+    /// An object that the pod needs is not in the input, but the cluster may have it.
+    NotInInput {
+        /// The object's kind.
+        kind: Kind,
+        /// Its namespace and name.
+        key: NamespacedName,
+    },
     /// No node has the labels that the pod selects.
     NodeSelector(SelectorMismatch),
     /// The nodes are not ready, are unreachable or are under pressure.
@@ -206,6 +213,7 @@ impl Cause {
     const CODES: &[&str] = &[
         "no-nodes",
         "nodes-unknown",
+        "not-in-input",
         "node-selector",
         "node-condition",
         "cordoned",
@@ -256,6 +264,7 @@ impl Cause {
         match self {
             Self::NoNodes => "no-nodes",
             Self::NodesUnknown => "nodes-unknown",
+            Self::NotInInput { .. } => "not-in-input",
             Self::NodeSelector(_) => "node-selector",
             Self::NodeCondition { .. } => "node-condition",
             Self::Cordoned { .. } => "cordoned",
@@ -301,6 +310,27 @@ impl Cause {
         }
     }
 
+    /// Whether the cause is that an object does not exist.
+    pub(super) const fn is_absence(&self) -> bool {
+        use ClaimProblem::{ClassMissing, Missing, VolumeMissing};
+        use DeviceProblem::{ClaimMissing, TemplateMissing};
+        matches!(
+            self,
+            Self::NoNodes
+                | Self::Claim { problem: Missing { .. } | VolumeMissing(_) | ClassMissing { .. }, .. }
+                | Self::Devices {
+                    problem: ClaimMissing | TemplateMissing(_) | DeviceProblem::ClassMissing(_),
+                    ..
+                }
+                | Self::Gang { min_count: None, .. }
+        )
+    }
+
+    /// Whether the input lacks what would show the cause.
+    pub(crate) const fn is_unknown(&self) -> bool {
+        matches!(self, Self::NodesUnknown | Self::NotInInput { .. })
+    }
+
     /// Returns the sentence that states what is wrong with a pod, and this cause. It has no final period.
     pub(crate) fn headline(&self, pod: &NamespacedName) -> String {
         let state = match self {
@@ -321,6 +351,7 @@ impl Cause {
         match self {
             Self::NoNodes => "The cluster has no nodes".to_owned(),
             Self::NodesUnknown => "The cause is unknown, because the input has no nodes".to_owned(),
+            Self::NotInInput { kind, key } => format!("{kind} {} is not in the input", key.name),
             Self::NodeSelector(mismatch) => wording.selector(mismatch),
             Self::NodeCondition { nodes, taint, condition } => {
                 wording.condition(nodes, taint, condition.as_ref())

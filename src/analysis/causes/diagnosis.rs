@@ -5,9 +5,8 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
 
-use schedscope_api::inventory::Coverage;
 use schedscope_api::objects::{Node, Pod};
-use schedscope_api::{Kind, NamespacedName, Str};
+use schedscope_api::{NamespacedName, Str};
 use schedscope_scheduler::full_evaluation::PodEvaluation;
 use schedscope_scheduler::plugins::names;
 use schedscope_scheduler::trace::CycleOutcome;
@@ -20,6 +19,7 @@ use super::obstacle::Obstacle;
 use super::sentence::keys;
 use super::state::ClusterState;
 use super::taints::is_virtual_node;
+use super::unknown::unknown_cause;
 use super::{gang, labels, outside, revision, volumes};
 use crate::explain::counted;
 use crate::observed::{ClusterReport, Finding, outdated_pod, pod_reports, silence};
@@ -141,6 +141,14 @@ impl Diagnosis {
         self.cause().into_iter().chain(&self.further).chain(&self.elsewhere)
     }
 
+    fn causes_mut(&mut self) -> impl Iterator<Item = &mut Cause> {
+        let root = match &mut self.outcome {
+            Outcome::Blocked(cause) => Some(cause),
+            _ => None,
+        };
+        root.into_iter().chain(&mut self.further).chain(&mut self.elsewhere)
+    }
+
     fn of(outcome: Outcome) -> Self {
         Self {
             outcome,
@@ -213,6 +221,7 @@ fn without_evidence(
             Diagnosis::of(Outcome::Blocked(Cause::Plugin { plugin: "".into(), message }))
         }
     };
+    mark_unknown(cluster, pod, &mut diagnosis);
     if let Some(cause) = outside::find(cluster, pod) {
         let previous = diagnosis.replace_root(Cause::Outside(cause));
         diagnosis.further.splice(..0, previous.filter(|_| evaluation.is_some()));
@@ -264,12 +273,12 @@ fn preempting(cluster: ClusterState<'_>, pod: &Pod, evaluation: &PodEvaluation) 
     (!victims.is_empty()).then(|| Cause::Preempting { node: node.clone(), victims })
 }
 
-fn without_nodes(cluster: ClusterState<'_>) -> Cause {
-    let snapshot = cluster.inventory.filter(|it| it.is_snapshot);
-    match snapshot.map(|it| it.coverage(Kind::Node.as_str())) {
-        None | Some(Coverage::Listed | Coverage::Present) => Cause::NoNodes,
-        Some(_) => Cause::NodesUnknown,
-    }
+/// Replaces each cause that an object does not exist, if the input does not show that.
+fn mark_unknown(cluster: ClusterState<'_>, pod: &Pod, diagnosis: &mut Diagnosis) {
+    let has_absence = diagnosis.causes().any(Cause::is_absence);
+    let Some(unknown) = has_absence.then(|| unknown_cause(cluster, pod)).flatten() else { return };
+    diagnosis.message = None;
+    diagnosis.causes_mut().filter(|cause| cause.is_absence()).for_each(|cause| *cause = unknown.clone());
 }
 
 fn by_filters(cluster: ClusterState<'_>, evaluation: &PodEvaluation) -> Diagnosis {
@@ -298,7 +307,7 @@ fn by_filters(cluster: ClusterState<'_>, evaluation: &PodEvaluation) -> Diagnosi
             Diagnosis::of(Outcome::Preempts { node: candidate.node_name.clone(), victims })
         }
         (_, None, Some((obstacle, nodes))) => blocked(&assessment, &intent, obstacle, nodes),
-        _ if assessment.nodes.is_empty() => Diagnosis::of(Outcome::Blocked(without_nodes(cluster))),
+        _ if assessment.nodes.is_empty() => Diagnosis::of(Outcome::Blocked(Cause::NoNodes)),
         _ => {
             let message = message.clone().unwrap_or_default();
             Diagnosis::of(Outcome::Blocked(Cause::Plugin { plugin: "".into(), message }))
@@ -389,11 +398,7 @@ fn blocked<'s>(
 
 /// Adds to each shortage the eligible nodes that it omits, although the scheduler reports the same reason for them.
 fn count_too_small(diagnosis: &mut Diagnosis, eligible: &Nodes<'_>) {
-    let root = match &mut diagnosis.outcome {
-        Outcome::Blocked(cause) => Some(cause),
-        _ => None,
-    };
-    for cause in root.into_iter().chain(&mut diagnosis.further).chain(&mut diagnosis.elsewhere) {
+    for cause in diagnosis.causes_mut() {
         if let Cause::Full(shortage) | Cause::Fragmented(shortage) = cause {
             let too_small = Obstacle::TooSmall(shortage.resource.clone());
             shortage.n_too_small = eligible.iter().filter(|node| node.has(&too_small)).count();

@@ -20,6 +20,7 @@ mod resources;
 mod revision;
 mod sentence;
 mod state;
+mod unknown;
 mod volumes;
 
 use schedscope_sandbox::taints;
@@ -35,3 +36,4 @@ pub use resources::{TinyRequest, tiny_memory_request};
 pub use sentence::as_clause;
 pub use state::ClusterState;
 pub use taints::{KnownTaint, TaintClass, is_virtual_node, known_taint, untolerated_taints};
+pub use unknown::unknown_cause;

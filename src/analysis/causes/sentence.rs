@@ -1,7 +1,4 @@
 //! The phrases from which the sentence of a cause is built.
-//!
-//! A missing object is reported as "NAME does not exist" or "NAME, which does not exist", because
-//! [`Warnings::reword`](crate::assumed::Warnings::reword) changes these phrases if the input is incomplete.
 
 use std::fmt;
 
@@ -126,7 +123,7 @@ impl Wording {
         taint: &Taint,
         condition: Option<&NodeCondition>,
     ) -> String {
-        let meaning = known_taint(taint).and_then(|known| known.meaning.strip_prefix("the node is "));
+        let meaning = known_taint(taint).and_then(|known| known.state);
         let state = format!("{} {}", self.subject(nodes, "is", "are"), meaning.unwrap_or("unhealthy"));
         let Some(NodeCondition { type_, status, reason, message, .. }) = condition else {
             return format!("{state} (taint {})", taint.key);

@@ -22,6 +22,8 @@ pub struct ClusterState<'a> {
     pub workloads: Option<Workloads<'a>>,
     /// What the input covers, if that is known.
     pub inventory: Option<&'a Inventory>,
+    /// The sandbox, if the state is that of one.
+    pub sandbox: Option<&'a Sandbox>,
     /// When each scheduler last attempted a pod. A caller that diagnoses many pods sets it to save a scan for each.
     pub last_attempts: Option<&'a BTreeMap<Str, Time>>,
 }
@@ -36,12 +38,18 @@ impl<'a> ClusterState<'a> {
     /// Returns the state of a sandbox.
     pub fn of(sandbox: &'a Sandbox) -> Self {
         let (workloads, inventory) = (Some(sandbox.workloads()), Some(&**sandbox.inventory()));
-        Self { scheduler: sandbox.scheduler(), workloads, inventory, last_attempts: None }
+        Self {
+            scheduler: sandbox.scheduler(),
+            workloads,
+            inventory,
+            sandbox: Some(sandbox),
+            last_attempts: None,
+        }
     }
 
     /// Returns the state of a replay or a live view.
     pub const fn of_scheduler(scheduler: &'a Scheduler) -> Self {
-        Self { scheduler, workloads: None, inventory: None, last_attempts: None }
+        Self { scheduler, workloads: None, inventory: None, sandbox: None, last_attempts: None }
     }
 
     /// Returns the objects.

@@ -162,3 +162,26 @@ fn either_of_two_workloads_can_get_the_rest_of_a_quota() {
     let impacts: Vec<_> = report.workloads.iter().map(|it| (it.impact(), it.in_other_runs)).collect();
     assert_eq!(impacts, [(Impact::Down, Some(Impact::Downtime)), (Impact::Downtime, Some(Impact::Down))]);
 }
+
+#[test]
+fn a_simulated_outage_is_not_reported_as_a_fault_of_the_cluster() {
+    let pinned = owned("ReplicaSet", "web-0", "a", "", ", nodeSelector: {kubernetes.io/hostname: a}");
+    for (cluster, setback) in [
+        (nodes(&["4", "4"]) + &pinned, Setback::NoSelectedNode),
+        (nodes(&["4"]) + &web(&["a"]), Setback::NoNode),
+    ] {
+        let report = what_if(&[&cluster], "down a");
+        assert_eq!(report.pods[0].setback, Some(setback));
+        let details = text::details(&report.pods[0]).join(" ");
+        assert!(details.contains("change") && !details.contains("Cause"), "{details}");
+    }
+}
+
+#[test]
+fn a_preempted_pod_lacks_the_room_that_its_preemptor_took() {
+    let important = owned("StatefulSet", "db-0", "a", "", ", priority: 100");
+    let report = what_if(&[&nodes(&["1", "1"]), &important, &web(&["b"])], "drain a");
+    let victim = report.pods.iter().find(|it| it.from.as_deref() == Some("b")).unwrap();
+    let details = text::details(victim).join(" ");
+    assert!(details.contains("Insufficient cpu on node b"), "{details}");
+}

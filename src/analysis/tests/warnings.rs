@@ -6,7 +6,7 @@ use std::sync::Arc;
 use schedscope_analysis::Analysis as _;
 use schedscope_analysis::assumed::{
     Agreement, Answer, Checked, Difference, LikelyReason, Severity, Subject, Warnings, cluster_warnings,
-    epilogue, pod_warnings, preamble,
+    epilogue, preamble,
 };
 use schedscope_analysis::explain::report::TextFormat;
 use schedscope_analysis::whatif::WhatIfQuery;
@@ -95,12 +95,6 @@ fn missing_claim_decides_only_if_nothing_else_rejects_the_pod() {
     assert_eq!(found(&open), [(Inconclusive, "KindMissing", claim.clone())]);
     let tainted = run(snapshot(&(TAINTED.to_owned() + &pod("db", "1", "", CLAIM)), &absent));
     assert_eq!(found(&tainted), [(Warning, "KindMissing", claim)]);
-    assert_eq!(
-        tainted.reword(
-            r#"persistentvolumeclaim "data" not found. not found; persistentvolumeclaim "x" not found"#
-        ),
-        r#"persistentvolumeclaim "data" is not in the input; persistentvolumeclaim "x" not found"#
-    );
 }
 
 #[test]
@@ -130,7 +124,7 @@ fn missing_node_matters_only_for_pods_that_do_not_fit() {
     let large = run(snapshot(&(cluster.clone() + &pod("web", "5", "", "")), &present));
     assert_eq!(found(&large), [(Inconclusive, "KindMissing", vec!["Node"])]);
     let small = run(snapshot(&(cluster + &pod("web", "1", "", "")), &present));
-    assert_eq!(found(&small), [(Note, "KindMissing", vec!["Node"])]);
+    assert_eq!(found(&small), [(Severity::Detail, "KindMissing", vec!["Node"])]);
 }
 
 #[test]
@@ -154,7 +148,7 @@ fn absent_budgets_are_no_warning_and_forbidden_budgets_are_inconclusive() {
 fn missing_owner_is_a_note() {
     let manifest = node("a", "4") + &node("b", "4") + &pod("db-0", "1", OWNER, ", nodeName: a");
     let warnings = what_if(&snapshot(&manifest, &[(Kind::StatefulSet, Coverage::Absent)]), "drain a");
-    assert_eq!(found(&warnings), [(Note, "OwnersInferred", vec!["StatefulSet"])]);
+    assert_eq!(found(&warnings), [(Severity::Detail, "OwnersInferred", vec!["StatefulSet"])]);
 }
 
 #[test]
@@ -351,7 +345,5 @@ fn cluster_headline_names_evidence_and_omits_absent_kinds() {
         cluster_warnings(objects, &inventory).headline().unwrap(),
         "PodDisruptionBudgets forbidden, PersistentVolumeClaims missing"
     );
-    let of_pod = pod_warnings(&objects.pods[&key("db-0")], objects, &inventory);
-    assert_eq!(found(&of_pod), [(Warning, "KindMissing", vec!["PersistentVolumeClaim"])]);
     assert!(cluster_warnings(objects, &Inventory::default()).is_empty());
 }

@@ -247,6 +247,8 @@ impl Comparison<'_> {
                 from: from.cloned().flatten(),
                 to,
                 message: self.message(pod),
+                has_generated_name: !matches!(&*workload.kind, "Pod" | "StatefulSet")
+                    && !self.start.api().objects().pods.contains_key(&pod.key()),
                 is_in_rollout: self.has_rollout(workload),
                 ..PodEffect::new(pod.key(), workload.clone(), outcome)
             });

@@ -106,6 +106,11 @@ pub enum DrainNote {
 }
 
 impl DrainNote {
+    /// Whether the note is about something that goes as anyone expects.
+    pub const fn is_routine(&self) -> bool {
+        matches!(self, Self::BudgetWithoutStatus(_) | Self::DaemonSet | Self::Mirror)
+    }
+
     /// Returns the stable name in JSON output.
     pub const fn code(&self) -> &'static str {
         match self {
@@ -154,8 +159,8 @@ pub struct DrainReport {
     pub max_duration: Option<Duration>,
     /// The notes, each with the pods that it is about.
     pub notes: BTreeMap<DrainNote, Vec<NamespacedName>>,
-    /// If there is no PodDisruptionBudget at all, what the input shows about that kind.
-    pub absent_budgets: Option<Coverage>,
+    /// Whether the input has no PodDisruptionBudget at all, and does not show that the cluster has none.
+    pub may_lack_budgets: bool,
 }
 
 impl DrainReport {
@@ -253,7 +258,7 @@ impl DrainPlan {
             blocked,
             max_duration: None,
             notes,
-            absent_budgets: (!has_budgets).then(|| coverage.clone()),
+            may_lack_budgets: !has_budgets && *coverage != Coverage::Listed,
             nodes: self.nodes.clone(),
             selector: self.selector.clone(),
         })

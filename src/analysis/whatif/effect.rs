@@ -65,9 +65,13 @@ impl PodOutcome {
     }
 }
 
-/// Why a pod is not running again, if that is not up to the scheduler or to admission.
+/// Why a pod is not running again, if no [`Cause`] or rejection states that.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Setback {
+    /// The pod selects only nodes that the changes make unavailable.
+    NoSelectedNode,
+    /// The changes make all nodes unavailable.
+    NoNode,
     /// No controller runs that could replace the pod.
     NoControllers,
     /// No scheduler runs that could find a node for it.
@@ -107,6 +111,8 @@ pub struct PodEffect {
     pub message: Option<String>,
     /// What else keeps the pod from running again.
     pub setback: Option<Setback>,
+    /// Whether the simulation made up the name in `pod`.
+    pub has_generated_name: bool,
     /// Whether the effect is part of a rollout, whose status accounts for it.
     pub is_in_rollout: bool,
 }
@@ -124,7 +130,18 @@ impl PodEffect {
             cause: None,
             message: None,
             setback: None,
+            has_generated_name: false,
             is_in_rollout: false,
+        }
+    }
+
+    /// Returns the name under which the user knows the pod. That of a new replica is its workload's, with `-*`.
+    pub fn known_name(&self) -> NamespacedName {
+        let NamespacedName { namespace, name } = &self.workload.key;
+        if self.has_generated_name {
+            NamespacedName::new(namespace.clone(), format!("{name}-*"))
+        } else {
+            self.pod.clone()
         }
     }
 

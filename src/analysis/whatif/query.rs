@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use schedscope_api::node_selector::RequiredNodeAffinity;
 use schedscope_api::objects::Pod;
 use schedscope_api::{Duration, NamespacedName, Str};
 use schedscope_sandbox::Sandbox;
@@ -61,8 +62,10 @@ impl Analysis for WhatIfQuery {
         let experiment = Experiment { base, components, start: &start, edits: &edits, plan: &plan, job };
         let (mut report, end) = experiment.worst_sample()?;
         let end = &end;
-        add_causes(end, &mut report.pods, job)?;
+        add_causes(&start, end, &mut report.pods, job)?;
         report.warnings = answer(&report, end).warnings_after(&actions(&report, &start, end));
+        let effects: BTreeMap<_, _> = report.pods.iter().map(|effect| (effect.current(), effect)).collect();
+        report.warnings.rename_pods(|pod| effects.get(pod).map_or_else(|| pod.clone(), |it| it.known_name()));
         Ok(report)
     }
 }
@@ -196,8 +199,13 @@ fn validate(start: &Sandbox, edits: &[Edit]) -> Result<DrainPlan, AnalysisError>
 }
 
 /// Determines why the pods without a node are Pending. Identical replicas are evaluated once.
-fn add_causes(end: &Sandbox, effects: &mut [PodEffect], job: &JobHandle) -> Result<(), AnalysisError> {
-    let mut known: BTreeMap<ObjectRef, (Option<Cause>, Option<String>)> = BTreeMap::new();
+fn add_causes(
+    start: &Sandbox,
+    end: &Sandbox,
+    effects: &mut [PodEffect],
+    job: &JobHandle,
+) -> Result<(), AnalysisError> {
+    let mut known = BTreeMap::new();
     for effect in effects.iter_mut().filter(|it| it.to.is_none() && it.outcome != PodOutcome::NotEvaluated) {
         let pod = end.api().objects().pods.get(effect.current());
         let Some(pod) = pod.filter(|pod| !pod.is_assigned()) else { continue };
@@ -211,41 +219,58 @@ fn add_causes(end: &Sandbox, effects: &mut [PodEffect], job: &JobHandle) -> Resu
         if !known.contains_key(&key) && known.len() < MAX_DIAGNOSES {
             job.check()?;
             let diagnosis = diagnose(ClusterState::of(end), pod);
-            known.insert(key.clone(), (relevant_cause(end, pod, &diagnosis, effect)?, diagnosis.message));
+            known.insert(key.clone(), (relevant_cause(start, end, pod, &diagnosis)?, diagnosis.message));
         }
-        if let Some((cause, message)) = known.get(&key) {
-            effect.cause.clone_from(cause);
+        if let Some(((cause, setback), message)) = known.get(&key) {
+            (effect.cause, effect.setback) = (cause.clone(), *setback);
+            effect.message.take_if(|_| cause.as_ref().is_some_and(Cause::is_unknown));
             effect.message = message.clone().or_else(|| effect.message.take());
         }
     }
     Ok(())
 }
 
-/// Returns the root cause. If that is just the change to the pod's former node, returns what excludes the others.
+/// Returns the root cause. If that is just the simulated change, returns what excludes the other nodes.
 fn relevant_cause(
+    start: &Sandbox,
     end: &Sandbox,
     pod: &Arc<Pod>,
     diagnosis: &Diagnosis,
-    effect: &PodEffect,
-) -> Result<Option<Cause>, AnalysisError> {
-    let root = diagnosis.cause();
-    let is_the_change =
-        matches!(root, Some(Cause::Cordoned { .. } | Cause::NodeCondition { .. } | Cause::Taint { .. }))
-            && effect.from.as_ref().is_some_and(|node| diagnosis.nodes.contains(node));
+) -> Result<(Option<Cause>, Option<Setback>), AnalysisError> {
+    let root = diagnosis.cause().cloned();
+    let (before, after) = (start.api().objects(), end.api().objects());
+    let is_changed =
+        |name: &Str| before.node(name).zip(after.node(name)).is_some_and(|(old, new)| old.spec != new.spec);
+    let was_selected = || {
+        before
+            .nodes
+            .values()
+            .any(|node| after.node(node.name()).is_none() && RequiredNodeAffinity::of(pod).matches(node))
+    };
+    let is_the_change = match root {
+        Some(Cause::Cordoned { .. } | Cause::NodeCondition { .. } | Cause::Taint { .. }) => {
+            diagnosis.nodes.iter().any(is_changed)
+        }
+        Some(Cause::NodeSelector(_) | Cause::NoNodes) => was_selected(),
+        _ => false,
+    };
     if !is_the_change {
-        return Ok(root.cloned());
+        return Ok((root, None));
     }
-    if let Some(cause) = diagnosis.elsewhere.first() {
-        return Ok(Some(cause.clone()));
+    let is_of_node = |cause: &&Cause| matches!(cause, Cause::Cordoned { .. } | Cause::NodeCondition { .. });
+    if let Some(cause) = diagnosis.elsewhere.iter().find(|cause| !is_of_node(cause)) {
+        return Ok((Some(cause.clone()), None));
     }
     // Nodes that are too small or dedicated to other pods count only if there is no better one.
     let mut rest = end.clone();
-    for node in &diagnosis.nodes {
+    for node in diagnosis.intended_nodes.iter().filter(|node| is_changed(node)) {
         apply_edit(&mut rest, &Edit::DeleteNode(node.clone()))?;
     }
-    let other = diagnose(ClusterState::of(&rest), pod);
-    let is_relevant = |cause: &&Cause| !matches!(cause, Cause::NoNodes | Cause::NodeSelector(_));
-    Ok(other.cause().filter(is_relevant).or(root).cloned())
+    Ok(match diagnose(ClusterState::of(&rest), pod).cause() {
+        Some(Cause::NoNodes) => (root, Some(Setback::NoNode)),
+        Some(Cause::NodeSelector(_)) => (root, Some(Setback::NoSelectedNode)),
+        other => (other.cloned().or(root), None),
+    })
 }
 
 /// Describes a report for its warnings. `end` is the sandbox after the run with the changes.

@@ -107,7 +107,7 @@ impl WhatIfReport {
     }
 
     /// Returns the rejections that no rollout accounts for.
-    pub(crate) fn other_rejections(&self) -> impl Iterator<Item = &Rejection> {
+    pub fn other_rejections(&self) -> impl Iterator<Item = &Rejection> {
         self.rejected.iter().filter(|rejection| {
             let workload = &rejection.workload;
             !self

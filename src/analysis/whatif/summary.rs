@@ -1,6 +1,5 @@
 //! The first line of a what-if report. It is not sanitized.
 
-use schedscope_api::inventory::Coverage;
 use schedscope_api::time::format_age;
 
 use super::availability::{Availability, Impact};
@@ -35,8 +34,8 @@ pub fn summary(report: &WhatIfReport) -> String {
         sentences
             .push(if is_empty_drain { "no pod has to be evicted" } else { "no pod is affected" }.to_owned());
     }
-    if report.checked_verdict().is_none() {
-        sentences[0].insert_str(0, "the simulation is incomplete. In it, ");
+    if let Some(reason) = report.warnings.headline().filter(|_| report.checked_verdict().is_none()) {
+        sentences[0].insert_str(0, &format!("{reason}. In the simulation, "));
     }
     if let Some(drain) = &report.drain {
         let side_effects = [
@@ -47,10 +46,9 @@ pub fn summary(report: &WhatIfReport) -> String {
             let pods = drain.notes.get(&note).filter(|_| report.verdict().is_positive());
             sentences.extend(pods.map(|pods| pods_that(pods.len(), one, several)));
         }
-        sentences.extend(drain.absent_budgets.as_ref().map(|coverage| match coverage {
-            Coverage::Listed => "The cluster has no PodDisruptionBudgets".to_owned(),
-            _ => "The input has no PodDisruptionBudgets, so none was checked".to_owned(),
-        }));
+        if drain.may_lack_budgets && drain.n_evictions > 0 && report.verdict().is_positive() {
+            sentences.push("The input has no PodDisruptionBudgets, so none was checked".to_owned());
+        }
     }
     verdict_line(report, &sentences.join(". "))
 }
@@ -105,14 +103,19 @@ fn component_clauses(report: &WhatIfReport) -> Vec<String> {
 
 /// Returns one clause for each way in which workloads do not simply keep serving, worst first.
 fn workload_clauses(workloads: &[Availability]) -> Vec<String> {
-    let mut clauses = Vec::new();
+    let (mut clauses, mut last_subject) = (Vec::<String>::new(), Vec::new());
     let mut add = |matches: fn(&Availability) -> bool, predicate: fn(&[&Availability]) -> String| {
         let group: Vec<&Availability> = workloads.iter().filter(|it| matches(it)).collect();
         let name = |it: &&Availability| format!("{} in {}", it.workload, it.workload.key.namespace);
-        if !group.is_empty() {
-            let names: Vec<String> = group.iter().map(name).collect();
-            clauses.push(format!("{} {}", listed(&names, MAX_NAMES), predicate(&group)));
+        if group.is_empty() {
+            return;
         }
+        let names: Vec<String> = group.iter().map(name).collect();
+        match clauses.last_mut().filter(|_| names == last_subject) {
+            Some(last) => last.push_str(&format!(", and {}", predicate(&group))),
+            None => clauses.push(format!("{} {}", listed(&names, MAX_NAMES), predicate(&group))),
+        }
+        last_subject = names;
     };
     add(
         |it| it.impact() == Impact::Down,

@@ -91,21 +91,24 @@ pub fn details(effect: &PodEffect) -> Vec<String> {
         )),
         _ => None,
     };
-    let source = if effect.outcome == PodOutcome::NotEvaluated { "Reason" } else { "Scheduler's message" };
     let setback = effect.setback.map(|setback| setback_message(setback).to_owned());
-    let cause = effect.cause.as_ref().map(|cause| match cause {
-        Cause::Cordoned { .. } if effect.from.is_some() => {
-            format!("Cause: {cause}, and the pod's node selector or affinity matches no other node.")
-        }
-        cause => format!("Cause: {cause}."),
-    });
-    let message = effect.message.as_ref().map(|message| format!("{source}: {message}"));
-    [explanation, setback, cause, local_volume_advice(effect), message].into_iter().flatten().collect()
+    let cause = effect.cause.as_ref().filter(|_| setback.is_none()).map(|cause| format!("Cause: {cause}."));
+    [explanation, setback, cause, local_volume_advice(effect)].into_iter().flatten().collect()
+}
+
+/// Returns the scheduler's message for a pod, with its source.
+pub fn scheduler_message(effect: &PodEffect) -> Option<String> {
+    let source = if effect.outcome == PodOutcome::NotEvaluated { "Reason" } else { "Scheduler's message" };
+    effect.message.as_ref().map(|message| format!("{source}: {message}"))
 }
 
 /// Returns why a pod is not running again.
 pub const fn setback_message(setback: Setback) -> &'static str {
     match setback {
+        Setback::NoSelectedNode => {
+            "The pod's node selector or affinity matches only nodes that the change makes unavailable."
+        }
+        Setback::NoNode => "The change leaves no node available.",
         Setback::NoControllers => "It is replaced only when the control plane works again.",
         Setback::NoScheduler => "It gets a node only when the control plane works again.",
         Setback::NotEvicted => {

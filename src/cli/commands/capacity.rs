@@ -15,7 +15,7 @@ use crate::cli::exit_code;
 use crate::cli::flags::SubjectArgs;
 use crate::cli::output::provenance::Provenance;
 use crate::cli::output::rejections::policy_document;
-use crate::cli::output::report::{print_assumptions, print_json, print_not_evaluated, print_text};
+use crate::cli::output::report::{print_details, print_json, print_not_evaluated, print_text};
 use crate::cli::output::visible_lines;
 use crate::cli::program::Program;
 use crate::cli::sources::analysis_target::{AnalysisArgs, AnalysisTarget, TextOrJson};
@@ -76,7 +76,7 @@ pub(super) fn run(args: &CapacityArgs, program: &Program) -> anyhow::Result<u8> 
     let query = CapacityQuery { pod, may_preempt: args.preempt, max_replicas: args.max };
     let job = JobHandle::with_time_limit(Some(args.timeout));
     let report = query.run(&sandbox, &job)?;
-    print_assumptions(&report.warnings, args.target.input.verbose);
+    print_details(&report.warnings, args.target.input.verbose);
     print_report(&report, &target.provenance, args.output)
 }
 

@@ -33,7 +33,7 @@ use crate::cli::configuration::recorded_release;
 use crate::cli::exit_code;
 use crate::cli::flags::{GateArgs, InputArgs, RecordArgs};
 use crate::cli::output::provenance::{ConfigurationSource, Provenance};
-use crate::cli::output::report::{print_json, print_text};
+use crate::cli::output::report::{print_details, print_json, print_text};
 use crate::cli::output::tables::{markdown, percent, table};
 use crate::cli::output::totals::{largest_free_text, totals_document, waits};
 use crate::cli::output::{print_notice, visible};
@@ -115,6 +115,7 @@ pub(super) fn run(args: &CompareArgs, program: &Program) -> anyhow::Result<u8> {
     for result in &results {
         warnings.merge(result.warnings.clone());
     }
+    print_details(&warnings, args.target.input.verbose);
     let print = |format| {
         print_text(&render(&results, format, args.target.input.verbose), &warnings, &provenance, format)
     };

@@ -22,7 +22,7 @@ use serde_json::{Value, json};
 
 use crate::cli::exit_code;
 use crate::cli::flags::SubjectArgs;
-use crate::cli::output::report::{print_assumptions, print_json, print_text, warnings_without_pods};
+use crate::cli::output::report::{print_details, print_json, print_text, warnings_without_pods};
 use crate::cli::output::{print_notice, visible};
 use crate::cli::program::Program;
 use crate::cli::sources::analysis_target::{AnalysisArgs, AnalysisTarget, TextOrJson};
@@ -90,7 +90,7 @@ pub(super) fn run(args: &FixArgs, program: &Program) -> anyhow::Result<u8> {
             print_json(&document(&report, &target.kubectl), &report.warnings, &target.provenance)?
         }
     }
-    print_assumptions(&report.warnings, args.target.input.verbose);
+    print_details(&report.warnings, args.target.input.verbose);
     Ok(exit_code::from_answer(report.cause().is_none() || !report.fixes.is_empty(), &report.warnings))
 }
 

@@ -2,7 +2,6 @@
 
 use anyhow::{Context as _, bail};
 use clap::{Args, ValueEnum};
-use schedscope_analysis::assumed::Warnings;
 use schedscope_analysis::explain::first_and_more;
 use schedscope_analysis::explain::report::TextFormat;
 use schedscope_analysis::pending::{PendingGroup, PendingQuery, PendingReport, Reason};
@@ -22,7 +21,8 @@ use serde_json::{Value, json};
 use crate::cli::exit_code;
 use crate::cli::output::provenance::Provenance;
 use crate::cli::output::{
-    json_text, print, print_notice, print_warnings, report, tables, try_print, visible, visible_lines,
+    end_report, json_text, print, print_after_report, print_notice, report, tables, try_print, visible,
+    visible_lines,
 };
 use crate::cli::program::Program;
 use crate::cli::sources::analysis_target::{self, AnalysisArgs, AnalysisTarget, OFFLINE_SOURCES};
@@ -157,6 +157,7 @@ fn watch(args: &PendingArgs, query: &PendingQuery, program: &Program) -> anyhow:
         if !try_print(&(separator + &render(&report, &setup.sandbox, &setup.provenance, args, &kubectl)?))? {
             return Ok(exit_code::OK);
         }
+        end_report();
         printed = state;
     }
 }
@@ -194,13 +195,16 @@ fn render(
     let is_wide = args.output == PendingFormat::Wide;
     if args.no_headers {
         report::print_context(&report.warnings, provenance);
-        return Ok(tables::without_headers(&table(&report.groups, &report.warnings, is_wide)).to_owned());
+        return Ok(tables::without_headers(&table(&report.groups, is_wide)).to_owned());
     }
-    print_warnings(&assumed::details(&report.warnings));
     let warnings =
         if report.groups.is_empty() { &report.warnings.without_version() } else { &report.warnings };
     let mut text = visible_lines(&assumed::preamble(warnings, TextFormat::Text));
-    let source = report::source_line(provenance, TextFormat::Text);
+    print_after_report(&assumed::caveats(warnings, TextFormat::Text));
+    report::print_details(warnings, args.target.input.verbose);
+    let messages =
+        if text.is_empty() { assumed::disagreements(warnings, TextFormat::Text) } else { String::new() };
+    let source = visible_lines(&messages) + &report::source_line(provenance, TextFormat::Text);
     let Some(worst) = report.groups.first() else {
         let namespace = args.target.namespace.iter().map(|it| format!(" in namespace {it}"));
         let selector = args.selector.iter().map(|it| format!(" with labels {it}"));
@@ -209,7 +213,7 @@ fn render(
             visible(&namespace.chain(selector).collect::<String>())
         ));
     };
-    text += &if is_wide { table(&report.groups, &report.warnings, true) } else { folded_table(report) };
+    text += &if is_wide { table(&report.groups, true) } else { folded_table(report) };
     text += &source;
     if let Some(command) = next_command(report, worst, sandbox, &args.target, kubectl) {
         text += &format!("Next: {}\n", visible(&command));
@@ -222,19 +226,15 @@ fn folded_table(report: &PendingReport) -> String {
     let (fitting, others): (Vec<&PendingGroup>, Vec<&PendingGroup>) =
         report.groups.iter().partition(|group| group.reason.simply_fits());
     if fitting.len() <= MAX_FITTING_ROWS {
-        return table(&report.groups, &report.warnings, false);
+        return table(&report.groups, false);
     }
     let pods = counted(fitting.iter().map(|group| group.count).sum(), "pod");
     let workloads = counted(fitting.len(), "workload");
     let sentence = format!("{pods} of {workloads} fit, and are not scheduled yet (-o wide lists them).\n");
-    if others.is_empty() { sentence } else { table(others, &report.warnings, false) + "\n" + &sentence }
+    if others.is_empty() { sentence } else { table(others, false) + "\n" + &sentence }
 }
 
-fn table<'a>(
-    groups: impl IntoIterator<Item = &'a PendingGroup>,
-    warnings: &Warnings,
-    is_wide: bool,
-) -> String {
+fn table<'a>(groups: impl IntoIterator<Item = &'a PendingGroup>, is_wide: bool) -> String {
     let wide = if is_wide { &["CODE", "NAMES", "NODES"][..] } else { &[] };
     let header = [&["NAMESPACE", "WORKLOAD", "PENDING", "AGE"][..], wide, &["CAUSE"]].concat();
     let names = |names: Vec<&Str>| {
@@ -254,11 +254,7 @@ fn table<'a>(
             let pods = group.pods.iter().map(|pod| &pod.key.name).collect();
             cells.extend([group.reason.code().to_owned(), names(pods), names(nodes)]);
         }
-        cells.push(if is_wide {
-            warnings.reword(&group.sentence())
-        } else {
-            shortened(&warnings.reword(&group.clause()))
-        });
+        cells.push(if is_wide { group.sentence() } else { shortened(&group.clause()) });
         cells
     };
     let rows: Vec<Vec<String>> = groups.into_iter().map(row).collect();

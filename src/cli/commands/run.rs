@@ -2,6 +2,7 @@
 
 use clap::Args;
 use schedscope_analysis::assumed::{Answer, Aspect};
+use schedscope_analysis::causes::{ClusterState, unknown_cause};
 use schedscope_analysis::explain::report::TextFormat;
 use schedscope_api::Duration;
 use schedscope_sandbox::Sandbox;
@@ -11,7 +12,7 @@ use serde::Serialize;
 
 use crate::cli::exit_code;
 use crate::cli::flags::{InputArgs, OutputFormat, RecordArgs, ScenarioArgs};
-use crate::cli::output::report::{print_context, print_json, print_text};
+use crate::cli::output::report::{print_context, print_details, print_json, print_text};
 use crate::cli::output::{print, print_notice, rejections, tables, visible};
 use crate::cli::program::Program;
 use crate::cli::sources::scenario;
@@ -55,7 +56,7 @@ pub(super) fn run(args: &RunArgs, program: &Program) -> anyhow::Result<u8> {
     let cycle_time = scenario.as_ref().map_or(Duration::ZERO, |scenario| scenario.file.plan.attempt);
     // Stop when the scenario ends.
     let mut should_continue = |sandbox: &Sandbox, _| !sandbox.scenario().is_some_and(Scenario::is_over);
-    let summary = run_with_cycle_time(&mut setup.sandbox, cycle_time, &mut should_continue);
+    let mut summary = run_with_cycle_time(&mut setup.sandbox, cycle_time, &mut should_continue);
     setup.sandbox.finish_recording("at rest");
     setup.recorder.map(Recording::finish).transpose()?;
     setup.sandbox.api().quota.check()?;
@@ -64,10 +65,18 @@ pub(super) fn run(args: &RunArgs, program: &Program) -> anyhow::Result<u8> {
     // The expectations of a scenario are about the simulation itself, and admission precedes scheduling.
     answer.aspects.extend((scenario.is_some() || !summary.rejected.is_empty()).then_some(Aspect::Certain));
     let warnings = answer.warnings();
+    print_details(&warnings, args.input.verbose);
+    let cluster = ClusterState::of(&setup.sandbox);
+    for result in summary.pods.iter_mut().filter(|result| result.state.is_pending()) {
+        let pod = cluster.objects().pods.get(&result.pod).filter(|pod| pod.spec.scheduling_gates.is_empty());
+        if let Some(cause) = pod.and_then(|pod| unknown_cause(cluster, pod)) {
+            result.message = cause.to_string();
+        }
+    }
     match args.output {
         OutputFormat::Table if args.no_headers => {
             print_context(&warnings, &setup.provenance);
-            print(&warnings.reword(tables::without_headers(&table(&summary))))?;
+            print(tables::without_headers(&table(&summary)))?;
         }
         OutputFormat::Table => {
             let text = format!("{}\n{}\n", table(&summary), summary_line(&summary));

@@ -9,6 +9,7 @@ pub(crate) mod tables;
 pub(crate) mod totals;
 
 use std::io::{IsTerminal as _, Write as _, stdout};
+use std::sync::{Mutex, PoisonError};
 
 use anyhow::Context as _;
 use schedscope_api::Duration;
@@ -42,6 +43,22 @@ pub(crate) fn print_notice(text: &str) {
 /// Prints the lines of rendered warnings to standard error, sanitized and ignoring write errors.
 pub(crate) fn print_warnings(lines: &str) {
     Output::Stderr.write(visible_lines(lines));
+}
+
+/// The text for standard error that waits for the end of a report, so that a terminal shows the answer first.
+static AFTER_REPORT: Mutex<String> = Mutex::new(String::new());
+
+/// Like [`print_warnings`], at the next [`end_report`].
+pub(crate) fn print_after_report(lines: &str) {
+    AFTER_REPORT.lock().unwrap_or_else(PoisonError::into_inner).push_str(lines);
+}
+
+/// Prints what has waited for the end of a report. Every command ends with this, also if it fails.
+pub(crate) fn end_report() {
+    let lines = std::mem::take(&mut *AFTER_REPORT.lock().unwrap_or_else(PoisonError::into_inner));
+    if !lines.is_empty() {
+        print_warnings(&lines);
+    }
 }
 
 /// Prints the load summary of a report, whose last line names the Kubernetes version.

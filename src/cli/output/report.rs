@@ -13,39 +13,63 @@ use serde_json::{Value, json};
 
 use crate::cli::exit_code;
 use crate::cli::output::provenance::{ClusterSource, Provenance};
-use crate::cli::output::{json_text, print, print_warnings, visible, visible_lines};
+use crate::cli::output::{json_text, print, print_after_report, print_warnings, visible, visible_lines};
 use crate::cli::sources::analysis_target::TextOrJson;
 
-/// Prints a report that is already sanitized.
+/// Prints a report that is already sanitized. If it is inconclusive, a line that states so comes first.
 ///
-/// As plain text, the warnings go to standard error and the report starts with their summary. A Markdown
-/// document is read elsewhere, so it contains them in full.
+/// As plain text, the caveats follow on standard error. A Markdown document is read elsewhere, so it contains them.
 pub(crate) fn print_text(
     report: &str,
     warnings: &Warnings,
     provenance: &Provenance,
     format: TextFormat,
 ) -> anyhow::Result<()> {
-    let warnings = &for_source(warnings, provenance);
-    let mut before = assumed::preamble(&warnings.without_quoted(report), format);
-    match format {
-        TextFormat::Text => print_warnings(&assumed::details(warnings)),
-        TextFormat::Markdown => before.push_str(&assumed::render(warnings, format)),
+    let warnings = &warnings.without_quoted(report);
+    print_parts(&assumed::preamble(warnings, format), report, warnings, provenance, format)
+}
+
+/// Like [`print_text`], for a report whose first line states if it is inconclusive.
+pub(crate) fn print_verdict(
+    report: &str,
+    warnings: &Warnings,
+    provenance: &Provenance,
+    format: TextFormat,
+) -> anyhow::Result<()> {
+    print_parts("", report, warnings, provenance, format)
+}
+
+fn print_parts(
+    preamble: &str,
+    report: &str,
+    warnings: &Warnings,
+    provenance: &Provenance,
+    format: TextFormat,
+) -> anyhow::Result<()> {
+    let mut after =
+        if preamble.is_empty() { assumed::disagreements(warnings, format) } else { String::new() };
+    after.push_str(&assumed::epilogue(warnings, format));
+    let caveats = assumed::caveats(&for_source(warnings, provenance), format);
+    if format == TextFormat::Text {
+        print_after_report(&caveats);
+    } else if !caveats.is_empty() {
+        after.push_str(&format!("\n{}\n", caveats.trim_end()));
     }
-    let after = assumed::epilogue(warnings, format);
-    let source = source_line(provenance, format);
-    print(&[visible_lines(&before), warnings.reword(report), visible_lines(&after), source].concat())
+    print(
+        &[&visible_lines(preamble), report, &visible_lines(&after), &source_line(provenance, format)]
+            .concat(),
+    )
 }
 
 /// Prints the warnings and the provenance to standard error, for output that other programs read line by line.
 pub(crate) fn print_context(warnings: &Warnings, provenance: &Provenance) {
     let (warnings, format) = (&for_source(warnings, provenance), TextFormat::Text);
     let context = [
-        assumed::details(warnings),
+        assumed::caveats(warnings, format),
         assumed::preamble(warnings, format),
         visible(&provenance.to_string()) + "\n",
     ];
-    print_warnings(&context.concat());
+    print_after_report(&context.concat());
 }
 
 /// Returns the warnings with the remedies that apply to the source of the cluster.
@@ -53,10 +77,10 @@ fn for_source(warnings: &Warnings, provenance: &Provenance) -> Warnings {
     warnings.clone().with_observed_input(matches!(provenance.source, ClusterSource::ObservedRecording(_)))
 }
 
-/// Prints what a simulation took for granted to standard error, if `is_verbose`.
-pub(crate) fn print_assumptions(warnings: &Warnings, is_verbose: bool) {
+/// Prints the minor notes and what a simulation took for granted to standard error, if `is_verbose`.
+pub(crate) fn print_details(warnings: &Warnings, is_verbose: bool) {
     if is_verbose {
-        print_warnings(&assumed::assumptions(warnings));
+        print_after_report(&assumed::details(warnings));
     }
 }
 
@@ -101,20 +125,8 @@ pub(crate) fn json_document(
         warnings: WarningsDocument<'a>,
     }
     let warnings = &for_source(warnings, provenance);
-    let mut report = serde_json::to_value(report)?;
-    if !warnings.is_empty() {
-        reword(&mut report, warnings);
-    }
+    let report = serde_json::to_value(report)?;
     Ok(serde_json::to_value(Document { report, provenance, warnings: assumed::document(warnings) })?)
-}
-
-fn reword(value: &mut Value, warnings: &Warnings) {
-    match value {
-        Value::String(text) => *text = warnings.reword(text),
-        Value::Array(items) => items.iter_mut().for_each(|item| reword(item, warnings)),
-        Value::Object(map) => map.values_mut().for_each(|item| reword(item, warnings)),
-        Value::Null | Value::Bool(_) | Value::Number(_) => {}
-    }
 }
 
 /// Returns the warnings of an answer that does not depend on scheduling, such as a rejection by admission.

@@ -32,7 +32,7 @@ use crate::cli::configuration::profiles::{ClusterSchedulers, ResolvedConfig};
 use crate::cli::flags::controllers::{take_input, workload_notes};
 use crate::cli::flags::{InputArgs, RecordArgs};
 use crate::cli::output::provenance::{ClusterSource, Provenance};
-use crate::cli::output::{print_notice, print_summary_of_report, progress, rejections};
+use crate::cli::output::{print_after_report, print_notice, print_summary_of_report, progress, rejections};
 use crate::cli::program::Program;
 use crate::cli::sources::dump;
 
@@ -69,11 +69,11 @@ impl Setup {
             .then(|| LoadMessages { summary: self.summary.clone(), notes: self.notes.clone() })
     }
 
-    /// Prints the load summary and the notices about the input to standard error.
+    /// Prints the load summary to standard error, and the notices about the input after the report.
     pub fn print_report(&self) {
         print_summary_of_report(self.summary.clone());
         for note in &self.notes {
-            print_notice(note);
+            print_after_report(&format!("schedscope: {note}\n"));
         }
     }
 }

@@ -118,9 +118,9 @@ pub(crate) fn from_name(cluster: &mut Target, text: &str, flag: Option<&str>) ->
         if let (Err(_), Some(sandbox)) = (&found, cluster.sandbox()) {
             check_admitted(sandbox, namespace, name)?;
             let warnings = cluster_warnings(objects, sandbox.inventory());
-            let missing = warnings.iter().find(|warning| {
-                warning.kinds() == [Kind::Pod.as_str()] && warning.severity != Severity::Note
-            });
+            let missing = warnings
+                .iter()
+                .find(|warning| warning.kinds() == [Kind::Pod.as_str()] && warning.severity < Severity::Note);
             if let Some(warning) = missing.filter(|_| objects.pods.keys().all(|key| *key.name != *name)) {
                 bail!("pod {text} is not in the input. {}", warning.message());
             }

@@ -30,7 +30,7 @@ impl Message {
         Self::with_warnings(title, body, Warnings::default())
     }
 
-    /// Creates a dialog for the result of an analysis, whose warnings stay in view above the message.
+    /// Creates a dialog for the result of an analysis, whose warnings stay in view below the message.
     pub(crate) const fn with_warnings(title: String, body: String, warnings: Warnings) -> Self {
         Self { title, body, warnings, offset: 0, height: 1, n_lines: 0 }
     }

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
-use ratatui::text::Line;
+use ratatui::text::{Line, Span};
 
 use schedscope_analysis::assumed::Warnings;
 use schedscope_session::{Command, SessionView};
@@ -201,7 +201,7 @@ fn dialog(
     Rect { x: inner.x + 1, width: inner.width.saturating_sub(2), ..inner }
 }
 
-/// Like `dialog`, with the warnings of an analysis above the returned area. They get at most a quarter of the
+/// Like `dialog`, with the warnings of an analysis below the returned area. They get at most a quarter of the
 /// screen's height, and less if they are only notes.
 fn result_dialog(
     screen: Rect,
@@ -212,7 +212,7 @@ fn result_dialog(
     buf: &mut Buffer,
     cx: &OverlayCx<'_>,
 ) -> Rect {
-    if warnings.is_empty() {
+    if warnings.relevant().next().is_none() {
         return dialog(screen, size, top, title, buf, cx);
     }
     let (share, role) = if warnings.headline().is_some() { (4, Role::Warning) } else { (12, Role::Muted) };
@@ -220,9 +220,13 @@ fn result_dialog(
     let width = size.0.min(screen.width.saturating_sub(4)).saturating_sub(2);
     let n_lines = text::length(text::wrap(&body, usize::from(width)).len());
     let n_rows = n_lines.min(screen.height / share).max(1);
-    let inner = dialog(screen, (size.0, size.1.saturating_add(n_rows + 1)), top, title, buf, cx);
-    put_wrapped(Rect { height: n_rows.min(inner.height), ..inner }, buf, &body, 0, role, cx);
-    below(inner, usize::from(n_rows) + 1)
+    let mut title = title.clone();
+    if warnings.is_inconclusive() {
+        title.push_span(Span::styled(" (inconclusive)", cx.theme.style(Role::Warning)));
+    }
+    let inner = dialog(screen, (size.0, size.1.saturating_add(n_rows + 1)), top, &title, buf, cx);
+    put_wrapped(below(inner, usize::from(inner.height.saturating_sub(n_rows))), buf, &body, 0, role, cx);
+    Rect { height: inner.height.saturating_sub(n_rows + 1), ..inner }
 }
 
 /// Returns the position after a navigation action, given the position `at`, the `page` size and the `last`

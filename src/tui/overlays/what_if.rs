@@ -33,6 +33,7 @@ const COLUMNS: [Column; 4] =
 struct Row<'a> {
     outcome: &'static str,
     pod: &'a NamespacedName,
+    name: NamespacedName,
     from: &'a str,
     to: &'a str,
     detail: String,
@@ -47,7 +48,7 @@ impl Item for Row<'_> {
     }
 
     fn row(&self, cx: &Cx<'_>) -> grid::Row {
-        let pod = self.pod.to_string();
+        let pod = self.name.to_string();
         let cells =
             [(self.outcome, self.role), (&pod, Role::Name), (self.from, Role::Text), (self.to, self.role)];
         grid::Row::new(cells.map(|(text, role)| cell(text, cx.theme.style(role))).into())
@@ -80,6 +81,7 @@ fn pod_row<'a>(report: &WhatIfReport, effect: &'a PodEffect) -> Row<'a> {
         (_, None) => "pending",
     };
     let mut details = sentences::details(effect);
+    details.extend(sentences::scheduler_message(effect));
     if effect.outcome == PodOutcome::Blocked {
         let groups = report.drain.iter().flat_map(|drain| &drain.blocked);
         for group in groups.filter(|group| group.pods.contains(&effect.pod)) {
@@ -92,6 +94,7 @@ fn pod_row<'a>(report: &WhatIfReport, effect: &'a PodEffect) -> Row<'a> {
     Row {
         outcome,
         pod: &effect.pod,
+        name: effect.known_name(),
         from: effect.from.as_deref().unwrap_or("-"),
         to,
         detail: details.join(" "),
@@ -104,6 +107,7 @@ fn rows(report: &WhatIfReport) -> Vec<Row<'_>> {
     let rejected = report.rejected.iter().map(|rejection| Row {
         outcome: "rejected",
         pod: &rejection.workload.key,
+        name: rejection.workload.key.clone(),
         from: "-",
         to: "not created",
         detail: format!(
@@ -169,7 +173,7 @@ impl WhatIfOverlay {
         let message = self
             .table
             .selected(&rows)
-            .map(|row| format!("{}: {}. {}", row.pod, row.outcome, row.detail))
+            .map(|row| format!("{}: {}. {}", row.name, row.outcome, row.detail))
             .unwrap_or_default();
         let [n_headline, n_message, n_totals] = [&headline, &message, &totals]
             .map(|it| text::length(text::wrap(it, usize::from(width.saturating_sub(2))).len()));

@@ -100,7 +100,7 @@ impl Listing {
         for group in &report.groups {
             let nth = *n_groups.entry(&group.workload).and_modify(|n| *n += 1).or_insert(0);
             let is_simple = group.reason.simply_fits();
-            let group = Arc::new(Group::new(group, nth, report, at));
+            let group = Arc::new(Group::new(group, nth, at));
             if is_simple { &mut simple } else { &mut folded }.push(Arc::clone(&group));
             groups.push(group);
         }
@@ -151,7 +151,7 @@ impl Listing {
 }
 
 impl Group {
-    fn new(group: &PendingGroup, nth: usize, report: &PendingReport, at: Time) -> Self {
+    fn new(group: &PendingGroup, nth: usize, at: Time) -> Self {
         Self {
             key: Some((group.workload.clone(), nth)),
             namespace: group.workload.key.namespace.to_string(),
@@ -160,7 +160,7 @@ impl Group {
             pods: group.pods.iter().map(|pod| pod.key.clone()).collect(),
             age: group.age,
             at,
-            cause: report.warnings.reword(&group.clause()),
+            cause: group.clause(),
             fits: group.reason.is_schedulable(),
         }
     }

@@ -129,6 +129,6 @@ impl OverlayStack {
                 (format!("capacity for {}", report.pod), report.text(), &report.warnings)
             }
         };
-        self.open(Message::with_warnings(title, warnings.reword(&body), warnings.clone()));
+        self.open(Message::with_warnings(title, body, warnings.clone()));
     }
 }

@@ -121,7 +121,7 @@ fn disagreement_precedes_our_result_and_agreement_follows_it() {
 }
 
 #[test]
-fn results_of_analyses_start_with_their_warnings() {
+fn an_inconclusive_result_is_titled_so_and_followed_by_its_warnings() {
     let commands = [
         ("capacity for default/web", AnalysisCommand::Capacity { pod: key("web"), may_preempt: false }),
         ("fixes for default/web", AnalysisCommand::Fix(FixQuery::new(key("web")))),
@@ -130,8 +130,12 @@ fn results_of_analyses_start_with_their_warnings() {
         let mut shell = after(&mut one_namespace(), command);
         for size in SIZES {
             let screen = screen(&mut shell, size);
-            let first = screen.lines().skip_while(|line| !line.contains(title)).nth(1).unwrap_or_default();
-            assert!(first.contains("│ Warning: "), "{screen}");
+            let title = format!("{title} (inconclusive)");
+            let mut lines = screen.lines().skip_while(|line| !line.contains(&title)).skip(1);
+            assert!(
+                lines.position(|line| line.contains("│ Warning: ")).is_some_and(|row| row > 0),
+                "{screen}"
+            );
         }
     }
 }

@@ -302,7 +302,7 @@ fn table_and_details_agree_with_pending_and_explain_on_every_fixture() {
                 press(&mut shell, "0");
             }
             let table = words(&mut shell, LARGE);
-            assert!(table.contains(&report.warnings.reword(&group.clause())), "{file:?}: {table}");
+            assert!(table.contains(&group.clause()), "{file:?}: {table}");
             let (Reason::Blocked(_), Some(first)) = (&*group.reason, group.pods.first()) else { continue };
             for _ in 0..row {
                 press(&mut shell, "j");
@@ -313,10 +313,7 @@ fn table_and_details_agree_with_pending_and_explain_on_every_fixture() {
             let diagnosis = diagnose(state, state.objects().pods.get(&first.key).unwrap());
             let cause = diagnosis.cause().unwrap().to_string();
             assert!(page.contains(&format!("pod {}", first.key)), "{file:?}: {page}");
-            assert!(
-                page.contains(&cause) || page.contains(&report.warnings.reword(&cause)),
-                "{file:?}: {page}"
-            );
+            assert!(page.contains(&cause), "{file:?}: {page}");
             n_compared += 1;
         }
     }

@@ -21,7 +21,7 @@ use super::model::{
 };
 use super::summary::Summary;
 use crate::analysis::AnalysisError;
-use crate::causes::{ClusterState, diagnose_evaluated};
+use crate::causes::{Cause, ClusterState, diagnose_evaluated};
 use crate::explain::filter_summary::{FilterSummary, pre_filter_rejection};
 use crate::explain::plugin_result::explain_evaluated;
 use crate::explain::{
@@ -66,7 +66,9 @@ pub(super) fn explain_with_trace(
     }
     let view = scheduler.view();
     let evaluation = scheduler.evaluate_fully_with_post_filter(object);
-    let diagnosis = Summary::new(object, &diagnose_evaluated(cluster, object, evaluation.as_ref()));
+    let diagnosis = diagnose_evaluated(cluster, object, evaluation.as_ref());
+    let is_unknown = diagnosis.cause().is_some_and(Cause::is_unknown);
+    let diagnosis = Summary::new(object, &diagnosis);
     let Some(mut evaluation) = evaluation else {
         return Ok(Explanation {
             diagnosis,
@@ -78,6 +80,17 @@ pub(super) fn explain_with_trace(
             ..empty_report(object)
         });
     };
+    // The plugins would only report that what the input lacks does not exist.
+    if is_unknown && recorded.is_none() && node.is_none() {
+        let (headline, requests) = (diagnosis.headline.clone(), requests(&evaluation.trace.pod_info));
+        return Ok(Explanation {
+            status: PodStatus::Pending,
+            headline,
+            requests,
+            diagnosis,
+            ..empty_report(object)
+        });
+    }
     if let Some(recorded) = recorded {
         // The full evaluation has the state of every plugin, including those that the cycle did not reach.
         let CycleTrace { filter_state, cycle_state, .. } = evaluation.trace;

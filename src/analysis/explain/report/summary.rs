@@ -106,6 +106,14 @@ impl From<&FunnelRow> for FunnelReport {
 }
 
 impl Summary {
+    /// Words the headline for a pod that does not exist in the cluster.
+    pub fn make_hypothetical(&mut self, pod: &Pod) {
+        if let Some(cause) = &self.cause {
+            self.headline =
+                sentence(format!("Pod {} would be Pending: {}", pod.key(), as_clause(&cause.message)));
+        }
+    }
+
     /// Words the diagnosis of a pod.
     pub fn new(pod: &Pod, diagnosis: &Diagnosis) -> Self {
         let key = pod.key();

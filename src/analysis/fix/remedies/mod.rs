@@ -93,6 +93,7 @@ fn add(cx: &Context<'_>, cause: &Cause, out: &mut Remedies) {
         // No change that can be simulated resolves these.
         Cause::NoNodes
         | Cause::NodesUnknown
+        | Cause::NotInInput { .. }
         | Cause::ResourceNotAdvertised { .. }
         | Cause::VolumeConflict { .. }
         | Cause::Devices { .. }

@@ -153,6 +153,15 @@ fn row(cause: &Cause, pod: &NamespacedName) -> Row {
         Cause::NoNodes => {
             step(Administrator, get("nodes"), "Add a node, or check why the kubelets do not register.")
         }
+        Cause::NotInInput { kind, key } => {
+            let command = ShellCommand::kubectl("describe").object(kind.resource(), &key.name);
+            let command = if kind.is_namespaced() { command.namespace(&key.namespace) } else { command };
+            step(
+                Administrator,
+                command,
+                format!("Check the {kind} in the cluster, or provide a dump that has it."),
+            )
+        }
         Cause::NodesUnknown => step(Administrator, get("nodes"), "Provide a dump that has the nodes."),
         Cause::NodeSelector(mismatch) => selector(mismatch),
         Cause::NodeCondition { nodes, taint, .. } | Cause::Taint { nodes, taint, .. } => {

@@ -128,8 +128,7 @@ pub(super) fn run(args: &ExplainArgs, program: &Program) -> anyhow::Result<u8> {
         explanation
             .notes
             .push("The pod does not exist in the cluster: this is the predicted result.".to_owned());
-        let headline = &mut explanation.diagnosis.headline;
-        *headline = headline.replacen(" is Pending: ", " would be Pending: ", 1);
+        explanation.diagnosis.make_hypothetical(pod);
     } else if !is_pod_named {
         explanation.diagnosis.extend_to_workload(cluster, pod);
     }
@@ -148,10 +147,7 @@ pub(super) fn run(args: &ExplainArgs, program: &Program) -> anyhow::Result<u8> {
             explanation.diagnosis.add_missing_pods(cluster, missing);
         }
     }
-    // The width of a table column depends on the wording.
-    for count in &mut explanation.reasons {
-        count.reason = warnings.reword(&count.reason);
-    }
+    report::print_details(&warnings, is_verbose);
     let code = exit_code::from_answer(explanation.diagnosis.is_placed, &warnings);
     let Some(format) = format else {
         report::print_json(&explanation, &warnings, &target.provenance)?;

@@ -17,7 +17,7 @@ use schedscope_sandbox::job::JobHandle;
 
 use crate::cli::commands::whatif::kubectl_flags::KubectlFlags;
 use crate::cli::exit_code;
-use crate::cli::output::report::{print_assumptions, print_json, print_text};
+use crate::cli::output::report::{print_details, print_json, print_verdict};
 use crate::cli::program::Program;
 use crate::cli::sources::analysis_target::{AnalysisArgs, AnalysisTarget, ReportFormat};
 
@@ -80,10 +80,10 @@ pub(super) fn run(args: &WhatIfArgs, program: &Program) -> anyhow::Result<u8> {
     let target = AnalysisTarget::load(&args.target, program)?;
 
     let report = WhatIfQuery { edits }.run(target.cluster.fork(), &JobHandle::default())?;
-    print_assumptions(&report.warnings, args.target.input.verbose);
+    print_details(&report.warnings, args.target.input.verbose);
     let print = |format| {
         let text = report::render(&report, format, args.target.input.verbose, &target.kubectl);
-        print_text(&text, &report.warnings, &target.provenance, format)
+        print_verdict(&text, &report.warnings, &target.provenance, format)
     };
     match args.output {
         ReportFormat::Text => print(TextFormat::Text)?,

@@ -1,5 +1,7 @@
 //! Formats a what-if report as plain text, Markdown or JSON.
 
+use std::collections::BTreeSet;
+
 use schedscope_analysis::explain::report::TextFormat;
 use schedscope_analysis::whatif::{Availability, DrainReport, PodEffect, PodOutcome, WhatIfReport, text};
 use schedscope_api::NamespacedName;
@@ -35,12 +37,18 @@ pub(super) fn render(
         out.text.push('\n');
         out.text.push_str(rollout_report::render(&report.rollouts, format).trim_start_matches('\n'));
     }
-    out.list("Rejected by admission", &report.rejected.iter().map(rejections::line).collect::<Vec<_>>());
+    let rejected: Vec<String> = report.other_rejections().map(rejections::line).collect();
+    out.list("Rejected by admission", &rejected);
     let shown: Vec<&PodEffect> =
         report.pods.iter().filter(|effect| is_verbose || !effect.is_in_rollout).collect();
-    shown.chunk_by(|a, b| a.outcome == b.outcome).for_each(|effects| out.effects(effects));
+    let mut messages = BTreeSet::new();
+    shown.chunk_by(|a, b| a.outcome == b.outcome).for_each(|effects| out.effects(effects, &mut messages));
     let mut notes: Vec<String> = report.violated_budgets.iter().map(text::violation_message).collect();
-    let drain_notes = report.drain.iter().flat_map(|drain| &drain.notes);
+    let drain_notes = report
+        .drain
+        .iter()
+        .flat_map(|drain| &drain.notes)
+        .filter(|(note, _)| is_verbose || !note.is_routine());
     notes.extend(drain_notes.map(|(note, pods)| text::note_message(note, pods)));
     out.list("Notes", &notes);
     // A message can contain the warnings of a manifest, so none is left out.
@@ -175,25 +183,31 @@ impl Writer {
         }
     }
 
-    /// Writes the pods that have one outcome. Consecutive pods with the same details share them.
-    fn effects(&mut self, effects: &[&PodEffect]) {
+    /// Writes the pods that have one outcome. Consecutive pods with the same details share them. `messages` are those
+    /// of the scheduler that are already written.
+    fn effects(&mut self, effects: &[&PodEffect], messages: &mut BTreeSet<String>) {
         let Some(first) = effects.first().filter(|first| first.outcome != PodOutcome::Blocked) else {
             return;
         };
         self.heading(&text::heading(first.outcome, effects.len()));
-        let entries: Vec<(String, Vec<String>)> =
-            effects.iter().map(|effect| (pod_line(effect), text::details(effect))).collect();
-        let mut groups = entries.chunk_by(|a, b| a.1 == b.1);
+        let mut groups =
+            effects.chunk_by(|a, b| a.message == b.message && text::details(a) == text::details(b));
         for group in groups.by_ref().take(self.max_listed) {
-            self.items(&group.iter().map(|(line, _)| line.clone()).collect::<Vec<_>>());
-            group.iter().take(1).flat_map(|(_, details)| details).for_each(|line| self.item(2, line));
+            let lines: Vec<String> = group.iter().map(|effect| pod_line(effect)).collect();
+            let merged = lines.chunk_by(|a, b| a == b).map(|same| match same {
+                [line] => line.clone(),
+                _ => format!("{} ({} pods)", same[0], same.len()),
+            });
+            self.items(&merged.collect::<Vec<_>>());
+            let message = text::scheduler_message(group[0]).filter(|it| messages.insert(it.clone()));
+            text::details(group[0]).iter().chain(&message).for_each(|line| self.item(2, line));
         }
         self.more(1, groups.map(<[_]>::len).sum());
     }
 }
 
 fn pod_line(effect: &PodEffect) -> String {
-    let pod = &effect.pod;
+    let pod = effect.known_name();
     match (&effect.from, &effect.to) {
         (Some(from), _) if effect.outcome == PodOutcome::Displaced => {
             format!("{pod}, which fits on {from} without the change")

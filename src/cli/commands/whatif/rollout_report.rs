@@ -1,16 +1,13 @@
 //! Formats the rollouts of a what-if report as plain text, Markdown or JSON.
 
+use schedscope_analysis::explain::counted;
 use schedscope_analysis::explain::report::TextFormat;
-use schedscope_analysis::explain::{counted, first_and_more};
 use schedscope_analysis::rollout::{Hold, PendingPods, Replicas, Rollout, RolloutState, Stall};
 use schedscope_tui::widgets::text::clean;
 use serde_json::{Value, json};
 
 use crate::cli::output::rejections;
 use crate::cli::output::tables::{markdown, table};
-
-/// Maximum number of pods that a sentence names.
-const MAX_NAMED: usize = 3;
 
 /// Formats a table of all rollouts, followed by the reasons for those that do not simply finish.
 pub(super) fn render(rollouts: &[Rollout], format: TextFormat) -> String {
@@ -75,6 +72,9 @@ fn reason(rollout: &Rollout) -> (Option<&'static str>, Option<String>) {
             "oldPodPending",
             format!("Pod {} has the old template, and is not replaced while it is Pending. Delete it after the change.", pod.name),
         ),
+        RolloutState::Stalled(Stall::NotReady(pod)) if rollout.waiting_for_volumes.contains(pod) => {
+            return (Some("notReady"), None);
+        }
         RolloutState::Stalled(Stall::NotReady(pod)) => {
             ("notReady", format!("Pod {} has a node but is not ready, and the controller waits for it.", pod.name))
         }
@@ -107,7 +107,7 @@ fn reasons(rollout: &Rollout) -> Vec<String> {
         };
         lines.push(format!(
             "A ReadWriteOnce volume is attached to the node of another pod, so it cannot be attached for {}. {advice}",
-            first_and_more(rollout.waiting_for_volumes.iter().map(|pod| &pod.name), MAX_NAMED)
+            counted(rollout.waiting_for_volumes.len(), "pod")
         ));
     }
     for PendingPods { pods, is_updated, diagnosis } in &rollout.pending {

@@ -18,7 +18,7 @@ use crate::cli::commands::whatif::report::Writer;
 use crate::cli::configuration::recorded_release;
 use crate::cli::exit_code;
 use crate::cli::output::provenance::{Provenance, VersionDocument};
-use crate::cli::output::report::{print_json, print_text};
+use crate::cli::output::report::{print_details, print_json, print_text};
 use crate::cli::program::Program;
 use crate::cli::sources::analysis_target::{AnalysisArgs, AnalysisTarget, ReportFormat};
 use crate::cli::sources::recording_source::RecordingSource;
@@ -40,6 +40,7 @@ pub(super) fn run(
         Some(file) => for_recording(file, target, args, program)?,
         None => for_cluster(target, args, program)?,
     };
+    print_details(&report.warnings, args.input.verbose);
     let print = |format| {
         print_text(&render(&report, format, args.input.verbose), &report.warnings, &provenance, format)
     };

@@ -31,7 +31,6 @@ fn current(page: &mut Page, trace: &CycleTrace, cx: &Cx<'_>) {
     let (view, key) = (&cx.view.scheduler, trace.pod_key());
     if cx.focused || !cx.shown.contains(&PaneId::Cycle) {
         let verdict = explain::cycle_status_line(trace, predicted::cycle_decision(trace.number, cx));
-        let verdict = cx.view.input.pod_warnings.reword(&verdict);
         page.text(format!("{key}: {verdict}."), outcome_role(&trace.outcome));
     }
     if let Some(pod) = view.pods.get(&key) {

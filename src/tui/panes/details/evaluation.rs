@@ -116,7 +116,7 @@ fn all_nodes(page: &mut Page, evaluation: &PodEvaluation, cx: &Cx<'_>) {
         let label = format!(
             "{} rejects it at PreFilter, for every node: {}.",
             verdict.plugin,
-            cx.view.input.pod_warnings.reword(&verdict.status.message())
+            verdict.status.message()
         );
         page.text(label, Role::StatusUnresolvable);
     }
@@ -157,7 +157,7 @@ fn all_nodes(page: &mut Page, evaluation: &PodEvaluation, cx: &Cx<'_>) {
 fn rejections(page: &mut Page, evaluation: &PodEvaluation, cx: &Cx<'_>) {
     let pod =
         cx.view.scheduler.pods.get(&evaluation.trace.pod_key()).filter(|pod| !input::is_cycle_shown(pod, cx));
-    if pod.and_then(|pod| input::summary(pod, cx)).is_some_and(|summary| input::funnel(page, &summary, cx)) {
+    if pod.and_then(|pod| input::summary(pod, cx)).is_some_and(|summary| input::funnel(page, &summary)) {
         return;
     }
     for reason in explain::report::reasons(&evaluation.trace) {

@@ -40,7 +40,7 @@ fn report(page: &mut Page, found: &HistoryReport, cx: &Cx<'_>) {
     for remark in &summary.remarks {
         page.text(remark, Role::Text);
     }
-    for warning in found.warnings.iter().filter(|warning| warning.severity != Severity::Note) {
+    for warning in found.warnings.iter().filter(|warning| warning.severity < Severity::Note) {
         page.text(format!("{} {}", cx.glyphs.error, warning.message()), Role::Warning);
     }
     if let Some(against) = against {
@@ -51,7 +51,7 @@ fn report(page: &mut Page, found: &HistoryReport, cx: &Cx<'_>) {
         page.heading(format!("why {earlier}{}", choice.node));
         page.text(&choice.sentence, Role::Text);
     }
-    input::funnel(page, summary, cx);
+    input::funnel(page, summary);
     if let Some(message) = &summary.message {
         page.heading("scheduler's message");
         page.text(message, Role::Text);

@@ -20,7 +20,7 @@ pub(super) fn cause(page: &mut Page, pod: &Pod, cx: &Cx<'_>) -> bool {
     let Some(diagnosis) = diagnosis(pod, cx) else { return false };
     let displacement = || Some(cx.view.diagnoser.as_ref()?.displacement(&pod.key())?.to_string());
     let Some(cause) = diagnosis.cause().map(ToString::to_string).or_else(displacement) else { return false };
-    page.text(cx.view.input.pod_warnings.reword(&format!("{cause}.")), Role::StatusUnschedulable);
+    page.text(format!("{cause}."), Role::StatusUnschedulable);
     true
 }
 
@@ -28,10 +28,9 @@ pub(super) fn cause(page: &mut Page, pod: &Pod, cx: &Cx<'_>) -> bool {
 /// before the simulation has attempted it, so no cycle shows this. Returns whether it includes a chart.
 pub(super) fn evidence(page: &mut Page, pod: &Pod, cx: &Cx<'_>) -> bool {
     let Some(summary) = summary(pod, cx) else { return false };
-    let reword = |text: &str| cx.view.input.pod_warnings.reword(text);
     for (label, causes) in [("Then", &summary.further), ("Also", &summary.elsewhere)] {
         for cause in causes {
-            page.text(reword(&format!("{label}: {}.", as_clause(&cause.message))), Role::Text);
+            page.text(format!("{label}: {}.", as_clause(&cause.message)), Role::Text);
         }
     }
     for remark in &summary.remarks {
@@ -46,7 +45,7 @@ pub(super) fn evidence(page: &mut Page, pod: &Pod, cx: &Cx<'_>) -> bool {
     for report in &summary.reports {
         page.text(report.to_string(), Role::Text);
     }
-    let has_chart = !is_cycle_shown(pod, cx) && funnel(page, &summary, cx);
+    let has_chart = !is_cycle_shown(pod, cx) && funnel(page, &summary);
     if has_chart {
         page.heading("status");
     }
@@ -67,7 +66,7 @@ pub(super) fn is_cycle_shown(pod: &Pod, cx: &Cx<'_>) -> bool {
 }
 
 /// Adds the chart of why no node fits, in which each node is counted once. Returns whether there is one.
-pub(super) fn funnel(page: &mut Page, summary: &Summary, cx: &Cx<'_>) -> bool {
+pub(super) fn funnel(page: &mut Page, summary: &Summary) -> bool {
     if summary.feasible > 0 || summary.funnel.is_empty() {
         return false;
     }
@@ -75,7 +74,7 @@ pub(super) fn funnel(page: &mut Page, summary: &Summary, cx: &Cx<'_>) -> bool {
     page.heading(counted(total, "node"));
     for row in &summary.funnel {
         let role = if row.set_aside { Role::Muted } else { Role::Text };
-        let text = cx.view.input.pod_warnings.reword(&format!("{} ({})", row.reason, row.plugin));
+        let text = format!("{} ({})", row.reason, row.plugin);
         page.count(row.nodes, total, text, role);
     }
     if let Some(note) = summary.funnel_note {
@@ -94,7 +93,7 @@ pub(super) fn diagnosis(pod: &Pod, cx: &Cx<'_>) -> Option<Arc<Diagnosis>> {
 pub(super) fn warnings(page: &mut Page, pod: &Pod, cx: &Cx<'_>) {
     let key = pod.key();
     let applies = |warning: &&Warning| {
-        warning.severity != Severity::Note
+        warning.severity < Severity::Note
             && !matches!(warning.subject, Subject::NotEvaluated(_))
             && warning.pods.binary_search(&key).is_ok()
     };

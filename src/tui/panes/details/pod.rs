@@ -44,7 +44,6 @@ pub(super) fn pod(page: &mut Page, key: &NamespacedName, cx: &Cx<'_>) {
     let pod = location.pod();
     input::warnings(page, pod, cx);
     let mut has_chart = input::evidence(page, pod, cx);
-    let reword = |text: &str| cx.view.input.pod_warnings.reword(text);
     let is_blocked = cx.view.live.is_some() && view.nodes.is_empty() && !pod.is_assigned();
     if let Some(why) = crate::input::why_unknown(cx.view, Kind::Node).filter(|_| is_blocked) {
         page.text(format!("Not evaluated. {why}"), Role::Text);
@@ -56,7 +55,7 @@ pub(super) fn pod(page: &mut Page, key: &NamespacedName, cx: &Cx<'_>) {
             PodLocation::Waiting(_) => Role::StatusWait,
             _ => Role::Text,
         };
-        page.text(reword(&description.headline), role);
+        page.text(description.headline, role);
         // Show why the pod is pending before what would unblock it.
         let last = view.pod_logs.get(key).and_then(|log| log.attempts.back());
         if let (PodLocation::Unschedulable(_), Some(attempt), false) = (location, last, has_chart) {
@@ -70,11 +69,11 @@ pub(super) fn pod(page: &mut Page, key: &NamespacedName, cx: &Cx<'_>) {
     let cycle = view.cycle.as_ref().filter(|cycle| cycle.pod_key() == *key && !is_stated);
     if let Some(cycle) = cycle {
         let verdict = explain::cycle_status_line(cycle, predicted::cycle_decision(cycle.number, cx));
-        page.text(format!("Cycle {}: {}.", cycle.number, reword(&verdict)), Role::Text);
+        page.text(format!("Cycle {}: {verdict}.", cycle.number), Role::Text);
     }
     if let Some(message) = last_message(&location, pod, cx) {
         page.heading("last message");
-        page.text(reword(&message), Role::Text);
+        page.text(message, Role::Text);
     }
     input::agreeing_verdict(page, pod, cx);
     if let PodLocation::Binding(row) = location {

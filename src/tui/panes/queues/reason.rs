@@ -91,7 +91,7 @@ impl Causes {
                 return Some(format!("In the cluster: {}", rejections(&verdict.recorded.message)));
             }
         };
-        Some(cx.view.input.pod_warnings.reword(&reason))
+        Some(reason)
     }
 }
 
