@@ -64,7 +64,7 @@ pub(super) enum Assumption {
     /// All pods of the nodes are in the input.
     PodsComplete,
     /// Nothing changes this budget or its pods when a node is cordoned.
-    NobodyReactsToCordon(NamespacedName, Option<WorkloadName>),
+    NoOperatorReactsToCordon(NamespacedName, Option<WorkloadName>),
     /// No node is added for a Pending pod.
     NoNodeAdded,
 }
@@ -94,7 +94,7 @@ impl Action<'_> {
             Self::UsesKubelet(node) => vec![Assumption::KubeletRuns(node.clone())],
             Self::CountsPods => vec![Assumption::PodsComplete],
             Self::StopsAt(budget, operator) => {
-                vec![Assumption::NobodyReactsToCordon(budget.metadata.key(), operator.cloned())]
+                vec![Assumption::NoOperatorReactsToCordon(budget.metadata.key(), operator.cloned())]
             }
             Self::FailsToCall(webhook) => vec![Assumption::WebhookFails(webhook.name.clone())],
             Self::LeavesPending => vec![Assumption::NoNodeAdded],
@@ -168,7 +168,7 @@ impl Assumption {
             Self::BecomesReady(_) => "BecomesReady",
             Self::DriverRuns(_) => "DriverRuns",
             Self::PodsComplete => "PodsComplete",
-            Self::NobodyReactsToCordon(..) => "NobodyReactsToCordon",
+            Self::NoOperatorReactsToCordon(..) => "NobodyReactsToCordon",
             Self::NoNodeAdded => "NoNodeAdded",
         }
     }
@@ -185,7 +185,7 @@ impl Assumption {
             | Self::AdmittedUnchanged(source)
             | Self::BindingSucceeds(source)
             | Self::BecomesReady(source) => Some(source.to_string()),
-            Self::NobodyReactsToCordon(budget, _) => Some(budget.to_string()),
+            Self::NoOperatorReactsToCordon(budget, _) => Some(budget.to_string()),
             Self::PodsComplete | Self::NoNodeAdded => None,
         }
     }
@@ -203,7 +203,7 @@ impl Assumption {
             Self::BecomesReady(_) => "new pods become ready",
             Self::DriverRuns(_) => "CSI drivers provide the volumes",
             Self::PodsComplete => "the input has all pods of the nodes",
-            Self::NobodyReactsToCordon(..) => "no operator reacts to the cordon",
+            Self::NoOperatorReactsToCordon(..) => "no operator reacts to the cordon",
             Self::NoNodeAdded => "no node is added",
         }
     }

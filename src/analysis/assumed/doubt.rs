@@ -134,7 +134,7 @@ fn evidence_against(
             (!is_listed && (inventory.omits_namespaces || has_only_system_namespace(objects)))
                 .then(|| Observation::FewNamespaces(objects.pods.namespaces().cloned().collect()))
         }
-        Assumption::NobodyReactsToCordon(budget, owner) => {
+        Assumption::NoOperatorReactsToCordon(budget, owner) => {
             Some(Observation::OperatorOwnsBudget { budget: budget.clone(), owner: owner.clone()? })
         }
         Assumption::NoNodeAdded => autoscaler(loaded),

@@ -92,7 +92,7 @@ impl Comparison<'_> {
         })
     }
 
-    /// Measures the workloads that lose a pod according to `effects`, sorted by name. Jobs serve nobody.
+    /// Measures the workloads that lose a pod according to `effects`, sorted by name. Jobs serve no requests.
     pub fn availability(&self, effects: &[PodEffect]) -> Vec<Availability> {
         let mut losses: BTreeMap<&WorkloadName, Vec<(&PodEffect, &Arc<Pod>)>> = BTreeMap::new();
         for effect in effects.iter().filter(|effect| &*effect.workload.kind != "Job") {
