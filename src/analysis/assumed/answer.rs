@@ -310,11 +310,11 @@ impl<'a> Review<'a> {
             }
             return false;
         }
-        let feature = Feature::unsimulated(pod, sandbox.scheduler().gates(), sandbox.inventory());
-        if let Some(feature) = feature.filter(|_| outcome != Outcome::Unchanged && !is_confirmed) {
+        let feature = Feature::unsimulated(pod, sandbox.scheduler().gates(), sandbox.inventory())
+            .filter(|_| outcome != Outcome::Unchanged && !is_confirmed);
+        if let Some(feature) = feature {
             let subject = Subject::UnsimulatedFeature(feature);
             self.findings.add(Severity::Inconclusive, subject, Effect::MayDiffer, Some(pod.key()));
-            return false;
         }
         if let Some(how) = sandbox.inventory().approximations.get(scheduler_name) {
             self.findings.add_approximation(scheduler_name, how, Some(pod.key()));
@@ -331,7 +331,7 @@ impl<'a> Review<'a> {
             Outcome::Unschedulable => {
                 return is_confirmed
                     || !pod.spec.scheduling_gates.is_empty()
-                    || !self.check_unschedulable(pod, &gaps);
+                    || (!self.check_unschedulable(pod, &gaps) && feature.is_none());
             }
             Outcome::Scheduled | Outcome::Counted => {
                 for gap in &gaps {
