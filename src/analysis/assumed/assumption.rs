@@ -168,7 +168,7 @@ impl Assumption {
             Self::BecomesReady(_) => "BecomesReady",
             Self::DriverRuns(_) => "DriverRuns",
             Self::PodsComplete => "PodsComplete",
-            Self::NoOperatorReactsToCordon(..) => "NobodyReactsToCordon",
+            Self::NoOperatorReactsToCordon(..) => "NoOperatorReactsToCordon",
             Self::NoNodeAdded => "NoNodeAdded",
         }
     }

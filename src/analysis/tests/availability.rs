@@ -131,7 +131,7 @@ fn the_workloads_of_one_operator_do_not_stand_in_for_each_other() {
 }
 
 #[test]
-fn pods_that_are_meant_to_go_or_serve_nobody_cause_no_downtime() {
+fn pods_that_are_meant_to_go_or_serve_no_requests_cause_no_downtime() {
     let others = owned("Job", "batch-0", "a", "", "") + &owned("DaemonSet", "agent-a", "a", "", "");
     for change in ["scale replicaset/web 0", "scale replicaset/web 1", "down a", "remove a"] {
         let report = what_if(&[&nodes(&["4", "4"]), &web(&["b", "b"]), &others], change);
