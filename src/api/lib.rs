@@ -44,7 +44,7 @@ pub use go_text::{GoDuration, quoted as go_quoted};
 pub use key::{NamespacedName, Str, Uid};
 pub use pod_table::{PodChange, PodMap, PodTable};
 pub use quantity::Quantity;
-pub use rng::Rng;
+pub use rng::{Permutation, Rng};
 pub use selector::Selector;
 pub use shared::{Shared, SharedHashMap, SharedMap, SharedSet};
 pub use store::{Kind, Object, ObjectStore, TypedObject};

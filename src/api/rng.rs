@@ -37,6 +37,30 @@ impl Rng {
     }
 }
 
+/// An order for items whose order is a matter of chance. The default keeps them as they are.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Permutation {
+    /// Selects the shuffle. With 0, the items are not shuffled.
+    pub seed: u64,
+    /// Whether the items are reversed afterwards.
+    pub is_reversed: bool,
+}
+
+impl Permutation {
+    /// Reorders the items. The result depends only on their number.
+    pub fn apply<T>(self, items: &mut [T]) {
+        if self.seed > 0 {
+            let mut rng = Rng::new(self.seed);
+            for last in (1..items.len()).rev() {
+                items.swap(last, rng.below(last + 1));
+            }
+        }
+        if self.is_reversed {
+            items.reverse();
+        }
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

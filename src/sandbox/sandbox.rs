@@ -33,7 +33,7 @@ use crate::scenario::{self, Scenario};
 use crate::store::object_limit::ObjectLimit;
 use crate::store::requests::{self, ClientRequest, RequestResult};
 use crate::store::{ApiError, Applied, SandboxApi, writes};
-use crate::variation::Variation;
+use crate::variation::{HeldPods, Variation};
 use crate::workloads::Workloads;
 
 /// Minimum time between scheduling cycles, so that no two pods have the same queue timestamp.
@@ -58,6 +58,7 @@ pub struct Sandbox {
     start: Time,
     /// Effects from the core that have not been executed yet.
     effects: VecDeque<Effect>,
+    held_pods: HeldPods,
     pub(crate) faults: Injector,
     transport: Arc<dyn ExtenderTransport>,
     pub(crate) controllers: Controllers,
@@ -122,6 +123,7 @@ impl Sandbox {
     ) -> Result<Self, SchedulerError> {
         let scheduler = Scheduler::new(profiles, options)?;
         api.take_events();
+        api.start_pods_after_existing(start);
         let is_pending =
             |object: &Object| matches!(object, Object::Pod(pod) if !pod.is_assigned() && !pod.is_terminal());
         let (pending, settled): (Vec<_>, Vec<_>) = api.objects().iter().partition(is_pending);
@@ -147,7 +149,8 @@ impl Sandbox {
         now: Time,
         effects: impl IntoIterator<Item = Effect>,
     ) -> Self {
-        let api = SandboxApi::resumed(scheduler.objects().clone(), SandboxApi::default().quota, now);
+        let mut api = SandboxApi::resumed(scheduler.objects().clone(), SandboxApi::default().quota, now);
+        api.start_pods_after_existing(now);
         Self { now, effects: effects.into_iter().collect(), ..Self::from_parts(scheduler, api, start) }
     }
 
@@ -159,6 +162,7 @@ impl Sandbox {
             now: start,
             start,
             effects: VecDeque::new(),
+            held_pods: HeldPods::default(),
             faults: Injector::default(),
             transport: Arc::new(NoTransport),
             controllers: Controllers::default(),
@@ -382,6 +386,7 @@ impl Sandbox {
         if let Some(seed) = variation.tie_seed(self.scheduler.seed()) {
             self.scheduler.reseed(seed);
         }
+        self.scheduler.set_victim_order(variation.order);
         if variation.takes_first_tied_node {
             self.scheduler.set_tie_break(TieBreak::ByName);
         }
@@ -743,7 +748,10 @@ impl Sandbox {
                 }
                 None if self.change_feed.is_enabled
                     && workload_status::publish(&mut self.controllers, &mut self.api, self.now) => {}
-                None => return,
+                None => match self.held_pods.pop(self.can_step()) {
+                    Some(event) => self.send_to_scheduler(event),
+                    None => return,
+                },
             }
         }
     }
@@ -759,25 +767,25 @@ impl Sandbox {
         while let Some(event) = self.faults.pop_event(self.now) {
             self.deliver_to_scheduler(event);
         }
-        let mut events = self.api.take_events();
-        let arrivals = self.api.variation().take_arrivals(&mut events);
-        let n_simultaneous = events.len();
-        for (position, event) in events.into_iter().chain(arrivals).enumerate() {
-            if position >= n_simultaneous {
-                // The scheduling queue orders pods of equal priority by time.
-                self.now += TICK;
-            }
-            self.controllers.observe(&event, &mut self.api, self.now);
+        let events = self.api.take_events();
+        for event in &events {
+            self.controllers.observe(event, &mut self.api, self.now);
             if let Some(scenario) = &mut self.scenario {
-                scenario.observe(&event, self.now);
+                scenario.observe(event, self.now);
             }
             self.change_feed.push(|| FeedEntry::Object(event.clone()));
-            if let Some(event) = self.faults.pass_event(event, self.now) {
-                self.deliver_to_scheduler(event);
-            }
+        }
+        for event in self.held_pods.hold(events, self.api.variation().order) {
+            self.send_to_scheduler(event);
         }
         for change in self.api.take_unstructured_changes() {
             self.change_feed.push(|| FeedEntry::Document(change));
+        }
+    }
+
+    fn send_to_scheduler(&mut self, event: WatchEvent) {
+        if let Some(event) = self.faults.pass_event(event, self.now) {
+            self.deliver_to_scheduler(event);
         }
     }
 

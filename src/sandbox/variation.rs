@@ -1,9 +1,11 @@
 //! The choices that are random in a real cluster, and that a prediction therefore has to vary.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
+use std::sync::Arc;
 
+use schedscope_api::objects::Pod;
 use schedscope_api::watch::WatchEvent;
-use schedscope_api::{Duration, NamespacedName, Object, Rng};
+use schedscope_api::{Duration, Object, Permutation, Rng, Uid};
 
 /// Time that a pod takes to stop if it does not use its grace period.
 const FAST_STOP: Duration = Duration::from_secs(1);
@@ -20,9 +22,8 @@ const MIN_REPEATS: usize = 3;
 /// their whole grace period, and lets controllers react before the scheduler.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Variation {
-    /// Selects the order of simultaneous events. 0 is the simulation's own.
-    shuffle: u64,
-    is_reversed: bool,
+    /// The order of simultaneous events, and of equally important victims.
+    pub(crate) order: Permutation,
     /// Whether every tie goes to the same node. Random ties spread pods, but kube-scheduler piles them up since v1.35.
     pub(crate) takes_first_tied_node: bool,
     /// Whether pods stop long before their grace period ends.
@@ -35,9 +36,8 @@ impl Variation {
     /// Returns the variations to run after the default, which took `n_cycles` scheduling cycles. Orders are paired with
     /// their reverse, so that each of two simultaneous events comes first in some run, whatever the names of their objects.
     pub fn repeats(n_cycles: u64) -> impl Iterator<Item = Self> {
-        let new = |shuffle, is_reversed, stops_fast, has_slow_controllers| Self {
-            shuffle,
-            is_reversed,
+        let new = |seed, is_reversed, stops_fast, has_slow_controllers| Self {
+            order: Permutation { seed, is_reversed },
             takes_first_tied_node: false,
             stops_fast,
             has_slow_controllers,
@@ -57,8 +57,8 @@ impl Variation {
 
     /// Returns the seed for the scheduler's ties, or `None` if the scheduler keeps its random numbers.
     pub(crate) fn tie_seed(self, seed: u64) -> Option<u64> {
-        let number = 2 * self.shuffle + u64::from(self.is_reversed);
-        (self.shuffle > 0).then(|| seed ^ Rng::new(number).next_u64())
+        let number = 2 * self.order.seed + u64::from(self.order.is_reversed);
+        (self.order.seed > 0).then(|| seed ^ Rng::new(number).next_u64())
     }
 
     /// Returns how long a pod with this grace period takes to stop.
@@ -75,43 +75,63 @@ impl Variation {
     pub(crate) fn controller_delay(self) -> Option<Duration> {
         self.has_slow_controllers.then_some(CONTROLLER_DELAY)
     }
+}
 
-    /// Puts simultaneous items in the order of this run.
-    pub(crate) fn arrange<T>(self, items: &mut [T]) {
-        if self.shuffle == 0 {
-            return;
-        }
-        let mut rng = Rng::new(self.shuffle);
-        for last in (1..items.len()).rev() {
-            items.swap(last, rng.below(last + 1));
-        }
-        if self.is_reversed {
-            items.reverse();
-        }
-    }
+/// New Pending pods that have not reached the scheduler yet.
+///
+/// The simulation creates pods at the same instant, so the queue would sort them by priority. In a cluster they arrive
+/// one after another, and a pod can take the room that a more important one needs a moment later.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct HeldPods {
+    order: VecDeque<Uid>,
+    pods: BTreeMap<Uid, Arc<Pod>>,
+    /// Whether the scheduler has been busy since the last pod arrived.
+    is_waiting: bool,
+}
 
-    /// Removes the creations of Pending pods from simultaneous events, and returns them in the order of this run.
-    /// The events of a pod that has several stay, because their order matters.
-    pub(crate) fn take_arrivals(self, events: &mut Vec<WatchEvent>) -> Vec<WatchEvent> {
-        if self.shuffle == 0 {
-            return Vec::new();
+impl HeldPods {
+    /// Holds back the new pods among simultaneous events, and returns the events that the scheduler receives now.
+    /// A pod that changes while it is held arrives just before that change.
+    pub fn hold(&mut self, events: Vec<WatchEvent>, order: Permutation) -> Vec<WatchEvent> {
+        if order == Permutation::default() {
+            return events;
         }
-        let mut counts: BTreeMap<NamespacedName, usize> = BTreeMap::new();
-        for event in events.iter() {
-            if let Object::Pod(pod) = event.object() {
-                *counts.entry(pod.key()).or_default() += 1;
+        let (mut new, mut due) = (Vec::new(), Vec::new());
+        for event in events {
+            match event {
+                WatchEvent::Added(Object::Pod(pod)) if !pod.is_assigned() => {
+                    new.push((pod.key(), pod.uid().clone()));
+                    self.pods.insert(pod.uid().clone(), pod);
+                }
+                event => {
+                    if let Object::Pod(pod) = event.object() {
+                        due.extend(self.release(pod.uid()));
+                    }
+                    due.push(event);
+                }
             }
         }
-        let is_arrival = |event: &WatchEvent| match event {
-            WatchEvent::Added(Object::Pod(pod)) => !pod.is_assigned() && counts.get(&pod.key()) == Some(&1),
-            _ => false,
-        };
-        let (mut arrivals, others): (Vec<_>, Vec<_>) =
-            std::mem::take(events).into_iter().partition(is_arrival);
-        *events = others;
-        // The evictions that caused them were arranged too, and a second reversal would undo the first.
-        arrivals.sort_by_key(|event| event.object().key());
-        self.arrange(&mut arrivals);
-        arrivals
+        // The evictions that caused them were permuted too, and a second reversal would undo the first.
+        new.sort();
+        order.apply(&mut new);
+        self.order.extend(new.into_iter().map(|(_, uid)| uid));
+        due
+    }
+
+    /// Returns the creation of the next pod, unless the scheduler is still busy after the previous one.
+    pub fn pop(&mut self, is_scheduler_busy: bool) -> Option<WatchEvent> {
+        self.is_waiting &= is_scheduler_busy;
+        while !self.is_waiting {
+            let uid = self.order.pop_front()?;
+            if let Some(event) = self.release(&uid) {
+                self.is_waiting = true;
+                return Some(event);
+            }
+        }
+        None
+    }
+
+    fn release(&mut self, uid: &Uid) -> Option<WatchEvent> {
+        self.pods.remove(uid).map(|pod| WatchEvent::Added(Object::Pod(pod)))
     }
 }

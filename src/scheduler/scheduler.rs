@@ -19,7 +19,7 @@ use crate::queue::{
     HintResult, MoveLogLevel, PluginHint, QueueMove, QueueOptions, QueueProfile, SchedulingQueue,
 };
 use schedscope_api::objects::Pod;
-use schedscope_api::{ObjectStore, Rng, SharedHashMap, Str, Time, Uid};
+use schedscope_api::{ObjectStore, Permutation, Rng, SharedHashMap, Str, Time, Uid};
 
 use super::batch::Batch;
 use super::binding_cycles::BindingCycles;
@@ -177,6 +177,12 @@ impl Scheduler {
     pub const fn set_tie_break(&mut self, tie_break: TieBreak) {
         self.options.tie_break = tie_break;
         self.shared.tie_break = tie_break;
+    }
+
+    /// Changes which of equally important pods are preempted, to sample another outcome. kube-scheduler goes by the
+    /// order of their watch events, which a snapshot does not have. Not for a scheduler that is recorded.
+    pub const fn set_victim_order(&mut self, order: Permutation) {
+        self.shared.victim_order = order;
     }
 
     /// Handles one input. A `now` that precedes an earlier input is clamped to that input's time.

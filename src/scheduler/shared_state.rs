@@ -19,7 +19,7 @@ use crate::framework::{
 };
 use crate::queue::{Nominator, QueueEnv, QueueProfile};
 use schedscope_api::objects::Pod;
-use schedscope_api::{ObjectStore, Rng, Str, Time};
+use schedscope_api::{ObjectStore, Permutation, Rng, Str, Time};
 
 use super::nominated_pass::HandleSource;
 use super::options::SchedulerOptions;
@@ -41,6 +41,7 @@ pub(super) struct SharedState {
     pub states: PluginStates,
     pub call_results: RefCell<CallResults>,
     pub tie_break: TieBreak,
+    pub victim_order: Permutation,
     pub rng: RefCell<Rng>,
     pub requests: RefCell<Vec<HandleRequest>>,
     pub profiles: Arc<BTreeMap<Str, QueueProfile>>,
@@ -73,6 +74,7 @@ impl SharedState {
             states,
             call_results: RefCell::default(),
             tie_break: options.tie_break,
+            victim_order: Permutation::default(),
             rng: RefCell::new(Rng::new(options.seed)),
             requests: RefCell::new(Vec::new()),
             out_of_tree_plugins: out_of_tree_plugins(&profiles),
@@ -101,6 +103,7 @@ impl SharedState {
             states: &self.states,
             call_results: &self.call_results,
             tie_break: self.tie_break,
+            victim_order: self.victim_order,
             rng: &self.rng,
             requests: &self.requests,
         }

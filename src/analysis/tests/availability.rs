@@ -185,3 +185,25 @@ fn a_preempted_pod_lacks_the_room_that_its_preemptor_took() {
     let details = text::details(victim).join(" ");
     assert!(details.contains("Insufficient cpu on node b"), "{details}");
 }
+
+#[test]
+fn any_of_equally_important_pods_can_be_the_victim() {
+    let important = owned("StatefulSet", "db-0", "a", "", ", priority: 100");
+    let equals = ["api-0", "cache-0", "web-0"]
+        .map(|name| with_status(&replica(name, "b"), "{phase: Running, startTime: '2025-01-01T00:00:00Z'}"));
+    let report = what_if(&[&nodes(&["1", "3"]), &important, &equals.concat()], "drain a");
+    let at_risk = report.workloads.iter().filter(|it| it.in_other_runs.is_some());
+    assert_eq!(at_risk.count(), 3, "{:?}", rows(&report));
+}
+
+#[test]
+fn a_replacement_that_arrives_before_a_more_important_one_is_preempted() {
+    let important = |name, node| owned("ReplicaSet", name, node, "", ", priority: 100");
+    // The pods of a dump are older than any replacement, whatever the simulated clock says.
+    let old = with_status(&web(&["a", "b"]), "{phase: Running, startTime: '2040-01-01T00:00:00Z'}");
+    let pods = old + &important("api-0", "a") + &important("api-1", "b");
+    let report = what_if(&[&nodes(&["2", "3"]), &pods], "drain a");
+    assert_eq!((report.verdict(), report.is_certain()), (Verdict::Unsafe, false));
+    let victim = report.pods.iter().find(|it| it.setback == Some(Setback::ScheduledFirst)).unwrap();
+    assert_eq!(&*victim.known_name().name, "web-*");
+}

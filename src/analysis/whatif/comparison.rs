@@ -67,7 +67,23 @@ impl Comparison<'_> {
             effects.extend(self.arrivals(workload, pods, others));
         }
         effects.extend(self.changed.observed.victims.iter().filter_map(|pod| self.interim_victim(pod)));
+        let anyway: BTreeSet<_> = self.new_victims(self.unchanged).map(|effect| effect.workload).collect();
+        effects.extend(self.new_victims(self.changed).filter(|effect| !anyway.contains(&effect.workload)));
         effects
+    }
+
+    /// Returns the effects on the pods that a run both creates and preempts.
+    fn new_victims(&self, run: &Run) -> impl Iterator<Item = PodEffect> {
+        let old_pods = &self.start.api().objects().pods;
+        let is_new = |pod: &&Arc<Pod>| old_pods.get(&pod.key()).is_none_or(|old| old.uid() != pod.uid());
+        run.observed.victims.iter().filter(is_new).map(|pod| {
+            let workload = ClusterState::of(&run.sandbox).replica_owner(pod);
+            PodEffect {
+                setback: Some(Setback::ScheduledFirst),
+                has_generated_name: generates_names(&workload),
+                ..PodEffect::new(pod.key(), workload, PodOutcome::Preempted)
+            }
+        })
     }
 
     /// Returns the effect on a pod that stays Pending without the changes, and with them starts and is preempted.
@@ -247,7 +263,7 @@ impl Comparison<'_> {
                 from: from.cloned().flatten(),
                 to,
                 message: self.message(pod),
-                has_generated_name: !matches!(&*workload.kind, "Pod" | "StatefulSet")
+                has_generated_name: generates_names(workload)
                     && !self.start.api().objects().pods.contains_key(&pod.key()),
                 is_in_rollout: self.has_rollout(workload),
                 ..PodEffect::new(pod.key(), workload.clone(), outcome)
@@ -306,6 +322,10 @@ impl Comparison<'_> {
     fn message(&self, pod: &Pod) -> Option<String> {
         Some(pod_result(&self.changed.sandbox, &pod.key(), pod.uid()).message).filter(|text| !text.is_empty())
     }
+}
+
+fn generates_names(workload: &WorkloadName) -> bool {
+    !matches!(&*workload.kind, "Pod" | "StatefulSet")
 }
 
 fn failure_to_start(pod: &Pod) -> Option<Setback> {

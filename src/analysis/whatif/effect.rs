@@ -76,6 +76,8 @@ pub enum Setback {
     NoControllers,
     /// No scheduler runs that could find a node for it.
     NoScheduler,
+    /// The pod is created during the change, and takes the room that a later pod of higher priority needs.
+    ScheduledFirst,
     /// The pod tolerates its unreachable node, so it is never evicted.
     NotEvicted,
     /// The controller waits for the pod's deletion, which no kubelet confirms.

@@ -79,7 +79,7 @@ pub fn details(effect: &PodEffect) -> Vec<String> {
     let workload = &effect.workload;
     let explanation = match effect.outcome {
         PodOutcome::Lost if &*workload.kind == "Pod" => Some("No controller recreates it.".to_owned()),
-        PodOutcome::Preempted if effect.replacement.is_none() => Some("It is not recreated.".to_owned()),
+        PodOutcome::Preempted if effect.replacement.is_none() && effect.setback.is_none() => Some("It is not recreated.".to_owned()),
         PodOutcome::Returns => Some(
             "The pod template tolerates node.kubernetes.io/unschedulable or sets nodeName, so cordoning does not \
              keep the replacement off the node."
@@ -111,6 +111,9 @@ pub const fn setback_message(setback: Setback) -> &'static str {
         Setback::NoNode => "The change leaves no node available.",
         Setback::NoControllers => "It is replaced only when the control plane works again.",
         Setback::NoScheduler => "It gets a node only when the control plane works again.",
+        Setback::ScheduledFirst => {
+            "This new pod is scheduled before a pod of higher priority needs its room."
+        }
         Setback::NotEvicted => {
             "The pod tolerates the unreachable node, so it is neither evicted nor replaced."
         }

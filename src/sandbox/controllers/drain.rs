@@ -199,7 +199,7 @@ impl Drain {
         let is_cordoned = cx.api.objects().node(node).is_some_and(|node| node.spec.unschedulable);
         let mut pods = self.remaining(cx, node);
         // kubectl evicts all pods at once, so any of them may get a budget's last disruption.
-        cx.api.variation().arrange(&mut pods);
+        cx.api.variation().order.apply(&mut pods);
         if !is_cordoned || pods.is_empty() {
             if self.retry == Retry::Timer {
                 let (reason, note) = if is_cordoned {

@@ -88,7 +88,7 @@ impl Controller for PodReplacement {
         if let Some(variation) = cx.api.prediction {
             // Any controller may be the one that gets the rest of a quota.
             self.due.sort_by_key(Pod::key);
-            variation.arrange(&mut self.due);
+            variation.order.apply(&mut self.due);
         }
         for old in self.due.drain(..) {
             let name = if is_stateful(&old) { old.metadata.name.clone() } else { free_name(cx.api, &old) };

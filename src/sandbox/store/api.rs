@@ -87,6 +87,8 @@ pub struct SandboxApi {
     pub(super) terminating_namespaces: BTreeSet<Str>,
     /// Set if the sandbox predicts what a real cluster does.
     pub(crate) prediction: Option<Variation>,
+    /// How far the start times of the initial pods are ahead of the simulated clock.
+    start_time_offset: Duration,
     /// The work that a prediction leaves undone, because a component is down.
     pub(crate) halted: Halted,
     /// Apply only in a prediction.
@@ -209,6 +211,13 @@ impl SandboxApi {
     /// Sets the release whose defaults and admission apply, with its default feature gates.
     pub(crate) fn set_release(&mut self, release: Release) {
         self.admission.gates = FeatureGates::for_release(release);
+    }
+
+    /// Lets the pods that are bound from now on start later than the existing ones, because preemption takes the
+    /// youngest pod. The simulated clock is unrelated to that of a dump.
+    pub(crate) fn start_pods_after_existing(&mut self, now: Time) {
+        let newest = self.objects().pods.values().filter_map(|pod| pod.status.start_time).max();
+        self.start_time_offset = newest.unwrap_or(now).saturating_since(now);
     }
 
     /// Marks controllers as running, so that finalizers are honored.
@@ -454,7 +463,7 @@ impl SandboxApi {
         pod.spec.node_name = node.clone();
         pod.status.nominated_node_name = Str::from("");
         // The kubelet would set this shortly; preemption compares pod start times.
-        pod.status.start_time.get_or_insert(now);
+        pod.status.start_time.get_or_insert(now + self.start_time_offset);
         set_condition(&mut pod.status, pod_condition("PodScheduled", "True", "", ""), now);
         self.write(pod.into());
         Ok(())

@@ -7,7 +7,7 @@ use std::cell::RefCell;
 use std::sync::Arc;
 
 use schedscope_api::objects::Pod;
-use schedscope_api::{NamespacedName, ObjectStore, Rng, Str, Time, Uid};
+use schedscope_api::{NamespacedName, ObjectStore, Permutation, Rng, Str, Time, Uid};
 
 use super::api_write::{ApiWrite, WriteResult};
 use super::cycle_state::CycleState;
@@ -146,6 +146,8 @@ pub struct Handle<'a> {
     pub call_results: &'a RefCell<CallResults>,
     /// How ties are broken.
     pub tie_break: TieBreak,
+    /// The order in which a node's pods are considered for preemption, if their priority and start time are equal.
+    pub victim_order: Permutation,
     /// The core's random number generator.
     pub rng: &'a RefCell<Rng>,
     /// The effects requested so far.

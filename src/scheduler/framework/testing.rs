@@ -2,7 +2,7 @@
 
 use std::cell::RefCell;
 
-use schedscope_api::{Kind, NamespacedName, Object, ObjectStore, Rng, Time};
+use schedscope_api::{Kind, NamespacedName, Object, ObjectStore, Permutation, Rng, Time};
 
 use super::extender::Extender;
 use super::external_call::CallResults;
@@ -95,6 +95,7 @@ impl HandleFixture {
             states: &self.states,
             call_results: &self.call_results,
             tie_break: TieBreak::Random,
+            victim_order: Permutation::default(),
             rng: &self.rng,
             requests: &self.requests,
         }

@@ -135,6 +135,7 @@ pub fn select_victims_on_node(
         return Err(status);
     }
     let mut victims = Victims::default();
+    dry_run.handle().victim_order.apply(&mut preemptible);
     sort_for_reprieve(&mut preemptible, budgets, now);
     for Preemptible { summary, info: pod, violates_budget } in preemptible {
         simulation.add_pod(summary, pod)?;
