@@ -13,6 +13,8 @@ const FAST_STOP: Duration = Duration::from_secs(1);
 const SLOW_START: Duration = Duration::from_secs(5);
 /// Time that a slow controller takes to react to the deletion of a pod.
 const CONTROLLER_DELAY: Duration = Duration::from_millis(100);
+/// Interval at which `kubectl drain` checks whether the evicted pods are gone.
+const DRAIN_POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// A prediction whose first run takes more scheduling cycles is repeated only [`MIN_REPEATS`] times.
 const MAX_CYCLES_FOR_ALL_RUNS: u64 = 2000;
 /// One order, its reverse, and the opposite timings.
@@ -69,6 +71,11 @@ impl Variation {
     /// Returns how long a bound pod takes to become ready, unless it does so immediately.
     pub fn start_time(self) -> Option<Duration> {
         (self.stops_fast && self.has_slow_controllers).then_some(SLOW_START)
+    }
+
+    /// Returns how long `kubectl drain` takes to go on to the next node. It waits in one run of each pair.
+    pub(crate) const fn drain_delay(self) -> Duration {
+        if self.order.is_reversed { DRAIN_POLL_INTERVAL } else { Duration::ZERO }
     }
 
     /// Returns how long a controller takes to react to the deletion of a pod, unless it does so immediately.

@@ -207,3 +207,11 @@ fn a_replacement_that_arrives_before_a_more_important_one_is_preempted() {
     let victim = report.pods.iter().find(|it| it.setback == Some(Setback::ScheduledFirst)).unwrap();
     assert_eq!(&*victim.known_name().name, "web-*");
 }
+
+#[test]
+fn kubectl_reaches_the_next_node_before_or_after_a_pod_is_recreated() {
+    let pods = owned("StatefulSet", "db-0", "a", "", "") + &owned("StatefulSet", "db-1", "b", "", "");
+    let report = what_if(&[&nodes(&["4", "4", "4"]), &pods], "drain a drain b");
+    let db = &report.workloads[0];
+    assert_eq!((db.impact(), db.in_other_runs), (Impact::BriefDowntime, Some(Impact::Serving)));
+}

@@ -378,3 +378,19 @@ fn new_node_is_healthy_and_gets_its_daemon_set_and_static_pods_before_a_pod_of_h
     );
     assert!(objects.csi_nodes.contains_key(&NamespacedName::cluster("n1-new-1")));
 }
+
+#[test]
+fn stateful_set_with_two_pending_pods_does_not_scale_down() {
+    for (n_pending, n_left) in [(1, 0), (2, 2)] {
+        let mut cluster = running(&(nodes(2) + &app("StatefulSet", "replicas: 2,", "3", "")));
+        // The higher ordinal first, because it is not recreated while the lower one is Pending.
+        for name in ["app-1", "app-0"].into_iter().take(n_pending) {
+            let node = cluster.api().objects().pods.get(&key(name)).unwrap().spec.node_name.clone();
+            cluster.edit(&Edit::RemoveNode(node)).unwrap();
+            run_until_idle(&mut cluster);
+        }
+        cluster.edit(&apply(&app("StatefulSet", "replicas: 0,", "3", ""))).unwrap();
+        run_until_idle(&mut cluster);
+        assert_eq!(cluster.api().objects().pods.len(), n_left);
+    }
+}

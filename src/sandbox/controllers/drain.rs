@@ -63,14 +63,18 @@ impl Controller for Drainer {
                 cx.queue.insert(Item::Drains);
             }
         }
-        // kubectl goes on to the next node as soon as the last pod is gone.
+        // kubectl goes on to the next node when it notices that the last pod is gone.
         if let WatchEvent::Deleted(Object::Pod(pod)) = event
             && let Some(drain) = self.drains.get(&pod.spec.node_name)
-            && drain.retry == Retry::Timer
             && !drain.next.is_empty()
             && drain.remaining(cx, &pod.spec.node_name).is_empty()
         {
-            cx.timers.set(Timer::Drain(pod.spec.node_name.clone()), cx.now);
+            let (node, delay) = (pod.spec.node_name.clone(), cx.api.variation().drain_delay());
+            match drain.retry {
+                Retry::Timer => cx.timers.set(Timer::Drain(node), cx.now + delay),
+                Retry::WatchEvent if delay.is_zero() => {}
+                Retry::WatchEvent => cx.timers.set(Timer::DrainPoll(node), cx.now + delay),
+            }
         }
     }
 
@@ -96,6 +100,8 @@ impl Controller for Drainer {
             // Sync the budgets first, so that changes at this same instant count.
             disruption::sync_all(cx);
             self.advance(cx, node);
+        } else if let Timer::DrainPoll(_) = timer {
+            cx.queue.insert(Item::Drains);
         }
     }
 }
@@ -166,7 +172,8 @@ impl Drainer {
     }
 
     fn advance(&mut self, cx: &mut ControllerContext<'_>, node: &Str) {
-        if self.drains.get_mut(node).is_some_and(|drain| !drain.evict_remaining(cx, node))
+        if !cx.timers.is_set(&Timer::DrainPoll(node.clone()))
+            && self.drains.get_mut(node).is_some_and(|drain| !drain.evict_remaining(cx, node))
             && let Some(ended) = self.drains.remove(node)
         {
             self.start_in_turn(cx, ended.next, ended.retry);

@@ -29,6 +29,8 @@ pub(crate) enum Timer {
     Evict(NamespacedName),
     /// A drain retries its evictions.
     Drain(Str),
+    /// A drain notices that the last pod of a node is gone.
+    DrainPoll(Str),
     /// A workload is requeued.
     Workload((WorkloadKind, NamespacedName)),
     /// A workload retries the creation of a pod. A run does not wait for this, because it may fail for ever.
@@ -51,7 +53,7 @@ impl Timer {
             Self::NodeMonitorGrace(node) => format!("heartbeat timeout of node {node}"),
             Self::Orphans(node) => format!("pods of the lost node {node}"),
             Self::Evict(pod) => format!("taint eviction of {pod}"),
-            Self::Drain(node) => format!("drain of {node}"),
+            Self::Drain(node) | Self::DrainPoll(node) => format!("drain of {node}"),
             Self::Workload((kind, key)) | Self::CreateRetry((kind, key)) => format!("{kind} {key}"),
             Self::JobExpiry(job) => format!("Job {job} expires"),
             Self::Scan => "autoscaler scan".to_owned(),
@@ -115,6 +117,7 @@ impl Timers {
         self.times.keys().any(|timer| match timer {
             Timer::Boot(_)
             | Timer::Start(_)
+            | Timer::DrainPoll(_)
             | Timer::NodeMonitorGrace(_)
             | Timer::Orphans(_)
             | Timer::Evict(_) => true,

@@ -75,7 +75,10 @@ impl<'a> ObservedSet<'a> {
             }
         }
         let Some(highest) = self.surplus_pods().next() else { return Scaling::Done };
-        self.remove(cx, highest);
+        // An unhealthy pod also waits for the unhealthy ones below it, so several Pending pods block a scale-down.
+        if self.is_healthy(cx, highest) || self.surplus_pods().skip(1).all(|pod| self.is_healthy(cx, pod)) {
+            self.remove(cx, highest);
+        }
         Scaling::InProgress
     }
 
