@@ -54,7 +54,7 @@ impl<T> Default for Slot<T> {
     }
 }
 
-/// The reads of one live session. Each method returns `None` until its first read has finished.
+/// The reads of one live session. Each public method returns `None` until its first read has finished.
 #[derive(Debug)]
 pub struct Fetcher {
     client: ReadOnlyClient,
@@ -75,18 +75,13 @@ impl Fetcher {
 
     /// Returns the supplement, which the session also passes to its next [`Diagnoser`](crate::Diagnoser).
     pub fn supplement(&self) -> Option<Arc<Fetched<Supplement>>> {
-        let fallback = self.fallback_namespace.as_ref();
-        self.fetch(&self.supplement, fallback, SUPPLEMENT_PAUSE, |client, fallback| async move {
-            let options = ReadOptions {
-                scope: ReadScope::Unwatched,
-                namespace: fallback.as_deref().unwrap_or(client.default_namespace()).to_owned(),
-                annotations: Vec::new(),
-                has_template_digests: false,
-                has_all_messages: true,
-            };
-            let dump = read_cluster(&client, &options).await?;
-            Ok(tokio::task::spawn_blocking(|| Supplement::decode(dump)).await??)
-        })
+        self.fetch(&self.supplement, self.fallback_namespace.as_ref(), SUPPLEMENT_PAUSE, read_supplement)
+    }
+
+    /// Reads the supplement now. Blocks, so it must not be called on the runtime.
+    pub(crate) fn fresh_supplement(&self) -> ReadResult<Supplement> {
+        let read = read_supplement(self.client.as_client().clone(), self.fallback_namespace.clone());
+        self.runtime.block_on(self.runtime.spawn(async { tokio::time::timeout(TIMEOUT, read).await }))??
     }
 
     /// Returns the last supplement without starting a read.
@@ -141,4 +136,16 @@ impl Fetcher {
         }
         slot.latest.clone()
     }
+}
+
+async fn read_supplement(client: Client, fallback_namespace: Option<Str>) -> ReadResult<Supplement> {
+    let options = ReadOptions {
+        scope: ReadScope::Unwatched,
+        namespace: fallback_namespace.as_deref().unwrap_or(client.default_namespace()).to_owned(),
+        annotations: Vec::new(),
+        has_template_digests: false,
+        has_all_messages: true,
+    };
+    let dump = read_cluster(&client, &options).await?;
+    Ok(tokio::task::spawn_blocking(|| Supplement::decode(dump)).await??)
 }

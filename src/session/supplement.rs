@@ -1,4 +1,5 @@
-//! What `schedscope pending` reads and a scheduler does not watch: workloads, Events and container states.
+//! What `schedscope pending` reads and a scheduler does not watch: workloads, Events, container states, Leases and
+//! webhooks.
 
 use std::collections::BTreeSet;
 
@@ -6,7 +7,7 @@ use schedscope_api::dump::{ClusterDump, DumpMetadata, Outcome};
 use schedscope_api::inventory::{Coverage, Inventory, Unprocessed};
 use schedscope_api::manifest::{FileOptions, LoadOptions, Loader, ManifestErrors, Source};
 use schedscope_api::workloads::{ControllerObject, Workload, WorkloadKind};
-use schedscope_api::{Kind, ObjectStore, Time};
+use schedscope_api::{Kind, ObjectStore, Time, webhooks};
 
 /// The result of one read of the unwatched parts of a cluster.
 #[derive(Debug)]
@@ -34,7 +35,9 @@ impl Supplement {
 
     /// Returns the resources that could not be listed in all namespaces, such as `events`.
     pub fn unread(&self) -> impl Iterator<Item = &str> {
-        let all = self.metadata.resources.iter();
+        // Most users may not list webhook configurations, and webhooks are then assumed to work.
+        let all =
+            self.metadata.resources.iter().filter(|it| it.resource.api_version != webhooks::API_VERSION);
         all.filter(|it| !matches!(it.outcome, Outcome::Listed | Outcome::NotServed))
             .map(|it| &*it.resource.resource)
     }
@@ -66,6 +69,13 @@ impl Supplement {
         self.workloads.iter().filter(|it| !outdated.contains(&*it.metadata().uid)).cloned().collect()
     }
 
+    /// Adds what shows whether the components that replace pods work.
+    pub(crate) fn add_components_to(&self, inventory: &mut Inventory) {
+        inventory.leases.clone_from(&self.inventory.leases);
+        inventory.pod_webhooks.clone_from(&self.inventory.pod_webhooks);
+        inventory.failure_events.clone_from(&self.inventory.failure_events);
+    }
+
     /// Adds what was read to the inventory of the watched objects, which are as of `now`.
     pub(crate) fn add_to(&self, inventory: &mut Inventory, objects: &ObjectStore, now: Time) {
         let read = self.inventory.clone();
@@ -75,9 +85,8 @@ impl Supplement {
             .skipped_objects
             .extend(read.skipped_objects.into_iter().filter(|it| is_unwatched(&it.kind)));
         inventory.scheduling_events = read.scheduling_events;
-        inventory.failure_events = read.failure_events;
         inventory.reported = read.reported;
-        inventory.leases = read.leases;
+        self.add_components_to(inventory);
         for (key, pod) in read.pending_pods {
             if objects.pods.get(&key).is_some_and(|it| it.status.phase == "Pending") {
                 inventory.pending_pods.entry(key).or_insert(pod);

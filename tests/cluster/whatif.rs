@@ -98,3 +98,47 @@ fn whatif_and_compare_read_a_live_cluster_without_writing() {
     assert_eq!(own.filter(|line| is_write(line)).count(), 0);
     assert_eq!(cluster.pods().len(), 3);
 }
+
+#[test]
+#[ignore = "needs a real control plane, built with Go"]
+fn whatif_in_a_live_console_reads_leases_and_webhooks() {
+    let cluster = ControlPlane::start(Options::default());
+    for (node, pod) in [("a", "web-1-x"), ("b", "web-1-y")] {
+        cluster.create_node(node, "z1");
+        create_owned(&cluster, pod, node);
+    }
+    let assert_answer = |commands: &str, expected: &str| {
+        let output = Command::schedscope()
+            .args(["live", "--plain", "--paused", "--kubeconfig"])
+            .arg(cluster.kubeconfig())
+            .input(commands)
+            .output()
+            .unwrap();
+        let text = String::from_utf8(output.stdout).unwrap();
+        assert!(text.contains(expected), "{text}");
+    };
+    assert_answer("whatif drain a\n", "SAFE: 1 pod is rescheduled");
+    cluster.create(
+        "leases",
+        json!({
+            "apiVersion": "coordination.k8s.io/v1", "kind": "Lease",
+            "metadata": {"name": "kube-scheduler", "namespace": "kube-system"},
+            "spec": {"holderIdentity": "x", "leaseDurationSeconds": 15, "renewTime": "2025-01-01T00:00:00.000000Z"},
+        }),
+    );
+    assert_answer("whatif drain a\n", "UNSAFE: kube-scheduler");
+    cluster.create(
+        "validatingwebhookconfigurations",
+        json!({
+            "apiVersion": "admissionregistration.k8s.io/v1", "kind": "ValidatingWebhookConfiguration",
+            "metadata": {"name": "policy"},
+            "webhooks": [{
+                "name": "pods.example.com", "admissionReviewVersions": ["v1"], "sideEffects": "None",
+                "clientConfig": {"service": {"namespace": "default", "name": "absent"}},
+                "rules": [{"apiGroups": [""], "apiVersions": ["v1"], "operations": ["CREATE"], "resources": ["pods"]}],
+            }],
+        }),
+    );
+    assert_answer("whatif drain a\n", "pods.example.com");
+    assert_answer("fork\nwhatif drain a\n", "SAFE: 1 pod is rescheduled");
+}

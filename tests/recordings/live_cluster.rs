@@ -57,7 +57,7 @@ impl Cluster {
         let now = START.max(settings.format.header.start);
         let flight = FlightRecorder::start(settings, &engine).unwrap();
         let history =
-            HistoryHandle::start(&flight, "test".into(), Breakpoints::default(), &JobHandle::default())
+            HistoryHandle::start(&flight, "test".into(), Breakpoints::default(), None, &JobHandle::default())
                 .unwrap();
         let engine = engine.with_capture(flight.sink());
         let mut cluster = Self { engine, flight, history, now, events: Vec::new() };

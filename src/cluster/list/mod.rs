@@ -59,9 +59,7 @@ pub enum ReadScope {
 impl ReadScope {
     fn includes(self, resource: &ResourceType) -> bool {
         let kind = Kind::ALL.iter().find(|kind| kind.as_str() == resource.kind);
-        let explains_pods = kind.is_none_or(|kind| PARTLY_WATCHED.contains(kind))
-            && resource.api_version != webhooks::API_VERSION;
-        self == Self::Whole || explains_pods
+        self == Self::Whole || kind.is_none_or(|kind| PARTLY_WATCHED.contains(kind))
     }
 }
 

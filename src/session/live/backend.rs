@@ -235,7 +235,8 @@ impl LiveBackend {
     fn start_history(&mut self) -> std::io::Result<()> {
         let Some(flight) = &self.flight else { return Ok(()) };
         let (source, breakpoints) = (self.target.context.as_str().into(), self.stepping.breakpoints.clone());
-        self.history = Some(HistoryHandle::start(flight, source, breakpoints, &self.job)?);
+        self.history =
+            Some(HistoryHandle::start(flight, source, breakpoints, self.fetcher.clone(), &self.job)?);
         (self.last_history_notice, self.n_history_replies) = (0, 0);
         Ok(())
     }

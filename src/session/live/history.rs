@@ -1,7 +1,7 @@
 //! The history thread of a live session, which also runs its forks.
 //!
 //! The thread shares the inputs in the flight recorder's ring. Rewinding replays them on clones of the
-//! scheduler. Nothing here reaches the cluster: a clone's effects are completed with the recorded results,
+//! scheduler. Nothing here writes to the cluster: a clone's effects are completed with the recorded results,
 //! and a fork is a sandbox with its own API. The live session keeps running, however long a seek takes.
 
 use std::sync::Arc;
@@ -21,6 +21,7 @@ use schedscope_sandbox::job::JobHandle;
 use crate::backend::{Backend, Message, Notices, Refresh, Sender, SessionLoop};
 use crate::command::{Command, RecordTo, RunCommand};
 use crate::error::CommandError;
+use crate::fetcher::Fetcher;
 use crate::flight::{self, FlightRecorder, Reader};
 use crate::recording::{RecordingControl, SESSION_CLOSED};
 use crate::reply::Reply;
@@ -136,6 +137,7 @@ impl HistoryHandle {
         flight: &FlightRecorder,
         source: Str,
         breakpoints: Breakpoints,
+        fetcher: Option<Arc<Fetcher>>,
         job: &JobHandle,
     ) -> std::io::Result<Self> {
         let format = flight.format();
@@ -148,6 +150,7 @@ impl HistoryHandle {
         *debugger.breakpoints_mut() = breakpoints;
         let mut sandbox = SandboxBackend::with_debugger(debugger);
         sandbox.set_source(source);
+        sandbox.fetcher = fetcher;
         sandbox.set_job(job);
         sandbox.set_recording_control(recording());
         let mut backend = HistoryBackend {

@@ -39,6 +39,7 @@ use crate::backend::{Backend, Notices, Refresh};
 use crate::causes::Diagnosers;
 use crate::command::{AnalysisCommand, Command, Preset, RecordCommand, RunCommand, Speed};
 use crate::error::CommandError;
+use crate::fetcher::Fetcher;
 use crate::input::{InputView, LoadMessages};
 use crate::recording::RecordingControl;
 use crate::reply::Reply;
@@ -71,6 +72,8 @@ pub struct SandboxBackend {
     inspector: Inspector,
     diagnosers: Diagnosers,
     analyses: Analyses,
+    /// Set if the debugger has the history of a live console.
+    pub(crate) fetcher: Option<Arc<Fetcher>>,
     pub(crate) explained: Option<Arc<Explained>>,
     /// The cycle of `explained`, while views show it.
     reconstruction: Option<(Arc<CycleTrace>, Certainty)>,
@@ -117,6 +120,7 @@ impl SandboxBackend {
             inspector: Inspector::default(),
             diagnosers: Diagnosers::default(),
             analyses: Analyses::default(),
+            fetcher: None,
             explained: None,
             reconstruction: None,
             what_if: WhatIf::default(),
@@ -441,7 +445,8 @@ impl SandboxBackend {
             }
             AnalysisCommand::WhatIf(text) => {
                 let target = self.target().as_reported();
-                self.what_if.start(target, &text)?;
+                let live = self.fetcher.clone().filter(|_| self.debugger.is_at_live());
+                self.what_if.start(target, live, &text)?;
                 self.playback.pause();
             }
             AnalysisCommand::DiscardWhatIf => self.what_if.discard(),

@@ -5,28 +5,44 @@ use std::thread::JoinHandle;
 
 use schedscope_analysis::whatif::{WhatIfQuery, WhatIfReport};
 use schedscope_analysis::{Analysis as _, AnalysisError};
+use schedscope_api::inventory::Inventory;
 use schedscope_debugger::{Debugger, Operation, OperationResult, Target};
 use schedscope_recording::files;
+use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::edit::parse::{ReadError, parse};
 use schedscope_sandbox::job::JobHandle;
 
 use super::playback::Playback;
 use crate::error::CommandError;
+use crate::fetcher::Fetcher;
 use crate::reply::Reply;
 use crate::view::{WhatIfStatus, WhatIfView};
+
+#[derive(Debug, thiserror::Error)]
+enum QueryError {
+    #[error(transparent)]
+    Analysis(#[from] AnalysisError),
+    #[error("cannot read the state of the control plane: {0}. To simulate without it, run :fork first")]
+    Read(Box<dyn std::error::Error + Send + Sync>),
+}
 
 /// The latest what-if query. Dropping it cancels the query.
 #[derive(Debug, Default)]
 pub(super) struct WhatIf {
     n_queries: u64,
     job: JobHandle,
-    thread: Option<JoinHandle<Result<WhatIfReport, AnalysisError>>>,
+    thread: Option<JoinHandle<Result<WhatIfReport, QueryError>>>,
     view: Option<Arc<WhatIfView>>,
 }
 
 impl WhatIf {
-    /// Parses `text` as a list of edits and starts a query for them.
-    pub fn start(&mut self, target: Target, text: &str) -> Result<(), CommandError> {
+    /// Parses `text` as a list of edits and starts a query for them. `live` is set if the target is a live cluster.
+    pub fn start(
+        &mut self,
+        target: Target,
+        live: Option<Arc<Fetcher>>,
+        text: &str,
+    ) -> Result<(), CommandError> {
         let arguments = schedscope_sandbox::edit::command_words(text);
         let edits = parse(&arguments, &read_file)?;
         if edits.is_empty() {
@@ -35,7 +51,7 @@ impl WhatIf {
         let job = JobHandle::default();
         let thread = std::thread::Builder::new().name("what-if".to_owned()).spawn({
             let job = job.clone();
-            move || WhatIfQuery { edits }.run(&target.to_sandbox(), &job)
+            move || Ok(WhatIfQuery { edits }.run(&cluster(&target, live.as_deref())?, &job)?)
         });
         let thread = Some(thread.map_err(CommandError::WhatIfThread)?);
         let number = self.n_queries + 1;
@@ -91,6 +107,15 @@ impl Drop for WhatIf {
     fn drop(&mut self) {
         self.job.cancel_all();
     }
+}
+
+/// Returns the state to simulate. A scheduler watches no Leases or webhooks, so those of a live cluster are read now.
+fn cluster(target: &Target, live: Option<&Fetcher>) -> Result<Sandbox, QueryError> {
+    let sandbox = target.to_sandbox();
+    let Some(live) = live else { return Ok(sandbox) };
+    let mut inventory = Inventory::clone(sandbox.inventory());
+    live.fresh_supplement().map_err(QueryError::Read)?.add_components_to(&mut inventory);
+    Ok(sandbox.with_inventory(inventory))
 }
 
 fn read_file(name: &str) -> Result<String, ReadError> {
