@@ -97,6 +97,7 @@ fn pending_pod_that_takes_the_capacity_of_a_restarting_pod_is_preempted() {
     let report = what_if("pending-pod-takes-freed-room", "add release.yaml -f cluster.yaml");
     assert_eq!(outcome(&report, "shop/report-5c7d9f6b4-bbbbb"), Some("preempted"), "{report}");
     assert_eq!(report["runs"], json!({"total": 8, "unsafe": 3, "dependsOn": "controllerDelay"}));
+    assert_eq!(report["workloads"][0]["certain"], false, "{report}");
 }
 
 #[test]

@@ -288,7 +288,6 @@ fn drain_document(drain: &DrainReport, kubectl: &ConnectionFlags) -> Value {
 fn availability_document(workload: &Availability, report: &WhatIfReport) -> Value {
     let ready = &workload.ready;
     let steps = ready.steps.iter().map(|(at, count)| json!({"seconds": at.as_secs(), "ready": count}));
-    let is_known = report.checked_verdict().is_some() && !workload.has_unknown_recovery;
     json!({
         "namespace": &*workload.workload.key.namespace,
         "workload": workload.workload.to_string(),
@@ -298,7 +297,7 @@ fn availability_document(workload: &Availability, report: &WhatIfReport) -> Valu
         "secondsAtLowest": ready.time_at_lowest().map(|time| time.as_secs()),
         "after": ready.after(),
         "losesMajority": workload.loses_majority(),
-        "certain": is_known && workload.in_other_runs.is_none(),
+        "certain": report.is_certain_about(workload),
         "impactInOtherRuns": workload.in_other_runs.map(|impact| impact.code()),
         "steps": steps.collect::<Vec<_>>(),
     })
