@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use schedscope_api::objects::Pod;
 use schedscope_api::watch::WatchEvent;
-use schedscope_api::{Duration, Object, Permutation, Rng, Uid};
+use schedscope_api::{Duration, Object, Permutation, Rng, Time, Uid};
 
 /// Time that a pod takes to stop if it does not use its grace period.
 const FAST_STOP: Duration = Duration::from_secs(1);
@@ -15,6 +15,8 @@ const SLOW_START: Duration = Duration::from_secs(5);
 const CONTROLLER_DELAY: Duration = Duration::from_millis(100);
 /// Interval at which `kubectl drain` checks whether the evicted pods are gone.
 const DRAIN_POLL_INTERVAL: Duration = Duration::from_secs(1);
+/// Time that may pass between a prediction and the change.
+const LEAD_TIME: Duration = Duration::from_secs(600);
 /// A prediction whose first run takes more scheduling cycles is repeated only [`MIN_REPEATS`] times.
 const MAX_CYCLES_FOR_ALL_RUNS: u64 = 2000;
 /// One order, its reverse, and the opposite timings.
@@ -76,6 +78,15 @@ impl Variation {
     /// Returns how long `kubectl drain` takes to go on to the next node. It waits in one run of each pair.
     pub(crate) const fn drain_delay(self) -> Duration {
         if self.order.is_reversed { DRAIN_POLL_INTERVAL } else { Duration::ZERO }
+    }
+
+    /// Ranks a pod's timestamp for the scale-down of a ReplicaSet, newest first. The controller compares ages on a
+    /// logarithmic scale, so any of several pods of a similar age can go first. The default run compares exactly.
+    pub(crate) fn age_rank(self, since: Time, now: Time) -> u64 {
+        if self.order == Permutation::default() {
+            return u64::MAX - since.as_nanos();
+        }
+        (now.saturating_since(since) + LEAD_TIME).as_nanos().ilog2().into()
     }
 
     /// Returns how long a controller takes to react to the deletion of a pod, unless it does so immediately.

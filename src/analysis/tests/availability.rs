@@ -161,6 +161,7 @@ fn either_of_two_workloads_can_get_the_rest_of_a_quota() {
     let report = what_if(&[&nodes(&["4", "4"]), &web(&["a"]), &replica("api-0", "a"), quota], "down a");
     let impacts: Vec<_> = report.workloads.iter().map(|it| (it.impact(), it.in_other_runs)).collect();
     assert_eq!(impacts, [(Impact::Down, Some(Impact::Downtime)), (Impact::Downtime, Some(Impact::Down))]);
+    assert!(!report.is_certain_about(&report.workloads[0]));
 }
 
 #[test]

@@ -1,7 +1,8 @@
 //! Tests where rollouts end. The states of stalled rollouts are those that kube-controller-manager v1.36 reaches.
 
-use schedscope_analysis::AnalysisError;
 use schedscope_analysis::rollout::{Hold, Rollout, RolloutState, Stall, roll_out, working_copy};
+use schedscope_analysis::whatif::{Verdict, WhatIfQuery};
+use schedscope_analysis::{Analysis as _, AnalysisError};
 use schedscope_api::dump::{Additions, retain_allowed_fields};
 use schedscope_api::manifest::{Source, load};
 use schedscope_api::objects::IntOrString;
@@ -393,4 +394,15 @@ fn stateful_set_with_two_pending_pods_does_not_scale_down() {
         run_until_idle(&mut cluster);
         assert_eq!(cluster.api().objects().pods.len(), n_left);
     }
+}
+
+#[test]
+fn rollout_that_needs_the_room_of_one_of_two_equal_pods_is_not_certain() {
+    // The first new pod goes to n3. The second fits on n2 without its old pod, but never on n1.
+    let old =
+        replica("old", "app-1", "n1", "2", "", "True") + &replica("old", "app-2", "n2", "2", "", "True");
+    let base = loaded(&(nodes(3).replacen("cpu: '4'", "cpu: '2'", 1) + &old));
+    let edits = vec![apply(&app("Deployment", "replicas: 2,", "3", ""))];
+    let report = WhatIfQuery { edits }.run(&base, &JobHandle::default()).unwrap();
+    assert_eq!((report.verdict(), report.is_certain()), (Verdict::Stalls, false));
 }

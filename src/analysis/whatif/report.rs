@@ -162,13 +162,13 @@ impl WhatIfReport {
         self.runs.depends_on.is_none() && self.verdict() != Verdict::Unknown
     }
 
-    /// Whether a workload's availability is known and is the same in all runs. If their verdicts differ, the change
-    /// can take more courses than they cover, so their agreement about one workload may be chance.
+    /// Whether a workload's availability is known and is the same in all runs. If they differ in the verdict or in any
+    /// workload, the change can take more courses than they cover, so their agreement about the others may be chance.
     pub fn is_certain_about(&self, workload: &Availability) -> bool {
         self.runs.depends_on.is_none()
             && self.checked_verdict().is_some()
             && !workload.has_unknown_recovery
-            && workload.in_other_runs.is_none()
+            && self.workloads.iter().all(|it| it.in_other_runs.is_none())
     }
 
     /// Returns the verdict for the cluster, which is unknown if there is evidence against what it depends on.

@@ -220,6 +220,11 @@ impl SandboxApi {
         self.start_time_offset = newest.unwrap_or(now).saturating_since(now);
     }
 
+    /// Converts a simulated time to one that can be compared with the timestamps of the initial pods.
+    pub(crate) fn time_of_input(&self, now: Time) -> Time {
+        now.saturating_add(self.start_time_offset)
+    }
+
     /// Marks controllers as running, so that finalizers are honored.
     pub(crate) const fn set_has_controllers(&mut self) {
         self.has_controllers = true;
@@ -463,7 +468,7 @@ impl SandboxApi {
         pod.spec.node_name = node.clone();
         pod.status.nominated_node_name = Str::from("");
         // The kubelet would set this shortly; preemption compares pod start times.
-        pod.status.start_time.get_or_insert(now + self.start_time_offset);
+        pod.status.start_time.get_or_insert(self.time_of_input(now));
         set_condition(&mut pod.status, pod_condition("PodScheduled", "True", "", ""), now);
         self.write(pod.into());
         Ok(())

@@ -1,7 +1,7 @@
 //! The ReplicaSet controller, which maintains a fixed number of pods.
 //!
 //! Follows `pkg/controller/replicaset/replica_set.go`. The deletion order is that of `ActivePodsWithRanks` in
-//! `controller_utils.go`, with exact ages instead of powers of two.
+//! `controller_utils.go`, with exact ages instead of powers of two, except in the varied runs of a prediction.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -69,6 +69,9 @@ pub(super) fn sort_for_deletion(cx: &ControllerContext<'_>, pods: &mut [Arc<Pod>
             .unwrap_or(0)
     };
     let rank = |pod: &Pod| per_node.get(&pod.spec.node_name).copied().unwrap_or(0);
+    let (variation, now) = (cx.api.variation(), cx.api.time_of_input(cx.now));
+    pods.sort_by(|a, b| a.uid().cmp(b.uid()));
+    variation.order.apply(pods);
     pods.sort_by_cached_key(|pod| {
         let is_ready = counts_as_ready(cx.api, pod);
         let since = if is_ready { ready_since(pod).unwrap_or(Time::ZERO) } else { Time::ZERO };
@@ -76,10 +79,9 @@ pub(super) fn sort_for_deletion(cx: &ControllerContext<'_>, pods: &mut [Arc<Pod>
         (
             (pod.is_assigned(), phase(pod), is_ready, cost(pod)),
             Reverse(rank(pod)),
-            Reverse(since),
+            variation.age_rank(since, now),
             Reverse(cx.restart_count(&pod.key())),
-            Reverse(created),
-            pod.uid().clone(),
+            variation.age_rank(created, now),
         )
     });
 }
