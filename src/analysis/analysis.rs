@@ -123,6 +123,7 @@ impl std::fmt::Display for StopReason {
 pub(crate) fn scratch_copy(base: &Sandbox) -> Sandbox {
     let mut copy = base.clone();
     copy.scheduler_mut().set_tracing(false);
+    copy.scheduler_mut().clear_event_logs();
     copy
 }
 

@@ -18,6 +18,7 @@ pub mod label;
 pub mod manifest;
 pub mod names;
 pub mod node_selector;
+pub mod node_table;
 pub mod objects;
 pub mod pod_table;
 pub mod quantity;

@@ -12,6 +12,7 @@ use rustc_hash::FxHashSet;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_json::Value;
 
+use super::node_table::NodeTable;
 use super::objects::{
     CSIDriver, CSINode, CSIStorageCapacity, DeviceClass, DeviceTaintRule, LimitRange, Namespace, Node,
     ObjectMeta, PersistentVolume, PersistentVolumeClaim, Pod, PodDisruptionBudget, PodGroup, PriorityClass,
@@ -32,6 +33,14 @@ pub trait TypedObject: Sized {
 /// The objects of one kind. It dereferences to a map that clones share until one of them changes.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Table<T>(Arc<BTreeMap<NamespacedName, Arc<T>>>);
+
+impl<T> Table<T> {
+    /// Returns the objects in a namespace, sorted by name.
+    pub fn in_namespace<'a>(&'a self, namespace: &'a Str) -> impl Iterator<Item = &'a Arc<T>> {
+        let first = NamespacedName::new(namespace.clone(), "");
+        self.range(first..).take_while(move |(key, _)| key.namespace == *namespace).map(|(_, object)| object)
+    }
+}
 
 impl<T> Deref for Table<T> {
     type Target = BTreeMap<NamespacedName, Arc<T>>;
@@ -56,10 +65,11 @@ impl<'a, T> IntoIterator for &'a Table<T> {
     }
 }
 
-/// The map type for a kind. Pods are numerous and change often, so they use a persistent map. Plugins iterate
-/// over the other kinds, which is faster with a `BTreeMap`.
+/// The map type for a kind. Pods and nodes are numerous and change in every simulation, so they use persistent maps.
+/// Plugins iterate over the other kinds, which is faster with a `BTreeMap`.
 macro_rules! table {
     (Pod) => { PodTable };
+    (Node) => { NodeTable };
     ($kind:ident) => { Table<$kind> };
 }
 

@@ -4,6 +4,7 @@
 //! kubelet to remove an evicted pod after its grace period, and the [`controllers`]. An [`edit`] changes the
 //! cluster, a [`scenario`] scripts changes over time, and [`faults`] disturb the scheduler's calls.
 
+pub mod backlog;
 pub mod change_feed;
 pub mod controllers;
 pub mod declared_spec;
@@ -22,4 +23,4 @@ pub mod testkit;
 pub mod variation;
 pub mod workloads;
 
-pub use sandbox::{LoadedState, Sandbox, TICK};
+pub use sandbox::{LoadedState, Reference, Sandbox, TICK};

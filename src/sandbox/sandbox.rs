@@ -5,7 +5,7 @@
 //! the caller advances time.
 
 use std::collections::{BTreeMap, VecDeque};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 
 use schedscope_api::control_plane::Halted;
 use schedscope_api::inventory::Inventory;
@@ -23,6 +23,7 @@ use schedscope_scheduler::input::{Command, Input};
 use schedscope_scheduler::transport::ExtenderTransport;
 use schedscope_scheduler::{Scheduler, SchedulerError, SchedulerOptions, TieBreak};
 
+use crate::backlog::DormantPods;
 use crate::change_feed::{ChangeFeed, FeedEntry};
 use crate::controllers::manager::{ControllersView, workloads};
 use crate::controllers::{ControllerEventLog, Controllers, RunningControllers, workload_status};
@@ -59,6 +60,7 @@ pub struct Sandbox {
     /// Effects from the core that have not been executed yet.
     effects: VecDeque<Effect>,
     held_pods: HeldPods,
+    pub(crate) dormant_pods: DormantPods,
     pub(crate) faults: Injector,
     transport: Arc<dyn ExtenderTransport>,
     pub(crate) controllers: Controllers,
@@ -84,6 +86,17 @@ pub struct LoadedState {
     pub scheduler: Scheduler,
     /// The inventory of the input, without what edits added.
     pub inventory: Arc<Inventory>,
+    /// The references to objects that the input lacks, once an analysis has searched for them.
+    pub dangling_references: Arc<OnceLock<Vec<Reference>>>,
+}
+
+/// A dependency of one object on another.
+#[derive(Clone, Debug)]
+pub struct Reference {
+    /// The object that cannot be in its state without the other.
+    pub from: (Kind, NamespacedName),
+    /// The other object.
+    pub to: (Kind, NamespacedName),
 }
 
 /// The extender calls and watch events of one operation.
@@ -163,6 +176,7 @@ impl Sandbox {
             start,
             effects: VecDeque::new(),
             held_pods: HeldPods::default(),
+            dormant_pods: DormantPods::default(),
             faults: Injector::default(),
             transport: Arc::new(NoTransport),
             controllers: Controllers::default(),
@@ -199,7 +213,11 @@ impl Sandbox {
         self.api.set_inventory(&inventory);
         let inventory = Arc::new(inventory);
         let loaded = inventory.is_snapshot.then(|| {
-            let state = LoadedState { scheduler: self.scheduler.clone(), inventory: Arc::clone(&inventory) };
+            let state = LoadedState {
+                scheduler: self.scheduler.clone(),
+                inventory: Arc::clone(&inventory),
+                dangling_references: Arc::default(),
+            };
             Arc::new(Mutex::new(state))
         });
         Self { inventory, loaded, ..self }
@@ -792,6 +810,9 @@ impl Sandbox {
     fn deliver_to_scheduler(&mut self, event: WatchEvent) {
         if let Some(capture) = &mut self.capture {
             capture.events.push(event.clone());
+        }
+        for (_, pod) in self.dormant_pods.wake(&event).into_iter().flatten() {
+            self.handle(Input::Added(pod.into()));
         }
         self.handle(watch_input(event));
     }

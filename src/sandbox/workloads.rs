@@ -88,14 +88,13 @@ impl<'a> Workloads<'a> {
     /// sandbox from which this one was cloned.
     pub fn edited_since(self, earlier: Workloads<'_>) -> Vec<WorkloadRef<'a>> {
         let is_edited = |managed: &&Arc<Managed>| {
-            managed.is_simulated
-                && self.store.parent(managed).is_none()
+            self.store.parent(managed).is_none()
                 && earlier
                     .store
                     .get(&managed.key())
                     .is_none_or(|old| !Arc::ptr_eq(&old.workload, &managed.workload))
         };
-        self.store.iter().filter(is_edited).map(WorkloadRef::from).collect()
+        self.store.simulated().filter(is_edited).map(WorkloadRef::from).collect()
     }
 
     /// Returns how far the rollout of a workload has come. Returns `None` if it does not exist or is a CronJob.

@@ -330,6 +330,11 @@ impl Scheduler {
         self.queue.set_move_log_level(move_log_level(is_tracing, self.shared.metering().is_enabled()));
     }
 
+    /// Drops the logged Events and watch events, which every clone would copy. Does not affect any decision.
+    pub fn clear_event_logs(&mut self) {
+        (self.log.events, self.log.watch_events) = Default::default();
+    }
+
     /// Enables or disables lean mode, which keeps cycle summaries but no traces and suits bulk runs. Does not
     /// affect any decision.
     pub fn set_lean(&mut self, is_lean: bool) {

@@ -243,6 +243,12 @@ impl Scheduler {
         self.queue.get(uid).is_some()
     }
 
+    /// Returns the plugins that rejected a pod in its last attempt, if it is in unschedulablePods.
+    pub fn unschedulable_plugins(&self, uid: &Uid) -> Option<impl ExactSizeIterator<Item = &Str>> {
+        let (info, _) = self.queue.get(uid).filter(|(_, queue)| *queue == QueueName::Unschedulable)?;
+        Some(info.unschedulable_plugins.iter())
+    }
+
     /// Returns the PreEnqueue plugin that gates a pod, if any.
     pub fn gating_plugin(&self, uid: &Uid) -> Option<Str> {
         let (info, _) = self.queue.get(uid)?;

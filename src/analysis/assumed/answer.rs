@@ -117,10 +117,11 @@ impl<'a> Answer<'a> {
             answer: self,
             scheduler,
             loaded,
-            gaps: Gaps::find(
+            gaps: Gaps::find_again(
                 loaded,
                 inventory,
                 &self.pods.iter().map(|(pod, _)| &pod.metadata.namespace).collect(),
+                &snapshot.as_ref().map(|it| Arc::clone(&it.dangling_references)).unwrap_or_default(),
             ),
             dependencies: Dependencies::new(objects).with_gates(self.sandbox.scheduler().gates()),
             owners: self.owners_with_pods_in(loaded),

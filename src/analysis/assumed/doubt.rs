@@ -117,12 +117,14 @@ fn evidence_against(
             let unready = unready_condition(objects, name).map(|_| Observation::NodeNotReady(name.clone()));
             unready.or_else(|| stuck_on_node(cluster, name))
         }
-        Assumption::BindingSucceeds(source) => stuck_pod(cluster, source, objects.pods.unassigned().values())
-            .or_else(|| rejected_pod(cluster, source)),
+        Assumption::BindingSucceeds(source) => {
+            stuck_pod(cluster, source, objects.pods.unassigned_in(&source.key.namespace))
+                .or_else(|| rejected_pod(cluster, source))
+        }
         // The pods of other controllers may be of an earlier template.
         Assumption::BecomesReady(source) if &*source.kind != "ReplicaSet" => None,
         Assumption::BecomesReady(source) => {
-            let bound = objects.pods_in(&source.key.namespace).filter(|pod| pod.is_assigned());
+            let bound = source.pods(objects).filter(|pod| pod.is_assigned());
             never_ready(loaded, source).or_else(|| stuck_pod(cluster, source, bound))
         }
         Assumption::DriverRuns(name) => {
@@ -206,8 +208,7 @@ fn stuck_pod<'a>(
     source: &PodSource,
     pods: impl Iterator<Item = &'a Arc<Pod>>,
 ) -> Option<Observation> {
-    let own =
-        pods.filter(|pod| pod.metadata.namespace == source.key.namespace && PodSource::of(pod) == *source);
+    let own = pods.filter(|pod| PodSource::of(pod) == *source);
     own.filter(|pod| is_overdue(cluster, pod)).take(MAX_EVALUATIONS).find_map(|pod| {
         let cause = outside::find(cluster, pod).filter(is_unsimulated)?;
         Some(stuck(pod, &cause))
@@ -218,7 +219,7 @@ fn stuck_pod<'a>(
 fn rejected_pod(cluster: ClusterState<'_>, source: &PodSource) -> Option<Observation> {
     // An evaluation calls no extenders.
     let inventory = cluster.inventory.filter(|_| !cluster.scheduler.has_extenders())?;
-    let pending = cluster.objects().pods.unassigned().values();
+    let pending = cluster.objects().pods.unassigned_in(&source.key.namespace);
     let own = pending.filter(|pod| source.has_same_workload(&PodSource::of(pod)) && is_overdue(cluster, pod));
     // A nominated pod is about to be bound, and a member of a group may fit alone although its group does not.
     let comparable =

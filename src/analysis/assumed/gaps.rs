@@ -1,10 +1,12 @@
 //! Finds the kinds that are missing from an input, from its inventory and from references between its objects.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::OnceLock;
 
 use schedscope_api::inventory::{Coverage, Inventory, WorkloadWithoutPods};
 use schedscope_api::objects::Pod;
 use schedscope_api::{Kind, NamespacedName, ObjectStore, Str};
+use schedscope_sandbox::Reference;
 
 use super::dependencies::{claim_keys, has_inline_disk, resource_claim_keys};
 use super::recorded::RecordedVerdict;
@@ -85,6 +87,16 @@ pub(crate) struct Gaps<'a> {
 impl<'a> Gaps<'a> {
     /// Examines the objects as they were loaded. `asked` are the namespaces of the pods in question.
     pub fn find(objects: &'a ObjectStore, inventory: &'a Inventory, asked: &BTreeSet<&Str>) -> Self {
+        Self::find_again(objects, inventory, asked, &OnceLock::new())
+    }
+
+    /// Like [`Self::find`]. `dangling` keeps the slow part of the result for later calls with the same objects.
+    pub fn find_again(
+        objects: &'a ObjectStore,
+        inventory: &'a Inventory,
+        asked: &BTreeSet<&Str>,
+        dangling: &OnceLock<Vec<Reference>>,
+    ) -> Self {
         let mut gaps = Self { objects, inventory, evidence: BTreeMap::new(), dangling: BTreeSet::new() };
         // The first evidence for a kind is kept, so the most specific comes first.
         gaps.add_coverage(asked);
@@ -93,7 +105,7 @@ impl<'a> Gaps<'a> {
             gaps.strengthen(Kind::Pod, Evidence::Replicas(workload.clone()));
         }
         if inventory.is_snapshot {
-            gaps.add_dangling();
+            dangling.get_or_init(|| dangling_references(objects)).iter().for_each(|it| gaps.add_dangling(it));
             gaps.add_uncounted_nodes();
             gaps.add_missing_pods();
             gaps.add_volumes_without_pods();
@@ -225,68 +237,15 @@ impl<'a> Gaps<'a> {
         }
     }
 
-    fn add_dangling(&mut self) {
-        let objects = self.objects;
-        for pod in objects.pods_on_missing_nodes().into_iter().filter(|pod| is_running(pod)) {
-            let node = NamespacedName::cluster(pod.spec.node_name.clone());
-            self.require((Kind::Pod, &pod.key()), Kind::Node, node);
-        }
-        for (key, pod) in objects.pods.assigned_with_references().iter().filter(|(_, pod)| is_running(pod)) {
-            let from = (Kind::Pod, key);
-            for claim in claim_keys(pod) {
-                self.require(from, Kind::PersistentVolumeClaim, claim);
-            }
-            for claim in resource_claim_keys(pod) {
-                self.require(from, Kind::ResourceClaim, claim);
-            }
-            // A class can be deleted while its pods run, so only the absence of all classes is evidence.
-            let class = pod.spec.priority_class_name.as_str();
-            if objects.priority_classes.is_empty() && !class.is_empty() && !class.starts_with("system-") {
-                self.require(from, Kind::PriorityClass, NamespacedName::cluster(class));
-            }
-            if let Some(class) = pod.spec.runtime_class_name.as_ref().filter(|class| !class.is_empty())
-                && objects.runtime_classes.is_empty()
-            {
-                self.require(from, Kind::RuntimeClass, NamespacedName::cluster(class.clone()));
-            }
-        }
-        for (key, claim) in &objects.persistent_volume_claims {
-            if claim.status.phase == "Bound" && !claim.spec.volume_name.is_empty() {
-                let from = (Kind::PersistentVolumeClaim, key);
-                self.require(
-                    from,
-                    Kind::PersistentVolume,
-                    NamespacedName::cluster(claim.spec.volume_name.clone()),
-                );
-                if objects.storage_classes.is_empty() && !claim.class().is_empty() {
-                    self.require(from, Kind::StorageClass, NamespacedName::cluster(claim.class()));
-                }
-            }
-        }
-        for (key, claim) in &objects.resource_claims {
-            if claim.status.allocation.is_some() && objects.device_classes.is_empty() {
-                for request in claim.spec.devices.requests.iter().filter_map(|it| it.exactly.as_ref()) {
-                    let class = NamespacedName::cluster(request.device_class_name.clone());
-                    self.require((Kind::ResourceClaim, key), Kind::DeviceClass, class);
-                }
-            }
-        }
-    }
-
-    /// Records that the object `from` proves the existence of another.
-    fn require(&mut self, from: (Kind, &NamespacedName), kind: Kind, key: NamespacedName) {
+    /// Records that an object proves the existence of another.
+    fn add_dangling(&mut self, Reference { from, to: (kind, key) }: &Reference) {
         // A list is complete by definition, except that a claim cannot be deleted while a pod uses it.
-        let is_trusted = self.is_listed(kind) && kind != Kind::PersistentVolumeClaim;
-        if is_trusted || self.objects.get(kind, &key).is_some() {
+        if self.is_listed(*kind) && *kind != Kind::PersistentVolumeClaim {
             return;
         }
-        let is_absent = self.objects.count(kind) == 0;
-        self.add(kind, || Evidence::Dangling {
-            from: (from.0, from.1.clone()),
-            name: key.name.clone(),
-            is_absent,
-        });
-        self.dangling.insert((kind, key));
+        let is_absent = self.objects.count(*kind) == 0;
+        self.add(*kind, || Evidence::Dangling { from: from.clone(), name: key.name.clone(), is_absent });
+        self.dangling.insert((*kind, key.clone()));
     }
 
     fn add_uncounted_nodes(&mut self) {
@@ -340,6 +299,57 @@ impl<'a> Gaps<'a> {
             self.add(Kind::Pod, || Evidence::FewNamespaces(with_pods.into_iter().cloned().collect()));
         }
     }
+}
+
+/// Returns the references to objects that are not in the input.
+fn dangling_references(objects: &ObjectStore) -> Vec<Reference> {
+    let mut found = Vec::new();
+    let mut require = |from: (Kind, &NamespacedName), kind, key| {
+        if objects.get(kind, &key).is_none() {
+            found.push(Reference { from: (from.0, from.1.clone()), to: (kind, key) });
+        }
+    };
+    for pod in objects.pods_on_missing_nodes().into_iter().filter(|pod| is_running(pod)) {
+        let node = NamespacedName::cluster(pod.spec.node_name.clone());
+        require((Kind::Pod, &pod.key()), Kind::Node, node);
+    }
+    for (key, pod) in objects.pods.assigned_with_references().iter().filter(|(_, pod)| is_running(pod)) {
+        let from = (Kind::Pod, key);
+        for claim in claim_keys(pod) {
+            require(from, Kind::PersistentVolumeClaim, claim);
+        }
+        for claim in resource_claim_keys(pod) {
+            require(from, Kind::ResourceClaim, claim);
+        }
+        // A class can be deleted while its pods run, so only the absence of all classes is evidence.
+        let class = pod.spec.priority_class_name.as_str();
+        if objects.priority_classes.is_empty() && !class.is_empty() && !class.starts_with("system-") {
+            require(from, Kind::PriorityClass, NamespacedName::cluster(class));
+        }
+        if let Some(class) = pod.spec.runtime_class_name.as_ref().filter(|class| !class.is_empty())
+            && objects.runtime_classes.is_empty()
+        {
+            require(from, Kind::RuntimeClass, NamespacedName::cluster(class.clone()));
+        }
+    }
+    for (key, claim) in &objects.persistent_volume_claims {
+        if claim.status.phase == "Bound" && !claim.spec.volume_name.is_empty() {
+            let from = (Kind::PersistentVolumeClaim, key);
+            require(from, Kind::PersistentVolume, NamespacedName::cluster(claim.spec.volume_name.clone()));
+            if objects.storage_classes.is_empty() && !claim.class().is_empty() {
+                require(from, Kind::StorageClass, NamespacedName::cluster(claim.class()));
+            }
+        }
+    }
+    for (key, claim) in &objects.resource_claims {
+        if claim.status.allocation.is_some() && objects.device_classes.is_empty() {
+            for request in claim.spec.devices.requests.iter().filter_map(|it| it.exactly.as_ref()) {
+                let class = NamespacedName::cluster(request.device_class_name.clone());
+                require((Kind::ResourceClaim, key), Kind::DeviceClass, class);
+            }
+        }
+    }
+    found
 }
 
 /// Whether a namespace belongs to Kubernetes or OpenShift rather than to the cluster's users.

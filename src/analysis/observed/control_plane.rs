@@ -8,7 +8,7 @@ use schedscope_api::control_plane::{Component, Halted};
 use schedscope_api::inventory::Inventory;
 use schedscope_api::objects::{Node, Pod};
 use schedscope_api::time::format_age;
-use schedscope_api::{Duration, ObjectStore, Str, Time};
+use schedscope_api::{Duration, NamespacedName, ObjectStore, Str, Time};
 use schedscope_sandbox::store::node_state::is_down;
 
 use crate::causes::outside::{MAX_SILENCE, last_attempts};
@@ -109,7 +109,9 @@ impl ComponentState {
 fn instances(component: Component, objects: &ObjectStore) -> BTreeMap<Str, bool> {
     let mut instances = BTreeMap::new();
     for (namespace, name) in component.info().static_pods {
-        for pod in objects.pods_in(&Str::from(*namespace)).filter(|pod| pod.is_static()) {
+        // No character sorts between the hyphen and the period.
+        let [first, end] = ['-', '.'].map(|it| NamespacedName::new(*namespace, format!("{name}{it}")));
+        for (_, pod) in objects.pods.range(first..end).filter(|(_, pod)| pod.is_static()) {
             let node = &pod.spec.node_name;
             if *pod.metadata.name == format!("{name}-{node}") {
                 let is_ready = pod.condition("Ready").is_none_or(|it| it.status == "True");
@@ -122,7 +124,7 @@ fn instances(component: Component, objects: &ObjectStore) -> BTreeMap<Str, bool>
         let has_role =
             |node: &&Arc<Node>| labels.iter().any(|label| node.metadata.labels.contains_key(*label));
         instances.extend(
-            objects.nodes.values().filter(has_role).map(|node| (node.name().clone(), !is_down(node))),
+            objects.nodes.control_plane().filter(has_role).map(|node| (node.name().clone(), !is_down(node))),
         );
     }
     instances

@@ -11,7 +11,7 @@ use schedscope_sandbox::testkit::sandboxes::{node, pod, sandbox};
 const NOT_READY: &str = "{phase: Running, conditions: [{type: Ready, status: 'False'}]}";
 const EMPTY_DIR: &str = ", volumes: [{name: tmp, emptyDir: {}}]";
 
-fn what_if(objects: &[&str], change: &str) -> WhatIfReport {
+pub fn what_if(objects: &[&str], change: &str) -> WhatIfReport {
     let edits = parse(&change.split(' ').collect::<Vec<_>>(), &|name| Err(name.into())).unwrap();
     WhatIfQuery { edits }.run(&sandbox(&objects.concat()), &JobHandle::default()).unwrap()
 }

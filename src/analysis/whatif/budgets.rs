@@ -1,5 +1,6 @@
 //! Why a drain cannot remove a pod, and the PodDisruptionBudgets that preemption violates.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use schedscope_api::conversion::api_group;
@@ -165,18 +166,18 @@ fn operator_of(sandbox: &Sandbox, budget: &PodDisruptionBudget, pod: &Pod) -> Op
 
 /// Returns the budgets that allow fewer disruptions than they have pods in `evicted`.
 pub(super) fn violations(api: &SandboxApi, evicted: &[Arc<Pod>]) -> Vec<BudgetViolation> {
-    let mut violated = Vec::new();
-    for (key, budget) in &api.objects().pod_disruption_budgets {
-        let is_covered = covers(budget);
-        let mut names: Vec<NamespacedName> =
-            evicted.iter().filter(|pod| is_covered(pod)).map(|pod| pod.key()).collect();
-        if names.is_empty() {
-            continue;
+    let mut covered: BTreeMap<NamespacedName, (_, Vec<NamespacedName>)> = BTreeMap::new();
+    for pod in evicted {
+        for budget in budgets_of(api, pod) {
+            covered.entry(budget.metadata.key()).or_insert((budget, Vec::new())).1.push(pod.key());
         }
+    }
+    let mut violated = Vec::new();
+    for (key, (budget, mut names)) in covered {
         let allowed = effective_budget_status(api, budget).disruptions_allowed;
         if i32::try_from(names.len()).unwrap_or(i32::MAX) > allowed {
             names.sort();
-            violated.push(BudgetViolation { budget: key.clone(), allowed, evicted: names });
+            violated.push(BudgetViolation { budget: key, allowed, evicted: names });
         }
     }
     violated

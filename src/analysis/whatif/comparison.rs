@@ -21,7 +21,7 @@ use schedscope_sandbox::workloads::Owner;
 use super::availability::Availability;
 use super::effect::{PodEffect, PodOutcome, Setback};
 use super::lineage::{Departure, Lineage};
-use super::readiness::serving_pods;
+use super::readiness::ServingPods;
 use super::simulation::Run;
 use crate::causes::{ClusterState, WorkloadName};
 use crate::rollout::Rollout;
@@ -103,7 +103,7 @@ impl Comparison<'_> {
     }
 
     /// Measures the workloads that lose a pod according to `effects`, sorted by name. Jobs serve no requests.
-    pub fn availability(&self, effects: &[PodEffect]) -> Vec<Availability> {
+    pub fn availability(&self, effects: &[PodEffect], serving: &ServingPods) -> Vec<Availability> {
         let mut losses: BTreeMap<&WorkloadName, Vec<(&PodEffect, &Arc<Pod>)>> = BTreeMap::new();
         for effect in effects.iter().filter(|effect| &*effect.workload.kind != "Job") {
             let pod = self.start.api().objects().pods.get(&effect.pod);
@@ -111,10 +111,18 @@ impl Comparison<'_> {
                 losses.entry(&effect.workload).or_default().push((effect, pod));
             }
         }
-        let serving = serving_pods(self.start, losses.keys().copied());
+        // A DaemonSet has as many pods as the cluster has nodes, so it is not counted without need.
+        losses.retain(|workload, losses| {
+            self.has_rollout(workload)
+                || losses.iter().any(|(effect, pod)| {
+                    effect.outcome != PodOutcome::Removed || self.serves_other_nodes(pod, workload)
+                })
+        });
         losses
             .iter()
-            .filter_map(|(workload, losses)| self.measure(workload, serving.get(workload)?, losses))
+            .filter_map(|(workload, losses)| {
+                self.measure(workload, &serving.of(self.start, workload, losses[0].1), losses)
+            })
             .collect()
     }
 
@@ -152,7 +160,7 @@ impl Comparison<'_> {
 
     /// Whether a DaemonSet's pod that goes away with its node is behind a Service, as an ingress controller is.
     fn serves_other_nodes(&self, pod: &Pod, workload: &WorkloadName) -> bool {
-        let mut services = self.start.api().objects().services.values();
+        let mut services = self.start.api().objects().services.in_namespace(&pod.metadata.namespace);
         is_controlled_by(pod, "DaemonSet")
             && !self.is_deleted(pod, workload)
             && services.any(|it| it.selects(pod))

@@ -4,11 +4,13 @@
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
-use std::sync::Arc;
+use std::ops::Deref;
+use std::sync::{Arc, LazyLock};
 
 use schedscope_api::{Duration, Str};
 use schedscope_recording::comparison::{RunOutcome, Waits};
 use schedscope_sandbox::controllers::pod_replacement::{EvictionOutcome, eviction_outcome};
+use schedscope_scheduler::Scheduler;
 use schedscope_scheduler::framework::NodeInfo;
 use schedscope_scheduler::framework::resource::names;
 
@@ -39,7 +41,7 @@ pub struct Totals {
     /// Time that pods waited to be scheduled.
     pub waits: Waits,
     /// Node metrics at the end of the run.
-    pub measures: Measures,
+    pub measures: LazyMeasures,
     /// Elapsed simulated time.
     pub simulated: Duration,
 }
@@ -84,6 +86,46 @@ impl Measures {
         self.resources.iter().find(|measure| &*measure.resource == name)
     }
 }
+
+/// [`Measures`] that are computed when they are first read. That visits every node, and most reports do not show them.
+#[derive(Clone, Debug)]
+pub struct LazyMeasures(Arc<LazyLock<Measures, Box<dyn FnOnce() -> Measures + Send>>>);
+
+impl LazyMeasures {
+    /// Measures the nodes as they are now.
+    pub(super) fn of(scheduler: &Scheduler) -> Self {
+        let scheduler = scheduler.clone();
+        Self(Arc::new(LazyLock::new(Box::new(move || measure(&scheduler.view().nodes)))))
+    }
+}
+
+impl From<Measures> for LazyMeasures {
+    fn from(measures: Measures) -> Self {
+        Self(Arc::new(LazyLock::new(Box::new(move || measures))))
+    }
+}
+
+impl Default for LazyMeasures {
+    fn default() -> Self {
+        Measures::default().into()
+    }
+}
+
+impl Deref for LazyMeasures {
+    type Target = Measures;
+
+    fn deref(&self) -> &Measures {
+        &self.0
+    }
+}
+
+impl PartialEq for LazyMeasures {
+    fn eq(&self, other: &Self) -> bool {
+        **self == **other
+    }
+}
+
+impl Eq for LazyMeasures {}
 
 fn non_negative(number: i64) -> u64 {
     u64::try_from(number).unwrap_or(0)

@@ -25,7 +25,7 @@ pub use budgets::{Blocker, BudgetRefusal, BudgetShortage, BudgetViolation};
 pub(crate) use drain::has_host_data;
 pub use drain::{BlockedPods, DrainFlag, DrainNote, DrainReport};
 pub use effect::{PodEffect, PodOutcome, Setback};
-pub use measures::{Measures, ResourceMeasure, RunSummary, Totals};
+pub use measures::{LazyMeasures, Measures, ResourceMeasure, RunSummary, Totals};
 pub use query::WhatIfQuery;
 pub(crate) use query::{effects_since, warnings_on_success};
 pub use report::{Verdict, WhatIfReport};

@@ -1,25 +1,28 @@
 //! Runs a what-if query.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use schedscope_api::node_selector::RequiredNodeAffinity;
 use schedscope_api::objects::Pod;
 use schedscope_api::{Duration, NamespacedName, Str};
 use schedscope_sandbox::Sandbox;
+use schedscope_sandbox::backlog::schedule_ahead;
 use schedscope_sandbox::controllers::pod_replacement::{controller_reference, is_controlled_by};
 use schedscope_sandbox::edit::Edit;
-use schedscope_sandbox::job::JobHandle;
+use schedscope_sandbox::job::{Canceled, JobHandle};
+use schedscope_sandbox::store::eviction::covers;
 use schedscope_sandbox::store::node_state::has_lost_node;
 use schedscope_sandbox::store::{ObjectRef, Rejection};
 use schedscope_sandbox::variation::Variation;
 
 use super::actions::{actions, successes};
 use super::availability::compare_runs;
-use super::budgets::violations;
+use super::budgets::{budgets_of, violations};
 use super::comparison::Comparison;
 use super::drain::DrainPlan;
 use super::effect::{PodEffect, PodOutcome, Setback};
+use super::readiness::ServingPods;
 use super::report::{Verdict, WhatIfReport};
 use super::runs::Runs;
 use super::simulation::{Run, apply_edit};
@@ -31,6 +34,8 @@ use crate::rollout::{rollouts, working_copy};
 
 /// Maximum number of different pods whose cause is determined. Each takes a full evaluation.
 const MAX_DIAGNOSES: usize = 100;
+/// Up to this many Pending pods cost no more than the pods of a few nodes, and take part in every run.
+const MAX_BACKLOG: usize = 32;
 
 /// Runs two copies of a sandbox until they are idle, one with edits and one without, and compares them.
 /// It repeats that with each [`Variation`]. Progress is the number of scheduling cycles.
@@ -59,8 +64,21 @@ impl Analysis for WhatIfQuery {
         }
         let components = [BTreeMap::new(), node_changes(&edits)]
             .map(|changes| ComponentState::affected(base.api().objects(), base.inventory(), &changes));
-        let experiment = Experiment { base, components, start: &start, edits: &edits, plan: &plan, job };
-        let (mut report, end) = experiment.worst_sample()?;
+        let sample = |start: &Sandbox| {
+            let serving = &ServingPods::default();
+            Experiment { base, components: &components, start, serving, edits: &edits, plan: &plan, job }
+                .worst_sample()
+        };
+        let is_scheduling = components.iter().all(|it| !ComponentState::halted(it).scheduling);
+        let ahead = match closed_nodes(&edits, &plan).filter(|_| is_scheduling) {
+            Some(closed) => without_backlog(&start, &closed, job)?,
+            None => None,
+        };
+        let (mut report, mut end) = sample(ahead.as_ref().unwrap_or(&start))?;
+        // A pod that preempts may have been ahead of the backlog in the queue, and have found room.
+        if ahead.is_some() && report.totals[1].preempted > 0 {
+            (report, end) = sample(&start)?;
+        }
         let end = &end;
         add_causes(&start, end, &mut report.pods, job)?;
         report.warnings = warnings(&report, &answer(&report, end), &actions(&report, &start, end));
@@ -72,8 +90,9 @@ impl Analysis for WhatIfQuery {
 struct Experiment<'a> {
     base: &'a Sandbox,
     /// The control plane without and with the changes.
-    components: [Vec<ComponentState>; 2],
+    components: &'a [Vec<ComponentState>; 2],
     start: &'a Sandbox,
+    serving: &'a ServingPods,
     edits: &'a Arc<[Edit]>,
     plan: &'a DrainPlan,
     job: &'a JobHandle,
@@ -106,7 +125,7 @@ impl Experiment<'_> {
 
     /// Returns the report of one variation, without causes and warnings, and the run with the changes.
     fn sample(&self, variation: Variation) -> Result<(WhatIfReport, Run), AnalysisError> {
-        let Self { base, components: [ref before, ref after], start, edits, plan, job } = *self;
+        let Self { base, components: [before, after], start, serving, edits, plan, job } = *self;
         let run = |sandbox: Sandbox, edits: &[Edit]| -> Result<Run, AnalysisError> {
             let mut run = Run::new(sandbox);
             edits.iter().try_for_each(|edit| run.apply(edit))?;
@@ -130,7 +149,7 @@ impl Experiment<'_> {
             rollouts: &rollouts,
         };
         let mut pods = comparison.effects();
-        let workloads = comparison.availability(&pods);
+        let workloads = comparison.availability(&pods, serving);
         // The DaemonSet and static pods of a failed node stop serving, but stay.
         let stays = |pod: &NamespacedName| {
             end.api().objects().pods.get(pod).is_some_and(|it| has_lost_node(it) && !it.is_terminating())
@@ -171,7 +190,7 @@ pub(crate) fn effects_since(start: &Sandbox, changed: &Run, edits: Arc<[Edit]>) 
         Comparison { start, unchanged, changed, edits: &edits, drained: &[], rollouts: &rollouts };
     let pods = comparison.effects();
     WhatIfReport {
-        workloads: comparison.availability(&pods),
+        workloads: comparison.availability(&pods, &ServingPods::default()),
         pods,
         rollouts,
         edits,
@@ -202,6 +221,42 @@ fn node_changes(edits: &[Edit]) -> BTreeMap<&Str, bool> {
         _ => None,
     });
     changes.collect()
+}
+
+/// Returns the nodes that the edits take out of service, unless they also do something else.
+fn closed_nodes(edits: &[Edit], plan: &DrainPlan) -> Option<BTreeSet<Str>> {
+    let mut closed: BTreeSet<Str> = plan.nodes.iter().cloned().collect();
+    for edit in edits {
+        match edit {
+            Edit::Cordon(node) | Edit::NodeDown(node) | Edit::RemoveNode(node) => {
+                _ = closed.insert(node.clone())
+            }
+            Edit::Drain { .. } => {}
+            _ => return None,
+        }
+    }
+    Some(closed)
+}
+
+/// Schedules a large backlog once for all runs, except the pods that share a workload or a budget with a pod of the
+/// `closed` nodes. Returns `None` if all runs have to schedule it.
+fn without_backlog(
+    start: &Sandbox,
+    closed: &BTreeSet<Str>,
+    job: &JobHandle,
+) -> Result<Option<Sandbox>, Canceled> {
+    let (pods, cluster) = (&start.api().objects().pods, ClusterState::of(start));
+    if pods.unassigned().len() <= MAX_BACKLOG {
+        return Ok(None);
+    }
+    let leaving = || closed.iter().flat_map(|node| pods.on_node(node));
+    let workloads: BTreeSet<_> = leaving().map(|pod| cluster.replica_owner(pod)).collect();
+    let budgets = leaving().flat_map(|pod| budgets_of(start.api(), pod));
+    let budgets: BTreeMap<_, _> = budgets.map(|budget| (budget.metadata.key(), covers(budget))).collect();
+    let is_related = |pod: &Pod| {
+        workloads.contains(&cluster.replica_owner(pod)) || budgets.values().any(|is_covered| is_covered(pod))
+    };
+    schedule_ahead(start, closed, is_related, job)
 }
 
 /// Applies the edits to a copy, so that an invalid one is reported before the slow runs. Returns their drains.

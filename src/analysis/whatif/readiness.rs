@@ -1,6 +1,8 @@
 //! Records when pods start and stop serving during a run.
 
+use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
+use std::rc::Rc;
 use std::sync::Arc;
 
 use schedscope_api::objects::Pod;
@@ -9,6 +11,7 @@ use schedscope_api::{Duration, Object, Str, Time, Uid};
 use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::store::eviction::counts_as_ready;
 use schedscope_sandbox::store::node_state::is_serving;
+use schedscope_sandbox::workloads::{Owner, WorkloadRef};
 
 use super::availability::ReadyCount;
 use crate::causes::{ClusterState, WorkloadName};
@@ -46,11 +49,11 @@ impl ReadinessLog {
     /// Counts the pods of a workload, of which those in `serving` served at the time `start`.
     pub fn count(&self, workload: &WorkloadName, serving: &BTreeSet<Uid>, start: Time) -> ReadyCount {
         let mut count = ReadyCount { before: serving.len(), steps: Vec::new() };
-        let mut serving: BTreeSet<&Uid> = serving.iter().collect();
+        let mut changed: BTreeMap<&Uid, bool> = BTreeMap::new();
         for (at, pod, is_serving) in self.0.get(workload).into_iter().flatten() {
-            let has_changed = if *is_serving { serving.insert(pod) } else { serving.remove(pod) };
-            if has_changed {
-                count.steps.push((whole_seconds(at.saturating_since(start)), serving.len()));
+            if changed.insert(pod, *is_serving).unwrap_or_else(|| serving.contains(pod)) != *is_serving {
+                let n_ready = if *is_serving { count.after() + 1 } else { count.after() - 1 };
+                count.steps.push((whole_seconds(at.saturating_since(start)), n_ready));
             }
         }
         count
@@ -62,22 +65,38 @@ pub(super) fn whole_seconds(duration: Duration) -> Duration {
     Duration::from_secs(duration.saturating_add(Duration::from_millis(500)).as_secs())
 }
 
-/// Returns the serving pods of each of these workloads. It reads each of their namespaces once.
-pub(super) fn serving_pods<'a>(
-    sandbox: &Sandbox,
-    workloads: impl Iterator<Item = &'a WorkloadName>,
-) -> BTreeMap<&'a WorkloadName, BTreeSet<Uid>> {
-    let mut serving: BTreeMap<_, _> = workloads.map(|workload| (workload, BTreeSet::new())).collect();
-    let namespaces: BTreeSet<&Str> = serving.keys().map(|workload| &workload.key.namespace).collect();
-    for namespace in namespaces {
-        let pods: Vec<&Arc<Pod>> = sandbox.api().objects().pods_in(namespace).collect();
-        for replicas in pods.chunk_by(|a, b| are_siblings(a, b)) {
-            if let Some(found) = serving.get_mut(&ClusterState::of(sandbox).replica_owner(replicas[0])) {
-                found.extend(replicas.iter().filter(|pod| serves(sandbox, pod)).map(|pod| pod.uid().clone()));
-            }
+/// The pods that serve before a change, by workload. All runs of a query share them.
+#[derive(Default)]
+pub(super) struct ServingPods(RefCell<BTreeMap<WorkloadName, Rc<BTreeSet<Uid>>>>);
+
+impl ServingPods {
+    /// Returns those of a workload, of which `member` is any pod. `start` must be the same in each call.
+    pub fn of(&self, start: &Sandbox, workload: &WorkloadName, member: &Arc<Pod>) -> Rc<BTreeSet<Uid>> {
+        let mut known = self.0.borrow_mut();
+        Rc::clone(known.entry(workload.clone()).or_insert_with(|| {
+            let pods = replicas(start, workload, member);
+            Rc::new(pods.iter().filter(|pod| serves(start, pod)).map(|pod| pod.uid().clone()).collect())
+        }))
+    }
+}
+
+/// Reads the whole namespace only if the sandbox has no index of the workload's pods.
+fn replicas(sandbox: &Sandbox, workload: &WorkloadName, member: &Arc<Pod>) -> Vec<Arc<Pod>> {
+    if &*workload.kind == "Pod" && workload.key == member.key() {
+        return vec![Arc::clone(member)];
+    }
+    for owner in sandbox.workloads().owners(member) {
+        if let Owner::Workload(WorkloadRef { workload: owner, .. }) = owner
+            && *owner.kind_name() == *workload.kind
+            && owner.key() == workload.key
+        {
+            return sandbox.workloads().pods(owner);
         }
     }
-    serving
+    let pods: Vec<&Arc<Pod>> = sandbox.api().objects().pods_in(&workload.key.namespace).collect();
+    let groups = pods.chunk_by(|a, b| are_siblings(a, b));
+    let own = groups.filter(|group| ClusterState::of(sandbox).replica_owner(group[0]) == *workload);
+    own.flatten().copied().cloned().collect()
 }
 
 /// A pod that the simulation binds stays in the phase Pending, so the phase counts only for a pod of the input.

@@ -58,7 +58,7 @@ pub fn recorded_summary<R: BufRead>(
         preempted: usize::try_from(preempted).unwrap_or(usize::MAX),
         attempts: (cycles, failed),
         waits: outcome.waits(),
-        measures: measure(&scheduler.view().nodes),
+        measures: measure(&scheduler.view().nodes).into(),
         simulated: last - start,
     };
     Ok(RunSummary { totals, outcome })

@@ -14,7 +14,7 @@ use schedscope_sandbox::run::{RunStep, run_with_observer};
 use schedscope_sandbox::scenario::Scenario;
 use schedscope_scheduler::view::Counts;
 
-use super::measures::{RunSummary, Totals, measure};
+use super::measures::{LazyMeasures, RunSummary, Totals};
 use super::readiness::ReadinessLog;
 use crate::analysis::{Analysis, AnalysisError, scratch_copy};
 
@@ -142,7 +142,7 @@ impl Run {
         Ok(())
     }
 
-    /// Sums up the run so far. It visits every node.
+    /// Sums up the run so far.
     pub(super) fn totals(&self) -> Totals {
         let Self { sandbox, observed, counts_at_start: before, .. } = self;
         let counts = sandbox.scheduler().counts();
@@ -157,7 +157,7 @@ impl Run {
             preempted: observed.victims.len(),
             attempts: (counts.cycles - before.cycles, counts.failed - before.failed),
             waits: observed.outcome.waits(),
-            measures: measure(&sandbox.scheduler().view().nodes),
+            measures: LazyMeasures::of(sandbox.scheduler()),
             simulated: sandbox.now() - self.started,
         }
     }

@@ -319,8 +319,7 @@ impl Controllers {
         }
         let store = &self.state.workloads;
         let is_simulated = |managed: &&Arc<Managed>| managed.is_simulated;
-        let top =
-            store.iter().filter(is_simulated).filter(|it| store.parent(it).filter(is_simulated).is_none());
+        let top = store.simulated().filter(|it| store.parent(it).filter(is_simulated).is_none());
         match top.count() {
             0 if self.is_running() => RunningControllers::Resources,
             0 => RunningControllers::None,

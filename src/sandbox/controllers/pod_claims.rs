@@ -21,7 +21,7 @@ use schedscope_scheduler::plugins::helper::volumes::{EPHEMERAL, Volume, has, nam
 
 use super::context::{Controller, ControllerContext, Item};
 use super::event_log::EventMessage;
-use crate::store::{ObjectRef, Rejection, in_namespace, writes};
+use crate::store::{ObjectRef, Rejection, writes};
 
 const EPHEMERAL_VOLUME: &str = "ephemeral-volume";
 const RESOURCE_CLAIM: &str = "resourceclaim";
@@ -210,7 +210,7 @@ fn find_or_create(
     template: &str,
 ) -> Option<String> {
     let namespace = &pod.metadata.namespace;
-    let mut claims = in_namespace(&cx.api.objects().resource_claims, namespace);
+    let mut claims = cx.api.objects().resource_claims.in_namespace(namespace);
     let is_generated_for_pod = |claim: &&Arc<ResourceClaim>| {
         let name = claim.metadata.annotations.get(POD_CLAIM_NAME);
         name.is_some_and(|name| **name == *pod_claim.name) && is_owned_by(claim, pod)
@@ -301,10 +301,14 @@ fn collect_orphans(cx: &mut ControllerContext<'_>, namespace: &Str, uid: &Uid) {
         metadata.controller().is_some_and(|owner| owner.kind == "Pod" && owner.uid.as_str() == &**uid)
     };
     let objects = cx.api.objects();
-    let volumes = in_namespace(&objects.persistent_volume_claims, namespace)
+    let volumes = objects
+        .persistent_volume_claims
+        .in_namespace(namespace)
         .filter(|claim| is_orphan(&claim.metadata))
         .map(|claim| (Kind::PersistentVolumeClaim, claim.key()));
-    let devices = in_namespace(&objects.resource_claims, namespace)
+    let devices = objects
+        .resource_claims
+        .in_namespace(namespace)
         .filter(|claim| is_orphan(&claim.metadata))
         .map(|claim| (Kind::ResourceClaim, claim.metadata.key()));
     let orphans: Vec<(Kind, NamespacedName)> = volumes.chain(devices).collect();

@@ -8,7 +8,6 @@ use schedscope_api::objects::{Labels, Pod, PodDisruptionBudget};
 use schedscope_api::{Duration, NamespacedName, Selector, Str, Time};
 
 use super::api::SandboxApi;
-use super::namespaced::in_namespace;
 
 /// The reason why an eviction was rejected.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -140,8 +139,15 @@ pub fn covering<'a>(
     namespace: &'a Str,
     labels: &'a Labels,
 ) -> impl Iterator<Item = &'a Arc<PodDisruptionBudget>> + 'a {
-    let budgets = in_namespace(&api.objects().pod_disruption_budgets, namespace);
-    budgets.filter(|budget| selector(budget).is_some_and(|selector| selector.matches(labels)))
+    let budgets = api.objects().pod_disruption_budgets.in_namespace(namespace);
+    // This rules out most budgets without parsing their selectors.
+    let has_labels = |budget: &&Arc<PodDisruptionBudget>| {
+        let mut required = budget.spec.selector.iter().flat_map(|selector| selector.match_labels.iter());
+        required.all(|(key, value)| labels.get(key) == Some(value))
+    };
+    budgets
+        .filter(has_labels)
+        .filter(|budget| selector(budget).is_some_and(|selector| selector.matches(labels)))
 }
 
 /// Whether the pod's Ready condition is true. A running pod without one, from a manifest that omits it,

@@ -144,18 +144,21 @@ impl Snapshot {
         if Arc::ptr_eq(&self.nodes[position], &node) {
             return true;
         }
+        if taints_of(&self.nodes[position]) != taints_of(&node) {
+            // If the groups are built only now, the clones that still have the old node share them.
+            let mut groups = self.taint_groups().clone();
+            groups.regroup(position, |other| taints_of(&self.nodes[other]) == taints_of(&node));
+            self.taints = Arc::new(groups.into());
+        }
         let old = &std::mem::replace(&mut Arc::make_mut(&mut self.nodes)[position], node);
         let new = &Arc::clone(&self.nodes[position]);
         Arc::make_mut(&mut self.columns).replace_node(position, new);
         self.pods.replace_node(position, old, new);
         self.count_claims(old, new);
-        if old.node().map(Arc::as_ptr) != new.node().map(Arc::as_ptr) {
-            if old.node().map(|node| &node.metadata.labels) != new.node().map(|node| &node.metadata.labels) {
-                self.labels = Arc::default();
-            }
-            if taints_of(old) != taints_of(new) {
-                self.taints = Arc::default();
-            }
+        if old.node().map(Arc::as_ptr) != new.node().map(Arc::as_ptr)
+            && old.node().map(|node| &node.metadata.labels) != new.node().map(|node| &node.metadata.labels)
+        {
+            self.labels = Arc::default();
         }
         if !std::ptr::eq(old.image_states(), new.image_states())
             && let Some(images) = Arc::make_mut(&mut self.images).get_mut()

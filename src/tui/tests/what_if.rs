@@ -38,7 +38,8 @@ fn totals(placed: usize, pending: usize, mean: u64) -> Totals {
             largest_free: Some((3_500, 8 << 30)),
             free: (14_000, 90 << 30),
             stranded: (0, 0),
-        },
+        }
+        .into(),
         simulated: Duration::from_secs(40),
     }
 }

@@ -11,7 +11,7 @@ use schedscope_api::objects::{
     IntOrString, Pod, PodDisruptionBudget, PodDisruptionBudgetSpec, PodDisruptionBudgetStatus,
 };
 use schedscope_api::watch::WatchEvent;
-use schedscope_api::{NamespacedName, Object, Str, Uid};
+use schedscope_api::{NamespacedName, Object, PodTable, Str, Uid};
 
 use super::pods::changed_pod;
 use super::settings::ControllerKind;
@@ -67,8 +67,11 @@ fn covering_item(pod: &Pod) -> Item {
 
 /// Returns the number of healthy pods that a budget covers.
 fn healthy_pods(api: &SandboxApi, budget: &PodDisruptionBudget) -> i32 {
-    let is_healthy = |pod: &&Arc<Pod>| !pod.is_terminating() && counts_as_ready(api, pod);
-    i32::try_from(covered(api, budget).filter(is_healthy).count()).unwrap_or(i32::MAX)
+    i32::try_from(covered(api, budget).filter(|pod| is_healthy(api, pod)).count()).unwrap_or(i32::MAX)
+}
+
+fn is_healthy(api: &SandboxApi, pod: &Pod) -> bool {
+    !pod.is_terminating() && counts_as_ready(api, pod)
 }
 
 /// Returns a budget's status. If it is empty, computes one with the existing pods as the expected pods.
@@ -188,42 +191,60 @@ fn expected_scale(cx: &ControllerContext<'_>, pods: &[Arc<Pod>]) -> Result<i32, 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct BudgetEstimator {
     baselines: BTreeMap<NamespacedName, Baseline>,
+    /// The pods at the last update.
+    counted: PodTable,
 }
 
 /// The state of a budget when it was first observed.
 #[derive(Clone, Debug)]
 struct Baseline {
     spec: PodDisruptionBudgetSpec,
-    /// Number of healthy pods at that time.
-    healthy: i32,
     status: PodDisruptionBudgetStatus,
+    /// By how many the healthy pods have grown since.
+    change: i32,
 }
 
 impl BudgetEstimator {
     /// Recomputes the status of the budgets that cover any of `pods`.
     pub(crate) fn update(&mut self, cx: &mut ControllerContext<'_>, pods: &[Arc<Pod>]) {
         let api: &SandboxApi = cx.api;
+        if api.objects().pod_disruption_budgets.is_empty() {
+            return self.baselines.clear();
+        }
         let budgets: BTreeMap<NamespacedName, Arc<PodDisruptionBudget>> = pods
             .iter()
             .flat_map(|pod| covering(api, &pod.metadata.namespace, &pod.metadata.labels))
             .map(|budget| (budget.metadata.key(), Arc::clone(budget)))
             .collect();
         self.baselines.retain(|key, _| api.objects().pod_disruption_budgets.contains_key(key));
+        self.count_changes(api);
         for budget in budgets.into_values() {
-            let healthy = healthy_pods(cx.api, &budget);
             let baseline = self.baselines.get(&budget.metadata.key()).filter(|it| it.spec == budget.spec);
             let status = match baseline {
-                Some(baseline) => baseline.status_with(healthy),
+                Some(baseline) => baseline.current_status(),
                 None => {
                     let status = initial_status(cx, &budget);
                     let spec = budget.spec.clone();
-                    let baseline = Baseline { spec, healthy, status: status.clone() };
+                    let baseline = Baseline { spec, status: status.clone(), change: 0 };
                     self.baselines.insert(budget.metadata.key(), baseline);
                     status
                 }
             };
             if status != budget.status {
                 cx.api.write(PodDisruptionBudget { status, ..Arc::unwrap_or_clone(budget) }.into());
+            }
+        }
+    }
+
+    fn count_changes(&mut self, api: &SandboxApi) {
+        let earlier = std::mem::replace(&mut self.counted, api.objects().pods.clone());
+        if self.baselines.is_empty() {
+            return;
+        }
+        for (pod, sign) in self.counted.changes_since(&earlier).flat_map(|it| [(it.old, -1), (it.new, 1)]) {
+            let Some(pod) = pod.filter(|pod| is_healthy(api, pod)) else { continue };
+            for budget in covering(api, &pod.metadata.namespace, &pod.metadata.labels) {
+                self.baselines.entry(budget.metadata.key()).and_modify(|baseline| baseline.change += sign);
             }
         }
     }
@@ -251,9 +272,8 @@ fn initial_status(cx: &ControllerContext<'_>, budget: &PodDisruptionBudget) -> P
 }
 
 impl Baseline {
-    /// Returns the status for `healthy` healthy pods.
-    fn status_with(&self, healthy: i32) -> PodDisruptionBudgetStatus {
-        let change = healthy - self.healthy;
+    fn current_status(&self) -> PodDisruptionBudgetStatus {
+        let change = self.change;
         let allowed = match self.status.disruptions_allowed {
             // The controller could not compute the expected pods, and more healthy pods do not change that.
             0 if self.status.expected_pods == 0 && self.status.desired_healthy == 0 => -change,

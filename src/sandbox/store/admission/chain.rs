@@ -14,7 +14,6 @@ use super::{PodLevelDefaulting, PriorityClasses, admit, default_pod_with, defaul
 use super::{label_keys, limit_range, pod_security, quota, runtime_class, validation};
 use crate::store::denial::Denial;
 use crate::store::error::ApiError;
-use crate::store::namespaced::in_namespace;
 
 /// Whether an object is a pod or claim that no API server has stored: it has no UID and no creation timestamp.
 pub(in crate::store) fn is_new(object: &Object) -> bool {
@@ -154,7 +153,7 @@ impl AdmissionChain {
     ) -> Result<Object, ApiError> {
         let (kind, key) = (object.kind(), object.key());
         let forbidden = |denial| ApiError::forbidden(kind, &key.name, denial);
-        let ranges = || in_namespace(&objects.limit_ranges, &key.namespace);
+        let ranges = || objects.limit_ranges.in_namespace(&key.namespace);
         // Only admission sets the priority, so a pod that has one is a copy of an admitted pod.
         let is_copy = matches!(&object, Object::Pod(pod) if pod.spec.priority.is_some());
         if let Object::Pod(pod) = &mut object {

@@ -15,7 +15,6 @@ use schedscope_scheduler::framework::pod_resources::{RequestOptions, pod_request
 
 use super::amounts::{is_huge_pages, is_pod_level, pod_total};
 use crate::store::denial::Denial;
-use crate::store::namespaced::in_namespace;
 
 const ONE: Quantity = Quantity::from_value(1);
 /// The resources whose requests and limits can both be limited.
@@ -28,7 +27,7 @@ pub(super) fn check(
     new: &Object,
     options: RequestOptions,
 ) -> Result<(), Denial> {
-    let quotas = in_namespace(&objects.resource_quotas, &new.metadata().namespace);
+    let quotas = objects.resource_quotas.in_namespace(&new.metadata().namespace);
     let quotas: Vec<&Arc<ResourceQuota>> = quotas.filter(|quota| is_in_scope(quota, new)).collect();
     if let Object::Pod(pod) = new {
         quotas.iter().try_for_each(|quota| check_specified(quota, &pod.spec))?;
@@ -83,7 +82,7 @@ fn check_specified(quota: &ResourceQuota, spec: &PodSpec) -> Result<(), Denial> 
 pub(in crate::store) fn count(objects: &ObjectStore, quota: &mut ResourceQuota, options: RequestOptions) {
     let namespace = &quota.metadata.namespace;
     let pods = objects.pods_in(namespace).cloned().map(Object::Pod);
-    let claims = in_namespace(&objects.persistent_volume_claims, namespace).cloned().map(Object::from);
+    let claims = objects.persistent_volume_claims.in_namespace(namespace).cloned().map(Object::from);
     let mut used: ResourceList = quota.spec.hard.keys().map(|name| (name.clone(), Quantity::ZERO)).collect();
     for object in pods.chain(claims) {
         for (name, amount) in usage_change(quota, None, Some(&object), options) {
@@ -108,7 +107,7 @@ pub(in crate::store) fn charged(
 ) -> Vec<ResourceQuota> {
     let Some(object) = new.or(old) else { return Vec::new() };
     let mut changed = Vec::new();
-    for quota in in_namespace(&objects.resource_quotas, &object.metadata().namespace) {
+    for quota in objects.resource_quotas.in_namespace(&object.metadata().namespace) {
         let change = usage_change(quota, old, new, options);
         if change.is_empty() {
             continue;

@@ -43,6 +43,39 @@ impl NodeGroups {
         (groups, distinct)
     }
 
+    /// Moves a node whose property has changed. `has_same` returns whether the node at another position has the new
+    /// value. The groups are no longer in order of first appearance afterward.
+    pub(crate) fn regroup(&mut self, position: usize, has_same: impl Fn(usize) -> bool) {
+        self.remove(position);
+        let first = |blocks: &[Block]| blocks.first()?.positions().next();
+        let found = self.iter().position(|blocks| first(blocks).is_some_and(&has_same));
+        let group = found.unwrap_or_else(|| {
+            self.members.push(Vec::new());
+            self.members.len() - 1
+        });
+        let (blocks, block) = (&mut self.members[group], Block::of(position));
+        match blocks.binary_search_by_key(&block.index, |it| it.index) {
+            Ok(at) => blocks[at].mask |= block.mask,
+            Err(at) => blocks.insert(at, block),
+        }
+        self.by_position[position] = GroupId::try_from(group).ok();
+    }
+
+    /// Takes a node out of its group. The last group takes the place of one that becomes empty.
+    fn remove(&mut self, position: usize) {
+        let Some(group) = self.by_position[position].take() else { return };
+        let (blocks, block) = (&mut self.members[group as usize], Block::of(position));
+        blocks.iter_mut().filter(|it| it.index == block.index).for_each(|it| it.mask &= !block.mask);
+        blocks.retain(|it| it.mask != 0);
+        if blocks.is_empty() {
+            self.members.swap_remove(group as usize);
+            for moved in self.members.get(group as usize).into_iter().flatten().flat_map(|it| it.positions())
+            {
+                self.by_position[moved] = Some(group);
+            }
+        }
+    }
+
     /// Returns the number of groups.
     pub fn len(&self) -> usize {
         self.members.len()
@@ -125,5 +158,36 @@ impl NodeGroups {
     /// Iterates over the nodes of each group.
     pub(crate) fn iter(&self) -> impl Iterator<Item = &[Block]> {
         self.members.iter().map(Vec::as_slice)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    use schedscope_api::Rng;
+
+    use super::*;
+
+    /// Returns the positions of each group, and checks that each node knows its group.
+    fn partition(groups: &NodeGroups) -> BTreeSet<Vec<usize>> {
+        let positions = |(id, blocks): (GroupId, &[Block])| {
+            let positions = blocks.iter().flat_map(|block| block.positions());
+            positions.inspect(|position| assert_eq!(groups.at(*position), Some(id))).collect()
+        };
+        (0..).zip(groups.iter()).map(positions).collect()
+    }
+
+    #[test]
+    fn regrouping_a_node_gives_the_groups_of_a_new_index() {
+        let index = |values: &[usize]| NodeGroups::new(values.iter().map(Some)).0;
+        let (mut rng, mut values) = (Rng::new(3), [0; 150]);
+        let mut groups = index(&values);
+        for _ in 0..600 {
+            let position = rng.below(values.len());
+            values[position] = rng.below(90);
+            groups.regroup(position, |other| values[other] == values[position]);
+            assert_eq!(partition(&groups), partition(&index(&values)));
+        }
     }
 }

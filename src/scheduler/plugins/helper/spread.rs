@@ -4,7 +4,7 @@
 
 use schedscope_api::objects::{LabelSelector, Labels, Pod, Service};
 use schedscope_api::selector::Requirement;
-use schedscope_api::{NamespacedName, ObjectStore, Selector, Str};
+use schedscope_api::{NamespacedName, ObjectStore, Selector};
 
 /// Returns a selector for the pods of the Services and the controller that the pod belongs to
 /// (`DefaultSelector`). Empty if it belongs to none.
@@ -54,12 +54,10 @@ pub fn merged(first: &Selector, other: &Selector) -> Selector {
 
 /// Returns the Services in the pod's namespace that select the pod (`GetPodServices`).
 fn services_of<'a>(pod: &'a Pod, objects: &'a ObjectStore) -> impl Iterator<Item = &'a Service> {
-    let namespace = &pod.metadata.namespace;
-    let first = NamespacedName { namespace: namespace.clone(), name: Str::from("") };
-    let services = objects.services.range(first..).take_while(move |(key, _)| key.namespace == *namespace);
+    let services = objects.services.in_namespace(&pod.metadata.namespace);
     let selects =
         |service: &Service| service.spec.selector.iter().all(|(k, v)| pod.metadata.labels.get(k) == Some(v));
-    services.map(|(_, service)| service.as_ref()).filter(move |service| selects(service))
+    services.map(AsRef::as_ref).filter(move |service| selects(service))
 }
 
 #[cfg(test)]

@@ -73,7 +73,7 @@ fn pod_can_be_gated_after_a_failed_attempt() {
     harness.add_node(node("n"));
     let p = harness.add(labeled(pod("p"), "needs", "n"));
     let popped = harness.pop();
-    harness.fixture.objects.nodes.clear();
+    harness.fixture.objects.nodes = Default::default();
     harness.fail(popped.info, &[], &[]);
     assert_eq!(harness.queues(), "||p");
     assert_eq!(harness.info(&p).gating_plugin.as_ref(), "NeedsNode");
@@ -86,7 +86,7 @@ fn pre_enqueue_runs_after_backoff_without_pop_from_backoff_q() {
     harness.add_node(node("n"));
     harness.add(labeled(pod("p"), "needs", "n"));
     let popped = harness.pop();
-    harness.fixture.objects.nodes.clear();
+    harness.fixture.objects.nodes = Default::default();
     harness.fail(popped.info, &[], &[]);
     assert_eq!(harness.queues(), "|p|");
     harness.advance_to(2);
@@ -99,7 +99,7 @@ fn pre_enqueue_does_not_run_again_when_a_pod_leaves_backoff_q() {
     harness.add_node(node("n"));
     harness.add(labeled(pod("p"), "needs", "n"));
     harness.pop_and_fail(&[], &[]);
-    harness.fixture.objects.nodes.clear();
+    harness.fixture.objects.nodes = Default::default();
     harness.advance_to(2);
     assert_eq!(harness.queues(), "p||");
 }

@@ -105,7 +105,7 @@ fn gating_during_a_requeue_is_logged() {
     harness.add_node(node("n"));
     harness.add(labeled(pod("p"), "needs", "n"));
     let popped = harness.pop();
-    harness.fixture.objects.nodes.clear();
+    harness.fixture.objects.nodes = Default::default();
     take_log(&mut harness);
     harness.fail(popped.info, &[], &[]);
     assert_eq!(

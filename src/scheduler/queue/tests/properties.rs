@@ -161,7 +161,7 @@ impl Model {
             }
             Op::NodeAdd { kind } => self.harness.add_node(Self::node_variant(*kind)),
             Op::NodeLabel { kind } => self.harness.label_node(Self::node_variant(*kind)),
-            Op::NodesDeleted => self.harness.fixture.objects.nodes.clear(),
+            Op::NodesDeleted => self.harness.fixture.objects.nodes = Default::default(),
             Op::PodDeleted => {
                 let deleted = Object::from(pod("assigned"));
                 self.harness.event(ClusterEvent::ASSIGNED_POD_DELETE, Some(&deleted), None);

@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use schedscope_api::objects::{Container, Labels, Node, ObjectMeta, Pod, SecurityContext};
 use schedscope_api::workloads::{Workload, WorkloadKind, WorkloadSpec};
-use schedscope_api::{NamespacedName, Shared, SharedHashMap, SharedMap, Str, Time, Uid};
+use schedscope_api::{NamespacedName, Shared, SharedHashMap, SharedMap, SharedSet, Str, Time, Uid};
 
 use super::daemon_nodes::DaemonNodes;
 use super::job_state::JobState;
@@ -183,6 +183,8 @@ impl Managed {
 pub(crate) struct WorkloadStore {
     items: SharedMap<WorkloadKey, Arc<Managed>>,
     by_uid: SharedHashMap<Uid, WorkloadKey>,
+    /// The workloads whose controllers run. In a dump, they are few.
+    simulated: SharedSet<WorkloadKey>,
     /// Pods by the UID of their controller.
     pub pods: PodIndex,
     /// The pods that are bound before the scheduler runs, highest priority first: the DaemonSet pods of new nodes,
@@ -292,13 +294,29 @@ impl WorkloadStore {
 
     pub fn insert(&mut self, managed: Managed) {
         self.by_uid.insert(managed.uid().clone(), managed.key());
+        self.index_simulated(&managed.key(), managed.is_simulated);
         self.items.insert(managed.key(), Arc::new(managed));
     }
 
     pub fn edit(&mut self, key: &WorkloadKey, change: impl FnOnce(&mut Managed)) {
         if let Some(managed) = self.items.get_mut(key) {
             change(Arc::make_mut(managed));
+            let is_simulated = managed.is_simulated;
+            self.index_simulated(key, is_simulated);
         }
+    }
+
+    fn index_simulated(&mut self, key: &WorkloadKey, is_simulated: bool) {
+        if is_simulated {
+            self.simulated.insert(key.clone());
+        } else {
+            self.simulated.remove(key);
+        }
+    }
+
+    /// Returns the workloads whose controllers run, in key order.
+    pub fn simulated(&self) -> impl Iterator<Item = &Arc<Managed>> {
+        self.simulated.iter().filter_map(|key| self.get(key))
     }
 
     /// Stops reconciling the workloads that control a pod, directly or indirectly.
@@ -316,6 +334,7 @@ impl WorkloadStore {
     pub fn remove(&mut self, key: &WorkloadKey) -> Option<Arc<Managed>> {
         let managed = self.items.remove(key)?;
         self.by_uid.remove(managed.uid());
+        self.simulated.remove(key);
         *self.n_deleted.entry(key.clone()).or_default() += 1;
         Some(managed)
     }
