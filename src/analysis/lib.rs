@@ -6,6 +6,7 @@
 
 mod analysis;
 pub mod assumed;
+pub mod audit;
 pub mod capacity;
 pub mod causes;
 pub mod explain;

@@ -1,6 +1,7 @@
 //! Exit codes, as documented in the help text.
 
 use schedscope_analysis::assumed::{Checked, Warnings};
+use schedscope_analysis::whatif::Verdict;
 use schedscope_recording::{ReadError, ReplayError};
 use schedscope_tui::ExitReason;
 
@@ -34,6 +35,15 @@ pub(super) fn from_answer(is_positive: bool, warnings: &Warnings) -> u8 {
         None => INCONCLUSIVE,
         Some(true) => OK,
         Some(false) => PENDING,
+    }
+}
+
+/// Returns the exit code for the verdict on a change.
+pub(super) const fn from_verdict(verdict: Verdict) -> u8 {
+    match verdict {
+        Verdict::Unknown => INCONCLUSIVE,
+        _ if verdict.is_positive() => OK,
+        _ => PENDING,
     }
 }
 

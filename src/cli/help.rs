@@ -10,7 +10,7 @@ use crate::cli::flags::shared::SharedFlags;
 /// The top-level commands by group, in the order of the help.
 const GROUPS: [(&str, &[&str]); 7] = [
     ("Troubleshooting Commands", &["pending", "explain", "fix", "dump"]),
-    ("Planning Commands", &["whatif", "capacity", "compare"]),
+    ("Planning Commands", &["whatif", "audit", "capacity", "compare"]),
     ("Console Commands", &["sandbox", "live", "learn"]),
     ("Simulation Commands", &["run", "generate"]),
     ("Recording Commands", &["replay", "recording"]),
@@ -55,6 +55,10 @@ const EXAMPLES: &[(&str, &[Example])] = &[
         ("Check whether a release rolls out", "whatif add release.yaml -n shop -f cluster.yaml"),
         ("List the pods that an upgrade to Kubernetes 1.37 affects", "whatif version 1.37"),
         ("Compare the decisions of a recording with those of 1.34", "whatif version 1.34 --rec session.rec"),
+    ]),
+    ("audit", &[
+        ("Audit the cluster of the current kubeconfig context", "audit"),
+        ("Print the result for every node of a dump", "audit -o json -f cluster.yaml"),
     ]),
     ("capacity", &[
         ("Count how many more replicas of a Deployment fit", "capacity deploy/web -n shop"),

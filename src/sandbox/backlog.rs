@@ -52,7 +52,7 @@ pub fn schedule_ahead(
             return Ok(None);
         }
     }
-    let mut dormant = PodMap::default();
+    let mut dormant = std::mem::take(&mut sandbox.dormant_pods.pods);
     for (key, _) in &pods {
         let Some(pod) = sandbox.api().objects().pods.get(*key).cloned() else { continue };
         let plugins = sandbox.scheduler().unschedulable_plugins(pod.uid()).filter(|it| it.len() > 0);

@@ -19,6 +19,8 @@ const DRAIN_POLL_INTERVAL: Duration = Duration::from_secs(1);
 const LEAD_TIME: Duration = Duration::from_secs(600);
 /// A prediction whose first run takes more scheduling cycles is repeated only [`MIN_REPEATS`] times.
 const MAX_CYCLES_FOR_ALL_RUNS: u64 = 2000;
+/// One that takes more, such as the outage of hundreds of nodes, is not repeated.
+const MAX_CYCLES_FOR_REPEATS: u64 = 10_000;
 /// One order, its reverse, and the opposite timings.
 const MIN_REPEATS: usize = 3;
 
@@ -55,7 +57,13 @@ impl Variation {
             new(3, false, false, true),
             new(3, true, false, true),
         ];
-        let n_repeats = if n_cycles > MAX_CYCLES_FOR_ALL_RUNS { MIN_REPEATS } else { all.len() };
+        let n_repeats = if n_cycles > MAX_CYCLES_FOR_REPEATS {
+            0
+        } else if n_cycles > MAX_CYCLES_FOR_ALL_RUNS {
+            MIN_REPEATS
+        } else {
+            all.len()
+        };
         all.into_iter().take(n_repeats)
     }
 

@@ -206,11 +206,11 @@ pub enum AnalysisCommand {
     },
     /// Applies the fix with this zero-based index from the latest analysis.
     TryFix(usize),
-    /// Starts a what-if query, in the syntax of [`schedscope_sandbox::edit::parse`].
+    /// Starts a what-if query, in the syntax of [`schedscope_sandbox::edit::parse`], or an audit for `audit`.
     WhatIf(String),
     /// Applies the edits of the what-if query in a new branch.
     ApplyWhatIf,
-    /// Discards the what-if query.
+    /// Discards the what-if query, and returns to the audit from which it was started, if any.
     DiscardWhatIf,
 }
 

@@ -11,6 +11,7 @@
 mod backend;
 mod causes;
 mod command;
+mod cores;
 mod editor;
 mod error;
 mod fetcher;
@@ -33,6 +34,7 @@ pub use command::{
     Advance, AnalysisCommand, BackTo, Command, LiveCommand, NavigateCommand, Preset, RecordCommand, RecordTo,
     RunCommand, Speed,
 };
+pub use cores::on_all_cores;
 pub use editor::{EditorCommand, Responder, Response};
 pub use error::CommandError;
 pub use fetcher::{Fetched, Fetcher};

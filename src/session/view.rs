@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use schedscope_analysis::audit::AuditReport;
 use schedscope_analysis::capacity::CapacityReport;
 use schedscope_analysis::fix::FixReport;
 use schedscope_analysis::pending::age_in_snapshot;
@@ -255,13 +256,20 @@ pub struct WhatIfView {
     pub status: WhatIfStatus,
 }
 
+impl WhatIfView {
+    /// The text of the query that audits the cluster.
+    pub const AUDIT: &str = "audit";
+}
+
 /// The state of a what-if query.
 #[derive(Clone, Debug, PartialEq)]
 pub enum WhatIfStatus {
-    /// Running, with the number of scheduling cycles so far.
+    /// Running, with the number of scheduling cycles so far, or the percentage of an audit.
     Running(usize),
     /// Finished, with the result.
     Finished(Arc<WhatIfReport>),
+    /// Finished, with the result of an audit.
+    Audited(Arc<AuditReport>),
     /// Failed, with the error message.
     Failed(String),
 }

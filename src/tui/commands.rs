@@ -121,7 +121,7 @@ pub const COMMANDS: &[CommandInfo] = commands! {
     "explain" "[POD [NODE]]" [Pod Node] "Explain why a pod fits or does not fit each node" => analysis::explain;
     "fix" "[POD | apply N]" [Pod] "Find fixes for a pod, or apply one on a new branch" => analysis::fix;
     "capacity" "[POD] [preempt]" [Pod] "Count how many more replicas of a pod fit" => analysis::capacity;
-    "whatif" "drain [NODE] | scale KIND/NAME N | ..." [Change] "Simulate a change to the cluster"
+    "whatif" "drain [NODE] | audit | ..." [Change] "Simulate a change to the cluster"
         => analysis::what_if;
     "describe" "[KIND/NAME]" [Kind] "Describe an object, a plugin or a profile" => analysis::describe;
     "show" "PANE|input" [Pane] "Show a pane or the input's warnings" => console::show;

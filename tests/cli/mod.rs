@@ -2,6 +2,7 @@
 
 mod analysis;
 mod assumptions;
+mod audit;
 mod config;
 mod dump;
 mod explain;

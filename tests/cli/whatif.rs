@@ -112,7 +112,7 @@ fn whatif_drain_takes_a_selector() {
             &["drain", "--zone", "x"][..],
             "drain -l topology.kubernetes.io/zone=x: no node matches the selector",
         ),
-        (&["drain", "a", "-l", "x"], "-l selects the nodes of a drain that names none"),
+        (&["drain", "a", "-l", "x"], "-l selects the nodes of a change that names none"),
         (&["drain", "-l", ""], "drain: expected drain NODE..."),
     ] {
         let done = dir.run(&[&["whatif", "-f", "cluster.yaml"], args].concat());

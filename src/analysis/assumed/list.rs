@@ -105,6 +105,18 @@ impl Warnings {
         self.assumptions.extend(other.assumptions);
     }
 
+    /// Moves the assumptions to `other`. Unlike [`Self::merge`], the result does not depend on the order of the calls.
+    pub(crate) fn move_assumptions_to(&mut self, other: &mut Self) {
+        other.assumptions.extend(std::mem::take(&mut self.assumptions));
+    }
+
+    /// Declares that the verdict does not depend on any of the warnings.
+    pub(crate) fn set_conclusive(&mut self) {
+        for warning in &mut self.warnings {
+            warning.severity = warning.severity.max(Severity::Warning);
+        }
+    }
+
     /// Replaces the names of the affected pods, such as those that only the simulation has.
     pub(crate) fn rename_pods(&mut self, name_of: impl Fn(&NamespacedName) -> NamespacedName) {
         for warning in &mut self.warnings {

@@ -55,7 +55,7 @@ impl ComponentState {
         component: Component,
         objects: &ObjectStore,
         inventory: &Inventory,
-        changes: &BTreeMap<&Str, bool>,
+        changes: &BTreeMap<Str, bool>,
     ) -> Self {
         let instances = instances(component, objects);
         let before = instances.values().filter(|is_ready| **is_ready).count();
@@ -81,7 +81,7 @@ impl ComponentState {
     pub(crate) fn affected(
         objects: &ObjectStore,
         inventory: &Inventory,
-        changes: &BTreeMap<&Str, bool>,
+        changes: &BTreeMap<Str, bool>,
     ) -> Vec<Self> {
         let is_ambiguous = matches!(
             Vec::from_iter(inventory.leases.values()).as_slice(),

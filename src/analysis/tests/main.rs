@@ -1,6 +1,7 @@
 //! Integration tests of the analyses.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, reason = "a test fails by panicking")]
 
+mod audit;
 mod availability;
 mod backlog;
 mod capacity;

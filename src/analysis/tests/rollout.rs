@@ -387,7 +387,7 @@ fn stateful_set_with_two_pending_pods_does_not_scale_down() {
         // The higher ordinal first, because it is not recreated while the lower one is Pending.
         for name in ["app-1", "app-0"].into_iter().take(n_pending) {
             let node = cluster.api().objects().pods.get(&key(name)).unwrap().spec.node_name.clone();
-            cluster.edit(&Edit::RemoveNode(node)).unwrap();
+            cluster.edit(&Edit::RemoveNode((*node).into())).unwrap();
             run_until_idle(&mut cluster);
         }
         cluster.edit(&apply(&app("StatefulSet", "replicas: 0,", "3", ""))).unwrap();

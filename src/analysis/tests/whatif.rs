@@ -491,3 +491,14 @@ fn a_pod_that_keeps_preempting_ends_the_simulation_with_an_error() {
     let error = WhatIfQuery { edits }.run(&sandbox(&cluster), &job).unwrap_err();
     assert!(matches!(&error, AnalysisError::PreemptionLoop(it) if &*it.pod.name == "db"), "{error}");
 }
+
+#[test]
+fn a_selector_matches_the_nodes_of_the_initial_cluster() {
+    for verb in ["drain", "down", "remove"] {
+        let report =
+            what_if(&[&nodes(&["4", "4"]), &web(&["a", "b"])], &format!("add 1 like a {verb} -l !pool"));
+        let targets: Vec<_> = report.pods.iter().map(|effect| effect.to.as_deref()).collect();
+        assert_eq!(targets, [Some("a-new-1"); 2], "{verb}");
+        assert!(verb != "drain" || command(&report) == "kubectl drain a b");
+    }
+}

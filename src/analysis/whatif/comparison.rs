@@ -19,6 +19,7 @@ use schedscope_sandbox::store::node_state::has_lost_node;
 use schedscope_sandbox::workloads::Owner;
 
 use super::availability::Availability;
+use super::changes::Changes;
 use super::effect::{PodEffect, PodOutcome, Setback};
 use super::lineage::{Departure, Lineage};
 use super::readiness::ServingPods;
@@ -31,8 +32,7 @@ pub(super) struct Comparison<'a> {
     pub start: &'a Sandbox,
     pub unchanged: &'a Run,
     pub changed: &'a Run,
-    pub edits: &'a [Edit],
-    pub drained: &'a [Str],
+    pub changes: &'a Changes,
     pub rollouts: &'a [Rollout],
 }
 
@@ -201,7 +201,9 @@ impl Comparison<'_> {
             || eviction_outcome(pod) == EvictionOutcome::Recreated && self.is_deleted(pod, workload);
         match to {
             None if self.is_foreign(new) => PodOutcome::NotEvaluated,
-            Some(node) if self.drained.contains(node) => PodOutcome::Returns,
+            Some(node) if self.evicts_from(node) && self.changes.drain.nodes.contains(node) => {
+                PodOutcome::Returns
+            }
             _ if is_copy && !has_known_controller(pod) => PodOutcome::ReplacementUnknown,
             None => PodOutcome::Pending,
             Some(_) if failure_to_start(new).is_some() => PodOutcome::NotReady,
@@ -217,7 +219,7 @@ impl Comparison<'_> {
             return PodOutcome::Rejected;
         }
         let is_missed = self.evicts_from(&pod.spec.node_name) && !self.is_deleted(pod, workload)
-            || is_recreated && self.edits.contains(&Edit::DeletePod(pod.key()));
+            || is_recreated && self.changes.edits.contains(&Edit::DeletePod(pod.key()));
         // A Job does not replace the pod if it has finished in the meantime.
         let may_be_surplus = self.has_rollout(workload)
             || is_controlled_by(pod, "Job")
@@ -245,7 +247,7 @@ impl Comparison<'_> {
         let baseline: BTreeMap<NamespacedName, Option<Str>> =
             others.iter().map(|pod| (pod.key(), node_of(pod))).collect();
         let is_restricted =
-            self.edits.iter().all(|edit| matches!(edit, Edit::Drain { .. } | Edit::Cordon(_)));
+            self.changes.edits.iter().all(|edit| matches!(edit, Edit::Drain { .. } | Edit::Cordon(_)));
         let offers_nodes = self.offers_nodes();
         let mut effects = Vec::new();
         for pod in pods {
@@ -276,17 +278,12 @@ impl Comparison<'_> {
 
     /// Whether the changes force pods off a node.
     fn evicts_from(&self, name: &Str) -> bool {
-        self.drained.contains(name)
-            || self.edits.iter().any(|edit| match edit {
-                Edit::RemoveNode(node) | Edit::NodeDown(node) => node == name,
-                Edit::Taint { node, taint } => node == name && taint.ends_with(":NoExecute"),
-                _ => false,
-            })
+        self.changes.vacated.contains(name)
     }
 
     /// Whether the changes delete a pod or its workload explicitly.
     fn is_deleted(&self, pod: &Pod, workload: &WorkloadName) -> bool {
-        self.edits.iter().any(|edit| match edit {
+        self.changes.edits.iter().any(|edit| match edit {
             Edit::DeletePod(key) => *key == pod.key(),
             Edit::DeleteWorkload { key, .. } => *key == workload.key,
             _ => false,
@@ -296,7 +293,7 @@ impl Comparison<'_> {
     /// Whether the changes make nodes available, which is done to get Pending pods scheduled.
     fn offers_nodes(&self) -> bool {
         let n_nodes = |sandbox: &Sandbox| sandbox.api().objects().nodes.len();
-        self.edits.iter().any(|edit| match edit {
+        self.changes.edits.iter().any(|edit| match edit {
             Edit::AddNodes { .. } | Edit::Uncordon(_) | Edit::NodeUp(_) => true,
             Edit::Taint { taint, .. } => taint.ends_with('-'),
             Edit::Label { label, .. } => !label.ends_with('-'),

@@ -70,6 +70,8 @@ impl PodOutcome {
 pub enum Setback {
     /// The pod selects only nodes that the changes make unavailable.
     NoSelectedNode,
+    /// Only the nodes that the changes make unavailable have a resource that the pod requests.
+    NoNodeWithResource,
     /// The changes make all nodes unavailable.
     NoNode,
     /// No controller runs that could replace the pod.
@@ -90,6 +92,26 @@ pub enum Setback {
     Crashes,
     /// The replacement is scheduled on an unreachable node.
     NodeUnreachable,
+}
+
+impl Setback {
+    /// Returns the stable name in JSON output.
+    pub const fn code(self) -> &'static str {
+        match self {
+            Self::NoSelectedNode => "no-selected-node",
+            Self::NoNodeWithResource => "no-node-with-resource",
+            Self::NoNode => "no-node",
+            Self::NoControllers => "no-controllers",
+            Self::NoScheduler => "no-scheduler",
+            Self::ScheduledFirst => "scheduled-first",
+            Self::NotEvicted => "not-evicted",
+            Self::DeletionUnconfirmed => "deletion-unconfirmed",
+            Self::LowerOrdinals => "lower-ordinals",
+            Self::VolumeAttached => "volume-attached",
+            Self::Crashes => "crashes",
+            Self::NodeUnreachable => "node-unreachable",
+        }
+    }
 }
 
 /// A pod that a change affects.

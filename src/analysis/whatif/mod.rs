@@ -4,6 +4,7 @@
 mod actions;
 mod availability;
 mod budgets;
+mod changes;
 mod comparison;
 mod drain;
 mod effect;
@@ -27,7 +28,7 @@ pub use drain::{BlockedPods, DrainFlag, DrainNote, DrainReport};
 pub use effect::{PodEffect, PodOutcome, Setback};
 pub use measures::{LazyMeasures, Measures, ResourceMeasure, RunSummary, Totals};
 pub use query::WhatIfQuery;
-pub(crate) use query::{effects_since, warnings_on_success};
+pub(crate) use query::{MAX_BACKLOG, Sampling, effects_since, simulate, warnings_on_success};
 pub use report::{Verdict, WhatIfReport};
 pub use runs::{Chance, Runs};
 pub(crate) use simulation::Run;

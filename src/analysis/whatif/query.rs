@@ -19,8 +19,8 @@ use schedscope_sandbox::variation::Variation;
 use super::actions::{actions, successes};
 use super::availability::compare_runs;
 use super::budgets::{budgets_of, violations};
+use super::changes::Changes;
 use super::comparison::Comparison;
-use super::drain::DrainPlan;
 use super::effect::{PodEffect, PodOutcome, Setback};
 use super::readiness::ServingPods;
 use super::report::{Verdict, WhatIfReport};
@@ -35,7 +35,7 @@ use crate::rollout::{rollouts, working_copy};
 /// Maximum number of different pods whose cause is determined. Each takes a full evaluation.
 const MAX_DIAGNOSES: usize = 100;
 /// Up to this many Pending pods cost no more than the pods of a few nodes, and take part in every run.
-const MAX_BACKLOG: usize = 32;
+pub(crate) const MAX_BACKLOG: usize = 32;
 
 /// Runs two copies of a sandbox until they are idle, one with edits and one without, and compares them.
 /// It repeats that with each [`Variation`]. Progress is the number of scheduling cycles.
@@ -49,41 +49,58 @@ impl Analysis for WhatIfQuery {
     type Report = WhatIfReport;
 
     fn run(self, base: &Sandbox, job: &JobHandle) -> Result<WhatIfReport, AnalysisError> {
-        let with_replacement = |edit: Edit| match edit {
-            Edit::DeleteNode(node) => Edit::RemoveNode(node),
-            edit => edit,
-        };
-        let edits: Arc<[Edit]> = self.edits.into_iter().map(with_replacement).collect();
-        let mut start = working_copy(base);
-        let plan = validate(&start, &edits)?;
-        // A new node does not requeue every pod that fits on it. kube-scheduler retries the others within minutes.
-        if edits.iter().any(|edit| matches!(edit, Edit::AddNodes { .. })) {
-            for pod in start.scheduler().objects().pods.unassigned().keys().cloned().collect::<Vec<_>>() {
-                apply_edit(&mut start, &Edit::Activate(pod))?;
-            }
-        }
-        let components = [BTreeMap::new(), node_changes(&edits)]
-            .map(|changes| ComponentState::affected(base.api().objects(), base.inventory(), &changes));
-        let sample = |start: &Sandbox| {
-            let serving = &ServingPods::default();
-            Experiment { base, components: &components, start, serving, edits: &edits, plan: &plan, job }
-                .worst_sample()
-        };
-        let is_scheduling = components.iter().all(|it| !ComponentState::halted(it).scheduling);
-        let ahead = match closed_nodes(&edits, &plan).filter(|_| is_scheduling) {
-            Some(closed) => without_backlog(&start, &closed, job)?,
-            None => None,
-        };
-        let (mut report, mut end) = sample(ahead.as_ref().unwrap_or(&start))?;
-        // A pod that preempts may have been ahead of the backlog in the queue, and have found room.
-        if ahead.is_some() && report.totals[1].preempted > 0 {
-            (report, end) = sample(&start)?;
-        }
-        let end = &end;
-        add_causes(&start, end, &mut report.pods, job)?;
-        report.warnings = warnings(&report, &answer(&report, end), &actions(&report, &start, end));
-        Ok(report)
+        Ok(simulate(base, self.edits, Sampling::All, job)?.0)
     }
+}
+
+/// Which variations a query runs.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Sampling {
+    All,
+    /// Only the first, if its answer is yes. Any other answer is the same as with all.
+    Screening,
+}
+
+/// Returns the report of a [`WhatIfQuery`], and the cluster at the end of the run that it describes.
+pub(crate) fn simulate(
+    base: &Sandbox,
+    edits: Vec<Edit>,
+    sampling: Sampling,
+    job: &JobHandle,
+) -> Result<(WhatIfReport, Sandbox), AnalysisError> {
+    let mut start = working_copy(base);
+    let changes = &Changes::new(&start, edits)?;
+    // A new node does not requeue every pod that fits on it. kube-scheduler retries the others within minutes.
+    if changes.edits.iter().any(|edit| matches!(edit, Edit::AddNodes { .. })) {
+        for pod in start.scheduler().objects().pods.unassigned().keys().cloned().collect::<Vec<_>>() {
+            apply_edit(&mut start, &Edit::Activate(pod))?;
+        }
+    }
+    let components = &[&BTreeMap::new(), &changes.node_states]
+        .map(|states| ComponentState::affected(base.api().objects(), base.inventory(), states));
+    let is_scheduling = components.iter().all(|it| !ComponentState::halted(it).scheduling);
+    let ahead = match changes.closed_nodes().filter(|_| is_scheduling) {
+        Some(closed) => without_backlog(&start, &closed, job)?,
+        None => None,
+    };
+    let sample = |start: &Sandbox| {
+        Experiment { base, components, start, serving: &ServingPods::default(), changes, job }
+            .worst_sample(sampling)
+    };
+    let (mut report, mut end) = sample(ahead.as_ref().unwrap_or(&start))?;
+    // A pod that preempts may have been ahead of the backlog in the queue, and have found room.
+    if ahead.is_some() && report.totals[1].preempted > 0 {
+        (report, end) = sample(&start)?;
+    }
+    add_causes(&start, &end, &mut report.pods, job)?;
+    report.warnings = warnings(&report, &answer(&report, &end), &actions(&report, &start, &end));
+    if sampling == Sampling::Screening
+        && report.simulated_verdict().is_positive()
+        && !report.verdict().is_positive()
+    {
+        return simulate(base, changes.edits.to_vec(), Sampling::All, job);
+    }
+    Ok((report, end))
 }
 
 /// A validated query, which can be run with different variations.
@@ -93,21 +110,21 @@ struct Experiment<'a> {
     components: &'a [Vec<ComponentState>; 2],
     start: &'a Sandbox,
     serving: &'a ServingPods,
-    edits: &'a Arc<[Edit]>,
-    plan: &'a DrainPlan,
+    changes: &'a Changes,
     job: &'a JobHandle,
 }
 
 impl Experiment<'_> {
     /// Runs the variations, and returns the first sample with the worst verdict.
-    fn worst_sample(&self) -> Result<(WhatIfReport, Sandbox), AnalysisError> {
+    fn worst_sample(&self, sampling: Sampling) -> Result<(WhatIfReport, Sandbox), AnalysisError> {
         let (mut worst, mut end) = self.sample(Variation::default())?;
         // In the first run, pods use their whole grace periods.
-        let max_duration = self.plan.max_duration(self.start.now(), &end.observed.terminations);
+        let max_duration = self.changes.drain.max_duration(self.start.now(), &end.observed.terminations);
         let n_cycles: u64 = worst.totals.iter().map(|totals| totals.attempts.0).sum();
         let mut verdicts = vec![(Variation::default(), worst.simulated_verdict())];
         let mut workloads = vec![worst.workloads.clone()];
-        for variation in Variation::repeats(n_cycles) {
+        let is_screened = sampling == Sampling::Screening && worst.simulated_verdict().is_positive();
+        for variation in Variation::repeats(n_cycles).filter(|_| !is_screened) {
             let (report, run) = self.sample(variation)?;
             verdicts.push((variation, report.simulated_verdict()));
             workloads.push(report.workloads.clone());
@@ -118,14 +135,15 @@ impl Experiment<'_> {
         compare_runs(&mut worst.workloads, &workloads);
         worst.runs = Runs::new(&verdicts);
         if let Some(drain) = worst.drain.as_mut().filter(|drain| drain.blocked.is_empty()) {
-            self.plan.add_duration(drain, max_duration);
+            self.changes.drain.add_duration(drain, max_duration);
         }
         Ok((worst, end.sandbox))
     }
 
     /// Returns the report of one variation, without causes and warnings, and the run with the changes.
     fn sample(&self, variation: Variation) -> Result<(WhatIfReport, Run), AnalysisError> {
-        let Self { base, components: [before, after], start, serving, edits, plan, job } = *self;
+        let Self { base, components: [before, after], start, serving, changes, job } = *self;
+        let Changes { edits, drain: plan, .. } = changes;
         let run = |sandbox: Sandbox, edits: &[Edit]| -> Result<Run, AnalysisError> {
             let mut run = Run::new(sandbox);
             edits.iter().try_for_each(|edit| run.apply(edit))?;
@@ -140,14 +158,8 @@ impl Experiment<'_> {
         baseline.resume_controllers_of(end);
         let unchanged = run(baseline, &[])?;
         let rollouts = rollouts(base, end);
-        let comparison = Comparison {
-            start,
-            unchanged: &unchanged,
-            changed: &changed,
-            edits,
-            drained: &plan.nodes,
-            rollouts: &rollouts,
-        };
+        let comparison =
+            Comparison { start, unchanged: &unchanged, changed: &changed, changes, rollouts: &rollouts };
         let mut pods = comparison.effects();
         let workloads = comparison.availability(&pods, serving);
         // The DaemonSet and static pods of a failed node stop serving, but stay.
@@ -183,11 +195,11 @@ impl Experiment<'_> {
     }
 }
 
-/// Returns the affected pods and workloads of a run that began in `start`, which was idle, and drained no node.
+/// Returns the affected pods and workloads of a run that began in `start`, which was idle, and vacated no node.
 pub(crate) fn effects_since(start: &Sandbox, changed: &Run, edits: Arc<[Edit]>) -> WhatIfReport {
     let (unchanged, rollouts) = (&Run::new(start.clone()), rollouts(start, &changed.sandbox));
-    let comparison =
-        Comparison { start, unchanged, changed, edits: &edits, drained: &[], rollouts: &rollouts };
+    let changes = &Changes { edits: Arc::clone(&edits), ..Changes::default() };
+    let comparison = Comparison { start, unchanged, changed, changes, rollouts: &rollouts };
     let pods = comparison.effects();
     WhatIfReport {
         workloads: comparison.availability(&pods, &ServingPods::default()),
@@ -213,31 +225,6 @@ fn warnings(report: &WhatIfReport, answer: &Answer<'_>, actions: &[Action<'_>]) 
     warnings
 }
 
-/// Returns the nodes that fail or are removed (false), and those that return (true).
-fn node_changes(edits: &[Edit]) -> BTreeMap<&Str, bool> {
-    let changes = edits.iter().filter_map(|edit| match edit {
-        Edit::NodeDown(node) | Edit::RemoveNode(node) => Some((node, false)),
-        Edit::NodeUp(node) => Some((node, true)),
-        _ => None,
-    });
-    changes.collect()
-}
-
-/// Returns the nodes that the edits take out of service, unless they also do something else.
-fn closed_nodes(edits: &[Edit], plan: &DrainPlan) -> Option<BTreeSet<Str>> {
-    let mut closed: BTreeSet<Str> = plan.nodes.iter().cloned().collect();
-    for edit in edits {
-        match edit {
-            Edit::Cordon(node) | Edit::NodeDown(node) | Edit::RemoveNode(node) => {
-                _ = closed.insert(node.clone())
-            }
-            Edit::Drain { .. } => {}
-            _ => return None,
-        }
-    }
-    Some(closed)
-}
-
 /// Schedules a large backlog once for all runs, except the pods that share a workload or a budget with a pod of the
 /// `closed` nodes. Returns `None` if all runs have to schedule it.
 fn without_backlog(
@@ -257,30 +244,6 @@ fn without_backlog(
         workloads.contains(&cluster.replica_owner(pod)) || budgets.values().any(|is_covered| is_covered(pod))
     };
     schedule_ahead(start, closed, is_related, job)
-}
-
-/// Applies the edits to a copy, so that an invalid one is reported before the slow runs. Returns their drains.
-fn validate(start: &Sandbox, edits: &[Edit]) -> Result<DrainPlan, AnalysisError> {
-    let (mut trial, mut plan) = (start.clone(), DrainPlan::default());
-    for edit in edits {
-        if matches!(edit, Edit::Configure { .. } | Edit::Preset(_) | Edit::Weight { .. } | Edit::Rule(_)) {
-            return Err(AnalysisError::ConfiguresScheduler(edit.to_string()));
-        }
-        if let Edit::Drain { nodes, .. } = edit {
-            let failed = |error| AnalysisError::Edit { edit: edit.to_string(), error: Box::new(error) };
-            plan.add(&trial, nodes, nodes.resolve(trial.api()).map_err(failed)?);
-        }
-        apply_edit(&mut trial, edit)?;
-    }
-    for edit in edits {
-        if let Edit::RemoveNode(node) | Edit::Uncordon(node) | Edit::NodeDown(node) | Edit::NodeUp(node) =
-            edit
-            && plan.nodes.contains(node)
-        {
-            return Err(AnalysisError::ChangesDrainedNode { edit: edit.to_string(), node: node.clone() });
-        }
-    }
-    Ok(plan)
 }
 
 /// Determines why the pods without a node are Pending. Identical replicas are evaluated once.
@@ -354,6 +317,7 @@ fn relevant_cause(
     Ok(match diagnose(ClusterState::of(&rest), pod).cause() {
         Some(Cause::NoNodes) => (root, Some(Setback::NoNode)),
         Some(Cause::NodeSelector(_)) => (root, Some(Setback::NoSelectedNode)),
+        Some(Cause::ResourceNotAdvertised { .. }) => (root, Some(Setback::NoNodeWithResource)),
         other => (other.cloned().or(root), None),
     })
 }

@@ -60,6 +60,22 @@ impl Verdict {
         }
     }
 
+    /// Returns the words with which a report starts.
+    pub const fn label(self) -> &'static str {
+        match self {
+            Self::Blocked => "BLOCKED",
+            Self::Unsafe => "UNSAFE",
+            Self::Stalls => "STALLS",
+            Self::Downtime => "DOWNTIME",
+            Self::Degraded => "DEGRADED",
+            Self::Unknown => "UNKNOWN",
+            Self::BriefDowntime => "BRIEF DOWNTIME",
+            Self::NoEffect => "NO EFFECT",
+            Self::RollsOut => "ROLLS OUT",
+            Self::Safe => "SAFE",
+        }
+    }
+
     /// Whether the answer is yes.
     pub const fn is_positive(self) -> bool {
         matches!(self, Self::BriefDowntime | Self::RollsOut | Self::Safe)
@@ -118,7 +134,7 @@ impl WhatIfReport {
     }
 
     /// Whether fewer of the Pending pods are scheduled. The verdict of a drain is only about running pods.
-    pub(super) fn displaces_pods(&self) -> bool {
+    pub(crate) fn displaces_pods(&self) -> bool {
         self.drain.is_none() && self.count(PodOutcome::Displaced) > self.count(PodOutcome::Scheduled)
     }
 
@@ -132,7 +148,7 @@ impl WhatIfReport {
     }
 
     /// Whether the changes take the control plane down, or remove pods that nothing can replace.
-    pub(super) fn cannot_recover(&self) -> bool {
+    pub(crate) fn cannot_recover(&self) -> bool {
         let mut outages = self.components.iter().filter_map(|state| state.outage);
         let loses_pods = self.pods.iter().any(PodEffect::is_harmful);
         outages.any(|outage| outage == Outage::LosesInstances || loses_pods)
@@ -159,13 +175,13 @@ impl WhatIfReport {
 
     /// Whether the verdict is known and is the same in all runs.
     pub fn is_certain(&self) -> bool {
-        self.runs.depends_on.is_none() && self.verdict() != Verdict::Unknown
+        self.runs.agree() && self.verdict() != Verdict::Unknown
     }
 
     /// Whether a workload's availability is known and is the same in all runs. If they differ in the verdict or in any
     /// workload, the change can take more courses than they cover, so their agreement about the others may be chance.
     pub fn is_certain_about(&self, workload: &Availability) -> bool {
-        self.runs.depends_on.is_none()
+        self.runs.agree()
             && self.checked_verdict().is_some()
             && !workload.has_unknown_recovery
             && self.workloads.iter().all(|it| it.in_other_runs.is_none())

@@ -43,6 +43,11 @@ pub struct Runs {
 }
 
 impl Runs {
+    /// Whether there are several runs, and all have the same verdict.
+    pub const fn agree(&self) -> bool {
+        self.total > 1 && self.depends_on.is_none()
+    }
+
     pub(super) fn new(samples: &[(Variation, Verdict)]) -> Self {
         let verdicts = || samples.iter().map(|(_, verdict)| *verdict);
         let worst = verdicts().min();

@@ -8,7 +8,7 @@ use schedscope_api::watch::WatchEvent;
 use schedscope_api::{Duration, NamespacedName, Object, Str, Time};
 use schedscope_recording::comparison::RunOutcome;
 use schedscope_sandbox::Sandbox;
-use schedscope_sandbox::edit::Edit;
+use schedscope_sandbox::edit::{Edit, NodeSelection};
 use schedscope_sandbox::job::JobHandle;
 use schedscope_sandbox::run::{RunStep, run_with_observer};
 use schedscope_sandbox::scenario::Scenario;
@@ -95,6 +95,17 @@ pub(super) fn apply_edit(sandbox: &mut Sandbox, edit: &Edit) -> Result<String, A
     }
 }
 
+/// Returns the names of the nodes that `edit` selects.
+pub(super) fn resolve(
+    nodes: &NodeSelection,
+    sandbox: &Sandbox,
+    edit: &Edit,
+) -> Result<Vec<Str>, AnalysisError> {
+    nodes
+        .resolve(sandbox.api())
+        .map_err(|error| AnalysisError::Edit { edit: edit.to_string(), error: error.into() })
+}
+
 /// A sandbox, with what has been observed in it since the start of a simulation.
 pub(crate) struct Run {
     pub sandbox: Sandbox,
@@ -122,8 +133,14 @@ impl Run {
     pub(super) fn apply(&mut self, edit: &Edit) -> Result<(), AnalysisError> {
         let message = self.change(|sandbox| apply_edit(sandbox, edit))?;
         self.observed.messages.push(message);
-        if let Edit::NodeDown(node) | Edit::NodeUp(node) = edit {
-            self.observed.readiness.observe_node(&self.sandbox, node, matches!(edit, Edit::NodeUp(_)));
+        match edit {
+            Edit::NodeDown(nodes) => {
+                for node in resolve(nodes, &self.sandbox, edit)? {
+                    self.observed.readiness.observe_node(&self.sandbox, &node, false);
+                }
+            }
+            Edit::NodeUp(node) => self.observed.readiness.observe_node(&self.sandbox, node, true),
+            _ => {}
         }
         Ok(())
     }

@@ -56,21 +56,15 @@ pub fn summary(report: &WhatIfReport) -> String {
 /// Returns `VERDICT: reason.`, and states how many runs have the verdict unless all do.
 fn verdict_line(report: &WhatIfReport, reason: &str) -> String {
     let word = match report.verdict() {
-        Verdict::Blocked => "BLOCKED",
-        Verdict::Unsafe => "UNSAFE",
-        Verdict::Stalls => "STALLS",
-        Verdict::Downtime => "DOWNTIME",
-        Verdict::Degraded => "DEGRADED",
         Verdict::BriefDowntime if report.drain.is_none() && !report.rollouts.is_empty() => {
             "ROLLS OUT WITH BRIEF DOWNTIME"
         }
-        Verdict::BriefDowntime => "BRIEF DOWNTIME",
-        Verdict::Unknown => "UNKNOWN",
-        Verdict::NoEffect => "NO EFFECT",
-        Verdict::RollsOut => "ROLLS OUT",
-        Verdict::Safe => "SAFE",
+        verdict => verdict.label(),
     };
     let Runs { total, n_worst, depends_on, .. } = report.runs;
+    if total == 1 {
+        return format!("{word} in 1 run, which is too large to repeat: {reason}.");
+    }
     let depends_on = depends_on.filter(|_| report.verdict() == report.simulated_verdict());
     let Some(chance) = depends_on else { return format!("{word}: {reason}.") };
     let factor = match chance {

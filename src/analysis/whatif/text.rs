@@ -108,6 +108,9 @@ pub const fn setback_message(setback: Setback) -> &'static str {
         Setback::NoSelectedNode => {
             "The pod's node selector or affinity matches only nodes that the change makes unavailable."
         }
+        Setback::NoNodeWithResource => {
+            "The pod requests a device or another resource that no remaining node has."
+        }
         Setback::NoNode => "The change leaves no node available.",
         Setback::NoControllers => "It is replaced only when the control plane works again.",
         Setback::NoScheduler => "It gets a node only when the control plane works again.",

@@ -25,7 +25,7 @@ use crate::cli::configuration::config_request::{ConfigRequest, ConfigText};
 use crate::cli::configuration::embedded_config::TrustArgs;
 use crate::cli::configuration::profiles::ProfileArgs;
 use crate::cli::flags::{
-    AuditArgs, ConnectionArgs, ConsoleArgs, GateArgs, HistoryArgs, OutputFormat, RecordArgs, StallArgs,
+    AuditLogArgs, ConnectionArgs, ConsoleArgs, GateArgs, HistoryArgs, OutputFormat, RecordArgs, StallArgs,
 };
 use crate::cli::live_session::config::{LiveConfig, LiveSchedulers};
 use crate::cli::live_session::headless::{Ending, HeadlessSession, Reporter};
@@ -74,7 +74,7 @@ pub struct LiveArgs {
     pub serve_anyway: bool,
     /// Audit flags.
     #[command(flatten)]
-    pub audit: AuditArgs,
+    pub audit: AuditLogArgs,
     /// Stall detection flags.
     #[command(flatten)]
     pub stall: StallArgs,

@@ -1,6 +1,7 @@
 //! The top-level parser, and the dispatch to subcommands. Each subcommand is a module with its name.
 
 mod attach;
+mod audit;
 mod capacity;
 mod compare;
 mod completions;
@@ -86,6 +87,8 @@ enum Command {
     Capacity(Box<capacity::CapacityArgs>),
     /// Simulate a change to the cluster, such as a drain or a release
     Whatif(Box<whatif::WhatIfArgs>),
+    /// Simulate the loss of every node and zone, and every drain
+    Audit(Box<audit::AuditArgs>),
     /// Compare scheduler configurations on the same workload
     Compare(Box<compare::CompareArgs>),
     /// Save the objects of a live cluster to a file, without secrets
@@ -144,6 +147,7 @@ pub(super) fn run<W: Into<OsString> + Clone>(
         Some(Command::Fix(fix)) => fix::run(&fix, program)?,
         Some(Command::Capacity(capacity)) => capacity::run(&capacity, program)?,
         Some(Command::Whatif(whatif)) => whatif::run(&whatif, program)?,
+        Some(Command::Audit(args)) => audit::run(&args, program)?,
         Some(Command::Compare(args)) => compare::run(&args, program)?,
         Some(Command::Dump(args)) => dump::run(&args, program)?,
         Some(Command::Generate(args)) => generate::run(&args)?,

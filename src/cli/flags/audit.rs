@@ -8,7 +8,7 @@ use schedscope_cluster::audit::{Audit, Rotation};
 
 /// Flags for the audit file.
 #[derive(Clone, Debug, Args)]
-pub struct AuditArgs {
+pub struct AuditLogArgs {
     /// Log cluster writes to this file as JSON Lines; without it, serve writes no file, and live uses
     /// schedscope/audit.jsonl under XDG_STATE_HOME once it is armed
     #[arg(long = "audit", id = "audit", value_name = "FILE")]
@@ -22,7 +22,7 @@ pub struct AuditArgs {
     pub audit_max_backups: u16,
 }
 
-impl AuditArgs {
+impl AuditLogArgs {
     pub(crate) const fn rotation(&self) -> Rotation {
         Rotation { max_bytes: self.audit_max_size << 20, max_backups: self.audit_max_backups }
     }

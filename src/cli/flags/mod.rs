@@ -14,7 +14,7 @@ pub(crate) mod shared;
 mod stall;
 mod subject;
 
-pub(crate) use self::audit::AuditArgs;
+pub(crate) use self::audit::AuditLogArgs;
 pub(crate) use self::connection::ConnectionArgs;
 pub(crate) use self::console::{ColorWhen, ConsoleArgs};
 pub(crate) use self::format::OutputFormat;

@@ -7,6 +7,7 @@ pub(crate) mod rejections;
 pub(crate) mod report;
 pub(crate) mod tables;
 pub(crate) mod totals;
+pub(crate) mod writer;
 
 use std::io::{IsTerminal as _, Write as _, stdout};
 use std::sync::{Mutex, PoisonError};

@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 use schedscope_input::{Progress, TrackedFile};
+use schedscope_sandbox::job::JobHandle;
 
 use crate::cli::output::visible;
 
@@ -15,14 +16,26 @@ use crate::cli::output::visible;
 const DELAY: Duration = Duration::from_secs(1);
 /// The interval at which the bar is redrawn.
 const TICK: Duration = Duration::from_millis(200);
-const TEMPLATE: &str = "{msg} [{wide_bar}] {bytes}/{total_bytes} {elapsed}";
+const BYTES: &str = "{msg} [{wide_bar}] {bytes}/{total_bytes} {elapsed}";
+const PERCENT: &str = "{msg} [{wide_bar}] {percent}% {elapsed}";
 
 /// Starts the bar of a task of `total` bytes.
 pub(crate) fn start(task: &str, total: u64) -> Box<dyn Progress> {
-    Box::new(Bar::start(task, total))
+    Box::new(Bar::start(task, total, BYTES))
 }
 
-/// The progress of one task, in bytes. It is shown only on a terminal, and is erased when it is dropped.
+/// Runs a job that reports its total, with a bar.
+pub(crate) fn of_job<R>(task: &str, run: impl FnOnce(&JobHandle) -> R) -> R {
+    let (shown, job) = (Bar::start(task, 100, PERCENT), JobHandle::default());
+    let bar = shown.bar.clone();
+    job.on_progress(move |progress| {
+        bar.set_position(progress.and_then(|it| it.percent()).unwrap_or(100).into())
+    });
+    let _running = job.begin(task);
+    run(&job)
+}
+
+/// The progress of one task. It is shown only on a terminal, and is erased when it is dropped.
 #[derive(Debug)]
 struct Bar {
     bar: ProgressBar,
@@ -31,10 +44,10 @@ struct Bar {
 }
 
 impl Bar {
-    /// Starts a task of `total` bytes. Nothing is shown if the total is 0, as it is for a pipe, whose writer may
+    /// Starts a task. Nothing is shown if the total is 0, as it is for a pipe, whose writer may
     /// be prompting on the same terminal.
-    fn start(task: &str, total: u64) -> Self {
-        let style = ProgressStyle::with_template(TEMPLATE).unwrap_or_else(|_| ProgressStyle::default_bar());
+    fn start(task: &str, total: u64, template: &str) -> Self {
+        let style = ProgressStyle::with_template(template).unwrap_or_else(|_| ProgressStyle::default_bar());
         let bar = ProgressBar::with_draw_target(Some(total), ProgressDrawTarget::hidden())
             .with_style(style.progress_chars("=> "))
             .with_message(visible(task));

@@ -13,7 +13,7 @@ use schedscope_cluster::mutation_log::OperatorSettings;
 use schedscope_scheduler::config::v1::DEFAULT_SCHEDULER_NAME;
 use schedscope_scheduler::config::{Gate, SchedulerConfig};
 
-use crate::cli::flags::{AuditArgs, ConnectionArgs};
+use crate::cli::flags::{AuditLogArgs, ConnectionArgs};
 
 /// Connects to the cluster and checks that it responds.
 pub(crate) async fn open(
@@ -28,7 +28,7 @@ pub(crate) async fn open(
 
 /// Builds the operator settings, including the audit log.
 pub(crate) fn operator_settings(
-    audit: &AuditArgs,
+    audit: &AuditLogArgs,
     serves_anyway: bool,
     configuration: &SchedulerConfig,
     kubectl: ConnectionFlags,

@@ -73,7 +73,7 @@ fn edit_for(sandbox: &Sandbox, step: &Step, replicas: u32) -> Option<Edit> {
         }
         Step::Drain(n) => Edit::Drain { nodes: (&*node(n)).into(), mode: DrainMode::Default },
         Step::Uncordon(n) => Edit::Uncordon(node(n)),
-        Step::Down(n) => Edit::NodeDown(node(n)),
+        Step::Down(n) => Edit::NodeDown((*node(n)).into()),
         Step::Up(n) => Edit::NodeUp(node(n)),
         Step::Time(_) => return None,
     })

@@ -2,7 +2,7 @@
 
 use schedscope_api::manifest::Source;
 use schedscope_api::workloads::WorkloadKind;
-use schedscope_api::{Duration, NamespacedName};
+use schedscope_api::{Duration, NamespacedName, Str};
 
 use super::{
     DrainMode, Edit, EditError, EditOutcome, EditTarget, WorkloadSelector, cluster, kubectl, new_node,
@@ -80,23 +80,25 @@ fn dispatch(sandbox: &mut Sandbox, edit: &Edit) -> Result<EditOutcome, EditError
             let nodes = nodes.resolve(api)?;
             controllers.drain(api, now, &nodes, *mode == DrainMode::Force)
         }
-        Edit::RemoveNode(node) => {
+        Edit::RemoveNode(nodes) => for_each(&nodes.resolve(api)?, "deleted", |node| {
             for pod in cluster::pods_on(api, node) {
                 controllers.context(api, now).replace_on_deletion(&pod);
             }
             kubectl::delete_node(api, node)
-        }
+        }),
         Edit::AddNodes { like, count } => {
             new_node::add_copies(&mut controllers.context(api, now), like, *count)
         }
-        Edit::NodeDown(node) => match controllers.manager(api, now) {
-            Ok((manager, mut cx)) => manager.kubelets.node_down(&mut cx, node),
-            Err(_) => {
-                let outcome = cluster::add_unreachable_taints(api, node)?;
-                prediction::lose_node(&mut controllers.context(api, now), node);
-                Ok(outcome)
-            }
-        },
+        Edit::NodeDown(nodes) => {
+            for_each(&nodes.resolve(api)?, "down", |node| match controllers.manager(api, now) {
+                Ok((manager, mut cx)) => manager.kubelets.node_down(&mut cx, node),
+                Err(_) => {
+                    let outcome = cluster::add_unreachable_taints(api, node)?;
+                    prediction::lose_node(&mut controllers.context(api, now), node);
+                    Ok(outcome)
+                }
+            })
+        }
         Edit::NodeUp(node) => match controllers.manager(api, now) {
             Ok((manager, mut cx)) => manager.kubelets.node_up(&mut cx, node),
             Err(_) => {
@@ -171,6 +173,24 @@ fn dispatch(sandbox: &mut Sandbox, edit: &Edit) -> Result<EditOutcome, EditError
             Ok(EditOutcome::Batch(description.clone()))
         }
     }
+}
+
+/// Brings nodes into a `state` at the same instant. Of several nodes, some may be in that state already.
+fn for_each(
+    nodes: &[Str],
+    state: &str,
+    mut change: impl FnMut(&Str) -> Result<EditOutcome, EditError>,
+) -> Result<EditOutcome, EditError> {
+    if let [only] = nodes {
+        return change(only);
+    }
+    for node in nodes {
+        match change(node) {
+            Ok(_) | Err(EditError::NodeAlreadyDown(..)) => {}
+            Err(error) => return Err(error),
+        }
+    }
+    Ok(EditOutcome::Batch(format!("{} nodes are {state}", nodes.len())))
 }
 
 fn change_faults(sandbox: &mut Sandbox, change: &FaultChange) -> EditOutcome {

@@ -82,8 +82,8 @@ pub enum Edit {
         /// The treatment of pods without a controller.
         mode: DrainMode,
     },
-    /// Deletes a node and its pods. Pods with a controller are recreated.
-    RemoveNode(Str),
+    /// Deletes nodes and their pods. Pods with a controller are recreated.
+    RemoveNode(NodeSelection),
     /// Adds healthy copies of an existing node, with their static and DaemonSet pods.
     AddNodes {
         /// The node to copy.
@@ -91,8 +91,8 @@ pub enum Edit {
         /// Number of nodes to add.
         count: usize,
     },
-    /// Stops a node's kubelet. Without simulated controllers, the node is tainted as unreachable at once.
-    NodeDown(Str),
+    /// Stops the kubelets of nodes. Without simulated controllers, the nodes are tainted as unreachable at once.
+    NodeDown(NodeSelection),
     /// Restarts a node's kubelet.
     NodeUp(Str),
     /// `kubectl scale`.

@@ -1,4 +1,4 @@
-//! The nodes that a drain applies to.
+//! The nodes that a change applies to.
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -24,6 +24,15 @@ pub enum NodeSelection {
 }
 
 impl NodeSelection {
+    /// The label by which `--zone` selects nodes.
+    pub const ZONE: &str = "topology.kubernetes.io/zone";
+
+    /// Selects the nodes of a zone.
+    pub fn zone(zone: &str) -> Self {
+        let labels = [(Self::ZONE.into(), zone.into())].into_iter().collect();
+        Self::Labels { text: format!("{}={zone}", Self::ZONE), selector: Selector::from_labels(&labels) }
+    }
+
     /// Returns the names of the selected nodes in kubectl's order: as named, or sorted if a selector matches them.
     ///
     /// # Errors

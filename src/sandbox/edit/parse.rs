@@ -2,7 +2,7 @@
 //! NodeResourcesFit=3`.
 //!
 //! `schedscope whatif`, the console's `:whatif` and scenario steps share this syntax. Each form consumes a
-//! fixed number of words, or for `drain` those up to the next verb, so several changes can be written in
+//! fixed number of words, or with `NODE...` those up to the next verb, so several changes can be written in
 //! sequence. `rule` consumes all remaining words. Files are read through a callback from the caller.
 
 use schedscope_api::selector::SelectorSyntaxError;
@@ -41,9 +41,9 @@ pub enum ParseError {
     /// The label selector is invalid.
     #[error("scale: {0:?} is not LABEL=VALUE[,LABEL=VALUE]")]
     InvalidSelector(String),
-    /// The label selector of a drain is invalid.
-    #[error("drain: {0}")]
-    InvalidNodeSelector(#[from] SelectorSyntaxError),
+    /// The label selector for the nodes of this verb is invalid.
+    #[error("{0}: {1}")]
+    InvalidNodeSelector(String, SelectorSyntaxError),
     /// The preset does not exist.
     #[error(transparent)]
     UnknownPreset(#[from] UnknownPreset),
@@ -57,14 +57,14 @@ pub const FORMS: [(&str, &str); 15] = [
     ("drain NODE...", "cordon nodes and evict their pods, as kubectl drain does"),
     ("drain -l SELECTOR", "drain the nodes that match a label selector"),
     ("drain --zone ZONE", "drain the nodes of a zone"),
-    ("remove NODE", "remove a node; controllers recreate its pods"),
+    ("remove NODE...", "remove nodes, selected as for drain; controllers recreate their pods"),
     ("add FILE", "apply a manifest, such as a release or nodes; - is standard input"),
     ("add N like NODE", "add copies of an existing node, with their DaemonSet pods"),
     ("cordon NODE", "mark a node as unschedulable"),
     ("uncordon NODE", "mark a node as schedulable"),
     ("taint NODE KEY=VALUE:EFFECT", "taint a node; KEY:EFFECT- removes a taint"),
     ("label NODE KEY=VALUE", "label a node; KEY- removes a label"),
-    ("down NODE", "stop a node's kubelet: the node is tainted as unreachable"),
+    ("down NODE...", "let nodes fail, selected as for drain: they become unreachable"),
     ("up NODE", "restart a node's kubelet"),
     ("scale KIND/[NAMESPACE/]NAME N", "scale a controller's pods; LABEL=VALUE N selects pods by label"),
     ("apply FILE", "create or replace the objects of a manifest"),
@@ -152,25 +152,13 @@ fn parse_one<'w, 't>(
         Ok((path.to_owned(), read_file(path).map_err(ParseError::Read)?))
     };
     let (edit, n) = match verb {
-        "drain" => {
+        "drain" | "remove" | "down" => {
             // The first argument, or the value of a flag, may have the name of a verb.
             let is_next_change =
                 |at: &usize| is_verb(words[*at]) && !matches!(words[at - 1], "-l" | "--selector" | "--zone");
             let n = (2..words.len()).find(is_next_change).unwrap_or(words.len());
-            let arguments: Vec<&str> =
-                words[1..n].iter().copied().filter(|it| !IMPLIED_DRAIN_FLAGS.contains(it)).collect();
-            let nodes = match arguments[..] {
-                ["-l" | "--selector", selector] => labeled(selector.to_owned())?,
-                ["--zone", zone] => labeled(format!("topology.kubernetes.io/zone={zone}"))?,
-                _ if arguments.is_empty() || arguments.iter().any(|it| it.starts_with('-')) => {
-                    return Err(usage());
-                }
-                _ => NodeSelection::Names(arguments.iter().map(|it| Str::from(node_name(it))).collect()),
-            };
-            (Edit::Drain { nodes, mode: DrainMode::Force }, n)
+            (change_of_nodes(verb, words[1..n].to_vec())?, n)
         }
-        "remove" => (Edit::RemoveNode(name(1)?), 2),
-        "down" => (Edit::NodeDown(name(1)?), 2),
         "up" => (Edit::NodeUp(name(1)?), 2),
         "cordon" => (Edit::Cordon(name(1)?), 2),
         "uncordon" => (Edit::Uncordon(name(1)?), 2),
@@ -241,13 +229,35 @@ fn forms_of(verb: &str) -> impl Iterator<Item = &'static str> {
     forms.filter(move |form| form.split(' ').next() == Some(verb))
 }
 
-fn labeled(text: String) -> Result<NodeSelection, ParseError> {
-    let selector = Selector::parse(&text)?;
-    // An empty shell variable must not select every node.
-    if selector.is_empty() {
-        return Err(ParseError::Usage("drain".to_owned()));
+/// Whether a change takes several nodes, `-l SELECTOR` or `--zone ZONE`.
+pub fn selects_nodes(verb: &str) -> bool {
+    forms_of(verb).any(|form| form.contains("NODE..."))
+}
+
+fn change_of_nodes(verb: &str, mut arguments: Vec<&str>) -> Result<Edit, ParseError> {
+    Ok(match verb {
+        "down" => Edit::NodeDown(node_selection(verb, &arguments)?),
+        "remove" => Edit::RemoveNode(node_selection(verb, &arguments)?),
+        _ => {
+            arguments.retain(|it| !IMPLIED_DRAIN_FLAGS.contains(it));
+            Edit::Drain { nodes: node_selection(verb, &arguments)?, mode: DrainMode::Force }
+        }
+    })
+}
+
+fn node_selection(verb: &str, arguments: &[&str]) -> Result<NodeSelection, ParseError> {
+    let usage = Err(ParseError::Usage(verb.to_owned()));
+    match *arguments {
+        ["-l" | "--selector", text] => match Selector::parse(text) {
+            // An empty shell variable must not select every node.
+            Ok(selector) if selector.is_empty() => usage,
+            Ok(selector) => Ok(NodeSelection::Labels { text: text.to_owned(), selector }),
+            Err(error) => Err(ParseError::InvalidNodeSelector(verb.to_owned(), error)),
+        },
+        ["--zone", zone] => Ok(NodeSelection::zone(zone)),
+        _ if arguments.is_empty() || arguments.iter().any(|it| it.starts_with('-')) => usage,
+        _ => Ok(NodeSelection::Names(arguments.iter().map(|it| Str::from(node_name(it))).collect())),
     }
-    Ok(NodeSelection::Labels { text, selector })
 }
 
 fn usage(verb: &str) -> String {
@@ -354,6 +364,8 @@ mod tests {
             ("uncordon n", "uncordon n"),
             ("remove n", "remove n"),
             ("down n", "node n down"),
+            ("down --zone a", "node -l topology.kubernetes.io/zone=a down"),
+            ("remove n-1 n-2", "remove n-1 n-2"),
             ("up n", "node n up"),
             ("add x.yaml", "apply x.yaml"),
             ("apply y.yaml", "apply y.yaml"),

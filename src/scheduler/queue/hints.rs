@@ -3,6 +3,8 @@
 //! Mirrors `isPodWorthRequeuing` of `pkg/scheduler/backend/queue/scheduling_queue.go`. Hint functions must be
 //! pure: the number and order of calls are unspecified.
 
+use std::collections::BTreeSet;
+
 use crate::framework::meter::Measurement;
 use crate::framework::runtime::QueueingHintFunction;
 use crate::framework::{ClusterEvent, EventResource, Handle, QueuedPodInfo, QueueingHint};
@@ -25,6 +27,18 @@ struct ProfileHints<'a> {
     scheduler_name: &'a Str,
     handle: Handle<'a>,
     functions: Vec<&'a QueueingHintFunction>,
+}
+
+impl ProfileHints<'_> {
+    /// Returns the functions of the plugins that rejected a pod, each with whether its plugin returned Pending.
+    fn of_plugins(
+        &self,
+        unschedulable: &BTreeSet<Str>,
+        pending: &BTreeSet<Str>,
+    ) -> impl Iterator<Item = (&QueueingHintFunction, bool)> {
+        let functions = self.functions.iter().map(|function| (*function, pending.contains(function.plugin)));
+        functions.filter(|(function, is_pending)| *is_pending || unschedulable.contains(function.plugin))
+    }
 }
 
 impl<'a> HintEvaluator<'a> {
@@ -67,15 +81,20 @@ impl<'a> HintEvaluator<'a> {
         self.profiles.iter().find(|profile| profile.scheduler_name == name)
     }
 
-    /// Returns whether the event concerns pods with these rejectors. If not, their strategy is `Skip` and they have
-    /// no hint results.
-    pub(super) fn concerns(&self, rejectors: &Rejectors) -> bool {
-        let profile =
-            self.profiles.iter().find(|profile| *profile.scheduler_name == rejectors.scheduler_name);
-        rejectors.plugins.is_empty()
-            || self.event.is_wildcard()
-            || profile
-                .is_none_or(|it| it.functions.iter().any(|hint| rejectors.plugins.contains(hint.plugin)))
+    /// Returns [`Self::strategy`] for the pods with these rejectors, with their hint functions looked up only once.
+    /// Returns `None` if the event does not concern them: their strategy is `Skip` and they have no hint results.
+    pub(super) fn for_group(
+        &self,
+        rejectors: &Rejectors,
+    ) -> Option<impl Fn(&QueuedPodInfo) -> QueueingStrategy> {
+        let Rejectors { scheduler_name, unschedulable, pending } = rejectors;
+        let needs_no_hints = self.event.is_wildcard() || unschedulable.is_empty() && pending.is_empty();
+        let profile = self.profiles.iter().find(|it| !needs_no_hints && it.scheduler_name == scheduler_name);
+        let functions: Vec<_> = profile.iter().flat_map(|it| it.of_plugins(unschedulable, pending)).collect();
+        (profile.is_none() || !functions.is_empty()).then_some(move |info: &QueuedPodInfo| match profile {
+            Some(profile) => self.ask(profile, functions.iter().copied(), info),
+            None => self.strategy(info),
+        })
     }
 
     /// Returns the queueing strategy for the pod.
@@ -92,12 +111,18 @@ impl<'a> HintEvaluator<'a> {
             return if concerns { QueueingStrategy::AfterBackoff } else { QueueingStrategy::Skip };
         }
         let Some(profile) = self.profile(info) else { return QueueingStrategy::AfterBackoff };
+        self.ask(profile, profile.of_plugins(&info.unschedulable_plugins, &info.pending_plugins), info)
+    }
+
+    fn ask<'f>(
+        &self,
+        profile: &ProfileHints<'_>,
+        functions: impl Iterator<Item = (&'f QueueingHintFunction, bool)>,
+        info: &QueuedPodInfo,
+    ) -> QueueingStrategy {
         let mut strategy = QueueingStrategy::Skip;
-        for function in &profile.functions {
-            let is_pending = info.pending_plugins.contains(function.plugin);
-            if !is_pending && !info.unschedulable_plugins.contains(function.plugin)
-                || self.measure(profile, function, info) == HintResult::Skip
-            {
+        for (function, is_pending) in functions {
+            if self.measure(profile, function, info) == HintResult::Skip {
                 continue;
             }
             if is_pending {

@@ -389,14 +389,17 @@ impl SchedulingQueue {
         let mut changes = NominationChanges::default();
         if self.unschedulable.len() > 0 {
             let hints = HintEvaluator::new(env, event, old, new);
-            let candidates = self.unschedulable.rejected_by(|rejectors| hints.concerns(rejectors));
-            let moves = evaluate_hints_for_pods(
-                candidates.filter(|(_, info)| {
+            let groups = self
+                .unschedulable
+                .by_rejectors()
+                .filter_map(|(rejectors, pods)| Some((hints.for_group(rejectors)?, pods)));
+            let strategies = groups.flat_map(|(strategy, pods)| {
+                let candidates = pods.iter().filter(|(_, info)| {
                     can_be_moved_by(info, &event) && pre_check.is_none_or(|check| check(info.pod()))
-                }),
-                &hints,
-                &mut self.log,
-            );
+                });
+                candidates.map(move |(key, info)| (key, info, strategy(info)))
+            });
+            let moves = moves_for(strategies, &hints, &mut self.log);
             changes = self.move_pods(env, moves, event);
         }
         self.active.add_event_if_any_in_flight(event, old, new);
@@ -434,7 +437,8 @@ impl SchedulingQueue {
         let hints = HintEvaluator::new(env, event, None, None);
         let candidates = keys.iter().filter_map(|key| Some((key, self.unschedulable.get(key)?)));
         let candidates = candidates.filter(|(_, info)| self.unschedulable.can_be_flushed(info));
-        let moves = evaluate_hints_for_pods(candidates, &hints, &mut self.log);
+        let strategies = candidates.map(|(key, info)| (key, info, hints.strategy(info)));
+        let moves = moves_for(strategies, &hints, &mut self.log);
         let _none = self.move_pods(env, moves, event);
         self.active.add_event_if_any_in_flight(event, None, None);
     }
@@ -673,18 +677,15 @@ struct Move {
     hint_evaluation: Option<QueueMove>,
 }
 
-/// Evaluates queueing hints for pods in unschedulablePods and returns the pods that the event moves, sorted by
-/// name.
-fn evaluate_hints_for_pods<'a>(
-    candidates: impl Iterator<Item = (&'a NamespacedName, &'a Arc<QueuedPodInfo>)>,
+/// Logs the strategies of pods in unschedulablePods, and returns the pods that the event moves, sorted by name.
+fn moves_for<'a>(
+    strategies: impl Iterator<Item = (&'a NamespacedName, &'a Arc<QueuedPodInfo>, QueueingStrategy)>,
     hints: &HintEvaluator<'_>,
     log: &mut MoveLog,
 ) -> Vec<Move> {
     let logs_skips = log.level == MoveLogLevel::HintEvaluations;
-    let mut results: Vec<_> = candidates
-        .map(|(key, info)| (key, info, hints.strategy(info)))
-        .filter(|(.., strategy)| logs_skips || *strategy != QueueingStrategy::Skip)
-        .collect();
+    let mut results: Vec<_> =
+        strategies.filter(|(.., strategy)| logs_skips || *strategy != QueueingStrategy::Skip).collect();
     results.sort_unstable_by_key(|&(key, ..)| key);
     let mut moves = Vec::new();
     for (key, info, strategy) in results {

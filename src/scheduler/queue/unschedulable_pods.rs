@@ -22,14 +22,16 @@ struct DigestedPod {
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Rejectors {
     pub(super) scheduler_name: Str,
-    pub(super) plugins: BTreeSet<Str>,
+    pub(super) unschedulable: BTreeSet<Str>,
+    pub(super) pending: BTreeSet<Str>,
 }
 
 impl Rejectors {
     fn of(info: &QueuedPodInfo) -> Self {
         Self {
             scheduler_name: info.pod().spec.scheduler_name.clone(),
-            plugins: info.unschedulable_plugins.union(&info.pending_plugins).cloned().collect(),
+            unschedulable: info.unschedulable_plugins.clone(),
+            pending: info.pending_plugins.clone(),
         }
     }
 }
@@ -85,13 +87,11 @@ impl UnschedulablePods {
         self.by_key.iter().map(|(key, entry)| (key, &entry.info))
     }
 
-    /// Returns the pods whose rejectors are selected, without visiting the others. They are not sorted.
-    pub(super) fn rejected_by(
+    /// Returns the pods in groups that have the same rejectors.
+    pub(super) fn by_rejectors(
         &self,
-        is_selected: impl Fn(&Rejectors) -> bool,
-    ) -> impl Iterator<Item = (&NamespacedName, &Arc<QueuedPodInfo>)> {
-        let groups = self.by_rejectors.iter().filter(move |(rejectors, _)| is_selected(rejectors));
-        groups.flat_map(|(_, pods)| pods.iter())
+    ) -> impl Iterator<Item = (&Rejectors, &SharedMap<NamespacedName, Arc<QueuedPodInfo>>)> {
+        self.by_rejectors.iter()
     }
 
     /// Returns the digests of all pods, sorted by pod name.

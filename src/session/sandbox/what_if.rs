@@ -3,7 +3,8 @@
 use std::sync::Arc;
 use std::thread::JoinHandle;
 
-use schedscope_analysis::whatif::{WhatIfQuery, WhatIfReport};
+use schedscope_analysis::audit::AuditQuery;
+use schedscope_analysis::whatif::WhatIfQuery;
 use schedscope_analysis::{Analysis as _, AnalysisError};
 use schedscope_api::inventory::Inventory;
 use schedscope_debugger::{Debugger, Operation, OperationResult, Target};
@@ -13,6 +14,7 @@ use schedscope_sandbox::edit::parse::{ReadError, parse};
 use schedscope_sandbox::job::JobHandle;
 
 use super::playback::Playback;
+use crate::cores::on_all_cores;
 use crate::error::CommandError;
 use crate::fetcher::Fetcher;
 use crate::reply::Reply;
@@ -31,8 +33,10 @@ enum QueryError {
 pub(super) struct WhatIf {
     n_queries: u64,
     job: JobHandle,
-    thread: Option<JoinHandle<Result<WhatIfReport, QueryError>>>,
+    thread: Option<JoinHandle<Result<WhatIfStatus, QueryError>>>,
     view: Option<Arc<WhatIfView>>,
+    /// The finished audit from which the query was started.
+    audit: Option<Arc<WhatIfView>>,
 }
 
 impl WhatIf {
@@ -44,19 +48,27 @@ impl WhatIf {
         text: &str,
     ) -> Result<(), CommandError> {
         let arguments = schedscope_sandbox::edit::command_words(text);
-        let edits = parse(&arguments, &read_file)?;
-        if edits.is_empty() {
-            return Err(CommandError::EmptyWhatIf);
-        }
+        let edits = match arguments[..] {
+            [] => return Err(CommandError::EmptyWhatIf),
+            [WhatIfView::AUDIT] => None,
+            _ => Some(parse(&arguments, &read_file)?),
+        };
         let job = JobHandle::default();
         let thread = std::thread::Builder::new().name("what-if".to_owned()).spawn({
             let job = job.clone();
-            move || Ok(WhatIfQuery { edits }.run(&cluster(&target, live.as_deref())?, &job)?)
+            move || {
+                let cluster = cluster(&target, live.as_deref())?;
+                Ok(match edits {
+                    Some(edits) => WhatIfStatus::Finished(WhatIfQuery { edits }.run(&cluster, &job)?.into()),
+                    None => WhatIfStatus::Audited(AuditQuery::new(on_all_cores).run(&cluster, &job)?.into()),
+                })
+            }
         });
         let thread = Some(thread.map_err(CommandError::WhatIfThread)?);
         let number = self.n_queries + 1;
         let view = WhatIfView { number, text: arguments.join(" "), status: WhatIfStatus::Running(0) };
-        *self = Self { n_queries: number, job, thread, view: Some(Arc::new(view)) };
+        let audit = self.view.take().filter(|view| matches!(view.status, WhatIfStatus::Audited(_)));
+        *self = Self { n_queries: number, job, thread, audit, view: Some(Arc::new(view)) };
         Ok(())
     }
 
@@ -68,7 +80,7 @@ impl WhatIf {
     pub fn poll(&mut self) -> Option<Arc<WhatIfView>> {
         let view = self.view.as_mut()?;
         let status = match self.thread.take_if(|thread| thread.is_finished()).map(JoinHandle::join) {
-            Some(Ok(Ok(report))) => WhatIfStatus::Finished(Arc::new(report)),
+            Some(Ok(Ok(status))) => status,
             Some(Ok(Err(error))) => WhatIfStatus::Failed(error.to_string()),
             Some(Err(_panic)) => WhatIfStatus::Failed("the simulation ended without a result".to_owned()),
             None if self.thread.is_some() => WhatIfStatus::Running(self.job.done()),
@@ -91,6 +103,7 @@ impl WhatIf {
                 result?;
             }
         }
+        self.audit = None;
         self.discard();
         Ok(Reply::WhatIfApplied { query: view.text.clone(), branch: debugger.position().branch })
     }
@@ -99,7 +112,7 @@ impl WhatIf {
     pub fn discard(&mut self) {
         self.job.cancel_all();
         self.thread = None;
-        self.view = None;
+        self.view = self.audit.take();
     }
 }
 

@@ -1,7 +1,6 @@
 //! Tests for what-if analysis, with and without changes, on generated and small clusters.
 
 use std::collections::BTreeSet;
-use std::sync::Arc;
 
 use schedscope_analysis::whatif::{PodOutcome, Simulation, WhatIfQuery, WhatIfReport};
 use schedscope_analysis::{Analysis, AnalysisError};
@@ -195,14 +194,7 @@ fn what_if_leaves_the_session_unchanged_and_can_be_applied_as_a_branch() {
     step_cycles(&mut session, 5);
     let before = (session.position(), digest(&session));
     session.command(AnalysisCommand::WhatIf("drain general-a-0001".to_owned()));
-    let report = loop {
-        let view = session.what_if().expect("a query");
-        match &view.status {
-            WhatIfStatus::Finished(report) => break Arc::clone(report),
-            WhatIfStatus::Running(_) => std::thread::yield_now(),
-            WhatIfStatus::Failed(error) => unreachable!("{error}"),
-        }
-    };
+    let WhatIfStatus::Finished(report) = result(&mut session) else { panic!("{:?}", session.what_if()) };
     assert_ne!(report.count(PodOutcome::Moved), 0);
     assert_eq!((session.position(), digest(&session)), before);
     session.command(AnalysisCommand::ApplyWhatIf);
@@ -220,4 +212,27 @@ fn what_if_leaves_the_session_unchanged_and_can_be_applied_as_a_branch() {
     assert_eq!(digest(&session), before.1);
     session.command(AnalysisCommand::WhatIf("explode".to_owned()));
     assert!(session.notice().is_some_and(|notice| notice.text.starts_with("unknown change \"explode\"")));
+}
+
+fn result(session: &mut SandboxBackend) -> WhatIfStatus {
+    loop {
+        match &session.what_if().expect("a query").status {
+            WhatIfStatus::Running(_) => std::thread::yield_now(),
+            status => return status.clone(),
+        }
+    }
+}
+
+#[test]
+fn closing_the_what_if_for_a_finding_returns_to_the_audit() {
+    let mut session =
+        SandboxBackend::new(sandbox(&[node("a", "4"), node("b", "4"), web("web-0", "a")].concat()));
+    session.command(AnalysisCommand::WhatIf("audit".to_owned()));
+    let WhatIfStatus::Audited(audit) = result(&mut session) else { panic!("{:?}", session.what_if()) };
+    session.command(AnalysisCommand::WhatIf(audit.findings[0].example().disruptions[0].change()));
+    assert!(matches!(result(&mut session), WhatIfStatus::Finished(it) if it.verdict() == audit.verdict()));
+    session.command(AnalysisCommand::DiscardWhatIf);
+    assert_eq!(result(&mut session), WhatIfStatus::Audited(audit));
+    session.command(AnalysisCommand::DiscardWhatIf);
+    assert!(session.what_if().is_none());
 }

@@ -233,7 +233,14 @@ fn words(info: &CommandInfo, kind: Arg, previous: &[&str], typed: &str, cx: &Com
             let markers = cx.view.timeline.marks.iter().filter(|mark| !mark.is_note);
             ["start", "end"].into_iter().chain(markers.map(|mark| &*mark.text)).map(str::to_owned).collect()
         }
-        Arg::Change => next_words(FORMS.iter().map(|(form, _)| (*form).to_owned()), previous),
+        Arg::Change => next_words(
+            FORMS
+                .iter()
+                .map(|(form, _)| *form)
+                .chain([schedscope_session::WhatIfView::AUDIT])
+                .map(str::to_owned),
+            previous,
+        ),
         // Completed as whole lines.
         Arg::Fault => Vec::new(),
         Arg::Setting => {

@@ -17,7 +17,9 @@ pub(super) fn fault(call: &Invocation<'_>) -> ParseResult {
         [] => return Ok(ParsedCommand::Faults),
         [verb @ ("down" | "up"), node @ ..] => {
             require_controllers(call)?;
-            return call.edit_node(node, "", if *verb == "down" { Edit::NodeDown } else { Edit::NodeUp });
+            return call.edit_node(node, "", |node| {
+                if *verb == "down" { Edit::NodeDown((*node).into()) } else { Edit::NodeUp(node) }
+            });
         }
         _ => {}
     }

@@ -29,6 +29,7 @@ use crate::widgets::table::{Item, Rows, Table};
 use crate::widgets::text;
 
 pub mod arm;
+pub(crate) mod audit;
 mod availability;
 pub mod branches;
 pub mod breakpoints;

@@ -13,17 +13,17 @@ use super::{
     result_dialog,
 };
 use crate::action::{Action, Context};
-use crate::panes::map::NodeMap;
+use crate::panes::map::{NodeMap, finished_audit};
 use crate::panes::{Content, Cx, Pane as _};
 use crate::theme::Role;
 use crate::widgets::grid::{self, Column, cell};
 use crate::widgets::table::{Item, Table};
 use crate::widgets::text;
 
-const CONTEXTS: &[Context] = &[Context::Overlay, Context::List];
-const WIDTH: u16 = 150;
+pub(super) const CONTEXTS: &[Context] = &[Context::Overlay, Context::List];
+pub(super) const WIDTH: u16 = 150;
 /// The fewest rows of a map that is worth its space.
-const MIN_MAP_ROWS: u16 = 5;
+pub(super) const MIN_MAP_ROWS: u16 = 5;
 /// The rows of pods that come before the map.
 const FIRST_POD_ROWS: u16 = 12;
 
@@ -147,18 +147,6 @@ pub struct WhatIfOverlay {
 }
 
 impl WhatIfOverlay {
-    /// Returns the rows for the map and a line above it. Plain mode, whose screen is taller than wide, has none.
-    fn map_height(&self, screen: Rect, width: u16, report: &WhatIfReport, cx: &OverlayCx<'_>) -> u16 {
-        let has_moves = report.pods.iter().any(|effect| effect.from.is_some() || effect.to.is_some());
-        match cx.with_pane_cx(|cx| self.map.content(width, cx)) {
-            _ if !has_moves || screen.width <= screen.height => 0,
-            Content::Lines(lines) | Content::Shrinking { lines, .. } => {
-                lines.saturating_add(1).min(screen.height / 2)
-            }
-            Content::Empty(_) | Content::AtLeast(_) | Content::Fill => screen.height / 2,
-        }
-    }
-
     fn render_report(
         &mut self,
         screen: Rect,
@@ -178,7 +166,8 @@ impl WhatIfOverlay {
         let [n_headline, n_message, n_totals] = [&headline, &message, &totals]
             .map(|it| text::length(text::wrap(it, usize::from(width.saturating_sub(2))).len()));
         let n_rows = text::length(rows.len()).max(1).saturating_add(1);
-        let n_map = self.map_height(screen, width, report, cx);
+        let has_moves = report.pods.iter().any(|effect| effect.from.is_some() || effect.to.is_some());
+        let n_map = if has_moves { map_height(&self.map, screen, width, cx) } else { 0 };
         let n_workloads = availability::height(&report.workloads).min(screen.height / 3);
         let size = (
             width,
@@ -198,13 +187,6 @@ impl WhatIfOverlay {
             CONTEXTS,
             cx,
         );
-        let role = match report.verdict() {
-            Verdict::Safe | Verdict::RollsOut => Role::StatusSuccess,
-            Verdict::Degraded | Verdict::Unknown | Verdict::BriefDowntime | Verdict::NoEffect => {
-                Role::Warning
-            }
-            Verdict::Blocked | Verdict::Unsafe | Verdict::Stalls | Verdict::Downtime => Role::StatusError,
-        };
         // Lines are handed out in the order of importance.
         let mut left = inner.height - 1;
         let mut take = |wanted: u16, least: u16| {
@@ -221,15 +203,11 @@ impl WhatIfOverlay {
         n_pods += take(n_rows - n_pods, 0);
         let [top, workloads, pods, below, map, bottom] =
             Layout::vertical([n_headline, n_workloads, n_pods, n_message, n_map, n_totals]).areas(inner);
-        put_wrapped(top, buf, &headline, 0, role, cx);
+        put_wrapped(top, buf, &headline, 0, verdict_role(report.verdict()), cx);
         availability::render(workloads, buf, &report.workloads, cx);
         put_table(pods, buf, &mut self.table, (&COLUMNS, &rows), "No pods are affected.", cx);
         put_wrapped(below, buf, &message, 0, Role::Text, cx);
-        if n_map > 0 {
-            // The map has a margin of its own.
-            let area = Rect::new(map.x - 1, map.y + 1, map.width + 2, n_map - 1);
-            cx.with_pane_cx(|cx| self.map.render(area, buf, cx));
-        }
+        put_map(map, buf, &mut self.map, cx);
         put_wrapped(bottom, buf, &totals, 0, Role::Muted, cx);
         if n_pods < n_rows && !rows.is_empty() {
             let hidden = format!(
@@ -240,6 +218,34 @@ impl WhatIfOverlay {
             let width = text::length(hidden.len()).min(hints.width);
             cx.put(buf, hints.right() - width, hints.y, width, &hidden, Role::Warning);
         }
+    }
+}
+
+pub(super) const fn verdict_role(verdict: Verdict) -> Role {
+    match verdict {
+        Verdict::Safe | Verdict::RollsOut => Role::StatusSuccess,
+        Verdict::Degraded | Verdict::Unknown | Verdict::BriefDowntime | Verdict::NoEffect => Role::Warning,
+        Verdict::Blocked | Verdict::Unsafe | Verdict::Stalls | Verdict::Downtime => Role::StatusError,
+    }
+}
+
+/// Returns the rows for a map and a line above it. Plain mode, whose screen is taller than wide, has none.
+pub(super) fn map_height(map: &NodeMap, screen: Rect, width: u16, cx: &OverlayCx<'_>) -> u16 {
+    match cx.with_pane_cx(|cx| map.content(width, cx)) {
+        _ if screen.width <= screen.height => 0,
+        Content::Lines(lines) | Content::Shrinking { lines, .. } => {
+            lines.saturating_add(1).min(screen.height / 2)
+        }
+        Content::Empty(_) | Content::AtLeast(_) | Content::Fill => screen.height / 2,
+    }
+}
+
+/// Draws a map below the first line of an area of a dialog.
+pub(super) fn put_map(area: Rect, buf: &mut Buffer, map: &mut NodeMap, cx: &OverlayCx<'_>) {
+    if area.height > 0 {
+        // The map has a margin of its own.
+        let area = Rect::new(area.x - 1, area.y + 1, area.width + 2, area.height - 1);
+        cx.with_pane_cx(|cx| map.render(area, buf, cx));
     }
 }
 
@@ -270,7 +276,7 @@ impl Overlay for WhatIfOverlay {
     }
 
     fn is_obsolete(&self, view: &SessionView) -> bool {
-        view.what_if.is_none()
+        view.what_if.is_none() || finished_audit(view).is_some()
     }
 
     fn handle(&mut self, action: Action, cx: &OverlayCx<'_>) -> OverlayOutcome {
@@ -296,6 +302,11 @@ impl Overlay for WhatIfOverlay {
         let Some(view) = &cx.view.what_if else { return };
         match &view.status {
             WhatIfStatus::Finished(report) => self.render_report(screen, buf, view, report, cx),
+            WhatIfStatus::Audited(_) => {}
+            WhatIfStatus::Running(percent) if view.text == WhatIfView::AUDIT => {
+                let body = format!("Simulating the failure and the drain of every node: {percent}%.");
+                put_message(screen, buf, view, &body, "cancel", cx);
+            }
             WhatIfStatus::Running(attempts) => {
                 let body = format!("Simulating on two copies of the cluster: attempt {attempts}.");
                 put_message(screen, buf, view, &body, "cancel", cx);

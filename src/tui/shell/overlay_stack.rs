@@ -9,11 +9,13 @@ use schedscope_session::{AnalysisResult, NoticeLevel, SessionView};
 
 use super::model::new_notice;
 use crate::action::{Action, Context};
+use crate::overlays::audit::AuditOverlay;
 use crate::overlays::compare::CompareOverlay;
 use crate::overlays::fixes::{FixesOverlay, connection};
 use crate::overlays::message::Message;
 use crate::overlays::what_if::WhatIfOverlay;
 use crate::overlays::{Overlay, OverlayCx};
+use crate::panes::map::finished_audit;
 
 /// The input that an overlay expects.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -97,6 +99,10 @@ impl OverlayStack {
         let what_if = |view: &SessionView| view.what_if.as_ref().map(|what_if| what_if.number);
         if what_if(new) > what_if(old) {
             self.open(WhatIfOverlay::default());
+        }
+        // After a what-if about a finding, the audit's page is still open, and the number decreases.
+        if finished_audit(new).is_some() && finished_audit(old).is_none() && what_if(new) >= what_if(old) {
+            self.open(AuditOverlay::default());
         }
         if let Some(notice) = new_notice(old, new)
             && notice.level == NoticeLevel::Error

@@ -13,6 +13,7 @@ use schedscope_tui::action::Action::{self, NextMode, Open, ScrollRight, SelectNe
 use schedscope_tui::panes::map::{Grouping, MapOrTable};
 use schedscope_tui::panes::matrix::MatrixPane;
 use schedscope_tui::panes::{Outcome, Request, Subject};
+use schedscope_tui::shell::{Effect, Shell};
 use schedscope_tui::theme::Theme;
 
 use super::console::{dark_shell, press, screen};
@@ -195,14 +196,14 @@ fn load_of_the_selected_node_includes_the_pod_that_was_bound() {
     assert_has(row(&cycle(&mut backend), "★ node-1"), &["cpu 25%"]);
 }
 
-#[test]
+/// Returns a console with the result of a query about 30 nodes, the first of which has the only pod.
 #[expect(clippy::disallowed_methods, reason = "the wait has a deadline")]
-fn what_if_shows_the_nodes_that_lose_and_gain_pods() {
+fn after_what_if(query: &str) -> Shell {
     let owner =
         ", ownerReferences: [{apiVersion: apps/v1, kind: ReplicaSet, name: web, uid: u, controller: true}]";
     let manifest = pool("general", 30, "4", "") + &pod("web-1", "1", owner, ", nodeName: general-0000");
     let mut backend = SandboxBackend::new(sandbox(&manifest));
-    backend.command(AnalysisCommand::WhatIf("drain general-0000".to_owned()));
+    backend.command(AnalysisCommand::WhatIf(query.to_owned()));
     // Real time: only a deadline for the thread that runs the what-if.
     let deadline = Instant::now() + Duration::from_secs(60);
     while backend.what_if().is_some_and(|it| matches!(it.status, WhatIfStatus::Running(_))) {
@@ -211,6 +212,28 @@ fn what_if_shows_the_nodes_that_lose_and_gain_pods() {
     }
     let mut shell = dark_shell(cluster("1").view(0));
     shell.on_view(Arc::new(backend.view(0)));
+    shell
+}
+
+#[test]
+fn audit_shows_the_nodes_by_their_worst_result_and_enter_opens_the_what_if() {
+    let mut shell = after_what_if("audit");
+    for size in [(80, 24), (120, 36)] {
+        assert_has(
+            &screen(&mut shell, size),
+            &["D 1 harmful to lose", "29 safe to lose", "rs/web in default", "one ready pod"],
+        );
+    }
+    for (width, height) in (0..60).step_by(7).flat_map(|width| (0..14).map(move |height| (width, height))) {
+        screen(&mut shell, (width, height));
+    }
+    let what_if = AnalysisCommand::WhatIf("down general-0000".to_owned());
+    assert_eq!(press(&mut shell, "enter"), [Effect::Session(what_if.into())]);
+}
+
+#[test]
+fn what_if_shows_the_nodes_that_lose_and_gain_pods() {
+    let mut shell = after_what_if("drain general-0000");
     for size in [(80, 24), (120, 36)] {
         assert_has(
             &screen(&mut shell, size),

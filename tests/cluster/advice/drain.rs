@@ -138,7 +138,16 @@ fn check(testbed: &Testbed, namespace: &str, case: &Case) -> Result<()> {
         ensure!(without.code != 0 && without.stderr.contains(flag), "kubectl does not need {flag}");
     }
 
+    let audit = testbed.shell.json("schedscope audit --live")?;
     let verdict = drain(testbed, &before, command, &case.pods)?;
+    if !case.drain.contains(' ') {
+        let mut checks = audit["checks"].as_array().into_iter().flatten();
+        let check = checks.find(|it| it["kind"] == "drain" && it["target"] == *case.drain);
+        ensure!(
+            check.is_some_and(|it| it["verdict"] == verdict),
+            "the audit has {check:?}, but the drain is {verdict}"
+        );
+    }
     ensure!(report["verdict"] == verdict, "the verdict is {}, but the drain is {verdict}", report["verdict"]);
     ensure!(
         printed.stdout.replace(' ', "").starts_with(&verdict.to_uppercase()),

@@ -13,7 +13,7 @@ use crate::cli::commands::serve::metric_flags::MetricArgs;
 use crate::cli::configuration::embedded_config::TrustArgs;
 use crate::cli::configuration::profiles::ProfileArgs;
 use crate::cli::flags::go_flags::{parse_duration, with_optional_bool};
-use crate::cli::flags::{AuditArgs, GateArgs, HistoryArgs, RecordArgs, StallArgs};
+use crate::cli::flags::{AuditLogArgs, GateArgs, HistoryArgs, RecordArgs, StallArgs};
 use crate::cli::logging::klog::LogFormat;
 
 /// Arguments of `schedscope serve`.
@@ -68,7 +68,7 @@ pub struct ServeArgs {
     pub record: RecordArgs,
     /// Audit flags.
     #[command(flatten)]
-    pub audit: AuditArgs,
+    pub audit: AuditLogArgs,
     /// Stall detection flags.
     #[command(flatten)]
     pub stall: StallArgs,

@@ -2,17 +2,17 @@
 
 use anyhow::{bail, ensure};
 use clap::Args;
-use schedscope_sandbox::edit::parse::is_verb;
+use schedscope_sandbox::edit::parse::{is_verb, selects_nodes};
 
 use crate::cli::output::print_notice;
 
 /// Flags that belong to one of the changes.
 #[derive(Clone, Debug, Args)]
 pub struct KubectlFlags {
-    /// Drain the nodes that match this label selector
+    /// Select the nodes that match this label selector
     #[arg(short = 'l', long, value_name = "SELECTOR", conflicts_with = "zone")]
     selector: Option<String>,
-    /// Drain the nodes of this zone
+    /// Select the nodes of this zone
     #[arg(long, value_name = "ZONE")]
     zone: Option<String>,
     /// Scale to this number of replicas
@@ -55,10 +55,11 @@ impl KubectlFlags {
     pub(super) fn insert_into<'a>(&'a self, mut words: Vec<&'a str>) -> anyhow::Result<Vec<&'a str>> {
         for (flag, value) in [("-l", &self.selector), ("--zone", &self.zone)] {
             let Some(value) = value else { continue };
-            let names_no_node = |at: &usize| words[*at] == "drain" && end_of_change(&words, *at) == at + 1;
+            let names_no_node =
+                |at: &usize| selects_nodes(words[*at]) && end_of_change(&words, *at) == at + 1;
             let Some(at) = (0..words.len()).find(names_no_node) else {
                 bail!(
-                    "{flag} selects the nodes of a drain that names none, as in: whatif drain {flag} {value:?}"
+                    "{flag} selects the nodes of a change that names none, as in: whatif drain {flag} {value:?}"
                 );
             };
             words.insert(at + 1, flag);

@@ -11,7 +11,7 @@ use anyhow::{Context as _, bail};
 use clap::Args;
 use schedscope_analysis::Analysis as _;
 use schedscope_analysis::explain::report::TextFormat;
-use schedscope_analysis::whatif::{Verdict, WhatIfQuery};
+use schedscope_analysis::whatif::WhatIfQuery;
 use schedscope_sandbox::edit::parse::{self, FORMS};
 use schedscope_sandbox::job::JobHandle;
 
@@ -92,8 +92,5 @@ pub(super) fn run(args: &WhatIfArgs, program: &Program) -> anyhow::Result<u8> {
             print_json(&report::document(&report, &target.kubectl), &report.warnings, &target.provenance)?
         }
     }
-    Ok(match report.verdict() {
-        Verdict::Unknown => exit_code::INCONCLUSIVE,
-        verdict => exit_code::from_answer(verdict.is_positive(), &report.warnings),
-    })
+    Ok(exit_code::from_verdict(report.verdict()))
 }

@@ -6,18 +6,15 @@ use schedscope_analysis::explain::report::TextFormat;
 use schedscope_analysis::whatif::{Availability, DrainReport, PodEffect, PodOutcome, WhatIfReport, text};
 use schedscope_api::NamespacedName;
 use schedscope_api::shell::ConnectionFlags;
-use schedscope_tui::widgets::text::clean;
 use serde_json::{Value, json};
 
 use crate::cli::commands::whatif::rollout_report;
 use crate::cli::output::rejections;
-use crate::cli::output::tables::{markdown, table};
 use crate::cli::output::totals::{before_and_after, totals_document};
+use crate::cli::output::writer::Writer;
 
 /// The schema identifier of the JSON output.
 const SCHEMA: &str = "schedscope.dev/whatif/v3";
-/// Maximum number of entries per list without `-v`.
-const MAX_LISTED: usize = 20;
 
 /// Formats the report. With `is_verbose`, it has all affected pods and the totals.
 pub(super) fn render(
@@ -29,20 +26,21 @@ pub(super) fn render(
     let mut out = Writer::new(format, is_verbose);
     out.strong(&text::summary(report));
     if let Some(drain) = &report.drain {
-        out.blocked(drain, report.count(PodOutcome::Blocked));
+        write_blocked(&mut out, drain, report.count(PodOutcome::Blocked));
     }
     out.list("Control plane", &report.components.iter().map(text::component_message).collect::<Vec<_>>());
-    out.workloads(&report.workloads);
+    write_workloads(&mut out, &report.workloads);
     if !report.rollouts.is_empty() {
-        out.text.push('\n');
-        out.text.push_str(rollout_report::render(&report.rollouts, format).trim_start_matches('\n'));
+        out.block(rollout_report::render(&report.rollouts, format).trim_start_matches('\n'));
     }
     let rejected: Vec<String> = report.other_rejections().map(rejections::line).collect();
     out.list("Rejected by admission", &rejected);
     let shown: Vec<&PodEffect> =
         report.pods.iter().filter(|effect| is_verbose || !effect.is_in_rollout).collect();
     let mut messages = BTreeSet::new();
-    shown.chunk_by(|a, b| a.outcome == b.outcome).for_each(|effects| out.effects(effects, &mut messages));
+    shown
+        .chunk_by(|a, b| a.outcome == b.outcome)
+        .for_each(|effects| write_effects(&mut out, effects, &mut messages));
     let mut notes: Vec<String> = report.violated_budgets.iter().map(text::violation_message).collect();
     let drain_notes = report
         .drain
@@ -64,146 +62,56 @@ pub(super) fn render(
         }
     }
     if is_verbose {
-        out.text.push('\n');
-        out.text.push_str(&before_and_after(&report.totals, format));
+        out.block(&before_and_after(&report.totals, format));
     }
-    out.text
+    out.finish()
 }
 
-/// Writes the headings and lists of a report, sanitized.
-pub(super) struct Writer {
-    format: TextFormat,
-    max_listed: usize,
-    text: String,
+fn write_workloads(out: &mut Writer, workloads: &[Availability]) {
+    if workloads.is_empty() {
+        return;
+    }
+    let row = |it: &Availability| {
+        let names = [it.workload.key.namespace.to_string(), it.workload.to_string()];
+        names.into_iter().chain(text::availability_cells(it)).collect()
+    };
+    let rows: Vec<Vec<String>> = workloads.iter().take(out.max_listed()).map(row).collect();
+    let header = [["NAMESPACE", "WORKLOAD"].as_slice(), &text::AVAILABILITY_COLUMNS].concat();
+    out.table(&header, &rows, 3);
+    out.more(1, workloads.len() - rows.len());
 }
 
-impl Writer {
-    /// Creates a writer that shortens long lists, unless it `is_verbose`.
-    pub fn new(format: TextFormat, is_verbose: bool) -> Self {
-        Self { format, max_listed: if is_verbose { usize::MAX } else { MAX_LISTED }, text: String::new() }
+fn write_blocked(out: &mut Writer, drain: &DrainReport, n_pods: usize) {
+    if n_pods == 0 {
+        return;
     }
+    out.heading(&text::heading(PodOutcome::Blocked, n_pods));
+    for group in &drain.blocked {
+        out.items(&names(&group.pods));
+        out.item(2, &text::blocker_message(&group.blocker));
+        out.item(2, &format!("What to do: {}", text::blocker_advice(&group.blocker)));
+    }
+}
 
-    pub fn finish(self) -> String {
-        self.text
+/// Writes the pods that have one outcome. Consecutive pods with the same details share them. `messages` are those
+/// of the scheduler that are already written.
+fn write_effects(out: &mut Writer, effects: &[&PodEffect], messages: &mut BTreeSet<String>) {
+    let Some(first) = effects.first().filter(|first| first.outcome != PodOutcome::Blocked) else {
+        return;
+    };
+    out.heading(&text::heading(first.outcome, effects.len()));
+    let mut groups = effects.chunk_by(|a, b| a.message == b.message && text::details(a) == text::details(b));
+    for group in groups.by_ref().take(out.max_listed()) {
+        let lines: Vec<String> = group.iter().map(|effect| pod_line(effect)).collect();
+        let merged = lines.chunk_by(|a, b| a == b).map(|same| match same {
+            [line] => line.clone(),
+            _ => format!("{} ({} pods)", same[0], same.len()),
+        });
+        out.items(&merged.collect::<Vec<_>>());
+        let message = text::scheduler_message(group[0]).filter(|it| messages.insert(it.clone()));
+        text::details(group[0]).iter().chain(&message).for_each(|line| out.item(2, line));
     }
-
-    pub fn paragraph(&mut self, text: &str) {
-        match self.format {
-            TextFormat::Text => self.line(text),
-            TextFormat::Markdown => {
-                self.line("");
-                self.line(&markdown(text));
-            }
-        }
-    }
-
-    fn line(&mut self, line: &str) {
-        self.text.push_str(&clean(line));
-        self.text.push('\n');
-    }
-
-    pub fn strong(&mut self, text: &str) {
-        match self.format {
-            TextFormat::Text => self.line(text),
-            TextFormat::Markdown => self.line(&format!("**{}**", markdown(text))),
-        }
-    }
-
-    pub fn heading(&mut self, heading: &str) {
-        self.line("");
-        self.strong(&format!("{heading}:"));
-        if self.format == TextFormat::Markdown {
-            self.line("");
-        }
-    }
-
-    /// Writes an entry of a list. `depth` starts at 1.
-    pub fn item(&mut self, depth: usize, item: &str) {
-        match self.format {
-            TextFormat::Text => self.line(&format!("{}{item}", "  ".repeat(depth))),
-            TextFormat::Markdown => self.line(&format!("{}- {}", "  ".repeat(depth - 1), markdown(item))),
-        }
-    }
-
-    fn command(&mut self, line: &str) {
-        // A code block is not escaped, so it gets no line that a lenient renderer could read as markup.
-        if self.format == TextFormat::Markdown && !line.contains(['<', '[', '`']) {
-            self.line(&format!("    {line}"));
-        } else {
-            self.item(1, line);
-        }
-    }
-
-    fn items(&mut self, items: &[String]) {
-        self.items_at(1, items);
-    }
-
-    pub fn items_at(&mut self, depth: usize, items: &[String]) {
-        items.iter().take(self.max_listed).for_each(|item| self.item(depth, item));
-        self.more(depth, items.len().saturating_sub(self.max_listed));
-    }
-
-    fn more(&mut self, depth: usize, n: usize) {
-        if n > 0 {
-            self.item(depth, &format!("and {n} more (-v lists all)"));
-        }
-    }
-
-    pub fn list(&mut self, heading: &str, items: &[String]) {
-        if !items.is_empty() {
-            self.heading(heading);
-            self.items(items);
-        }
-    }
-
-    fn workloads(&mut self, workloads: &[Availability]) {
-        if workloads.is_empty() {
-            return;
-        }
-        let row = |it: &Availability| {
-            let names = [it.workload.key.namespace.to_string(), it.workload.to_string()];
-            names.into_iter().chain(text::availability_cells(it)).collect()
-        };
-        let rows: Vec<Vec<String>> = workloads.iter().take(self.max_listed).map(row).collect();
-        let header = [["NAMESPACE", "WORKLOAD"].as_slice(), &text::AVAILABILITY_COLUMNS].concat();
-        self.line("");
-        self.text.push_str(&table(self.format, &header, &rows, 3));
-        self.more(1, workloads.len() - rows.len());
-    }
-
-    fn blocked(&mut self, drain: &DrainReport, n_pods: usize) {
-        if n_pods == 0 {
-            return;
-        }
-        self.heading(&text::heading(PodOutcome::Blocked, n_pods));
-        for group in &drain.blocked {
-            self.items(&names(&group.pods));
-            self.item(2, &text::blocker_message(&group.blocker));
-            self.item(2, &format!("What to do: {}", text::blocker_advice(&group.blocker)));
-        }
-    }
-
-    /// Writes the pods that have one outcome. Consecutive pods with the same details share them. `messages` are those
-    /// of the scheduler that are already written.
-    fn effects(&mut self, effects: &[&PodEffect], messages: &mut BTreeSet<String>) {
-        let Some(first) = effects.first().filter(|first| first.outcome != PodOutcome::Blocked) else {
-            return;
-        };
-        self.heading(&text::heading(first.outcome, effects.len()));
-        let mut groups =
-            effects.chunk_by(|a, b| a.message == b.message && text::details(a) == text::details(b));
-        for group in groups.by_ref().take(self.max_listed) {
-            let lines: Vec<String> = group.iter().map(|effect| pod_line(effect)).collect();
-            let merged = lines.chunk_by(|a, b| a == b).map(|same| match same {
-                [line] => line.clone(),
-                _ => format!("{} ({} pods)", same[0], same.len()),
-            });
-            self.items(&merged.collect::<Vec<_>>());
-            let message = text::scheduler_message(group[0]).filter(|it| messages.insert(it.clone()));
-            text::details(group[0]).iter().chain(&message).for_each(|line| self.item(2, line));
-        }
-        self.more(1, groups.map(<[_]>::len).sum());
-    }
+    out.more(1, groups.map(<[_]>::len).sum());
 }
 
 fn pod_line(effect: &PodEffect) -> String {

@@ -14,11 +14,11 @@ use schedscope_api::{ClusterVersion, KubernetesVersion, SelectedVersion, Version
 use schedscope_scheduler::config::{Difference, Release};
 use serde_json::{Value, json};
 
-use crate::cli::commands::whatif::report::Writer;
 use crate::cli::configuration::recorded_release;
 use crate::cli::exit_code;
 use crate::cli::output::provenance::{Provenance, VersionDocument};
 use crate::cli::output::report::{print_details, print_json, print_text};
+use crate::cli::output::writer::Writer;
 use crate::cli::program::Program;
 use crate::cli::sources::analysis_target::{AnalysisArgs, AnalysisTarget, ReportFormat};
 use crate::cli::sources::recording_source::RecordingSource;

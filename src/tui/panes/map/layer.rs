@@ -1,9 +1,10 @@
-//! What the cells of the map mean: the load, the rejections of a pod, a scheduling cycle or a what-if.
+//! What the cells of the map mean: the load, the rejections of a pod, a scheduling cycle, a what-if or an audit.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use schedscope_analysis::audit::{AuditReport, DisruptionKind, Harm};
 use schedscope_analysis::causes::{Funnel, FunnelRow, Obstacle, Outcome};
 use schedscope_analysis::explain::{self, Decision, FilterSummary, amount, counted};
 use schedscope_analysis::pending::Reason;
@@ -17,7 +18,7 @@ use schedscope_scheduler::trace::{CycleOutcome, CycleTrace, NodeVerdict, ScoreTr
 use schedscope_session::SessionView;
 
 use super::sign::Sign;
-use super::topic::{Topic, finished_what_if};
+use super::topic::{Topic, finished_audit, finished_what_if};
 use crate::panes::names;
 use crate::panes::predicted::{decision_in, has_predicted_pods, real_name};
 
@@ -108,6 +109,7 @@ impl Layer {
             Topic::Pod(key) => view.scheduler.pods.get(key).and_then(|pod| Self::of_pod(pod, view)),
             Topic::Cycle => view.scheduler.cycle.as_ref().map(|trace| Self::of_cycle(trace, view)),
             Topic::WhatIf => finished_what_if(view).map(|report| Self::of_what_if(report, view)),
+            Topic::Audit => finished_audit(view).map(|report| Self::of_audit(report, view)),
         };
         layer.unwrap_or_else(|| {
             let mut layer = Self::blank(view.scheduler.nodes.clone(), String::new());
@@ -432,6 +434,30 @@ impl Layer {
             self.details.extend(self.index_of(&candidate.node_name).map(|at| (at, detail)));
             self.leaving.extend(victims.iter().map(|victim| victim.pod.key()));
         }
+    }
+
+    fn of_audit(report: &AuditReport, view: &SessionView) -> Self {
+        let mut layer =
+            Self::blank(view.scheduler.nodes.clone(), String::from("if each node fails or is drained"));
+        let classes: [(&[Option<Harm>], Sign, &str); 5] = [
+            (&[Some(Harm::Blocked)], Sign::Blocked, "cannot be drained"),
+            (&[Harm::Down, Harm::Disrupted, Harm::Downtime].map(Some), Sign::Disrupted, "harmful to lose"),
+            (&[Some(Harm::Degraded)], Sign::Degraded, "costing replicas"),
+            (&[Some(Harm::Unknown)], Sign::Unknown, "unknown"),
+            (&[None], Sign::Unchanged, "safe to lose"),
+        ];
+        for (harms, sign, label) in classes {
+            let checks = report.checks.iter().filter(|it| it.disruption.kind != DisruptionKind::ZoneOutage);
+            let names: BTreeSet<&Str> =
+                checks.filter(|it| harms.contains(&it.harm())).map(|it| &it.disruption.target).collect();
+            let mut nodes = layer.indexes(names);
+            nodes.retain(|node| layer.marks[*node].class.is_none());
+            let class = Class::new(sign, Some(nodes.len()), label);
+            layer.paint(&nodes, if sign == Sign::Unchanged { class } else { class.result(label) });
+        }
+        layer.paint_states();
+        layer.paint_counted(&layer.unpainted(), Sign::NotEvaluated, "added since");
+        layer
     }
 
     fn of_what_if(report: &WhatIfReport, view: &SessionView) -> Self {

@@ -37,7 +37,7 @@ use sign::Sign;
 
 pub use grouping::Grouping;
 pub use switch::MapOrTable;
-pub(crate) use topic::Topic;
+pub(crate) use topic::{Topic, finished_audit};
 
 /// The number of nodes from which the map fills any screen.
 const FILLS_FROM: usize = 1_000;

@@ -33,6 +33,8 @@ pub(super) enum Sign {
     Loss,
     Blocked,
     Disrupted,
+    Degraded,
+    Unknown,
     Unchanged,
 }
 
@@ -90,6 +92,8 @@ impl Sign {
             Self::Loss => ("↓", "L", Role::StatusUnschedulable),
             Self::Blocked => ("B", "B", Role::Warning),
             Self::Disrupted => ("D", "D", Role::StatusUnresolvable),
+            Self::Degraded => ("d", "d", Role::StatusPending),
+            Self::Unknown => ("?", "?", Role::Warning),
             Self::Unchanged => ("_", "_", Role::Muted),
         }
     }

@@ -1,5 +1,6 @@
 //! Decides what the map is about.
 
+use schedscope_analysis::audit::AuditReport;
 use schedscope_analysis::whatif::WhatIfReport;
 use schedscope_api::NamespacedName;
 use schedscope_scheduler::trace::CycleTrace;
@@ -15,6 +16,7 @@ pub(crate) enum Topic {
     Pod(NamespacedName),
     Cycle,
     WhatIf,
+    Audit,
 }
 
 impl Topic {
@@ -22,6 +24,9 @@ impl Topic {
     pub(crate) fn of(selected: Option<&Subject>, view: &SessionView) -> Self {
         if finished_what_if(view).is_some() {
             return Self::WhatIf;
+        }
+        if finished_audit(view).is_some() {
+            return Self::Audit;
         }
         let is_paused = view.run_state == RunState::Paused;
         // Cycles that follow each other at the rate of frames would flicker. A live session runs even while it is idle.
@@ -49,7 +54,7 @@ impl Topic {
         match self {
             Self::Pod(pod) => Some(pod),
             Self::Cycle => view.scheduler.cycle.as_ref().map(|trace| trace.pod_key()),
-            Self::Load | Self::WhatIf => None,
+            Self::Load | Self::WhatIf | Self::Audit => None,
         }
     }
 }
@@ -57,6 +62,11 @@ impl Topic {
 pub(super) fn finished_what_if(view: &SessionView) -> Option<&WhatIfReport> {
     match &view.what_if.as_ref()?.status {
         WhatIfStatus::Finished(report) => Some(report),
-        WhatIfStatus::Running(_) | WhatIfStatus::Failed(_) => None,
+        WhatIfStatus::Running(_) | WhatIfStatus::Audited(_) | WhatIfStatus::Failed(_) => None,
     }
+}
+
+pub(crate) fn finished_audit(view: &SessionView) -> Option<&AuditReport> {
+    let WhatIfStatus::Audited(report) = &view.what_if.as_ref()?.status else { return None };
+    Some(report)
 }

@@ -1,0 +1,14 @@
+//! The audit of a cluster: one what-if query for the failure of each node and zone, and for the drain of each node.
+
+mod disruption;
+mod problem;
+mod query;
+mod report;
+pub mod text;
+mod workers;
+
+pub use disruption::{Disruption, DisruptionKind};
+pub use problem::{Harm, Problem, Weakness};
+pub use query::AuditQuery;
+pub use report::{AuditReport, Check, Exposure, Finding};
+pub use workers::Workers;

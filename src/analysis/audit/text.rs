@@ -1,0 +1,152 @@
+//! The sentences of an audit, for the command line and the console. They are not sanitized.
+
+use super::disruption::DisruptionKind;
+use super::problem::{Harm, Problem, Weakness};
+use super::report::{AuditReport, Exposure, Finding};
+use crate::explain::{counted, listed};
+use crate::whatif::Verdict;
+use crate::whatif::text::{blocker_advice, blocker_message, component_message, setback_message};
+
+/// Maximum number of nodes or zones in a sentence.
+const MAX_TARGETS: usize = 3;
+
+/// Returns the name of one disruption of a kind.
+pub const fn noun(kind: DisruptionKind) -> &'static str {
+    match kind {
+        DisruptionKind::NodeFailure => "node failure",
+        DisruptionKind::Drain => "drain",
+        DisruptionKind::ZoneOutage => "zone outage",
+    }
+}
+
+/// Returns the first line of a report: the worst verdict, and how many checks of each kind fail.
+pub fn summary(report: &AuditReport) -> String {
+    let shares = |matches: fn(Verdict) -> bool| {
+        let share = |kind| {
+            let n = report.checks_of(kind).filter(|check| matches(check.verdict)).count();
+            (n > 0).then(|| format!("{n} of {}", counted(report.checks_of(kind).count(), noun(kind))))
+        };
+        let shares: Vec<String> = DisruptionKind::ALL.into_iter().filter_map(share).collect();
+        (!shares.is_empty()).then(|| listed(&shares, usize::MAX))
+    };
+    let clauses = [
+        shares(|it| it == Verdict::Blocked).map(|it| format!("{it} cannot finish")),
+        shares(|it| Verdict::Blocked < it && it < Verdict::Unknown)
+            .map(|it| format!("workloads are harmed in {it}")),
+        shares(|it| it == Verdict::Unknown).map(|it| format!("the result of {it} is unknown")),
+    ];
+    let reason = match report.verdict() {
+        _ if report.checks.is_empty() => Some("the input has no nodes".to_owned()),
+        Verdict::Safe => shares(|_| true).map(|it| format!("all workloads keep serving and recover in {it}")),
+        Verdict::BriefDowntime => shares(|it| it == Verdict::BriefDowntime)
+            .map(|it| format!("a workload has no ready pod while it restarts in {it}")),
+        _ => None,
+    };
+    let reason = reason.unwrap_or_else(|| Vec::from_iter(clauses.into_iter().flatten()).join("; "));
+    format!("{}: {reason}.", report.verdict().label())
+}
+
+/// Returns what the audit has left out or done in addition.
+pub fn notes(report: &AuditReport) -> Vec<&'static str> {
+    let notes = [
+        (
+            report.checks.iter().any(|check| check.runs.total == 1 && check.problems.is_empty()),
+            "A check that passes its first run is not repeated in other orders. audit --exhaustive repeats all.",
+        ),
+        (report.has_run_first, "The Pending pods that fit were scheduled before the checks, as with --run."),
+        (
+            report.checks_of(DisruptionKind::ZoneOutage).next().is_none(),
+            "No zone outage was simulated, because the nodes are labeled with fewer than two zones.",
+        ),
+    ];
+    notes.into_iter().filter_map(|(applies, note)| applies.then_some(note)).collect()
+}
+
+/// Returns the title of a finding, such as `Blocks a drain (budget-allows-none, 2 workloads)`.
+pub fn title(finding: &Finding) -> String {
+    let problem = &finding.example().problem;
+    let harm = match problem.harm {
+        Harm::Blocked => "Blocks a drain",
+        Harm::Down => "Down until someone acts",
+        Harm::Disrupted => "A pod is disrupted",
+        Harm::Downtime => "Down for more than a minute",
+        Harm::Degraded => "Fewer replicas until someone acts",
+        Harm::Unknown => "Unknown result",
+    };
+    match problem.workload {
+        Some(_) => {
+            format!("{harm} ({}, {})", problem.weakness.code(), counted(finding.exposures.len(), "workload"))
+        }
+        None => format!("{harm} ({})", problem.weakness.code()),
+    }
+}
+
+/// Returns the workload of a problem, such as `deploy/web in shop`.
+pub fn subject(problem: &Problem) -> String {
+    problem
+        .workload
+        .as_ref()
+        .map_or_else(|| "cluster".to_owned(), |it| format!("{it} in {}", it.key.namespace))
+}
+
+/// Returns when a workload is harmed, such as `failure of a or b; outage of zone east`.
+pub fn occasions(exposure: &Exposure) -> String {
+    let mut parts: Vec<(&str, Vec<&str>)> = Vec::new();
+    for group in exposure.disruptions.chunk_by(|a, b| a.kind == b.kind) {
+        let targets = group.iter().map(|it| &*it.target).collect();
+        match (group[0].kind, parts.last_mut()) {
+            (DisruptionKind::NodeFailure, _) => parts.push(("failure of", targets)),
+            (DisruptionKind::Drain, Some(last)) if last.1 == targets => last.0 = "failure or drain of",
+            (DisruptionKind::Drain, _) => parts.push(("drain of", targets)),
+            (DisruptionKind::ZoneOutage, _) => parts.push(("outage of zone", targets)),
+        }
+    }
+    let parts = parts
+        .iter()
+        .map(|(event, targets)| format!("{event} {}", listed(targets, MAX_TARGETS).replace(" and ", " or ")));
+    let is_doubtful = !exposure.is_certain && exposure.problem.harm != Harm::Unknown;
+    Vec::from_iter(parts).join("; ") + if is_doubtful { " (not certain)" } else { "" }
+}
+
+/// Returns why a problem occurs.
+pub fn explanation(problem: &Problem) -> String {
+    let sentence = match &problem.weakness {
+        Weakness::Blocker(blocker) => blocker_message(blocker),
+        Weakness::ControlPlane(state) => component_message(state),
+        Weakness::SingleReplica => "The workload has one ready pod.".to_owned(),
+        Weakness::Colocated(n) => format!("All {n} ready pods are there."),
+        Weakness::NotReplaced => "No controller creates a replacement on another node.".to_owned(),
+        Weakness::Unschedulable(Some(cause)) => format!("A pod stays Pending: {}.", cause.brief()),
+        Weakness::Unschedulable(None) => {
+            "A pod stays Pending. whatif -v shows the scheduler's message.".to_owned()
+        }
+        Weakness::Setback(setback) => setback_message(*setback).to_owned(),
+        Weakness::Rejected(error) => format!("Admission rejects a replacement: {error}."),
+        Weakness::Preempted => "A pod of higher priority preempts one of its pods.".to_owned(),
+        Weakness::Returns => {
+            "A replacement tolerates the cordon or names the node, and returns to it.".to_owned()
+        }
+        Weakness::NotSimulated => "The pod's controller or scheduler is not simulated.".to_owned(),
+        Weakness::Inconclusive(reason) => format!("Inconclusive: {}.", reason.trim_end_matches('.')),
+    };
+    sentence + if problem.loses_majority { " The StatefulSet may lose its quorum." } else { "" }
+}
+
+/// Returns what prevents a problem, if that does not depend on more than the weakness.
+pub fn advice(problem: &Problem) -> Option<String> {
+    let is_bare_pod = problem.workload.as_ref().is_some_and(|it| &*it.kind == "Pod");
+    let advice = match &problem.weakness {
+        Weakness::Blocker(blocker) if blocker.is_independent_of_scheduling() => {
+            return Some(blocker_advice(blocker));
+        }
+        Weakness::SingleReplica => {
+            "If the application supports it, run at least two replicas in different places."
+        }
+        Weakness::Colocated(_) => "Spread the pods with topologySpreadConstraints.",
+        Weakness::NotReplaced if is_bare_pod => {
+            "If the pod is needed, run it from a Deployment, a StatefulSet or a Job."
+        }
+        _ => return None,
+    };
+    Some(advice.to_owned())
+}

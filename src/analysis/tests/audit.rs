@@ -1,0 +1,140 @@
+//! Tests for the audit of a cluster.
+
+use std::collections::BTreeSet;
+
+use proptest::prelude::*;
+use schedscope_analysis::audit::{AuditQuery, AuditReport, DisruptionKind, Harm, text};
+use schedscope_analysis::whatif::{Impact, PodOutcome, Verdict};
+use schedscope_analysis::{Analysis as _, AnalysisError};
+use schedscope_sandbox::job::JobHandle;
+use schedscope_sandbox::testkit::node;
+use schedscope_sandbox::testkit::sandboxes::{pod, sandbox};
+
+use crate::whatif::{budget, nodes, owned, replica, web, what_if};
+
+const ON_ONE_THREAD: AuditQuery = AuditQuery::new(|work| work());
+
+fn audit(objects: &[&str]) -> AuditReport {
+    ON_ONE_THREAD.run(&sandbox(&objects.concat()), &JobHandle::default()).unwrap()
+}
+
+/// Returns the nodes `n0`, `n1`, ... with these numbers of CPUs, in the zones `z0` and `z1` in turn.
+fn zoned(cpus: &[usize]) -> String {
+    let manifest = |(n, cpu): (usize, &usize)| {
+        let node = node(&format!("n{n}")).label("topology.kubernetes.io/zone", &format!("z{}", n % 2));
+        node.allocatable(&cpu.to_string(), "64Gi").manifest() + "\n---\n"
+    };
+    cpus.iter().enumerate().map(manifest).collect()
+}
+
+fn findings(report: &AuditReport) -> Vec<String> {
+    let exposures = report.findings.iter().flat_map(|finding| &finding.exposures);
+    let lines = exposures.map(|it| {
+        let (problem, occasions) = (&it.problem, text::occasions(it));
+        let name = problem.workload.as_ref().map_or("cluster", |it| &it.key.name);
+        format!("{} {} {name}: {occasions}", problem.harm.code(), problem.weakness.code())
+    });
+    lines.collect()
+}
+
+#[test]
+fn findings_are_grouped_by_cause_and_ranked_by_harm() {
+    let report = audit(&[
+        &zoned(&[8, 8, 8]),
+        &(web(&["n0", "n1"]) + &budget("web", "maxUnavailable: 0")),
+        &(replica("api-0", "n0") + &replica("api-1", "n2")),
+        &(replica("cache-0", "n1") + &replica("proxy-0", "n2")),
+        &(owned("StatefulSet", "db-0", "n1", "", "") + &owned("StatefulSet", "db-1", "n2", "", "")),
+        &pod("debug", "1", "", ", nodeName: n2"),
+    ]);
+    assert_eq!(
+        findings(&report),
+        [
+            "blocked budget-allows-none web: drain of n0 or n1",
+            "down not-replaced debug: failure or drain of n2; outage of zone z0",
+            "downtime single-replica cache: failure of n1; outage of zone z1",
+            "downtime single-replica proxy: failure of n2; outage of zone z0",
+            "downtime colocated api: outage of zone z0",
+            "degraded deletion-unconfirmed db: failure of n1 or n2; outage of zone z0 or z1",
+        ]
+    );
+    assert_eq!((report.findings.len(), report.verdict()), (5, Verdict::Blocked));
+}
+
+#[test]
+fn a_cluster_in_one_zone_with_spread_replicas_is_safe() {
+    let report = audit(&[&nodes(&["4", "4"]), &web(&["a", "b"])]);
+    assert_eq!((report.verdict(), report.findings.len(), report.checks.len()), (Verdict::Safe, 0, 4));
+    assert!(text::notes(&report).concat().contains("No zone outage was simulated"));
+}
+
+#[test]
+fn the_loss_of_the_control_plane_is_one_finding() {
+    let api_server =
+        pod("kube-apiserver-a", "1", ", annotations: {kubernetes.io/config.mirror: x}", ", nodeName: a");
+    let api_server = api_server.replace("metadata: {", "metadata: {namespace: kube-system, ");
+    let report = audit(&[&nodes(&["4", "4"]), &web(&["a", "b"]), &api_server]);
+    assert_eq!(findings(&report), ["down control-plane cluster: failure of a"]);
+}
+
+#[test]
+fn a_canceled_audit_has_no_report() {
+    let cluster = sandbox(&(nodes(&["4", "4"]) + &web(&["a", "b"])));
+    let result = ON_ONE_THREAD.run(&cluster, &JobHandle::cancel_when(|percent| percent > 0));
+    assert!(matches!(result, Err(AnalysisError::Canceled(_))), "{result:?}");
+}
+
+/// Returns four nodes with little free room, and pods of several kinds and priorities.
+fn clusters() -> impl Strategy<Value = String> {
+    let owners = vec![
+        ("ReplicaSet", "web", ""),
+        ("ReplicaSet", "web", ""),
+        ("ReplicaSet", "api", ", priority: 5"),
+        ("StatefulSet", "db", ""),
+        ("Job", "import", ""),
+        ("Cluster", "operated", ""),
+    ];
+    let pods = prop::collection::vec((prop::sample::select(owners), 0..4_usize), 2..9);
+    let rule = prop::sample::select(vec!["maxUnavailable: 1", "minAvailable: 2", "minAvailable: 0"]);
+    (pods, prop::array::uniform4(0..3_usize), rule).prop_map(|(pods, mut cpus, rule)| {
+        let mut manifest = budget("web", rule);
+        for (n, ((kind, name, spec), node)) in pods.into_iter().enumerate() {
+            cpus[node] += 1;
+            manifest += &owned(kind, &format!("{name}-{n}"), &format!("n{node}"), "", spec);
+        }
+        zoned(&cpus) + &manifest
+    })
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig::with_cases(16))]
+
+    #[test]
+    fn each_finding_equals_the_what_if_that_it_names(cluster in clusters(), is_exhaustive: bool) {
+        let query = AuditQuery { is_exhaustive, ..ON_ONE_THREAD };
+        let report = query.run(&sandbox(&cluster), &JobHandle::default()).unwrap();
+        prop_assert_eq!(report.checks_of(DisruptionKind::ZoneOutage).count(), 2);
+        for check in report.checks.iter().filter(|check| is_exhaustive || !check.problems.is_empty()) {
+            let single = what_if(&[&cluster], &check.disruption.change());
+            prop_assert_eq!((check.verdict, check.runs), (single.verdict(), single.runs));
+            let found = |harm| -> BTreeSet<_> {
+                let exposures = report.findings.iter().flat_map(|finding| &finding.exposures);
+                let own = exposures.filter(|it| it.problem.harm == harm && it.disruptions.contains(&check.disruption));
+                own.filter_map(|it| it.problem.workload.as_ref()).collect()
+            };
+            for (harm, impact) in [(Harm::Down, Impact::Down), (Harm::Downtime, Impact::Downtime), (Harm::Degraded, Impact::Degraded)] {
+                let measured = single.workloads.iter().filter(|it| it.impact() == impact);
+                prop_assert_eq!(found(harm), measured.map(|it| &it.workload).collect());
+            }
+            let blocked = single.with_outcome(PodOutcome::Blocked);
+            prop_assert_eq!(found(Harm::Blocked), blocked.map(|it| &it.workload).collect());
+            prop_assert_eq!(Harm::ALL.into_iter().all(|harm| found(harm).is_empty()), single.verdict().is_positive());
+        }
+    }
+
+    #[test]
+    fn the_report_does_not_depend_on_the_number_of_threads(cluster in clusters()) {
+        let query = AuditQuery::new(|work| std::thread::scope(|scope| (0..3).for_each(|_| drop(scope.spawn(work)))));
+        prop_assert_eq!(query.run(&sandbox(&cluster), &JobHandle::default()).unwrap(), audit(&[&cluster]));
+    }
+}

@@ -1,0 +1,105 @@
+//! The edits of a what-if query, and the nodes that they are about.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use schedscope_api::Str;
+use schedscope_sandbox::Sandbox;
+use schedscope_sandbox::edit::{Edit, NodeSelection};
+
+use super::drain::DrainPlan;
+use super::simulation::{apply_edit, resolve};
+use crate::analysis::AnalysisError;
+
+/// Edits that can be applied.
+#[derive(Default)]
+pub(super) struct Changes {
+    pub edits: Arc<[Edit]>,
+    pub drain: DrainPlan,
+    /// The nodes that fail or are removed (false), and those that return (true).
+    pub node_states: BTreeMap<Str, bool>,
+    /// The nodes that pods are forced to leave.
+    pub vacated: BTreeSet<Str>,
+}
+
+impl Changes {
+    /// Resolves the edits, and checks that they can be combined.
+    pub fn new(start: &Sandbox, mut edits: Vec<Edit>) -> Result<Self, AnalysisError> {
+        let (mut trial, mut changes) = (start.clone(), Self::default());
+        let (n_edits, mut interrupted) = (edits.len(), Vec::new());
+        let may_add_nodes =
+            edits.iter().any(|edit| matches!(edit, Edit::AddNodes { .. } | Edit::Apply { .. }));
+        for (at, edit) in edits.iter_mut().enumerate() {
+            if let Edit::DeleteNode(node) = edit {
+                *edit = Edit::RemoveNode((**node).into());
+            }
+            if may_add_nodes {
+                name_selected_nodes(edit, start, &trial)?;
+            }
+            interrupted.extend(changes.add(&trial, edit)?.into_iter().map(|node| (at, node)));
+            if at + 1 < n_edits {
+                apply_edit(&mut trial, edit)?;
+            }
+        }
+        match interrupted.into_iter().find(|(_, node)| changes.drain.nodes.contains(node)) {
+            Some((at, node)) => Err(AnalysisError::ChangesDrainedNode { edit: edits[at].to_string(), node }),
+            None => Ok(Self { edits: edits.into(), ..changes }),
+        }
+    }
+
+    /// Records an edit that is about to be applied to `sandbox`. Returns the nodes whose drain it would cut short.
+    fn add(&mut self, sandbox: &Sandbox, edit: &Edit) -> Result<Vec<Str>, AnalysisError> {
+        match edit {
+            Edit::Configure { .. } | Edit::Preset(_) | Edit::Weight { .. } | Edit::Rule(_) => {
+                return Err(AnalysisError::ConfiguresScheduler(edit.to_string()));
+            }
+            Edit::Drain { nodes, .. } => {
+                let names = resolve(nodes, sandbox, edit)?;
+                self.vacated.extend(names.iter().cloned());
+                self.drain.add(sandbox, nodes, names);
+            }
+            Edit::NodeDown(nodes) | Edit::RemoveNode(nodes) => {
+                let names = resolve(nodes, sandbox, edit)?;
+                self.vacated.extend(names.iter().cloned());
+                self.node_states.extend(names.iter().map(|name| (name.clone(), false)));
+                return Ok(names);
+            }
+            Edit::NodeUp(node) => {
+                self.node_states.insert(node.clone(), true);
+                return Ok(vec![node.clone()]);
+            }
+            Edit::Uncordon(node) => return Ok(vec![node.clone()]),
+            Edit::Taint { node, taint } if taint.ends_with(":NoExecute") => {
+                _ = self.vacated.insert(node.clone())
+            }
+            _ => {}
+        }
+        Ok(Vec::new())
+    }
+
+    /// Returns the nodes that the edits take out of service, unless they also do something else.
+    pub fn closed_nodes(&self) -> Option<BTreeSet<Str>> {
+        let mut closed = self.vacated.clone();
+        for edit in self.edits.iter() {
+            match edit {
+                Edit::Cordon(node) => _ = closed.insert(node.clone()),
+                Edit::Drain { .. } | Edit::NodeDown(_) | Edit::RemoveNode(_) => {}
+                _ => return None,
+            }
+        }
+        Some(closed)
+    }
+}
+
+/// Replaces a selector with the nodes that it matches `now`, without those that were added since the `start`.
+fn name_selected_nodes(edit: &mut Edit, start: &Sandbox, now: &Sandbox) -> Result<(), AnalysisError> {
+    let original = edit.clone();
+    if let Edit::Drain { nodes, .. } | Edit::NodeDown(nodes) | Edit::RemoveNode(nodes) = edit
+        && let NodeSelection::Labels { .. } = nodes
+    {
+        let mut names = resolve(nodes, now, &original)?;
+        names.retain(|name| start.api().objects().node(name).is_some());
+        *nodes = NodeSelection::Names(names);
+    }
+    Ok(())
+}

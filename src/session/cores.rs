@@ -1,0 +1,20 @@
+//! The threads of an audit.
+
+use std::num::NonZero;
+use std::thread;
+
+/// The stack size of the main thread on Linux, on which a single what-if runs.
+const STACK_SIZE: usize = 8 << 20;
+
+/// Runs `work` on this thread and on one more for each further core. See [`schedscope_analysis::audit::Workers`].
+pub fn on_all_cores(work: &(dyn Fn() + Sync)) {
+    thread::scope(|scope| {
+        for _ in 1..thread::available_parallelism().map_or(1, NonZero::get) {
+            let builder = thread::Builder::new().name("audit".to_owned()).stack_size(STACK_SIZE);
+            if let Err(error) = builder.spawn_scoped(scope, work) {
+                tracing::debug!(%error, "auditing on fewer threads");
+            }
+        }
+        work();
+    });
+}
