@@ -52,6 +52,7 @@ const EXAMPLES: &[(&str, &[Example])] = &[
     ("whatif", &[
         ("Check whether a node can be drained", "whatif drain node-1"),
         ("Drain a node and add two others", "whatif drain node-1 add 2 like node-2 -f cluster.yaml"),
+        ("Replace the nodes of a pool in turn", "whatif upgrade -l pool=general --surge 1 -f cluster.yaml"),
         ("Check whether a release rolls out", "whatif add release.yaml -n shop -f cluster.yaml"),
         ("List the pods that an upgrade to Kubernetes 1.37 affects", "whatif version 1.37"),
         ("Compare the decisions of a recording with those of 1.34", "whatif version 1.34 --rec session.rec"),

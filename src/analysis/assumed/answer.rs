@@ -60,7 +60,7 @@ pub enum Aspect {
     /// The verdict is certain for a reason other than scheduling, such as a blocked eviction.
     Certain,
     /// The answer compares the cluster's version with this one, so it depends on both being supported.
-    Upgrade(SelectedVersion),
+    Version(SelectedVersion),
 }
 
 /// The result of an analysis, as far as warnings depend on it.
@@ -152,7 +152,7 @@ impl<'a> Answer<'a> {
         }
         findings.add_omissions(inventory);
         for aspect in &self.aspects {
-            if let Aspect::Upgrade(target) = aspect {
+            if let Aspect::Version(target) = aspect {
                 findings.add_unsupported(Severity::Inconclusive, inventory.version);
                 findings.add_unsupported(Severity::Inconclusive, Some(*target));
             }

@@ -3,6 +3,7 @@
 mod disruption;
 mod problem;
 mod query;
+mod removal;
 mod report;
 pub mod text;
 mod workers;
@@ -10,5 +11,6 @@ mod workers;
 pub use disruption::{Disruption, DisruptionKind};
 pub use problem::{Harm, Problem, Weakness};
 pub use query::AuditQuery;
+pub use removal::{Pin, RemovalPlan};
 pub use report::{AuditReport, Check, Exposure, Finding};
 pub use workers::Workers;

@@ -95,7 +95,7 @@ impl Weakness {
     }
 
     /// Returns why a pod does not simply run again. A rejection is about its workload, and is not included.
-    fn of(effect: &PodEffect) -> Option<Self> {
+    pub(super) fn of(effect: &PodEffect) -> Option<Self> {
         Some(match (effect.outcome, effect.setback) {
             (PodOutcome::Preempted, _) => Self::Preempted,
             (PodOutcome::Returns, _) => Self::Returns,

@@ -9,6 +9,7 @@ use schedscope_sandbox::job::{Canceled, JobHandle};
 
 use super::disruption::{Disruption, DisruptionKind};
 use super::problem::{Harm, Problem, Weakness};
+use super::removal::RemovalPlan;
 use super::report::{AuditReport, Check, Finding};
 use super::workers::{self, Workers, lock};
 use crate::analysis::{Analysis, AnalysisError, scratch_copy};
@@ -22,12 +23,14 @@ pub struct AuditQuery {
     pub workers: Workers,
     /// Whether a what-if runs all variations even if the first one finds nothing.
     pub is_exhaustive: bool,
+    /// The number of nodes that the search for removable nodes tries.
+    pub max_candidates: usize,
 }
 
 impl AuditQuery {
     /// Creates a query with the default settings.
     pub const fn new(workers: Workers) -> Self {
-        Self { workers, is_exhaustive: false }
+        Self { workers, is_exhaustive: false, max_candidates: 100 }
     }
 
     fn checks(self, cluster: &Sandbox, progress: &Progress) -> Result<(Vec<Check>, Warnings), Canceled> {
@@ -64,14 +67,19 @@ impl Analysis for AuditQuery {
 
     fn run(self, base: &Sandbox, job: &JobHandle) -> Result<AuditReport, AnalysisError> {
         let objects = base.api().objects();
-        let progress = Progress { job: job.clone(), done: Mutex::new(0), total: 3 * objects.nodes.len() };
+        // The search for removable nodes and its verification each count as one more check.
+        let total = DisruptionKind::ALL.len() * objects.nodes.len()
+            + 2 * self.max_candidates.min(objects.nodes.len());
+        let progress = Progress { job: job.clone(), done: Mutex::new(0), total };
         let has_run_first = objects.pods.unassigned().len() > MAX_BACKLOG && base.can_step();
         let mut start = Run::new(scratch_copy(base));
         if has_run_first {
             start.settle(Duration::ZERO, &progress.subtask())?;
         }
         let (checks, warnings) = self.checks(&start.sandbox, &progress)?;
-        let mut report = AuditReport { findings: Finding::ranked(&checks), checks, has_run_first, warnings };
+        let removal = RemovalPlan::search(self, &start.sandbox, &checks, &progress)?;
+        let mut report =
+            AuditReport { findings: Finding::ranked(&checks), checks, removal, has_run_first, warnings };
         if report.verdict() < Verdict::Unknown {
             report.warnings.set_conclusive();
         }

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 
 use super::disruption::{Disruption, DisruptionKind};
 use super::problem::{Harm, Problem};
+use super::removal::RemovalPlan;
 use crate::assumed::Warnings;
 use crate::whatif::{Runs, Verdict};
 
@@ -100,6 +101,8 @@ pub struct AuditReport {
     pub checks: Vec<Check>,
     /// The problems of all checks by cause, worst first.
     pub findings: Vec<Finding>,
+    /// The nodes that can be removed.
+    pub removal: RemovalPlan,
     /// Whether the scheduler ran until it was idle before the checks, as it does with `--run`.
     pub has_run_first: bool,
     /// The warnings of all checks.

@@ -2,6 +2,7 @@
 
 use super::disruption::DisruptionKind;
 use super::problem::{Harm, Problem, Weakness};
+use super::removal::{Pin, RemovalPlan};
 use super::report::{AuditReport, Exposure, Finding};
 use crate::explain::{counted, listed};
 use crate::whatif::Verdict;
@@ -149,4 +150,40 @@ pub fn advice(problem: &Problem) -> Option<String> {
         _ => return None,
     };
     Some(advice.to_owned())
+}
+
+/// Returns how many nodes can be removed, without a final period.
+pub fn removable(plan: &RemovalPlan) -> String {
+    let total = counted(plan.order.len() + plan.pins.len(), "node");
+    let cost = if plan.verdict == Verdict::BriefDowntime { ", with brief downtime" } else { "" };
+    let is_cut_short = plan.pins.values().any(|pin| *pin == Pin::NotTried);
+    format!(
+        "{}{} of {total} can be removed{cost}",
+        if is_cut_short { "At least " } else { "" },
+        plan.order.len()
+    )
+}
+
+/// Returns why a node is not removed.
+pub fn pin_message(pin: &Pin) -> String {
+    match pin {
+        Pin::ControlPlane => "The node runs the control plane.".to_owned(),
+        Pin::LocalVolume(volume) => format!("The node has the data of PersistentVolume {volume}."),
+        Pin::HostData(pod) => format!("Pod {pod} may have data in a hostPath volume."),
+        Pin::Annotation(annotation) => {
+            format!("The node or one of its pods has the annotation {annotation}.")
+        }
+        Pin::Drain(problem) => {
+            format!("Its drain fails the check for {}. {}", subject(problem), explanation(problem))
+        }
+        Pin::Needed(problem) => format!(
+            "Needed by {} once the removable nodes are gone. {}",
+            subject(problem),
+            explanation(problem)
+        ),
+        Pin::NotVerified => "The node may be removable in a second round.".to_owned(),
+        Pin::NotTried => {
+            "The node can be drained alone. To try it with the others, raise --max-candidates.".to_owned()
+        }
+    }
 }

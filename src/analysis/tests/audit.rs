@@ -133,8 +133,61 @@ proptest! {
     }
 
     #[test]
+    fn the_drain_of_the_removable_nodes_has_the_stated_verdict(cluster in clusters()) {
+        let plan = audit(&[&cluster]).removal;
+        prop_assert_eq!(plan.order.len() + plan.pins.len(), 4);
+        prop_assume!(!plan.order.is_empty());
+        let verdict = what_if(&[&cluster], &format!("drain {}", plan.order.join(" "))).verdict();
+        prop_assert!(verdict == plan.verdict && verdict.is_positive());
+    }
+
+    #[test]
     fn the_report_does_not_depend_on_the_number_of_threads(cluster in clusters()) {
         let query = AuditQuery::new(|work| std::thread::scope(|scope| (0..3).for_each(|_| drop(scope.spawn(work)))));
         prop_assert_eq!(query.run(&sandbox(&cluster), &JobHandle::default()).unwrap(), audit(&[&cluster]));
     }
+}
+
+fn pins(report: &AuditReport) -> Vec<String> {
+    report.removal.pins.iter().map(|(node, pin)| format!("{node} {}", pin.code())).collect()
+}
+
+#[test]
+fn nodes_that_can_each_be_drained_are_removed_only_while_their_pods_fit() {
+    let cluster =
+        zoned(&[4, 4, 4, 4]) + &web(&["n0", "n0", "n1", "n1", "n2"]) + &budget("web", "maxUnavailable: 1");
+    let report = audit(&[&cluster]);
+    assert_eq!(report.removal.order, ["n3".into(), "n2".into()]);
+    assert_eq!(pins(&report), ["n0 needed", "n1 needed"]);
+    let one = AuditQuery { max_candidates: 1, ..ON_ONE_THREAD }
+        .run(&sandbox(&cluster), &JobHandle::default())
+        .unwrap();
+    assert_eq!(pins(&one), ["n0 not-tried", "n1 not-tried", "n2 not-tried"]);
+}
+
+#[test]
+fn data_roles_and_annotations_pin_a_node_that_can_be_drained() {
+    let volume = "{apiVersion: v1, kind: PersistentVolume, metadata: {name: data}, spec: {claimRef: {namespace: default, name: data}, \
+        nodeAffinity: {required: {nodeSelectorTerms: [{matchExpressions: [{key: kubernetes.io/hostname, operator: In, values: [n0]}]}]}}}}\n---\n";
+    let service = "{apiVersion: v1, kind: Service, metadata: {name: ingress, namespace: default}, spec: {selector: {app: ingress}}}\n---\n";
+    let report = audit(&[
+        &zoned(&[4; 6]),
+        volume,
+        &owned("ReplicaSet", "files-0", "n1", "", ", volumes: [{name: v, hostPath: {path: /data}}]"),
+        &owned("Job", "train-0", "n2", ", annotations: {karpenter.sh/do-not-disrupt: 'true'}", ""),
+        &pod("debug", "1", "", ", nodeName: n3"),
+        &(owned("DaemonSet", "ingress-0", "n4", "", "") + service),
+        &node("cp").label("node-role.kubernetes.io/control-plane", "").manifest(),
+    ]);
+    assert_eq!(
+        pins(&report),
+        ["cp control-plane", "n0 local-volume", "n1 hostpath", "n2 annotation", "n3 drain", "n4 needed"]
+    );
+    assert_eq!(report.removal.order, ["n5".into()]);
+}
+
+#[test]
+fn an_empty_node_that_a_pending_pod_needs_is_not_removed() {
+    let report = audit(&[&nodes(&["1", "4"]), &pod("large", "3", "", "")]);
+    assert_eq!(pins(&report), ["b needed"]);
 }

@@ -16,5 +16,6 @@ mod pod_history;
 mod reports;
 mod rollout;
 mod support;
+mod upgrade;
 mod warnings;
 mod whatif;

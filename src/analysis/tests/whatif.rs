@@ -62,7 +62,7 @@ fn notes(report: &WhatIfReport) -> Vec<&'static str> {
 }
 
 fn command(report: &WhatIfReport) -> String {
-    report.drain.as_ref().unwrap().command().line(&ConnectionFlags::default()).unwrap()
+    report.drain.as_ref().unwrap().command().unwrap().line(&ConnectionFlags::default()).unwrap()
 }
 
 #[test]

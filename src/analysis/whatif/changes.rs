@@ -16,6 +16,8 @@ use crate::analysis::AnalysisError;
 pub(super) struct Changes {
     pub edits: Arc<[Edit]>,
     pub drain: DrainPlan,
+    /// The nodes that an upgrade replaces, in order.
+    pub upgraded: Vec<Str>,
     /// The nodes that fail or are removed (false), and those that return (true).
     pub node_states: BTreeMap<Str, bool>,
     /// The nodes that pods are forced to leave.
@@ -41,7 +43,10 @@ impl Changes {
                 apply_edit(&mut trial, edit)?;
             }
         }
-        match interrupted.into_iter().find(|(_, node)| changes.drain.nodes.contains(node)) {
+        match interrupted
+            .into_iter()
+            .find(|(_, node)| changes.drain.nodes.contains(node) || changes.upgraded.contains(node))
+        {
             Some((at, node)) => Err(AnalysisError::ChangesDrainedNode { edit: edits[at].to_string(), node }),
             None => Ok(Self { edits: edits.into(), ..changes }),
         }
@@ -56,7 +61,11 @@ impl Changes {
             Edit::Drain { nodes, .. } => {
                 let names = resolve(nodes, sandbox, edit)?;
                 self.vacated.extend(names.iter().cloned());
-                self.drain.add(sandbox, nodes, names);
+                self.drain.add(sandbox, Some(nodes), names);
+            }
+            Edit::Upgrade { nodes, .. } => {
+                self.upgraded = resolve(nodes, sandbox, edit)?;
+                self.vacated.extend(self.upgraded.iter().cloned());
             }
             Edit::NodeDown(nodes) | Edit::RemoveNode(nodes) => {
                 let names = resolve(nodes, sandbox, edit)?;
@@ -94,7 +103,10 @@ impl Changes {
 /// Replaces a selector with the nodes that it matches `now`, without those that were added since the `start`.
 fn name_selected_nodes(edit: &mut Edit, start: &Sandbox, now: &Sandbox) -> Result<(), AnalysisError> {
     let original = edit.clone();
-    if let Edit::Drain { nodes, .. } | Edit::NodeDown(nodes) | Edit::RemoveNode(nodes) = edit
+    if let Edit::Drain { nodes, .. }
+    | Edit::Upgrade { nodes, .. }
+    | Edit::NodeDown(nodes)
+    | Edit::RemoveNode(nodes) = edit
         && let NodeSelection::Labels { .. } = nodes
     {
         let mut names = resolve(nodes, now, &original)?;

@@ -161,11 +161,64 @@ pub struct DrainReport {
     pub notes: BTreeMap<DrainNote, Vec<NamespacedName>>,
     /// Whether the input has no PodDisruptionBudget at all, and does not show that the cluster has none.
     pub may_lack_budgets: bool,
+    /// Set if the drains are those of an upgrade. `nodes` are then those that it reaches.
+    pub upgrade: Option<UpgradeProgress>,
+}
+
+/// How far an upgrade gets.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct UpgradeProgress {
+    /// All old nodes, in the order of their turns.
+    pub nodes: Vec<Str>,
+    /// How many of them are replaced.
+    pub n_replaced: usize,
+}
+
+impl UpgradeProgress {
+    /// Returns the first node that is not replaced.
+    pub fn stops_at(&self) -> Option<&Str> {
+        self.nodes.get(self.n_replaced)
+    }
+}
+
+/// Like [`DrainPlan::report`], for an upgrade of `nodes`.
+pub(super) fn upgrade_report(
+    nodes: &[Str],
+    start: &Sandbox,
+    end: &Sandbox,
+    effects: &mut Vec<PodEffect>,
+) -> Option<DrainReport> {
+    let (before, after) = (start.api().objects(), end.api().objects());
+    // The simulation does not wait for finalizers.
+    let is_stuck = |pod: &&Arc<Pod>| {
+        eviction_outcome(pod) != EvictionOutcome::NodeBound && stuck_terminating(start, end, pod).is_some()
+    };
+    let is_replaced =
+        |node: &&Str| after.node(node).is_none() && !before.pods.on_node(node).iter().any(is_stuck);
+    let progress =
+        UpgradeProgress { nodes: nodes.to_vec(), n_replaced: nodes.iter().take_while(is_replaced).count() };
+    let mut plan = DrainPlan::default();
+    plan.add(start, None, nodes.iter().take(progress.n_replaced + 1).cloned().collect());
+    // The pod that blocks may have come from an earlier node.
+    let remaining = progress.stops_at().into_iter().flat_map(|node| after.pods.on_node(node));
+    plan.pods.extend(remaining.filter(|pod| !pod.is_terminating()).map(|pod| (pod.key(), Arc::clone(pod))));
+    // Each new node has the DaemonSet pods and the static pods of the old one.
+    effects.retain(|effect| {
+        let pod = before.pods.get(&effect.pod).or_else(|| after.pods.get(&effect.pod));
+        effect.is_harmful() || pod.is_none_or(|pod| eviction_outcome(pod) != EvictionOutcome::NodeBound)
+    });
+    let mut report = plan.report(start, end, effects)?;
+    report.notes.retain(|note, _| !matches!(note, DrainNote::DaemonSet | DrainNote::Mirror));
+    Some(DrainReport { upgrade: Some(progress), ..report })
 }
 
 impl DrainReport {
-    /// Returns the command that performs the drain, after it has saved the pods that no controller recreates.
-    pub fn command(&self) -> ShellCommand {
+    /// Returns the command that performs the drain, after it has saved the pods that no controller recreates. No
+    /// kubectl command performs an upgrade.
+    pub fn command(&self) -> Option<ShellCommand> {
+        if self.upgrade.is_some() {
+            return None;
+        }
         let command = ShellCommand::kubectl("drain");
         let command = match &self.selector {
             Some(selector) => command.flag("-l", selector),
@@ -174,7 +227,7 @@ impl DrainReport {
         let drain = self.flags.iter().fold(command, |command, flag| command.switch(flag.as_str()));
         // When an interrupted drain is repeated, some of the pods are gone.
         let save = |pod: &NamespacedName| Backup::new("Pod", pod).save().switch("--ignore-not-found");
-        self.bare_pods.iter().rev().fold(drain, |rest, pod| save(pod).and_then(rest))
+        Some(self.bare_pods.iter().rev().fold(drain, |rest, pod| save(pod).and_then(rest)))
     }
 }
 
@@ -188,9 +241,9 @@ pub(super) struct DrainPlan {
 
 impl DrainPlan {
     /// Adds a drain that is about to be applied to `sandbox`. `nodes` is the resolved selection.
-    pub fn add(&mut self, sandbox: &Sandbox, selection: &NodeSelection, nodes: Vec<Str>) {
+    pub fn add(&mut self, sandbox: &Sandbox, selection: Option<&NodeSelection>, nodes: Vec<Str>) {
         self.selector = match selection {
-            NodeSelection::Labels { text, .. } if self.nodes.is_empty() => Some(text.clone()),
+            Some(NodeSelection::Labels { text, .. }) if self.nodes.is_empty() => Some(text.clone()),
             _ => None,
         };
         for pod in nodes.iter().flat_map(|node| sandbox.api().objects().pods.on_node(node)) {
@@ -257,6 +310,7 @@ impl DrainPlan {
             n_evictions,
             blocked,
             max_duration: None,
+            upgrade: None,
             notes,
             may_lack_budgets: !has_budgets && *coverage != Coverage::Listed,
             nodes: self.nodes.clone(),
@@ -374,7 +428,8 @@ fn pod_notes(start: &Sandbox, pod: &Pod) -> Vec<DrainNote> {
     notes
 }
 
-fn autoscaler_annotations(annotations: &Labels) -> impl Iterator<Item = String> {
+/// Returns those annotations that keep an autoscaler from removing a node, as `KEY=VALUE`.
+pub(crate) fn autoscaler_annotations(annotations: &Labels) -> impl Iterator<Item = String> {
     AUTOSCALER_ANNOTATIONS
         .into_iter()
         .filter(move |(key, value)| annotations.get(*key).is_some_and(|found| **found == **value))

@@ -19,12 +19,12 @@ mod runs;
 mod simulation;
 mod summary;
 pub mod text;
-pub mod upgrade;
+pub mod version;
 
 pub use availability::{Availability, Impact, ReadyCount};
 pub use budgets::{Blocker, BudgetRefusal, BudgetShortage, BudgetViolation};
-pub(crate) use drain::has_host_data;
-pub use drain::{BlockedPods, DrainFlag, DrainNote, DrainReport};
+pub use drain::{BlockedPods, DrainFlag, DrainNote, DrainReport, UpgradeProgress};
+pub(crate) use drain::{autoscaler_annotations, has_host_data};
 pub use effect::{PodEffect, PodOutcome, Setback};
 pub use measures::{LazyMeasures, Measures, ResourceMeasure, RunSummary, Totals};
 pub use query::WhatIfQuery;

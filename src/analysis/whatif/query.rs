@@ -21,6 +21,7 @@ use super::availability::compare_runs;
 use super::budgets::{budgets_of, violations};
 use super::changes::Changes;
 use super::comparison::Comparison;
+use super::drain::upgrade_report;
 use super::effect::{PodEffect, PodOutcome, Setback};
 use super::readiness::ServingPods;
 use super::report::{Verdict, WhatIfReport};
@@ -70,11 +71,8 @@ pub(crate) fn simulate(
 ) -> Result<(WhatIfReport, Sandbox), AnalysisError> {
     let mut start = working_copy(base);
     let changes = &Changes::new(&start, edits)?;
-    // A new node does not requeue every pod that fits on it. kube-scheduler retries the others within minutes.
     if changes.edits.iter().any(|edit| matches!(edit, Edit::AddNodes { .. })) {
-        for pod in start.scheduler().objects().pods.unassigned().keys().cloned().collect::<Vec<_>>() {
-            apply_edit(&mut start, &Edit::Activate(pod))?;
-        }
+        activate_all(&mut start)?;
     }
     let components = &[&BTreeMap::new(), &changes.node_states]
         .map(|states| ComponentState::affected(base.api().objects(), base.inventory(), states));
@@ -101,6 +99,16 @@ pub(crate) fn simulate(
         return simulate(base, changes.edits.to_vec(), Sampling::All, job);
     }
     Ok((report, end))
+}
+
+/// A new node does not requeue every pod that fits on it. kube-scheduler retries the others within minutes.
+fn activate_all(sandbox: &mut Sandbox) -> Result<(), AnalysisError> {
+    let scheduler = sandbox.scheduler();
+    let queued = scheduler.objects().pods.unassigned().values().filter(|pod| scheduler.is_queued(pod.uid()));
+    for pod in queued.map(|pod| pod.key()).collect::<Vec<_>>() {
+        apply_edit(sandbox, &Edit::Activate(pod))?;
+    }
+    Ok(())
 }
 
 /// A validated query, which can be run with different variations.
@@ -134,7 +142,9 @@ impl Experiment<'_> {
         }
         compare_runs(&mut worst.workloads, &workloads);
         worst.runs = Runs::new(&verdicts);
-        if let Some(drain) = worst.drain.as_mut().filter(|drain| drain.blocked.is_empty()) {
+        if let Some(drain) =
+            worst.drain.as_mut().filter(|drain| drain.blocked.is_empty() && drain.upgrade.is_none())
+        {
             self.changes.drain.add_duration(drain, max_duration);
         }
         Ok((worst, end.sandbox))
@@ -148,6 +158,15 @@ impl Experiment<'_> {
             let mut run = Run::new(sandbox);
             edits.iter().try_for_each(|edit| run.apply(edit))?;
             run.settle(Duration::ZERO, job)?;
+            // Each retry may let an upgrade go on to another node.
+            for _ in &changes.upgraded {
+                let n_bound = run.sandbox.scheduler().counts().bound;
+                run.change(activate_all)?;
+                run.settle(Duration::ZERO, job)?;
+                if run.sandbox.scheduler().counts().bound == n_bound {
+                    break;
+                }
+            }
             Ok(run)
         };
         let mut baseline =
@@ -167,7 +186,10 @@ impl Experiment<'_> {
             end.api().objects().pods.get(pod).is_some_and(|it| has_lost_node(it) && !it.is_terminating())
         };
         pods.retain(|effect| effect.outcome != PodOutcome::Removed || !stays(&effect.pod));
-        let drain = plan.report(start, end, &mut pods);
+        let drain = match changes.upgraded.as_slice() {
+            [] => plan.report(start, end, &mut pods),
+            nodes => upgrade_report(nodes, start, end, &mut pods),
+        };
         pods.sort_by(|a, b| (a.outcome, &a.workload, &a.pod).cmp(&(b.outcome, &b.workload, &b.pod)));
 
         let victims = pods.iter().filter(|effect| effect.outcome == PodOutcome::Preempted);
@@ -340,7 +362,7 @@ fn answer<'a>(report: &WhatIfReport, end: &'a Sandbox) -> Answer<'a> {
     let pods = outcomes.into_iter().filter_map(|(key, outcome)| Some((Arc::clone(all.get(key)?), outcome)));
     let mut aspects = vec![Aspect::AllPods];
     aspects.extend(report.edits.iter().filter_map(|edit| match edit {
-        Edit::Drain { .. } | Edit::Evict(_) => Some(Aspect::Evictions),
+        Edit::Drain { .. } | Edit::Upgrade { .. } | Edit::Evict(_) => Some(Aspect::Evictions),
         Edit::Apply { .. } | Edit::Scale { .. } | Edit::Patch(_) => Some(Aspect::Replicas),
         _ => None,
     }));

@@ -10,7 +10,7 @@ use schedscope_sandbox::store::denial::Denial;
 
 use super::availability::{Availability, Impact};
 use super::budgets::BudgetViolation;
-use super::drain::DrainReport;
+use super::drain::{DrainReport, UpgradeProgress};
 use super::effect::{PodEffect, PodOutcome};
 use super::measures::Totals;
 use super::runs::Runs;
@@ -122,6 +122,11 @@ impl WhatIfReport {
         self.with_outcome(outcome).count()
     }
 
+    /// Returns how far an upgrade gets, if a change is one.
+    pub fn upgrade(&self) -> Option<&UpgradeProgress> {
+        self.drain.as_ref()?.upgrade.as_ref()
+    }
+
     /// Returns the rejections that no rollout accounts for.
     pub fn other_rejections(&self) -> impl Iterator<Item = &Rejection> {
         self.rejected.iter().filter(|rejection| {
@@ -215,6 +220,7 @@ impl WhatIfReport {
             Verdict::Degraded
         } else if has(PodOutcome::ReplacementUnknown)
             || has(PodOutcome::NotEvaluated)
+            || self.upgrade().is_some_and(|upgrade| upgrade.stops_at().is_some())
             || self.rollouts.iter().any(|rollout| rollout.state == RolloutState::Unknown)
         {
             Verdict::Unknown

@@ -27,6 +27,13 @@ pub fn summary(report: &WhatIfReport) -> String {
         }
         _ => vec![listed(&clauses(report), usize::MAX)],
     };
+    if let Some(upgrade) = report.upgrade() {
+        let share = format!("{} of {}", upgrade.n_replaced, counted(upgrade.nodes.len(), "node"));
+        match upgrade.stops_at() {
+            Some(node) => reasons.insert(0, format!("the upgrade stops at node {node}, after {share}")),
+            None => reasons.push(format!("the upgrade replaces {share}")),
+        }
+    }
     sentences.insert(0, reasons.join("; "));
     sentences.retain(|sentence| !sentence.is_empty());
     if sentences.is_empty() {

@@ -1,10 +1,14 @@
 //! `schedscope audit`: simulates the failure of every node and zone, and the drain of every node.
 
+use std::collections::BTreeMap;
+
 use clap::Args;
 use schedscope_analysis::Analysis as _;
 use schedscope_analysis::audit::{
-    AuditQuery, AuditReport, Check, DisruptionKind, Exposure, Finding, Harm, Problem, Weakness, text,
+    AuditQuery, AuditReport, Check, DisruptionKind, Exposure, Finding, Harm, Pin, Problem, RemovalPlan,
+    Weakness, text,
 };
+use schedscope_analysis::explain::listed;
 use schedscope_analysis::explain::report::TextFormat;
 use schedscope_api::shell::ShellCommand;
 use schedscope_session::on_all_cores;
@@ -32,6 +36,9 @@ pub struct AuditArgs {
     /// Repeat every check in other orders and timings, not only those that fail
     #[arg(long)]
     pub exhaustive: bool,
+    /// Try this many nodes for removal, emptiest first
+    #[arg(long, value_name = "N", default_value_t = AuditQuery::new(on_all_cores).max_candidates)]
+    pub max_candidates: usize,
     /// Output format
     #[arg(short = 'o', long, value_enum, default_value_t = ReportFormat::Text)]
     pub output: ReportFormat,
@@ -50,7 +57,11 @@ pub(super) fn run(args: &AuditArgs, program: &Program) -> anyhow::Result<u8> {
         "--namespace does not apply: an audit covers all namespaces"
     );
     let target = AnalysisTarget::load(&args.target, program)?;
-    let query = AuditQuery { workers: on_all_cores, is_exhaustive: args.exhaustive };
+    let query = AuditQuery {
+        workers: on_all_cores,
+        is_exhaustive: args.exhaustive,
+        max_candidates: args.max_candidates,
+    };
     let report = progress::of_job("Auditing", |job| query.run(target.cluster.fork(), job))?;
     let is_verbose = args.target.input.verbose;
     print_details(&report.warnings, is_verbose);
@@ -85,6 +96,7 @@ fn render(report: &AuditReport, format: TextFormat, is_verbose: bool, line: Comm
             out.item(1, &format!("Details: {line}"));
         }
     }
+    write_removal(&mut out, &report.removal, line);
     out.list("Notes", &Vec::from_iter(text::notes(report).into_iter().map(str::to_owned)));
     out.finish()
 }
@@ -122,6 +134,47 @@ fn write_exposures(out: &mut Writer, exposures: &[Exposure]) {
     }
 }
 
+fn write_removal(out: &mut Writer, plan: &RemovalPlan, line: CommandLine<'_>) {
+    out.heading(&text::removable(plan));
+    if let Some(command) = plan.command() {
+        out.item(
+            1,
+            &format!("Drain, in this order, and then delete: {}", listed(&plan.order, out.max_listed())),
+        );
+        out.item(
+            1,
+            "This uses up spare capacity, so the remaining cluster may not survive the loss of a node.",
+        );
+        if let Some(line) = line(command) {
+            out.item(1, &format!("Details: {line}"));
+        }
+    }
+    if !plan.order.is_empty() && !plan.pins.is_empty() {
+        out.heading("The other nodes");
+    }
+    let mut groups: BTreeMap<_, Vec<&str>> = BTreeMap::new();
+    for (node, pin) in &plan.pins {
+        groups.entry((pin.code(), text::pin_message(pin))).or_default().push(node);
+    }
+    let lines =
+        groups.iter().map(|((_, message), nodes)| format!("{}: {message}", listed(nodes, out.max_listed())));
+    out.items(&lines.collect::<Vec<_>>());
+}
+
+fn removal_document(plan: &RemovalPlan, line: CommandLine<'_>) -> Value {
+    let pinned = plan.pins.iter().map(|(node, pin)| {
+        let problem =
+            if let Pin::Drain(it) | Pin::Needed(it) = pin { Some(problem_document(it)) } else { None };
+        json!({"node": node, "reason": pin.code(), "message": text::pin_message(pin), "problem": problem})
+    });
+    json!({
+        "order": plan.order,
+        "verdict": plan.verdict.code(),
+        "command": plan.command().and_then(line),
+        "pinned": pinned.collect::<Value>(),
+    })
+}
+
 fn document(report: &AuditReport, line: CommandLine<'_>) -> Value {
     json!({
         "schema": SCHEMA,
@@ -129,6 +182,7 @@ fn document(report: &AuditReport, line: CommandLine<'_>) -> Value {
         "summary": text::summary(report),
         "findings": report.findings.iter().map(|it| finding_document(it, line)).collect::<Value>(),
         "checks": report.checks.iter().map(check_document).collect::<Value>(),
+        "removal": removal_document(&report.removal, line),
         "notes": text::notes(report),
     })
 }

@@ -27,7 +27,7 @@ const RETRY_INTERVAL: Duration = Duration::from_secs(5);
 
 /// When a drain retries rejected evictions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Retry {
+enum Retry {
     /// Every 5 s, like kubectl. The drain logs events.
     Timer,
     /// As soon as a pod, node or budget changes. For a sandbox without the optional controllers, where the
@@ -40,6 +40,7 @@ pub(super) enum Retry {
 pub(super) struct Drainer {
     drains: BTreeMap<Str, Drain>,
     budgets: BudgetEstimator,
+    keeps_estimates: bool,
 }
 
 #[derive(Clone, Debug)]
@@ -91,7 +92,9 @@ impl Controller for Drainer {
         if !self.drains.values().any(is_untimed) {
             // The next drain starts from the status, so it must reflect the last evictions.
             self.budgets.update(cx, &pods);
-            self.budgets = BudgetEstimator::default();
+            if !std::mem::take(&mut self.keeps_estimates) && cx.api.prediction.is_none() {
+                self.budgets = BudgetEstimator::default();
+            }
         }
     }
 
@@ -112,14 +115,28 @@ impl Drainer {
         self.drains.values().any(|drain| drain.retry == Retry::Timer && !drain.is_blocked)
     }
 
+    pub(super) fn is_draining(&self, node: &Str) -> bool {
+        self.drains.contains_key(node)
+    }
+
+    pub(super) fn is_idle(&self) -> bool {
+        self.drains.is_empty()
+    }
+
+    /// Keeps following the budgets after the next drain, as a prediction always does. Otherwise, a later drain would
+    /// miss the pods that become ready in between.
+    pub(super) const fn keep_budget_estimates(&mut self) {
+        self.keeps_estimates = true;
+    }
+
     /// Cordons all nodes, then evicts the pods that can be evicted immediately.
     pub(super) fn start(
         &mut self,
         cx: &mut ControllerContext<'_>,
         nodes: &[Str],
         is_forced: bool,
-        retry: Retry,
     ) -> Result<EditOutcome, EditError> {
+        let retry = if cx.has_manager { Retry::Timer } else { Retry::WatchEvent };
         let mut selected = Vec::new();
         for node in nodes {
             let mut pods = pods_on(cx.api, node);

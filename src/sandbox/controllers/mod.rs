@@ -20,6 +20,7 @@ pub mod device_drivers;
 mod drain;
 mod event_log;
 pub mod manager;
+mod node_upgrade;
 mod pod_claims;
 mod pod_index;
 pub mod pod_replacement;
@@ -51,6 +52,7 @@ pub use event_log::{ControllerEvent, ControllerEventLog};
 use manager::workloads::store::{Managed, WorkloadKey, WorkloadStore};
 use manager::workloads::{self, WorkloadController};
 use manager::{ControllerKind, ControllerManager, ControllerSettings, ControllersView};
+use node_upgrade::NodeUpgrade;
 use pod_claims::PodClaimController;
 use pod_replacement::PodReplacement;
 use prediction::PredictionController;
@@ -132,6 +134,7 @@ struct ControllerSet {
     workloads: WorkloadController,
     replacement: PodReplacement,
     drainer: Drainer,
+    upgrade: Option<NodeUpgrade>,
     prediction: PredictionController,
 }
 
@@ -260,6 +263,7 @@ impl Controllers {
         while let Some(item) = cx.queue.pop_first() {
             self.running.iter_mut().for_each(|controller| controller.reconcile(cx, &item));
         }
+        self.running.upgrade.take_if(|upgrade| !upgrade.advance(cx, &mut self.running.drainer));
     }
 
     /// Fires the timers that are due at `now`.
@@ -409,8 +413,26 @@ impl Controllers {
         nodes: &[Str],
         is_forced: bool,
     ) -> Result<EditOutcome, EditError> {
-        let retry = if self.has_manager() { drain::Retry::Timer } else { drain::Retry::WatchEvent };
-        self.running.drainer.start(&mut self.state.context(api, now), nodes, is_forced, retry)
+        if self.running.upgrade.is_some() {
+            return Err(EditError::ConcurrentUpgrade);
+        }
+        self.running.drainer.start(&mut self.state.context(api, now), nodes, is_forced)
+    }
+
+    /// Starts replacing nodes in turn.
+    pub(crate) fn upgrade(
+        &mut self,
+        api: &mut SandboxApi,
+        now: Time,
+        nodes: Vec<Str>,
+        surge: usize,
+    ) -> Result<EditOutcome, EditError> {
+        if self.running.upgrade.is_some() || !self.running.drainer.is_idle() {
+            return Err(EditError::ConcurrentUpgrade);
+        }
+        let outcome = EditOutcome::UpgradeStarted(nodes.len(), surge);
+        self.running.upgrade = Some(NodeUpgrade::start(&mut self.state.context(api, now), nodes, surge)?);
+        Ok(outcome)
     }
 
     /// Returns the workloads whose controllers a prediction has started.
@@ -424,7 +446,7 @@ impl Controllers {
         self.running.prediction.crashes.add_reported(inventory, objects);
     }
 
-    /// Returns when the next pod is evicted because its `tolerationSeconds` expire.
+    /// Returns when the next pod is evicted because its `tolerationSeconds` expire, or an upgrade goes on.
     pub(crate) fn next_eviction(&self) -> Option<Time> {
         self.state.timers.next_eviction()
     }

@@ -31,6 +31,8 @@ pub(crate) enum Timer {
     Drain(Str),
     /// A drain notices that the last pod of a node is gone.
     DrainPoll(Str),
+    /// An upgrade of nodes takes its next step.
+    Upgrade,
     /// A workload is requeued.
     Workload((WorkloadKind, NamespacedName)),
     /// A workload retries the creation of a pod. A run does not wait for this, because it may fail for ever.
@@ -56,6 +58,7 @@ impl Timer {
             Self::Drain(node) | Self::DrainPoll(node) => format!("drain of {node}"),
             Self::Workload((kind, key)) | Self::CreateRetry((kind, key)) => format!("{kind} {key}"),
             Self::JobExpiry(job) => format!("Job {job} expires"),
+            Self::Upgrade => "next step of the node upgrade".to_owned(),
             Self::Scan => "autoscaler scan".to_owned(),
         }
     }
@@ -99,7 +102,10 @@ impl Timers {
     }
 
     pub(super) fn next_eviction(&self) -> Option<Time> {
-        self.by_time.iter().find(|(_, timer)| matches!(timer, Timer::Evict(_))).map(|(at, _)| *at)
+        self.by_time
+            .iter()
+            .find(|(_, timer)| matches!(timer, Timer::Evict(_) | Timer::Upgrade))
+            .map(|(at, _)| *at)
     }
 
     /// Pops the earliest timer that is due. If time has passed several deadlines, provisioning completes first.
@@ -118,6 +124,7 @@ impl Timers {
             Timer::Boot(_)
             | Timer::Start(_)
             | Timer::DrainPoll(_)
+            | Timer::Upgrade
             | Timer::NodeMonitorGrace(_)
             | Timer::Orphans(_)
             | Timer::Evict(_) => true,

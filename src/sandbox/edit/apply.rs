@@ -81,11 +81,12 @@ fn dispatch(sandbox: &mut Sandbox, edit: &Edit) -> Result<EditOutcome, EditError
             controllers.drain(api, now, &nodes, *mode == DrainMode::Force)
         }
         Edit::RemoveNode(nodes) => for_each(&nodes.resolve(api)?, "deleted", |node| {
-            for pod in cluster::pods_on(api, node) {
-                controllers.context(api, now).replace_on_deletion(&pod);
-            }
-            kubectl::delete_node(api, node)
+            cluster::remove_node(&mut controllers.context(api, now), node)
         }),
+        Edit::Upgrade { nodes, surge } => {
+            let nodes = nodes.resolve(api)?;
+            controllers.upgrade(api, now, nodes, *surge)
+        }
         Edit::AddNodes { like, count } => {
             new_node::add_copies(&mut controllers.context(api, now), like, *count)
         }

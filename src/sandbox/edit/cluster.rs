@@ -6,8 +6,9 @@ use std::sync::Arc;
 use schedscope_api::objects::{OwnerReference, Pod, Taint, TaintEffect};
 use schedscope_api::{NamespacedName, Str, Time};
 
-use super::kubectl::{get_node, write_node};
+use super::kubectl::{delete_node, get_node, write_node};
 use super::{EditError, EditOutcome, WorkloadSelector};
+use crate::controllers::context::ControllerContext;
 use crate::controllers::pod_replacement::{
     controller_reference, free_name, is_stateful, recreated_pod, rejected_copies,
 };
@@ -22,6 +23,14 @@ pub const HOSTNAME: &str = "kubernetes.io/hostname";
 /// Returns the pods bound to a node, sorted by name.
 pub fn pods_on(api: &SandboxApi, node: &Str) -> Vec<Arc<Pod>> {
     api.objects().pods.on_node(node).into_iter().cloned().collect()
+}
+
+/// Deletes a node with its pods. Their controllers replace them.
+pub(crate) fn remove_node(cx: &mut ControllerContext<'_>, node: &Str) -> Result<EditOutcome, EditError> {
+    for pod in pods_on(cx.api, node) {
+        cx.replace_on_deletion(&pod);
+    }
+    delete_node(cx.api, node)
 }
 
 /// Taints a node as the node lifecycle controller does when its heartbeats stop.

@@ -84,6 +84,13 @@ pub enum Edit {
     },
     /// Deletes nodes and their pods. Pods with a controller are recreated.
     RemoveNode(NodeSelection),
+    /// Replaces nodes with copies in turn: each is drained with `--force`, and then deleted.
+    Upgrade {
+        /// The nodes, in the order of their turns.
+        nodes: NodeSelection,
+        /// The number of copies that are added before their originals are drained.
+        surge: usize,
+    },
     /// Adds healthy copies of an existing node, with their static and DaemonSet pods.
     AddNodes {
         /// The node to copy.
@@ -250,6 +257,7 @@ impl Edit {
             Self::Label { node, label } => ("label", format!("{node} {label}")),
             Self::Drain { nodes, .. } => ("drain", nodes.to_string()),
             Self::RemoveNode(node) => ("remove", node.to_string()),
+            Self::Upgrade { nodes, surge } => ("upgrade", format!("{nodes} --surge {surge}")),
             Self::AddNodes { like, count } => ("add", format!("{count} like {like}")),
             Self::NodeDown(node) => ("node", format!("{node} down")),
             Self::NodeUp(node) => ("node", format!("{node} up")),

@@ -12,7 +12,7 @@ use crate::controllers::pod_replacement::recreated_pod;
 use crate::store::ApiError;
 use crate::taints::known_taint;
 
-pub(super) fn add_copies(
+pub(crate) fn add_copies(
     cx: &mut ControllerContext<'_>,
     like: &Str,
     count: usize,

@@ -58,6 +58,8 @@ pub enum EditOutcome {
     PodsScaled(WorkloadSelector, usize, usize),
     /// The node was cordoned, and this many pods are being evicted.
     DrainStarted(Str, usize),
+    /// An upgrade of this many nodes has started, with this surge.
+    UpgradeStarted(usize, usize),
     /// A node was drained as far as its budgets allow, in a sandbox without simulated controllers.
     Drained {
         /// The node.
@@ -143,6 +145,9 @@ impl fmt::Display for EditOutcome {
             }
             Self::NodeUp(node) => write!(f, "node {node} is back"),
             Self::PodsScaled(workload, from, to) => write!(f, "{workload} scaled from {from} to {to} pods"),
+            Self::UpgradeStarted(nodes, surge) => {
+                write!(f, "replacing {} in turn, with a surge of {surge}", counted(*nodes, "node"))
+            }
             Self::DrainStarted(node, 0) => {
                 write!(f, "node/{node} cordoned and drained: it has no pods to evict")
             }
@@ -311,6 +316,12 @@ pub enum EditError {
     /// The number of nodes to add is zero.
     #[error("the number of nodes to add must be at least 1")]
     NoNodesToAdd,
+    /// A drain or an upgrade cannot start.
+    #[error("an upgrade cannot run at the same time as a drain or another upgrade")]
+    ConcurrentUpgrade,
+    /// This node was uncordoned while an upgrade drained it.
+    #[error("node {0} was uncordoned before it was drained")]
+    DrainInterrupted(Str),
     /// The node's kubelet is already stopped.
     #[error("node {0} is already down; `:fault up {0}` brings it back")]
     NodeAlreadyDown(Str),

@@ -53,11 +53,12 @@ pub enum ParseError {
 }
 
 /// The syntax and description of each change to the cluster.
-pub const FORMS: [(&str, &str); 15] = [
+pub const FORMS: [(&str, &str); 16] = [
     ("drain NODE...", "cordon nodes and evict their pods, as kubectl drain does"),
     ("drain -l SELECTOR", "drain the nodes that match a label selector"),
     ("drain --zone ZONE", "drain the nodes of a zone"),
     ("remove NODE...", "remove nodes, selected as for drain; controllers recreate their pods"),
+    ("upgrade NODE... [--surge N]", "replace nodes, selected as for drain, one after another"),
     ("add FILE", "apply a manifest, such as a release or nodes; - is standard input"),
     ("add N like NODE", "add copies of an existing node, with their DaemonSet pods"),
     ("cordon NODE", "mark a node as unschedulable"),
@@ -152,7 +153,7 @@ fn parse_one<'w, 't>(
         Ok((path.to_owned(), read_file(path).map_err(ParseError::Read)?))
     };
     let (edit, n) = match verb {
-        "drain" | "remove" | "down" => {
+        _ if selects_nodes(verb) => {
             // The first argument, or the value of a flag, may have the name of a verb.
             let is_next_change =
                 |at: &usize| is_verb(words[*at]) && !matches!(words[at - 1], "-l" | "--selector" | "--zone");
@@ -238,6 +239,15 @@ fn change_of_nodes(verb: &str, mut arguments: Vec<&str>) -> Result<Edit, ParseEr
     Ok(match verb {
         "down" => Edit::NodeDown(node_selection(verb, &arguments)?),
         "remove" => Edit::RemoveNode(node_selection(verb, &arguments)?),
+        "upgrade" => {
+            let mut surge = 1;
+            if let Some(at) = arguments.windows(2).position(|pair| pair[0] == "--surge") {
+                let text = arguments[at + 1].to_owned();
+                surge = text.parse().map_err(|_| ParseError::NotANumber { verb: verb.to_owned(), text })?;
+                arguments.drain(at..at + 2);
+            }
+            Edit::Upgrade { nodes: node_selection(verb, &arguments)?, surge }
+        }
         _ => {
             arguments.retain(|it| !IMPLIED_DRAIN_FLAGS.contains(it));
             Edit::Drain { nodes: node_selection(verb, &arguments)?, mode: DrainMode::Force }
@@ -366,6 +376,8 @@ mod tests {
             ("down n", "node n down"),
             ("down --zone a", "node -l topology.kubernetes.io/zone=a down"),
             ("remove n-1 n-2", "remove n-1 n-2"),
+            ("upgrade -l a=b", "upgrade -l a=b --surge 1"),
+            ("upgrade --surge 0 m n", "upgrade m n --surge 0"),
             ("up n", "node n up"),
             ("add x.yaml", "apply x.yaml"),
             ("apply y.yaml", "apply y.yaml"),

@@ -86,7 +86,10 @@ impl Overlay for AuditOverlay {
         let Some(report) = finished_audit(cx.view) else { return };
         let rows = cx.with_pane_cx(|cx| self.table.arrange(rows(report), cx));
         let width = WIDTH.min(screen.width.saturating_sub(4));
-        let (headline, notes) = (sentences::summary(report), sentences::notes(report).join(" "));
+        let (headline, notes) = (
+            format!("{} {}.", sentences::summary(report), sentences::removable(&report.removal)),
+            sentences::notes(report).join(" "),
+        );
         let [n_headline, n_notes] = [&headline, &notes]
             .map(|it| text::length(text::wrap(it, usize::from(width.saturating_sub(2))).len()));
         let n_rows = text::length(rows.len()).max(1).saturating_add(1);

@@ -264,7 +264,7 @@ fn headline(report: &WhatIfReport) -> String {
     parts.extend(report.violated_budgets.iter().map(sentences::violation_message));
     let flags: Vec<&str> =
         report.drain.iter().flat_map(|drain| &drain.flags).map(|flag| flag.as_str()).collect();
-    if !flags.is_empty() {
+    if !flags.is_empty() && report.upgrade().is_none() {
         parts.push(format!("kubectl drain requires {}.", flags.join(" ")));
     }
     parts.join(" ")

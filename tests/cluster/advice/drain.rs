@@ -69,7 +69,7 @@ fn observed(before: &State, now: &State, output: &str) -> Outcomes {
 }
 
 /// Checks that the cluster has settled and that kube-scheduler has rejected every pod without a node.
-fn check_scheduled(state: &State) -> Result<()> {
+pub(super) fn check_scheduled(state: &State) -> Result<()> {
     state.check_settled()?;
     for pod in &state.pods {
         ensure!(pod.is_bound() || !pod.scheduler_message().is_empty(), "pod {} is queued", pod.key());

@@ -15,6 +15,9 @@ pub struct KubectlFlags {
     /// Select the nodes of this zone
     #[arg(long, value_name = "ZONE")]
     zone: Option<String>,
+    /// Upgrade with this many additional nodes [default: 1]
+    #[arg(long, value_name = "N")]
+    surge: Option<String>,
     /// Scale to this number of replicas
     #[arg(long, value_name = "N")]
     replicas: Option<String>,
@@ -64,6 +67,12 @@ impl KubectlFlags {
             };
             words.insert(at + 1, flag);
             words.insert(at + 2, value);
+        }
+        if let Some(surge) = &self.surge {
+            let Some(at) = words.iter().position(|word| *word == "upgrade") else {
+                bail!("--surge requires upgrade, as in: whatif upgrade -l pool=general --surge 2");
+            };
+            words.splice(at + 1..=at, ["--surge", surge]);
         }
         if let Some(replicas) = &self.replicas {
             let Some(at) = words.iter().position(|word| *word == "scale") else {

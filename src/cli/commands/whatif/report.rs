@@ -54,9 +54,9 @@ pub(super) fn render(
         out.heading("Simulated changes");
         report.messages.iter().for_each(|message| out.item(1, message));
     }
-    if let Some(drain) = &report.drain {
+    if let Some(command) = report.drain.as_ref().and_then(DrainReport::command) {
         out.heading("Simulated command");
-        match drain.command().lines(kubectl) {
+        match command.lines(kubectl) {
             Ok(lines) => lines.iter().for_each(|line| out.command(line)),
             Err(error) => out.item(1, &format!("Not shown: {error}")),
         }
@@ -158,6 +158,7 @@ pub(super) fn document(report: &WhatIfReport, kubectl: &ConnectionFlags) -> Valu
         "changes": report.edits.iter().map(ToString::to_string).collect::<Vec<_>>(),
         "messages": report.messages,
         "drain": report.drain.as_ref().map(|drain| drain_document(drain, kubectl)),
+        "upgrade": report.upgrade().map(|it| json!({"nodes": it.nodes, "replaced": it.n_replaced, "stopsAt": it.stops_at()})),
         "components": components.collect::<Vec<_>>(),
         "workloads": report.workloads.iter().map(|it| availability_document(it, report)).collect::<Vec<_>>(),
         "pods": report.pods.iter().map(effect_document).collect::<Vec<_>>(),
@@ -184,7 +185,7 @@ fn drain_document(drain: &DrainReport, kubectl: &ConnectionFlags) -> Value {
     );
     json!({
         "nodes": drain.nodes.iter().map(|node| &**node).collect::<Vec<_>>(),
-        "command": drain.command().line(kubectl).ok(),
+        "command": drain.command().and_then(|command| command.line(kubectl).ok()),
         "flags": drain.flags.iter().map(|flag| flag.as_str()).collect::<Vec<_>>(),
         "evictions": drain.n_evictions,
         "maxSeconds": drain.max_duration.map(|duration| duration.as_secs()),

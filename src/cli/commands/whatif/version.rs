@@ -6,8 +6,8 @@ use std::path::Path;
 use anyhow::Context as _;
 use schedscope_analysis::explain::listed;
 use schedscope_analysis::explain::report::TextFormat;
-use schedscope_analysis::whatif::upgrade::{
-    Change, Decision, Finding, PodRole, UpgradeQuery, UpgradeReport, UpgradeVerdict,
+use schedscope_analysis::whatif::version::{
+    Change, Decision, Finding, PodRole, VersionQuery, VersionReport, VersionVerdict,
 };
 use schedscope_api::summary::counted;
 use schedscope_api::{ClusterVersion, KubernetesVersion, SelectedVersion, VersionSource};
@@ -49,19 +49,19 @@ pub(super) fn run(
         ReportFormat::Markdown => print(TextFormat::Markdown)?,
         ReportFormat::Json => print_json(&document(&report), &report.warnings, &provenance)?,
     }
-    Ok(exit_code::from_answer(report.verdict() == UpgradeVerdict::Safe, &report.warnings))
+    Ok(exit_code::from_answer(report.verdict() == VersionVerdict::Safe, &report.warnings))
 }
 
 fn for_cluster(
     target: SelectedVersion,
     args: &AnalysisArgs,
     program: &Program,
-) -> anyhow::Result<(UpgradeReport, Provenance)> {
+) -> anyhow::Result<(VersionReport, Provenance)> {
     let loaded = AnalysisTarget::load(args, program)?;
     let base = loaded.cluster.fork();
     // The gates that only the sample requires are not the user's settings.
     let is_recorded = args.rec.is_some() && args.input.gates.list.is_empty();
-    let query = UpgradeQuery {
+    let query = VersionQuery {
         current: Release::select(base.inventory().version.map(|version| version.cluster)),
         target,
         feature_gates: if is_recorded {
@@ -80,7 +80,7 @@ fn for_recording(
     target: SelectedVersion,
     args: &AnalysisArgs,
     program: &Program,
-) -> anyhow::Result<(UpgradeReport, Provenance)> {
+) -> anyhow::Result<(VersionReport, Provenance)> {
     args.check_recording_flags()?;
     let recorded = RecordingSource::find(file)?;
     let (header, flags) = (recorded.header()?, &args.input.gates);
@@ -88,14 +88,14 @@ fn for_recording(
     let gates =
         recorded_release::gates(&header.feature_gates().with_context(|| recorded.name())?, current, flags)?;
     let feature_gates = if flags.list.is_empty() { gates.to_list() } else { flags.list.clone() };
-    let query = UpgradeQuery { current, target, feature_gates, configuration: None, schedulers: Vec::new() };
+    let query = VersionQuery { current, target, feature_gates, configuration: None, schedulers: Vec::new() };
     let report =
         query.for_recording(&|| recorded.open(), &program.registry).with_context(|| recorded.name())?;
     Ok((report, Provenance::recorded(recorded.name(), recorded.has_only_observed()?, current)))
 }
 
 /// Returns the verdict with its reason.
-fn summary(report: &UpgradeReport) -> String {
+fn summary(report: &VersionReport) -> String {
     let count =
         |is_counted: fn(Change) -> bool| report.findings.iter().filter(|it| is_counted(it.change)).count();
     let (release, total) = (report.target.release, counted(report.n_compared, "pod"));
@@ -111,20 +111,20 @@ fn summary(report: &UpgradeReport) -> String {
     let n_moved = count(|change| !change.is_harmful() && change <= Change::Moves);
     let pods = format!("{harm} with {release}. {n_moved} of {total} placed differently.");
     match report.verdict() {
-        UpgradeVerdict::Rejected => {
+        VersionVerdict::Rejected => {
             let settings = counted(report.rejected.len(), "setting");
             let pods =
                 if report.n_compared == 0 { String::new() } else { format!(" Apart from that, {pods}") };
             format!("REJECTED: kube-scheduler {release} does not start because of {settings}.{pods}")
         }
-        UpgradeVerdict::Unsafe => format!("UNSAFE: {pods}"),
-        UpgradeVerdict::Unknown => format!("UNKNOWN: {pods}"),
-        UpgradeVerdict::Safe => format!("SAFE: {pods}"),
+        VersionVerdict::Unsafe => format!("UNSAFE: {pods}"),
+        VersionVerdict::Unknown => format!("UNKNOWN: {pods}"),
+        VersionVerdict::Safe => format!("SAFE: {pods}"),
     }
 }
 
 /// Formats the report. Changes that may move no pod are only counted, unless it `is_verbose`.
-fn render(report: &UpgradeReport, format: TextFormat, is_verbose: bool) -> String {
+fn render(report: &VersionReport, format: TextFormat, is_verbose: bool) -> String {
     let mut out = Writer::new(format, is_verbose);
     out.strong(&summary(report));
     out.paragraph(&format!("Compared Kubernetes {} with {}.", report.current, report.target));
@@ -155,7 +155,7 @@ fn render(report: &UpgradeReport, format: TextFormat, is_verbose: bool) -> Strin
     out.finish()
 }
 
-fn notes(report: &UpgradeReport) -> Vec<String> {
+fn notes(report: &VersionReport) -> Vec<String> {
     let mut notes = Vec::new();
     if report.current.cluster.source == VersionSource::Default {
         notes.push(
@@ -195,7 +195,7 @@ fn cause_text(causes: &[Difference]) -> String {
 }
 
 /// Returns each cause with its number of pods.
-fn causes(report: &UpgradeReport) -> BTreeMap<Difference, usize> {
+fn causes(report: &VersionReport) -> BTreeMap<Difference, usize> {
     let mut counts = BTreeMap::new();
     for cause in report.findings.iter().flat_map(|finding| &finding.causes) {
         *counts.entry(*cause).or_default() += 1;
@@ -255,7 +255,7 @@ fn decision_text(decision: &Decision) -> String {
     }
 }
 
-fn document(report: &UpgradeReport) -> Value {
+fn document(report: &VersionReport) -> Value {
     let decision = |decision: &Decision| match decision {
         Decision::Fits(nodes) => {
             json!({"outcome": "fits", "nodes": nodes.iter().map(|it| &**it).collect::<Vec<_>>()})

@@ -11,7 +11,7 @@ use crate::assumed::{Checked, Warnings};
 
 /// The answer to whether an upgrade is safe for scheduling.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum UpgradeVerdict {
+pub enum VersionVerdict {
     /// The target's kube-scheduler does not start with the configuration or the feature gates.
     Rejected,
     /// A pod becomes Pending, or preempts pods that it does not preempt now.
@@ -22,7 +22,7 @@ pub enum UpgradeVerdict {
     Safe,
 }
 
-impl UpgradeVerdict {
+impl VersionVerdict {
     /// Returns the stable name in JSON output.
     pub const fn code(self) -> &'static str {
         match self {
@@ -84,7 +84,7 @@ pub struct RejectedSetting {
 
 /// The result of an upgrade rehearsal.
 #[derive(Clone, Debug)]
-pub struct UpgradeReport {
+pub struct VersionReport {
     /// The cluster's version.
     pub current: SelectedVersion,
     /// The version that it is compared with.
@@ -102,16 +102,16 @@ pub struct UpgradeReport {
     pub warnings: Warnings,
 }
 
-impl UpgradeReport {
+impl VersionReport {
     /// Returns the first verdict that applies, unless there is evidence against what it depends on.
-    pub fn verdict(&self) -> UpgradeVerdict {
+    pub fn verdict(&self) -> VersionVerdict {
         let simulated = if !self.rejected.is_empty() {
-            UpgradeVerdict::Rejected
+            VersionVerdict::Rejected
         } else if self.findings.iter().any(|finding| finding.change.is_harmful()) {
-            UpgradeVerdict::Unsafe
+            VersionVerdict::Unsafe
         } else {
-            UpgradeVerdict::Safe
+            VersionVerdict::Safe
         };
-        Checked::new(simulated, &self.warnings).verdict().unwrap_or(UpgradeVerdict::Unknown)
+        Checked::new(simulated, &self.warnings).verdict().unwrap_or(VersionVerdict::Unknown)
     }
 }

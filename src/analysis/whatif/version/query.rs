@@ -20,16 +20,16 @@ use schedscope_scheduler::framework::runtime::{Registry, build_profiles};
 use schedscope_scheduler::input::Input;
 use schedscope_scheduler::{Scheduler, SchedulerOptions};
 
-use super::error::UpgradeError;
+use super::error::VersionError;
 use super::rehearsal::{Rehearsal, Rerun, Schedulers};
-use super::report::{RejectedSetting, UpgradeReport};
+use super::report::{RejectedSetting, VersionReport};
 use super::timeline::Timeline;
 use crate::assumed::{Answer, Aspect, Outcome, Warnings};
 use crate::whatif::reconfigured_replay::{rerun, rerun_options};
 
 /// Compares the decisions of two Kubernetes releases. Extenders are not called.
 #[derive(Clone, Debug)]
-pub struct UpgradeQuery {
+pub struct VersionQuery {
     /// The cluster's version.
     pub current: SelectedVersion,
     /// The version to compare it with. It may be older.
@@ -42,14 +42,14 @@ pub struct UpgradeQuery {
     pub schedulers: Vec<SchedulerPod>,
 }
 
-impl UpgradeQuery {
+impl VersionQuery {
     /// Compares the running pods of a cluster, and its Pending pods in the order in which they are scheduled.
     ///
     /// # Errors
     /// Returns an error if a release cannot be simulated with the gates, or a simulation is too large.
-    pub fn for_cluster(&self, base: &Sandbox) -> Result<UpgradeReport, UpgradeError> {
+    pub fn for_cluster(&self, base: &Sandbox) -> Result<VersionReport, VersionError> {
         let schedulers = schedulers(base.scheduler(), base.scheduler().registry());
-        let start = |config: &SchedulerConfig, options: SchedulerOptions| -> Result<Sandbox, UpgradeError> {
+        let start = |config: &SchedulerConfig, options: SchedulerOptions| -> Result<Sandbox, VersionError> {
             Ok(base.with_new_scheduler(schedulers.profiles(config)?, options.configured(config))?)
         };
         let options = SchedulerOptions { seed: base.scheduler().seed(), ..SchedulerOptions::default() };
@@ -84,7 +84,7 @@ impl UpgradeQuery {
         &self,
         open: &dyn Fn() -> Result<R, ReadError>,
         registry: &Registry,
-    ) -> Result<UpgradeReport, UpgradeError> {
+    ) -> Result<VersionReport, VersionError> {
         let mut branch = BranchReader::open(&mut || open())?;
         let header = branch.header().clone();
         let mut replay = Replayer::new(&header, registry, true)?;
@@ -124,7 +124,7 @@ impl UpgradeQuery {
         })
     }
 
-    fn current_gates(&self) -> Result<FeatureGates, UpgradeError> {
+    fn current_gates(&self) -> Result<FeatureGates, VersionError> {
         Ok(FeatureGates::parse_for(self.current.into(), &self.feature_gates)?)
     }
 
@@ -135,7 +135,7 @@ impl UpgradeQuery {
         timeline: &Timeline,
         end: &Sandbox,
         rerun: Rerun<'_>,
-    ) -> Result<UpgradeReport, UpgradeError> {
+    ) -> Result<VersionReport, VersionError> {
         let current = self.current_gates()?;
         let target = PortedGates::new(self.target.into(), &self.feature_gates).gates;
         let mut rejected = self.rejected_gates();
@@ -165,8 +165,8 @@ impl UpgradeQuery {
         let (n_skipped_replicas, warnings) = (timeline.n_skipped_replicas, Warnings::default());
         let Self { current, target, .. } = *self;
         let report =
-            UpgradeReport { current, target, rejected, n_compared, n_skipped_replicas, findings, warnings };
-        Ok(UpgradeReport { warnings: answer(&report, end).warnings(), ..report })
+            VersionReport { current, target, rejected, n_compared, n_skipped_replicas, findings, warnings };
+        Ok(VersionReport { warnings: answer(&report, end).warnings(), ..report })
     }
 
     /// Returns the gates that only the target rejects.
@@ -224,13 +224,13 @@ fn extender_urls(scheduler: &Scheduler) -> Vec<String> {
 }
 
 /// Describes a report for its warnings.
-fn answer<'a>(report: &UpgradeReport, end: &'a Sandbox) -> Answer<'a> {
+fn answer<'a>(report: &VersionReport, end: &'a Sandbox) -> Answer<'a> {
     let pending = end.api().objects().pods.unassigned().values().filter(|pod| !pod.is_terminal());
     // Missing objects may hide a difference for a Pending pod, but neither release worsens its outcome.
     let mut pods: Vec<_> = pending.map(|pod| (Arc::clone(pod), Outcome::Unchanged)).collect();
     let harmed = report.findings.iter().filter(|finding| finding.change.is_harmful());
     pods.extend(harmed.map(|finding| (Arc::clone(&finding.pod), Outcome::Counted)));
-    let mut aspects = vec![Aspect::AllPods, Aspect::Upgrade(report.target)];
+    let mut aspects = vec![Aspect::AllPods, Aspect::Version(report.target)];
     aspects.extend((!report.rejected.is_empty()).then_some(Aspect::Certain));
     Answer { sandbox: end, pods, aspects }
 }

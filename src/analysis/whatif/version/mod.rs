@@ -14,6 +14,6 @@ mod report;
 mod timeline;
 
 pub use decision::{Change, Decision};
-pub use error::UpgradeError;
-pub use query::UpgradeQuery;
-pub use report::{Finding, PodRole, RejectedSetting, UpgradeReport, UpgradeVerdict};
+pub use error::VersionError;
+pub use query::VersionQuery;
+pub use report::{Finding, PodRole, RejectedSetting, VersionReport, VersionVerdict};

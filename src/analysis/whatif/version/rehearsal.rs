@@ -15,7 +15,7 @@ use schedscope_scheduler::{Scheduler, SchedulerOptions};
 
 use super::attribution::attribute;
 use super::decision::{Change, Decision};
-use super::error::UpgradeError;
+use super::error::VersionError;
 use super::report::{Finding, PodRole};
 use super::timeline::Timeline;
 
@@ -37,11 +37,11 @@ impl Schedulers<'_> {
         Ok(config)
     }
 
-    pub fn profiles(&self, config: &SchedulerConfig) -> Result<Vec<Framework>, UpgradeError> {
+    pub fn profiles(&self, config: &SchedulerConfig) -> Result<Vec<Framework>, VersionError> {
         Ok(build_profiles(&config.profiles, self.registry, &config.gates)?.into_values().collect())
     }
 
-    fn scheduler(&self, gates: &FeatureGates) -> Result<Scheduler, UpgradeError> {
+    fn scheduler(&self, gates: &FeatureGates) -> Result<Scheduler, VersionError> {
         let config = self.config(gates)?;
         let options =
             SchedulerOptions { is_tracing: false, ..SchedulerOptions::default() }.configured(&config);
@@ -50,7 +50,7 @@ impl Schedulers<'_> {
 }
 
 /// Runs the whole session with a configuration, a way to break ties and a seed, and returns its final state.
-pub(super) type Rerun<'a> = &'a dyn Fn(&SchedulerConfig, TieBreak, u64) -> Result<Sandbox, UpgradeError>;
+pub(super) type Rerun<'a> = &'a dyn Fn(&SchedulerConfig, TieBreak, u64) -> Result<Sandbox, VersionError>;
 
 /// One session under two releases.
 pub(super) struct Rehearsal<'a> {
@@ -63,7 +63,7 @@ pub(super) struct Rehearsal<'a> {
 
 impl Rehearsal<'_> {
     /// Returns the number of pods that were compared, and the findings.
-    pub fn run(&self) -> Result<(usize, Vec<Finding>), UpgradeError> {
+    pub fn run(&self) -> Result<(usize, Vec<Finding>), VersionError> {
         let (n_compared, direct) = self.direct()?;
         let mut findings: BTreeMap<NamespacedName, Finding> =
             direct.into_iter().map(|it| (it.pod.key(), it)).collect();
@@ -77,7 +77,7 @@ impl Rehearsal<'_> {
     }
 
     /// Compares the decisions that both releases make on the same cluster state.
-    fn direct(&self) -> Result<(usize, Vec<Finding>), UpgradeError> {
+    fn direct(&self) -> Result<(usize, Vec<Finding>), VersionError> {
         let samples = &self.timeline.samples;
         let decide =
             |gates| self.schedulers.scheduler(gates).map(|it| self.timeline.decisions(it, 0..samples.len()));
@@ -112,7 +112,7 @@ impl Rehearsal<'_> {
 
     /// Finds the pods that are Pending at the end of the session with only one release, however ties are broken,
     /// although their own decisions do not show that.
-    fn indirect(&self, direct: &BTreeMap<NamespacedName, Finding>) -> Result<Vec<Finding>, UpgradeError> {
+    fn indirect(&self, direct: &BTreeMap<NamespacedName, Finding>) -> Result<Vec<Finding>, VersionError> {
         let run = |gates, tie_break, seed| (self.rerun)(&self.schedulers.config(gates)?, tie_break, seed);
         let (old, new) = (run(&self.current, TieBreak::ByName, 0)?, run(&self.target, TieBreak::ByName, 0)?);
         let pending = [&old, &new].into_iter().flat_map(|end| end.api().objects().pods.unassigned().values());
@@ -150,7 +150,7 @@ impl Rehearsal<'_> {
         &self,
         mut findings: Vec<Finding>,
         experiment: Experiment<'_>,
-    ) -> Result<Vec<Finding>, UpgradeError> {
+    ) -> Result<Vec<Finding>, VersionError> {
         let differences: Vec<Difference> = self.current.differences(&self.target).collect();
         // Only the newer release has the gates and plugins of both.
         let newer = if self.target.release() > self.current.release() { self.target } else { self.current };
@@ -171,7 +171,7 @@ impl Rehearsal<'_> {
     }
 }
 
-type Experiment<'a> = &'a dyn Fn(&FeatureGates, &[(usize, &Finding)]) -> Result<Vec<bool>, UpgradeError>;
+type Experiment<'a> = &'a dyn Fn(&FeatureGates, &[(usize, &Finding)]) -> Result<Vec<bool>, VersionError>;
 
 /// Returns whether a decision is that of the target release, in the respect in which the releases differ.
 fn reproduces(finding: &Finding, decision: &Decision) -> bool {

@@ -11,7 +11,7 @@ use crate::whatif::reconfigured_replay::ReconfigureError;
 
 /// An error that ends an upgrade rehearsal without a report.
 #[derive(Debug, thiserror::Error)]
-pub enum UpgradeError {
+pub enum VersionError {
     /// The feature gates cannot be used.
     #[error("invalid feature gates")]
     Gates(#[from] GateErrors),

@@ -1,0 +1,68 @@
+//! Tests for the what-if that replaces nodes in turn.
+
+use schedscope_analysis::whatif::{Verdict, WhatIfReport, text};
+use schedscope_sandbox::edit::parse::parse;
+use schedscope_sandbox::run::run_until_idle;
+use schedscope_sandbox::testkit::sandboxes::sandbox;
+
+use crate::whatif::{budget, effects, nodes, owned, replica, web, what_if};
+
+fn result(report: &WhatIfReport) -> (Verdict, Option<&str>) {
+    (report.verdict(), report.upgrade().unwrap().stops_at().map(AsRef::as_ref))
+}
+
+#[test]
+fn a_full_pool_with_a_budget_gets_through_only_with_a_surge() {
+    let cluster = nodes(&["2", "2"]) + &web(&["a", "a", "b", "b"]) + &budget("web", "maxUnavailable: 1");
+    assert_eq!(result(&what_if(&[&cluster], "upgrade a b --surge 0")), (Verdict::Blocked, Some("a")));
+    for surge in [1, 2, 5] {
+        let report = what_if(&[&cluster], &format!("upgrade a b --surge {surge}"));
+        assert_eq!(result(&report), (Verdict::Safe, None));
+        assert!(report.pods.iter().all(|effect| effect.to.as_ref().unwrap().ends_with("-new-1")));
+        assert_eq!(
+            (report.pods.len(), report.workloads[0].ready.lowest(), report.totals[1].measures.nodes),
+            (4, 3, 2)
+        );
+        assert!(report.drain.unwrap().command().is_none(), "kubectl drain would cordon the whole pool");
+    }
+}
+
+#[test]
+fn the_first_node_that_blocks_is_named_and_later_ones_are_untouched() {
+    let others = replica("api-0", "a") + &replica("api-1", "c");
+    let cluster = nodes(&["1", "1", "2"]) + &web(&["b", "c"]) + &budget("web", "maxUnavailable: 0") + &others;
+    let report = what_if(&[&cluster], "upgrade -l !pool");
+    assert_eq!(effects(&report), ["web-0 blocked", "api-0 moved"]);
+    assert!(text::summary(&report).starts_with("BLOCKED: the upgrade stops at node b, after 1 of 3 nodes; "));
+}
+
+#[test]
+fn without_a_surge_a_pod_waits_for_the_new_node() {
+    let report = what_if(&[&nodes(&["1"]), &web(&["a"])], "upgrade a --surge 0");
+    assert_eq!(result(&report), (Verdict::Downtime, None));
+}
+
+#[test]
+fn a_pod_that_requires_an_old_node_stays_down() {
+    let tied = owned("StatefulSet", "db-0", "a", "", ", nodeSelector: {kubernetes.io/hostname: a}");
+    let report = what_if(&[&nodes(&["4", "4"]), &tied], "upgrade a b");
+    assert_eq!(
+        (result(&report), effects(&report)),
+        ((Verdict::Unsafe, None), vec!["db-0 pending".to_owned()])
+    );
+}
+
+#[test]
+fn a_budget_recovers_between_two_drains() {
+    let cluster = nodes(&["1", "1", "1"]) + &web(&["a", "b", "c"]) + &budget("web", "maxUnavailable: 1");
+    assert_eq!(result(&what_if(&[&cluster], "upgrade a b c --surge 0")), (Verdict::Safe, None));
+
+    let mut branch = sandbox(&cluster);
+    let edits =
+        parse(&["upgrade", "a", "b", "c", "--surge", "0", "drain", "c"], &|name| Err(name.into())).unwrap();
+    branch.edit(&edits[0]).unwrap();
+    assert!(branch.edit(&edits[1]).is_err(), "a drain cannot run at the same time");
+    run_until_idle(&mut branch);
+    let names: Vec<&str> = branch.api().objects().nodes.keys().map(|key| &*key.name).collect();
+    assert_eq!(names, ["a-new-1", "b-new-1", "c-new-1"]);
+}
