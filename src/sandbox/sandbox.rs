@@ -137,17 +137,23 @@ impl Sandbox {
         let scheduler = Scheduler::new(profiles, options)?;
         api.take_events();
         api.start_pods_after_existing(start);
-        let is_pending =
-            |object: &Object| matches!(object, Object::Pod(pod) if !pod.is_assigned() && !pod.is_terminal());
-        let (pending, settled): (Vec<_>, Vec<_>) = api.objects().iter().partition(is_pending);
+        let mut objects = api.objects().clone();
+        let pods = std::mem::take(&mut objects.pods);
         let mut sandbox =
             Self { input_log: log.map(SharedInputLog::new), ..Self::from_parts(scheduler, api, start) };
-        for object in settled {
+        for object in objects.iter() {
             sandbox.handle(Input::Added(object));
         }
-        for object in pending {
+        if sandbox.input_log.is_some() {
+            for pod in pods.values().filter(|pod| pod.is_assigned()) {
+                sandbox.handle(Input::Added(Object::Pod(Arc::clone(pod))));
+            }
+        } else {
+            sandbox.scheduler.add_assigned_pods(start, &pods);
+        }
+        for pod in pods.unassigned().values().filter(|pod| !pod.is_terminal()) {
             sandbox.now += TICK;
-            sandbox.handle(Input::Added(object));
+            sandbox.handle(Input::Added(Object::Pod(Arc::clone(pod))));
         }
         sandbox.settle();
         sandbox.scheduler.prepare_snapshot();
@@ -749,7 +755,7 @@ impl Sandbox {
             if self.api.has_events()
                 || workloads::new_nodes::bind_next(
                     &mut self.controllers.context(&mut self.api, self.now),
-                    &self.scheduler,
+                    &mut self.scheduler,
                 )
             {
                 continue;

@@ -37,6 +37,8 @@ pub(super) struct DiagnosticLog {
     pub pods: PodLogs,
     /// The names of all pods.
     pub pod_names: PodNames,
+    /// Number of watch events that were handled.
+    pub n_watch_events: u64,
     /// Unscheduled pods whose `schedulerName` matches no profile.
     pub foreign_pods: Pods,
     /// Total number of moves logged.

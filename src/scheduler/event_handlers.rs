@@ -354,7 +354,7 @@ impl Scheduler {
     }
 
     /// Updates the pod group state for an added or updated pod.
-    fn put_pod_group_member(&mut self, pod: &Arc<Pod>) {
+    pub(super) fn put_pod_group_member(&mut self, pod: &Arc<Pod>) {
         if self.options.gates.is_enabled(Gate::GenericWorkload) {
             self.shared.pod_groups.put(pod);
         }

@@ -14,7 +14,7 @@ use super::internals::{
 };
 
 /// Number of watch events that are kept.
-const EVENTS_MAX: usize = 4;
+pub(crate) const EVENTS_MAX: usize = 4;
 
 impl Scheduler {
     /// Starts a step, from which [`Internals`] counts changes.
@@ -22,7 +22,7 @@ impl Scheduler {
         self.log.step_start = StepStart {
             generation: self.cache.generation(),
             snapshot_generation: self.used_snapshot().map_or(0, Snapshot::generation),
-            n_watch_events: self.log.watch_events.back().map_or(0, |event| event.number),
+            n_watch_events: self.log.n_watch_events,
             n_moves: self.log.n_moves,
         };
     }
@@ -98,13 +98,14 @@ impl Scheduler {
         object: Object,
         handlers: impl FnOnce(&mut Self, Object),
     ) {
+        self.log.n_watch_events += 1;
         if !self.options.is_tracing && !self.log.is_lean {
             return handlers(self, object);
         }
         let (generation, queue_before) = (self.cache.generation(), self.queue_sizes());
         handlers(self, object.clone());
         let event = HandledEvent {
-            number: self.log.watch_events.back().map_or(1, |last| last.number + 1),
+            number: self.log.n_watch_events,
             action,
             kind: object.kind(),
             object: object.key(),

@@ -88,7 +88,7 @@ impl Page {
 
     fn insert(&mut self, at: usize, (namespace, name): (&str, &str), is_assigned: bool) {
         if self.entries.len() == self.entries.capacity() {
-            // Most pages stay half full, so doubling would waste as much memory as the entries take.
+            // Many pages stay half full, so doubling would waste as much memory as the entries take.
             self.entries.reserve_exact(NAMES_MAX / 16);
         }
         let start = self.text.len();
@@ -151,7 +151,7 @@ impl PodNames {
     /// Adds or updates a pod.
     pub fn insert(&mut self, pod: &Pod) {
         let (number, position) = self.locate(pod);
-        if self.pages.is_empty() {
+        if number == self.pages.len() {
             self.pages.push(Arc::default());
         }
         let page = &mut self.pages[number];
@@ -178,6 +178,15 @@ impl PodNames {
     /// Returns the index of the pod's page and the pod's position or insertion point in it.
     fn locate(&self, pod: &Pod) -> (usize, Result<usize, usize>) {
         let order = |page: &Page, entry: &NameSpan| page.name(entry).parts().cmp(&parts(pod));
+        // An initial list is sorted, so it fills one page after another.
+        if let Some(last) = self.pages.last()
+            && last.entries.last().is_some_and(|entry| order(last, entry).is_lt())
+        {
+            return match last.entries.len() {
+                NAMES_MAX => (self.pages.len(), Err(0)),
+                len => (self.pages.len() - 1, Err(len)),
+            };
+        }
         let begins_before =
             |page: &Arc<Page>| page.entries.first().is_some_and(|first| order(page, first).is_le());
         let number = self.pages.partition_point(begins_before).saturating_sub(1);

@@ -332,7 +332,7 @@ impl Scheduler {
 
     /// Drops the logged Events and watch events, which every clone would copy. Does not affect any decision.
     pub fn clear_event_logs(&mut self) {
-        (self.log.events, self.log.watch_events) = Default::default();
+        (self.log.events, self.log.watch_events, self.log.n_watch_events) = Default::default();
     }
 
     /// Enables or disables lean mode, which keeps cycle summaries but no traces and suits bulk runs. Does not

@@ -14,8 +14,8 @@ use crate::framework::pod_group::PodGroupStates;
 use crate::framework::preemption::PreemptionState;
 use crate::framework::runtime::waiting_pods::WaitingPods;
 use crate::framework::{
-    CallResults, Framework, Handle, HandleRequest, PluginStates, PodClassInterner, PodInfo, RequestOptions,
-    Snapshot, TieBreak,
+    CallResults, Framework, Handle, HandleRequest, PluginStates, PodClassInterner, PodInfo, PodResources,
+    RequestOptions, Snapshot, TieBreak,
 };
 use crate::queue::{Nominator, QueueEnv, QueueProfile};
 use schedscope_api::objects::Pod;
@@ -141,8 +141,14 @@ impl SharedState {
 
     /// Parses a pod with the request options of this scheduler.
     pub fn pod_info(&self, pod: Arc<Pod>) -> Arc<PodInfo> {
+        let resources = PodResources::with_options(&pod, self.request_options);
+        self.pod_info_with(pod, resources)
+    }
+
+    /// Like [`Self::pod_info`], for a pod whose requests are known.
+    pub fn pod_info_with(&self, pod: Arc<Pod>, resources: PodResources) -> Arc<PodInfo> {
         let class = self.pod_classes.key_of(&pod);
-        Arc::new(PodInfo::with_class(pod, self.request_options, class))
+        Arc::new(PodInfo::from_parts(pod, resources, class))
     }
 }
 

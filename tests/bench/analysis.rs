@@ -25,6 +25,9 @@ use schedscope_scheduler::config::{FeatureGates, LoadOptions, SchedulerConfig};
 use schedscope_scheduler::framework::runtime::build_profiles;
 use schedscope_scheduler::plugins::registry::in_tree_registry;
 
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+
 const START: Time = Time::from_secs(1_767_225_600);
 const N_NODES: usize = 5_000;
 const N_PODS_PER_NODE: usize = 4;

@@ -4,33 +4,34 @@
 
 mod discovery;
 mod poller;
+mod reducer;
 mod requests;
 mod rows;
 mod schedulers;
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
+use futures::future::{join, join_all};
 use kube::Client;
 use serde_json::Value;
+use tokio::sync::{Mutex, Semaphore};
 
 use schedscope_api::control_plane::{Component, LEASE_NAMESPACE};
 use schedscope_api::conversion::api_group;
-use schedscope_api::dump::{
-    Additions, ClusterDump, ObjectList, Outcome, ResourceOutcome, ResourceType, retain_allowed_fields,
-};
+use schedscope_api::dump::{ClusterDump, ObjectList, Outcome, ResourceOutcome, ResourceType};
 use schedscope_api::inventory::emulated_version;
-use schedscope_api::reported::{RELATED_KINDS, is_relevant_event};
-use schedscope_api::template_digest::TemplateDigest;
+use schedscope_api::reported::RELATED_KINDS;
 use schedscope_api::{Kind, webhooks};
 
 use crate::clock;
 pub(crate) use discovery::served_version;
 use discovery::{Discovery, ServedResource};
 pub use poller::ClusterPoller;
+use reducer::Reducer;
 use requests::Form;
 pub use requests::RequestError;
 pub use rows::{EventRow, EventRows, PodRows, read_event_rows, read_pod_rows};
-use schedulers::SchedulerFinder;
 pub use schedulers::read_schedulers;
 
 /// The workloads that are not a [`Kind`], and what scales them, as API version, kind and resource.
@@ -43,6 +44,8 @@ const WORKLOADS: &[(&str, &str, &str)] = &[
 ];
 /// Maximum number of custom kinds to list. Any user who can create a pod can name an owner of any kind.
 const MAX_CUSTOM_KINDS: usize = 100;
+/// Maximum number of kinds that are listed at a time. Lists are expensive for the API server.
+const MAX_CONCURRENT_LISTS: usize = 4;
 
 /// The kinds that a scheduler watches without the templates, conditions or container states that explain a pod.
 const PARTLY_WATCHED: [Kind; 5] =
@@ -73,7 +76,8 @@ pub struct ReadOptions {
     pub namespace: String,
     /// Annotations to retain in addition to those that schedscope reads.
     pub annotations: Vec<String>,
-    /// Whether each workload gets the [`TemplateDigest`] of its pod template. Such a dump must stay in memory.
+    /// Whether each workload gets the [digest](schedscope_api::template_digest::TemplateDigest) of its pod template.
+    /// Such a dump must stay in memory.
     pub has_template_digests: bool,
     /// Whether all messages of Events, conditions and waiting containers are retained. They can contain credentials.
     pub has_all_messages: bool,
@@ -102,14 +106,24 @@ pub enum ReadError {
 }
 
 /// Returns the built-in resources that [`read_cluster`] lists, in their current versions.
-///
-/// Objects precede those that they refer to, which are created earlier. An object that is created during the read
-/// therefore does not appear to have a dangling reference.
 pub fn built_in_resources() -> Vec<ResourceType> {
     let kinds = Kind::ALL.iter().rev().map(|kind| (kind.api_version(), kind.as_str(), kind.resource()));
     let webhooks = webhooks::CONFIGURATIONS.map(|(kind, resource)| (webhooks::API_VERSION, kind, resource));
     let all = kinds.chain(WORKLOADS.iter().copied()).chain(webhooks).chain([("v1", "Event", "events")]);
     all.map(|(version, kind, resource)| ResourceType::new(version, kind, resource)).collect()
+}
+
+/// Returns when a built-in kind is listed. The kinds of one stage are listed concurrently.
+///
+/// Objects precede those that they refer to, which are created earlier. An object that is created during the read
+/// therefore does not appear to have a dangling reference.
+fn stage(resource: &ResourceType) -> u8 {
+    match resource.kind.as_str() {
+        "Pod" => 0,
+        "Node" | "PersistentVolumeClaim" | "ResourceClaim" | "VolumeAttachment" | "ReplicaSet" | "Job" => 1,
+        "Namespace" | "StorageClass" | "CSIDriver" | "PriorityClass" | "DeviceClass" => 3,
+        _ => 2,
+    }
 }
 
 /// Lists the built-in kinds, the custom resources that own pods or report on them, and the configuration of the
@@ -118,55 +132,31 @@ pub fn built_in_resources() -> Vec<ResourceType> {
 /// # Errors
 /// Returns an error if no pods can be listed, or if listing nodes fails for a reason other than permissions.
 pub async fn read_cluster(client: &Client, options: &ReadOptions) -> Result<ClusterDump, ReadError> {
-    let mut reader = Reader {
+    let reader = Reader {
         client,
         options,
-        dump: ClusterDump::default(),
-        owners: BTreeSet::new(),
-        waiting_pods: BTreeSet::new(),
-        schedulers: SchedulerFinder::default(),
+        reducer: Arc::new(Mutex::new(Reducer::new(options.clone()))),
+        lists: Semaphore::new(MAX_CONCURRENT_LISTS),
     };
-    reader.dump.metadata.captured_at = Some(clock::now().truncate_to_second());
+    let mut dump = ClusterDump::default();
+    dump.metadata.captured_at = Some(clock::now().truncate_to_second());
     // A user may be allowed to list objects but not to read the version.
     if let Ok(info) = client.apiserver_version().await {
-        reader.dump.metadata.emulated_version =
-            emulated_version(&info.minor, info.emulation_minor.as_deref());
-        reader.dump.metadata.server_version = Some(info.git_version);
+        dump.metadata.emulated_version = emulated_version(&info.minor, info.emulation_minor.as_deref());
+        dump.metadata.server_version = Some(info.git_version);
     }
     let mut discovery = Discovery::new(client).await;
-    let mut known = BTreeSet::new();
-    for resource in built_in_resources() {
-        known.insert((api_group(&resource.api_version).to_owned(), resource.kind.clone()));
-        if !options.scope.includes(&resource) {
-            continue;
-        }
-        let served = discovery.find_built_in(&resource).await;
-        let outcome = match served {
-            Some(served) => reader.read(served).await,
-            None => ResourceOutcome { resource, outcome: Outcome::NotServed },
-        };
-        check_required(&outcome, options)?;
-        reader.dump.metadata.resources.push(outcome);
+    for listing in reader.read_built_in(&mut discovery).await? {
+        listing.add_to(&mut dump);
     }
-    reader.read_leases().await;
-    known.insert(("coordination.k8s.io".to_owned(), "Lease".to_owned()));
-    reader.owners.insert(("config.openshift.io".to_owned(), "Scheduler".to_owned()));
-    reader.owners.extend(RELATED_KINDS.iter().map(|&(group, kind)| (group.to_owned(), kind.to_owned())));
-    let mut n_custom = 0;
-    while let Some(owner) = reader.owners.pop_first() {
-        if n_custom < MAX_CUSTOM_KINDS
-            && known.insert(owner.clone())
-            && let Some(served) = discovery.find(&owner.0, &owner.1, &[]).await
-        {
-            let outcome = reader.read(served).await;
-            reader.dump.metadata.resources.push(outcome);
-            n_custom += 1;
-        }
+    reader.read_leases(&mut dump).await;
+    for listing in reader.read_custom(&mut discovery).await {
+        listing.add_to(&mut dump);
     }
-    let Reader { mut dump, schedulers, .. } = reader;
     if options.scope == ReadScope::Unwatched {
         return Ok(dump);
     }
+    let schedulers = std::mem::take(&mut reader.reducer.lock().await.schedulers);
     let (schedulers, config_maps) = schedulers.read_configurations(client).await;
     dump.metadata.schedulers = schedulers;
     dump.lists.extend(config_maps);
@@ -186,21 +176,85 @@ fn check_required(result: &ResourceOutcome, options: &ReadOptions) -> Result<(),
     }
 }
 
+/// The result of reading one resource.
+struct Listing {
+    result: ResourceOutcome,
+    /// The reduced objects, if the resource could be listed.
+    items: Option<Vec<String>>,
+}
+
+impl Listing {
+    fn add_to(self, dump: &mut ClusterDump) {
+        dump.lists
+            .extend(self.items.map(|items| ObjectList { resource: self.result.resource.clone(), items }));
+        dump.metadata.resources.push(self.result);
+    }
+}
+
 /// The state of one read.
 struct Reader<'a> {
     client: &'a Client,
     options: &'a ReadOptions,
-    dump: ClusterDump,
-    /// The API groups and kinds of the controllers of pods and workloads.
-    owners: BTreeSet<(String, String)>,
-    /// The UIDs of the Pending and terminating pods, whose routine Events are kept too.
-    waiting_pods: BTreeSet<String>,
-    schedulers: SchedulerFinder,
+    reducer: Arc<Mutex<Reducer>>,
+    lists: Semaphore,
 }
 
 impl Reader<'_> {
-    /// Lists a resource in all namespaces, or else in the fallback namespace, and adds its objects to the dump.
-    async fn read(&mut self, served: ServedResource) -> ResourceOutcome {
+    /// Returns the listings in the order of [`built_in_resources`].
+    async fn read_built_in(&self, discovery: &mut Discovery<'_>) -> Result<Vec<Listing>, ReadError> {
+        let resources = built_in_resources();
+        let mut listings = Vec::new();
+        for current in resources.iter().map(stage).collect::<BTreeSet<_>>() {
+            let mut reads = Vec::new();
+            for resource in &resources {
+                if stage(resource) != current || !self.options.scope.includes(resource) {
+                    continue;
+                }
+                if let Some(served) = discovery.find_built_in(resource).await {
+                    reads.push(self.read(served));
+                } else {
+                    let result = ResourceOutcome { resource: resource.clone(), outcome: Outcome::NotServed };
+                    listings.push(Listing { result, items: None });
+                }
+            }
+            listings.extend(join_all(reads).await);
+            listings.iter().try_for_each(|listing| check_required(&listing.result, self.options))?;
+        }
+        listings
+            .sort_by_key(|listing| resources.iter().position(|it| it.kind == listing.result.resource.kind));
+        Ok(listings)
+    }
+
+    /// Lists the custom resources that own pods or report on them, and then their owners.
+    async fn read_custom(&self, discovery: &mut Discovery<'_>) -> Vec<Listing> {
+        let owned = |(group, kind): (&str, &str)| (group.to_owned(), kind.to_owned());
+        let mut known: BTreeSet<_> =
+            built_in_resources().iter().map(|it| owned((api_group(&it.api_version), &it.kind))).collect();
+        known.insert(owned(("coordination.k8s.io", "Lease")));
+        let mut wanted: BTreeSet<_> = RELATED_KINDS.iter().copied().map(owned).collect();
+        wanted.insert(owned(("config.openshift.io", "Scheduler")));
+        let mut listings = Vec::new();
+        loop {
+            wanted.append(&mut self.reducer.lock().await.owners);
+            let mut reads = Vec::new();
+            while let Some(kind) = wanted.pop_first() {
+                if listings.len() + reads.len() < MAX_CUSTOM_KINDS
+                    && known.insert(kind.clone())
+                    && let Some(served) = discovery.find(&kind.0, &kind.1, &[]).await
+                {
+                    reads.push(self.read(served));
+                }
+            }
+            if reads.is_empty() {
+                return listings;
+            }
+            listings.extend(join_all(reads).await);
+        }
+    }
+
+    /// Lists a resource in all namespaces, or else in the fallback namespace.
+    async fn read(&self, served: ServedResource) -> Listing {
+        let _permit = self.lists.acquire().await;
         let ServedResource { resource, is_namespaced } = served;
         let namespace = self.options.namespace.clone();
         let mut outcome = Outcome::Listed;
@@ -209,8 +263,7 @@ impl Reader<'_> {
         if result == Err(RequestError::Forbidden) && (is_namespaced || is_namespace) {
             result = if is_namespace {
                 let path = requests::path("v1", None, "namespaces", Some(&namespace));
-                let object = requests::get(self.client, &path).await;
-                object.map(|object| self.reduce(&resource, object).into_iter().collect())
+                self.get(&resource, &path).await
             } else {
                 self.list(&resource, Some(&namespace)).await
             };
@@ -219,17 +272,17 @@ impl Reader<'_> {
                 result.map_err(|it| if it == RequestError::NotFound { RequestError::Forbidden } else { it });
             outcome = Outcome::ListedInNamespace { namespace };
         }
-        match result {
-            Ok(items) => self.dump.lists.push(ObjectList { resource: resource.clone(), items }),
+        match &result {
+            Ok(_) => {}
             Err(RequestError::Forbidden) => outcome = Outcome::Forbidden,
             Err(RequestError::NotFound) => outcome = Outcome::NotServed,
             Err(error) => outcome = Outcome::Failed { message: error.to_string() },
         }
-        ResourceOutcome { resource, outcome }
+        Listing { result: ResourceOutcome { resource, outcome }, items: result.ok() }
     }
 
     /// Adds the Leases of the control plane. Many clusters hide them, so that is not recorded as a gap.
-    async fn read_leases(&mut self) {
+    async fn read_leases(&self, dump: &mut ClusterDump) {
         let resource = ResourceType::new("coordination.k8s.io/v1", "Lease", "leases");
         let mut items = Vec::new();
         for component in Component::elected() {
@@ -239,23 +292,23 @@ impl Reader<'_> {
                 &resource.resource,
                 Some(component.info().name),
             );
-            match requests::get(self.client, &path).await {
-                Ok(lease) => items.extend(self.reduce(&resource, lease)),
+            match self.get(&resource, &path).await {
+                Ok(lease) => items.extend(lease),
                 Err(RequestError::Forbidden | RequestError::NotFound) => {}
                 Err(error) => {
                     let outcome = Outcome::Failed { message: error.to_string() };
-                    return self.dump.metadata.resources.push(ResourceOutcome { resource, outcome });
+                    return dump.metadata.resources.push(ResourceOutcome { resource, outcome });
                 }
             }
         }
         if !items.is_empty() {
-            self.dump.lists.push(ObjectList { resource, items });
+            dump.lists.push(ObjectList { resource, items });
         }
     }
 
     /// Lists a resource page by page. Starts again if the server no longer has the snapshot of the first page.
     async fn list(
-        &mut self,
+        &self,
         resource: &ResourceType,
         namespace: Option<&str>,
     ) -> Result<Vec<String>, RequestError> {
@@ -267,67 +320,44 @@ impl Reader<'_> {
             (ReadScope::Unwatched, "v1", "Pod") => Form::Matching("status.phase=Pending"),
             _ => Form::Objects,
         };
+        let mut previous = Vec::new();
         loop {
-            match requests::page(self.client, &path, form, &std::mem::take(&mut token)).await {
+            let next = requests::page(self.client, &path, form, &token);
+            let (reduced, next) = join(self.reduce(resource, std::mem::take(&mut previous)), next).await;
+            items.extend(reduced?);
+            match next {
                 Ok(page) => {
-                    items.extend(page.items.into_iter().filter_map(|object| self.reduce(resource, object)));
                     token = page.metadata.continue_.unwrap_or_default();
                     if token.is_empty() {
+                        items.extend(self.reduce(resource, page.items).await?);
                         return Ok(items);
                     }
+                    previous = page.items;
                 }
                 Err(RequestError::Expired) if n_restarts < MAX_RESTARTS => {
                     n_restarts += 1;
                     items.clear();
+                    token.clear();
                 }
                 Err(error) => return Err(error),
             }
         }
     }
 
-    /// Returns an object as it is stored in the dump, or `None` if it is irrelevant.
-    fn reduce(&mut self, resource: &ResourceType, object: Value) -> Option<String> {
-        let is_waiting = |uid: &str| self.waiting_pods.contains(uid);
-        if is_irrelevant_event(resource, &object)
-            && !object["involvedObject"]["uid"].as_str().is_some_and(is_waiting)
-        {
-            return None;
-        }
-        let is_pod = resource.api_version == "v1" && resource.kind == "Pod";
-        if is_pod {
-            self.schedulers.inspect(&object);
-            if object["status"]["phase"] == "Pending" || object["metadata"]["deletionTimestamp"].is_string() {
-                self.waiting_pods.extend(object["metadata"]["uid"].as_str().map(str::to_owned));
-            }
-        }
-        let has_pod_template = object["spec"]["template"]["spec"]["containers"].is_array();
-        if is_pod || has_pod_template {
-            let owners = object["metadata"]["ownerReferences"].as_array().into_iter().flatten();
-            self.owners.extend(owners.filter(|owner| owner["controller"] == true).filter_map(|owner| {
-                // The core group has no controllers that are not listed already, and it has Secrets.
-                let group =
-                    Some(api_group(owner["apiVersion"].as_str()?)).filter(|group| !group.is_empty())?;
-                Some((group.to_owned(), owner["kind"].as_str()?.to_owned()))
-            }));
-        }
-        let additions = Additions {
-            annotations: &self.options.annotations,
-            has_all_messages: self.options.has_all_messages,
-        };
-        let reduce = |object| retain_allowed_fields(&resource.api_version, &resource.kind, object, additions);
-        let has_digest = has_pod_template && self.options.has_template_digests;
-        Some(if has_digest { TemplateDigest::record(object, reduce) } else { reduce(object) }.to_string())
+    /// Reads the object at `path`, as a list.
+    async fn get(&self, resource: &ResourceType, path: &str) -> Result<Vec<String>, RequestError> {
+        self.reduce(resource, vec![requests::get(self.client, path).await?]).await
     }
-}
 
-fn is_irrelevant_event(resource: &ResourceType, object: &Value) -> bool {
-    let text = |pointer: &str| object.pointer(pointer).and_then(Value::as_str).unwrap_or_default();
-    resource.api_version == "v1"
-        && resource.kind == "Event"
-        && !is_relevant_event(
-            text("/involvedObject/apiVersion"),
-            text("/involvedObject/kind"),
-            text("/reason"),
-            text("/type") == "Normal",
-        )
+    /// Reduces objects on another thread, so that this one can receive the next page.
+    async fn reduce(
+        &self,
+        resource: &ResourceType,
+        objects: Vec<Value>,
+    ) -> Result<Vec<String>, RequestError> {
+        let (mut reducer, resource) = (Arc::clone(&self.reducer).lock_owned().await, resource.clone());
+        let task =
+            move || objects.into_iter().filter_map(|object| reducer.reduce(&resource, object)).collect();
+        tokio::task::spawn_blocking(task).await.map_err(|error| RequestError::Other(error.to_string()))
+    }
 }

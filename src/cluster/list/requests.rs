@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use http::header::{ACCEPT, ACCEPT_ENCODING};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ListMeta;
 use kube::Client;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
@@ -113,7 +114,7 @@ async fn get_as<T: DeserializeOwned>(
     let other = |error: &(dyn std::error::Error + 'static)| RequestError::Other(describe_error(error));
     let mut n_retries = 0;
     loop {
-        let request = http::Request::get(url).header(http::header::ACCEPT, media_type);
+        let request = http::Request::get(url).header(ACCEPT, media_type).header(ACCEPT_ENCODING, "gzip");
         let request = request.body(Vec::new()).map_err(|error| other(&error))?;
         // `Client::request` would log a body that it cannot decode, and the body may contain secrets.
         let status = match client.request_text(request).await {

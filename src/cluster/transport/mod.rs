@@ -7,6 +7,7 @@
 
 mod connection;
 mod dialer;
+mod gzip;
 mod pool;
 #[cfg(test)]
 mod tests;
@@ -15,6 +16,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use http::Request;
+use http::header::ACCEPT_ENCODING;
+use http_body_util::Either;
 use kube::client::{Body, ConfigExt as _};
 use kube::{Client, Config};
 use tower::{BoxError, ServiceBuilder};
@@ -38,11 +41,19 @@ pub(crate) fn client(config: &Config) -> Result<Client, BoxError> {
 
 fn client_with(config: &Config, health_check: HealthCheck) -> Result<Client, BoxError> {
     let pool = Arc::new(Pool::new(Dialer::new(config)?, health_check));
+    let is_compression_disabled = config.disable_compression;
     let send = move |request: Request<Body>| {
         let pool = Arc::clone(&pool);
         async move {
-            let (parts, body) = request.into_parts();
-            Ok::<_, BoxError>(pool.send(&parts, &body.collect_bytes().await?).await?)
+            let (mut parts, body) = request.into_parts();
+            if is_compression_disabled {
+                parts.headers.remove(ACCEPT_ENCODING);
+            }
+            let response = pool.send(&parts, &body.collect_bytes().await?).await?;
+            if parts.headers.contains_key(ACCEPT_ENCODING) && gzip::is_compressed(&response) {
+                return Ok(gzip::decompress(response).await?.map(Either::Left));
+            }
+            Ok::<_, BoxError>(response.map(Either::Right))
         }
     };
     let service = ServiceBuilder::new()

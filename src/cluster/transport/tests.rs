@@ -229,3 +229,34 @@ async fn requests_are_multiplexed_through_a_proxy_tunnel() {
     // The example of RFC 7617.
     assert!(received.lock().unwrap().contains("Basic QWxhZGRpbjpvcGVuIHNlc2FtZQ=="));
 }
+
+pub(super) fn gzipped(text: &[u8]) -> Vec<u8> {
+    let mut encoder = flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::fast());
+    std::io::Write::write_all(&mut encoder, text).unwrap();
+    encoder.finish().unwrap()
+}
+
+#[tokio::test]
+async fn response_is_compressed_on_request_unless_the_kubeconfig_disables_that() {
+    let mut server = Server::start("h2", |_, stream| async {
+        let mut connection = h2::server::handshake(stream).await.unwrap();
+        while let Some(Ok((request, mut respond))) = connection.accept().await {
+            let (head, body) = match request.headers().get(ACCEPT_ENCODING) {
+                Some(encoding) => {
+                    (Response::builder().header("content-encoding", encoding), gzipped(b"compressed"))
+                }
+                None => (Response::builder(), b"plain".to_vec()),
+            };
+            let mut response = respond.send_response(head.body(()).unwrap(), false).unwrap();
+            response.send_data(body.into(), true).unwrap();
+        }
+    })
+    .await;
+    for (is_disabled, expected) in [(false, "compressed"), (true, "plain")] {
+        server.config.disable_compression = is_disabled;
+        let request = Request::get("/").header(ACCEPT_ENCODING, "gzip").body(Vec::new()).unwrap();
+        let client = client(&server.config).unwrap();
+        let text = tokio::time::timeout(DEADLINE, client.request_text(request)).await.unwrap();
+        assert_eq!(text.unwrap(), expected);
+    }
+}

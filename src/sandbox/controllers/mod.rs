@@ -472,8 +472,8 @@ impl Controllers {
 
 /// Delivers every existing object to controllers that are starting, like a watch's initial list.
 fn observe_existing(cx: &mut ControllerContext<'_>, controllers: &mut [&mut dyn Controller]) {
-    let events: Vec<WatchEvent> = cx.api.objects().iter().map(WatchEvent::Added).collect();
-    for event in &events {
-        controllers.iter_mut().for_each(|controller| controller.observe(cx, event));
+    let objects = cx.api.objects().clone();
+    for event in objects.iter().map(WatchEvent::Added) {
+        controllers.iter_mut().for_each(|controller| controller.observe(cx, &event));
     }
 }

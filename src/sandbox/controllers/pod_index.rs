@@ -46,10 +46,6 @@ impl PodIndex {
         api: &'a SandboxApi,
         value: &str,
     ) -> impl Iterator<Item = &'a Arc<Pod>> + use<'a> {
-        self.0
-            .get(value)
-            .into_iter()
-            .flat_map(|pods| pods.iter())
-            .filter_map(|key| api.objects().pods.get(key))
+        api.objects().pods.with_keys(self.0.get(value).into_iter().flat_map(|keys| keys.iter()))
     }
 }

@@ -122,8 +122,8 @@ impl SandboxApi {
                 }
                 Err(error) => errors.push(AdmissionError { index, kind, key, error }),
             }
+            self.events.clear();
         }
-        self.events.clear();
         self.quota.start(self.objects.len());
         errors.sort_by_key(|error| error.index);
         errors

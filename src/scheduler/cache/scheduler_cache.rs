@@ -5,6 +5,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, OnceLock};
 
+use rustc_hash::FxHashMap;
+
 use crate::framework::saved::{
     RestoreError, StateReader, StateWriter, Value, save_all, save_fields, saved_struct, with_field,
 };
@@ -157,6 +159,36 @@ impl Cache {
         }
         self.add_pod_to_node(pod_info);
         Ok(())
+    }
+
+    /// Like [`Self::add_pod`] for each pod, but changes each node once. None of the pods may be assumed. Returns the
+    /// errors for the pods that were not added.
+    pub(crate) fn add_pods(&mut self, pods: Vec<Arc<PodInfo>>) -> Vec<CacheError> {
+        let mut errors = Vec::new();
+        let mut generation = self.generation;
+        // Each node's pods, with the generation before the last of them.
+        let mut by_node: FxHashMap<Str, (u64, Vec<Arc<PodInfo>>)> = FxHashMap::default();
+        for info in pods {
+            let uid = info.uid();
+            if uid.is_empty() {
+                errors.push(CacheError::EmptyUid);
+            } else if let Some(first) = self.pods.insert(uid.clone(), Arc::clone(&info)) {
+                self.pods.insert(uid.clone(), first);
+                errors.push(CacheError::AlreadyAdded { uid: uid.clone(), pod: info.pod.key() });
+            } else {
+                let (previous, pods) = by_node.entry(info.pod.spec.node_name.clone()).or_default();
+                *previous = generation;
+                generation += 1;
+                pods.push(info);
+            }
+        }
+        let mut nodes = Vec::from_iter(by_node);
+        nodes.sort_unstable_by_key(|(_, (previous, _))| *previous);
+        for (name, (previous, pods)) in nodes {
+            self.generation = previous;
+            self.change_node(&name, |info| info.add_pods(pods));
+        }
+        errors
     }
 
     /// Updates a bound pod (`UpdatePod`).

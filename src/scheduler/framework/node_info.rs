@@ -232,6 +232,14 @@ impl NodeInfo {
         pods.list.push(pod_info);
     }
 
+    /// Adds pods in order, and allocates only once.
+    pub(crate) fn add_pods(&mut self, added: Vec<Arc<PodInfo>>) {
+        let pods = Arc::make_mut(&mut self.pods);
+        pods.summaries.reserve_exact(added.len());
+        pods.list.reserve_exact(added.len());
+        added.into_iter().for_each(|pod_info| self.add_pod(pod_info));
+    }
+
     /// Removes a pod by UID and returns it, or `None` if it is not on the node.
     pub fn remove_pod(&mut self, pod: &Pod) -> Option<Arc<PodInfo>> {
         // The same object is found without reading the other pods.

@@ -45,14 +45,15 @@ impl PodInfo {
     /// Precomputes a pod's values with the given request options.
     pub fn with_options(pod: Arc<Pod>, options: RequestOptions) -> Self {
         let class = Arc::new(PodClassKey::new(&pod));
-        Self::with_class(pod, options, class)
+        let resources = PodResources::with_options(&pod, options);
+        Self::from_parts(pod, resources, class)
     }
 
     /// Like [`Self::with_options`], given the pod's class.
-    pub(crate) fn with_class(pod: Arc<Pod>, options: RequestOptions, class: Arc<PodClassKey>) -> Self {
+    pub(crate) fn from_parts(pod: Arc<Pod>, resources: PodResources, class: Arc<PodClassKey>) -> Self {
         let namespace = &pod.metadata.namespace;
         Self {
-            resources: PodResources::with_options(&pod, options),
+            resources,
             affinity: class.affinity().cloned(),
             claims: pod.claim_names().map(|name| NamespacedName::new(namespace.clone(), name)).collect(),
             label_bits: class.label_bits(),

@@ -83,7 +83,29 @@ impl PodResources {
 
     /// Computes the requests.
     pub fn with_options(pod: &Pod, options: RequestOptions) -> Self {
-        let sources = RequestSources::new(pod, options);
+        Self::from_sources(&RequestSources::new(pod, options))
+    }
+
+    /// Returns the requests of each pod. They are computed once for adjacent replicas.
+    pub(crate) fn of_each<'a>(
+        pods: impl Iterator<Item = &'a Pod>,
+        options: RequestOptions,
+    ) -> impl Iterator<Item = Self> {
+        let mut previous: Option<(RequestSources<'a>, Self)> = None;
+        pods.map(move |pod| {
+            let sources = RequestSources::new(pod, options);
+            if let Some((known, resources)) = &previous
+                && *known == sources
+            {
+                return resources.clone();
+            }
+            let resources = Self::from_sources(&sources);
+            previous = Some((sources, resources.clone()));
+            resources
+        })
+    }
+
+    fn from_sources(sources: &RequestSources<'_>) -> Self {
         let requests = sources.totals(None);
         let non_zero = |name: &str, default: Quantity| match requests.get(name) {
             // The API server copies container requests to the pod level, so only a resource that no container
@@ -241,7 +263,7 @@ enum Stage {
 }
 
 /// How the lists of a pod that may be resizing are combined.
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, PartialEq)]
 enum Resize<'a> {
     /// Each container requests the maximum of its lists.
     PerContainer,
@@ -254,7 +276,7 @@ enum Resize<'a> {
 }
 
 /// The desired, allocated and actual requests of a container or a pod, as far as they count.
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, PartialEq)]
 struct Requests<'a>([Option<&'a ResourceList>; 3]);
 
 impl<'a> Requests<'a> {
@@ -303,6 +325,7 @@ impl<'a> Requests<'a> {
 }
 
 /// The parts of a pod that contribute to its requests.
+#[derive(PartialEq)]
 struct RequestSources<'a> {
     /// In start order.
     containers: Vec<(Requests<'a>, Role)>,

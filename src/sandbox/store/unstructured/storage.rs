@@ -130,7 +130,7 @@ impl UnstructuredStore {
 /// Generates a UID such as `pod/shop/web`, or `pod/shop/web#2` if one object with that name was deleted.
 pub(in crate::store) fn generate_uid(kind: &str, key: &NamespacedName, deletions: Option<&u32>) -> String {
     let suffix = deletions.map(|count| format!("#{}", count + 1)).unwrap_or_default();
-    format!("{}/{}/{}{suffix}", kind.to_lowercase(), key.namespace, key.name)
+    [&kind.to_lowercase(), "/", &key.namespace, "/", &key.name, &suffix].concat()
 }
 
 fn to_json(object: &Object) -> Value {

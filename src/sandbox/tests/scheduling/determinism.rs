@@ -1,13 +1,17 @@
 //! Tests that equal inputs produce equal outputs.
 
 use schedscope_api::Duration;
+use schedscope_recording::recorder::InputLog;
 use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::edit::Edit;
 use schedscope_sandbox::run::run_until_idle;
 use schedscope_sandbox::sample;
 use schedscope_sandbox::testkit::plugins::Calls;
-use schedscope_sandbox::testkit::sandboxes::{build, drain, node, node_of, sandbox};
+use schedscope_sandbox::testkit::sandboxes::{
+    START, api_of, build, drain, frameworks, node, node_of, pod, sandbox,
+};
 use schedscope_scheduler::SchedulerOptions;
+use schedscope_scheduler::config::FeatureGates;
 
 fn sample_sandbox(options: SchedulerOptions) -> Sandbox {
     build(&sample::source().text, None, &Calls::default(), options)
@@ -103,4 +107,27 @@ fn the_seed_decides_ties_and_nothing_else() {
     let mut single_node = sandbox(&(node("only", "4") + manifest));
     single_node.step_cycle();
     assert_eq!(node_of(&single_node, "web"), "only");
+}
+
+#[test]
+fn pods_that_are_loaded_at_once_give_the_state_of_one_event_each() {
+    // The pods fill several pages of names. Some are pending, and some are on a node that does not exist.
+    let pods = (0..700).map(|n| {
+        let node = ["a", "b", "", "gone", "c", "a", "b"][n * n / 3 % 7];
+        pod(&format!("p{n}"), &format!("{}m", n / 4 % 3), "", &format!(", nodeName: '{node}'"))
+    });
+    let manifests: String =
+        ["a", "b", "c", "d"].map(|name| node(name, "4")).into_iter().chain(pods).collect();
+    let api = api_of(&manifests);
+    let [at_once, one_by_one] = [None, Some(InputLog::default())].map(|log| {
+        let profiles = frameworks(None, &Calls::default(), &FeatureGates::default());
+        let sandbox =
+            Sandbox::recorded(profiles, SchedulerOptions::default(), api.clone(), START, log).unwrap();
+        let (scheduler, view) = (sandbox.scheduler(), sandbox.scheduler().view());
+        assert!(view.pod_names.iter().map(|name| name.key()).eq(api.objects().pods.keys().cloned()));
+        let requested: Vec<_> =
+            scheduler.snapshot().list().iter().map(|node| node.requested().clone()).collect();
+        (scheduler.save().unwrap(), scheduler.digest(), scheduler.internals().watch_events, requested)
+    });
+    assert_eq!(at_once, one_by_one);
 }

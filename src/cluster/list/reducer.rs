@@ -1,0 +1,80 @@
+//! Reduces listed objects to the fields of a dump, and notes what else they make it necessary to read.
+
+use std::collections::BTreeSet;
+
+use serde_json::Value;
+
+use schedscope_api::conversion::api_group;
+use schedscope_api::dump::{Additions, ResourceType, retain_allowed_fields};
+use schedscope_api::reported::is_relevant_event;
+use schedscope_api::template_digest::TemplateDigest;
+
+use super::ReadOptions;
+use super::schedulers::SchedulerFinder;
+
+/// What the objects of one read have shown so far.
+pub(super) struct Reducer {
+    options: ReadOptions,
+    /// The API groups and kinds of the controllers of pods and workloads.
+    pub owners: BTreeSet<(String, String)>,
+    /// The UIDs of the Pending and terminating pods, whose routine Events are kept too.
+    waiting_pods: BTreeSet<String>,
+    pub schedulers: SchedulerFinder,
+}
+
+impl Reducer {
+    pub fn new(options: ReadOptions) -> Self {
+        Self {
+            options,
+            owners: BTreeSet::new(),
+            waiting_pods: BTreeSet::new(),
+            schedulers: SchedulerFinder::default(),
+        }
+    }
+
+    /// Returns an object as it is stored in the dump, or `None` if it is irrelevant.
+    pub fn reduce(&mut self, resource: &ResourceType, object: Value) -> Option<String> {
+        let is_waiting = |uid: &str| self.waiting_pods.contains(uid);
+        if is_irrelevant_event(resource, &object)
+            && !object["involvedObject"]["uid"].as_str().is_some_and(is_waiting)
+        {
+            return None;
+        }
+        let is_pod = resource.api_version == "v1" && resource.kind == "Pod";
+        if is_pod {
+            self.schedulers.inspect(&object);
+            if object["status"]["phase"] == "Pending" || object["metadata"]["deletionTimestamp"].is_string() {
+                self.waiting_pods.extend(object["metadata"]["uid"].as_str().map(str::to_owned));
+            }
+        }
+        let has_pod_template = object["spec"]["template"]["spec"]["containers"].is_array();
+        if is_pod || has_pod_template {
+            let owners = object["metadata"]["ownerReferences"].as_array().into_iter().flatten();
+            self.owners.extend(owners.filter(|owner| owner["controller"] == true).filter_map(|owner| {
+                // The core group has no controllers that are not listed already, and it has Secrets.
+                let group =
+                    Some(api_group(owner["apiVersion"].as_str()?)).filter(|group| !group.is_empty())?;
+                Some((group.to_owned(), owner["kind"].as_str()?.to_owned()))
+            }));
+        }
+        let additions = Additions {
+            annotations: &self.options.annotations,
+            has_all_messages: self.options.has_all_messages,
+        };
+        let reduce = |object| retain_allowed_fields(&resource.api_version, &resource.kind, object, additions);
+        let has_digest = has_pod_template && self.options.has_template_digests;
+        Some(if has_digest { TemplateDigest::record(object, reduce) } else { reduce(object) }.to_string())
+    }
+}
+
+fn is_irrelevant_event(resource: &ResourceType, object: &Value) -> bool {
+    let text = |pointer: &str| object.pointer(pointer).and_then(Value::as_str).unwrap_or_default();
+    resource.api_version == "v1"
+        && resource.kind == "Event"
+        && !is_relevant_event(
+            text("/involvedObject/apiVersion"),
+            text("/involvedObject/kind"),
+            text("/reason"),
+            text("/type") == "Normal",
+        )
+}
