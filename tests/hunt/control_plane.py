@@ -19,6 +19,8 @@ CONTROLLER_MANAGER_FLAGS = [
     "--secure-port=0",
     "--kube-api-qps=1000",
     "--kube-api-burst=1000",
+    # Only a resync stops charging the pods of a dead node. The default period is longer than a case.
+    "--resource-quota-sync-period=5s",
     # The simulated kubelets send no heartbeats.
     "--node-monitor-grace-period=24h",
     "--node-startup-grace-period=24h",

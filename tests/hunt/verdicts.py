@@ -46,6 +46,10 @@ class Case:
         n_targets = self.random.choice([1, 1, 2]) if self.change == "drain" else 1
         self.targets = [node["metadata"]["name"] for node in self.random.sample(self.nodes, n_targets)]
         self.released_cpu = self.random.choice([None, None, "500m", "1500m"])
+        if self.change == "down":
+            # The grace period must end before the cluster counts as quiet.
+            for workload in self.workloads:
+                workload["spec"]["template"]["spec"]["terminationGracePeriodSeconds"] = 1
 
     def node(self, index):
         name = f"{self.name}-{index}"

@@ -157,7 +157,8 @@ fn either_of_two_workloads_that_compete_for_a_node_can_stay_down() {
 
 #[test]
 fn either_of_two_workloads_can_get_the_rest_of_a_quota() {
-    let quota = "apiVersion: v1\nkind: ResourceQuota\nmetadata: {name: q}\nspec: {hard: {pods: '3'}}\n---\n";
+    let quota =
+        "apiVersion: v1\nkind: ResourceQuota\nmetadata: {name: q}\nspec: {hard: {count/pods: '3'}}\n---\n";
     let report = what_if(&[&nodes(&["4", "4"]), &web(&["a"]), &replica("api-0", "a"), quota], "down a");
     let impacts: Vec<_> = report.workloads.iter().map(|it| (it.impact(), it.in_other_runs)).collect();
     assert_eq!(impacts, [(Impact::Down, Some(Impact::Downtime)), (Impact::Downtime, Some(Impact::Down))]);
