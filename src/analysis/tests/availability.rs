@@ -166,6 +166,13 @@ fn either_of_two_workloads_can_get_the_rest_of_a_quota() {
 }
 
 #[test]
+fn a_quota_stops_charging_the_pods_of_a_dead_node() {
+    let quota = "apiVersion: v1\nkind: ResourceQuota\nmetadata: {name: q}\nspec: {hard: {pods: '2'}}\n---\n";
+    let report = what_if(&[&nodes(&["4", "4"]), &web(&["a", "b"]), quota], "down a");
+    assert_eq!(report.verdict(), Verdict::Safe);
+}
+
+#[test]
 fn a_simulated_outage_is_not_reported_as_a_fault_of_the_cluster() {
     let pinned = owned("ReplicaSet", "web-0", "a", "", ", nodeSelector: {kubernetes.io/hostname: a}");
     for (cluster, setback) in [

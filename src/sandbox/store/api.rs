@@ -30,6 +30,7 @@ use super::object_limit::{ObjectQuota, pod_weight};
 use super::preserved_fields::keep_server_fields;
 use super::rejections::{ObjectRef, Rejection, Rejections};
 use super::resources::ResourceId;
+use super::stuck_pods::StuckPods;
 use super::unstructured::fields::{set_field, string_at};
 use super::unstructured::storage::{UnstructuredChange, UnstructuredStore, generate_uid};
 use crate::variation::Variation;
@@ -75,6 +76,7 @@ pub struct SandboxApi {
     deletions: SharedMap<(Kind, NamespacedName), u32>,
     /// Terminating pods, ordered by the end of their grace period.
     pub(super) terminating: BTreeSet<(Time, NamespacedName)>,
+    stuck_pods: StuckPods,
     /// Whether controllers are running that eventually remove finalizers.
     has_controllers: bool,
     pub(super) unstructured: UnstructuredStore,
@@ -525,9 +527,10 @@ impl SandboxApi {
         Ok(())
     }
 
-    /// Returns the time at which the next terminating pod is removed.
+    /// Returns the time at which the next terminating pod is removed, or released from its quotas.
     pub fn next_timeout(&self) -> Option<Time> {
-        self.terminating.first().filter(|_| !self.has_kubelets).map(|(due, _)| *due)
+        let removal = self.terminating.first().map(|(due, _)| *due);
+        removal.into_iter().chain(self.stuck_pods.next_release()).min().filter(|_| !self.has_kubelets)
     }
 
     /// Removes the pods whose grace period has expired. In a prediction, those of an unreachable node stay.
@@ -542,8 +545,15 @@ impl SandboxApi {
                 self.prediction.is_some() && node.is_some_and(|it| keeps_terminating_pods(it));
             if !is_unconfirmed {
                 self.remove(Kind::Pod, &entry.1);
+            } else if let Some(pod) = self.objects.pods.get(&entry.1)
+                && self.objects.resource_quotas.in_namespace(&entry.1.namespace).next().is_some()
+            {
+                self.stuck_pods.insert(pod, grace_period(pod), entry.0);
             }
             self.terminating.remove(&entry);
+        }
+        while let Some(pod) = self.stuck_pods.release_next(&self.objects.pods, now) {
+            self.release_quota(&Object::Pod(pod), |resource| resource != quota::POD_COUNT);
         }
         self.finalize_namespaces();
     }
@@ -583,8 +593,8 @@ impl SandboxApi {
         let mut quotas = Vec::new();
         if !self.objects.resource_quotas.is_empty() {
             let old = self.objects.get(object.kind(), &object.key());
-            quotas =
-                quota::charged(&self.objects, old.as_ref(), Some(&object), self.admission.request_options());
+            let options = self.admission.request_options();
+            quotas = quota::charged(&self.objects, old.as_ref(), Some(&object), options, |_| true);
         }
         self.put(object);
         quotas.into_iter().for_each(|quota| self.put(quota.into()));
@@ -625,10 +635,19 @@ impl SandboxApi {
         }
         self.version += 1;
         *self.deletions.entry((kind, key.clone())).or_default() += 1;
-        let quotas = quota::charged(&self.objects, Some(&object), None, self.admission.request_options());
-        self.events.push(WatchEvent::Deleted(object));
-        quotas.into_iter().for_each(|quota| self.put(quota.into()));
+        self.events.push(WatchEvent::Deleted(object.clone()));
+        let was_released = self.stuck_pods.remove(&object.metadata().uid);
+        self.release_quota(&object, |resource| !was_released || resource == quota::POD_COUNT);
         true
+    }
+
+    /// Stops charging an object for the selected resources.
+    fn release_quota(&mut self, object: &Object, is_selected: impl Fn(&str) -> bool) {
+        for quota in
+            quota::charged(&self.objects, Some(object), None, self.admission.request_options(), is_selected)
+        {
+            self.put(quota.into());
+        }
     }
 
     /// Removes the pods of a deleted node, unless pod garbage collection is enabled. Returns the number of

@@ -20,6 +20,7 @@ mod preserved_fields;
 mod rejections;
 pub mod requests;
 pub mod resources;
+mod stuck_pods;
 #[cfg(test)]
 mod tests;
 pub mod unstructured;

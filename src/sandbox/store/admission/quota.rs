@@ -17,6 +17,8 @@ use super::amounts::{is_huge_pages, is_pod_level, pod_total};
 use crate::store::denial::Denial;
 
 const ONE: Quantity = Quantity::from_value(1);
+/// The resource that counts every pod object, whatever its state.
+pub(in crate::store) const POD_COUNT: &str = "count/pods";
 /// The resources whose requests and limits can both be limited.
 const COMPUTE: [&str; 3] = ["cpu", "memory", "ephemeral-storage"];
 
@@ -98,17 +100,19 @@ pub(in crate::store) fn count(objects: &ObjectStore, quota: &mut ResourceQuota, 
     quota.status.hard = quota.spec.hard.clone();
 }
 
-/// Returns the quotas whose usage changes when `new` replaces `old`, with their new usage.
+/// Returns the quotas whose usage of a selected resource changes when `new` replaces `old`, with their new usage.
 pub(in crate::store) fn charged(
     objects: &ObjectStore,
     old: Option<&Object>,
     new: Option<&Object>,
     options: RequestOptions,
+    is_selected: impl Fn(&str) -> bool,
 ) -> Vec<ResourceQuota> {
     let Some(object) = new.or(old) else { return Vec::new() };
     let mut changed = Vec::new();
     for quota in objects.resource_quotas.in_namespace(&object.metadata().namespace) {
-        let change = usage_change(quota, old, new, options);
+        let mut change = usage_change(quota, old, new, options);
+        change.retain(|resource, _| is_selected(resource));
         if change.is_empty() {
             continue;
         }
@@ -149,7 +153,7 @@ fn usage(object: &Object, options: RequestOptions) -> ResourceList {
 }
 
 fn pod_usage(pod: &Pod, options: RequestOptions) -> ResourceList {
-    let mut usage = ResourceList::from([("pods".into(), ONE), ("count/pods".into(), ONE)]);
+    let mut usage = ResourceList::from([("pods".into(), ONE), (POD_COUNT.into(), ONE)]);
     for (name, amount) in pod_requests(pod, options, None) {
         usage.insert(format!("requests.{name}").into(), amount);
         if COMPUTE.contains(&&*name) || is_huge_pages(&name) {
