@@ -173,8 +173,11 @@ pub fn pin_message(pin: &Pin) -> String {
         Pin::Annotation(annotation) => {
             format!("The node or one of its pods has the annotation {annotation}.")
         }
+        Pin::Drain(problem) | Pin::Needed(problem) if problem.harm == Harm::Unknown => {
+            format!("The result of the drain is unknown. {}", explanation(problem))
+        }
         Pin::Drain(problem) => {
-            format!("Its drain fails the check for {}. {}", subject(problem), explanation(problem))
+            format!("The simulated drain fails for {}. {}", subject(problem), explanation(problem))
         }
         Pin::Needed(problem) => format!(
             "Needed by {} once the removable nodes are gone. {}",

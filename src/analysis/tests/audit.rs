@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use proptest::prelude::*;
-use schedscope_analysis::audit::{AuditQuery, AuditReport, DisruptionKind, Harm, text};
+use schedscope_analysis::audit::{AuditQuery, AuditReport, DisruptionKind, Harm, Pin, text};
 use schedscope_analysis::whatif::{Impact, PodOutcome, Verdict};
 use schedscope_analysis::{Analysis as _, AnalysisError};
 use schedscope_sandbox::job::JobHandle;
@@ -190,4 +190,14 @@ fn data_roles_and_annotations_pin_a_node_that_can_be_drained() {
 fn an_empty_node_that_a_pending_pod_needs_is_not_removed() {
     let report = audit(&[&nodes(&["1", "4"]), &pod("large", "3", "", "")]);
     assert_eq!(pins(&report), ["b needed"]);
+}
+
+#[test]
+fn a_drain_with_an_unknown_result_is_not_reported_as_failing() {
+    let report = audit(&[&nodes(&["4", "4"]), &web(&["a", "b"]), &budget("web", "maxUnavailable: 0")]);
+    let mut pin = report.removal.pins["a"].clone();
+    assert!(text::pin_message(&pin).starts_with("The simulated drain fails"));
+    let Pin::Drain(problem) = &mut pin else { panic!("{pin:?}") };
+    problem.harm = Harm::Unknown;
+    assert!(text::pin_message(&pin).starts_with("The result of the drain is unknown."));
 }
