@@ -7,6 +7,7 @@
 mod analysis;
 pub mod assumed;
 pub mod audit;
+pub mod autoscaling;
 pub mod capacity;
 pub mod causes;
 pub mod explain;

@@ -7,6 +7,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use crate::autoscaling::Autoscaling;
 use crate::control_plane::Component;
 use crate::objects::{ObjectMeta, Pod};
 use crate::reported::Reported;
@@ -254,6 +255,8 @@ pub struct Inventory {
     pub unprocessed_workloads: BTreeMap<(Str, NamespacedName), UnprocessedWorkload>,
     /// The HorizontalPodAutoscalers, by the kind and key of their targets.
     pub pod_autoscalers: BTreeMap<(Str, NamespacedName), PodAutoscaler>,
+    /// The node groups of Karpenter and cluster-autoscaler.
+    pub autoscaling: Arc<Autoscaling>,
     /// The Leases of the control plane that the input has.
     pub leases: BTreeMap<Component, Lease>,
     /// The webhooks that have to admit new pods, by the kind and name of their configuration.

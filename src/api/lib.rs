@@ -3,6 +3,7 @@
 //! Objects are projections that keep only the fields a scheduler reads. Quantities and times are parsed once
 //! during decoding, and decoded objects are immutable behind an `Arc`. This crate does no I/O.
 
+pub mod autoscaling;
 pub mod backup;
 pub mod control_plane;
 pub mod conversion;

@@ -9,12 +9,13 @@ use std::fmt;
 
 use serde::{Deserialize, Deserializer};
 
+use super::autoscaling::NodeGroup;
 use super::objects::{
-    Condition, IntOrString, LabelSelector, Node, ObjectMeta, OwnerReference, PersistentVolumeClaim, PodSpec,
+    Condition, IntOrString, LabelSelector, ObjectMeta, OwnerReference, PersistentVolumeClaim, PodSpec,
     nullable,
 };
 use super::template_digest::TemplateDigest;
-use super::{NamespacedName, Selector, Str, Time};
+use super::{NamespacedName, Selector, Time};
 
 /// A workload kind. Owners sort before the kinds that they own.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -519,37 +520,6 @@ impl Workload {
 /// The API version of the sandbox's own kinds.
 pub const SANDBOX_API_VERSION: &str = "sandbox.schedscope.dev/v1alpha1";
 
-/// A group of identical nodes that the autoscaler scales up and down.
-#[derive(Clone, Debug, PartialEq, Default, Deserialize)]
-pub struct NodeGroup {
-    /// The object metadata, which holds the group's name.
-    #[serde(default, deserialize_with = "nullable")]
-    pub metadata: ObjectMeta,
-    /// The desired state.
-    #[serde(default, deserialize_with = "nullable")]
-    pub spec: NodeGroupSpec,
-}
-
-/// `spec` of a [`NodeGroup`].
-#[derive(Clone, Debug, PartialEq, Default, Deserialize)]
-#[serde(rename_all = "camelCase", deny_unknown_fields)]
-pub struct NodeGroupSpec {
-    /// Minimum number of nodes.
-    #[serde(default)]
-    pub min: u32,
-    /// Maximum number of nodes.
-    pub max: u32,
-    /// Seconds from a scale-up request until the node joins. Defaults to 60.
-    #[serde(default)]
-    pub boot_seconds: Option<u64>,
-    /// Seconds that a node must be unneeded before it is removed. Defaults to 600.
-    #[serde(default)]
-    pub idle_seconds: Option<u64>,
-    /// The template of the group's nodes.
-    #[serde(default, deserialize_with = "nullable")]
-    pub template: Node,
-}
-
 /// An object that the simulated controllers read and the scheduler does not.
 #[derive(Clone, Debug, PartialEq)]
 pub enum ControllerObject {
@@ -667,12 +637,5 @@ impl ControllerObject {
             }
             Self::NodeGroup(_) => Ok(()),
         }
-    }
-}
-
-impl NodeGroup {
-    /// Returns `metadata.name`.
-    pub const fn name(&self) -> &Str {
-        &self.metadata.name
     }
 }

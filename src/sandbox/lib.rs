@@ -20,7 +20,9 @@ pub mod scenario;
 pub mod store;
 pub mod taints;
 pub mod testkit;
+pub mod trial_scheduler;
 pub mod variation;
 pub mod workloads;
 
+pub use edit::new_node::healthy_copy;
 pub use sandbox::{LoadedState, Reference, Sandbox, TICK};

@@ -2,13 +2,13 @@
 
 use std::sync::Arc;
 
-use schedscope_api::objects::{OwnerReference, Pod};
+use schedscope_api::objects::{Node, OwnerReference, Pod};
 use schedscope_api::workloads::Workload;
 
-use crate::controllers::manager::workloads::progress;
 pub use crate::controllers::manager::workloads::progress::{RolloutPod, RolloutProgress};
 pub use crate::controllers::manager::workloads::store::WorkloadOrigin;
 use crate::controllers::manager::workloads::store::{Managed, WorkloadStore};
+use crate::controllers::manager::workloads::{new_nodes, progress};
 use crate::store::SandboxApi;
 
 /// Maximum length of a chain of owners. References in an invalid input can form a cycle.
@@ -100,6 +100,11 @@ impl<'a> Workloads<'a> {
     /// Returns how far the rollout of a workload has come. Returns `None` if it does not exist or is a CronJob.
     pub fn progress(self, workload: &Workload) -> Option<RolloutProgress> {
         progress::of(self.store, self.api, self.store.get(&(workload.kind(), workload.key()))?)
+    }
+
+    /// Returns the pods that the DaemonSets would create for a new node.
+    pub fn daemon_pods(self, node: &Node) -> Vec<Pod> {
+        new_nodes::expected_pods(self.store, node)
     }
 
     /// Returns the pods of a workload and of its ReplicaSets or Jobs, sorted by name. Terminating pods are included.

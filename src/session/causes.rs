@@ -185,7 +185,15 @@ impl Diagnoser {
         if let Some((_, diagnosis)) = recent.iter().find(|(cached, _)| *cached == key) {
             return Some(Arc::clone(diagnosis));
         }
-        let diagnosis = Arc::new(self.budget.spend(|| diagnose(state, copy)));
+        let diagnosis = Arc::new(self.budget.spend(|| match &*cluster {
+            // A new node runs the DaemonSets, which a scheduler does not watch.
+            Cluster::Scheduler(_, inventory, _)
+                if !inventory.autoscaling.groups.is_empty() && !copy.is_assigned() =>
+            {
+                diagnose(ClusterState::of(&self.with_workloads(cluster.clone().into_sandbox().0)), copy)
+            }
+            _ => diagnose(state, copy),
+        }));
         recent.push_front((key, Arc::clone(&diagnosis)));
         recent.truncate(CACHE_SIZE);
         Some(diagnosis)

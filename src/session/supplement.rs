@@ -69,8 +69,9 @@ impl Supplement {
         self.workloads.iter().filter(|it| !outdated.contains(&*it.metadata().uid)).cloned().collect()
     }
 
-    /// Adds what shows whether the components that replace pods work.
+    /// Adds what shows whether the components that replace pods and add nodes work.
     pub(crate) fn add_components_to(&self, inventory: &mut Inventory) {
+        inventory.autoscaling.clone_from(&self.inventory.autoscaling);
         inventory.leases.clone_from(&self.inventory.leases);
         inventory.pod_webhooks.clone_from(&self.inventory.pod_webhooks);
         inventory.failure_events.clone_from(&self.inventory.failure_events);

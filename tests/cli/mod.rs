@@ -3,6 +3,7 @@
 mod analysis;
 mod assumptions;
 mod audit;
+mod autoscalers;
 mod config;
 mod dump;
 mod explain;

@@ -425,3 +425,47 @@ fn documented_kubectl_command_gives_the_answer_of_live() {
     // Five of the six new pods fit, and `checkout` is still pending.
     assert_eq!((live.0, &live.1["pending"]), (1, &json!(2)));
 }
+
+#[test]
+#[ignore = "needs a real control plane, built with Go"]
+fn pools_give_the_same_answers_live_and_in_dumps_and_a_printed_patch_applies() {
+    let cluster = shop();
+    let schema = json!({"openAPIV3Schema": {"type": "object", "x-kubernetes-preserve-unknown-fields": true}});
+    let definition = json!({
+        "apiVersion": "apiextensions.k8s.io/v1", "kind": "CustomResourceDefinition",
+        "metadata": {"name": "nodepools.karpenter.sh"},
+        "spec": {
+            "group": "karpenter.sh", "scope": "Cluster", "names": {"kind": "NodePool", "plural": "nodepools"},
+            "versions": [{"name": "v1", "served": true, "storage": true, "schema": schema}],
+        },
+    });
+    cluster.create("customresourcedefinitions", definition);
+    let pool = json!({
+        "apiVersion": "karpenter.sh/v1", "kind": "NodePool", "metadata": {"name": "general"},
+        "spec": {"limits": {"cpu": 0}, "template": {"spec": {"nodeClassRef": {"name": "default"}}}},
+        "status": {"conditions": [{"type": "Ready", "status": "True"}]},
+    });
+    wait_for("NodePools are served", || {
+        cluster.send("POST", "/apis/karpenter.sh/v1/nodepools", "application/json", &pool).is_ok()
+    });
+    let backoff = json!({"status": "Backoff", "backoffInfo": {"errorMessage": SECRET}});
+    let status = json!({"nodeGroups": [{"name": "workers", "health": {"maxSize": 3}, "scaleUp": backoff}]});
+    let fields = json!({"metadata": {"namespace": "kube-system"}, "data": {"status": status.to_string(), "other": SECRET}});
+    create(&cluster, ("v1", "ConfigMap", "configmaps"), "cluster-autoscaler-status", fields);
+
+    let directory = tempfile::tempdir().unwrap();
+    let run = |arguments: &str| run(directory.path(), &cluster.kubeconfig(), arguments);
+    let reasons = |source: &str| -> Vec<Value> {
+        let (_, report) = answer(&run(&format!("pending {source} -o json")));
+        let pools =
+            report["groups"].as_array().unwrap().iter().flat_map(|it| it["pools"].as_array().unwrap());
+        pools.map(|it| it["reason"].clone()).collect()
+    };
+    assert_eq!([run("dump -o d.tar").code, run("dump -o r.json --redact").code], [0, 0]);
+    for source in ["--live", "-f d.tar", "-f r.json"] {
+        assert_eq!(reasons(source), ["limit", "backoff"], "{source}");
+    }
+    let [dump, redacted] =
+        ["d.tar", "r.json"].map(|it| std::fs::read_to_string(directory.path().join(it)).unwrap());
+    assert!(!dump.contains(SECRET) && !redacted.contains("general") && !redacted.contains("workers"));
+}

@@ -21,6 +21,7 @@ use super::state::ClusterState;
 use super::taints::is_virtual_node;
 use super::unknown::unknown_cause;
 use super::{gang, labels, outside, revision, terminating, volumes};
+use crate::autoscaling::{self, Estimator, PoolAnswer};
 use crate::explain::counted;
 use crate::observed::{ClusterReport, Finding, findings, pod_reports};
 
@@ -50,6 +51,8 @@ pub struct Diagnosis {
     pub findings: Vec<Finding>,
     /// What the cluster's own components report, if the pod stays Pending.
     pub reports: Vec<ClusterReport>,
+    /// Whether each autoscaled pool adds a node, best first. Empty if no node would help.
+    pub pools: Vec<PoolAnswer>,
 }
 
 /// The answer for a pod.
@@ -161,6 +164,7 @@ impl Diagnosis {
             message: None,
             findings: Vec::new(),
             reports: Vec::new(),
+            pools: Vec::new(),
         }
     }
 
@@ -200,6 +204,9 @@ pub fn diagnose_evaluated(
     let mut diagnosis = without_evidence(cluster, pod, evaluation);
     if let Outcome::Blocked(cause) = &diagnosis.outcome {
         diagnosis.reports = pod_reports(cluster, pod, cause, &diagnosis.nodes);
+        if autoscaling::is_about_nodes(pod, cause) {
+            diagnosis.pools = autoscaling::answers(&Estimator::new(cluster), pod);
+        }
     }
     diagnosis.findings = findings(cluster, pod, &diagnosis);
     diagnosis

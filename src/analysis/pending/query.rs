@@ -1,5 +1,6 @@
 //! Finds, diagnoses and groups the Pending pods.
 
+use std::cell::LazyCell;
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -15,6 +16,7 @@ use super::report::{Displacement, PendingGroup, PendingPod, PendingReport, Reaso
 use super::together;
 use crate::analysis::{Analysis, AnalysisError};
 use crate::assumed::{self, Answer, Aspect, RecordedVerdict, Warnings};
+use crate::autoscaling::{self, Estimator};
 use crate::causes::{
     AffinityTargets, Cause, ClusterState, MissingPods, Outcome, OutsideCause, WorkloadName, diagnose,
     missing_pods, outcome_of, outside,
@@ -25,6 +27,8 @@ use crate::observed::{Need, blocks_stateful_set, is_stuck_terminating};
 const MAX_PAIRS_PER_WORKLOAD: usize = 50_000;
 /// Maximum number of pod and node pairs for which the pods that fit are scheduled together.
 const MAX_PAIRS_TOGETHER: usize = 1_000_000;
+/// Maximum number of groups for which the pools are asked. Each takes a few evaluations per pool.
+const MAX_POOL_QUERIES: usize = 100;
 
 /// Selects the pods to report.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -63,11 +67,9 @@ impl Analysis for PendingQuery {
         let mut missing = missing_pods(base, self.namespace.as_deref());
         missing.retain(|it| self.selector.matches(&it.labels));
         let warnings = self.warnings(base, &entries, !missing.is_empty());
-        Ok(PendingReport {
-            groups: group(base, entries, missing, self.now),
-            time: self.now.or(base.inventory().captured_at),
-            warnings,
-        })
+        let mut groups = group(base, entries, missing, self.now);
+        ask_pools(base, &mut groups, job)?;
+        Ok(PendingReport { groups, time: self.now.or(base.inventory().captured_at), warnings })
     }
 }
 
@@ -287,6 +289,7 @@ fn group(
             count: 0,
             total: 0,
             age,
+            pools: Vec::new(),
         };
         let group = groups.entry(key).or_insert_with(new);
         group.pods.push(PendingPod { key: pod.key(), node, age, reason });
@@ -299,7 +302,15 @@ fn group(
         let age = base.inventory().captured_at.zip(since).map(|(now, since)| now.saturating_since(since));
         let reason = Arc::new(Reason::Blocked(Cause::Outside(cause)));
         totals.insert(workload.clone(), count);
-        groups.push(PendingGroup { workload, reason, pods: Vec::new(), count, total: 0, age });
+        groups.push(PendingGroup {
+            workload,
+            reason,
+            pods: Vec::new(),
+            count,
+            total: 0,
+            age,
+            pools: Vec::new(),
+        });
     }
     add_pods(base, &mut totals);
     for group in &mut groups {
@@ -312,6 +323,24 @@ fn group(
         (it.reason.rank(), is_symptom, Reverse((share, it.count, it.age)), it.workload.key.clone())
     });
     groups
+}
+
+fn ask_pools(base: &Sandbox, groups: &mut [PendingGroup], job: &JobHandle) -> Result<(), Canceled> {
+    let estimator = LazyCell::new(|| Estimator::new(ClusterState::of(base)));
+    let unschedulable = groups.iter_mut().filter_map(|group| {
+        let pod = base.scheduler().objects().pods.get(&group.pods.first()?.key)?;
+        let cause = match &*group.reason {
+            Reason::Blocked(cause) => cause,
+            Reason::Displaced(it) => &it.cause,
+            _ => return None,
+        };
+        autoscaling::is_about_nodes(pod, cause).then_some((group, pod))
+    });
+    for (group, pod) in unschedulable.take(MAX_POOL_QUERIES) {
+        job.check()?;
+        group.pools = autoscaling::answers(&estimator, pod);
+    }
+    Ok(())
 }
 
 /// Returns the first pod of each group that probably waits for another workload, or for a provider in another group.

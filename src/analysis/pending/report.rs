@@ -7,6 +7,7 @@ use schedscope_api::objects::Pod;
 use schedscope_api::{Duration, NamespacedName, Str, Time};
 
 use crate::assumed::Warnings;
+use crate::autoscaling::PoolAnswer;
 use crate::causes::{Cause, Funnel, OutsideCause, WorkloadName, as_clause};
 use crate::explain::counted;
 
@@ -43,6 +44,8 @@ pub struct PendingGroup {
     pub total: usize,
     /// The age of the oldest pod, or the time since the first failure to create one. `None` if the input lacks it.
     pub age: Option<Duration>,
+    /// Whether each autoscaled pool adds a node for the oldest pod, best first. Only the first 100 such groups have it.
+    pub pools: Vec<PoolAnswer>,
 }
 
 impl PendingGroup {

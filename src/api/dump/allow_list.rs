@@ -6,8 +6,9 @@
 
 use serde_json::{Map, Value};
 
+use crate::autoscaling::Status;
 use crate::conversion::{api_group, supported_versions};
-use crate::reported::is_shareable;
+use crate::reported::{RELATED_KINDS, is_shareable};
 use crate::startup::{STARTUP_EVENT_REASONS, StartupError};
 use crate::url::{Url, mask_urls};
 
@@ -26,10 +27,12 @@ enum Retain {
     KubeletMessage,
     /// An Event or a condition with these fields, whose reason decides how much of its message remains.
     Report(&'static Self),
+    /// The status of cluster-autoscaler, reduced to the fields of [`Status`].
+    AutoscalerStatus,
     /// These fields of a mapping, which is removed if it has none of them.
     NonEmpty(&'static Self),
 }
-use Retain::{Address, Annotations, Fields, KubeletMessage, NonEmpty, Report, Text};
+use Retain::{Address, Annotations, AutoscalerStatus, Fields, KubeletMessage, NonEmpty, Report, Text};
 
 /// What is retained in addition to the allow list.
 #[derive(Clone, Copy, Debug, Default)]
@@ -44,6 +47,7 @@ pub struct Additions<'a> {
 const ANNOTATIONS: &[&str] = &[
     "batch.kubernetes.io/job-completion-index",
     "cluster-autoscaler.kubernetes.io/",
+    "cluster.x-k8s.io/machine",
     "container.apparmor.security.beta.kubernetes.io/",
     "controller.kubernetes.io/pod-deletion-cost",
     "deployment.kubernetes.io/",
@@ -53,6 +57,7 @@ const ANNOTATIONS: &[&str] = &[
     "kubectl.kubernetes.io/restartedAt",
     "kubernetes.io/config.mirror",
     "kubernetes.io/config.source",
+    "machine.openshift.io/machine",
     "openshift.io/node-selector",
     "pv.kubernetes.io/",
     "resource.kubernetes.io/extended-resource-claim",
@@ -249,6 +254,20 @@ const WEBHOOK: Retain = Fields(
     ],
 );
 
+const NODE_TEMPLATE: Retain =
+    Fields("", &[("metadata", &METADATA), ("spec", &Fields("nodeClassRef requirements taints", &[]))]);
+const KARPENTER_STATUS: Retain = Fields(
+    "allocatable nodeName resources",
+    &[("conditions", &Report(&CONDITION)), ("subnets", &Fields("zone", &[]))],
+);
+const NODE_POOL: Retain = Fields(
+    "",
+    &[
+        ("spec", &Fields("disruption limits replicas weight", &[("template", &NODE_TEMPLATE)])),
+        ("status", &KARPENTER_STATUS),
+    ],
+);
+
 /// The fields of a kind that is not built in. Most custom controllers follow the conventions of Deployments.
 const CUSTOM: Retain = Fields("", &[("spec", &WORKLOAD_SPEC), ("status", &CUSTOM_STATUS)]);
 
@@ -270,6 +289,14 @@ fn fields_of(api_version: &str, kind: &str) -> &'static Retain {
         _ if api_version == crate::webhooks::API_VERSION => &Fields("", &[("webhooks", &WEBHOOK)]),
         "HorizontalPodAutoscaler" if group == "autoscaling" => {
             &Fields("", &[("spec", &Fields("maxReplicas minReplicas scaleTargetRef", &[]))])
+        }
+        "NodePool" if group == "karpenter.sh" => &NODE_POOL,
+        // The spec of a node class has the nodes' user data.
+        "NodeClaim" | "NodeClass" | "EC2NodeClass" if RELATED_KINDS.contains(&(group, kind)) => {
+            &Fields("", &[("status", &KARPENTER_STATUS)])
+        }
+        "ConfigMap" if group.is_empty() => {
+            &Fields("", &[("data", &NonEmpty(&Fields("", &[("status", &AutoscalerStatus)])))])
         }
         _ if !is_built_in => &CUSTOM,
         "Pod" => &Fields("", &[("spec", &POD_SPEC), ("status", &POD_STATUS)]),
@@ -423,6 +450,14 @@ fn retain(value: &mut Value, part: &Retain, additions: Additions<'_>) -> bool {
         }
         (Value::String(text), KubeletMessage) if additions.has_all_messages => {
             *text = mask_urls(text).into_owned()
+        }
+        (Value::String(text), AutoscalerStatus) => {
+            // The loader reports a ConfigMap without a status.
+            let Ok(mut status) = Status::parse(text) else { return false };
+            if !additions.has_all_messages {
+                status.remove_messages();
+            }
+            *text = serde_json::json!(status).to_string();
         }
         (Value::String(text), Text) => *text = mask_urls(text).into_owned(),
         (Value::String(text), Address) => *text = Url::from(text.as_str()).without_credentials(),

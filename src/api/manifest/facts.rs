@@ -223,7 +223,8 @@ fn event(nodes: &[Node<'_>], root: usize, last_seen: Option<Time>) -> Option<Ite
     let masked = || message.map(|text| mask_urls(text).into_owned());
     let uid = text_at(nodes, object, &["uid"]).unwrap_or_default().into();
     let (error, message) = match (reason, kind) {
-        ("FailedScheduling", "Pod") => {
+        // Karpenter uses the same reason as the scheduler.
+        ("FailedScheduling", "Pod") if !observations::is_from_autoscaler(nodes, root) => {
             let event = SchedulingEvent { pod_uid: uid, message: masked()?, last_seen };
             return Some(Item::SchedulingEvent(Box::new((key, event))));
         }

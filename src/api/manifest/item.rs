@@ -9,6 +9,7 @@ use super::error::Segment;
 use super::interner::Interner;
 use super::limits::DecodeBudget;
 use super::tree::Problem;
+use crate::autoscaling::Autoscaling;
 use crate::control_plane::Component;
 use crate::dump::{DumpMetadata, SchedulerPod};
 use crate::inventory::{
@@ -144,6 +145,10 @@ pub(super) enum Item {
     Lease(Box<(Component, Lease)>),
     /// The webhooks of one configuration that have to admit new pods.
     Webhooks(Vec<Arc<PodWebhook>>),
+    /// An object of Karpenter, or the status of cluster-autoscaler.
+    Autoscaling(Box<Autoscaling>),
+    /// A status of cluster-autoscaler in this namespace, where a tenant may have written it.
+    UntrustedStatus(Str),
     /// The version of a node's kubelet.
     KubeletVersion(String),
     /// A node's name, and the number of volumes that its kubelet uses.
@@ -186,6 +191,7 @@ impl Item {
                 | Self::Timestamps(_)
                 | Self::Lease(_)
                 | Self::Webhooks(_)
+                | Self::Autoscaling(_)
                 | Self::KubeletVersion(_)
                 | Self::VolumesInUse(_)
                 | Self::Scheduler(_)

@@ -276,6 +276,8 @@ pub enum WarningKind {
     SimulatorConfiguration,
     /// A file that may be the output of a container has scheduler settings or a server version.
     SettingsIgnored,
+    /// This namespace, which is not trusted, has a status of cluster-autoscaler.
+    UntrustedStatus(Str),
 }
 
 impl fmt::Display for LoadWarning {
@@ -308,6 +310,10 @@ impl fmt::Display for LoadWarning {
             WarningKind::SettingsIgnored => format!(
                 "{file}: its scheduler settings and server version are not used, because a file that is not \
                  named .json or .yaml may be the output of a container; to use them, name the file with -f"
+            ),
+            WarningKind::UntrustedStatus(namespace) => format!(
+                "{file}: ConfigMap {namespace}/cluster-autoscaler-status is not used, because a tenant may have \
+                 written it; if it is genuine, change its metadata.namespace in the file to kube-system"
             ),
             WarningKind::SimulatorConfiguration => format!(
                 "{file}: its schedulerConfig is not read; save it as a KubeSchedulerConfiguration and pass it with --config"

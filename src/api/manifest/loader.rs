@@ -369,6 +369,8 @@ impl Loader {
                     inventory.pod_webhooks.insert(first.configuration.clone(), webhooks);
                 }
             }
+            Item::Autoscaling(found) => Arc::make_mut(&mut inventory.autoscaling).merge(*found),
+            Item::UntrustedStatus(namespace) => report.warn(file, || WarningKind::UntrustedStatus(namespace)),
             Item::KubeletVersion(version) => {
                 inventory.kubelet_versions.insert(version);
             }

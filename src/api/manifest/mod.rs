@@ -11,6 +11,7 @@
 //! their equal fields through `interner`. The [`Loader`] combines the results of all sources. Configurations
 //! and scenarios are built by `tree` too, and [`value`] copies them into owned values.
 
+mod autoscalers;
 mod capture_time;
 mod coverage;
 mod decode;

@@ -9,7 +9,7 @@ use super::tree::{
     ITEM_MEMORY, Keep, Node, Problem, ProblemKind, Value, append_json, copy_unique, entries, get, get_path,
     is_null, items, text, text_at,
 };
-use super::{facts, observations, schema};
+use super::{autoscalers, facts, observations, schema};
 use crate::conversion::{Conversion, ConversionError, api_group};
 use crate::custom_workloads::{Classified, classify};
 use crate::dump::{DUMP_API_VERSION, DUMP_KIND, DumpMetadata};
@@ -434,6 +434,8 @@ impl<'t> ObjectReader<'t, '_> {
         into.items.extend(
             facts::pod_webhooks(self.nodes, root, version, kind).map(|it| it.unwrap_or_else(invalid)),
         );
+        into.items
+            .extend(autoscalers::read(self.nodes, root, version, kind).map(|it| it.unwrap_or_else(invalid)));
         facts::collect(self.nodes, root, version, kind, namespace, &mut into.items);
         into.items.push(Item::Unused(TypeMeta::new(version, kind).into()));
         match self.classify(root, version, kind) {

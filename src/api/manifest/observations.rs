@@ -5,6 +5,7 @@
 use super::item::Item;
 use super::tree::{Node, get, get_path, items, text_at};
 use crate::Time;
+use crate::autoscaling::Autoscaler;
 use crate::reported::conventions::{is_bad_condition, is_custom, is_restatement};
 use crate::reported::{Channel, ObjectId, Observation, ReportedObject, is_relevant_event, normalize_message};
 
@@ -37,7 +38,7 @@ pub(super) fn of_event(nodes: &[Node<'_>], root: usize, at: Option<Time>) -> Opt
     let namespace =
         text_at(nodes, object, &["namespace"]).or_else(|| text_at(nodes, root, &["metadata", "namespace"]));
     let id = ObjectId::new(kind, namespace.unwrap_or_default(), text_at(nodes, object, &["name"])?);
-    let reporter = REPORTER_FIELDS.into_iter().find_map(|path| text_at(nodes, root, path));
+    let reporter = reporter(nodes, root);
     let observations = vec![Observation {
         uid: text_at(nodes, object, &["uid"]).unwrap_or_default().into(),
         channel,
@@ -48,6 +49,14 @@ pub(super) fn of_event(nodes: &[Node<'_>], root: usize, at: Option<Time>) -> Opt
     }];
     let object = ReportedObject { is_custom: is_custom(version), owners: Vec::new(), observations };
     Some(Item::Reported(Box::new((id, object))))
+}
+
+fn reporter<'t>(nodes: &'t [Node<'_>], event: usize) -> Option<&'t str> {
+    REPORTER_FIELDS.into_iter().find_map(|path| text_at(nodes, event, path))
+}
+
+pub(super) fn is_from_autoscaler(nodes: &[Node<'_>], event: usize) -> bool {
+    reporter(nodes, event).and_then(Autoscaler::of_reporter).is_some()
 }
 
 /// Returns the owners of an object and the problems in its status, if it has either.

@@ -7,6 +7,8 @@ use crate::conversion::api_group;
 pub const RELATED_KINDS: &[(&str, &str)] = &[
     ("autoscaling.x-k8s.io", "ProvisioningRequest"),
     ("cloud.google.com", "ComputeClass"),
+    ("eks.amazonaws.com", "NodeClass"),
+    ("karpenter.k8s.aws", "EC2NodeClass"),
     ("karpenter.sh", "NodeClaim"),
     ("karpenter.sh", "NodePool"),
     ("kueue.x-k8s.io", "ClusterQueue"),

@@ -2,6 +2,7 @@
 
 use anyhow::{Context as _, bail};
 use clap::{Args, ValueEnum};
+use schedscope_analysis::autoscaling::PoolReport;
 use schedscope_analysis::explain::first_and_more;
 use schedscope_analysis::explain::report::TextFormat;
 use schedscope_analysis::pending::{PendingGroup, PendingQuery, PendingReport, Reason};
@@ -34,6 +35,8 @@ const SCHEMA: &str = "schedscope.dev/pending/v1";
 const MAX_NAMES: usize = 2;
 /// Maximum number of rows for pods that simply fit. More would bury the rows with a fault.
 const MAX_FITTING_ROWS: usize = 3;
+/// Maximum number of pools for one workload, except in the wide table.
+const MAX_POOLS: usize = 3;
 /// Maximum width of a cause, except in the wide table.
 const MAX_CAUSE_WIDTH: usize = 130;
 
@@ -168,7 +171,11 @@ fn without_ages(report: &PendingReport) -> Vec<String> {
         // This sentence contains an age.
         let code = group.reason.code();
         let cause = if code == "scheduler-down" { code.to_owned() } else { group.sentence() };
-        format!("{} {} {}/{} {cause}", group.workload.key.namespace, group.workload, group.count, group.total)
+        let pools: Vec<_> = group.pools.iter().map(|it| (it.outlook, it.reason.code())).collect();
+        format!(
+            "{} {} {}/{} {cause} {pools:?}",
+            group.workload.key.namespace, group.workload, group.count, group.total
+        )
     });
     rows.chain(report.warnings.headline()).collect()
 }
@@ -214,6 +221,7 @@ fn render(
         ));
     };
     text += &if is_wide { table(&report.groups, true) } else { folded_table(report) };
+    text += &pools_table(&report.groups, is_wide);
     text += &source;
     if let Some(command) = next_command(report, worst, sandbox, &args.target, kubectl) {
         text += &format!("Next: {}\n", visible(&command));
@@ -259,6 +267,29 @@ fn table<'a>(groups: impl IntoIterator<Item = &'a PendingGroup>, is_wide: bool) 
     };
     let rows: Vec<Vec<String>> = groups.into_iter().map(row).collect();
     tables::table(TextFormat::Text, &header, &rows, header.len())
+}
+
+/// Returns the answers of the autoscaled pools, after an empty line, or nothing if there are none.
+fn pools_table(groups: &[PendingGroup], is_wide: bool) -> String {
+    let mut rows = Vec::new();
+    for PendingGroup { workload, pools, .. } in groups {
+        let row = |pool, answer| vec![workload.key.namespace.to_string(), workload.to_string(), pool, answer];
+        let (shown, rest) =
+            pools.split_at(if is_wide || pools.len() <= MAX_POOLS { pools.len() } else { MAX_POOLS - 1 });
+        rows.extend(
+            shown
+                .iter()
+                .map(|it| row(it.pool.to_string(), format!("{}: {}", it.outlook.label(), it.clause()))),
+        );
+        if !rest.is_empty() {
+            rows.push(row(counted(rest.len(), "other pool"), "no better (-o wide lists them)".to_owned()));
+        }
+    }
+    if rows.is_empty() {
+        return String::new();
+    }
+    let header = ["NAMESPACE", "WORKLOAD", "POOL", "A NEW NODE"];
+    format!("\n{}", tables::table(TextFormat::Text, &header, &rows, header.len()))
 }
 
 /// Cuts a long cause at the end of a clause, or else of a word.
@@ -316,6 +347,7 @@ fn document(report: &PendingReport) -> Value {
             "total": group.total,
             "ageSeconds": seconds(group.age),
             "cause": cause(&group.reason),
+            "pools": group.pools.iter().map(PoolReport::from).collect::<Vec<_>>(),
             "pods": pods.collect::<Vec<_>>(),
         })
     });

@@ -22,7 +22,7 @@ use schedscope_api::conversion::api_group;
 use schedscope_api::dump::{ClusterDump, ObjectList, Outcome, ResourceOutcome, ResourceType};
 use schedscope_api::inventory::emulated_version;
 use schedscope_api::reported::RELATED_KINDS;
-use schedscope_api::{Kind, webhooks};
+use schedscope_api::{Kind, autoscaling, webhooks};
 
 use crate::clock;
 pub(crate) use discovery::served_version;
@@ -149,7 +149,12 @@ pub async fn read_cluster(client: &Client, options: &ReadOptions) -> Result<Clus
     for listing in reader.read_built_in(&mut discovery).await? {
         listing.add_to(&mut dump);
     }
-    reader.read_leases(&mut dump).await;
+    let leases = Component::elected().map(|it| (LEASE_NAMESPACE, it.info().name)).collect();
+    reader
+        .read_named(ResourceType::new("coordination.k8s.io/v1", "Lease", "leases"), leases, &mut dump)
+        .await;
+    let statuses = autoscaling::NAMESPACES.map(|namespace| (namespace, autoscaling::STATUS_CONFIG_MAP));
+    reader.read_named(ResourceType::new("v1", "ConfigMap", "configmaps"), statuses.into(), &mut dump).await;
     for listing in reader.read_custom(&mut discovery).await {
         listing.add_to(&mut dump);
     }
@@ -159,7 +164,13 @@ pub async fn read_cluster(client: &Client, options: &ReadOptions) -> Result<Clus
     let schedulers = std::mem::take(&mut reader.reducer.lock().await.schedulers);
     let (schedulers, config_maps) = schedulers.read_configurations(client).await;
     dump.metadata.schedulers = schedulers;
-    dump.lists.extend(config_maps);
+    // A dump has one file for each resource.
+    if let Some(list) = config_maps {
+        match dump.lists.iter_mut().find(|it| it.resource == list.resource) {
+            Some(statuses) => statuses.items.extend(list.items),
+            None => dump.lists.push(list),
+        }
+    }
     Ok(dump)
 }
 
@@ -281,19 +292,13 @@ impl Reader<'_> {
         Listing { result: ResourceOutcome { resource, outcome }, items: result.ok() }
     }
 
-    /// Adds the Leases of the control plane. Many clusters hide them, so that is not recorded as a gap.
-    async fn read_leases(&self, dump: &mut ClusterDump) {
-        let resource = ResourceType::new("coordination.k8s.io/v1", "Lease", "leases");
+    /// Adds single objects by namespace and name. Many clusters hide or lack them, so that is not recorded as a gap.
+    async fn read_named(&self, resource: ResourceType, keys: Vec<(&str, &str)>, dump: &mut ClusterDump) {
         let mut items = Vec::new();
-        for component in Component::elected() {
-            let path = requests::path(
-                &resource.api_version,
-                Some(LEASE_NAMESPACE),
-                &resource.resource,
-                Some(component.info().name),
-            );
+        for (namespace, name) in keys {
+            let path = requests::path(&resource.api_version, Some(namespace), &resource.resource, Some(name));
             match self.get(&resource, &path).await {
-                Ok(lease) => items.extend(lease),
+                Ok(object) => items.extend(object),
                 Err(RequestError::Forbidden | RequestError::NotFound) => {}
                 Err(error) => {
                     let outcome = Outcome::Failed { message: error.to_string() };

@@ -6,6 +6,8 @@
 use serde_json::Value;
 
 use schedscope_api::Kind;
+use schedscope_api::autoscaling::labels::{CAPACITY_TYPE, POOL_LABELS};
+use schedscope_api::autoscaling::{self, STATUS_CONFIG_MAP, Status};
 use schedscope_api::control_plane::Component;
 use schedscope_api::dump::{ClusterDump, DumpMetadata, Outcome, ResourceType};
 
@@ -16,13 +18,14 @@ use super::names::Names;
 /// The information that remains in a redacted dump, in addition to [`super::REDACTION_NOTICE`].
 pub const DUMP_REDACTION_NOTICE: &[&str] = &[
     "Kubernetes versions, and the keys of the annotations that custom plugins read",
-    "the names of the control plane's components and namespaces, the ordinals of StatefulSet pods, CronJob schedules and time zones, and the scheduler's messages apart from names",
+    "the names of the control plane's components and namespaces, the keys of the labels that name node pools, the ordinals of StatefulSet pods, CronJob schedules and time zones, and the scheduler's messages apart from names",
 ];
 
 /// The keys and names that have a meaning in a dump and do not identify a cluster. The annotations among them keep a
 /// value that is a number.
 const PUBLIC_NAMES: &[&str] = &[
     "batch.kubernetes.io/job-completion-index",
+    STATUS_CONFIG_MAP,
     "controller-revision-hash",
     "controller-uid",
     "controller.kubernetes.io/pod-deletion-cost",
@@ -32,6 +35,9 @@ const PUBLIC_NAMES: &[&str] = &[
     "gke.io/default-scheduler",
     "gke.io/optimize-utilization-scheduler",
     "job-name",
+    CAPACITY_TYPE,
+    "karpenter.sh/initialized",
+    "nodes",
     "kube-system",
     "pod-template-generation",
     "pod-template-hash",
@@ -62,7 +68,12 @@ const MESSAGE_WORDS: &str = "a access affinity affinity/selector all allocate al
 /// Returns an error if an object of the dump is not valid JSON.
 pub fn redact_dump(dump: &ClusterDump, annotations: &[&str]) -> serde_json::Result<ClusterDump> {
     let mut names = Names::default();
-    PUBLIC_NAMES.iter().chain(annotations).for_each(|name| names.preserve(name));
+    PUBLIC_NAMES
+        .iter()
+        .chain(&POOL_LABELS)
+        .chain(&autoscaling::NAMESPACES)
+        .chain(annotations)
+        .for_each(|name| names.preserve(name));
     for (namespace, name) in static_pods() {
         names.preserve(namespace);
         names.preserve(name);
@@ -160,8 +171,15 @@ fn object(names: &mut Names, object: &mut Value) -> serde_json::Result<()> {
     if let (Some(text), Some(verdict)) = (scheduler_message(object), verdict) {
         *text = verdict;
     }
-    // The only ConfigMaps in a dump are those that hold a scheduler configuration, as JSON.
-    if let Some(Value::Object(files)) = &mut data {
+    // A ConfigMap of a dump holds the status of cluster-autoscaler or a scheduler configuration, as JSON.
+    if object["metadata"]["name"] == STATUS_CONFIG_MAP
+        && let Some(text) = data.as_ref().and_then(|data| data["status"].as_str())
+    {
+        let mut status: Status = serde_json::from_str(text)?;
+        status.remove_messages();
+        status.names_mut().for_each(|name| *name = names.name(name));
+        object["data"]["status"] = serde_json::to_string(&status)?.into();
+    } else if let Some(Value::Object(files)) = &mut data {
         for (name, text) in std::mem::take(files) {
             let mut configuration = serde_json::from_str(text.as_str().unwrap_or_default())?;
             fields::configuration(names, &mut configuration);

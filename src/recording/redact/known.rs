@@ -43,7 +43,7 @@ const KEYWORDS: &[(&str, &str)] = &[
     ("medium", "HugePages Memory"),
     ("nodeAffinityPolicy nodeTaintsPolicy", "Honor Ignore"),
     ("operations", "CONNECT CREATE DELETE UPDATE"),
-    ("operator", "DoesNotExist Equal Exists Gt In Lt NotIn"),
+    ("operator", "DoesNotExist Equal Exists Gt Gte In Lt Lte NotIn"),
     ("persistentVolumeReclaimPolicy reclaimPolicy whenDeleted whenScaled", "Delete Recycle Retain"),
     ("phase", "Active Available Bound Failed Lost Pending Released Running Succeeded Terminating Unknown"),
     ("pod-security.kubernetes.io/enforce", "baseline privileged restricted"),
@@ -112,6 +112,12 @@ const KEYWORDS: &[(&str, &str)] = &[
     ("volumeBindingMode", "Immediate WaitForFirstConsumer"),
     ("volumeMode", "Block Filesystem"),
     ("whenUnsatisfiable", "DoNotSchedule ScheduleAnyway"),
+    // Karpenter and cluster-autoscaler.
+    ("consolidateAfter consolidationPolicy", "Never WhenEmpty"),
+    ("karpenter.sh/capacity-type", "on-demand reserved spot"),
+    ("kind", "EC2NodeClass NodeClaim NodeClass NodePool"),
+    ("reason", "AwaitingReconciliation FailedScaleUp Nominated NotTriggerScaleUp TriggeredScaleUp"),
+    ("type", "Launched NodeClassReady NodeRegistrationHealthy Registered ValidationSucceeded"),
 ];
 
 /// Keys of labels, annotations and taints, finalizers, and the storage drivers that CSI migration refers to.
@@ -174,7 +180,10 @@ const GROUPS: &[&str] = &[
     "batch",
     "config.openshift.io",
     "coordination.k8s.io",
+    "eks.amazonaws.com",
     "extensions",
+    "karpenter.k8s.aws",
+    "karpenter.sh",
 ];
 
 fn words(list: &'static str) -> BTreeSet<&'static str> {

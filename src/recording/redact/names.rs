@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use schedscope_api::autoscaling::labels::PROVIDER_PREFIXES;
 use schedscope_api::objects::STORAGE_CLASS_QUOTA_INFIX;
 use schedscope_api::url::mask_urls;
 
@@ -126,7 +127,7 @@ impl Names {
         if self.is_preserved(key) || known::is_qualified_name(key) {
             return key.to_owned();
         }
-        for prefix in known::PREFIXES {
+        for prefix in known::PREFIXES.iter().chain(&PROVIDER_PREFIXES) {
             if let Some(rest) = key.strip_prefix(*prefix) {
                 return format!("{prefix}{}", self.name(rest));
             }

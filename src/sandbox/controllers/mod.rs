@@ -36,9 +36,10 @@ pub(crate) mod workload_status;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use schedscope_api::autoscaling::NodeGroup;
 use schedscope_api::inventory::Inventory;
 use schedscope_api::watch::WatchEvent;
-use schedscope_api::workloads::{ControllerObject, NodeGroup, Workload, WorkloadKind};
+use schedscope_api::workloads::{ControllerObject, Workload, WorkloadKind};
 use schedscope_api::{NamespacedName, Object, ObjectStore, Str, Time};
 use schedscope_scheduler::Scheduler;
 use schedscope_scheduler::plugins::volume_binding::SELECTED_NODE;

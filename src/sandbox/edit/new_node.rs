@@ -51,7 +51,8 @@ pub(crate) fn add(cx: &mut ControllerContext<'_>, like: &Node, count: usize) -> 
     Ok(names)
 }
 
-fn healthy_copy(like: &Node, name: &Str) -> Node {
+/// Returns a new node like another one: Ready, and without its images and the taints that report its state.
+pub fn healthy_copy(like: &Node, name: &Str) -> Node {
     let mut node = like.clone();
     reset_identity(&mut node.metadata, name);
     // Local volumes select their node by labels such as `openebs.io/nodename`.

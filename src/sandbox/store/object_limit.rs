@@ -6,8 +6,9 @@
 use std::fmt;
 use std::str::FromStr;
 
+use schedscope_api::autoscaling::NodeGroup;
 use schedscope_api::objects::PodSpec;
-use schedscope_api::workloads::{ControllerObject, NodeGroup, Workload, WorkloadSpec};
+use schedscope_api::workloads::{ControllerObject, Workload, WorkloadSpec};
 
 /// The number of containers that take about as much time and memory as one more object.
 const CONTAINERS_PER_OBJECT: usize = 20;

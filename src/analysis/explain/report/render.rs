@@ -11,6 +11,7 @@ use super::model::{
     QueueReport, RejectorReport,
 };
 use super::summary::{FunnelReport, Summary, sentence};
+use crate::autoscaling::{POOLS_HEADING, PoolReport};
 use crate::causes::as_clause;
 use crate::explain::{counted, listed};
 use crate::observed::{ClusterReport, REPORTS_HEADING};
@@ -50,6 +51,7 @@ pub fn render_summary(summary: &Summary, format: TextFormat) -> String {
     if summary.is_placed {
         return page.text;
     }
+    render_pools(&mut page, &summary.pools);
     render_reports(&mut page, &summary.reports);
     let message = summary.message.as_ref().map(|message| format!("Scheduler's message: {message}"));
     if summary.feasible == 0 && !summary.funnel.is_empty() {
@@ -63,6 +65,15 @@ pub fn render_summary(summary: &Summary, format: TextFormat) -> String {
         page.push(&message, ("", "\n"), "\n");
     }
     page.text
+}
+
+fn render_pools(page: &mut Page, pools: &[PoolReport]) {
+    if !pools.is_empty() {
+        page.heading(POOLS_HEADING);
+    }
+    for pool in pools {
+        page.item(&if page.is_markdown() { pool.message.clone() } else { pool.to_string() });
+    }
 }
 
 fn render_reports(page: &mut Page, reports: &[ClusterReport]) {

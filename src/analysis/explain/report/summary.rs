@@ -5,6 +5,7 @@ use std::sync::Arc;
 use schedscope_api::objects::Pod;
 use serde::Serialize;
 
+use crate::autoscaling::PoolReport;
 use crate::causes::{
     Cause, ClusterState, Diagnosis, FunnelRow, MissingPods, Obstacle, Outcome, as_clause, diagnose,
     tiny_memory_request,
@@ -33,6 +34,9 @@ pub struct Summary {
     pub elsewhere: Vec<CauseReport>,
     /// Remarks on preemption, suspicious requests and the workload's other pods, as sentences.
     pub remarks: Vec<String>,
+    /// Whether each autoscaled pool adds a node, best first.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub pools: Vec<PoolReport>,
     /// What the cluster's own components report about a stuck pod or workload.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub reports: Vec<ClusterReport>,
@@ -143,6 +147,7 @@ impl Summary {
                 .chain(diagnosis.findings.iter().map(|it| format!("{it}.")))
                 .chain(tiny_memory_request(pod).map(|it| format!("{it}.")))
                 .collect(),
+            pools: diagnosis.pools.iter().map(PoolReport::from).collect(),
             reports: diagnosis.reports.clone(),
             feasible: diagnosis.funnel.n_feasible,
             funnel: diagnosis.funnel.rows.iter().map(FunnelReport::from).collect(),

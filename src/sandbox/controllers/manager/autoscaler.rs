@@ -12,13 +12,12 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use schedscope_api::autoscaling::NodeGroup;
 use schedscope_api::objects::{Node, Pod};
 use schedscope_api::watch::WatchEvent;
-use schedscope_api::workloads::NodeGroup;
 use schedscope_api::{Duration, NamespacedName, Object, Str, Time};
 use schedscope_scheduler::Scheduler;
 use schedscope_scheduler::input::Input;
-use schedscope_scheduler::trace::CycleOutcome;
 
 use super::disruption;
 use super::pods::{changed_pod, is_active};
@@ -33,6 +32,7 @@ use crate::controllers::timers::{Timer, next_multiple};
 use crate::edit::kubectl;
 use crate::store::eviction::evict;
 use crate::store::{Applied, SandboxApi};
+use crate::trial_scheduler::TrialScheduler;
 
 const NAME: &str = "cluster-autoscaler";
 
@@ -182,7 +182,7 @@ impl Autoscaler {
         let mut base = TrialScheduler::new(scheduler);
         for (name, group) in &self.booting {
             if let Some(group) = self.groups.get(group) {
-                base.add_node(node_of(group, name), workloads);
+                add_node(&mut base, node_of(group, name), workloads);
             }
         }
         let pods = api.objects().pods.values().filter(|pod| is_unschedulable(pod)).take(MAX_PODS_PER_SCAN);
@@ -359,7 +359,11 @@ fn estimate_scale_up(
             continue;
         }
         let mut larger = trial.clone();
-        larger.add_node(node_of(group, &Str::from(format!("{}-new-{n_nodes}", group.name()))), workloads);
+        add_node(
+            &mut larger,
+            node_of(group, &Str::from(format!("{}-new-{n_nodes}", group.name()))),
+            workloads,
+        );
         if larger.schedule(pod).is_some() {
             trial = larger;
             n_pods += 1;
@@ -396,44 +400,7 @@ fn utilization(node: &Node, pods: &[&Arc<Pod>]) -> i64 {
     percent("cpu").max(percent("memory"))
 }
 
-/// A clone of the scheduler for simulating placements.
-#[derive(Clone)]
-struct TrialScheduler {
-    scheduler: Scheduler,
-    now: Time,
-}
-
-impl TrialScheduler {
-    fn new(scheduler: &Scheduler) -> Self {
-        let mut trial = Self { scheduler: scheduler.clone(), now: scheduler.now() };
-        trial.scheduler.set_tracing(false);
-        trial
-    }
-
-    fn handle(&mut self, input: Input) {
-        self.scheduler.handle(self.now, input);
-        while self.scheduler.poll_effect().is_some() {}
-    }
-
-    /// Adds a node with those of its DaemonSet pods that fit.
-    fn add_node(&mut self, node: Node, workloads: &WorkloadStore) {
-        let pods = new_nodes::expected_pods(workloads, &node);
-        self.handle(Input::Added(node.into()));
-        for pod in pods {
-            self.schedule(&Arc::new(pod));
-        }
-    }
-
-    /// Returns the node that the scheduler would select for a pod, and assigns the pod to it in the clone.
-    fn schedule(&mut self, pod: &Arc<Pod>) -> Option<Str> {
-        let trace = self.scheduler.evaluate(pod)?;
-        let CycleOutcome::Tried { node } = trace.outcome else { return None };
-        let mut bound = Pod::clone(pod);
-        bound.spec.node_name = node.clone();
-        let exists = self.scheduler.objects().pods.contains_key(&pod.key());
-        let bound = Object::from(bound);
-        let old = Object::Pod(Arc::clone(pod));
-        self.handle(if exists { Input::Updated { old, new: bound } } else { Input::Added(bound) });
-        Some(node)
-    }
+fn add_node(trial: &mut TrialScheduler, node: Node, workloads: &WorkloadStore) {
+    let daemons = new_nodes::expected_pods(workloads, &node);
+    trial.add_node(node, daemons);
 }

@@ -20,7 +20,7 @@ mod pods;
 mod settings;
 pub(crate) mod workloads;
 
-use schedscope_api::workloads::NodeGroup;
+use schedscope_api::autoscaling::NodeGroup;
 
 use super::context::{Controller, ControllerContext, Item, SharedState};
 use super::event_log::ControllerEvent;

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use schedscope_analysis::assumed::{Agreement, Severity, Subject, Warning};
+use schedscope_analysis::autoscaling::POOLS_HEADING;
 use schedscope_analysis::causes::{Diagnosis, as_clause};
 use schedscope_analysis::explain::counted;
 use schedscope_analysis::explain::report::Summary;
@@ -38,6 +39,12 @@ pub(super) fn evidence(page: &mut Page, pod: &Pod, cx: &Cx<'_>) -> bool {
     }
     if let Some(gap) = unwatched::supplement_gap(cx.view) {
         page.text(gap, Role::Muted);
+    }
+    if !summary.pools.is_empty() {
+        page.text(POOLS_HEADING.to_owned(), Role::Muted);
+    }
+    for pool in &summary.pools {
+        page.text(pool.to_string(), Role::Text);
     }
     if !summary.reports.is_empty() {
         page.text(REPORTS_HEADING.to_owned(), Role::Muted);

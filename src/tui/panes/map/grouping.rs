@@ -5,27 +5,15 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use schedscope_api::Str;
+use schedscope_api::autoscaling::labels;
 use schedscope_api::objects::Node;
 use schedscope_scheduler::framework::NodeInfo;
 
 use crate::panes::names::ZONE_LABEL;
 use crate::widgets::text;
 
-/// The labels that name a node's pool, without their prefixes, most specific first.
-const POOL_LABELS: [&str; 10] = [
-    "nodepool",       // Karpenter
-    "gke-nodepool",   // GKE
-    "nodegroup",      // EKS
-    "nodegroup-name", // eksctl
-    "agentpool",      // AKS
-    "node-pool",      // DigitalOcean
-    "instancegroup",  // kOps
-    "node-group",
-    "pool",
-    "instance-type",
-];
-/// The prefix of the labels whose names are a node's roles. A role stands in for a pool.
-const ROLE_PREFIX: &str = "node-role.kubernetes.io";
+/// The prefix of the labels whose names are a node's roles.
+const ROLE_PREFIX: &str = "node-role.kubernetes.io/";
 
 /// The labels by which the map groups nodes.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -48,15 +36,12 @@ impl Grouping {
     }
 }
 
+/// The instance type or a role stands in for the pool of a node that has none.
 fn pool_of(node: &Node) -> Option<&str> {
-    let candidates = node.metadata.labels.iter().filter_map(|(key, value)| {
-        let (prefix, name) = key.split_once('/').unwrap_or(("", &**key));
-        if prefix == ROLE_PREFIX {
-            return Some((POOL_LABELS.len(), name));
-        }
-        Some((POOL_LABELS.iter().position(|label| *label == name)?, &**value))
-    });
-    candidates.min().map(|(_, pool)| pool)
+    let all = &node.metadata.labels;
+    let instance_type = || all.iter().find(|(key, _)| key.ends_with("instance-type")).map(|(_, it)| &**it);
+    let role = || all.keys().find_map(|key| key.strip_prefix(ROLE_PREFIX));
+    labels::pool_of(node).or_else(instance_type).or_else(role)
 }
 
 /// The index of a node, and those of its row and its column.

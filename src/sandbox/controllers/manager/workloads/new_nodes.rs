@@ -18,6 +18,7 @@ use super::store::{Managed, ObservedNodes, WorkloadStore};
 use crate::controllers::context::ControllerContext;
 use crate::controllers::event_log::EventMessage;
 use crate::controllers::manager::settings::ControllerKind;
+use crate::store::admission::default_pod;
 
 fn daemon_sets(store: &WorkloadStore) -> impl Iterator<Item = &Arc<Managed>> {
     store
@@ -40,12 +41,13 @@ pub(crate) fn inherit(store: &mut WorkloadStore, node: &Node, like: &Node) {
     }
 }
 
-/// Returns the pods that the DaemonSets would create for a node, before admission.
+/// Returns the pods that the DaemonSets would create for a node, with their defaults but before admission.
 pub(crate) fn expected_pods(store: &WorkloadStore, node: &Node) -> Vec<Pod> {
     let pod = |managed: &Arc<Managed>| {
         let name = Str::from(format!("{}-{}", managed.workload.metadata.name, node.name()));
         let mut pod = daemon_sets::pod_for(managed, node.name(), name);
         pod.metadata.uid = pod.key().to_string().into();
+        default_pod(&mut pod);
         pod
     };
     daemon_sets(store).filter(|it| Eligibility::new(it).should_run(node)).map(pod).collect()

@@ -1,0 +1,362 @@
+//! A pool's answer for a pod, and its wording. No text is sanitized.
+
+use std::fmt::{self, Display, Formatter};
+
+use schedscope_api::autoscaling::{Autoscaler, Fault, GroupId, STATUS_CONFIG_MAP};
+use schedscope_api::objects::{Condition, NodeSelectorRequirement, Taint};
+use schedscope_api::reported::normalize_message;
+use schedscope_api::time::format_age;
+use schedscope_api::{Duration, Quantity, Str};
+use serde::Serialize;
+
+use crate::explain::{counted, selectors};
+
+/// The line that precedes the answers.
+pub const POOLS_HEADING: &str = "A new node:";
+
+/// Whether a pool adds a node that can run a pod. The best comes first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Outlook {
+    /// The autoscaler has requested the node.
+    IsComing,
+    /// Nothing in the cluster prevents it. The cloud's stock and quota are not known.
+    CanCome,
+    /// The input does not show it.
+    Unknown,
+    /// It adds none until something changes.
+    CannotCome,
+}
+
+impl Outlook {
+    /// Returns the stable name in JSON output.
+    pub const fn code(self) -> &'static str {
+        match self {
+            Self::IsComing => "isComing",
+            Self::CanCome => "canCome",
+            Self::Unknown => "unknown",
+            Self::CannotCome => "cannotCome",
+        }
+    }
+
+    /// Returns the words for it, of which a node is the subject.
+    pub const fn label(self) -> &'static str {
+        match self {
+            Self::IsComing => "is coming",
+            Self::CanCome => "can come if the cloud has capacity",
+            Self::Unknown => "unknown",
+            Self::CannotCome => "cannot come",
+        }
+    }
+}
+
+/// A label for which no value satisfies both a pod and a pool.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct LabelConflict {
+    /// What the pod and its volumes require of the label.
+    pub required: Vec<NodeSelectorRequirement>,
+    /// The PersistentVolumeClaim that adds to `required`, if any.
+    pub claim: Option<Str>,
+    /// What the pool requires of it. If this is empty, its nodes lack the label.
+    pub offered: Vec<NodeSelectorRequirement>,
+}
+
+/// The reason for an [`Outlook`].
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum PoolReason {
+    /// The pod fits on a node that the pool may add.
+    Fits,
+    /// It does, but has been unschedulable for this long.
+    Overdue(Duration),
+    /// The pool grows, with this NodeClaim if it is Karpenter's.
+    Requested(Option<Str>),
+    /// This NodeClaim has failed to reach a condition, or is late.
+    Stuck(Str, Box<Condition>),
+    /// Karpenter expects the pod on this node, which the scheduler rejects with this message.
+    NominationRejected(Str, String),
+    /// The autoscaler has reported this in an Event, and nothing else explains it.
+    Refused(Str),
+    /// The autoscaler has pods, and none is ready.
+    AutoscalerDown,
+    /// The status of cluster-autoscaler is this old.
+    Stale(Duration),
+    /// The pool has a fault.
+    Fault(Fault),
+    /// The pool has this maximum number of nodes.
+    MaxSize(u32),
+    /// A limit of the pool leaves no room for the node.
+    Limit {
+        /// The limited resource.
+        resource: Str,
+        /// The limit.
+        limit: Quantity,
+        /// The capacity of the pool's nodes.
+        used: Quantity,
+    },
+    /// The pool's nodes are too small.
+    TooSmall {
+        /// The resource.
+        resource: Str,
+        /// The requests of the pod, and of the node's DaemonSet and static pods.
+        needed: Quantity,
+        /// The most that a node has.
+        available: Quantity,
+    },
+    /// The pod or the pool lists the instance types, and none meets the other requirements. This is one with its reason.
+    TypeExcluded(Str, NodeSelectorRequirement),
+    /// They list fewer types than the `minValues` of this label.
+    MinValues(Str, usize),
+    /// The scheduler rejects a new node with this message.
+    Rejected(String),
+    /// The pool's rules allow the pod, but no node shows that a suitable instance type and zone exist.
+    NoExample,
+    /// No node is known to belong to the group, so nothing shows what its nodes are like.
+    NoTemplate,
+    /// The pod's priority is below cluster-autoscaler's default cutoff.
+    Expendable,
+    /// The pod selects nodes by name, which Karpenter refuses.
+    SelectsByName,
+    /// No value of this label satisfies the pod, which Karpenter does not notice.
+    Contradiction(Str),
+    /// The pod has ResourceClaims.
+    Devices,
+    /// The pod does not tolerate this taint of the pool.
+    Taint(Taint),
+    /// The pool does not offer a label.
+    Label(LabelConflict),
+}
+
+impl PoolReason {
+    /// Returns the stable name in JSON output.
+    pub const fn code(&self) -> &'static str {
+        match self {
+            Self::Fits => "fits",
+            Self::Overdue(_) => "overdue",
+            Self::Requested(_) => "requested",
+            Self::Stuck(..) => "nodeclaim-stuck",
+            Self::NominationRejected(..) => "nomination-rejected",
+            Self::Refused(_) => "refused",
+            Self::AutoscalerDown => "autoscaler-down",
+            Self::Stale(_) => "stale-status",
+            Self::Fault(Fault::NotInInput) => "not-in-input",
+            Self::Fault(Fault::Invalid(_)) => "invalid",
+            Self::Fault(Fault::NoStatus) => "no-status",
+            Self::Fault(Fault::NodesFail(_)) => "nodes-fail",
+            Self::Fault(Fault::NotReady(_)) => "not-ready",
+            Self::Fault(Fault::Deleted) => "deleted",
+            Self::Fault(Fault::Static) => "static",
+            Self::Fault(Fault::Unhealthy) => "unhealthy",
+            Self::Fault(Fault::Backoff { .. }) => "backoff",
+            Self::MaxSize(_) => "max-size",
+            Self::Limit { .. } => "limit",
+            Self::TooSmall { .. } => "too-small",
+            Self::TypeExcluded(..) => "type-excluded",
+            Self::MinValues(..) => "min-values",
+            Self::Rejected(_) => "rejected",
+            Self::NoExample => "no-example",
+            Self::NoTemplate => "no-template",
+            Self::Expendable => "expendable",
+            Self::SelectsByName => "selects-by-name",
+            Self::Contradiction(_) => "contradiction",
+            Self::Devices => "devices",
+            Self::Taint(_) => "taint",
+            Self::Label(_) => "label",
+        }
+    }
+
+    /// Whether the pool is meant for other pods.
+    pub const fn is_mismatch(&self) -> bool {
+        matches!(self, Self::Taint(_) | Self::Label(_))
+    }
+}
+
+/// Whether one pool adds a node for a pod. `Display` gives the pool, the outlook and the reason.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct PoolAnswer {
+    /// The pool.
+    pub pool: GroupId,
+    /// The answer.
+    pub outlook: Outlook,
+    /// Why.
+    pub reason: PoolReason,
+}
+
+impl PoolAnswer {
+    /// Sorts the best answer first, and then the pools that are closest to taking the pod.
+    pub(super) fn rank(&self) -> (Outlook, u8) {
+        let distance = match self.reason {
+            PoolReason::NominationRejected(..) | PoolReason::Stuck(..) => 0,
+            PoolReason::TooSmall { .. } | PoolReason::Rejected(_) => 2,
+            PoolReason::Refused(_) => 3,
+            PoolReason::Taint(_) => 4,
+            PoolReason::Label(_) | PoolReason::TypeExcluded(..) => 5,
+            _ => 1,
+        };
+        (self.outlook, distance)
+    }
+
+    /// Returns the reason as a clause.
+    pub fn clause(&self) -> String {
+        let autoscaler = self.pool.autoscaler;
+        let is_certain = self.outlook == Outlook::CannotCome;
+        match &self.reason {
+            PoolReason::Fits => "the pod fits on a node that the pool may add".to_owned(),
+            PoolReason::Overdue(age) => format!("the pod would fit, but has waited for {}", format_age(*age)),
+            PoolReason::Requested(Some(claim)) => format!("Karpenter is scaling up with NodeClaim {claim}"),
+            PoolReason::Requested(None) => format!("{autoscaler} is scaling up"),
+            PoolReason::Stuck(claim, condition) => {
+                format!("NodeClaim {claim} is stuck at {}", state(condition))
+            }
+            PoolReason::NominationRejected(node, message) => {
+                format!(
+                    "Karpenter has nominated {node} for the pod, but the scheduler rejects that node: {message}"
+                )
+            }
+            PoolReason::Refused(reason) => format!("{autoscaler} reports {reason}"),
+            PoolReason::AutoscalerDown => format!("{autoscaler} has no ready pod"),
+            PoolReason::Stale(age) => format!("{autoscaler} last wrote its status {} ago", format_age(*age)),
+            PoolReason::Fault(fault) => fault_clause(fault, autoscaler),
+            PoolReason::MaxSize(max) => {
+                let bound = if autoscaler == Autoscaler::Karpenter { "limit" } else { "maximum size" };
+                let verb = if is_certain { "is at" } else { "may reach" };
+                format!("the pool {verb} its {bound} of {}", counted(*max as usize, "node"))
+            }
+            PoolReason::Limit { resource, limit, used } if is_certain => {
+                format!("its {resource} limit of {limit} leaves no room, with {used} in use")
+            }
+            PoolReason::Limit { resource, limit, .. } => {
+                format!("its {resource} limit of {limit} may leave no room, depending on the instance types")
+            }
+            PoolReason::TooSmall { resource, available, .. } if available.is_zero() => {
+                format!("its nodes have no {resource}")
+            }
+            PoolReason::TooSmall { resource, needed, available } => format!(
+                "the pod and the DaemonSets request {needed} of {resource}, and its nodes have at most {available}"
+            ),
+            PoolReason::TypeExcluded(name, requirement) => {
+                format!(
+                    "no listed instance type is allowed: {name} does not meet {}",
+                    selectors::describe(requirement)
+                )
+            }
+            PoolReason::MinValues(key, n) => {
+                format!("too few instance types are listed for minValues {n} of {key}")
+            }
+            PoolReason::Rejected(message) => format!("a new node fails the scheduler's filters: {message}"),
+            PoolReason::NoExample => {
+                "the pool allows the pod, but no node shows that it can launch one that suits it".to_owned()
+            }
+            PoolReason::NoTemplate => {
+                "no node is known to belong to it, so its template is not known".to_owned()
+            }
+            PoolReason::Expendable => "by default, no node is added for a priority below -10".to_owned(),
+            PoolReason::SelectsByName => "Karpenter ignores a pod that selects nodes by name".to_owned(),
+            PoolReason::Contradiction(key) => {
+                format!(
+                    "the pod's requirements on {key} contradict each other, so Karpenter may add a node that is of no use"
+                )
+            }
+            PoolReason::Devices => {
+                "the pod has ResourceClaims, and a new node's devices are not known".to_owned()
+            }
+            PoolReason::Taint(taint) => format!("the pod does not tolerate its taint {taint}"),
+            PoolReason::Label(conflict) => conflict.to_string(),
+        }
+    }
+
+    /// Returns the message of the controller or the cloud, which can contain credentials.
+    fn quotation(&self) -> Option<String> {
+        let message = match &self.reason {
+            PoolReason::Stuck(_, it) | PoolReason::Fault(Fault::NotReady(it) | Fault::NodesFail(it)) => {
+                &it.message
+            }
+            PoolReason::Fault(Fault::Backoff { message, .. }) => message,
+            _ => return None,
+        };
+        Some(normalize_message(message)).filter(|it| !it.is_empty())
+    }
+}
+
+fn fault_clause(fault: &Fault, autoscaler: Autoscaler) -> String {
+    match fault {
+        Fault::NotInInput if autoscaler == Autoscaler::Karpenter => {
+            "it was not read (kubectl get nodepools,nodeclaims -o yaml)".to_owned()
+        }
+        Fault::NotInInput => {
+            format!(
+                "its status was not read (kubectl get configmap {STATUS_CONFIG_MAP} -n kube-system -o yaml)"
+            )
+        }
+        Fault::Invalid(error) => format!("it cannot be parsed: {error}"),
+        Fault::NoStatus => format!("{autoscaler} has reported no status for it"),
+        Fault::NodesFail(condition) => format!("its recent nodes did not join: {}", state(condition)),
+        Fault::NotReady(condition) => format!("the pool is not ready: {}", state(condition)),
+        Fault::Deleted => "the pool is being deleted".to_owned(),
+        Fault::Static => "the pool has a fixed number of replicas".to_owned(),
+        Fault::Unhealthy => "too many nodes are not ready, so scale-up is suspended".to_owned(),
+        Fault::Backoff { code, .. } => with_code("the pool is in backoff after a failed scale-up", code),
+    }
+}
+
+fn state(Condition { type_, status, reason, .. }: &Condition) -> String {
+    with_code(&format!("{type_}={status}"), reason)
+}
+
+fn with_code(text: &str, code: &str) -> String {
+    if code.is_empty() { text.to_owned() } else { format!("{text} ({code})") }
+}
+
+impl Display for LabelConflict {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        let [required, offered] = [&self.required, &self.offered]
+            .map(|list| list.iter().map(selectors::describe).collect::<Vec<_>>().join(" and "));
+        match &self.claim {
+            _ if required.is_empty() => return write!(f, "no node can have {offered}"),
+            Some(claim) => write!(f, "with the volume of claim {claim}, the pod requires {required}")?,
+            None => write!(f, "the pod requires {required}")?,
+        }
+        if offered.is_empty() {
+            f.write_str(", which the pool does not offer")
+        } else {
+            write!(f, ", and the pool offers {offered}")
+        }
+    }
+}
+
+impl Display for PoolAnswer {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        write!(f, "{}: {}: {}", self.pool, self.outlook.label(), self.clause())
+    }
+}
+
+/// A [`PoolAnswer`] as text. Field names are the keys of its JSON form. `Display` includes the quotation.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub struct PoolReport {
+    autoscaler: &'static str,
+    name: Str,
+    answer: &'static str,
+    reason: &'static str,
+    /// The answer in one line, which may be shared.
+    pub(crate) message: String,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    quotation: Option<String>,
+}
+
+impl From<&PoolAnswer> for PoolReport {
+    fn from(answer: &PoolAnswer) -> Self {
+        Self {
+            autoscaler: answer.pool.autoscaler.code(),
+            name: answer.pool.name.clone(),
+            answer: answer.outlook.code(),
+            reason: answer.reason.code(),
+            message: answer.to_string(),
+            quotation: answer.quotation(),
+        }
+    }
+}
+
+impl Display for PoolReport {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.message)?;
+        self.quotation.iter().try_for_each(|text| write!(f, ": {text}"))
+    }
+}

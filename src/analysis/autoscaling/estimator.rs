@@ -1,0 +1,380 @@
+//! Finds the node that a pool could add for a pod, from the pool's rules and the nodes that exist.
+
+use std::cell::OnceCell;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use schedscope_api::autoscaling::labels::{
+    CAPACITY_TYPE, INSTANCE_TYPE, ZONE, canonical, describes_instance,
+};
+use schedscope_api::autoscaling::{Autoscaler, Fault, GroupId};
+use schedscope_api::node_selector::{NodeRequirement, SelectorSource};
+use schedscope_api::objects::{Labels, Node, Pod, ResourceList};
+use schedscope_api::{Duration, Quantity, Str};
+use schedscope_sandbox::controllers::pod_replacement::is_controlled_by;
+use schedscope_sandbox::edit::cluster::HOSTNAME;
+use schedscope_sandbox::healthy_copy;
+use schedscope_sandbox::trial_scheduler::TrialScheduler;
+use schedscope_scheduler::framework::pod_resources::{RequestOptions, pod_requests};
+use schedscope_scheduler::framework::resource::names::PODS;
+use schedscope_scheduler::plugins::helper::taints::untolerated;
+use schedscope_scheduler::plugins::names;
+
+use super::answer::Outlook::{CanCome, CannotCome, Unknown};
+use super::answer::{Outlook, PoolAnswer, PoolReason};
+use super::launch_options::LaunchOptions;
+use super::pools::{Pool, amount, capacity};
+use super::requirements::{
+    MAX_ALTERNATIVES, OTHER_VALUE, Term, conflict_with, contradicts_itself, reliable_terms, spread_keys,
+    terms_of, topology_keys, with_preferences,
+};
+use crate::causes::ClusterState;
+
+/// The default of cluster-autoscaler's `--expendable-pods-priority-cutoff`.
+const PRIORITY_CUTOFF: i32 = -10;
+/// cluster-autoscaler writes its status every 10 seconds.
+const MAX_STATUS_AGE: Duration = Duration::from_secs(600);
+/// Maximum number of existing nodes whose copies the scheduler evaluates for one pool.
+const MAX_EVALUATIONS: usize = 24;
+/// The plugins that need nothing of a new node but its labels and pods. Others read what its drivers publish later.
+const CONCLUSIVE_PLUGINS: [&str; 5] = [
+    names::INTER_POD_AFFINITY,
+    names::NODE_AFFINITY,
+    names::NODE_PORTS,
+    names::POD_TOPOLOGY_SPREAD,
+    names::VOLUME_ZONE,
+];
+
+/// Why a node is not offered.
+type Refusal = (Outlook, PoolReason);
+
+/// The pools of a cluster, with a scheduler that tries their nodes.
+pub(crate) struct Estimator<'a> {
+    pub(super) cluster: ClusterState<'a>,
+    pub(super) pools: Vec<Pool>,
+    pub(super) trial: TrialScheduler,
+    launch_options: OnceCell<BTreeMap<GroupId, LaunchOptions>>,
+}
+
+impl<'a> Estimator<'a> {
+    pub fn new(cluster: ClusterState<'a>) -> Self {
+        let (pools, trial) = (Pool::all(cluster), TrialScheduler::new(cluster.scheduler));
+        Self { cluster, pools, trial, launch_options: OnceCell::new() }
+    }
+
+    /// Returns what a pool could do for a pod, whatever its autoscaler has reported about that pod, and the node that
+    /// it could add. With [`PoolReason::NoExample`], that node is made up to fit the pod.
+    pub(super) fn offer(&self, pool: &Pool, pod: &Arc<Pod>) -> (PoolAnswer, Option<Node>) {
+        let terms = terms_of(self.cluster.objects(), pod);
+        let found = match (&pool.group.status.fault, pool.group.autoscaler) {
+            (Some(Fault::NotInInput | Fault::Invalid(_)), _) if pool.is_autoscaler_down => {
+                Err((CannotCome, PoolReason::AutoscalerDown))
+            }
+            (Some(fault @ (Fault::NotInInput | Fault::Invalid(_))), _) => {
+                Err((Unknown, PoolReason::Fault(fault.clone())))
+            }
+            (_, Autoscaler::Karpenter) => self.choose_node(pool, pod, &terms),
+            (_, Autoscaler::ClusterAutoscaler) => {
+                self.copy_member(pool, pod, &terms).map(|node| (CanCome, node))
+            }
+        };
+        let ((outlook, reason), node) = match (found, &pool.group.status.fault) {
+            // An alternative that was left out may fit.
+            (Err((_, reason)), _) if terms.len() == MAX_ALTERNATIVES => ((Unknown, reason), None),
+            (Err((CannotCome, _)), _) if let Some(key) = misread_label(pool, pod, &terms) => {
+                ((Unknown, PoolReason::Contradiction(key.into())), None)
+            }
+            (Err(refusal), _) => (refusal, None),
+            (Ok(_), Some(fault)) => ((Unknown, PoolReason::Fault(fault.clone())), None),
+            (Ok((CanCome, node)), None) => ((CanCome, PoolReason::Fits), Some(node)),
+            (Ok((_, node)), None) => ((Unknown, PoolReason::NoExample), Some(node)),
+        };
+        (PoolAnswer { pool: pool.group.id(), outlook, reason }, node)
+    }
+
+    /// cluster-autoscaler takes any node of a group as its template, so all kinds of members have to agree.
+    fn copy_member(&self, pool: &Pool, pod: &Arc<Pod>, terms: &[Term]) -> Result<Node, Refusal> {
+        let kinds: BTreeMap<_, _> =
+            pool.members.iter().rev().map(|it| ((it.label(ZONE), it.label(INSTANCE_TYPE)), it)).collect();
+        let (mut fitting, mut refusal) = (None, None);
+        for member in kinds.into_values().take(MAX_EVALUATIONS) {
+            match self.check_template(pod, terms, member) {
+                Ok(()) => fitting = Some(Node::clone(member)),
+                Err(found) => refusal = Some(found),
+            }
+        }
+        if let (None, Some(refusal)) = (&fitting, &refusal) {
+            return Err(refusal.clone());
+        }
+        self.check_state(pool)?;
+        if pod.priority() < PRIORITY_CUTOFF {
+            return Err((CannotCome, PoolReason::Expendable));
+        }
+        match refusal {
+            Some((_, reason)) => Err((Unknown, reason)),
+            None => fitting.ok_or((Unknown, PoolReason::NoTemplate)),
+        }
+    }
+
+    fn check_template(&self, pod: &Arc<Pod>, terms: &[Term], member: &Node) -> Result<(), Refusal> {
+        let (node, daemons) = self.instantiate(member);
+        if let Some(conflict) = conflict_with(terms, &node.metadata.labels) {
+            return Err((CannotCome, PoolReason::Label(conflict)));
+        }
+        check_taints(pod, &node)?;
+        check_size(&self.requests(pod, &daemons), |resource| {
+            Some(amount(&node.status.allocatable, resource))
+        })?;
+        self.check_filters(pod, member, daemons, &[])
+    }
+
+    /// Returns a copy of an example that can come, or else a made-up node that only shows that the rules allow the pod.
+    fn choose_node(&self, pool: &Pool, pod: &Arc<Pod>, terms: &[Term]) -> Result<(Outlook, Node), Refusal> {
+        if NodeRequirement::of_pod(pod)
+            .any(|it| it.source == SelectorSource::Field || it.declared.key == HOSTNAME)
+        {
+            return Err((CannotCome, PoolReason::SelectsByName));
+        }
+        let options = &self.launch_options()[&pool.group.id()];
+        let solved: Vec<_> = terms.iter().map(|term| options.solve(pool, pod, term)).collect();
+        if let Some(Err(reason)) = solved.first().filter(|_| solved.iter().all(Result::is_err)) {
+            return Err((CannotCome, reason.clone()));
+        }
+        check_taints(pod, &pool.group.spec.template)?;
+        self.check_state(pool)?;
+
+        let candidates = terms
+            .iter()
+            .zip(solved)
+            .flat_map(|(term, it)| it.into_iter().flatten().map(move |it| (term, it)));
+        // Karpenter counts the domains of one term at a time, and the scheduler those of all.
+        let are_domains_known = topology_keys(pod).iter().all(|key| [ZONE, CAPACITY_TYPE].contains(key))
+            && (terms.len() == 1 || spread_keys(pod).next().is_none());
+        let mut refusals = Vec::new();
+        for (term, labels) in candidates.take(MAX_ALTERNATIVES) {
+            match self.make_up(pool, pod, term, labels) {
+                Ok(made_up) => {
+                    return Ok(self
+                        .copy_example(pool, pod, terms)?
+                        .map_or((Unknown, made_up), |it| (CanCome, it)));
+                }
+                Err((_, reason @ PoolReason::Rejected(_))) if !are_domains_known => {
+                    refusals.push((Unknown, reason))
+                }
+                Err(refusal) => refusals.push(refusal),
+            }
+        }
+        let is_complete = refusals.len() < MAX_ALTERNATIVES;
+        let best = refusals.into_iter().min_by_key(|(outlook, _)| *outlook).filter(|_| is_complete);
+        Err(best.unwrap_or((Unknown, PoolReason::NoExample)))
+    }
+
+    /// Returns the smallest conceivable node for a pod. What rules it out rules out every instance type.
+    fn make_up(&self, pool: &Pool, pod: &Arc<Pod>, term: &Term, labels: Labels) -> Result<Node, Refusal> {
+        let options = &self.launch_options()[&pool.group.id()];
+        let mut node = node_of(pool, labels);
+        let (_, daemons) = self.instantiate(&node);
+        let needed = self.requests(pod, &daemons);
+        check_size(&needed, |resource| options.bounds(term, resource).1)?;
+        for resource in needed.keys().chain(pool.group.spec.rules.limits.keys()) {
+            let least = options.bounds(term, resource).0.max(amount(&needed, resource));
+            node.status.capacity.insert(resource.clone(), least);
+        }
+        node.status.allocatable = needed.into();
+        check_limits(pool, &node)?;
+        self.check_filters(pod, &node, daemons, &[])?;
+        Ok(node)
+    }
+
+    /// Returns a node of an instance type that exists, or `None` if too few suit the pod.
+    fn copy_example(&self, pool: &Pool, pod: &Arc<Pod>, terms: &[Term]) -> Result<Option<Node>, Refusal> {
+        let LaunchOptions { space, examples, .. } = &self.launch_options()[&pool.group.id()];
+        let (domains, mut refusal) = (self.spread_domains(pool, pod), None);
+        let holds = |node: &Node, daemons: &[Pod]| {
+            check_size(&self.requests(pod, daemons), |resource| {
+                Some(amount(&node.status.allocatable, resource))
+            })
+            .is_ok()
+        };
+        for term in reliable_terms(pod, &pool.group.spec.template, terms) {
+            let copies = examples.iter().filter(|example| holds(example, &[])).flat_map(|example| {
+                let label_sets = space.solve(pod, term, Some(example)).into_iter().flatten();
+                label_sets.map(|labels| Node { status: example.status.clone(), ..node_of(pool, labels) })
+            });
+            let with_daemons = copies.map(|node| (self.daemons_in_any_zone(pool, &node), node));
+            let large_enough = with_daemons.filter(|(daemons, node)| holds(node, daemons));
+            let mut fitting: Vec<Node> = Vec::new();
+            for (daemons, node) in large_enough.take(MAX_EVALUATIONS) {
+                match check_limits(pool, &node)
+                    .and_then(|()| self.check_filters(pod, &node, daemons, &domains))
+                {
+                    Ok(()) => fitting.push(node),
+                    Err((_, reason)) => _ = refusal.get_or_insert((Unknown, reason)),
+                }
+                let n_values =
+                    |key: &str| fitting.iter().filter_map(|it| it.label(key)).collect::<BTreeSet<_>>().len();
+                if !fitting.is_empty()
+                    && pool.group.spec.rules.min_values.iter().all(|(key, n)| n_values(key) >= *n)
+                {
+                    return Ok(fitting.into_iter().next());
+                }
+            }
+        }
+        refusal.map_or(Ok(None), Err)
+    }
+
+    /// Karpenter reserves room for the DaemonSets before the cloud chooses a zone and a capacity type.
+    fn daemons_in_any_zone(&self, pool: &Pool, node: &Node) -> Vec<Pod> {
+        let space = &self.launch_options()[&pool.group.id()].space;
+        let mut daemons = BTreeMap::new();
+        for key in [ZONE, CAPACITY_TYPE] {
+            for value in space.values(key, &Term::new(), None).into_iter().flatten() {
+                let mut variant = node.clone();
+                variant.metadata.labels.insert(key.into(), value);
+                daemons.extend(self.instantiate(&variant).1.into_iter().map(|pod| (pod.key(), pod)));
+            }
+        }
+        daemons.into_values().collect()
+    }
+
+    /// Returns the domains that Karpenter may count for a pod's spread constraints, whether or not they have a node.
+    fn spread_domains(&self, pool: &Pool, pod: &Pod) -> Vec<(Str, Str)> {
+        let mut domains = BTreeSet::new();
+        for key in spread_keys(pod) {
+            let of_pool = |it: &LaunchOptions| it.space.domains(canonical(key), &it.examples);
+            let mut values: BTreeSet<Str> = self.launch_options().values().flat_map(of_pool).collect();
+            // If there is a zone that the input does not show, this pool can use it too.
+            if of_pool(&self.launch_options()[&pool.group.id()]).contains(OTHER_VALUE) {
+                values.remove(OTHER_VALUE);
+            }
+            domains.extend(values.into_iter().map(|value| (Str::from(key), value)));
+        }
+        domains.into_iter().take(MAX_ALTERNATIVES).collect()
+    }
+
+    /// Checks what keeps a pool from adding a node for any pod.
+    fn check_state(&self, pool: &Pool) -> Result<(), Refusal> {
+        let (spec, status) = (&pool.group.spec, &pool.group.status);
+        let now = self.cluster.inventory.and_then(|it| it.captured_at);
+        let age = now.zip(status.updated).map_or(Duration::ZERO, |(now, at)| now.saturating_since(at));
+        Err(match &status.fault {
+            _ if pool.is_autoscaler_down => (CannotCome, PoolReason::AutoscalerDown),
+            _ if age > MAX_STATUS_AGE => (Unknown, PoolReason::Stale(age)),
+            Some(fault) if pool.group.name().is_empty() => (Unknown, PoolReason::Fault(fault.clone())),
+            Some(fault) if !matches!(fault, Fault::NoStatus | Fault::NodesFail(_)) => {
+                (CannotCome, PoolReason::Fault(fault.clone()))
+            }
+            _ if status.target_size >= spec.max => (CannotCome, PoolReason::MaxSize(spec.max)),
+            _ => return Ok(()),
+        })
+    }
+
+    /// Runs the scheduler's filters on a new node, beside an empty one in each of `domains`.
+    fn check_filters(
+        &self,
+        pod: &Arc<Pod>,
+        like: &Node,
+        daemons: Vec<Pod>,
+        domains: &[(Str, Str)],
+    ) -> Result<(), Refusal> {
+        if !pod.spec.resource_claims.is_empty() {
+            return Err((Unknown, PoolReason::Devices));
+        }
+        let (mut trial, name) = (self.trial.clone(), self.next_name());
+        let node = healthy_copy(like, &name);
+        for (index, (key, value)) in domains.iter().enumerate() {
+            let mut empty = healthy_copy(&node, &format!("{name}-{index}").into());
+            let aliases = empty.metadata.labels.iter_mut().filter(|(it, _)| canonical(it) == canonical(key));
+            aliases.for_each(|(_, old)| *old = value.clone());
+            trial.add_node(empty, Vec::new());
+        }
+        trial.add_node(node, daemons);
+        let refusals = trial.rejections(pod, &name).into_iter().map(|it| {
+            let outlook = if CONCLUSIVE_PLUGINS.contains(&it.plugin) { CannotCome } else { Unknown };
+            (outlook, PoolReason::Rejected(it.status.message()))
+        });
+        refusals.max_by_key(|(outlook, _)| *outlook).map_or(Ok(()), Err)
+    }
+
+    fn next_name(&self) -> Str {
+        let number: u64 = self.pools.iter().map(|pool| u64::from(pool.group.status.target_size)).sum();
+        format!("schedscope-trial-{number}").into()
+    }
+
+    /// Returns a new node like another one, with its DaemonSet and static pods.
+    pub(super) fn instantiate(&self, like: &Node) -> (Node, Vec<Pod>) {
+        let node = healthy_copy(like, &self.next_name());
+        let mut pods = self.cluster.workloads.map(|it| it.daemon_pods(&node)).unwrap_or_default();
+        for pod in self.cluster.objects().pods.on_node(like.name()) {
+            if is_controlled_by(pod, "Node") {
+                let mut copy = Pod::clone(pod);
+                copy.metadata.name = format!("{}-{}", pod.metadata.name, node.name()).into();
+                copy.metadata.uid = copy.key().to_string().into();
+                pods.push(copy);
+            }
+        }
+        (node, pods)
+    }
+
+    /// Returns the sum of the requests of a pod and others, with their number as `pods`.
+    pub(super) fn requests(&self, pod: &Pod, others: &[Pod]) -> ResourceList {
+        let options = RequestOptions::from_gates(self.cluster.scheduler.gates());
+        let mut total = ResourceList::new();
+        for pod in others.iter().chain([pod]) {
+            let slot = (Str::from(PODS), Quantity::from_value(1));
+            for (resource, amount) in pod_requests(pod, options, None).into_iter().chain([slot]) {
+                *total.entry(resource).or_default() += amount;
+            }
+        }
+        total
+    }
+
+    fn launch_options(&self) -> &BTreeMap<GroupId, LaunchOptions> {
+        let pools = self.pools.iter().filter(|pool| pool.group.autoscaler == Autoscaler::Karpenter);
+        self.launch_options.get_or_init(|| {
+            pools.map(|pool| (pool.group.id(), LaunchOptions::new(self.cluster, &self.pools, pool))).collect()
+        })
+    }
+}
+
+/// Karpenter takes contradictory requirements on a custom label for its absence, and adds a node that is of no use.
+fn misread_label<'t>(pool: &Pool, pod: &Pod, terms: &'t [Term]) -> Option<&'t str> {
+    let mut keys = terms.iter().flat_map(|term| term.iter().map(move |(it, _)| (term, it.key.as_str())));
+    let (_, key) = keys.find(|(term, key)| {
+        !describes_instance(key) && contradicts_itself(&with_preferences(pod, term), key)
+    })?;
+    let template = &pool.group.spec.template;
+    let is_accepted = template.label(key).is_none() && check_taints(pod, template).is_ok();
+    (pool.group.autoscaler == Autoscaler::Karpenter && is_accepted).then_some(key)
+}
+
+fn node_of(pool: &Pool, labels: Labels) -> Node {
+    let mut node = pool.group.spec.template.clone();
+    node.metadata.name = pool.group.name().clone();
+    node.metadata.labels = labels;
+    node
+}
+
+fn check_taints(pod: &Pod, node: &Node) -> Result<(), Refusal> {
+    let taint = untolerated(&node.spec.taints, &pod.spec.tolerations, true).next();
+    taint.map_or(Ok(()), |taint| Err((CannotCome, PoolReason::Taint(taint.clone()))))
+}
+
+fn check_size(needed: &ResourceList, available: impl Fn(&str) -> Option<Quantity>) -> Result<(), Refusal> {
+    for (resource, &needed) in needed {
+        if let Some(available) = available(resource).filter(|it| *it < needed) {
+            return Err((CannotCome, PoolReason::TooSmall { resource: resource.clone(), needed, available }));
+        }
+    }
+    Ok(())
+}
+
+fn check_limits(pool: &Pool, node: &Node) -> Result<(), Refusal> {
+    for (resource, &limit) in &pool.group.spec.rules.limits {
+        let used = amount(&pool.group.status.usage, resource);
+        if used + amount(capacity(node), resource) > limit {
+            return Err((CannotCome, PoolReason::Limit { resource: resource.clone(), limit, used }));
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,157 @@
+//! The pools of a cluster in its current state: which nodes they have, and how much of their limits is in use.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use schedscope_api::autoscaling::labels::{MACHINE_ANNOTATIONS, karpenter_pool_of, pool_of};
+use schedscope_api::autoscaling::{Autoscaler, Fault, GroupId, NAMESPACES, NodeGroup, short_name};
+use schedscope_api::inventory::Coverage;
+use schedscope_api::objects::{Node, ResourceList};
+use schedscope_api::{ObjectStore, Quantity, Str};
+use schedscope_sandbox::store::node_state::is_serving;
+
+use crate::causes::ClusterState;
+
+/// A node group with its nodes.
+#[derive(Clone, Debug)]
+pub(crate) struct Pool {
+    /// Its size and usage include what a simulation has added and removed.
+    pub group: NodeGroup,
+    /// Its nodes, including those that a simulation has removed.
+    pub members: Vec<Arc<Node>>,
+    /// Whether its autoscaler has pods, of which none is ready.
+    pub is_autoscaler_down: bool,
+}
+
+impl Pool {
+    /// Returns the pools of the input, and those that it only shows to exist. The preferred pools come first.
+    pub fn all(cluster: ClusterState<'_>) -> Vec<Self> {
+        let Some(inventory) = cluster.inventory else { return Vec::new() };
+        let loaded = cluster.sandbox.and_then(|sandbox| sandbox.as_loaded());
+        let now = cluster.objects();
+        let before = loaded.as_ref().map_or(now, |it| it.scheduler.objects());
+        let is_added = |node: &Node| before.node(node.name()).is_none();
+        let added = now.nodes.values().filter(|node| !std::ptr::eq(before, now) && is_added(node));
+        let nodes = before.nodes.values().chain(added);
+        let mut groups = inventory.autoscaling.groups.clone();
+        let mut members = members(&groups, nodes);
+
+        let has_ready_pod = BTreeMap::from(Autoscaler::ALL.map(|it| (it, has_ready_pod(now, it))));
+        let is_hidden = |autoscaler: &Autoscaler| match (autoscaler, inventory.coverage("NodePool")) {
+            _ if groups.keys().chain(members.keys()).any(|id| id.autoscaler == *autoscaler) => false,
+            (Autoscaler::Karpenter, Coverage::Forbidden | Coverage::Unavailable) => true,
+            (Autoscaler::Karpenter, Coverage::Listed) => false,
+            _ => has_ready_pod[autoscaler].is_some(),
+        };
+        let hidden = Autoscaler::ALL.into_iter().filter(is_hidden);
+        let unnamed: Vec<GroupId> =
+            hidden.map(|autoscaler| GroupId { autoscaler, name: "".into() }).collect();
+        for id in members.keys().chain(&unnamed) {
+            groups.entry(id.clone()).or_insert_with(|| NodeGroup::faulty(id.clone(), Fault::NotInInput));
+        }
+
+        let mut pools = Vec::new();
+        for (id, group) in groups {
+            let members = members.remove(&id).unwrap_or_default();
+            let mut pool =
+                Self { group, members, is_autoscaler_down: has_ready_pod[&id.autoscaler] == Some(false) };
+            pool.recount(is_added, |node| now.node(node.name()).is_none());
+            pools.push(pool);
+        }
+        pools.sort_by_key(|pool| std::cmp::Reverse(pool.group.spec.rules.weight));
+        pools
+    }
+
+    /// Counts the present members, and what the status has beyond the loaded ones, which is only requested.
+    fn recount(&mut self, is_added: impl Fn(&Node) -> bool, is_removed: impl Fn(&Node) -> bool) {
+        let status = &mut self.group.status;
+        for node in self.members.iter().filter(|node| !is_added(node)) {
+            status.target_size = status.target_size.saturating_sub(1);
+            for (resource, used) in &mut status.usage {
+                *used -= amount(capacity(node), resource).min(*used);
+            }
+        }
+        for node in self.members.clone().iter().filter(|node| !is_removed(node)) {
+            self.count(node);
+        }
+    }
+
+    /// Counts one more node against the limits.
+    pub(super) fn count(&mut self, node: &Node) {
+        let status = &mut self.group.status;
+        status.target_size = status.target_size.saturating_add(1);
+        for (resource, amount) in capacity(node) {
+            *status.usage.entry(resource.clone()).or_default() += *amount;
+        }
+    }
+}
+
+pub(super) fn amount(list: &ResourceList, resource: &str) -> Quantity {
+    list.get(resource).copied().unwrap_or_default()
+}
+
+/// Returns what a node counts against the limits of its pool.
+pub(super) fn capacity(node: &Node) -> &ResourceList {
+    if node.status.capacity.is_empty() { &node.status.allocatable } else { &node.status.capacity }
+}
+
+/// Returns `None` if the autoscaler has no pod, as when the cloud provider runs it.
+fn has_ready_pod(objects: &ObjectStore, autoscaler: Autoscaler) -> Option<bool> {
+    let namespaces = NAMESPACES.map(Str::from);
+    let pods = namespaces.iter().flat_map(|namespace| objects.pods_in(namespace));
+    // OpenShift runs the operator in clusters without an autoscaler too.
+    let own = pods.filter(|pod| {
+        pod.metadata.name.contains(autoscaler.code()) && !pod.metadata.name.contains("operator")
+    });
+    own.map(|pod| is_serving(objects, pod)).max()
+}
+
+/// Assigns nodes to groups. Karpenter labels its nodes. cluster-autoscaler does not, so the names have to show it.
+fn members<'a>(
+    groups: &BTreeMap<GroupId, NodeGroup>,
+    nodes: impl Iterator<Item = &'a Arc<Node>>,
+) -> BTreeMap<GroupId, Vec<Arc<Node>>> {
+    let mut unlabeled: Vec<&NodeGroup> = groups.values().filter(|it| it.status.n_registered > 0).collect();
+    let mut members: BTreeMap<GroupId, Vec<Arc<Node>>> = BTreeMap::new();
+    let mut by_label: BTreeMap<&str, Vec<Arc<Node>>> = BTreeMap::new();
+    for node in nodes {
+        let namesakes = unlabeled.iter().filter(|group| is_named_after(node, group.name()));
+        let id = match karpenter_pool_of(node) {
+            Some(name) => Some(GroupId { autoscaler: Autoscaler::Karpenter, name: name.into() }),
+            None if unlabeled.is_empty() => continue,
+            None => namesakes.max_by_key(|group| group.name().len()).map(|group| group.id()),
+        };
+        match (id, pool_of(node)) {
+            (Some(id), _) => members.entry(id).or_default().push(Arc::clone(node)),
+            (None, Some(label)) => by_label.entry(label).or_default().push(Arc::clone(node)),
+            (None, None) => {}
+        }
+    }
+    unlabeled.retain(|group| !members.contains_key(&group.id()));
+    let mut claims: BTreeMap<&str, BTreeSet<GroupId>> = BTreeMap::new();
+    for group in unlabeled {
+        // The name of a group also has that of its cluster, which another pool may share.
+        let mentioned = by_label.iter().filter(|(label, _)| has_words(group.name(), label));
+        let best = mentioned
+            .max_by_key(|(label, nodes)| (nodes.len() == group.status.n_registered as usize, label.len()));
+        if let Some((label, _)) = best {
+            claims.entry(label).or_default().insert(group.id());
+        }
+    }
+    for (label, ids) in claims.into_iter().filter(|(_, ids)| ids.len() == 1) {
+        members.extend(ids.into_iter().zip(by_label.remove(label)));
+    }
+    members
+}
+
+/// GKE names a node after its group without `-grp`, AKS appends to `-vmss`, and the others append a dash and a suffix.
+fn is_named_after(node: &Node, group: &str) -> bool {
+    let machine = MACHINE_ANNOTATIONS.iter().find_map(|key| node.metadata.annotations.get(*key));
+    let rest =
+        short_name(machine.unwrap_or(node.name())).strip_prefix(group.strip_suffix("-grp").unwrap_or(group));
+    rest.is_some_and(|rest| rest.starts_with('-') || group.ends_with("-vmss"))
+}
+
+fn has_words(name: &str, words: &str) -> bool {
+    format!("-{}-", name.replace('.', "-")).contains(&format!("-{}-", words.replace('.', "-")))
+}

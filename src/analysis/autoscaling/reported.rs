@@ -1,0 +1,264 @@
+//! Corrects the pools' answers by what their autoscalers have reported: Events, NodeClaims and scale-ups in progress.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use schedscope_api::autoscaling::labels::karpenter_pool_of;
+use schedscope_api::autoscaling::{Autoscaler, Fault, GroupId, NodeClaim, short_name};
+use schedscope_api::inventory::{Coverage, Inventory};
+use schedscope_api::objects::Pod;
+use schedscope_api::reported::{ObjectId, Observation};
+use schedscope_api::{Duration, Str, Time};
+use schedscope_sandbox::controllers::pod_replacement::is_controlled_by;
+use schedscope_scheduler::plugins::helper::taints::untolerated;
+
+use super::answer::Outlook::{CanCome, CannotCome, IsComing, Unknown};
+use super::answer::{PoolAnswer, PoolReason};
+use super::estimator::Estimator;
+use super::pools::{Pool, amount};
+use super::requirements::{conflict_with, terms_of};
+use crate::causes::{Cause, ClaimProblem};
+
+/// The time after which both autoscalers give up on a node by default. They repeat an Event that still holds sooner.
+const PROVISION_TIMEOUT: Duration = Duration::from_secs(15 * 60);
+/// The reasons of the Events with which an autoscaler promises a node.
+const PROMISES: [&str; 2] = ["Nominated", "TriggeredScaleUp"];
+/// The reasons of the Events with which it reports that none comes.
+const REFUSALS: [&str; 3] = ["FailedScaleUp", "FailedScheduling", "NotTriggerScaleUp"];
+/// The reason of the Event with which Karpenter deletes a NodeClaim that the cloud cannot fill.
+const NO_CAPACITY: &str = "InsufficientCapacityError";
+
+/// Returns whether another node could resolve the cause of a pod.
+pub(crate) fn is_about_nodes(pod: &Pod, cause: &Cause) -> bool {
+    match cause {
+        _ if is_controlled_by(pod, "DaemonSet") => false,
+        Cause::Claim { problem, .. } => matches!(problem, ClaimProblem::ClassTopology(_)),
+        Cause::Gang { .. }
+        | Cause::NodesUnknown
+        | Cause::NotInInput { .. }
+        | Cause::Outside(_)
+        | Cause::Plugin { .. }
+        | Cause::Preempting { .. }
+        | Cause::VolumeConflict { .. } => false,
+        _ => true,
+    }
+}
+
+/// Returns the answer of each pool for an unschedulable pod, best first.
+pub(crate) fn answers(estimator: &Estimator<'_>, pod: &Arc<Pod>) -> Vec<PoolAnswer> {
+    let Some(inventory) = estimator.cluster.inventory else { return Vec::new() };
+    let reports = Reports { estimator, inventory, pod };
+    let mut all: Vec<PoolAnswer> =
+        Autoscaler::ALL.into_iter().flat_map(|it| reports.answers_of(it)).collect();
+    all.sort_by_key(PoolAnswer::rank);
+    all
+}
+
+struct Reports<'a> {
+    estimator: &'a Estimator<'a>,
+    inventory: &'a Inventory,
+    pod: &'a Arc<Pod>,
+}
+
+impl Reports<'_> {
+    fn answers_of(&self, autoscaler: Autoscaler) -> Vec<PoolAnswer> {
+        let event = latest_event(self.inventory, self.pod, autoscaler);
+        let is_refused = event.is_some_and(|it| REFUSALS.contains(&&*it.reason));
+        let promised = event
+            .filter(|_| !is_refused)
+            .map(|it| self.promised(autoscaler, &it.message))
+            .unwrap_or_default();
+        let pools = self.estimator.pools.iter().filter(|pool| pool.group.autoscaler == autoscaler);
+        let mut answers: Vec<PoolAnswer> = pools
+            .map(|pool| {
+                let (answer, _) = self.estimator.offer(pool, self.pod);
+                if is_refused || !promised.is_empty() { answer } else { self.without_event(pool, answer) }
+            })
+            .collect();
+        let Some(event) = event else { return answers };
+        if answers.is_empty() {
+            let pool = GroupId { autoscaler, name: "".into() };
+            answers.push(PoolAnswer { pool, outlook: Unknown, reason: PoolReason::Fault(Fault::NotInInput) });
+        }
+        answers.retain(|answer| {
+            promised.iter().all(|it| it.pool != answer.pool && !answer.pool.name.is_empty())
+        });
+        // As long as Karpenter counts on a node, no pool adds another.
+        let is_awaited = |it: &&PoolAnswer| {
+            matches!(it.reason, PoolReason::Stuck(..) | PoolReason::NominationRejected(..))
+        };
+        let awaited = promised.iter().find(is_awaited);
+        for answer in answers.iter_mut().filter(|it| it.outlook != CannotCome) {
+            match (awaited, &answer.reason) {
+                (Some(it), _) => (answer.outlook, answer.reason) = (CannotCome, it.reason.clone()),
+                (None, PoolReason::Fault(Fault::NotInInput | Fault::Invalid(_)))
+                    if !answer.pool.name.is_empty() => {}
+                (None, _) if !is_refused => {}
+                (None, PoolReason::Limit { .. }) if event.message.contains("limits") => {
+                    answer.outlook = CannotCome
+                }
+                (None, _) => (answer.outlook, answer.reason) = (CannotCome, refusal(event)),
+            }
+        }
+        [promised, answers].concat()
+    }
+
+    /// Events are rate-limited and many inputs have none, so a node that suits the pod counts without one.
+    fn without_event(&self, pool: &Pool, answer: PoolAnswer) -> PoolAnswer {
+        let suits = matches!(
+            answer.reason,
+            PoolReason::Fits | PoolReason::MaxSize(_) | PoolReason::Limit { .. } | PoolReason::NoExample
+        );
+        if !suits || self.inventory.pending_pod(self.pod).is_none() {
+            return answer;
+        }
+        if pool.group.status.is_growing && !pool.members.is_empty() {
+            return PoolAnswer { outlook: IsComing, reason: PoolReason::Requested(None), ..answer };
+        }
+        let (terms, needed) =
+            (terms_of(self.estimator.cluster.objects(), self.pod), self.estimator.requests(self.pod, &[]));
+        let claims = self.inventory.autoscaling.claims.values().filter(|claim| {
+            let is_launched = !claim.allocatable().is_empty();
+            let is_large = needed.iter().all(|(resource, it)| *it <= amount(claim.allocatable(), resource));
+            !is_launched || is_large && conflict_with(&terms, &claim.metadata.labels).is_none()
+        });
+        let own =
+            claims.filter_map(|claim| progress(self.inventory, claim)).filter(|it| it.pool == answer.pool);
+        let waited = age(self.inventory, self.inventory.pending_pod(self.pod).and_then(|it| it.created));
+        match own.min_by_key(PoolAnswer::rank) {
+            // The claim may be meant for other pods.
+            Some(it) if it.outlook == CannotCome => PoolAnswer { outlook: answer.outlook.max(Unknown), ..it },
+            Some(it) => it,
+            None if answer.outlook == CanCome && waited > PROVISION_TIMEOUT => {
+                PoolAnswer { reason: PoolReason::Overdue(waited), ..answer }
+            }
+            None => answer,
+        }
+    }
+
+    /// Returns what has become of the nodes that an Event promises. Those that are no longer expected are left out.
+    fn promised(&self, autoscaler: Autoscaler, message: &str) -> Vec<PoolAnswer> {
+        if autoscaler == Autoscaler::Karpenter {
+            return Vec::from_iter(self.nomination(message));
+        }
+        let groups = self.inventory.autoscaling.groups.values();
+        let groups: Vec<_> =
+            groups.filter(|it| it.autoscaler == autoscaler && !it.name().is_empty()).collect();
+        let mut growing = BTreeSet::new();
+        // `pod triggered scale-up: [{GROUP 3->4 (max: 10)} ...]`
+        for (group, sizes) in message.split('{').skip(1).filter_map(|entry| entry.split_once(' ')) {
+            // The name of a group on GCE is a URL, whose path is masked.
+            let name = Some(short_name(group)).filter(|name| !name.contains('*'));
+            let meant = groups.iter().filter(|it| match name {
+                Some(name) => **it.name() == *name,
+                None => sizes.contains(&format!("->{} (max: {})", it.status.target_size, it.spec.max)),
+            });
+            growing.extend(meant.filter(|it| it.status.is_growing).map(|it| it.id()));
+            if groups.is_empty() {
+                growing.insert(GroupId { autoscaler, name: name.unwrap_or_default().into() });
+            }
+        }
+        let coming = |pool| PoolAnswer { pool, outlook: IsComing, reason: PoolReason::Requested(None) };
+        growing.into_iter().map(coming).collect()
+    }
+
+    /// Follows `Pod should schedule on: nodeclaim/NAME, node/NAME`, in which either part may be missing.
+    fn nomination(&self, message: &str) -> Option<PoolAnswer> {
+        let named = |prefix: &str| {
+            message.split([' ', ',']).find_map(|word| word.strip_prefix(prefix)).map(Str::from)
+        };
+        let claim_name = named("nodeclaim/");
+        let claim = claim_name.as_ref().and_then(|name| self.inventory.autoscaling.claims.get(name));
+        if let Some(answer) = claim.and_then(|claim| progress(self.inventory, claim)) {
+            return Some(answer);
+        }
+        let node = named("node/").or_else(|| claim?.node_name().cloned());
+        let node = node.and_then(|name| self.estimator.cluster.objects().node(&name));
+        let is_starting = claim.is_none()
+            && claim_name.is_some()
+            && node.is_none_or(|it| it.label("karpenter.sh/initialized").is_none());
+        if !is_starting {
+            let node = node?;
+            let rejection = self.estimator.trial.rejections(self.pod, node.name()).into_iter().next()?;
+            let taint = untolerated(&node.spec.taints, &self.pod.spec.tolerations, true).next();
+            let message =
+                taint.map_or_else(|| rejection.status.message(), |it| format!("untolerated taint {it}"));
+            let reason = PoolReason::NominationRejected(node.name().clone(), message);
+            return Some(PoolAnswer {
+                pool: node_pool(karpenter_pool_of(node)),
+                outlook: CannotCome,
+                reason,
+            });
+        }
+        let name = claim_name?;
+        let pool = node_pool(name.rsplit_once('-').map(|(pool, _)| pool));
+        let events = self.inventory.reported.get(&ObjectId::new("NodeClaim", "", &name));
+        if events.is_some_and(|it| it.observations.iter().any(|event| *event.reason == *NO_CAPACITY)) {
+            return Some(PoolAnswer {
+                pool,
+                outlook: CannotCome,
+                reason: PoolReason::Refused(NO_CAPACITY.into()),
+            });
+        }
+        let is_deleted = *self.inventory.coverage("NodeClaim") == Coverage::Listed
+            || !self.inventory.autoscaling.claims.is_empty();
+        (!is_deleted).then_some(PoolAnswer {
+            pool,
+            outlook: IsComing,
+            reason: PoolReason::Requested(Some(name)),
+        })
+    }
+}
+
+/// cluster-autoscaler's message is a short list of reasons. Karpenter's is too long to repeat for each pool.
+fn refusal(event: &Observation) -> PoolReason {
+    PoolReason::Refused(
+        match event.message.split_once(": ").filter(|_| &*event.reason == "NotTriggerScaleUp") {
+            Some((_, reasons)) => format!("{}: {reasons}", event.reason).into(),
+            None => event.reason.clone(),
+        },
+    )
+}
+
+fn node_pool(name: Option<&str>) -> GroupId {
+    GroupId { autoscaler: Autoscaler::Karpenter, name: name.unwrap_or_default().into() }
+}
+
+/// Returns whether the node of a claim is coming or stuck, or `None` if it is in service or being removed.
+fn progress(inventory: &Inventory, claim: &NodeClaim) -> Option<PoolAnswer> {
+    let awaited = claim.awaited_condition().filter(|_| claim.metadata.deletion_timestamp.is_none())?;
+    let has_failed =
+        awaited.type_ == "Launched" && !matches!(&*awaited.reason, "" | "AwaitingReconciliation");
+    let (pool, name) = (node_pool(claim.pool().map(|it| &**it)), claim.metadata.name.clone());
+    // Karpenter replaces a claim that does not register in time, so only its pool shows that this keeps happening.
+    let is_repeated = awaited.type_ == "Registered"
+        && inventory
+            .autoscaling
+            .groups
+            .get(&pool)
+            .is_some_and(|it| matches!(it.status.fault, Some(Fault::NodesFail(_))));
+    Some(
+        if has_failed || is_repeated || age(inventory, claim.metadata.creation_timestamp) > PROVISION_TIMEOUT
+        {
+            PoolAnswer { pool, outlook: CannotCome, reason: PoolReason::Stuck(name, Box::new(awaited)) }
+        } else {
+            PoolAnswer { pool, outlook: IsComing, reason: PoolReason::Requested(Some(name)) }
+        },
+    )
+}
+
+/// Returns an autoscaler's last word on a pod, unless that is outdated.
+fn latest_event<'a>(inventory: &'a Inventory, pod: &Pod, autoscaler: Autoscaler) -> Option<&'a Observation> {
+    let object =
+        inventory.reported.get(&ObjectId::new("Pod", &pod.metadata.namespace, &pod.metadata.name))?;
+    let decisions = object.observations.iter().filter(|it| {
+        Autoscaler::of_reporter(&it.reporter) == Some(autoscaler)
+            && (PROMISES.contains(&&*it.reason) || REFUSALS.contains(&&*it.reason))
+            && (it.uid.is_empty() || it.uid == *pod.uid())
+    });
+    decisions.max_by_key(|it| it.at).filter(|it| age(inventory, it.at) <= PROVISION_TIMEOUT)
+}
+
+fn age(inventory: &Inventory, at: Option<Time>) -> Duration {
+    inventory.captured_at.zip(at).map_or(Duration::ZERO, |(now, at)| now.saturating_since(at))
+}

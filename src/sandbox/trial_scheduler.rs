@@ -1,0 +1,64 @@
+//! Tries pods on nodes that do not exist yet, as an autoscaler does.
+
+use std::sync::Arc;
+
+use schedscope_api::objects::{Node, Pod};
+use schedscope_api::{Object, Str};
+use schedscope_scheduler::Scheduler;
+use schedscope_scheduler::full_evaluation::Rejection;
+use schedscope_scheduler::input::Input;
+use schedscope_scheduler::trace::CycleOutcome;
+
+/// A clone of a scheduler, whose effects are discarded.
+#[derive(Clone, Debug)]
+pub struct TrialScheduler {
+    scheduler: Scheduler,
+}
+
+impl TrialScheduler {
+    /// Clones a scheduler. The clone shares all objects.
+    pub fn new(scheduler: &Scheduler) -> Self {
+        let mut scheduler = scheduler.clone();
+        scheduler.set_tracing(false);
+        scheduler.disable_metrics();
+        Self { scheduler }
+    }
+
+    pub(crate) fn handle(&mut self, input: Input) {
+        self.scheduler.handle(self.scheduler.now(), input);
+        while self.scheduler.poll_effect().is_some() {}
+    }
+
+    /// Adds a node that runs `daemons`. An autoscaler counts all of them, whether or not they fit.
+    pub fn add_node(&mut self, node: Node, daemons: Vec<Pod>) {
+        let name = node.name().clone();
+        self.handle(Input::Added(node.into()));
+        for mut pod in daemons {
+            pod.spec.node_name = name.clone();
+            self.handle(Input::Added(pod.into()));
+        }
+        // Otherwise each evaluation would rebuild the snapshot.
+        if !self.scheduler.is_in_cycle() {
+            self.scheduler.update_snapshot();
+        }
+    }
+
+    /// Returns the node that the scheduler would select for a pod, and assigns the pod to it in the clone.
+    pub fn schedule(&mut self, pod: &Arc<Pod>) -> Option<Str> {
+        let trace = self.scheduler.evaluate(pod)?;
+        let CycleOutcome::Tried { node } = trace.outcome else { return None };
+        let mut bound = Pod::clone(pod);
+        bound.spec.node_name = node.clone();
+        let exists = self.scheduler.objects().pods.contains_key(&pod.key());
+        let bound = Object::from(bound);
+        let old = Object::Pod(Arc::clone(pod));
+        self.handle(if exists { Input::Updated { old, new: bound } } else { Input::Added(bound) });
+        Some(node)
+    }
+
+    /// Returns what each plugin holds against a node. It is also empty if the node or the pod's profile does not exist.
+    pub fn rejections(&self, pod: &Arc<Pod>, node: &Str) -> Vec<Rejection> {
+        let nodes = self.scheduler.evaluate_fully(pod, Some(node)).into_iter().flat_map(|it| it.nodes);
+        nodes.flat_map(|node| node.rejections).collect()
+    }
+}

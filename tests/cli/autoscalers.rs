@@ -1,0 +1,325 @@
+//! Tests for whether Karpenter or cluster-autoscaler adds a node. The rules are those of their documentation, and the
+//! messages and statuses have the forms that they write.
+
+use serde_json::{Value, json};
+
+use super::{RunOutput, TestDir};
+
+const NOW: &str = "2026-03-01T12:00:00Z";
+const MINUTE_AGO: &str = "2026-03-01T11:59:00Z";
+const HOUR_AGO: &str = "2026-03-01T11:00:00Z";
+const ZONE: &str = "topology.kubernetes.io/zone";
+const EKS_GROUP: &str = "eks-apps-8ac09a28-288f-6ab0-5ff3-f759aa3af27a";
+
+fn merge(object: &mut Value, patch: Value) {
+    match patch {
+        Value::Object(fields) => fields.into_iter().for_each(|(key, value)| merge(&mut object[key], value)),
+        value => *object = value,
+    }
+}
+
+/// The objects of a dump.
+#[derive(Clone)]
+struct Cluster(Vec<Value>);
+
+impl Cluster {
+    /// Returns a full node with the pod `web-a`, and the Pending pod `web-b` of the same ReplicaSet.
+    fn new(node: &str, mut labels: Value) -> Self {
+        merge(
+            &mut labels,
+            json!({ZONE: "a", "kubernetes.io/hostname": node, "node.kubernetes.io/instance-type": "m5.large"}),
+        );
+        let size = json!({"cpu": "2", "memory": "8Gi", "pods": "29"});
+        let ready = json!({"type": "Ready", "status": "True"});
+        let spec = json!({"containers": [{"name": "c", "image": "web:1", "resources": {"requests": {"cpu": "1500m"}}}]});
+        let template = json!({"metadata": {"labels": {"app": "web"}}, "spec": spec});
+        let owner = json!({"apiVersion": "apps/v1", "kind": "ReplicaSet", "name": "web", "uid": "web", "controller": true});
+        let mut pod = template.clone();
+        merge(&mut pod, json!({"metadata": {"ownerReferences": [owner]}}));
+        let rejected = json!({"type": "PodScheduled", "status": "False", "reason": "Unschedulable"});
+        Self(Vec::new())
+            .with("v1", "Node", node, json!({"metadata": {"labels": labels}, "status": {"capacity": size, "allocatable": size, "conditions": [ready]}}))
+            .with("apps/v1", "ReplicaSet", "web", json!({"spec": {"replicas": 2, "selector": {"matchLabels": {"app": "web"}}, "template": template}}))
+            .with("v1", "Pod", "web-a", pod.clone())
+            .with("v1", "Pod", "web-b", pod)
+            .patch("web-a", json!({"spec": {"nodeName": node}, "status": {"phase": "Running"}}))
+            .patch("web-b", json!({"status": {"phase": "Pending", "conditions": [rejected]}}))
+    }
+
+    /// The node `n1` is in the NodePool `general`.
+    fn karpenter() -> Self {
+        let class = json!({"group": "karpenter.k8s.aws", "kind": "EC2NodeClass", "name": "default"});
+        let pool = json!({
+            "spec": {"template": {"spec": {"nodeClassRef": class, "requirements": []}}},
+            "status": {"conditions": [{"type": "Ready", "status": "True"}]},
+        });
+        Self::new("n1", json!({"karpenter.sh/nodepool": "general", "karpenter.sh/initialized": "true"})).with(
+            "karpenter.sh/v1",
+            "NodePool",
+            "general",
+            pool,
+        )
+    }
+
+    /// The node `n1` is in a managed node group of EKS.
+    fn eks(target: u32, max: u32, scale_up: &str) -> Self {
+        Self::new("n1", json!({"eks.amazonaws.com/nodegroup": "apps"}))
+            .status(&yaml_status(EKS_GROUP, target, max, scale_up))
+    }
+
+    fn with(mut self, version: &str, kind: &str, name: &str, fields: Value) -> Self {
+        let metadata = json!({"name": name, "uid": name, "creationTimestamp": NOW});
+        self.0.push(json!({"apiVersion": version, "kind": kind, "metadata": metadata}));
+        self.patch(name, fields)
+    }
+
+    fn without(mut self, name: &str) -> Self {
+        self.0.retain(|it| it["metadata"]["name"] != name);
+        self
+    }
+
+    fn patch(mut self, name: &str, patch: Value) -> Self {
+        merge(self.0.iter_mut().find(|it| it["metadata"]["name"] == name).unwrap(), patch);
+        self
+    }
+
+    /// Patches the spec of the template and of the Pending pod.
+    fn pod_spec(self, spec: &Value) -> Self {
+        self.patch("web", json!({"spec": {"template": {"spec": spec}}})).patch("web-b", json!({"spec": spec}))
+    }
+
+    fn node_template(self, spec: &Value) -> Self {
+        self.patch("general", json!({"spec": {"template": {"spec": spec}}}))
+    }
+
+    fn cpu_limit(self, limit: &str) -> Self {
+        self.patch("general", json!({"spec": {"limits": {"cpu": limit}}}))
+    }
+
+    fn status(self, text: &str) -> Self {
+        let name = "cluster-autoscaler-status";
+        self.without(name).with(
+            "v1",
+            "ConfigMap",
+            name,
+            json!({"metadata": {"namespace": "kube-system"}, "data": {"status": text}}),
+        )
+    }
+
+    fn event(self, [source, reason, message]: [&str; 3], at: &str) -> Self {
+        let fields = json!({
+            "involvedObject": {"apiVersion": "v1", "kind": "Pod", "name": "web-b"},
+            "source": {"component": source}, "reason": reason, "message": message, "lastTimestamp": at,
+        });
+        self.with("v1", "Event", reason, fields)
+    }
+
+    /// Adds the NodeClaim `general-x`, which has not reached the condition `awaited`.
+    fn claim(self, awaited: &str, reason: &str, created: &str) -> Self {
+        let reached = ["Launched", "Registered"].into_iter().take_while(|it| *it != awaited);
+        let mut conditions: Vec<Value> = reached.map(|it| json!({"type": it, "status": "True"})).collect();
+        conditions.push(
+            json!({"type": awaited, "status": "Unknown", "reason": reason, "message": "token hunter2"}),
+        );
+        let metadata = json!({"labels": {"karpenter.sh/nodepool": "general"}, "creationTimestamp": created});
+        self.with(
+            "karpenter.sh/v1",
+            "NodeClaim",
+            "general-x",
+            json!({"metadata": metadata, "status": {"conditions": conditions}}),
+        )
+    }
+
+    fn run(&self, command: &str) -> RunOutput {
+        let list = json!({"apiVersion": "v1", "kind": "List", "items": self.0}).to_string();
+        TestDir::with(&[("c.json", &list)])
+            .run(&command.split(' ').chain(["-f", "c.json"]).collect::<Vec<_>>())
+    }
+
+    fn json(&self, command: &str) -> Value {
+        let done = self.run(&format!("{command} -o json"));
+        serde_json::from_str(&done.stdout).unwrap_or_else(|_| panic!("{done:?}"))
+    }
+
+    /// Returns each pool's answer for `web-b` with its reason, on which `pending` and `explain` must agree.
+    #[track_caller]
+    fn answers(&self) -> String {
+        let [listed, explained] =
+            [&self.json("pending -n default")["groups"][0], &self.json("explain web-b")["diagnosis"]]
+                .map(|it| it["pools"].as_array().cloned().unwrap_or_default());
+        assert_eq!(listed, explained);
+        listed
+            .iter()
+            .map(|it| format!("{} {}", it["answer"], it["reason"]).replace('"', ""))
+            .collect::<Vec<_>>()
+            .join(", ")
+    }
+
+    #[track_caller]
+    fn assert_prints(&self, command: &str, expected: &str) {
+        let done = self.run(command);
+        assert!(done.stdout.contains(expected), "{}{}", done.stdout, done.stderr);
+    }
+}
+
+fn yaml_status(group: &str, target: u32, max: u32, scale_up: &str) -> String {
+    format!(
+        "time: 2026-03-01 11:59:55.558615784 +0000 UTC
+autoscalerStatus: Running
+nodeGroups:
+- name: {group}
+  health:
+    status: Healthy
+    nodeCounts: {{registered: {{total: 1, ready: 1}}}}
+    cloudProviderTarget: {target}
+    minSize: 1
+    maxSize: {max}
+  scaleUp: {{status: {scale_up}}}"
+    )
+}
+
+fn text_status(group: &str, target: u32, max: u32, scale_up: &str) -> String {
+    format!(
+        "Cluster-autoscaler status at 2026-03-01 11:59:55.546750398 +0000 UTC:
+Cluster-wide:
+  Health:      Healthy (ready=7 unready=0 (resourceUnready=0) notStarted=0 registered=7 longUnregistered=0)
+  ScaleUp:     NoActivity (ready=7 registered=7)
+
+NodeGroups:
+  Name:        {group}
+  Health:      Healthy (ready=1 registered=1 longUnregistered=0 cloudProviderTarget={target} (minSize=1, maxSize={max}))
+               LastProbeTime:      2026-03-01 11:59:55.408724799 +0000 UTC m=+48988.192673876
+  ScaleUp:     {scale_up} (ready=1 cloudProviderTarget={target})"
+    )
+}
+
+const NOMINATED: [&str; 3] = ["karpenter", "Nominated", "Pod should schedule on: nodeclaim/general-x"];
+const REFUSED: [&str; 3] =
+    ["karpenter", "FailedScheduling", "Failed to schedule pod, no instance type has the required offering"];
+
+#[test]
+fn node_claim_is_coming_until_it_fails_or_is_late() {
+    let nominated = || Cluster::karpenter().cpu_limit("2").event(NOMINATED, NOW);
+    assert_eq!(nominated().answers(), "isComing requested");
+    assert_eq!(nominated().claim("Registered", "NodeNotFound", MINUTE_AGO).answers(), "isComing requested");
+    assert_eq!(
+        nominated().claim("Launched", "LaunchFailed", MINUTE_AGO).answers(),
+        "cannotCome nodeclaim-stuck"
+    );
+    let late = nominated().claim("Initialized", "StartupTaintsExist", HOUR_AGO);
+    late.assert_prints(
+        "explain web-b",
+        "cannot come: NodeClaim general-x is stuck at Initialized=Unknown (StartupTaintsExist): token",
+    );
+    assert!(!late.run("explain web-b -o markdown").stdout.contains("hunter2"));
+    let without_event = Cluster::karpenter().cpu_limit("2").claim("Registered", "NodeNotFound", MINUTE_AGO);
+    assert_eq!(without_event.answers(), "isComing requested");
+}
+
+#[test]
+fn nominated_node_that_the_scheduler_rejects_is_reported() {
+    let event = ["karpenter", "Nominated", "Pod should schedule on: nodeclaim/general-x, node/n1"];
+    let expected = "cannot come: Karpenter has nominated n1 for the pod, but the scheduler rejects that node: Insufficient cpu";
+    Cluster::karpenter().event(event, NOW).assert_prints("pending", expected);
+}
+
+#[test]
+fn only_a_recent_and_last_refusal_overrides_the_rules_of_a_pool() {
+    assert_eq!(Cluster::karpenter().event(REFUSED, HOUR_AGO).answers(), "canCome fits");
+    let refused = Cluster::karpenter().event(REFUSED, MINUTE_AGO);
+    assert_eq!(refused.answers(), "cannotCome refused");
+    assert_eq!(refused.clone().event(NOMINATED, NOW).answers(), "isComing requested");
+    let text = refused.patch("web-b", json!({"status": {"conditions": []}})).run("explain web-b").stdout;
+    assert!(!text.contains("Cluster's message"), "the Event is not the scheduler's: {text}");
+}
+
+#[test]
+fn pool_that_is_missing_or_invalid_is_named_and_unknown() {
+    let unknown = |cluster: Cluster, why: &str| {
+        cluster.assert_prints("explain web-b", &format!("NodePool general: unknown: {why}"))
+    };
+    unknown(Cluster::karpenter().without("general"), "it was not read");
+    unknown(Cluster::karpenter().cpu_limit("many"), "it cannot be parsed: spec.limits.cpu");
+    let requirements = json!({"requirements": [{"key": "a", "operator": "Near"}]});
+    unknown(
+        Cluster::karpenter().node_template(&requirements),
+        "it cannot be parsed: spec.template.spec.requirements[0]",
+    );
+    assert_eq!(Cluster::eks(1, 3, "NoActivity").status("[").answers(), "unknown invalid");
+}
+
+#[test]
+fn autoscaler_without_a_ready_pod_adds_no_node_unless_the_pod_is_a_tenants() {
+    let with_pod = |namespace: &str| {
+        let spec = json!({"nodeName": "n1", "containers": [{"name": "c", "image": "c:1"}]});
+        let status = json!({"phase": "Running", "conditions": [{"type": "Ready", "status": "False"}]});
+        Cluster::karpenter().with(
+            "v1",
+            "Pod",
+            "karpenter-0",
+            json!({"metadata": {"namespace": namespace}, "spec": spec, "status": status}),
+        )
+    };
+    assert_eq!(with_pod("kube-system").answers(), "cannotCome autoscaler-down");
+    assert_eq!(with_pod("shop").answers(), "canCome fits");
+}
+
+#[test]
+fn both_formats_of_the_status_give_the_same_answers() {
+    for status in [yaml_status, text_status] {
+        let answers = |text: String| Cluster::eks(1, 1, "").status(&text).answers();
+        assert_eq!(answers(status(EKS_GROUP, 1, 3, "NoActivity")), "canCome fits");
+        assert_eq!(answers(status(EKS_GROUP, 1, 1, "NoActivity")), "cannotCome max-size");
+        assert_eq!(answers(status(EKS_GROUP, 2, 2, "InProgress")), "isComing requested");
+        assert_eq!(answers(status(EKS_GROUP, 1, 3, "Backoff")), "cannotCome backoff");
+        assert_eq!(answers(status("other", 1, 3, "NoActivity")), "unknown no-template");
+        assert_eq!(
+            answers(status(EKS_GROUP, 1, 3, "NoActivity").replace(" 11:", " 10:")),
+            "unknown stale-status"
+        );
+    }
+}
+
+#[test]
+fn nodes_are_matched_to_the_groups_of_each_platform() {
+    let gce =
+        "https://gce.example/compute/v1/projects/p/zones/a/instanceGroups/gke-data-cl-n1-st-86ad6e2d-grp";
+    for (group, node, labels) in [
+        (gce, "gke-data-cl-n1-st-86ad6e2d-w4ng", json!({"cloud.google.com/gke-nodepool": "n1-standard"})),
+        ("aks-spot-42541666-vmss", "aks-spot-42541666-vmss00000a", json!({})),
+        (
+            "eksctl-prod-nodegroup-ng-1-NodeGroup-99D2CV",
+            "ip-1",
+            json!({"alpha.eksctl.io/nodegroup-name": "ng-1"}),
+        ),
+        ("nodes-a.prod.example.com", "i-0abc", json!({"kops.k8s.io/instancegroup": "nodes-a"})),
+        ("MachineDeployment/default/prod-md-0", "prod-md-0-x7k2p-abcde", json!({})),
+    ] {
+        let cluster = Cluster::new(node, labels).status(&yaml_status(group, 1, 3, "NoActivity"));
+        assert_eq!(cluster.answers(), "canCome fits", "{group}");
+    }
+    let message = format!("pod triggered scale-up: [{{{gce} 1->2 (max: 3)}}]");
+    let triggered =
+        Cluster::new("n1", json!({})).event(["cluster-autoscaler", "TriggeredScaleUp", &message], NOW);
+    assert_eq!(triggered.answers(), "isComing requested");
+    assert_eq!(triggered.status(&yaml_status(gce, 2, 3, "InProgress")).answers(), "isComing requested");
+}
+
+#[test]
+fn cluster_autoscaler_adds_only_copies_of_a_node_and_karpenter_may_add_a_larger_one() {
+    let large =
+        json!({"containers": [{"name": "c", "image": "web:1", "resources": {"requests": {"cpu": "3"}}}]});
+    let eks = |spec: &Value| Cluster::eks(1, 3, "NoActivity").pod_spec(spec).answers();
+    assert_eq!(eks(&large), "cannotCome too-small");
+    assert_eq!(eks(&json!({"nodeSelector": {ZONE: "b"}})), "cannotCome label");
+    assert_eq!(eks(&json!({"priority": -11})), "cannotCome expendable");
+    assert_eq!(Cluster::karpenter().pod_spec(&large).answers(), "unknown no-example");
+}
+
+#[test]
+fn status_in_a_tenants_namespace_is_named_and_not_used() {
+    let forged = Cluster::eks(2, 3, "InProgress")
+        .patch("cluster-autoscaler-status", json!({"metadata": {"namespace": "shop"}}));
+    assert_eq!(forged.answers(), "");
+    assert!(forged.run("pending").stderr.contains("shop/cluster-autoscaler-status is not used"));
+}
