@@ -1,8 +1,8 @@
 # Read-only permissions for `schedscope dump` and for `--live`. Bind the ClusterRole to the users who are allowed to
-# analyze the cluster. It grants no access to Secrets or ConfigMaps, but pods and workloads can contain secrets in `env`.
+# analyze the cluster. It grants no access to Secrets, but pods and workloads can contain secrets in `env`.
 #
 # Optional additions: `list` on the custom resources that own pods, such as rollouts.argoproj.io, or report on them,
-# such as nodeclaims.karpenter.sh and workloads.kueue.x-k8s.io, and `get` on the ConfigMap
+# such as workloads.kueue.x-k8s.io, and `get` on the ConfigMap
 # that holds the scheduler's configuration.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
@@ -45,3 +45,7 @@ rules:
     verbs: [list]
   # OpenShift stores the name of its scheduling profile in this resource.
   - {apiGroups: [config.openshift.io], resources: [schedulers], verbs: [list]}
+  # These show whether an autoscaler adds a node. To check the zones of subnets too, add ec2nodeclasses.karpenter.k8s.aws,
+  # whose user data can contain secrets.
+  - {apiGroups: [karpenter.sh], resources: [nodeclaims, nodepools], verbs: [list]}
+  - {apiGroups: [""], resources: [configmaps], resourceNames: [cluster-autoscaler-status], verbs: [get]}

@@ -400,8 +400,11 @@ fn documented_kubectl_commands_and_role_cover_the_resources_of_a_dump() {
     let role = objects("dump.yaml").remove(0);
     let granted =
         role["rules"].as_array().unwrap().iter().flat_map(|rule| rule["resources"].as_array().unwrap());
-    let granted = granted.map(|name| name.as_str().unwrap().to_owned()).filter(|name| name != "schedulers");
-    assert_eq!(granted.collect::<BTreeSet<_>>(), resources);
+    let granted = granted.map(|name| name.as_str().unwrap().to_owned());
+    let of_add_ons = ["configmaps", "nodeclaims", "nodepools", "schedulers"].map(str::to_owned);
+    assert_eq!(granted.collect::<BTreeSet<_>>(), &resources | &of_add_ons.into());
+    let rule = role["rules"].as_array().unwrap().iter().find(|it| it["resources"][0] == "configmaps");
+    assert_eq!(rule.unwrap()["resourceNames"], json!(["cluster-autoscaler-status"]));
 }
 
 #[test]
