@@ -334,6 +334,7 @@ fn analysis_text(result: &AnalysisResult) -> String {
     let pod = &report.pod;
     match report.fixes.as_slice() {
         [] if report.cause().is_none() => report_header(report).concat(),
+        [] if report.awaits_node() => format!("{pod} only has to wait for a new node"),
         [] => format!("no safe fix for {pod} was found"),
         [only] => format!("1 fix for {pod}: {} (:fix apply 1 applies it)", only.title()),
         fixes @ [first, ..] => {

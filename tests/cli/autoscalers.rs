@@ -323,3 +323,68 @@ fn status_in_a_tenants_namespace_is_named_and_not_used() {
     assert_eq!(forged.answers(), "");
     assert!(forged.run("pending").stderr.contains("shop/cluster-autoscaler-status is not used"));
 }
+
+/// Returns the kinds of the changes of each fix.
+fn fixes(cluster: &Cluster) -> Vec<String> {
+    let kinds = |fix: &Value| {
+        Vec::from_iter(fix["changes"].as_array().unwrap().iter().map(|it| it["kind"].as_str().unwrap()))
+            .join("+")
+    };
+    cluster.json("fix web-b --max 10")["fixes"].as_array().unwrap().iter().map(kinds).collect()
+}
+
+#[test]
+fn fix_says_to_wait_unless_the_pod_has_waited_too_long() {
+    for cluster in [Cluster::karpenter(), Cluster::eks(2, 3, "InProgress")] {
+        let report = cluster.json("fix web-b");
+        assert_eq!((&report["outcome"], &report["fixes"]), (&json!("wait"), &json!([])));
+        assert_eq!(cluster.run("fix web-b").code, 0);
+    }
+    let late = Cluster::karpenter().patch("web-b", json!({"metadata": {"creationTimestamp": HOUR_AGO}}));
+    late.assert_prints("fix web-b", "Check that Karpenter runs");
+}
+
+#[test]
+fn fix_removes_each_obstacle_of_a_pool() {
+    let zones = json!({"requirements": [{"key": ZONE, "operator": "In", "values": ["a"]}]});
+    let taints = json!({"taints": [{"key": "team", "effect": "NoSchedule"}]});
+    let selecting =
+        |key: &str, value: &str| Cluster::karpenter().pod_spec(&json!({"nodeSelector": {key: value}}));
+    let unready = json!({"status": {"conditions": [{"type": "NodeClassReady", "status": "False"}]}});
+    for (cluster, expected) in [
+        (Cluster::karpenter().cpu_limit("2"), "raisePoolLimit"),
+        (Cluster::eks(1, 1, "NoActivity"), "raisePoolLimit"),
+        (Cluster::karpenter().patch("general", unready), "repairPool"),
+        (selecting(ZONE, "b").node_template(&zones), "widenPool"),
+        (selecting("team", "shop").cpu_limit("2"), "labelPool+raisePoolLimit"),
+        (selecting("karpenter.sh/nodepool", "general").node_template(&taints), "addToleration"),
+    ] {
+        let found = fixes(&cluster);
+        assert_eq!(found[0], expected, "{found:?}");
+        assert!(found.iter().all(|it| !it.contains("Node") || it.contains("NodeSelector")), "{found:?}");
+    }
+}
+
+#[test]
+fn raised_limit_has_room_for_the_pending_pods_of_other_workloads() {
+    let cluster = Cluster::karpenter().cpu_limit("2");
+    cluster.assert_prints(
+        "fix web-b",
+        r#"kubectl patch nodepools.karpenter.sh general --type=merge -p '{"spec":{"limits":{"cpu":"4"}}}'"#,
+    );
+    let spec = cluster.0[3]["spec"].clone();
+    cluster.with("v1", "Pod", "other", json!({"spec": spec})).assert_prints("fix web-b", r#"{"cpu":"6"}"#);
+}
+
+#[test]
+fn fix_counts_on_no_node_from_a_pool_that_refuses_or_is_not_read() {
+    let no_status = Cluster::new("n1", json!({}))
+        .event(["cluster-autoscaler", "NotTriggerScaleUp", "pod didn't trigger scale-up:"], NOW);
+    for cluster in
+        [Cluster::karpenter().event(REFUSED, NOW), Cluster::karpenter().without("general"), no_status]
+    {
+        let fixes = cluster.json("fix web-b --max 10")["fixes"].to_string();
+        assert!(!fixes.contains("needsNode") && !fixes.contains("addNodes"), "{fixes}");
+    }
+    assert_eq!(fixes(&Cluster::new("n1", json!({})))[0], "addNodes");
+}

@@ -471,4 +471,13 @@ fn pools_give_the_same_answers_live_and_in_dumps_and_a_printed_patch_applies() {
     let [dump, redacted] =
         ["d.tar", "r.json"].map(|it| std::fs::read_to_string(directory.path().join(it)).unwrap());
     assert!(!dump.contains(SECRET) && !redacted.contains("general") && !redacted.contains("workers"));
+
+    let (_, report) = answer(&run("fix shop/checkout --live -o json"));
+    let fix =
+        report["fixes"].as_array().unwrap().iter().find(|it| it["changes"][0]["kind"] == "raisePoolLimit");
+    let words = shlex::split(fix.unwrap()["commands"][0].as_str().unwrap()).unwrap();
+    let patched =
+        Command::new(kubectl()).args(&words[1..]).env("KUBECONFIG", cluster.kubeconfig()).output().unwrap();
+    assert!(patched.status.success(), "{patched:?}");
+    assert_eq!(reasons("--live"), ["no-example", "backoff"]);
 }

@@ -119,6 +119,10 @@ pub enum PoolReason {
     Contradiction(Str),
     /// The pod has ResourceClaims.
     Devices,
+    /// The node would have to be in a zone that a simulation takes down.
+    ZoneFailed,
+    /// A simulation has stopped adding nodes, because they were too many or did not help.
+    NotSimulated,
     /// The pod does not tolerate this taint of the pool.
     Taint(Taint),
     /// The pool does not offer a label.
@@ -158,6 +162,8 @@ impl PoolReason {
             Self::SelectsByName => "selects-by-name",
             Self::Contradiction(_) => "contradiction",
             Self::Devices => "devices",
+            Self::ZoneFailed => "zone-failed",
+            Self::NotSimulated => "not-simulated",
             Self::Taint(_) => "taint",
             Self::Label(_) => "label",
         }
@@ -192,6 +198,11 @@ impl PoolAnswer {
             _ => 1,
         };
         (self.outlook, distance)
+    }
+
+    /// Whether the pod only has to wait.
+    pub const fn is_promising(&self) -> bool {
+        matches!(self.reason, PoolReason::Fits | PoolReason::Requested(_))
     }
 
     /// Returns the reason as a clause.
@@ -258,6 +269,8 @@ impl PoolAnswer {
             PoolReason::Devices => {
                 "the pod has ResourceClaims, and a new node's devices are not known".to_owned()
             }
+            PoolReason::ZoneFailed => "it has no working zone that suits the pod".to_owned(),
+            PoolReason::NotSimulated => "the simulation adds no further nodes".to_owned(),
             PoolReason::Taint(taint) => format!("the pod does not tolerate its taint {taint}"),
             PoolReason::Label(conflict) => conflict.to_string(),
         }

@@ -9,7 +9,7 @@ use schedscope_api::autoscaling::labels::{
 };
 use schedscope_api::autoscaling::{Autoscaler, Fault, GroupId};
 use schedscope_api::node_selector::{NodeRequirement, SelectorSource};
-use schedscope_api::objects::{Labels, Node, Pod, ResourceList};
+use schedscope_api::objects::{Labels, Node, NodeSelectorRequirement, Pod, ResourceList};
 use schedscope_api::{Duration, Quantity, Str};
 use schedscope_sandbox::controllers::pod_replacement::is_controlled_by;
 use schedscope_sandbox::edit::cluster::HOSTNAME;
@@ -25,8 +25,8 @@ use super::answer::{Outlook, PoolAnswer, PoolReason};
 use super::launch_options::LaunchOptions;
 use super::pools::{Pool, amount, capacity};
 use super::requirements::{
-    MAX_ALTERNATIVES, OTHER_VALUE, Term, conflict_with, contradicts_itself, reliable_terms, spread_keys,
-    terms_of, topology_keys, with_preferences,
+    MAX_ALTERNATIVES, OTHER_VALUE, Term, conflict_with, contradicts_itself, reliable_terms, requirement,
+    spread_keys, terms_of, topology_keys, with_preferences,
 };
 use crate::causes::ClusterState;
 
@@ -53,19 +53,50 @@ pub(crate) struct Estimator<'a> {
     pub(super) cluster: ClusterState<'a>,
     pub(super) pools: Vec<Pool>,
     pub(super) trial: TrialScheduler,
+    /// Excludes the zones in which no node starts.
+    failed_zones: Option<NodeSelectorRequirement>,
     launch_options: OnceCell<BTreeMap<GroupId, LaunchOptions>>,
 }
 
 impl<'a> Estimator<'a> {
     pub fn new(cluster: ClusterState<'a>) -> Self {
         let (pools, trial) = (Pool::all(cluster), TrialScheduler::new(cluster.scheduler));
-        Self { cluster, pools, trial, launch_options: OnceCell::new() }
+        Self { cluster, pools, trial, failed_zones: None, launch_options: OnceCell::new() }
+    }
+
+    /// Keeps all pools from adding nodes in these zones.
+    pub fn without_zones(mut self, zones: &BTreeSet<Str>) -> Self {
+        self.failed_zones = (!zones.is_empty()).then(|| requirement(ZONE, "NotIn", zones));
+        self
+    }
+
+    /// Lets one pool grow to any size.
+    pub fn without_limits(mut self, id: &GroupId) -> Self {
+        for pool in self.pools.iter_mut().filter(|pool| pool.group.id() == *id) {
+            pool.group.spec.max = u32::MAX;
+            pool.group.spec.rules.limits.clear();
+        }
+        self
+    }
+
+    pub fn pools(&self) -> &[Pool] {
+        &self.pools
+    }
+
+    /// Adds a node to a pool and to the scheduler, and returns its name.
+    pub(super) fn add(&mut self, id: &GroupId, like: &Node) -> Str {
+        let (node, daemons) = self.instantiate(like);
+        let name = node.name().clone();
+        self.pools.iter_mut().filter(|pool| pool.group.id() == *id).for_each(|pool| pool.count(&node));
+        self.trial.add_node(node, daemons);
+        name
     }
 
     /// Returns what a pool could do for a pod, whatever its autoscaler has reported about that pod, and the node that
     /// it could add. With [`PoolReason::NoExample`], that node is made up to fit the pod.
-    pub(super) fn offer(&self, pool: &Pool, pod: &Arc<Pod>) -> (PoolAnswer, Option<Node>) {
-        let terms = terms_of(self.cluster.objects(), pod);
+    pub fn offer(&self, pool: &Pool, pod: &Arc<Pod>) -> (PoolAnswer, Option<Node>) {
+        let mut terms = terms_of(self.cluster.objects(), pod);
+        terms.iter_mut().for_each(|term| term.extend(self.failed_zones.clone().map(|it| (it, None))));
         let found = match (&pool.group.status.fault, pool.group.autoscaler) {
             (Some(Fault::NotInInput | Fault::Invalid(_)), _) if pool.is_autoscaler_down => {
                 Err((CannotCome, PoolReason::AutoscalerDown))
@@ -83,6 +114,11 @@ impl<'a> Estimator<'a> {
             (Err((_, reason)), _) if terms.len() == MAX_ALTERNATIVES => ((Unknown, reason), None),
             (Err((CannotCome, _)), _) if let Some(key) = misread_label(pool, pod, &terms) => {
                 ((Unknown, PoolReason::Contradiction(key.into())), None)
+            }
+            (Err((outlook, PoolReason::Label(it))), _)
+                if self.failed_zones.iter().any(|zones| it.required.contains(zones)) =>
+            {
+                ((outlook, PoolReason::ZoneFailed), None)
             }
             (Err(refusal), _) => (refusal, None),
             (Ok(_), Some(fault)) => ((Unknown, PoolReason::Fault(fault.clone())), None),

@@ -67,14 +67,17 @@ impl LaunchOptions {
         let mut examples: Vec<Node> =
             by_size.into_iter().map(|(_, node)| healthy_copy(node, node.name())).collect();
         let provider = spec.rules.provider.clone().unwrap_or_default();
-        for foreign in examples.iter_mut().filter(|node| karpenter_pool_of(node).is_none()) {
-            foreign.status.allocatable.remove(EPHEMERAL_STORAGE);
+        for node in &mut examples {
+            if karpenter_pool_of(node).is_none() {
+                node.status.allocatable.remove(EPHEMERAL_STORAGE);
+            }
             if let Some(mut implied) =
-                foreign.label(INSTANCE_TYPE).and_then(|name| implied_labels(name, &provider))
+                node.label(INSTANCE_TYPE).and_then(|name| implied_labels(name, &provider))
             {
-                let cpu = amount(capacity(foreign), CPU).value().to_string();
+                let cpu = amount(capacity(node), CPU).value().to_string();
                 implied.insert(format!("{provider}/instance-cpu").into(), cpu.into());
-                foreign.metadata.labels.append(&mut implied);
+                implied.append(&mut node.metadata.labels);
+                node.metadata.labels = implied;
             }
         }
         Self { space: LabelSpace { requirements, known_zones, cluster_zones }, examples, provider }

@@ -5,22 +5,28 @@ use std::sync::Arc;
 
 use schedscope_api::autoscaling::labels::{MACHINE_ANNOTATIONS, karpenter_pool_of, pool_of};
 use schedscope_api::autoscaling::{Autoscaler, Fault, GroupId, NAMESPACES, NodeGroup, short_name};
-use schedscope_api::inventory::Coverage;
+use schedscope_api::inventory::{Coverage, Inventory};
 use schedscope_api::objects::{Node, ResourceList};
+use schedscope_api::reported::ObjectId;
 use schedscope_api::{ObjectStore, Quantity, Str};
 use schedscope_sandbox::store::node_state::is_serving;
 
 use crate::causes::ClusterState;
+
+/// The annotation of a node that a pool adds in a simulation.
+pub(super) const PREDICTED: &str = "sandbox.schedscope.dev/predicted";
 
 /// A node group with its nodes.
 #[derive(Clone, Debug)]
 pub(crate) struct Pool {
     /// Its size and usage include what a simulation has added and removed.
     pub group: NodeGroup,
-    /// Its nodes, including those that a simulation has removed.
+    /// Its nodes, including those that a simulation has removed, but not those that it has predicted.
     pub members: Vec<Arc<Node>>,
     /// Whether its autoscaler has pods, of which none is ready.
     pub is_autoscaler_down: bool,
+    /// Whether its usage includes predicted nodes.
+    pub(super) has_grown: bool,
 }
 
 impl Pool {
@@ -41,7 +47,7 @@ impl Pool {
             _ if groups.keys().chain(members.keys()).any(|id| id.autoscaler == *autoscaler) => false,
             (Autoscaler::Karpenter, Coverage::Forbidden | Coverage::Unavailable) => true,
             (Autoscaler::Karpenter, Coverage::Listed) => false,
-            _ => has_ready_pod[autoscaler].is_some(),
+            _ => has_ready_pod[autoscaler].is_some() || has_events(inventory, *autoscaler),
         };
         let hidden = Autoscaler::ALL.into_iter().filter(is_hidden);
         let unnamed: Vec<GroupId> =
@@ -53,9 +59,14 @@ impl Pool {
         let mut pools = Vec::new();
         for (id, group) in groups {
             let members = members.remove(&id).unwrap_or_default();
-            let mut pool =
-                Self { group, members, is_autoscaler_down: has_ready_pod[&id.autoscaler] == Some(false) };
-            pool.recount(is_added, |node| now.node(node.name()).is_none());
+            let mut pool = Self {
+                group,
+                members,
+                has_grown: false,
+                is_autoscaler_down: has_ready_pod[&id.autoscaler] == Some(false),
+            };
+            pool.recount(|node| is_added(node) || is_predicted(node), |node| now.node(node.name()).is_none());
+            pool.members.retain(|node| !is_predicted(node));
             pools.push(pool);
         }
         pools.sort_by_key(|pool| std::cmp::Reverse(pool.group.spec.rules.weight));
@@ -76,14 +87,23 @@ impl Pool {
         }
     }
 
+    pub fn has_member(&self, name: &str) -> bool {
+        self.members.iter().any(|node| **node.name() == *name)
+    }
+
     /// Counts one more node against the limits.
     pub(super) fn count(&mut self, node: &Node) {
+        self.has_grown |= is_predicted(node);
         let status = &mut self.group.status;
         status.target_size = status.target_size.saturating_add(1);
         for (resource, amount) in capacity(node) {
             *status.usage.entry(resource.clone()).or_default() += *amount;
         }
     }
+}
+
+fn is_predicted(node: &Node) -> bool {
+    node.metadata.annotations.contains_key(PREDICTED)
 }
 
 pub(super) fn amount(list: &ResourceList, resource: &str) -> Quantity {
@@ -93,6 +113,15 @@ pub(super) fn amount(list: &ResourceList, resource: &str) -> Quantity {
 /// Returns what a node counts against the limits of its pool.
 pub(super) fn capacity(node: &Node) -> &ResourceList {
     if node.status.capacity.is_empty() { &node.status.allocatable } else { &node.status.capacity }
+}
+
+fn has_events(inventory: &Inventory, autoscaler: Autoscaler) -> bool {
+    let pods = inventory.pending_pods.keys().filter(|_| !inventory.reported.is_empty());
+    let reported =
+        pods.filter_map(|key| inventory.reported.get(&ObjectId::new("Pod", &key.namespace, &key.name)));
+    reported
+        .flat_map(|it| &it.observations)
+        .any(|it| Autoscaler::of_reporter(&it.reporter) == Some(autoscaler))
 }
 
 /// Returns `None` if the autoscaler has no pod, as when the cloud provider runs it.

@@ -76,10 +76,6 @@ impl Reports<'_> {
             })
             .collect();
         let Some(event) = event else { return answers };
-        if answers.is_empty() {
-            let pool = GroupId { autoscaler, name: "".into() };
-            answers.push(PoolAnswer { pool, outlook: Unknown, reason: PoolReason::Fault(Fault::NotInInput) });
-        }
         answers.retain(|answer| {
             promised.iter().all(|it| it.pool != answer.pool && !answer.pool.name.is_empty())
         });

@@ -3,6 +3,7 @@
 use schedscope_api::objects::{NodeSelectorRequirement, Taint, Toleration};
 use schedscope_api::{NamespacedName, Quantity, Str};
 
+use super::pool_edit::PoolEdit;
 use crate::causes::WorkloadName;
 
 /// One change to the cluster. It states the intent; the commands depend on the pod's owner.
@@ -55,6 +56,8 @@ pub enum Change {
         /// The labels in which the new nodes differ from `like`, such as the zone.
         labels: Vec<(Str, Str)>,
     },
+    /// Changes an autoscaled pool, so that it can add nodes.
+    Pool(PoolEdit),
     /// Lowers the replicas of a Deployment, StatefulSet or ReplicaSet.
     ScaleDown {
         /// The workload.
@@ -82,6 +85,7 @@ impl Change {
             Self::ClaimClass { .. } => "setStorageClass",
             Self::RecreateClaim(_) => "recreateClaim",
             Self::AddNodes { .. } => "addNodes",
+            Self::Pool(edit) => edit.code(),
             Self::ScaleDown { .. } => "scaleDown",
             Self::Evict(_) => "evict",
             Self::ReplacePendingPods => "replacePendingPods",
@@ -97,6 +101,7 @@ impl Change {
             | Self::ClaimClass { .. }
             | Self::RecreateClaim(_)
             | Self::AddNodes { .. }
+            | Self::Pool(_)
             | Self::Uncordon(_)
             | Self::LabelNode { .. }
             | Self::RemoveTaint { .. }

@@ -1,5 +1,6 @@
 //! What a fix does besides scheduling the pod, and why a change is not a fix.
 
+use schedscope_api::autoscaling::GroupId;
 use schedscope_api::{Duration, NamespacedName, Str};
 
 use super::change::Risk;
@@ -58,6 +59,13 @@ pub enum Consequence {
     LosesProgress,
     /// This many other Jobs of the CronJob, which have only Pending pods, are deleted.
     SkipsRuns(usize),
+    /// A pod runs only once an autoscaler has added a node.
+    NeedsNode {
+        /// The pool of the node.
+        pool: GroupId,
+        /// Whether the simulation has assumed a node of which the cluster has no example.
+        is_made_up: bool,
+    },
     /// A paused Deployment is resumed.
     Resumes,
     /// The partition of a StatefulSet is lowered to this ordinal.
@@ -102,6 +110,7 @@ impl Consequence {
             Self::Recreates(_) => "recreates",
             Self::LosesProgress => "losesProgress",
             Self::SkipsRuns(_) => "skipsRuns",
+            Self::NeedsNode { .. } => "needsNode",
             Self::Resumes => "resumes",
             Self::LowersPartition(_) => "lowersPartition",
             Self::InferredTemplate(_) => "inferredTemplate",
@@ -116,6 +125,7 @@ impl Consequence {
     pub const fn risk(&self) -> Risk {
         match self {
             Self::Restarts(_)
+            | Self::NeedsNode { .. }
             | Self::KeepsOldPods
             | Self::NotReady(_)
             | Self::Recreates(_)

@@ -9,6 +9,7 @@ mod consequence;
 mod merge_patch;
 mod ownership;
 mod plan;
+mod pool_edit;
 mod remedies;
 mod report;
 mod search;
@@ -19,6 +20,7 @@ mod trial;
 
 pub use change::{Change, Risk, SpreadEdit, TemplateEdit, UpdateStrategy};
 pub use consequence::{Consequence, Manager, Objection};
+pub use pool_edit::PoolEdit;
 pub use remedies::{Actor, Advice, NextStep};
 pub use report::{Fix, FixAction, FixQuery, FixReport, FixResult, RejectedFix, Snippet};
 pub use step::Step;

@@ -105,6 +105,7 @@ impl Planner<'_> {
             Change::Template(_) | Change::Strategy(_) | Change::ReplacePendingPods => return Ok(()),
             Change::ClaimClass { claim, class } => return self.set_class(claim, class),
             Change::RecreateClaim(claim) => return self.recreate_claim(claim),
+            Change::Pool(edit) => Step::EditPool(edit.clone()),
             Change::Uncordon(node) => Step::Uncordon(node.clone()),
             Change::LabelNode { node, key, value } => {
                 if objects.node(node).is_some_and(|node| node.label(key).is_some()) {

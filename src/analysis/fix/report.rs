@@ -13,6 +13,7 @@ use super::remedies::{Advice, NextStep};
 use super::step::Step;
 use crate::analysis::StopReason;
 use crate::assumed::{Checked, Warnings};
+use crate::autoscaling::PoolAnswer;
 use crate::causes::{Cause, Diagnosis, WorkloadName};
 
 /// Searches for fixes for a Pending pod and its workload. Progress is the number of simulations. A canceled search
@@ -56,6 +57,8 @@ pub struct Fix {
     pub snippets: Vec<Snippet>,
     /// Why the result may not hold in the cluster.
     pub(super) warnings: Warnings,
+    /// The nodes that the autoscalers add after the steps.
+    pub(super) new_nodes: Vec<Edit>,
 }
 
 impl Fix {
@@ -66,7 +69,10 @@ impl Fix {
 
     /// Returns the fix as a single sandbox edit.
     pub fn edit(&self) -> Edit {
-        Edit::Batch { description: self.title(), edits: self.steps.iter().flat_map(Step::edits).collect() }
+        Edit::Batch {
+            description: self.title(),
+            edits: self.steps.iter().flat_map(Step::edits).chain(self.new_nodes.clone()).collect(),
+        }
     }
 
     /// Returns what the user does, in order.
@@ -190,8 +196,13 @@ impl FixReport {
         self.diagnosis.cause()
     }
 
+    /// Returns whether the pod only has to wait for an autoscaler.
+    pub fn awaits_node(&self) -> bool {
+        self.diagnosis.pools.first().is_some_and(PoolAnswer::is_promising)
+    }
+
     /// Returns whether the pod needs a fix in the cluster, or `None` if that is unknown.
     pub fn needs_fix(&self) -> Option<bool> {
-        Checked::new(self.cause().is_some(), &self.warnings).verdict()
+        Checked::new(self.cause().is_some() && !self.awaits_node(), &self.warnings).verdict()
     }
 }

@@ -17,6 +17,7 @@ use super::report::{Fix, FixQuery, FixReport, RejectedFix};
 use super::trial::{Baseline, Blocked, Success, Verdict};
 use crate::analysis::{Analysis, AnalysisError, StopReason};
 use crate::assumed::{Action, Answer, Outcome};
+use crate::autoscaling::PoolAnswer;
 use crate::causes::{self, Cause, ClusterState, Diagnosis, OutsideCause, diagnose, missing_pods};
 use crate::observed::{Stuck, workload_reports};
 use crate::rollout::{roll_out, working_copy};
@@ -67,7 +68,7 @@ impl Analysis for FixQuery {
         }
         let mut search = Search {
             loaded: base,
-            baseline: Baseline { cluster: &cluster, owner: &owner },
+            baseline: Baseline { cluster: &cluster, owner: &owner, pools: &diagnosis.pools },
             max_fixes: self.max_fixes,
             is_rollout_blocked: matches!(diagnosis.cause(), Some(Cause::OldRevision { .. })),
             queue: Vec::new(),
@@ -157,7 +158,7 @@ struct Rank {
     risk: Risk,
     /// Fewer replicas give up the Pending pods instead of running them.
     scales_down: bool,
-    /// New nodes cost money and time, and have no command.
+    /// New nodes cost money and time.
     adds_nodes: bool,
     depth: usize,
     /// The position of each combined proposal in the list that it came from.
@@ -173,8 +174,8 @@ struct Candidate {
     problem: Option<Problem>,
 }
 
-/// A cause, and the number of Pending pods.
-type Problem = (Cause, usize);
+/// A cause, the number of Pending pods, and the answers of the pools.
+type Problem = (Cause, usize, Vec<PoolAnswer>);
 
 struct Search<'a> {
     /// The cluster as it was loaded, against which the user runs the commands.
@@ -194,7 +195,7 @@ struct Search<'a> {
 impl Search<'_> {
     /// Queues the proposals for the pod's cause. Returns the next steps and the advice for it.
     fn start(&mut self, diagnosis: &Diagnosis, n_pending: usize) -> (Vec<NextStep>, Vec<Advice>) {
-        let Baseline { cluster, owner } = self.baseline;
+        let Baseline { cluster, owner, .. } = self.baseline;
         let Some(cause) = diagnosis.cause() else { return (Vec::new(), Vec::new()) };
         let Remedies { mut proposals, advice, next_steps } =
             self.propose(cluster, owner.pod, diagnosis, n_pending);
@@ -203,7 +204,7 @@ impl Search<'_> {
             let changes = vec![Change::ReplacePendingPods];
             proposals.insert(0, Proposal { changes, min_risk: Risk::Low, notes: Vec::new() });
         }
-        self.extend(&[], proposals, &(cause.clone(), n_pending));
+        self.extend(&[], proposals, &(cause.clone(), n_pending, diagnosis.pools.clone()));
         (next_steps, advice)
     }
 
@@ -249,7 +250,9 @@ impl Search<'_> {
             is_workaround: self.is_rollout_blocked && !changes.iter().all(affects_only_rollout),
             risk: risks.fold(Risk::Low, Risk::max),
             scales_down: changes.iter().any(|change| matches!(change, Change::ScaleDown { .. })),
-            adds_nodes: changes.iter().any(|change| matches!(change, Change::AddNodes { .. })),
+            adds_nodes: changes
+                .iter()
+                .any(|change| matches!(change, Change::AddNodes { .. } | Change::Pool(_))),
             depth: parts.len(),
             order: parts.iter().map(|(position, _)| *position).collect(),
         };
@@ -343,7 +346,17 @@ impl Search<'_> {
         let risk = consequences.iter().map(Consequence::risk).fold(rank.risk, Risk::max);
         let notes = distinct(parts.into_iter().flat_map(|(_, part)| part.notes));
         let (steps, snippets) = (plan.steps, plan.snippets);
-        let fix = Fix { changes, risk, result, consequences, notes, steps, snippets, warnings };
+        let fix = Fix {
+            changes,
+            risk,
+            result,
+            consequences,
+            notes,
+            steps,
+            snippets,
+            warnings,
+            new_nodes: success.new_nodes,
+        };
         let is_workaround = rank.is_workaround || self.is_rollout_blocked && risk == Risk::High;
         self.accept(Rank { is_inconclusive, is_workaround, risk, ..rank }, fix);
     }
@@ -352,7 +365,7 @@ impl Search<'_> {
     fn continue_from(&mut self, candidate: &Candidate, blocked: &Blocked) -> Objection {
         let Blocked { cluster, pod, diagnosis, n_pending } = blocked;
         let Some(cause) = diagnosis.cause() else { return Objection::Stalls(None) };
-        let problem = (cause.clone(), *n_pending);
+        let problem = (cause.clone(), *n_pending, diagnosis.pools.clone());
         if candidate.problem.as_ref().is_some_and(|it| *it != problem) && candidate.rank.depth < MAX_DEPTH {
             let mut proposals = self.propose(cluster, pod, diagnosis, *n_pending).proposals;
             proposals.truncate(MAX_EXTENSIONS);

@@ -11,6 +11,7 @@ use schedscope_sandbox::edit::patch::{Patch, PatchMode, PatchTarget};
 use schedscope_sandbox::edit::{Edit, WorkloadSelector};
 use schedscope_sandbox::store::requests::patch::PatchKind;
 
+use super::pool_edit::PoolEdit;
 use crate::causes::WorkloadName;
 
 /// One step of a fix.
@@ -63,6 +64,8 @@ pub enum Step {
         /// The labels in which they differ from `like`.
         labels: Vec<(Str, Str)>,
     },
+    /// Changes an autoscaled pool, which is not an object of a sandbox.
+    EditPool(PoolEdit),
     /// Edits an object for which no patch can be given.
     EditManually {
         /// The object.
@@ -140,6 +143,7 @@ impl Step {
                 let create = ShellCommand::kubectl("create").flag("--raw", &path).flag("-f", "-");
                 ShellCommand::new("printf").arg("%s").arg(&eviction.to_string()).pipe(create)
             }
+            Self::EditPool(edit) => return edit.command(),
             Self::AddNodes { .. } | Self::EditManually { .. } => return None,
         })
     }
@@ -158,7 +162,7 @@ impl Step {
     /// Returns the step's effect on a sandbox.
     pub fn edits(&self) -> Vec<Edit> {
         vec![match self {
-            Self::Patch { is_simulated: false, .. } => return Vec::new(),
+            Self::Patch { is_simulated: false, .. } | Self::EditPool(_) => return Vec::new(),
             Self::Patch { patch, .. } => Edit::Patch(Box::new(patch.clone())),
             Self::Resume(key) => Edit::Patch(Box::new(Patch {
                 target: PatchTarget::Workload(WorkloadKind::Deployment),

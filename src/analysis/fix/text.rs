@@ -14,6 +14,7 @@ use super::consequence::{Consequence, Manager, Objection};
 use super::remedies::NextStep;
 use super::report::{Fix, FixAction, FixReport, FixResult, Snippet};
 use super::step::Step;
+use crate::autoscaling::{POOLS_HEADING, PoolReport};
 use crate::causes::{Cause, Outcome, OutsideCause, as_clause};
 use crate::explain::{counted, first_and_more};
 use crate::observed::{ClusterReport, Finding, REPORTS_HEADING};
@@ -61,6 +62,9 @@ pub fn report_header(report: &FixReport) -> Vec<String> {
             // Each fix names the object to change.
             let is_news = |it: &&Finding| report.fixes.is_empty() || !matches!(it, Finding::Generated(..));
             lines.extend(report.diagnosis.findings.iter().filter(is_news).map(|it| format!("{it}.")));
+            let pools = &report.diagnosis.pools;
+            lines.extend((!pools.is_empty()).then(|| POOLS_HEADING.to_owned()));
+            lines.extend(pools.iter().map(|it| format!("  - {}", PoolReport::from(it))));
             return lines;
         }
         Outcome::Fits { node, .. } | Outcome::Bound { node } | Outcome::Preempts { node, .. } => {
@@ -154,6 +158,7 @@ pub fn instruction(step: &Step) -> Option<String> {
         Step::AddNodes { like, count, labels } => {
             Some(format!("Add {}, for example by scaling a node pool.", new_nodes(like, *count, labels)))
         }
+        Step::EditPool(edit) if edit.command().is_none() => Some(edit.instruction().to_owned()),
         Step::EditManually { object, .. } => Some(format!("Make this change in {object}.")),
         _ => None,
     }
@@ -213,6 +218,7 @@ impl Display for Change {
                 write!(f, "roll out with maxSurge 0 and maxUnavailable {max_unavailable}")
             }
             Self::Strategy(UpdateStrategy::Recreate) => f.write_str("roll out with the strategy Recreate"),
+            Self::Pool(edit) => edit.fmt(f),
             Self::Uncordon(node) => write!(f, "uncordon {node}"),
             Self::LabelNode { node, key, value } => write!(f, "label {node} with {key}={value}"),
             Self::RemoveTaint { node, taint } => write!(f, "remove the taint {taint} from {node}"),
@@ -423,6 +429,13 @@ impl Display for Consequence {
                     counted(*n, "other Job")
                 )
             }
+            Self::NeedsNode { pool, is_made_up: false } => {
+                write!(f, "This takes a new node from {pool}, which can come if the cloud has capacity.")
+            }
+            Self::NeedsNode { pool, is_made_up: true } => write!(
+                f,
+                "This takes a new node from {pool}. The simulation assumes that it can launch one that suits the pod, which no existing node shows."
+            ),
             Self::Resumes => {
                 f.write_str("Resumes the paused Deployment, which also rolls out its other changes.")
             }

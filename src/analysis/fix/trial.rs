@@ -9,6 +9,7 @@ use schedscope_api::startup::StartupError;
 use schedscope_api::workloads::WorkloadKind;
 use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::controllers::prediction::waits_for_volume;
+use schedscope_sandbox::edit::Edit;
 use schedscope_sandbox::job::JobHandle;
 use schedscope_sandbox::store::eviction::covers;
 use schedscope_sandbox::variation::Variation;
@@ -21,10 +22,13 @@ use super::report::FixResult;
 use super::step::Step;
 use crate::analysis::AnalysisError;
 use crate::assumed::Warnings;
+use crate::autoscaling::{Estimator, NewNode, Outlook, PoolAnswer, PoolReason};
 use crate::causes::outside::PERIODIC_RETRY;
 use crate::causes::{Cause, ClusterState, Diagnosis, OutsideCause, VolumeInUse, WorkloadName, diagnose};
 use crate::rollout::{Hold, Rollout, RolloutState, Stall};
-use crate::whatif::{Availability, Impact, Run, Setback, WhatIfReport, effects_since, warnings_on_success};
+use crate::whatif::{
+    Availability, Growth, GrowthScope, Impact, Run, Setback, WhatIfReport, effects_since, warnings_on_success,
+};
 
 /// The outcome of a trial.
 pub(super) enum Verdict {
@@ -39,6 +43,7 @@ pub(super) enum Verdict {
 /// A run in which all pods of the workload start.
 pub(super) struct Success {
     pub consequences: Vec<Consequence>,
+    pub new_nodes: Vec<Edit>,
     report: WhatIfReport,
     end: Sandbox,
 }
@@ -56,6 +61,8 @@ pub(super) struct Baseline<'a> {
     /// A working copy that has run until it was idle.
     pub cluster: &'a Sandbox,
     pub owner: &'a Ownership<'a>,
+    /// The answers of the pools for the pod.
+    pub pools: &'a [PoolAnswer],
 }
 
 impl Baseline<'_> {
@@ -128,9 +135,13 @@ impl Baseline<'_> {
                 run.sandbox.api().quota.check()?;
                 return Ok(Verdict::Fails(Objection::Invalid(error.to_string())));
             }
+            if let Step::EditPool(edit) = &step {
+                edit.apply(run.sandbox.inventory_mut());
+            }
             steps.push(step);
         }
         run.settle(Duration::ZERO, job)?;
+        let nodes = if changes.is_empty() { Vec::new() } else { self.grow_pools(&mut run, job)? };
         // The strategy of an inferred Deployment is a guess, so it must not be what schedules the Pending pods.
         if let Some(it) = self.owner.workload
             && self.owner.pending_pods(&run.sandbox).is_empty()
@@ -157,9 +168,36 @@ impl Baseline<'_> {
         }
         let report = effects_since(self.cluster, &run, steps.iter().flat_map(Step::edits).collect());
         Ok(match self.consequences(changes, &report, &run.sandbox) {
-            Ok(consequences) => Verdict::Holds(Box::new(Success { consequences, report, end: run.sandbox })),
+            Ok(mut consequences) => {
+                consequences.extend(nodes.iter().map(|it| Consequence::NeedsNode {
+                    pool: it.answer.pool.clone(),
+                    is_made_up: it.answer.reason == PoolReason::NoExample,
+                }));
+                let new_nodes = nodes.into_iter().map(|it| Edit::Join(Box::new(it.like))).collect();
+                Verdict::Holds(Box::new(Success { consequences, new_nodes, report, end: run.sandbox }))
+            }
             Err(objection) => Verdict::Fails(objection),
         })
+    }
+
+    /// Lets those pools add nodes for the workload from which the changes have removed an obstacle. A pool that adds
+    /// none for a reason that is not simulated would otherwise make any change appear to be a fix.
+    fn grow_pools(&self, run: &mut Run, job: &JobHandle) -> Result<Vec<NewNode>, AnalysisError> {
+        if self.pools.is_empty() {
+            return Ok(Vec::new());
+        }
+        let estimator = Estimator::new(ClusterState::of(self.cluster));
+        let before: Vec<PoolAnswer> =
+            estimator.pools().iter().map(|pool| estimator.offer(pool, self.owner.pod).0).collect();
+        let review = |_: &Pod, answer: PoolAnswer| {
+            let has_improved = before.iter().any(|it| it.pool == answer.pool && answer.outlook < it.outlook);
+            let grows = has_improved && matches!(answer.reason, PoolReason::Fits | PoolReason::NoExample);
+            PoolAnswer { outlook: if grows { Outlook::CanCome } else { Outlook::Unknown }, ..answer }
+        };
+        let owners = run.sandbox.clone();
+        let is_served = |pod: &Pod| ClusterState::of(&owners).workload_of(pod) == self.owner.top;
+        let scope = GrowthScope { is_served: &is_served, review: &review, failed_zones: &BTreeSet::new() };
+        Ok(Growth::simulate(run, &scope, job)?.nodes)
     }
 
     /// Returns a pod of the workload that has no node, or does not start on it.
@@ -215,7 +253,9 @@ impl Baseline<'_> {
         FixResult {
             workload,
             n_pods: pods.len(),
-            placement: subject.map(|pod| (pod.key(), pod.spec.node_name.clone())),
+            placement: subject
+                .filter(|_| success.new_nodes.is_empty())
+                .map(|pod| (pod.key(), pod.spec.node_name.clone())),
         }
     }
 

@@ -14,7 +14,7 @@ const MIN_QUORUM_MEMBERS: usize = 3;
 pub enum Impact {
     /// It has no ready pod until someone acts.
     Down,
-    /// It has no ready pod for more than a minute, and then recovers.
+    /// It has no ready pod for more than a minute or until a new node is ready, and then recovers.
     Downtime,
     /// It has fewer ready pods until someone acts.
     Degraded,
@@ -44,12 +44,14 @@ impl Impact {
 }
 
 /// A number of ready pods over time. The time that containers take to start is not known, and not included.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ReadyCount {
     /// The number before the change.
     pub before: usize,
     /// Each later number, with the time since the change in whole seconds. Several may have the same time.
     pub steps: Vec<(Duration, usize)>,
+    /// The lowest number while a pod waits for a new node. The steps do not include the time that the node takes.
+    pub until_new_node: Option<usize>,
 }
 
 impl ReadyCount {
@@ -68,13 +70,18 @@ impl ReadyCount {
         self.before > 0 && self.lowest() == 0
     }
 
-    /// Returns the total time at the lowest number after the first step, or `None` if that number lasts.
+    /// Whether the lowest number ends with a new node, at a time that is not known.
+    pub fn is_lowest_until_new_node(&self) -> bool {
+        self.until_new_node == Some(self.lowest()) && self.after() > self.lowest()
+    }
+
+    /// Returns the total time at the lowest number after the first step, or `None` if that number lasts or awaits a node.
     pub fn time_at_lowest(&self) -> Option<Duration> {
         let lowest = self.lowest();
         let periods = self.steps.iter().zip(self.steps.iter().skip(1));
         let lengths =
             periods.filter(|(from, _)| from.1 == lowest).map(|(from, to)| to.0.saturating_sub(from.0));
-        (self.after() > lowest).then(|| lengths.sum())
+        (self.after() > lowest && !self.is_lowest_until_new_node()).then(|| lengths.sum())
     }
 
     /// Returns the lowest number in a period, including its ends.
@@ -108,7 +115,8 @@ impl Availability {
             Impact::Unknown
         } else if after == 0 {
             if self.required == 0 { Impact::AlreadyDown } else { Impact::Down }
-        } else if ready.drops_to_zero() && ready.time_at_lowest() > Some(MAX_BRIEF_DOWNTIME) {
+        } else if ready.drops_to_zero() && ready.time_at_lowest().is_none_or(|time| time > MAX_BRIEF_DOWNTIME)
+        {
             Impact::Downtime
         } else if after < self.required {
             Impact::Degraded
@@ -128,7 +136,7 @@ impl Availability {
 
     /// Returns the availability of the same workload in a run that does not touch it.
     fn unaffected(&self) -> Self {
-        let ready = ReadyCount { before: self.ready.before, steps: Vec::new() };
+        let ready = ReadyCount { before: self.ready.before, ..ReadyCount::default() };
         Self { ready, has_unknown_recovery: false, in_other_runs: None, ..self.clone() }
     }
 }

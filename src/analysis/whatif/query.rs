@@ -26,7 +26,7 @@ use super::effect::{PodEffect, PodOutcome, Setback};
 use super::readiness::ServingPods;
 use super::report::{Verdict, WhatIfReport};
 use super::runs::Runs;
-use super::simulation::{Run, apply_edit};
+use super::simulation::{Run, activate_all, apply_edit};
 use crate::analysis::{Analysis, AnalysisError};
 use crate::assumed::{Action, Answer, Aspect, Outcome, Warnings};
 use crate::causes::{Cause, ClusterState, Diagnosis, diagnose};
@@ -99,16 +99,6 @@ pub(crate) fn simulate(
         return simulate(base, changes.edits.to_vec(), Sampling::All, job);
     }
     Ok((report, end))
-}
-
-/// A new node does not requeue every pod that fits on it. kube-scheduler retries the others within minutes.
-fn activate_all(sandbox: &mut Sandbox) -> Result<(), AnalysisError> {
-    let scheduler = sandbox.scheduler();
-    let queued = scheduler.objects().pods.unassigned().values().filter(|pod| scheduler.is_queued(pod.uid()));
-    for pod in queued.map(|pod| pod.key()).collect::<Vec<_>>() {
-        apply_edit(sandbox, &Edit::Activate(pod))?;
-    }
-    Ok(())
 }
 
 /// A validated query, which can be run with different variations.

@@ -16,9 +16,13 @@ use schedscope_sandbox::workloads::{Owner, WorkloadRef};
 use super::availability::ReadyCount;
 use crate::causes::{ClusterState, WorkloadName};
 
-/// For each workload, whether one of its pods serves from a given time on. An entry may repeat a pod's state.
 #[derive(Default)]
-pub(super) struct ReadinessLog(BTreeMap<WorkloadName, Vec<(Time, Uid, bool)>>);
+pub(super) struct ReadinessLog {
+    /// For each workload, whether one of its pods serves from a given time on. An entry may repeat a pod's state.
+    entries: BTreeMap<WorkloadName, Vec<(Time, Uid, bool)>>,
+    /// The indexes of the entries before which a workload has waited for a new node.
+    waits: BTreeMap<WorkloadName, BTreeSet<usize>>,
+}
 
 impl ReadinessLog {
     /// Processes one of the sandbox's latest watch events.
@@ -41,16 +45,27 @@ impl ReadinessLog {
         }
     }
 
+    /// Records that a workload waits for a new node in its current state.
+    pub fn observe_wait(&mut self, workload: &WorkloadName) {
+        self.waits
+            .entry(workload.clone())
+            .or_default()
+            .insert(self.entries.get(workload).map_or(0, Vec::len));
+    }
+
     fn record(&mut self, sandbox: &Sandbox, pod: &Pod, is_serving: bool) {
         let workload = ClusterState::of(sandbox).replica_owner(pod);
-        self.0.entry(workload).or_default().push((sandbox.now(), pod.uid().clone(), is_serving));
+        self.entries.entry(workload).or_default().push((sandbox.now(), pod.uid().clone(), is_serving));
     }
 
     /// Counts the pods of a workload, of which those in `serving` served at the time `start`.
     pub fn count(&self, workload: &WorkloadName, serving: &BTreeSet<Uid>, start: Time) -> ReadyCount {
-        let mut count = ReadyCount { before: serving.len(), steps: Vec::new() };
+        let mut count = ReadyCount { before: serving.len(), ..ReadyCount::default() };
         let mut changed: BTreeMap<&Uid, bool> = BTreeMap::new();
-        for (at, pod, is_serving) in self.0.get(workload).into_iter().flatten() {
+        for (index, (at, pod, is_serving)) in self.entries.get(workload).into_iter().flatten().enumerate() {
+            if self.waits.get(workload).is_some_and(|waits| waits.contains(&index)) {
+                count.until_new_node = Some(count.until_new_node.unwrap_or(usize::MAX).min(count.after()));
+            }
             if changed.insert(pod, *is_serving).unwrap_or_else(|| serving.contains(pod)) != *is_serving {
                 let n_ready = if *is_serving { count.after() + 1 } else { count.after() - 1 };
                 count.steps.push((whole_seconds(at.saturating_since(start)), n_ready));

@@ -95,6 +95,16 @@ pub(super) fn apply_edit(sandbox: &mut Sandbox, edit: &Edit) -> Result<String, A
     }
 }
 
+/// A new node does not requeue every pod that fits on it. kube-scheduler retries the others within minutes.
+pub(super) fn activate_all(sandbox: &mut Sandbox) -> Result<(), AnalysisError> {
+    let scheduler = sandbox.scheduler();
+    let queued = scheduler.objects().pods.unassigned().values().filter(|pod| scheduler.is_queued(pod.uid()));
+    for pod in queued.map(|pod| pod.key()).collect::<Vec<_>>() {
+        apply_edit(sandbox, &Edit::Activate(pod))?;
+    }
+    Ok(())
+}
+
 /// Returns the names of the nodes that `edit` selects.
 pub(super) fn resolve(
     nodes: &NodeSelection,

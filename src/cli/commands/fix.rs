@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use clap::Args;
 use schedscope_analysis::Analysis as _;
+use schedscope_analysis::autoscaling::PoolReport;
 use schedscope_analysis::causes::{Cause, ClusterState, MissingPods};
 use schedscope_analysis::explain::report::{Summary, TextFormat};
 use schedscope_analysis::fix::{
@@ -92,7 +93,10 @@ pub(super) fn run(args: &FixArgs, program: &Program) -> anyhow::Result<u8> {
         }
     }
     print_details(&report.warnings, args.target.input.verbose);
-    Ok(exit_code::from_answer(report.cause().is_none() || !report.fixes.is_empty(), &report.warnings))
+    Ok(exit_code::from_answer(
+        report.cause().is_none() || report.awaits_node() || !report.fixes.is_empty(),
+        &report.warnings,
+    ))
 }
 
 /// Returns the cluster in which the workloads of a manifest have rolled out as far as they can.
@@ -131,6 +135,7 @@ fn print_missing_pods(
                 "workload": workload.to_string(),
                 "outcome": "noSafeFix",
                 "cause": cause,
+                "pools": [],
                 "reports": reports,
                 "fixes": [],
                 "nextSteps": next_steps_document(&next_steps, &target.kubectl),
@@ -150,7 +155,12 @@ fn text(report: &FixReport, kubectl: &ConnectionFlags) -> String {
     let mut lines: Vec<String> = report_header(report).iter().map(|line| visible(line)).collect();
     let mut steps: Vec<String> =
         next_step_lines(&report.next_steps, kubectl).iter().map(|it| visible(it)).collect();
-    if report.fixes.iter().all(|fix| fix.risk == Risk::High) {
+    // What keeps a pool from growing is the root cause, and a fix that needs no node works around it.
+    let is_workaround = |fix: &Fix| {
+        !report.diagnosis.pools.is_empty()
+            && !fix.consequences.iter().any(|it| matches!(it, Consequence::NeedsNode { .. }))
+    };
+    if report.fixes.iter().all(|fix| fix.risk == Risk::High || is_workaround(fix)) {
         lines.append(&mut steps);
     }
     let mut first_fix_with: BTreeMap<String, usize> = BTreeMap::new();
@@ -189,6 +199,7 @@ fn is_about_owner(fix: &Fix, line: &str) -> bool {
 fn document(report: &FixReport, kubectl: &ConnectionFlags) -> Value {
     let outcome = match (report.needs_fix(), report.fixes.is_empty()) {
         (None, _) => "unknown",
+        (Some(false), _) if report.awaits_node() => "wait",
         (Some(false), _) => "scheduled",
         (Some(true), false) => "fixable",
         (Some(true), true) => "noSafeFix",
@@ -201,6 +212,7 @@ fn document(report: &FixReport, kubectl: &ConnectionFlags) -> Value {
         "workload": report.workload.to_string(),
         "outcome": outcome,
         "cause": report.cause().map(|cause| json!({"code": cause.code(), "message": cause.to_string()})),
+        "pools": report.diagnosis.pools.iter().map(PoolReport::from).collect::<Vec<_>>(),
         "reports": report.diagnosis.reports,
         "fixes": report.fixes.iter().map(|fix| fix_document(fix, kubectl)).collect::<Value>(),
         "nextSteps": next_steps_document(&report.next_steps, kubectl),

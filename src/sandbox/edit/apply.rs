@@ -158,6 +158,10 @@ fn dispatch(sandbox: &mut Sandbox, edit: &Edit) -> Result<EditOutcome, EditError
             sandbox.add_node_like(&node)?;
             Ok(EditOutcome::NodesAdded(1, like.clone()))
         }
+        Edit::Join(like) => {
+            sandbox.add_node_like(like)?;
+            Ok(EditOutcome::NodesAdded(1, like.name().clone()))
+        }
         Edit::Fault(change) => {
             let outcome = change_faults(sandbox, change);
             // A recording has only the scheduler's inputs, which do not show that a failure was injected.

@@ -24,6 +24,7 @@ mod target;
 
 use std::fmt;
 
+use schedscope_api::objects::Node;
 use schedscope_api::workloads::WorkloadKind;
 use schedscope_api::{Kind, NamespacedName, Str};
 use schedscope_scheduler::config::Preset;
@@ -176,6 +177,8 @@ pub enum Edit {
         /// The labels to set.
         labels: Vec<(Str, Str)>,
     },
+    /// Adds a node like this one, which need not exist, with its DaemonSet pods.
+    Join(Box<Node>),
     /// Injects a fault into the scheduler's connection to the API, or clears the faults.
     Fault(FaultChange),
     /// Applies several edits in order, atomically.
@@ -278,6 +281,7 @@ impl Edit {
             Self::Activate(pod) => ("activate", pod.to_string()),
             Self::Patch(patch) => ("patch", object(patch.target.as_str(), &patch.key)),
             Self::Evict(pod) => ("evict", format!("pod {pod}")),
+            Self::Join(like) => ("add", format!("1 like {}", like.name())),
             Self::AddNode { like, .. } => ("add", format!("1 like {like}")),
             Self::Fault(change) => ("fault", change.to_string()),
             Self::Batch { description, .. } => ("", description.clone()),

@@ -55,7 +55,7 @@ fn workload(kind: &str, name: &str, before: usize, steps: &[(u64, usize)]) -> Av
     let steps = steps.iter().map(|(seconds, count)| (Duration::from_secs(*seconds), *count)).collect();
     Availability {
         workload: WorkloadName { kind: kind.into(), key: NamespacedName::new("shop", name) },
-        ready: ReadyCount { before, steps },
+        ready: ReadyCount { before, until_new_node: None, steps },
         required: before,
         has_unknown_recovery: false,
         in_other_runs: None,

@@ -28,6 +28,12 @@ pub enum Advice {
     ReservedNodes(Str),
     /// The pod would run on spot nodes.
     SpotNodes,
+    /// The limit of a pool may be intended.
+    LimitCapsCost,
+    /// A change of a NodePool's template replaces its nodes.
+    NodesDrift,
+    /// A wider requirement applies to all pods of the pool.
+    SharedPool,
     /// A cordon may be intentional.
     ConfirmUncordon,
     /// The change lets all workloads run on a control plane node.
@@ -110,6 +116,9 @@ impl Advice {
             Self::NoWorkers => "no-workers",
             Self::ReservedNodes(_) => "reserved-nodes",
             Self::SpotNodes => "spot-nodes",
+            Self::LimitCapsCost => "limit-caps-cost",
+            Self::NodesDrift => "nodes-drift",
+            Self::SharedPool => "shared-pool",
             Self::ConfirmUncordon => "confirm-uncordon",
             Self::OpensControlPlane => "opens-control-plane",
             Self::ConfirmLabel(_) => "confirm-label",
@@ -152,6 +161,11 @@ impl fmt::Display for Advice {
                 "The taint {key} reserves these nodes for other workloads, and nothing in the pod selects them. \
                  Confirm with their owner, or add nodes without the taint."
             ),
+            Self::LimitCapsCost => "The limit caps the pool's cost, so confirm the increase with its owner.",
+            Self::NodesDrift => {
+                "Karpenter then replaces all nodes of the pool as drifted. A separate NodePool with the label avoids that."
+            }
+            Self::SharedPool => "Other pods of the pool may then get such nodes too.",
             Self::SpotNodes => {
                 "Spot nodes can be reclaimed at short notice. The workload must tolerate that."
             }

@@ -9,6 +9,7 @@ use schedscope_api::{NamespacedName, ObjectStore, Str};
 use schedscope_scheduler::framework::{FilterEvidence, NodeInfo, PodInfo, RequestOptions};
 use schedscope_scheduler::full_evaluation::{PodEvaluation, Rejection};
 
+use crate::autoscaling::Pool;
 use crate::causes::{ClusterState, Diagnosis, WorkloadName};
 
 /// A Pending pod with its diagnosis.
@@ -33,6 +34,7 @@ pub(super) struct Context<'a> {
     pub n_pending: usize,
     pub workload: WorkloadName,
     pub pod_info: PodInfo,
+    pub pools: Vec<Pool>,
     /// `None` if the pod is bound or no profile is responsible for it.
     evaluation: Option<PodEvaluation>,
     /// The rejections of each node.
@@ -57,6 +59,7 @@ impl<'a> Context<'a> {
                 Arc::clone(pod),
                 RequestOptions::from_gates(cluster.scheduler.gates()),
             ),
+            pools: Pool::all(cluster),
             evaluation,
             rejections,
         }

@@ -14,6 +14,7 @@ mod next_step;
 mod outside;
 mod placement;
 mod policy;
+mod pools;
 mod proposal;
 mod requests;
 mod resources;
@@ -38,7 +39,14 @@ pub(super) fn propose(situation: &Situation<'_>) -> Remedies {
     let mut remedies = Remedies::default();
     let diagnosis = situation.diagnosis;
     let Some(root) = diagnosis.cause() else { return remedies };
+    if let Some(best) = diagnosis.pools.first() {
+        remedies.add_next_step(pools::next_step(situation.pod, best));
+        if best.is_promising() {
+            return remedies;
+        }
+    }
     let cx = Context::new(situation);
+    pools::propose(&cx, &mut remedies);
     for step in diagnosis.findings.iter().filter_map(|it| finding_steps::for_finding(cx.pod, it)) {
         remedies.add_next_step(NextStep { code: root.code(), ..step });
     }

@@ -7,7 +7,7 @@ use schedscope_sandbox::store::eviction::covers;
 use schedscope_scheduler::framework::resource::names::{CPU, EPHEMERAL_STORAGE, HUGEPAGES_PREFIX, MEMORY};
 
 use super::context::{Context, is_owned_by};
-use super::{labels, sidecars};
+use super::{labels, pools, sidecars};
 use crate::causes::{Cause, GateOwner, OutsideCause, TaintClass, is_virtual_node, known_taint};
 use crate::fix::change::{Change, TemplateEdit};
 use crate::observed::{Finding, Setting};
@@ -24,14 +24,17 @@ pub(super) fn permits(cx: &Context<'_>, change: &Change) -> bool {
         Change::Template(edit) => permits_edit(cx, edit),
         Change::Uncordon(node) => cx.node(node).is_some_and(is_in_service),
         Change::LabelNode { node, key, .. } => {
-            labels::is_user_defined(key) && cx.node(node).is_some_and(|node| node.label(key).is_none())
+            labels::is_user_defined(key)
+                && cx.node(node).is_some_and(|node| node.label(key).is_none() && !pools::is_managed(cx, node))
         }
         Change::RemoveTaint { taint, .. } => match class_of(taint) {
             Some(TaintClass::ControlPlane) => !has_workers(cx),
             Some(_) => false,
             None => true,
         },
-        Change::AddNodes { like, .. } => cx.node(like).is_some_and(|node| can_use_copy(cx, node)),
+        Change::AddNodes { like, .. } => {
+            cx.node(like).is_some_and(|node| can_use_copy(cx, node) && !pools::is_managed(cx, node))
+        }
         // An autoscaler reverts any number but 0.
         Change::ScaleDown { workload, replicas: 1.. } if cx.cluster.autoscaler_of(workload).is_some() => {
             false
@@ -40,6 +43,7 @@ pub(super) fn permits(cx: &Context<'_>, change: &Change) -> bool {
         Change::ScaleDown { workload, .. } => &*workload.kind == "Deployment",
         Change::Evict(pod) => cx.objects().pods.get(pod).is_some_and(|pod| is_movable(cx, pod)),
         Change::Strategy(_)
+        | Change::Pool(_)
         | Change::CreatePriorityClass { .. }
         | Change::ClaimClass { .. }
         | Change::RecreateClaim(_)

@@ -44,7 +44,9 @@ pub(super) fn mismatch(cx: &Context<'_>, mismatch: &SelectorMismatch, out: &mut 
             }
         }
         let label = if requirement.operator == "In" { format!("{key}={value}") } else { key.to_string() };
-        out.advise(Advice::NodeWithLabel { label, is_fact: labels::is_fact(&key) });
+        if cx.diagnosis.pools.is_empty() {
+            out.advise(Advice::NodeWithLabel { label, is_fact: labels::is_fact(&key) });
+        }
     }
     if !is_editable {
         return;

@@ -128,7 +128,7 @@ fn is_meant_for(cx: &Context<'_>, node: &Node) -> bool {
         })
 }
 
-fn toleration(taint: &Taint) -> Toleration {
+pub(super) fn toleration(taint: &Taint) -> Toleration {
     Toleration {
         key: taint.key.clone(),
         operator: String::from(if taint.value.is_empty() { "Exists" } else { "Equal" }),
