@@ -130,6 +130,31 @@ impl Cluster {
         )
     }
 
+    /// Leaves only the running pod.
+    fn settled(self) -> Self {
+        self.without("web-b").patch("web", json!({"spec": {"replicas": 1}}))
+    }
+
+    /// Adds `n2`, an empty copy of the first node in another zone.
+    fn second_node(self) -> Self {
+        let mut copy = self.0[0].clone();
+        merge(
+            &mut copy,
+            json!({"metadata": {"name": "n2", "uid": "n2", "labels": {"kubernetes.io/hostname": "n2", ZONE: "b"}}}),
+        );
+        self.with("v1", "Node", "n2", copy)
+    }
+
+    /// Runs `web-b` on `n2`.
+    fn two_full_nodes(self) -> Self {
+        let running = json!({"spec": {"nodeName": "n2"}, "status": {"phase": "Running", "conditions": []}});
+        self.second_node().patch("web-b", running)
+    }
+
+    fn verdict(&self, change: &str) -> Value {
+        self.json(&format!("whatif {change}"))["verdict"].take()
+    }
+
     fn run(&self, command: &str) -> RunOutput {
         let list = json!({"apiVersion": "v1", "kind": "List", "items": self.0}).to_string();
         TestDir::with(&[("c.json", &list)])
@@ -387,4 +412,123 @@ fn fix_counts_on_no_node_from_a_pool_that_refuses_or_is_not_read() {
         assert!(!fixes.contains("needsNode") && !fixes.contains("addNodes"), "{fixes}");
     }
     assert_eq!(fixes(&Cluster::new("n1", json!({})))[0], "addNodes");
+}
+
+#[test]
+fn only_replica_is_down_until_a_new_node_is_ready_and_no_time_is_given() {
+    for cluster in [Cluster::karpenter(), Cluster::eks(1, 2, "NoActivity")].map(Cluster::settled) {
+        for change in ["drain", "down", "remove"] {
+            let report = cluster.json(&format!("whatif {change} n1"));
+            assert_eq!(report["verdict"], "downtime", "{report}");
+            assert_eq!(report["workloads"][0]["secondsAtLowest"], Value::Null);
+            assert_eq!(report["newNodes"][0]["pool"]["answer"], "canCome");
+        }
+        cluster.assert_prints("whatif drain n1", "Pods of rs/web in default wait for a new node from");
+    }
+}
+
+#[test]
+fn drained_node_counts_against_the_limit_and_a_removed_one_does_not() {
+    for full in [Cluster::karpenter().cpu_limit("2"), Cluster::eks(1, 1, "NoActivity")].map(Cluster::settled)
+    {
+        assert_eq!([full.verdict("drain n1"), full.verdict("remove n1")], ["unsafe", "downtime"]);
+        full.assert_prints("whatif drain n1", "cannot come");
+    }
+}
+
+#[test]
+fn new_nodes_let_a_drain_pass_a_budget_and_a_rollout_finish() {
+    let cluster = Cluster::karpenter().two_full_nodes();
+    let budget = json!({"spec": {"minAvailable": 1, "selector": {"matchLabels": {"app": "web"}}}});
+    let guarded = cluster.clone().with("policy/v1", "PodDisruptionBudget", "budget", budget);
+    assert_eq!(guarded.verdict("drain n1 n2"), "safe");
+    assert_eq!(guarded.cpu_limit("4").verdict("drain n1 n2"), "blocked");
+
+    let owner = json!({"apiVersion": "apps/v1", "kind": "Deployment", "name": "shop", "uid": "shop", "controller": true});
+    let fields = json!({"spec": cluster.0[1]["spec"], "status": {"replicas": 2}});
+    let deployed = cluster
+        .with("apps/v1", "Deployment", "shop", fields)
+        .patch("web", json!({"metadata": {"ownerReferences": [owner]}}));
+    let release = tempfile::NamedTempFile::new().unwrap();
+    std::fs::write(&release, deployed.0.last().unwrap().to_string().replace("web:1", "web:2")).unwrap();
+    deployed.assert_prints(
+        &format!("whatif apply {}", release.path().display()),
+        "ROLLS OUT: deploy/shop finishes. Pods of",
+    );
+    assert_eq!(deployed.verdict("scale deployment/shop 9"), "rollsOut");
+    // Larger instances may hold more pods per CPU.
+    assert_eq!(deployed.cpu_limit("12").verdict("scale deployment/shop 7"), "unknown");
+}
+
+#[test]
+fn no_node_comes_in_a_failed_zone() {
+    let zones = json!({"requirements": [{"key": ZONE, "operator": "In", "values": ["a"]}]});
+    let cluster = Cluster::karpenter().two_full_nodes();
+    assert_eq!(cluster.verdict("down --zone a"), "safe");
+    let zonal = cluster.node_template(&zones);
+    assert_eq!([zonal.verdict("down n1"), zonal.verdict("down --zone a")], ["safe", "degraded"]);
+}
+
+#[test]
+fn verdict_is_unknown_if_the_pool_refuses_a_replica_or_has_a_stuck_node() {
+    assert_eq!(Cluster::karpenter().event(REFUSED, NOW).verdict("drain n1"), "unknown");
+    assert_eq!(
+        Cluster::karpenter().settled().claim("Launched", "LaunchFailed", NOW).verdict("drain n1"),
+        "unknown"
+    );
+}
+
+#[test]
+fn audit_names_the_waiting_workloads_and_removes_no_node_that_must_be_replaced() {
+    let report = Cluster::karpenter().two_full_nodes().json("audit");
+    assert_eq!((&report["verdict"], &report["removal"]["order"]), (&json!("safe"), &json!([])));
+    assert!(
+        report["summary"].as_str().unwrap().contains("In 6 checks, pods of rs/web in default wait"),
+        "{report}"
+    );
+    assert_eq!(Cluster::karpenter().settled().json("audit")["findings"][0]["cause"], "new-node");
+}
+
+#[test]
+fn node_that_an_autoscaler_keeps_has_its_reason() {
+    let disruption =
+        |spec: Value| Cluster::karpenter().patch("general", json!({"spec": {"disruption": spec}}));
+    let event = json!({
+        "involvedObject": {"kind": "Node", "name": "n1"}, "type": "Normal",
+        "reason": "Unconsolidatable", "message": "Can't replace with a cheaper node",
+    });
+    let spread = json!({"maxSkew": 1, "topologyKey": ZONE, "whenUnsatisfiable": "ScheduleAnyway"});
+    let with_data = || {
+        Cluster::eks(2, 3, "NoActivity")
+            .patch("web-a", json!({"spec": {"volumes": [{"name": "v", "emptyDir": {}}]}}))
+    };
+    let safe = json!({"metadata": {"annotations": {"cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes": "v"}}});
+    for (cluster, expected) in [
+        (
+            disruption(
+                json!({"budgets": [{"nodes": "0", "schedule": "@daily"}, {"nodes": "0", "reasons": ["Drifted"]}]}),
+            ),
+            "",
+        ),
+        (disruption(json!({"budgets": [{"nodes": "0"}]})), "policy"),
+        (disruption(json!({"consolidationPolicy": "WhenEmpty"})), "policy"),
+        (Cluster::karpenter().with("v1", "Event", "e", event), "reported"),
+        (
+            Cluster::karpenter().patch("web-a", json!({"spec": {"topologySpreadConstraints": [spread]}})),
+            "preference",
+        ),
+        (with_data(), "local-storage utilization"),
+        (with_data().patch("web-a", safe), "utilization"),
+    ] {
+        let report = cluster.settled().second_node().json("whatif drain n1");
+        let codes = report["drain"]["notes"]
+            .as_array()
+            .unwrap()
+            .iter()
+            .filter_map(|it| it["code"].as_str()?.strip_prefix("autoscaler-"));
+        assert_eq!(Vec::from_iter(codes).join(" "), expected, "{report}");
+    }
+    let status = yaml_status(EKS_GROUP, 2, 3, "NoActivity").replace("minSize: 1", "minSize: 2");
+    let report = Cluster::eks(2, 3, "").status(&status).settled().second_node().json("audit");
+    assert_eq!(report["removal"]["keptByAutoscaler"][0]["reason"], "autoscaler-min-size");
 }

@@ -138,7 +138,8 @@ impl<'a> Answer<'a> {
             review.findings.assumptions = explicit.chain(self.implied_assumptions()).collect();
             doubted = doubts(&review.findings.assumptions, snapshot);
         }
-        let may_gain_nodes = doubted.iter().any(|doubt| doubt.assumption == Assumption::NoNodeAdded);
+        let may_gain_nodes =
+            doubted.iter().any(|doubt| matches!(doubt.assumption, Assumption::NoNodeAdded(_)));
         let mut is_certain = self.has(Aspect::Certain);
         for (pod, outcome) in &self.pods {
             is_certain |= review.check_pod(pod, *outcome) && !may_gain_nodes;

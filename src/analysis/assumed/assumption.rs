@@ -3,6 +3,7 @@
 use std::fmt;
 use std::sync::Arc;
 
+use schedscope_api::autoscaling::GroupId;
 use schedscope_api::inventory::Inventory;
 use schedscope_api::objects::{Pod, PodDisruptionBudget};
 use schedscope_api::webhooks::PodWebhook;
@@ -29,8 +30,8 @@ pub(crate) enum Action<'a> {
     StopsAt(&'a PodDisruptionBudget, Option<&'a WorkloadName>),
     /// It rejected a pod because this webhook had no serving pod.
     FailsToCall(&'a PodWebhook),
-    /// It left a pod Pending that another node could take.
-    LeavesPending,
+    /// It left a pod Pending that another node could take. It may be unknown whether this pool adds one.
+    LeavesPending(Option<&'a GroupId>),
 }
 
 /// A pod's controller, or the pod if it has none.
@@ -65,8 +66,8 @@ pub(super) enum Assumption {
     PodsComplete,
     /// Nothing changes this budget or its pods when a node is cordoned.
     NoOperatorReactsToCordon(NamespacedName, Option<WorkloadName>),
-    /// No node is added for a Pending pod.
-    NoNodeAdded,
+    /// No node is added for a Pending pod, not even by this pool, whose answer is unknown.
+    NoNodeAdded(Option<GroupId>),
 }
 
 impl Action<'_> {
@@ -97,7 +98,7 @@ impl Action<'_> {
                 vec![Assumption::NoOperatorReactsToCordon(budget.metadata.key(), operator.cloned())]
             }
             Self::FailsToCall(webhook) => vec![Assumption::WebhookFails(webhook.name.clone())],
-            Self::LeavesPending => vec![Assumption::NoNodeAdded],
+            Self::LeavesPending(pool) => vec![Assumption::NoNodeAdded(pool.cloned())],
         }
     }
 }
@@ -159,7 +160,7 @@ impl Assumption {
             Self::DriverRuns(_) => "DriverRuns",
             Self::PodsComplete => "PodsComplete",
             Self::NoOperatorReactsToCordon(..) => "NoOperatorReactsToCordon",
-            Self::NoNodeAdded => "NoNodeAdded",
+            Self::NoNodeAdded(_) => "NoNodeAdded",
         }
     }
 
@@ -176,7 +177,7 @@ impl Assumption {
             | Self::BindingSucceeds(source)
             | Self::BecomesReady(source) => Some(source.to_string()),
             Self::NoOperatorReactsToCordon(budget, _) => Some(budget.to_string()),
-            Self::PodsComplete | Self::NoNodeAdded => None,
+            Self::PodsComplete | Self::NoNodeAdded(_) => None,
         }
     }
 
@@ -194,7 +195,7 @@ impl Assumption {
             Self::DriverRuns(_) => "CSI drivers provide the volumes",
             Self::PodsComplete => "the input has all pods of the nodes",
             Self::NoOperatorReactsToCordon(..) => "no operator reacts to the cordon",
-            Self::NoNodeAdded => "no node is added",
+            Self::NoNodeAdded(_) => "no node is added",
         }
     }
 }

@@ -6,6 +6,7 @@ use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use schedscope_api::autoscaling::GroupId;
 use schedscope_api::control_plane::Component;
 use schedscope_api::inventory::{Coverage, Unprocessed};
 use schedscope_api::objects::Pod;
@@ -21,9 +22,6 @@ use crate::causes::outside::{
 use crate::causes::{ClusterState, OutsideCause, TerminationBlock, WorkloadName, as_clause, outside};
 use crate::explain::listed;
 use crate::observed::control_plane::{ComponentState, Outage, last_created};
-
-/// The labels that autoscalers set on the nodes that they create.
-const AUTOSCALER_LABELS: [&str; 2] = ["karpenter.sh/nodepool", "karpenter.sh/provisioner-name"];
 
 /// An assumption, and what the input shows against it.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -61,8 +59,8 @@ enum Observation {
         budget: NamespacedName,
         owner: WorkloadName,
     },
-    /// An autoscaler manages the nodes, according to this node or pod.
-    Autoscaler(&'static str, NamespacedName),
+    /// It is unknown whether this pool adds a node.
+    Autoscaler(GroupId),
 }
 
 /// Returns the doubts about assumptions, one for each piece of evidence.
@@ -139,7 +137,7 @@ fn evidence_against(
         Assumption::NoOperatorReactsToCordon(budget, owner) => {
             Some(Observation::OperatorOwnsBudget { budget: budget.clone(), owner: owner.clone()? })
         }
-        Assumption::NoNodeAdded => autoscaler(loaded),
+        Assumption::NoNodeAdded(pool) => pool.clone().map(Observation::Autoscaler),
     }
 }
 
@@ -264,23 +262,6 @@ const fn is_unsimulated(cause: &OutsideCause) -> bool {
     )
 }
 
-fn autoscaler(loaded: &LoadedState) -> Option<Observation> {
-    let objects = loaded.scheduler.objects();
-    let node = objects
-        .nodes
-        .values()
-        .find(|node| AUTOSCALER_LABELS.iter().any(|label| node.metadata.labels.contains_key(*label)));
-    if let Some(node) = node {
-        return Some(Observation::Autoscaler("node", node.metadata.key()));
-    }
-    // A tenant can give any name to a pod of another namespace.
-    let system = Str::from("kube-system");
-    let pod = objects
-        .pods_in(&system)
-        .find(|pod| pod.status.phase == "Running" && pod.metadata.name.contains("cluster-autoscaler"))?;
-    Some(Observation::Autoscaler("pod", pod.key()))
-}
-
 impl Doubt {
     /// Whether the evidence is that the cluster's scheduler disagrees with the simulation.
     pub(super) const fn is_disagreement(&self) -> bool {
@@ -349,8 +330,8 @@ impl Doubt {
             Observation::OperatorOwnsBudget { budget, owner } => {
                 format!("{} {} owns PodDisruptionBudget {budget} or its pods", owner.kind, owner.key.name)
             }
-            Observation::Autoscaler(kind, key) => {
-                format!("{kind} {} shows that an autoscaler manages the nodes", key.name)
+            Observation::Autoscaler(pool) => {
+                format!("an autoscaler manages the nodes, and {pool} may add one")
             }
         };
         format!("The result assumes that {}, but {evidence}.", self.assumption.clause())
@@ -394,7 +375,7 @@ impl Doubt {
                 "Check in the operator's documentation whether it switches over when a node is cordoned."
             }
             Observation::Autoscaler(..) => {
-                "Check that the autoscaler's limits allow another node for these pods."
+                "Check that the pool's requirements and limits allow another node for these pods."
             }
         }
     }

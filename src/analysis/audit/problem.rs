@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use schedscope_api::autoscaling::GroupId;
+
 use crate::causes::{Cause, WorkloadName};
 use crate::observed::ComponentState;
 use crate::whatif::{Blocker, Impact, PodEffect, PodOutcome, Setback, WhatIfReport};
@@ -56,6 +58,8 @@ pub enum Weakness {
     NotReplaced,
     /// A pod fits on no node. A large report has the cause of only the first pods.
     Unschedulable(Option<Box<Cause>>),
+    /// A pod waits for a new node of this pool.
+    NewNode(GroupId),
     /// Something else keeps a pod from running again.
     Setback(Setback),
     /// Admission rejects a pod, with this error.
@@ -80,6 +84,7 @@ impl Weakness {
             Self::Colocated(_) => "colocated",
             Self::NotReplaced => "not-replaced",
             Self::Unschedulable(cause) => cause.as_deref().map_or("unschedulable", Cause::code),
+            Self::NewNode(_) => "new-node",
             Self::Setback(setback) => setback.code(),
             Self::Rejected(_) => "rejected",
             Self::Preempted => "preempted",
@@ -174,6 +179,12 @@ fn of_workloads(report: &WhatIfReport) -> impl Iterator<Item = Problem> {
     for it in &report.workloads {
         let (harm, otherwise) = match it.impact() {
             Impact::Down => (Harm::Down, Weakness::NotReplaced),
+            Impact::Downtime
+                if it.ready.is_lowest_until_new_node()
+                    && let Some(pool) = report.growth.waiting.get(&it.workload) =>
+            {
+                (Harm::Downtime, Weakness::NewNode(pool.clone()))
+            }
             Impact::Downtime if it.ready.before == 1 => (Harm::Downtime, Weakness::SingleReplica),
             Impact::Downtime => (Harm::Downtime, Weakness::Colocated(it.ready.before)),
             Impact::Degraded => (Harm::Degraded, Weakness::NotReplaced),

@@ -14,7 +14,7 @@ use super::report::{AuditReport, Check, Finding};
 use super::workers::{self, Workers, lock};
 use crate::analysis::{Analysis, AnalysisError, scratch_copy};
 use crate::assumed::Warnings;
-use crate::whatif::{MAX_BACKLOG, Run, Runs, Sampling, Verdict, WhatIfReport, simulate};
+use crate::whatif::{MAX_BACKLOG, Run, Sampling, Verdict, WhatIfReport, simulate};
 
 /// Simulates every [`Disruption`] from the same state. Progress is in percent.
 #[derive(Clone, Copy, Debug)]
@@ -128,9 +128,11 @@ fn check(
     sampling: Sampling,
     progress: &Progress,
 ) -> Result<(Check, Warnings), Canceled> {
-    let (verdict, runs, problems, warnings) = match what_if(cluster, disruption.edit(), sampling, progress)? {
-        Ok((report, _)) => (report.verdict(), report.runs, Problem::all(&report), report.warnings),
-        Err(problem) => (Verdict::Unknown, Runs::default(), vec![problem], Warnings::default()),
+    let (verdict, problems, report) = match what_if(cluster, disruption.edit(), sampling, progress)? {
+        Ok((report, _)) => (report.verdict(), Problem::all(&report), report),
+        Err(problem) => (Verdict::Unknown, vec![problem], WhatIfReport::default()),
     };
-    Ok((Check { disruption: disruption.clone(), verdict, runs, problems }, warnings))
+    let WhatIfReport { runs, growth, warnings, .. } = report;
+    let waiting = growth.waiting.into_keys().collect();
+    Ok((Check { disruption: disruption.clone(), verdict, runs, problems, waiting }, warnings))
 }

@@ -17,6 +17,8 @@ use super::problem::{Harm, Problem, Weakness};
 use super::query::{AuditQuery, Progress, what_if};
 use super::report::Check;
 use super::workers;
+use crate::autoscaling::{Estimator, ScaleDownBlocker};
+use crate::causes::ClusterState;
 use crate::explain::resource_uses;
 use crate::observed::ComponentState;
 use crate::whatif::{PodOutcome, Sampling, Verdict, autoscaler_annotations, has_host_data};
@@ -67,6 +69,8 @@ pub struct RemovalPlan {
     pub verdict: Verdict,
     /// All other nodes.
     pub pins: BTreeMap<Str, Pin>,
+    /// Why an autoscaler does not remove nodes of `order` by itself.
+    pub kept: Vec<(Str, ScaleDownBlocker)>,
 }
 
 impl RemovalPlan {
@@ -106,7 +110,10 @@ impl RemovalPlan {
             })
         })?;
         pins.extend(candidates.into_iter().zip(reasons));
-        Ok(Self { order, verdict, pins })
+        let estimator = Estimator::new(ClusterState::of(cluster));
+        let blockers =
+            |node: &Str| std::iter::repeat(node.clone()).zip(ScaleDownBlocker::of(&estimator, node));
+        Ok(Self { kept: order.iter().flat_map(blockers).collect(), order, verdict, pins })
     }
 }
 
@@ -220,7 +227,11 @@ fn attempt(
     let displaced = report.with_outcome(PodOutcome::Displaced).next();
     let displaced =
         displaced.and_then(|it| Some(Problem::new(Harm::Disrupted, Some(&it.workload), Weakness::of(it)?)));
-    let Some(problem) = Problem::all(&report).into_iter().next().or(displaced) else {
+    // A node is not spare if another has to replace it.
+    let waiting = report.growth.waiting.first_key_value();
+    let waiting =
+        waiting.map(|(it, pool)| Problem::new(Harm::Disrupted, Some(it), Weakness::NewNode(pool.clone())));
+    let Some(problem) = Problem::all(&report).into_iter().next().or(displaced).or(waiting) else {
         return Ok(Ok((report.verdict(), end)));
     };
     let pods = report.pods.iter().filter(|effect| problem.workload.as_ref() == Some(&effect.workload));

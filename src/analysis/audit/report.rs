@@ -7,6 +7,7 @@ use super::disruption::{Disruption, DisruptionKind};
 use super::problem::{Harm, Problem};
 use super::removal::RemovalPlan;
 use crate::assumed::Warnings;
+use crate::causes::WorkloadName;
 use crate::whatif::{Runs, Verdict};
 
 /// The result of the what-if for one disruption.
@@ -20,6 +21,8 @@ pub struct Check {
     pub runs: Runs,
     /// What keeps the answer from being yes, worst first.
     pub problems: Vec<Problem>,
+    /// The workloads with a pod that waits for a new node.
+    pub waiting: Vec<WorkloadName>,
 }
 
 impl Check {

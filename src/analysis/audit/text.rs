@@ -1,9 +1,12 @@
 //! The sentences of an audit, for the command line and the console. They are not sanitized.
 
+use std::collections::BTreeSet;
+
 use super::disruption::DisruptionKind;
 use super::problem::{Harm, Problem, Weakness};
 use super::removal::{Pin, RemovalPlan};
 use super::report::{AuditReport, Exposure, Finding};
+use crate::autoscaling::Outlook;
 use crate::explain::{counted, listed};
 use crate::whatif::Verdict;
 use crate::whatif::text::{blocker_advice, blocker_message, component_message, setback_message};
@@ -44,7 +47,17 @@ pub fn summary(report: &AuditReport) -> String {
         _ => None,
     };
     let reason = reason.unwrap_or_else(|| Vec::from_iter(clauses.into_iter().flatten()).join("; "));
-    format!("{}: {reason}.", report.verdict().label())
+    format!("{}: {reason}.{}", report.verdict().label(), waiting_sentence(report).unwrap_or_default())
+}
+
+fn waiting_sentence(report: &AuditReport) -> Option<String> {
+    let n_checks = report.checks.iter().filter(|check| !check.waiting.is_empty()).count();
+    let workloads: BTreeSet<_> = report.checks.iter().flat_map(|check| &check.waiting).collect();
+    let names: Vec<String> = workloads.iter().map(|it| format!("{it} in {}", it.key.namespace)).collect();
+    let (checks, names) = (counted(n_checks, "check"), listed(&names, MAX_TARGETS));
+    (n_checks > 0).then(|| {
+        format!(" In {checks}, pods of {names} wait for a new node, which {}.", Outlook::CanCome.label())
+    })
 }
 
 /// Returns what the audit has left out or done in addition.
@@ -70,6 +83,9 @@ pub fn title(finding: &Finding) -> String {
         Harm::Blocked => "Blocks a drain",
         Harm::Down => "Down until someone acts",
         Harm::Disrupted => "A pod is disrupted",
+        Harm::Downtime if matches!(problem.weakness, Weakness::NewNode(_)) => {
+            "Down until a new node is ready"
+        }
         Harm::Downtime => "Down for more than a minute",
         Harm::Degraded => "Fewer replicas until someone acts",
         Harm::Unknown => "Unknown result",
@@ -121,6 +137,7 @@ pub fn explanation(problem: &Problem) -> String {
         Weakness::Unschedulable(None) => {
             "A pod stays Pending. whatif -v shows the scheduler's message.".to_owned()
         }
+        Weakness::NewNode(pool) => format!("A pod waits for a new node from {pool}."),
         Weakness::Setback(setback) => setback_message(*setback).to_owned(),
         Weakness::Rejected(error) => format!("Admission rejects a replacement: {error}."),
         Weakness::Preempted => "A pod of higher priority preempts one of its pods.".to_owned(),
@@ -142,6 +159,9 @@ pub fn advice(problem: &Problem) -> Option<String> {
         }
         Weakness::SingleReplica => {
             "If the application supports it, run at least two replicas in different places."
+        }
+        Weakness::NewNode(_) => {
+            "Run replicas on different nodes, or keep room with placeholder pods of low priority."
         }
         Weakness::Colocated(_) => "Spread the pods with topologySpreadConstraints.",
         Weakness::NotReplaced if is_bare_pod => {
@@ -175,6 +195,9 @@ pub fn pin_message(pin: &Pin) -> String {
         }
         Pin::Drain(problem) | Pin::Needed(problem) if problem.harm == Harm::Unknown => {
             format!("The result of the drain is unknown. {}", explanation(problem))
+        }
+        Pin::Drain(problem @ Problem { weakness: Weakness::NewNode(_), .. }) => {
+            format!("Needed by {}. {}", subject(problem), explanation(problem))
         }
         Pin::Drain(problem) => {
             format!("The simulated drain fails for {}. {}", subject(problem), explanation(problem))

@@ -31,7 +31,7 @@ use super::requirements::{
 use crate::causes::ClusterState;
 
 /// The default of cluster-autoscaler's `--expendable-pods-priority-cutoff`.
-const PRIORITY_CUTOFF: i32 = -10;
+pub(super) const PRIORITY_CUTOFF: i32 = -10;
 /// cluster-autoscaler writes its status every 10 seconds.
 const MAX_STATUS_AGE: Duration = Duration::from_secs(600);
 /// Maximum number of existing nodes whose copies the scheduler evaluates for one pool.

@@ -10,10 +10,12 @@ mod launch_options;
 mod pools;
 mod reported;
 mod requirements;
+mod scale_down;
 mod scale_up;
 
 pub use answer::{LabelConflict, Outlook, POOLS_HEADING, PoolAnswer, PoolReason, PoolReport};
 pub(crate) use estimator::Estimator;
 pub(crate) use pools::Pool;
-pub(crate) use reported::{answers, is_about_nodes};
+pub(crate) use reported::{answers, doubted, is_about_nodes};
+pub use scale_down::ScaleDownBlocker;
 pub(crate) use scale_up::{MAX_PODS, NewNode, Review, ScaleUp, unschedulable_pods};

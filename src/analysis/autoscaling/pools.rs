@@ -91,6 +91,12 @@ impl Pool {
         self.members.iter().any(|node| **node.name() == *name)
     }
 
+    /// Whether the group has nodes, and any node that is in no other pool may be one of them.
+    pub fn has_unknown_members(&self) -> bool {
+        let has_nodes = self.group.status.n_registered > 0 || self.group.name().is_empty();
+        self.group.autoscaler == Autoscaler::ClusterAutoscaler && has_nodes && self.members.is_empty()
+    }
+
     /// Counts one more node against the limits.
     pub(super) fn count(&mut self, node: &Node) {
         self.has_grown |= is_predicted(node);

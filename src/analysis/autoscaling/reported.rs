@@ -17,7 +17,7 @@ use super::answer::{PoolAnswer, PoolReason};
 use super::estimator::Estimator;
 use super::pools::{Pool, amount};
 use super::requirements::{conflict_with, terms_of};
-use crate::causes::{Cause, ClaimProblem};
+use crate::causes::{Cause, ClaimProblem, ClusterState};
 
 /// The time after which both autoscalers give up on a node by default. They repeat an Event that still holds sooner.
 const PROVISION_TIMEOUT: Duration = Duration::from_secs(15 * 60);
@@ -52,6 +52,21 @@ pub(crate) fn answers(estimator: &Estimator<'_>, pod: &Arc<Pod>) -> Vec<PoolAnsw
         Autoscaler::ALL.into_iter().flat_map(|it| reports.answers_of(it)).collect();
     all.sort_by_key(PoolAnswer::rank);
     all
+}
+
+/// Makes a pool's yes for a new pod unknown if the pool has a stuck node, or has just refused a pod like it.
+pub(crate) fn doubted(cluster: ClusterState<'_>, pod: &Pod, answer: PoolAnswer) -> PoolAnswer {
+    let Some(inventory) = cluster.inventory.filter(|_| answer.outlook == CanCome) else { return answer };
+    let mut claims = inventory.autoscaling.claims.values().filter_map(|claim| progress(inventory, claim));
+    let stuck = claims.find(|it| it.pool == answer.pool && it.outlook == CannotCome).map(|it| it.reason);
+    let pending = cluster.objects().pods.unassigned_in(&pod.metadata.namespace);
+    let siblings = pending
+        .filter(|it| it.metadata.controller().is_some_and(|owner| pod.metadata.controller() == Some(owner)));
+    let mut events = siblings.filter_map(|it| latest_event(inventory, it, answer.pool.autoscaler));
+    match stuck.or_else(|| events.find(|it| REFUSALS.contains(&&*it.reason)).map(refusal)) {
+        Some(reason) => PoolAnswer { outlook: Unknown, reason, ..answer },
+        None => answer,
+    }
 }
 
 struct Reports<'a> {

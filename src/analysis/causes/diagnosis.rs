@@ -5,7 +5,8 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
 
-use schedscope_api::objects::Pod;
+use schedscope_api::autoscaling::GroupId;
+use schedscope_api::objects::{Node, Pod};
 use schedscope_api::{NamespacedName, Str};
 use schedscope_scheduler::full_evaluation::PodEvaluation;
 use schedscope_scheduler::plugins::names;
@@ -53,6 +54,8 @@ pub struct Diagnosis {
     pub reports: Vec<ClusterReport>,
     /// Whether each autoscaled pool adds a node, best first. Empty if no node would help.
     pub pools: Vec<PoolAnswer>,
+    /// The nodes of those pools.
+    pub pool_nodes: BTreeMap<GroupId, Vec<Arc<Node>>>,
 }
 
 /// The answer for a pod.
@@ -165,6 +168,7 @@ impl Diagnosis {
             findings: Vec::new(),
             reports: Vec::new(),
             pools: Vec::new(),
+            pool_nodes: BTreeMap::new(),
         }
     }
 
@@ -205,7 +209,10 @@ pub fn diagnose_evaluated(
     if let Outcome::Blocked(cause) = &diagnosis.outcome {
         diagnosis.reports = pod_reports(cluster, pod, cause, &diagnosis.nodes);
         if autoscaling::is_about_nodes(pod, cause) {
-            diagnosis.pools = autoscaling::answers(&Estimator::new(cluster), pod);
+            let estimator = Estimator::new(cluster);
+            diagnosis.pools = autoscaling::answers(&estimator, pod);
+            diagnosis.pool_nodes =
+                estimator.pools().iter().map(|it| (it.group.id(), it.members.clone())).collect();
         }
     }
     diagnosis.findings = findings(cluster, pod, &diagnosis);

@@ -8,7 +8,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use schedscope_api::objects::Pod;
-use schedscope_api::reported::{Channel, ObjectId, Observation, Reported, is_shareable, normalize_message};
+use schedscope_api::reported::{
+    Channel, ObjectId, Observation, Reported, explains_kept_node, is_shareable, normalize_message,
+};
 use schedscope_api::time::format_age;
 use schedscope_api::{Duration, Str, Time};
 use serde::Serialize;
@@ -188,7 +190,9 @@ impl<'a> Walk<'a> {
         if !self.visited.insert(id.clone()) {
             return;
         }
-        for observation in &object.observations {
+        for observation in
+            object.observations.iter().filter(|it| !explains_kept_node(id.parts().0, &it.reason))
+        {
             if observation.channel == Channel::Status || observation.at.is_none() || observation.at >= since {
                 self.found.push(Finding { relation, object: id.clone(), observation });
             }

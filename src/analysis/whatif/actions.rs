@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use schedscope_api::autoscaling::labels::{ZONE, canonical};
 use schedscope_api::{NamespacedName, Str};
 use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::controllers::pod_replacement::{EvictionOutcome, eviction_outcome, is_controlled_by};
@@ -10,9 +11,10 @@ use schedscope_sandbox::store::eviction::counts_as_ready;
 use schedscope_sandbox::store::node_state::is_out_of_service;
 
 use super::budgets::budgets_of;
-use super::effect::PodOutcome;
+use super::effect::{PodEffect, PodOutcome};
 use super::report::{Verdict, WhatIfReport};
 use crate::assumed::Action;
+use crate::autoscaling::Outlook;
 use crate::causes::Cause;
 
 /// Returns the actions that may turn out differently in the cluster, and would then change the verdict.
@@ -84,15 +86,16 @@ fn failures<'a>(report: &'a WhatIfReport, end: &'a Sandbox) -> Vec<Action<'a>> {
         .map(|it| Action::StopsAt(&it.budget, it.operator.as_ref()))
         .collect();
     actions.extend(report.unavailable_webhooks().into_iter().map(Action::FailsToCall));
-    let mut pending = report.pods.iter().filter(|effect| effect.outcome == PodOutcome::Pending).peekable();
-    let has_pending = pending.peek().is_some();
-    let is_tied_to_node = pending.any(|effect| {
+    let pending = || report.pods.iter().filter(|effect| effect.outcome == PodOutcome::Pending);
+    let answer = |effect: &PodEffect| report.growth.refused.get(&effect.workload);
+    let gets_no_node = |effect: &PodEffect| {
         let pod = end.api().objects().pods.get(effect.current());
-        matches!(effect.cause, Some(Cause::VolumeTopology { .. }))
+        matches!(&effect.cause, Some(Cause::VolumeTopology { volume, .. }) if canonical(&volume.key) != ZONE)
             || pod.is_some_and(|pod| is_controlled_by(pod, "DaemonSet"))
-    });
-    if has_pending && !is_tied_to_node {
-        actions.push(Action::LeavesPending);
+            || answer(effect).is_some_and(|it| it.outlook == Outlook::CannotCome)
+    };
+    if pending().next().is_some() && !pending().any(gets_no_node) {
+        actions.push(Action::LeavesPending(pending().find_map(answer).map(|it| &it.pool)));
     }
     actions
 }

@@ -22,6 +22,8 @@ pub(super) struct Changes {
     pub node_states: BTreeMap<Str, bool>,
     /// The nodes that pods are forced to leave.
     pub vacated: BTreeSet<Str>,
+    /// The zones that fail as a whole, so that no new node starts there.
+    pub failed_zones: BTreeSet<Str>,
 }
 
 impl Changes {
@@ -34,6 +36,12 @@ impl Changes {
         for (at, edit) in edits.iter_mut().enumerate() {
             if let Edit::DeleteNode(node) = edit {
                 *edit = Edit::RemoveNode((**node).into());
+            }
+            if let Edit::NodeDown(NodeSelection::Labels { selector, .. }) = edit
+                && let Some((NodeSelection::ZONE, zones)) = selector.required_label()
+                && selector.requirements().len() == 1
+            {
+                changes.failed_zones.extend(zones.iter().cloned());
             }
             if may_add_nodes {
                 name_selected_nodes(edit, start, &trial)?;

@@ -18,6 +18,7 @@ use schedscope_sandbox::store::node_state::is_out_of_service;
 use super::budgets::{Blocker, budgets_of, refusal};
 use super::effect::{PodEffect, PodOutcome, Setback};
 use super::readiness::whole_seconds;
+use crate::autoscaling::ScaleDownBlocker;
 use crate::causes::ClusterState;
 
 /// The annotations, with their values, that keep an autoscaler from evicting a pod or removing a node.
@@ -99,6 +100,8 @@ pub enum DrainNote {
     PodAnnotation(String),
     /// An annotation of a node, as `KEY=VALUE`, keeps an autoscaler from removing it.
     NodeAnnotation(Str, String),
+    /// Something else keeps an autoscaler from removing this node.
+    Kept(Str, ScaleDownBlocker),
     /// The pods belong to DaemonSets and stay.
     DaemonSet,
     /// The pods are mirror pods and stay.
@@ -108,7 +111,13 @@ pub enum DrainNote {
 impl DrainNote {
     /// Whether the note is about something that goes as anyone expects.
     pub const fn is_routine(&self) -> bool {
-        matches!(self, Self::BudgetWithoutStatus(_) | Self::DaemonSet | Self::Mirror)
+        matches!(
+            self,
+            Self::BudgetWithoutStatus(_)
+                | Self::DaemonSet
+                | Self::Mirror
+                | Self::Kept(_, ScaleDownBlocker::Utilization)
+        )
     }
 
     /// Returns the stable name in JSON output.
@@ -125,6 +134,7 @@ impl DrainNote {
             Self::BudgetWithoutStatus(_) => "budget-without-status",
             Self::PodAnnotation(_) => "autoscaler-pod-annotation",
             Self::NodeAnnotation(..) => "autoscaler-node-annotation",
+            Self::Kept(_, blocker) => blocker.code(),
             Self::DaemonSet => "daemonset",
             Self::Mirror => "mirror",
         }

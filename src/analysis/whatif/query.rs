@@ -21,14 +21,16 @@ use super::availability::compare_runs;
 use super::budgets::{budgets_of, violations};
 use super::changes::Changes;
 use super::comparison::Comparison;
-use super::drain::upgrade_report;
+use super::drain::{DrainNote, upgrade_report};
 use super::effect::{PodEffect, PodOutcome, Setback};
+use super::growth::{Growth, GrowthScope};
 use super::readiness::ServingPods;
 use super::report::{Verdict, WhatIfReport};
 use super::runs::Runs;
 use super::simulation::{Run, activate_all, apply_edit};
 use crate::analysis::{Analysis, AnalysisError};
 use crate::assumed::{Action, Answer, Aspect, Outcome, Warnings};
+use crate::autoscaling::{Estimator, ScaleDownBlocker, doubted};
 use crate::causes::{Cause, ClusterState, Diagnosis, diagnose};
 use crate::observed::ComponentState;
 use crate::rollout::{rollouts, working_copy};
@@ -50,7 +52,17 @@ impl Analysis for WhatIfQuery {
     type Report = WhatIfReport;
 
     fn run(self, base: &Sandbox, job: &JobHandle) -> Result<WhatIfReport, AnalysisError> {
-        Ok(simulate(base, self.edits, Sampling::All, job)?.0)
+        let (mut report, _) = simulate(base, self.edits, Sampling::All, job)?;
+        // A node is also drained to find out why it is not scaled down. If its pods need another, that is the reason.
+        let is_unneeded = report.verdict().is_positive() && report.growth.waiting.is_empty();
+        if let Some(drain) = report.drain.as_mut().filter(|drain| is_unneeded && drain.upgrade.is_none()) {
+            let estimator = Estimator::new(ClusterState::of(base));
+            for node in &drain.nodes {
+                let blockers = ScaleDownBlocker::of(&estimator, node).into_iter();
+                drain.notes.extend(blockers.map(|it| (DrainNote::Kept(node.clone(), it), Vec::new())));
+            }
+        }
+        Ok(report)
     }
 }
 
@@ -161,7 +173,16 @@ impl Experiment<'_> {
         };
         let mut baseline =
             start.clone().with_prediction(variation).with_halted(ComponentState::halted(before));
-        let changed = run(baseline.clone().with_halted(ComponentState::halted(after)), edits)?;
+        let mut changed = run(baseline.clone().with_halted(ComponentState::halted(after)), edits)?;
+        // A node for a pod that is Pending anyway is not an effect of the changes.
+        let scope = GrowthScope {
+            is_served: &|pod| {
+                base.api().objects().pods.get(&pod.key()).is_none_or(|old| old.uid() != pod.uid())
+            },
+            review: &|pod, answer| doubted(ClusterState::of(base), pod, answer),
+            failed_zones: &changes.failed_zones,
+        };
+        let growth = Growth::simulate(&mut changed, &scope, job)?;
         let end = &changed.sandbox;
         // What a controller would also do without the changes is not their effect.
         baseline.resume_controllers_of(end);
@@ -196,6 +217,7 @@ impl Experiment<'_> {
             workloads,
             pods,
             drain,
+            growth,
             rollouts,
             rejected: end.api().rejections().iter().filter(is_worse).cloned().collect(),
             violated_budgets: violations(start.api(), &victims),

@@ -12,6 +12,7 @@ use super::availability::{Availability, Impact};
 use super::budgets::BudgetViolation;
 use super::drain::{DrainReport, UpgradeProgress};
 use super::effect::{PodEffect, PodOutcome};
+use super::growth::Growth;
 use super::measures::Totals;
 use super::runs::Runs;
 use crate::assumed::{Checked, Warnings};
@@ -27,7 +28,7 @@ pub enum Verdict {
     Unsafe,
     /// A rollout does not finish.
     Stalls,
-    /// A workload has no ready pod for more than a minute.
+    /// A workload has no ready pod for more than a minute, or until a new node is ready.
     Downtime,
     /// A workload has fewer ready pods until someone acts.
     Degraded,
@@ -97,6 +98,8 @@ pub struct WhatIfReport {
     pub pods: Vec<PodEffect>,
     /// Set if a change is a drain.
     pub drain: Option<DrainReport>,
+    /// The workloads that need a node from an autoscaler.
+    pub growth: Growth,
     /// The workloads that the changes create or edit.
     pub rollouts: Vec<Rollout>,
     /// The workloads of which admission rejects more pods than without the changes.

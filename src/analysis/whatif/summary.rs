@@ -1,13 +1,17 @@
 //! The first line of a what-if report. It is not sanitized.
 
+use std::collections::BTreeSet;
+
 use schedscope_api::time::format_age;
 
 use super::availability::{Availability, Impact};
 use super::drain::{DrainNote, DrainReport};
 use super::effect::PodOutcome;
+use super::growth::Growth;
 use super::report::{Verdict, WhatIfReport};
 use super::runs::{Chance, Runs};
 use super::text::{MAX_NAMES, heading, pods_that};
+use crate::autoscaling::Outlook;
 use crate::explain::{counted, first_and_more, listed};
 use crate::observed::Outage;
 use crate::rollout::{Replicas, Rollout, RolloutState};
@@ -41,6 +45,7 @@ pub fn summary(report: &WhatIfReport) -> String {
         sentences
             .push(if is_empty_drain { "no pod has to be evicted" } else { "no pod is affected" }.to_owned());
     }
+    sentences.extend(waiting_sentence(&report.growth));
     if let Some(reason) = report.warnings.headline().filter(|_| report.checked_verdict().is_none()) {
         sentences[0].insert_str(0, &format!("{reason}. In the simulation, "));
     }
@@ -58,6 +63,15 @@ pub fn summary(report: &WhatIfReport) -> String {
         }
     }
     verdict_line(report, &sentences.join(". "))
+}
+
+fn waiting_sentence(Growth { waiting, .. }: &Growth) -> Option<String> {
+    let workloads: Vec<String> = waiting.keys().map(|it| format!("{it} in {}", it.key.namespace)).collect();
+    let pools: Vec<String> = BTreeSet::from_iter(waiting.values()).iter().map(ToString::to_string).collect();
+    let (workloads, pools) = (listed(&workloads, MAX_NAMES), listed(&pools, MAX_NAMES));
+    let outlook = Outlook::CanCome.label();
+    (!waiting.is_empty())
+        .then(|| format!("Pods of {workloads} wait for a new node from {pools}, which {outlook}"))
 }
 
 /// Returns `VERDICT: reason.`, and states how many runs have the verdict unless all do.
@@ -123,7 +137,15 @@ fn workload_clauses(workloads: &[Availability]) -> Vec<String> {
         |group| format!("{} down until someone acts", verb(group, "is", "are")),
     );
     add(
-        |it| it.ready.drops_to_zero() && !matches!(it.impact(), Impact::Down | Impact::AlreadyDown),
+        |it| it.ready.drops_to_zero() && it.ready.is_lowest_until_new_node(),
+        |group| format!("{} no ready pod until a new node is ready", verb(group, "has", "have")),
+    );
+    add(
+        |it| {
+            it.ready.drops_to_zero()
+                && !it.ready.is_lowest_until_new_node()
+                && !matches!(it.impact(), Impact::Down | Impact::AlreadyDown)
+        },
         downtime,
     );
     add(|it| !it.has_unknown_recovery && (1..it.required).contains(&it.ready.after()), degradation);

@@ -10,6 +10,7 @@ use super::availability::{Availability, Impact};
 use super::budgets::{Blocker, BudgetRefusal, BudgetShortage, BudgetViolation};
 use super::drain::DrainNote;
 use super::effect::{PodEffect, PodOutcome, Setback};
+use super::growth::Growth;
 pub use super::summary::summary;
 use crate::causes::Cause;
 use crate::explain::{counted, first_and_more};
@@ -37,6 +38,7 @@ pub fn availability_cells(workload: &Availability) -> [String; 5] {
     let time = match ready.time_at_lowest() {
         _ if ready.lowest() == ready.before => "-".to_owned(),
         _ if impact == Impact::Unknown => "?".to_owned(),
+        None if ready.is_lowest_until_new_node() => "new node".to_owned(),
         None => "lasting".to_owned(),
         Some(time) if time.is_zero() => "startup".to_owned(),
         Some(time) => format_age(time),
@@ -307,9 +309,19 @@ pub fn note_message(note: &DrainNote, pods: &[NamespacedName]) -> String {
                 "{annotation} on node {node} keeps the autoscaler from removing it, even when it is empty."
             )
         }
+        DrainNote::Kept(node, blocker) => format!("{node}: {blocker}"),
         DrainNote::DaemonSet => format!("DaemonSet pods stay: {names}."),
         DrainNote::Mirror => format!("Static pods stay: {names}."),
     }
+}
+
+/// Returns, for each workload that needs a node and gets none, the best answer of any pool.
+pub fn refusals(growth: &Growth) -> Vec<String> {
+    growth
+        .refused
+        .iter()
+        .map(|(it, answer)| format!("A new node for {it} in {}: {answer}.", it.key.namespace))
+        .collect()
 }
 
 /// Returns the state of a component of the control plane.

@@ -3,7 +3,9 @@
 use serde::Deserialize;
 
 use super::labels::NODE_POOL;
-use super::node_group::{Autoscaler, Fault, NodeGroup, NodeGroupSpec, NodeGroupStatus, PoolRules};
+use super::node_group::{
+    Autoscaler, Consolidation, Fault, NodeGroup, NodeGroupSpec, NodeGroupStatus, PoolRules,
+};
 use crate::objects::{Condition, Node, NodeSelectorRequirement, ObjectMeta, ResourceList, Taint, nullable};
 use crate::{Quantity, Str};
 
@@ -25,6 +27,45 @@ struct PoolSpec {
     limits: ResourceList,
     weight: Option<i32>,
     replicas: Option<u32>,
+    #[serde(default, deserialize_with = "nullable")]
+    disruption: Disruption,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(rename_all = "camelCase")]
+struct Disruption {
+    consolidation_policy: Option<String>,
+    consolidate_after: Option<String>,
+    #[serde(default, deserialize_with = "nullable")]
+    budgets: Vec<Budget>,
+}
+
+#[derive(Deserialize)]
+struct Budget {
+    nodes: Option<String>,
+    schedule: Option<String>,
+    reasons: Option<Vec<String>>,
+}
+
+impl Disruption {
+    fn consolidation(&self) -> Consolidation {
+        let is_blocked = |reason: &str| {
+            let mut closed = self
+                .budgets
+                .iter()
+                .filter(|it| it.schedule.is_none() && matches!(it.nodes.as_deref(), Some("0" | "0%")));
+            closed.any(|budget| budget.reasons.as_ref().is_none_or(|all| all.iter().any(|it| it == reason)))
+        };
+        let keeps_used =
+            self.consolidation_policy.as_deref() == Some("WhenEmpty") || is_blocked("Underutilized");
+        if self.consolidate_after.as_deref() == Some("Never") || keeps_used && is_blocked("Empty") {
+            Consolidation::Never
+        } else if keeps_used {
+            Consolidation::WhenEmpty
+        } else {
+            Consolidation::WhenUnderutilized
+        }
+    }
 }
 
 #[derive(Deserialize)]
@@ -81,7 +122,7 @@ impl Requirement {
 impl NodePool {
     /// Converts the pool. `expects_status` is false for a handwritten one, and in versions without conditions.
     pub(crate) fn into_group(self, expects_status: bool) -> NodeGroup {
-        let fault = self.fault(expects_status);
+        let (fault, consolidation) = (self.fault(expects_status), self.spec.disruption.consolidation());
         let Self { metadata, spec: PoolSpec { template, mut limits, weight, .. }, status } = self;
         let count = |nodes: Quantity| u32::try_from(nodes.value().max(0)).unwrap_or(u32::MAX);
         let max = limits.remove(NODES).map_or(u32::MAX, count);
@@ -95,7 +136,8 @@ impl NodePool {
 
         let ClassReference { name: node_class, group: provider } = template.spec.node_class_ref;
         let weight = weight.unwrap_or_default();
-        let mut rules = PoolRules { limits, weight, node_class, provider, ..PoolRules::default() };
+        let mut rules =
+            PoolRules { limits, weight, node_class, provider, consolidation, ..PoolRules::default() };
         for Requirement { key, operator, values, min_values } in template.spec.requirements {
             rules.min_values.extend(min_values.filter(|n| *n > 1).map(|n| (key.as_str().into(), n)));
             rules.requirements.push(NodeSelectorRequirement { key, operator, values });

@@ -13,7 +13,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::Str;
 pub use karpenter::NodeClaim;
 pub(crate) use karpenter::NodePool;
-pub use node_group::{Autoscaler, Fault, GroupId, NodeGroup, NodeGroupSpec, NodeGroupStatus, PoolRules};
+pub use node_group::{
+    Autoscaler, Consolidation, Fault, GroupId, NodeGroup, NodeGroupSpec, NodeGroupStatus, PoolRules,
+};
 pub use status::{STATUS_CONFIG_MAP, Status, StatusError, short_name};
 
 /// The namespaces in which an administrator installs an autoscaler. A tenant can forge its pod or status in any other.

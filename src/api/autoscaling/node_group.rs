@@ -137,6 +137,20 @@ pub struct PoolRules {
     pub node_class: Str,
     /// The API group of the node class, such as `karpenter.k8s.aws`.
     pub provider: Option<Str>,
+    /// Which nodes the autoscaler removes.
+    pub consolidation: Consolidation,
+}
+
+/// Which nodes a NodePool's policy and its permanent disruption budgets let Karpenter remove.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Consolidation {
+    /// Those whose pods fit elsewhere.
+    #[default]
+    WhenUnderutilized,
+    /// Those that have only DaemonSet pods.
+    WhenEmpty,
+    /// None.
+    Never,
 }
 
 /// What an autoscaler reports about a [`NodeGroup`].

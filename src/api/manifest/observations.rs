@@ -6,7 +6,7 @@ use super::item::Item;
 use super::tree::{Node, get, get_path, items, text_at};
 use crate::Time;
 use crate::autoscaling::Autoscaler;
-use crate::reported::conventions::{is_bad_condition, is_custom, is_restatement};
+use crate::reported::conventions::{explains_kept_node, is_bad_condition, is_custom, is_restatement};
 use crate::reported::{Channel, ObjectId, Observation, ReportedObject, is_relevant_event, normalize_message};
 
 /// Maximum number of owners, conditions or containers that are kept for one object.
@@ -32,7 +32,7 @@ pub(super) fn of_event(nodes: &[Node<'_>], root: usize, at: Option<Time>) -> Opt
         _ if is_restatement(reason, message) => return None,
         true if is_normal => Channel::Normal,
         true => Channel::Warning,
-        false if kind == "Pod" => Channel::Routine,
+        false if kind == "Pod" || explains_kept_node(kind, reason) => Channel::Routine,
         false => return None,
     };
     let namespace =

@@ -18,6 +18,7 @@ pub type ResourceList = BTreeMap<Str, Quantity>;
 /// The annotations that determine whether a pod is evicted by a drain or an autoscaler.
 pub const EVICTION_ANNOTATIONS: &[&str] = &[
     "cluster-autoscaler.kubernetes.io/safe-to-evict",
+    "cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes",
     "karpenter.sh/do-not-disrupt",
     "karpenter.sh/do-not-evict",
     "kubernetes.io/config.mirror",

@@ -35,7 +35,7 @@ const ROUTINE_REASONS: &str = "AddedInterface Completed Created CreatedWorkload 
 /// `FailedPostStartHook`, can quote commands, their output and the options of drivers.
 const SHAREABLE_REASONS: &str = "Evicted ExternalProvisioning FailedAttachVolume FailedBinding FailedCreate \
     FailedScheduling Inadmissible NoCompatibleInstanceTypes Nominated NotEnoughResources NotTriggerScaleUp \
-    TriggeredScaleUp";
+    TriggeredScaleUp DisruptionBlocked Unconsolidatable";
 
 /// The endings of the condition types that report a problem if they are true.
 const NEGATIVE_CONDITIONS: &str = "Deadlock Degraded Error Evicted Failed Failure NotReady Pressure Stalled Suspended Unavailable Unschedulable";
@@ -65,6 +65,11 @@ pub fn is_relevant_event(api_version: &str, kind: &str, reason: &str, is_normal:
         _ => is_custom(api_version) || has_word(REPORTING_KINDS, kind),
     };
     is_relevant_kind && !has_word(ROUTINE_REASONS, reason)
+}
+
+/// Returns whether an Event states why Karpenter does not remove a node.
+pub fn explains_kept_node(kind: &str, reason: &str) -> bool {
+    kind == "Node" && matches!(reason, "DisruptionBlocked" | "Unconsolidatable")
 }
 
 /// Returns whether a condition reports a problem.

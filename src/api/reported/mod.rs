@@ -11,7 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::url::mask_urls;
 use crate::{NamespacedName, Str, Time};
 use conventions::NODE_PROVISIONERS;
-pub use conventions::{RELATED_KINDS, is_relevant_event, is_shareable};
+pub use conventions::{RELATED_KINDS, explains_kept_node, is_relevant_event, is_shareable};
 
 /// Maximum number of observations per object. The oldest is dropped first.
 const MAX_OBSERVATIONS: usize = 8;
@@ -54,7 +54,7 @@ pub enum Channel {
     Status,
     /// An Event of the type `Normal`.
     Normal,
-    /// An Event that accompanies the normal progress of a pod. Only the newest is kept.
+    /// An Event that accompanies the normal progress of a pod, or says why a node is kept. Only the newest is kept.
     Routine,
 }
 

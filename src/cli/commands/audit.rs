@@ -145,6 +145,7 @@ fn write_removal(out: &mut Writer, plan: &RemovalPlan, line: CommandLine<'_>) {
             1,
             "This uses up spare capacity, so the remaining cluster may not survive the loss of a node.",
         );
+        out.items(&Vec::from_iter(plan.kept.iter().map(|(node, blocker)| format!("{node}: {blocker}"))));
         if let Some(line) = line(command) {
             out.item(1, &format!("Details: {line}"));
         }
@@ -167,10 +168,15 @@ fn removal_document(plan: &RemovalPlan, line: CommandLine<'_>) -> Value {
             if let Pin::Drain(it) | Pin::Needed(it) = pin { Some(problem_document(it)) } else { None };
         json!({"node": node, "reason": pin.code(), "message": text::pin_message(pin), "problem": problem})
     });
+    let kept = plan
+        .kept
+        .iter()
+        .map(|(node, it)| json!({"node": node, "reason": it.code(), "message": it.to_string()}));
     json!({
         "order": plan.order,
         "verdict": plan.verdict.code(),
         "command": plan.command().and_then(line),
+        "keptByAutoscaler": kept.collect::<Value>(),
         "pinned": pinned.collect::<Value>(),
     })
 }
@@ -208,11 +214,14 @@ fn finding_document(finding: &Finding, line: CommandLine<'_>) -> Value {
 }
 
 fn check_document(check: &Check) -> Value {
+    let waiting =
+        check.waiting.iter().map(|it| json!({"namespace": it.key.namespace, "workload": it.to_string()}));
     json!({
         "kind": check.disruption.kind.code(),
         "target": check.disruption.target,
         "verdict": check.verdict.code(),
         "runs": check.runs.total,
+        "waitForNode": waiting.collect::<Value>(),
         "problems": check.problems.iter().map(problem_document).collect::<Value>(),
     })
 }

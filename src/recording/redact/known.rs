@@ -114,6 +114,8 @@ const KEYWORDS: &[(&str, &str)] = &[
     ("whenUnsatisfiable", "DoNotSchedule ScheduleAnyway"),
     // Karpenter and cluster-autoscaler.
     ("consolidateAfter consolidationPolicy", "Never WhenEmpty"),
+    ("nodes", "0 0%"),
+    ("reasons", "Drifted Empty Underutilized"),
     ("karpenter.sh/capacity-type", "on-demand reserved spot"),
     ("kind", "EC2NodeClass NodeClaim NodeClass NodePool"),
     ("reason", "AwaitingReconciliation FailedScaleUp Nominated NotTriggerScaleUp TriggeredScaleUp"),

@@ -4,7 +4,9 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::{Layout, Rect};
 use ratatui::text::Line;
 
-use schedscope_analysis::whatif::{PodEffect, PodOutcome, Totals, Verdict, WhatIfReport, text as sentences};
+use schedscope_analysis::whatif::{
+    DrainNote, PodEffect, PodOutcome, Totals, Verdict, WhatIfReport, text as sentences,
+};
 use schedscope_api::NamespacedName;
 use schedscope_session::{AnalysisCommand, Command, SessionView, WhatIfStatus, WhatIfView};
 
@@ -258,10 +260,14 @@ fn changed_totals(report: &WhatIfReport) -> String {
     if changed.is_empty() { String::new() } else { format!("Totals: {}.", changed.join(", ")) }
 }
 
-/// Returns the verdict, followed by the budgets that preemption violates and the flags that a drain requires.
+/// Returns the verdict, followed by the budgets that preemption violates, what autoscalers do not do, and the flags that a drain requires.
 fn headline(report: &WhatIfReport) -> String {
     let mut parts = vec![sentences::summary(report)];
     parts.extend(report.violated_budgets.iter().map(sentences::violation_message));
+    parts.extend(sentences::refusals(&report.growth).into_iter().next());
+    let mut notes = report.drain.iter().flat_map(|drain| drain.notes.keys());
+    let kept = notes.find(|it| matches!(it, DrainNote::Kept(..)) && !it.is_routine());
+    parts.extend(kept.map(|note| sentences::note_message(note, &[])));
     let flags: Vec<&str> =
         report.drain.iter().flat_map(|drain| &drain.flags).map(|flag| flag.as_str()).collect();
     if !flags.is_empty() && report.upgrade().is_none() {

@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use schedscope_api::NamespacedName;
+use schedscope_api::manifest::{Source, load};
 use schedscope_sandbox::testkit::sandboxes::{node, pod, sandbox};
 use schedscope_session::{
     AnalysisCommand, BackTo, Backend as _, NavigateCommand, RunCommand, SandboxBackend, SessionView,
@@ -338,5 +339,28 @@ fn map_stays_inside_any_area() {
         {
             assert!(map(view.clone(), web(), size).stays_inside(), "{size:?}");
         }
+    }
+}
+
+#[test]
+fn row_of_a_pool_says_whether_a_node_can_come_and_an_empty_pool_is_in_the_legend() {
+    let mut manifest = pool("general", 30, "4", "")
+        + &pool("large", 30, "8", "unschedulable: true")
+        + &pod("web", "6", "", "");
+    for (name, limit) in [("general", 120), ("large", 900), ("empty", 0)] {
+        manifest += &format!(
+            "apiVersion: karpenter.sh/v1\nkind: NodePool\nmetadata: {{name: {name}}}\n\
+             spec: {{limits: {{cpu: {limit}}}, template: {{spec: {{nodeClassRef: {{name: default}}}}}}}}\n---\n"
+        );
+    }
+    let inventory = load(&[Source { name: String::new(), text: manifest.clone() }]).unwrap().inventory;
+    let mut backend = SandboxBackend::new(sandbox(&manifest).with_inventory(inventory));
+    let text = map(backend.view(0), web(), (80, 16)).text();
+    for (pool, answer) in [
+        ("general ", "no node can come"),
+        ("large ", "a node can come"),
+        ("NodePool empty", "no node can come"),
+    ] {
+        assert!(text.lines().any(|line| line.contains(pool) && line.contains(answer)), "{text}");
     }
 }

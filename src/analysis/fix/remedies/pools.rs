@@ -30,11 +30,7 @@ const JOIN_FAILURE: &str = "The instance does not join the cluster. Check its ro
 
 /// Returns whether an autoscaler may manage a node, and so would remove a copy of it or replace it without its changes.
 pub(super) fn is_managed(cx: &Context<'_>, node: &Node) -> bool {
-    cx.pools.iter().any(|pool @ Pool { group, members, .. }| {
-        let has_nodes = group.status.n_registered > 0 || group.name().is_empty();
-        pool.has_member(node.name())
-            || group.autoscaler == Autoscaler::ClusterAutoscaler && has_nodes && members.is_empty()
-    })
+    cx.pools.iter().any(|pool| pool.has_member(node.name()) || pool.has_unknown_members())
 }
 
 pub(super) fn propose(cx: &Context<'_>, out: &mut Remedies) {

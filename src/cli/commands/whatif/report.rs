@@ -2,9 +2,13 @@
 
 use std::collections::BTreeSet;
 
+use schedscope_analysis::autoscaling::{Outlook, PoolAnswer, PoolReason, PoolReport};
 use schedscope_analysis::explain::report::TextFormat;
-use schedscope_analysis::whatif::{Availability, DrainReport, PodEffect, PodOutcome, WhatIfReport, text};
+use schedscope_analysis::whatif::{
+    Availability, DrainReport, Growth, PodEffect, PodOutcome, WhatIfReport, text,
+};
 use schedscope_api::NamespacedName;
+use schedscope_api::autoscaling::GroupId;
 use schedscope_api::shell::ConnectionFlags;
 use serde_json::{Value, json};
 
@@ -42,6 +46,7 @@ pub(super) fn render(
         .chunk_by(|a, b| a.outcome == b.outcome)
         .for_each(|effects| write_effects(&mut out, effects, &mut messages));
     let mut notes: Vec<String> = report.violated_budgets.iter().map(text::violation_message).collect();
+    notes.extend(text::refusals(&report.growth));
     let drain_notes = report
         .drain
         .iter()
@@ -162,12 +167,25 @@ pub(super) fn document(report: &WhatIfReport, kubectl: &ConnectionFlags) -> Valu
         "components": components.collect::<Vec<_>>(),
         "workloads": report.workloads.iter().map(|it| availability_document(it, report)).collect::<Vec<_>>(),
         "pods": report.pods.iter().map(effect_document).collect::<Vec<_>>(),
+        "newNodes": growth_document(&report.growth),
         "rollouts": rollout_report::document(&report.rollouts),
         "rejected": rejections::documents(&report.rejected),
         "violatedBudgets": violated.collect::<Vec<_>>(),
         "before": totals_document(before),
         "after": totals_document(after),
     })
+}
+
+fn growth_document(growth: &Growth) -> Value {
+    let fits = |pool: &GroupId| PoolAnswer {
+        pool: pool.clone(),
+        outlook: Outlook::CanCome,
+        reason: PoolReason::Fits,
+    };
+    let waiting = growth.waiting.iter().map(|(workload, pool)| (workload, PoolReport::from(&fits(pool))));
+    let all = waiting.chain(growth.refused.iter().map(|(workload, answer)| (workload, answer.into())));
+    all.map(|(it, pool)| json!({"namespace": it.key.namespace, "workload": it.to_string(), "pool": pool}))
+        .collect()
 }
 
 fn drain_document(drain: &DrainReport, kubectl: &ConnectionFlags) -> Value {

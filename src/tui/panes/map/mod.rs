@@ -9,6 +9,7 @@ mod grid;
 mod grouping;
 mod layer;
 mod picture;
+mod pools;
 mod sign;
 mod switch;
 mod topic;
@@ -254,13 +255,20 @@ impl Pane for NodeMap {
         // Bars have their notes, so they can do without the legend.
         let (spots, height) = if let Some(bars) = Bars::fit(&picture, area.width, area.height) {
             self.caption = Some(bars.caption());
+            remarks.extend(picture.layer.pools.remarks(false));
             (bars.draw(area, buf, cursor, cx), bars.height())
         } else {
             let scale =
                 |grid: &Grid| (grid.per_cell > 1).then(|| format!("1 cell = {} nodes", grid.per_cell));
             let mut grid = Grid::fit(&picture.groups, body.width, body.height);
             // The cells make room for a long legend, as long as each row keeps a line.
-            let legend = picture.legend(&Vec::from_iter(scale(&grid)), area.width, area.height / 3, cx);
+            remarks.extend(picture.layer.pools.remarks(self.grouping == Grouping::PoolAndZone));
+            let legend = picture.legend(
+                &[remarks.as_slice(), scale(&grid).as_slice()].concat(),
+                area.width,
+                area.height / 3,
+                cx,
+            );
             let above = area.height.saturating_sub(text::length(legend.len()) + u16::from(cx.focused));
             let height = above.max(text::length(picture.groups.rows.len() + 1));
             if height < body.height {

@@ -82,7 +82,11 @@ impl Picture {
         }
         let mut most_notable: Vec<_> = groups.nodes().collect();
         most_notable.sort_by_key(|(node, _)| rank(node));
-        let notes = groups.blocks.iter().map(|row| row_note(&layer, &row.concat())).collect();
+        let note = |nodes: &[usize]| {
+            let outlook = layer.pools.of_nodes(nodes).filter(|_| query.grouping == Grouping::PoolAndZone);
+            outlook.into_iter().chain(row_note(&layer, nodes)).collect()
+        };
+        let notes = groups.blocks.iter().map(|row| note(&row.concat())).collect();
         Self { layer, groups, ranked, most_notable, notes, is_match }
     }
 
@@ -103,6 +107,7 @@ impl Picture {
             .filter(|(_, name, test)| words != Some(*name) && info.node().is_some_and(|node| test(node)));
         let mut phrases: Vec<Phrase> = states.map(|(sign, name, _)| (name.to_owned(), sign.role())).collect();
         phrases.extend(words.map(|words| (words.to_owned(), role)));
+        phrases.extend(self.layer.pools.of_nodes(&[node]));
         let taints = info.node().into_iter().flat_map(|node| &node.spec.taints).filter(|_| words.is_none());
         phrases.extend(taints.map(|taint| (names::taint(taint), Role::StatusPending)));
         let labels =

@@ -1,0 +1,58 @@
+//! Whether each autoscaled pool adds a node for the pod that the map shows.
+
+use std::collections::BTreeMap;
+
+use schedscope_analysis::autoscaling::{Outlook, PoolReason};
+use schedscope_analysis::causes::Diagnosis;
+use schedscope_api::autoscaling::Fault;
+
+use crate::theme::Role;
+
+/// Maximum number of pools in the legend.
+const MAX_REMARKS: usize = 3;
+
+#[derive(Debug, Default)]
+pub(super) struct PoolOutlooks {
+    /// The answer of each node's pool, by the index of the node.
+    by_node: BTreeMap<usize, Outlook>,
+    /// Each pool with its answer, best first, and whether it has a node.
+    remarks: Vec<(String, bool)>,
+}
+
+impl PoolOutlooks {
+    pub(super) fn new(diagnosis: &Diagnosis, index_of: impl Fn(&str) -> Option<usize>) -> Self {
+        let mut outlooks = Self::default();
+        // A row has little room, and why its nodes reject the pod says more than that its pool was not read.
+        for answer in diagnosis.pools.iter().filter(|it| it.reason != PoolReason::Fault(Fault::NotInInput)) {
+            let nodes = diagnosis.pool_nodes.get(&answer.pool).map_or(&[][..], Vec::as_slice);
+            outlooks
+                .by_node
+                .extend(nodes.iter().filter_map(|node| Some((index_of(node.name())?, answer.outlook))));
+            outlooks
+                .remarks
+                .push((format!("{}: {}", answer.pool, phrase(answer.outlook).0), !nodes.is_empty()));
+        }
+        outlooks
+    }
+
+    /// Returns the best answer of the pools of some nodes. On GKE, a pool has one group in each zone.
+    pub(super) fn of_nodes(&self, nodes: &[usize]) -> Option<(String, Role)> {
+        nodes.iter().filter_map(|node| self.by_node.get(node)).min().copied().map(phrase)
+    }
+
+    /// Returns the entries of the legend: the pools that have no row of their own.
+    pub(super) fn remarks(&self, has_rows: bool) -> impl Iterator<Item = String> {
+        let unseen = self.remarks.iter().filter(move |(_, has_nodes)| !(has_rows && *has_nodes));
+        unseen.take(MAX_REMARKS).map(|(remark, _)| remark.clone())
+    }
+}
+
+fn phrase(outlook: Outlook) -> (String, Role) {
+    let (words, role) = match outlook {
+        Outlook::IsComing => ("a node is coming", Role::Strong),
+        Outlook::CanCome => ("a node can come", Role::Strong),
+        Outlook::Unknown => ("new node unknown", Role::Warning),
+        Outlook::CannotCome => ("no node can come", Role::StatusUnresolvable),
+    };
+    (words.to_owned(), role)
+}
