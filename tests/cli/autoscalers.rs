@@ -231,6 +231,8 @@ fn node_claim_is_coming_until_it_fails_or_is_late() {
         nominated().claim("Launched", "LaunchFailed", MINUTE_AGO).answers(),
         "cannotCome nodeclaim-stuck"
     );
+    let slow = nominated().claim("Registered", "NodeNotFound", "2026-03-01T11:50:00Z");
+    assert_eq!(slow.answers(), "unknown nodeclaim-stuck");
     let late = nominated().claim("Initialized", "StartupTaintsExist", HOUR_AGO);
     late.assert_prints(
         "explain web-b",
@@ -253,6 +255,7 @@ fn only_a_recent_and_last_refusal_overrides_the_rules_of_a_pool() {
     assert_eq!(Cluster::karpenter().event(REFUSED, HOUR_AGO).answers(), "canCome fits");
     let refused = Cluster::karpenter().event(REFUSED, MINUTE_AGO);
     assert_eq!(refused.answers(), "cannotCome refused");
+    refused.assert_prints("pending", "FailedScheduling: no instance type has the required offering");
     assert_eq!(refused.clone().event(NOMINATED, NOW).answers(), "isComing requested");
     let text = refused.patch("web-b", json!({"status": {"conditions": []}})).run("explain web-b").stdout;
     assert!(!text.contains("Cluster's message"), "the Event is not the scheduler's: {text}");
@@ -403,11 +406,20 @@ fn raised_limit_has_room_for_the_pending_pods_of_other_workloads() {
 
 #[test]
 fn fix_counts_on_no_node_from_a_pool_that_refuses_or_is_not_read() {
+    let empty_pool = Cluster::karpenter().event(REFUSED, NOW).without("n1").with(
+        "v1",
+        "Node",
+        "n1",
+        Cluster::new("n1", json!({})).0.remove(0),
+    );
     let no_status = Cluster::new("n1", json!({}))
         .event(["cluster-autoscaler", "NotTriggerScaleUp", "pod didn't trigger scale-up:"], NOW);
-    for cluster in
-        [Cluster::karpenter().event(REFUSED, NOW), Cluster::karpenter().without("general"), no_status]
-    {
+    for cluster in [
+        Cluster::karpenter().event(REFUSED, NOW),
+        Cluster::karpenter().without("general"),
+        no_status,
+        empty_pool,
+    ] {
         let fixes = cluster.json("fix web-b --max 10")["fixes"].to_string();
         assert!(!fixes.contains("needsNode") && !fixes.contains("addNodes"), "{fixes}");
     }
@@ -531,4 +543,45 @@ fn node_that_an_autoscaler_keeps_has_its_reason() {
     let status = yaml_status(EKS_GROUP, 2, 3, "NoActivity").replace("minSize: 1", "minSize: 2");
     let report = Cluster::eks(2, 3, "").status(&status).settled().second_node().json("audit");
     assert_eq!(report["removal"]["keptByAutoscaler"][0]["reason"], "autoscaler-min-size");
+}
+
+/// `tests/karpenter/compare.py --store` writes the cases, with the verdicts and Events of Karpenter's provisioner.
+#[test]
+fn answers_agree_with_a_sample_of_karpenters() {
+    let stored = flate2::read::GzDecoder::new(&include_bytes!("../karpenter/sample.jsonl.gz")[..]);
+    let (mut n_answers, mut n_unknown) = (0, 0);
+    for line in std::io::read_to_string(stored).unwrap().lines() {
+        let case: Value = serde_json::from_str(line).unwrap();
+        let pools = |cluster: &Cluster| {
+            cluster.json("explain pending")["diagnosis"]["pools"].as_array().unwrap().clone()
+        };
+        let cluster = Cluster(case["items"].as_array().unwrap().clone());
+        let found = pools(&cluster);
+        assert_eq!(found.len(), case["pools"].as_object().unwrap().len());
+        for pool in found {
+            let expected =
+                if case["pools"][pool["name"].as_str().unwrap()] == true { "canCome" } else { "cannotCome" };
+            assert!(
+                pool["answer"] == expected || pool["answer"] == "unknown",
+                "seed {}: {pool}",
+                case["seed"]
+            );
+            // The later seeds are those that were once wrong, and most of them cannot be decided.
+            if case["seed"].as_u64() < Some(200) {
+                n_answers += 1;
+                n_unknown += usize::from(pool["answer"] == "unknown");
+            }
+        }
+        if let Some((reason, message)) = case["events"].as_object().unwrap().iter().next() {
+            let reported = cluster.event(["karpenter", reason, message.as_str().unwrap()], NOW);
+            let best = &pools(&reported.patch(reason, json!({"involvedObject": {"name": "pending"}})))[0];
+            assert_eq!(
+                best["answer"],
+                if case["addsNode"] == true { "isComing" } else { "cannotCome" },
+                "{}",
+                case["seed"]
+            );
+        }
+    }
+    assert!(n_answers >= 200 && n_unknown * 100 <= n_answers * 15, "{n_unknown} of {n_answers} are unknown");
 }

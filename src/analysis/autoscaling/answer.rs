@@ -215,7 +215,8 @@ impl PoolAnswer {
             PoolReason::Requested(Some(claim)) => format!("Karpenter is scaling up with NodeClaim {claim}"),
             PoolReason::Requested(None) => format!("{autoscaler} is scaling up"),
             PoolReason::Stuck(claim, condition) => {
-                format!("NodeClaim {claim} is stuck at {}", state(condition))
+                let verb = if is_certain { "is" } else { "is late, and may be" };
+                format!("NodeClaim {claim} {verb} stuck at {}", state(condition))
             }
             PoolReason::NominationRejected(node, message) => {
                 format!(

@@ -21,6 +21,8 @@ use crate::causes::{Cause, ClaimProblem, ClusterState};
 
 /// The time after which both autoscalers give up on a node by default. They repeat an Event that still holds sooner.
 const PROVISION_TIMEOUT: Duration = Duration::from_secs(15 * 60);
+/// Most nodes are ready well within this time. Bare metal and Windows nodes may not be.
+const USUAL_PROVISION_TIME: Duration = Duration::from_secs(5 * 60);
 /// The reasons of the Events with which an autoscaler promises a node.
 const PROMISES: [&str; 2] = ["Nominated", "TriggeredScaleUp"];
 /// The reasons of the Events with which it reports that none comes.
@@ -58,12 +60,14 @@ pub(crate) fn answers(estimator: &Estimator<'_>, pod: &Arc<Pod>) -> Vec<PoolAnsw
 pub(crate) fn doubted(cluster: ClusterState<'_>, pod: &Pod, answer: PoolAnswer) -> PoolAnswer {
     let Some(inventory) = cluster.inventory.filter(|_| answer.outlook == CanCome) else { return answer };
     let mut claims = inventory.autoscaling.claims.values().filter_map(|claim| progress(inventory, claim));
-    let stuck = claims.find(|it| it.pool == answer.pool && it.outlook == CannotCome).map(|it| it.reason);
+    let stuck = claims.find(|it| it.pool == answer.pool && it.outlook != IsComing).map(|it| it.reason);
     let pending = cluster.objects().pods.unassigned_in(&pod.metadata.namespace);
     let siblings = pending
         .filter(|it| it.metadata.controller().is_some_and(|owner| pod.metadata.controller() == Some(owner)));
     let mut events = siblings.filter_map(|it| latest_event(inventory, it, answer.pool.autoscaler));
-    match stuck.or_else(|| events.find(|it| REFUSALS.contains(&&*it.reason)).map(refusal)) {
+    match stuck
+        .or_else(|| events.find(|it| REFUSALS.contains(&&*it.reason)).map(|it| refusal(it, &answer.pool)))
+    {
         Some(reason) => PoolAnswer { outlook: Unknown, reason, ..answer },
         None => answer,
     }
@@ -101,14 +105,14 @@ impl Reports<'_> {
         let awaited = promised.iter().find(is_awaited);
         for answer in answers.iter_mut().filter(|it| it.outlook != CannotCome) {
             match (awaited, &answer.reason) {
-                (Some(it), _) => (answer.outlook, answer.reason) = (CannotCome, it.reason.clone()),
+                (Some(it), _) => (answer.outlook, answer.reason) = (it.outlook, it.reason.clone()),
                 (None, PoolReason::Fault(Fault::NotInInput | Fault::Invalid(_)))
                     if !answer.pool.name.is_empty() => {}
                 (None, _) if !is_refused => {}
                 (None, PoolReason::Limit { .. }) if event.message.contains("limits") => {
                     answer.outlook = CannotCome
                 }
-                (None, _) => (answer.outlook, answer.reason) = (CannotCome, refusal(event)),
+                (None, _) => (answer.outlook, answer.reason) = (CannotCome, refusal(event, &answer.pool)),
             }
         }
         [promised, answers].concat()
@@ -221,13 +225,23 @@ impl Reports<'_> {
     }
 }
 
-/// cluster-autoscaler's message is a short list of reasons. Karpenter's is too long to repeat for each pool.
-fn refusal(event: &Observation) -> PoolReason {
+/// Returns the reason of an Event, with the part of its message that is about a pool.
+fn refusal(event: &Observation, pool: &GroupId) -> PoolReason {
+    let gist = match &*event.reason {
+        "NotTriggerScaleUp" => event.message.split_once(": ").map(|(_, reasons)| reasons),
+        "FailedScheduling" => {
+            // Karpenter writes one clause for each pool, and lists all requirements in it.
+            let is_own = |clause: &&str| {
+                let mut words = clause.split(['"', '[', ']']);
+                !event.message.contains("; ") || words.any(|word| *word == *pool.name)
+            };
+            let clause = event.message.split("; ").find(is_own);
+            clause.and_then(|it| it.get(it.rfind("no instance type")?..)?.split([',', ')', '{']).next())
+        }
+        _ => None,
+    };
     PoolReason::Refused(
-        match event.message.split_once(": ").filter(|_| &*event.reason == "NotTriggerScaleUp") {
-            Some((_, reasons)) => format!("{}: {reasons}", event.reason).into(),
-            None => event.reason.clone(),
-        },
+        gist.map_or_else(|| event.reason.clone(), |it| format!("{}: {}", event.reason, it.trim()).into()),
     )
 }
 
@@ -248,14 +262,15 @@ fn progress(inventory: &Inventory, claim: &NodeClaim) -> Option<PoolAnswer> {
             .groups
             .get(&pool)
             .is_some_and(|it| matches!(it.status.fault, Some(Fault::NodesFail(_))));
-    Some(
-        if has_failed || is_repeated || age(inventory, claim.metadata.creation_timestamp) > PROVISION_TIMEOUT
-        {
-            PoolAnswer { pool, outlook: CannotCome, reason: PoolReason::Stuck(name, Box::new(awaited)) }
-        } else {
-            PoolAnswer { pool, outlook: IsComing, reason: PoolReason::Requested(Some(name)) }
-        },
-    )
+    let age = age(inventory, claim.metadata.creation_timestamp);
+    let outlook = if has_failed || is_repeated || age > PROVISION_TIMEOUT {
+        CannotCome
+    } else if age > USUAL_PROVISION_TIME {
+        Unknown
+    } else {
+        return Some(PoolAnswer { pool, outlook: IsComing, reason: PoolReason::Requested(Some(name)) });
+    };
+    Some(PoolAnswer { pool, outlook, reason: PoolReason::Stuck(name, Box::new(awaited)) })
 }
 
 /// Returns an autoscaler's last word on a pod, unless that is outdated.

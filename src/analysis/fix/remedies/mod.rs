@@ -40,7 +40,7 @@ pub(super) fn propose(situation: &Situation<'_>) -> Remedies {
     let diagnosis = situation.diagnosis;
     let Some(root) = diagnosis.cause() else { return remedies };
     if let Some(best) = diagnosis.pools.first() {
-        remedies.add_next_step(pools::next_step(situation.pod, best));
+        remedies.add_next_step(pools::next_step(situation, best));
         if best.is_promising() {
             return remedies;
         }
@@ -58,6 +58,12 @@ pub(super) fn propose(situation: &Situation<'_>) -> Remedies {
     // Without a fix, the user meets the next cause right after the first. An unhealthy node's other causes may pass with it.
     if let Some(next) = diagnosis.further.first().filter(|_| root.may_be_in_template()) {
         remedies.add_next_step(NextStep { is_fallback: true, ..finding_steps::for_cause(&cx, next) });
+    }
+    // General advice, such as to add capacity, does not apply to a pool that is meant to do that.
+    if pools::has_own_pool(&cx)
+        && let Some(own) = remedies.next_steps.first().map(|step| step.code)
+    {
+        remedies.next_steps.retain(|step| !step.is_fallback || step.code == own);
     }
     let is_forbidden = |it: &mut Proposal| !it.changes.iter().all(|change| policy::permits(&cx, change));
     let forbidden = remedies.proposals.extract_if(.., is_forbidden).flat_map(|it| it.changes);

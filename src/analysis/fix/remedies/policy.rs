@@ -32,6 +32,7 @@ pub(super) fn permits(cx: &Context<'_>, change: &Change) -> bool {
             Some(_) => false,
             None => true,
         },
+        Change::AddNodes { .. } if pools::has_own_pool(cx) => false,
         Change::AddNodes { like, .. } => {
             cx.node(like).is_some_and(|node| can_use_copy(cx, node) && !pools::is_managed(cx, node))
         }

@@ -11,7 +11,7 @@ use schedscope_sandbox::job::JobHandle;
 use schedscope_scheduler::framework::resource::is_extended_resource_name;
 
 use super::advice::Advice;
-use super::context::Context;
+use super::context::{Context, Situation};
 use super::next_step::Actor::{Administrator, Controller, Owner};
 use super::next_step::{NextStep, describe, get, step};
 use super::proposal::{Proposal, Remedies};
@@ -25,7 +25,7 @@ use crate::fix::pool_edit::{NODE_POOLS, PoolEdit, PoolSetting};
 
 /// Maximum number of pools for which changes are proposed.
 const MAX_POOLS: usize = 4;
-const JOIN_FAILURE: &str = "The instance does not join the cluster. Check its role's access to the cluster, its route to the API server, \
+const JOIN_FAILURE: &str = "The instance has not joined the cluster. Check its role's access to the cluster, its route to the API server, \
     its image and its user data.";
 
 /// Returns whether an autoscaler may manage a node, and so would remove a copy of it or replace it without its changes.
@@ -33,12 +33,15 @@ pub(super) fn is_managed(cx: &Context<'_>, node: &Node) -> bool {
     cx.pools.iter().any(|pool| pool.has_member(node.name()) || pool.has_unknown_members())
 }
 
+/// Returns whether a pool has the labels and taints for the pod, whether or not it can grow.
+pub(super) fn has_own_pool(cx: &Context<'_>) -> bool {
+    cx.diagnosis.pools.iter().any(|it| !it.reason.is_mismatch() && it.reason != PoolReason::NoTemplate)
+}
+
 pub(super) fn propose(cx: &Context<'_>, out: &mut Remedies) {
     let answers = &cx.diagnosis.pools;
     // A pool that is meant for other pods is changed only if no pool is meant for this one.
-    let has_own_pool =
-        answers.iter().any(|it| !it.reason.is_mismatch() && it.reason != PoolReason::NoTemplate);
-    for answer in answers.iter().filter(|it| !(has_own_pool && it.reason.is_mismatch())).take(MAX_POOLS) {
+    for answer in answers.iter().filter(|it| !(has_own_pool(cx) && it.reason.is_mismatch())).take(MAX_POOLS) {
         let Some(pool) = cx.pools.iter().find(|it| it.group.id() == answer.pool) else { continue };
         let proposal = match &answer.reason {
             PoolReason::Limit { .. } | PoolReason::MaxSize(_) => raise_limits(cx, pool),
@@ -144,9 +147,11 @@ fn tolerate(cx: &Context<'_>, taint: &Taint) -> Proposal {
 }
 
 /// Returns what to do about the best answer of any pool.
-pub(super) fn next_step(pod: &Pod, answer: &PoolAnswer) -> NextStep {
+pub(super) fn next_step(situation: &Situation<'_>, answer: &PoolAnswer) -> NextStep {
     let (pool, autoscaler) = (&answer.pool, answer.pool.autoscaler);
-    let events = describe("pod", &pod.key());
+    let events = describe("pod", &situation.pod.key());
+    let is_empty =
+        !pool.name.is_empty() && situation.diagnosis.pool_nodes.get(pool).is_some_and(Vec::is_empty);
     let details = match autoscaler {
         Autoscaler::Karpenter if pool.name.is_empty() => get(NODE_POOLS),
         Autoscaler::Karpenter => ShellCommand::kubectl("describe").arg(NODE_POOLS).name(&pool.name),
@@ -197,11 +202,23 @@ pub(super) fn next_step(pod: &Pod, answer: &PoolAnswer) -> NextStep {
         PoolReason::Fault(Fault::Backoff { .. }) => step(
             Administrator,
             details,
-            "The autoscaler retries by itself. If the error persists, raise the cloud's quota, or add a group with another instance type or zone.",
+            "Resolve the cloud's error, such as an exceeded quota or a full subnet. If it lacks instances, add a group with another type or zone. The autoscaler retries by itself.",
         ),
         PoolReason::Fault(Fault::Unhealthy) => {
             step(Administrator, get("nodes"), "Repair or delete the nodes that are not ready.")
         }
+        PoolReason::Refused(text) if is_empty && text.starts_with("NotTriggerScaleUp") => step(
+            Administrator,
+            events,
+            "The autoscaler knows an empty group only from the cloud's template. If a real node would suit the pod, declare its labels and resources there, such as with the tags k8s.io/cluster-autoscaler/node-template/ on AWS.",
+        ),
+        PoolReason::Refused(text) if text.contains("resources") => step(
+            Administrator,
+            events,
+            format!(
+                "Allow more or larger instance types in {pool}, or lower the requests. Karpenter adds the DaemonSets, and may estimate less memory than a real node has."
+            ),
+        ),
         PoolReason::Refused(_) => step(
             Administrator,
             events,

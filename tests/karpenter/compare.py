@@ -1,0 +1,64 @@
+#!/usr/bin/env python3
+"""Compares schedscope's answers on new nodes with those of Karpenter's provisioner. See docs/autoscalers.md."""
+
+import argparse
+import collections
+import gzip
+import json
+import pathlib
+import subprocess
+import sys
+
+from cases import TYPES, Case
+
+HERE = pathlib.Path(__file__).resolve().parent
+MAX_UNKNOWN = 0.15
+
+
+def judge(cases):
+    lines = "".join(json.dumps({"items": it.items, "zones": it.zones, "types": TYPES}) + "\n" for it in cases)
+    done = subprocess.run(["go", "-C", HERE, "run", "."], input=lines, stdout=subprocess.PIPE, text=True, check=True)
+    return [json.loads(line) for line in done.stdout.splitlines()]
+
+
+def answers(schedscope, case):
+    """Returns the answer of each pool, best first. The input has no Event that would give it away."""
+    cluster = json.dumps({"apiVersion": "v1", "kind": "List", "items": case.items})
+    done = subprocess.run([schedscope, "pending", "-o", "json", "-f", "-"], input=cluster, capture_output=True, text=True)
+    if not done.stdout:
+        sys.exit(done.stderr)
+    return next(it["pools"] for it in json.loads(done.stdout)["groups"] if it["workload"]["name"] == "pending")
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--seeds", default="0-499", help="ranges and single seeds, separated by commas")
+    parser.add_argument("--schedscope", default=HERE.parent.parent / "target/debug/schedscope")
+    parser.add_argument("--store", type=pathlib.Path, help="write the cases with Karpenter's verdicts to this file")
+    args = parser.parse_args()
+    ranges = [[int(n) for n in it.split("-")] for it in args.seeds.split(",")]
+    seeds = [seed for it in ranges for seed in range(it[0], it[-1] + 1)]
+    cases = [Case(seed) for seed in seeds]
+    judged = list(zip(seeds, cases, judge(cases), strict=True))
+    if args.store:
+        lines = (json.dumps({"seed": seed, **verdict, "items": case.items}, separators=(",", ":")) for seed, case, verdict in judged)
+        args.store.write_bytes(gzip.compress("\n".join(lines).encode(), mtime=0))
+        return 0
+
+    by_case, by_pool, n_wrong = collections.Counter(), collections.Counter(), 0
+    for seed, case, verdict in judged:
+        found = answers(args.schedscope, case)
+        assert sorted(it["name"] for it in found) == case.pools, (seed, found)
+        by_case[found[0]["answer"]] += 1
+        by_pool.update(it["answer"] for it in found)
+        pairs = [(it, verdict["pools"][it["name"]]) for it in found] + [(found[0], verdict["addsNode"])]
+        wrong = [it for it, adds in pairs if it["answer"] not in ("unknown", "canCome" if adds else "cannotCome")]
+        if wrong:
+            n_wrong += 1
+            print(f"seed {seed}: {wrong[0]['message']}\n  Karpenter: {verdict}")
+    print(f"{n_wrong} of {len(cases)} cases are wrong\ncases: {dict(by_case)}\npools: {dict(by_pool)}")
+    return n_wrong > 0 or any(it["unknown"] > MAX_UNKNOWN * it.total() for it in (by_case, by_pool))
+
+
+if __name__ == "__main__":
+    sys.exit(main())
