@@ -7,6 +7,7 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 
+use schedscope_api::autoscaling::Autoscaler;
 use schedscope_api::control_plane::Halted;
 use schedscope_api::inventory::Inventory;
 use schedscope_api::manifest::{FileOptions, Loaded, Loader, ManifestErrors, Source};
@@ -369,7 +370,16 @@ impl Sandbox {
     /// # Errors
     /// Returns an error if an object is invalid. The cluster is unchanged in that case.
     pub fn apply_manifest(&mut self, loaded: Loaded) -> Result<ApplySummary, EditError> {
-        let summary = edit::manifest::apply(&mut self.controllers, &mut self.api, loaded, self.now)?;
+        let pools = Arc::clone(&loaded.inventory.autoscaling);
+        let mut summary = edit::manifest::apply(&mut self.controllers, &mut self.api, loaded, self.now)?;
+        for pool in pools.groups.values().filter(|it| it.autoscaler == Autoscaler::Karpenter) {
+            let result = match Arc::make_mut(&mut self.inventory_mut().autoscaling).apply(pool) {
+                None => Applied::Created,
+                Some(old) if old == pool.spec => Applied::Unchanged,
+                Some(_) => Applied::Configured,
+            };
+            summary.add(&format!("nodepool/{}", pool.name()), result);
+        }
         for (kind, count) in summary.not_simulated() {
             *self.inventory_mut().not_simulated.entry(kind.clone()).or_default() += count;
         }

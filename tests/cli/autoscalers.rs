@@ -585,3 +585,43 @@ fn answers_agree_with_a_sample_of_karpenters() {
     }
     assert!(n_answers >= 200 && n_unknown * 100 <= n_answers * 15, "{n_unknown} of {n_answers} are unknown");
 }
+
+#[test]
+fn fix_does_not_say_to_wait_if_the_maximum_strands_another_replica() {
+    let cluster = Cluster::eks(1, 2, "NoActivity").patch("web", json!({"spec": {"replicas": 3}}));
+    let mut third = cluster.0[3].clone();
+    merge(&mut third, json!({"metadata": {"name": "web-c", "uid": "web-c"}}));
+    assert_eq!(fixes(&cluster.with("v1", "Pod", "web-c", third))[0], "raisePoolLimit");
+}
+
+#[test]
+fn label_that_only_some_members_have_makes_a_group_unknown() {
+    let cluster =
+        Cluster::eks(2, 3, "NoActivity").second_node().pod_spec(&json!({"nodeSelector": {"db": "yes"}}));
+    assert_eq!(
+        cluster.patch("n1", json!({"metadata": {"labels": {"db": "yes", ZONE: "b"}}})).answers(),
+        "unknown label"
+    );
+}
+
+#[test]
+fn cluster_autoscaler_adds_no_node_once_more_than_three_and_most_nodes_are_down() {
+    let verdict = |n_nodes: u32| {
+        let mut cluster = Cluster::eks(n_nodes, 9, "NoActivity").settled();
+        for name in (2..=n_nodes).map(|n| format!("n{n}")) {
+            let fields = json!({"metadata": {"labels": {"eks.amazonaws.com/nodegroup": "apps"}}, "status": cluster.0[0]["status"]});
+            cluster = cluster.with("v1", "Node", &name, fields);
+        }
+        cluster.verdict("down -l eks.amazonaws.com/nodegroup=apps")
+    };
+    assert_eq!([verdict(3), verdict(4)], ["downtime", "unsafe"]);
+}
+
+#[test]
+fn applied_node_pool_takes_effect() {
+    let file = tempfile::NamedTempFile::new().unwrap();
+    std::fs::write(&file, Cluster::karpenter().cpu_limit("4").0[4].to_string()).unwrap();
+    let report = Cluster::karpenter().cpu_limit("2").json(&format!("whatif apply {}", file.path().display()));
+    assert_eq!(report["pods"][0]["outcome"], "scheduled", "{report}");
+    assert!(!report["messages"].to_string().contains("skipped"), "{report}");
+}

@@ -115,13 +115,13 @@ pub enum PoolReason {
     Expendable,
     /// The pod selects nodes by name, which Karpenter refuses.
     SelectsByName,
-    /// No value of this label satisfies the pod, which Karpenter does not notice.
-    Contradiction(Str),
+    /// Karpenter takes a node without this label to suit the pod, and the scheduler does not.
+    Misread(Str),
     /// The pod has ResourceClaims.
     Devices,
     /// The node would have to be in a zone that a simulation takes down.
     ZoneFailed,
-    /// A simulation has stopped adding nodes, because they were too many or did not help.
+    /// The pods or their requirements are too many, or earlier nodes did not help.
     NotSimulated,
     /// The pod does not tolerate this taint of the pool.
     Taint(Taint),
@@ -160,13 +160,17 @@ impl PoolReason {
             Self::NoTemplate => "no-template",
             Self::Expendable => "expendable",
             Self::SelectsByName => "selects-by-name",
-            Self::Contradiction(_) => "contradiction",
+            Self::Misread(_) => "misread",
             Self::Devices => "devices",
             Self::ZoneFailed => "zone-failed",
             Self::NotSimulated => "not-simulated",
             Self::Taint(_) => "taint",
             Self::Label(_) => "label",
         }
+    }
+
+    pub(crate) const fn is_limit(&self) -> bool {
+        matches!(self, Self::Limit { .. } | Self::MaxSize(_))
     }
 
     /// Whether the pool is meant for other pods.
@@ -210,6 +214,9 @@ impl PoolAnswer {
         let autoscaler = self.pool.autoscaler;
         let is_certain = self.outlook == Outlook::CannotCome;
         match &self.reason {
+            PoolReason::Taint(_) | PoolReason::Label(_) | PoolReason::TooSmall { .. } if !is_certain => {
+                format!("its nodes differ, and for some of them {}", Self { outlook: Outlook::CannotCome, ..self.clone() }.clause())
+            }
             PoolReason::Fits => "the pod fits on a node that the pool may add".to_owned(),
             PoolReason::Overdue(age) => format!("the pod would fit, but has waited for {}", format_age(*age)),
             PoolReason::Requested(Some(claim)) => format!("Karpenter is scaling up with NodeClaim {claim}"),
@@ -230,13 +237,14 @@ impl PoolAnswer {
             PoolReason::MaxSize(max) => {
                 let bound = if autoscaler == Autoscaler::Karpenter { "limit" } else { "maximum size" };
                 let verb = if is_certain { "is at" } else { "may reach" };
-                format!("the pool {verb} its {bound} of {}", counted(*max as usize, "node"))
+                let when = if is_certain { "" } else { " before all pods have a node" };
+format!("the pool {verb} its {bound} of {}{when}", counted(*max as usize, "node"))
             }
             PoolReason::Limit { resource, limit, used } if is_certain => {
                 format!("its {resource} limit of {limit} leaves no room, with {used} in use")
             }
             PoolReason::Limit { resource, limit, .. } => {
-                format!("its {resource} limit of {limit} may leave no room, depending on the instance types")
+                format!("its {resource} limit of {limit} may leave too little room, depending on the instance types")
             }
             PoolReason::TooSmall { resource, available, .. } if available.is_zero() => {
                 format!("its nodes have no {resource}")
@@ -262,16 +270,16 @@ impl PoolAnswer {
             }
             PoolReason::Expendable => "by default, no node is added for a priority below -10".to_owned(),
             PoolReason::SelectsByName => "Karpenter ignores a pod that selects nodes by name".to_owned(),
-            PoolReason::Contradiction(key) => {
+            PoolReason::Misread(key) => {
                 format!(
-                    "the pod's requirements on {key} contradict each other, so Karpenter may add a node that is of no use"
+                    "Karpenter misreads the pod's combined requirements on {key}, and may add a node that is of no use"
                 )
             }
             PoolReason::Devices => {
                 "the pod has ResourceClaims, and a new node's devices are not known".to_owned()
             }
             PoolReason::ZoneFailed => "it has no working zone that suits the pod".to_owned(),
-            PoolReason::NotSimulated => "the simulation adds no further nodes".to_owned(),
+            PoolReason::NotSimulated => "it is not simulated, because the pods or their requirements are too many, or nodes did not help".to_owned(),
             PoolReason::Taint(taint) => format!("the pod does not tolerate its taint {taint}"),
             PoolReason::Label(conflict) => conflict.to_string(),
         }

@@ -14,6 +14,7 @@ use schedscope_api::{Duration, Quantity, Str};
 use schedscope_sandbox::controllers::pod_replacement::is_controlled_by;
 use schedscope_sandbox::edit::cluster::HOSTNAME;
 use schedscope_sandbox::healthy_copy;
+use schedscope_sandbox::store::node_state::is_down;
 use schedscope_sandbox::trial_scheduler::TrialScheduler;
 use schedscope_scheduler::framework::pod_resources::{RequestOptions, pod_requests};
 use schedscope_scheduler::framework::resource::names::PODS;
@@ -23,10 +24,10 @@ use schedscope_scheduler::plugins::names;
 use super::answer::Outlook::{CanCome, CannotCome, Unknown};
 use super::answer::{Outlook, PoolAnswer, PoolReason};
 use super::launch_options::LaunchOptions;
-use super::pools::{Pool, amount, capacity};
+use super::pools::{Pool, amount, capacity, n_resources};
 use super::requirements::{
-    MAX_ALTERNATIVES, OTHER_VALUE, Term, conflict_with, contradicts_itself, reliable_terms, requirement,
-    spread_keys, terms_of, topology_keys, with_preferences,
+    MAX_ALTERNATIVES, OTHER_VALUE, Term, conflict_with, contradicts_itself, is_too_large, reliable_terms,
+    requirement, spread_keys, terms_of, topology_keys, with_preferences,
 };
 use crate::causes::ClusterState;
 
@@ -70,6 +71,15 @@ impl<'a> Estimator<'a> {
         self
     }
 
+    /// Counts only the nodes that have joined, so that those on their way are room that is left.
+    pub(super) fn without_requested_nodes(mut self) -> Self {
+        for pool in &mut self.pools {
+            (pool.group.status.target_size, pool.group.status.usage) = Default::default();
+            pool.members.clone().iter().for_each(|node| pool.count(node));
+        }
+        self
+    }
+
     /// Lets one pool grow to any size.
     pub fn without_limits(mut self, id: &GroupId) -> Self {
         for pool in self.pools.iter_mut().filter(|pool| pool.group.id() == *id) {
@@ -104,16 +114,15 @@ impl<'a> Estimator<'a> {
             (Some(fault @ (Fault::NotInInput | Fault::Invalid(_))), _) => {
                 Err((Unknown, PoolReason::Fault(fault.clone())))
             }
+            _ if is_too_large(&terms) => Err((Unknown, PoolReason::NotSimulated)),
             (_, Autoscaler::Karpenter) => self.choose_node(pool, pod, &terms),
             (_, Autoscaler::ClusterAutoscaler) => {
                 self.copy_member(pool, pod, &terms).map(|node| (CanCome, node))
             }
         };
         let ((outlook, reason), node) = match (found, &pool.group.status.fault) {
-            // An alternative that was left out may fit.
-            (Err((_, reason)), _) if terms.len() == MAX_ALTERNATIVES => ((Unknown, reason), None),
             (Err((CannotCome, _)), _) if let Some(key) = misread_label(pool, pod, &terms) => {
-                ((Unknown, PoolReason::Contradiction(key.into())), None)
+                ((Unknown, PoolReason::Misread(key.into())), None)
             }
             (Err((outlook, PoolReason::Label(it))), _)
                 if self.failed_zones.iter().any(|zones| it.required.contains(zones)) =>
@@ -130,8 +139,16 @@ impl<'a> Estimator<'a> {
 
     /// cluster-autoscaler takes any node of a group as its template, so all kinds of members have to agree.
     fn copy_member(&self, pool: &Pool, pod: &Arc<Pod>, terms: &[Term]) -> Result<Node, Refusal> {
-        let kinds: BTreeMap<_, _> =
-            pool.members.iter().rev().map(|it| ((it.label(ZONE), it.label(INSTANCE_TYPE)), it)).collect();
+        let has_healthy = pool.members.iter().any(|node| !is_down(node));
+        let mut kinds = BTreeMap::new();
+        for node in pool.members.iter().filter(|node| !(has_healthy && is_down(node))) {
+            // A label or a taint may have been set by hand, and a device plugin may have failed.
+            let matches =
+                (conflict_with(terms, &node.metadata.labels).is_none(), check_taints(pod, node).is_ok());
+            kinds
+                .entry((matches, n_resources(node), node.label(ZONE), node.label(INSTANCE_TYPE)))
+                .or_insert(node);
+        }
         let (mut fitting, mut refusal) = (None, None);
         for member in kinds.into_values().take(MAX_EVALUATIONS) {
             match self.check_template(pod, terms, member) {
@@ -296,6 +313,10 @@ impl<'a> Estimator<'a> {
         Err(match &status.fault {
             _ if pool.is_autoscaler_down => (CannotCome, PoolReason::AutoscalerDown),
             _ if age > MAX_STATUS_AGE => (Unknown, PoolReason::Stale(age)),
+            // A static pool replaces a node that it has lost, but not with regard to any pod.
+            Some(Fault::Static) if status.target_size < spec.min => {
+                (Unknown, PoolReason::Fault(Fault::Static))
+            }
             Some(fault) if pool.group.name().is_empty() => (Unknown, PoolReason::Fault(fault.clone())),
             Some(fault) if !matches!(fault, Fault::NoStatus | Fault::NodesFail(_)) => {
                 (CannotCome, PoolReason::Fault(fault.clone()))
@@ -373,12 +394,16 @@ impl<'a> Estimator<'a> {
     }
 }
 
-/// Karpenter takes contradictory requirements on a custom label for its absence, and adds a node that is of no use.
+/// Karpenter takes the lack of a custom label to satisfy contradictory requirements, or `Exists` with `NotIn`.
 fn misread_label<'t>(pool: &Pool, pod: &Pod, terms: &'t [Term]) -> Option<&'t str> {
+    let is_misread = |term: &Term, key: &str| {
+        let operators: BTreeSet<&str> =
+            term.iter().filter(|(it, _)| it.key == key).map(|(it, _)| &*it.operator).collect();
+        contradicts_itself(term, key) || operators == ["Exists", "NotIn"].into()
+    };
     let mut keys = terms.iter().flat_map(|term| term.iter().map(move |(it, _)| (term, it.key.as_str())));
-    let (_, key) = keys.find(|(term, key)| {
-        !describes_instance(key) && contradicts_itself(&with_preferences(pod, term), key)
-    })?;
+    let (_, key) =
+        keys.find(|(term, key)| !describes_instance(key) && is_misread(&with_preferences(pod, term), key))?;
     let template = &pool.group.spec.template;
     let is_accepted = template.label(key).is_none() && check_taints(pod, template).is_ok();
     (pool.group.autoscaler == Autoscaler::Karpenter && is_accepted).then_some(key)

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use schedscope_api::autoscaling::labels::{
-    INSTANCE_TYPE, PLAIN_CATEGORIES, SIZE_LABELS, ZONE, canonical, describes_instance, implied_labels,
+    INSTANCE_TYPE, OS, PLAIN_CATEGORIES, SIZE_LABELS, ZONE, canonical, describes_instance, implied_labels,
     karpenter_pool_of,
 };
 use schedscope_api::objects::{Labels, Node, Pod};
@@ -15,7 +15,7 @@ use schedscope_sandbox::taints::is_virtual_node;
 use schedscope_scheduler::framework::resource::names::{CPU, EPHEMERAL_STORAGE, MEMORY};
 
 use super::answer::PoolReason;
-use super::pools::{Pool, amount, capacity};
+use super::pools::{Pool, amount, capacity, n_resources};
 use super::requirements::{LabelSpace, OTHER_VALUE, Term, allows, requirement};
 use crate::causes::ClusterState;
 
@@ -30,9 +30,10 @@ pub(super) struct LaunchOptions {
 impl LaunchOptions {
     pub fn new(cluster: ClusterState<'_>, pools: &[Pool], pool: &Pool) -> Self {
         let (spec, autoscaling) = (&pool.group.spec, cluster.inventory.map(|it| &it.autoscaling));
-        // The node class decides a node's subnet, disk and reserved resources.
+        // The node class decides a node's subnet, image, disk and reserved resources.
         let of_class = pools.iter().filter(|it| it.group.spec.rules.node_class == spec.rules.node_class);
-        let launched: Vec<&Arc<Node>> = of_class.flat_map(|it| &it.members).collect();
+        let mut launched: Vec<&Arc<Node>> = of_class.flat_map(|it| &it.members).collect();
+        launched.sort_by_cached_key(|node| std::cmp::Reverse(n_resources(node)));
 
         let mut requirements = spec.rules.requirements.clone();
         requirements
@@ -54,8 +55,12 @@ impl LaunchOptions {
             .flat_map(|it| it.claims.values())
             .filter(|it| it.awaited_condition().is_some());
         let starting: BTreeSet<&Str> = claims.filter_map(|claim| claim.node_name()).collect();
+        let os = launched.iter().find_map(|node| node.label(OS)).unwrap_or("linux");
         let others = cluster.objects().nodes.values().filter(|node| {
-            karpenter_pool_of(node).is_none() && node.label(INSTANCE_TYPE).is_some() && !is_virtual_node(node)
+            karpenter_pool_of(node).is_none()
+                && node.label(INSTANCE_TYPE).is_some()
+                && node.label(OS).is_none_or(|it| it == os)
+                && !is_virtual_node(node)
         });
         let mut by_type = BTreeMap::new();
         for node in launched.into_iter().filter(|node| !starting.contains(node.name())).chain(others) {

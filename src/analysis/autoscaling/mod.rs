@@ -18,4 +18,4 @@ pub(crate) use estimator::Estimator;
 pub(crate) use pools::Pool;
 pub(crate) use reported::{answers, doubted, is_about_nodes};
 pub use scale_down::ScaleDownBlocker;
-pub(crate) use scale_up::{MAX_PODS, NewNode, Review, ScaleUp, unschedulable_pods};
+pub(crate) use scale_up::{MAX_PODS, NewNode, Review, ScaleUp, shortage, unschedulable_pods};

@@ -1,5 +1,6 @@
 //! The pools of a cluster in its current state: which nodes they have, and how much of their limits is in use.
 
+use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -9,7 +10,7 @@ use schedscope_api::inventory::{Coverage, Inventory};
 use schedscope_api::objects::{Node, ResourceList};
 use schedscope_api::reported::ObjectId;
 use schedscope_api::{ObjectStore, Quantity, Str};
-use schedscope_sandbox::store::node_state::is_serving;
+use schedscope_sandbox::store::node_state::{is_down, is_serving};
 
 use crate::causes::ClusterState;
 
@@ -56,6 +57,9 @@ impl Pool {
             groups.entry(id.clone()).or_insert_with(|| NodeGroup::faulty(id.clone(), Fault::NotInInput));
         }
 
+        // For the loaded state, the status has the verdict of the real flags.
+        let has_outage =
+            LazyCell::new(|| are_unhealthy(now.nodes.values()) && !are_unhealthy(before.nodes.values()));
         let mut pools = Vec::new();
         for (id, group) in groups {
             let members = members.remove(&id).unwrap_or_default();
@@ -67,6 +71,12 @@ impl Pool {
             };
             pool.recount(|node| is_added(node) || is_predicted(node), |node| now.node(node.name()).is_none());
             pool.members.retain(|node| !is_predicted(node));
+            let present = pool.members.iter().filter_map(|node| now.node(node.name()));
+            if id.autoscaler == Autoscaler::ClusterAutoscaler
+                && (*has_outage || are_unhealthy(present) && !are_unhealthy(pool.members.iter()))
+            {
+                pool.group.status.fault.get_or_insert(Fault::Unhealthy);
+            }
             pools.push(pool);
         }
         pools.sort_by_key(|pool| std::cmp::Reverse(pool.group.spec.rules.weight));
@@ -116,6 +126,19 @@ pub(super) fn amount(list: &ResourceList, resource: &str) -> Quantity {
     list.get(resource).copied().unwrap_or_default()
 }
 
+/// Returns how many resources a node offers. It lacks some while a device plugin does not run.
+pub(super) fn n_resources(node: &Node) -> usize {
+    node.status.allocatable.values().filter(|amount| !amount.is_zero()).count()
+}
+
+/// Whether cluster-autoscaler stops for these nodes, by the defaults of `--ok-total-unready-count` and
+/// `--max-total-unready-percentage`.
+fn are_unhealthy<'a>(nodes: impl Iterator<Item = &'a Arc<Node>>) -> bool {
+    let (total, n_down) =
+        nodes.fold((0, 0), |(total, n_down), node| (total + 1, n_down + usize::from(is_down(node))));
+    n_down > 3 && n_down * 100 > total * 45
+}
+
 /// Returns what a node counts against the limits of its pool.
 pub(super) fn capacity(node: &Node) -> &ResourceList {
     if node.status.capacity.is_empty() { &node.status.allocatable } else { &node.status.capacity }
@@ -134,9 +157,10 @@ fn has_events(inventory: &Inventory, autoscaler: Autoscaler) -> bool {
 fn has_ready_pod(objects: &ObjectStore, autoscaler: Autoscaler) -> Option<bool> {
     let namespaces = NAMESPACES.map(Str::from);
     let pods = namespaces.iter().flat_map(|namespace| objects.pods_in(namespace));
-    // OpenShift runs the operator in clusters without an autoscaler too.
-    let own = pods.filter(|pod| {
-        pod.metadata.name.contains(autoscaler.code()) && !pod.metadata.name.contains("operator")
+    // Only the suffixes of a Deployment's pod may follow, or it is something like an operator or an exporter.
+    let own = pods.filter(|pod| pod.metadata.name.contains(autoscaler.code())).filter(|pod| {
+        let Some((_, rest)) = pod.metadata.name.rsplit_once(autoscaler.code()) else { return false };
+        rest.split('-').filter(|word| !["", "controller", "default"].contains(word)).count() <= 2
     });
     own.map(|pod| is_serving(objects, pod)).max()
 }

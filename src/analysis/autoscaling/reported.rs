@@ -56,7 +56,7 @@ pub(crate) fn answers(estimator: &Estimator<'_>, pod: &Arc<Pod>) -> Vec<PoolAnsw
     all
 }
 
-/// Makes a pool's yes for a new pod unknown if the pool has a stuck node, or has just refused a pod like it.
+/// Makes a pool's yes for a new pod unknown if the pool has a stuck node, or adds none for a pod like it.
 pub(crate) fn doubted(cluster: ClusterState<'_>, pod: &Pod, answer: PoolAnswer) -> PoolAnswer {
     let Some(inventory) = cluster.inventory.filter(|_| answer.outlook == CanCome) else { return answer };
     let mut claims = inventory.autoscaling.claims.values().filter_map(|claim| progress(inventory, claim));
@@ -64,10 +64,11 @@ pub(crate) fn doubted(cluster: ClusterState<'_>, pod: &Pod, answer: PoolAnswer) 
     let pending = cluster.objects().pods.unassigned_in(&pod.metadata.namespace);
     let siblings = pending
         .filter(|it| it.metadata.controller().is_some_and(|owner| pod.metadata.controller() == Some(owner)));
-    let mut events = siblings.filter_map(|it| latest_event(inventory, it, answer.pool.autoscaler));
-    match stuck
-        .or_else(|| events.find(|it| REFUSALS.contains(&&*it.reason)).map(|it| refusal(it, &answer.pool)))
-    {
+    let mut failures = siblings.filter_map(|it| match latest_event(inventory, it, answer.pool.autoscaler) {
+        Some(event) => REFUSALS.contains(&&*event.reason).then(|| refusal(event, &answer.pool)),
+        None => overdue(inventory, it),
+    });
+    match stuck.or_else(|| failures.next()) {
         Some(reason) => PoolAnswer { outlook: Unknown, reason, ..answer },
         None => answer,
     }
@@ -81,13 +82,14 @@ struct Reports<'a> {
 
 impl Reports<'_> {
     fn answers_of(&self, autoscaler: Autoscaler) -> Vec<PoolAnswer> {
-        let event = latest_event(self.inventory, self.pod, autoscaler);
+        let pools = self.estimator.pools.iter().filter(|pool| pool.group.autoscaler == autoscaler);
+        let is_down = pools.clone().any(|pool| pool.is_autoscaler_down);
+        let event = latest_event(self.inventory, self.pod, autoscaler).filter(|_| !is_down);
         let is_refused = event.is_some_and(|it| REFUSALS.contains(&&*it.reason));
         let promised = event
             .filter(|_| !is_refused)
             .map(|it| self.promised(autoscaler, &it.message))
             .unwrap_or_default();
-        let pools = self.estimator.pools.iter().filter(|pool| pool.group.autoscaler == autoscaler);
         let mut answers: Vec<PoolAnswer> = pools
             .map(|pool| {
                 let (answer, _) = self.estimator.offer(pool, self.pod);
@@ -133,19 +135,26 @@ impl Reports<'_> {
         let (terms, needed) =
             (terms_of(self.estimator.cluster.objects(), self.pod), self.estimator.requests(self.pod, &[]));
         let claims = self.inventory.autoscaling.claims.values().filter(|claim| {
-            let is_launched = !claim.allocatable().is_empty();
-            let is_large = needed.iter().all(|(resource, it)| *it <= amount(claim.allocatable(), resource));
-            !is_launched || is_large && conflict_with(&terms, &claim.metadata.labels).is_none()
+            let is_launched = claim.awaited_condition().is_none_or(|it| it.type_ != "Launched");
+            let size = claim.allocatable();
+            let is_large =
+                size.is_empty() || needed.iter().all(|(resource, it)| *it <= amount(size, resource));
+            if is_launched {
+                is_large && conflict_with(&terms, &claim.metadata.labels).is_none()
+            } else {
+                answer.outlook == CanCome
+            }
         });
         let own =
             claims.filter_map(|claim| progress(self.inventory, claim)).filter(|it| it.pool == answer.pool);
-        let waited = age(self.inventory, self.inventory.pending_pod(self.pod).and_then(|it| it.created));
         match own.min_by_key(PoolAnswer::rank) {
             // The claim may be meant for other pods.
             Some(it) if it.outlook == CannotCome => PoolAnswer { outlook: answer.outlook.max(Unknown), ..it },
             Some(it) => it,
-            None if answer.outlook == CanCome && waited > PROVISION_TIMEOUT => {
-                PoolAnswer { reason: PoolReason::Overdue(waited), ..answer }
+            None if answer.outlook == CanCome
+                && let Some(reason) = overdue(self.inventory, self.pod) =>
+            {
+                PoolAnswer { reason, ..answer }
             }
             None => answer,
         }
@@ -243,6 +252,11 @@ fn refusal(event: &Observation, pool: &GroupId) -> PoolReason {
     PoolReason::Refused(
         gist.map_or_else(|| event.reason.clone(), |it| format!("{}: {}", event.reason, it.trim()).into()),
     )
+}
+
+fn overdue(inventory: &Inventory, pod: &Pod) -> Option<PoolReason> {
+    let waited = age(inventory, inventory.pending_pod(pod)?.created);
+    (waited > PROVISION_TIMEOUT).then_some(PoolReason::Overdue(waited))
 }
 
 fn node_pool(name: Option<&str>) -> GroupId {

@@ -14,12 +14,15 @@ use schedscope_api::objects::{
 };
 use schedscope_api::{NamespacedName, ObjectStore, Str};
 use schedscope_sandbox::edit::cluster::HOSTNAME;
+use schedscope_scheduler::plugins::helper::taints::any_tolerates;
 
 use super::answer::LabelConflict;
 use crate::assumed::dependencies::claim_keys;
 
 /// Maximum number of terms for one pod, and of label sets for one term. Both multiply.
 pub(super) const MAX_ALTERNATIVES: usize = 64;
+/// Maximum number of keys and values in the terms of a pod. The search takes quadratic time.
+const MAX_SIZE: usize = 512;
 /// Stands for every value that no requirement mentions. It is a number, so that it shows the lack of an upper bound.
 pub(super) const OTHER_VALUE: &str = "999999999999";
 
@@ -51,6 +54,12 @@ pub(super) fn terms_of(objects: &ObjectStore, pod: &Pod) -> Vec<Term> {
         terms = combined.take(MAX_ALTERNATIVES).collect();
     }
     terms
+}
+
+/// Returns whether terms are incomplete, or too large to search.
+pub(super) fn is_too_large(terms: &[Term]) -> bool {
+    terms.len() == MAX_ALTERNATIVES
+        || terms.iter().flatten().map(|(it, _)| 1 + it.values.len()).sum::<usize>() > MAX_SIZE
 }
 
 fn volume_terms(
@@ -113,7 +122,11 @@ fn preferred_terms(pod: &Pod) -> impl Iterator<Item = &PreferredSchedulingTerm> 
 /// Returns a term as Karpenter tries it first, with the pod's strongest preference as a requirement.
 pub(super) fn with_preferences(pod: &Pod, term: &Term) -> Term {
     let strongest = preferred_terms(pod).min_by_key(|it| std::cmp::Reverse(it.weight));
-    let added = strongest.into_iter().flat_map(|it| &it.preference.match_expressions);
+    let added = strongest
+        .into_iter()
+        .flat_map(|it| &it.preference.match_expressions)
+        .filter(|it| it.values.len() < MAX_ALTERNATIVES)
+        .take(MAX_ALTERNATIVES);
     term.iter().cloned().chain(added.map(|it| (it.clone(), None))).collect()
 }
 
@@ -122,14 +135,19 @@ pub(super) fn with_preferences(pod: &Pod, term: &Term) -> Term {
 pub(super) fn reliable_terms<'t>(pod: &Pod, template: &Node, terms: &'t [Term]) -> &'t [Term] {
     let affinity = pod.spec.affinity.iter();
     let mut for_pods = affinity.flat_map(|it| it.pod_affinity.iter().chain(&it.pod_anti_affinity));
+    let is_avoided = template.spec.taints.iter().any(|taint| {
+        taint.effect == TaintEffect::PreferNoSchedule && !any_tolerates(&pod.spec.tolerations, taint, true)
+    });
     let has_preference = preferred_terms(pod).next().is_some()
         || for_pods.any(|it| !it.preferred.is_empty())
         || pod.spec.topology_spread_constraints.iter().any(|it| it.when_unsatisfiable == "ScheduleAnyway")
-        || template.spec.taints.iter().any(|taint| taint.effect == TaintEffect::PreferNoSchedule);
+        || is_avoided;
     let mut on_own_nodes = terms.first().map(|term| with_preferences(pod, term)).unwrap_or_default();
     on_own_nodes.push((requirement::<&str>(NODE_POOL, "Exists", []), None));
     match terms {
         _ if contradicts_itself(&on_own_nodes, NODE_POOL) => &[],
+        // For pod affinity, it leaves out the domains of such a pool.
+        _ if is_avoided && topology_keys(pod).len() > spread_keys(pod).count() => &[],
         [.., last] if has_preference => std::slice::from_ref(last),
         all => all,
     }
@@ -213,6 +231,9 @@ impl LabelSpace {
             (CAPACITY_TYPE, Some(_)) => some(&["on-demand", "spot"]),
             (CAPACITY_TYPE, None) => some(&["on-demand", "spot", "reserved"]),
             (OS, None) => some(&["linux", "windows"]),
+            (ZONE, Some(node)) if self.all(term).any(|it| it.key.ends_with("/zone-id")) => {
+                some(node.label(ZONE).as_slice())
+            }
             // The pool has some zone, and nothing depends on which.
             (ZONE, Some(_)) if self.known_zones.is_empty() && on_key.is_empty() => vec![None],
             (ZONE, Some(_)) => self.known_zones.iter().cloned().map(Some).collect(),

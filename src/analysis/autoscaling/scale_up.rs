@@ -7,12 +7,14 @@ use schedscope_api::autoscaling::{Autoscaler, GroupId};
 use schedscope_api::objects::{Node, Pod};
 use schedscope_api::{NamespacedName, Str};
 use schedscope_sandbox::controllers::pod_replacement::is_controlled_by;
+use schedscope_sandbox::edit::Edit;
 use schedscope_sandbox::job::{Canceled, JobHandle};
 use schedscope_scheduler::Scheduler;
 
-use super::answer::{Outlook, PoolAnswer, PoolReason};
+use super::answer::{Outlook, PoolAnswer};
 use super::estimator::Estimator;
 use super::pools::PREDICTED;
+use crate::causes::ClusterState;
 
 /// Maximum number of pods for which one simulation looks for a node. Each takes a scheduling cycle on all nodes.
 pub(crate) const MAX_PODS: usize = 1000;
@@ -25,7 +27,13 @@ pub(crate) type Review<'a> = &'a dyn Fn(&Pod, PoolAnswer) -> PoolAnswer;
 pub(crate) struct NewNode {
     /// The answer that it is from.
     pub answer: PoolAnswer,
-    pub like: Node,
+    like: Node,
+}
+
+impl NewNode {
+    pub fn edit(&self) -> Edit {
+        Edit::Join(Box::new(self.like.clone()))
+    }
 }
 
 /// The result of one round of the autoscalers.
@@ -91,6 +99,19 @@ impl ScaleUp {
     }
 }
 
+/// Returns the answer of a pool that has room for a first pod, if its limits may strand others.
+pub(crate) fn shortage(
+    cluster: ClusterState<'_>,
+    pods: &[Arc<Pod>],
+    job: &JobHandle,
+) -> Result<Option<PoolAnswer>, Canceled> {
+    let mut estimator = Estimator::new(cluster).without_requested_nodes();
+    let plan = ScaleUp::plan(&mut estimator, &pods[..pods.len().min(MAX_PODS)], &|_, answer| answer, job)?;
+    let mut answers =
+        plan.refused.into_iter().map(|(_, answer)| PoolAnswer { outlook: Outlook::Unknown, ..answer });
+    Ok(answers.find(|it| !plan.served.is_empty() && it.reason.is_limit()))
+}
+
 fn best_offer(
     estimator: &Estimator<'_>,
     pod: &Arc<Pod>,
@@ -100,8 +121,7 @@ fn best_offer(
     for pool in &estimator.pools {
         let (mut answer, node) = estimator.offer(pool, pod);
         // Karpenter may use the room with nodes of other sizes.
-        let is_full = matches!(answer.reason, PoolReason::Limit { .. } | PoolReason::MaxSize(_));
-        if is_full && pool.has_grown && pool.group.autoscaler == Autoscaler::Karpenter {
+        if answer.reason.is_limit() && pool.has_grown && pool.group.autoscaler == Autoscaler::Karpenter {
             answer.outlook = Outlook::Unknown;
         }
         match review(pod, answer) {

@@ -155,7 +155,14 @@ impl<'a> Assessment<'a> {
         });
         let nodes = prefer(nodes, |node| !self.has_replica_conflict(node));
         let first: &'s Candidate<'s> = nodes.first()?;
-        let common = first.obstacles.iter().find(|it| nodes.iter().all(|node| node.has(it)));
+        let mut shared = first.obstacles.iter().filter(|it| nodes.iter().all(|node| node.has(it)));
+        // Other pods can make room for a pod's CPU or memory, but a node has a fixed number of devices.
+        let is_device =
+            |it: &&Obstacle| matches!(it, Obstacle::Insufficient(resource) if resource.contains('/'));
+        let common = shared.next().map(|it| match it {
+            Obstacle::Insufficient(_) if !is_device(&it) => shared.find(is_device).unwrap_or(it),
+            _ => it,
+        });
         // These two restrict the pod to other nodes, and their causes include what blocks it there.
         let restricting = || {
             let mut sole = nodes

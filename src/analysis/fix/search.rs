@@ -17,7 +17,7 @@ use super::report::{Fix, FixQuery, FixReport, RejectedFix};
 use super::trial::{Baseline, Blocked, Success, Verdict};
 use crate::analysis::{Analysis, AnalysisError, StopReason};
 use crate::assumed::{Action, Answer, Outcome};
-use crate::autoscaling::PoolAnswer;
+use crate::autoscaling::{PoolAnswer, shortage};
 use crate::causes::{self, Cause, ClusterState, Diagnosis, OutsideCause, diagnose, missing_pods};
 use crate::observed::{Stuck, workload_reports};
 use crate::rollout::{roll_out, working_copy};
@@ -65,6 +65,12 @@ impl Analysis for FixQuery {
                 diagnosis.reports = workload_reports(ClusterState::of(base), &missing.workload, &cause);
                 diagnosis.outcome = causes::Outcome::Blocked(cause);
             }
+        }
+        if diagnosis.pools.first().is_some_and(PoolAnswer::is_promising)
+            && let Some(answer) = shortage(ClusterState::of(&cluster), &siblings, job)?
+        {
+            diagnosis.pools.retain(|it| it.pool != answer.pool);
+            diagnosis.pools.insert(0, answer);
         }
         let mut search = Search {
             loaded: base,

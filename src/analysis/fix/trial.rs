@@ -173,7 +173,7 @@ impl Baseline<'_> {
                     pool: it.answer.pool.clone(),
                     is_made_up: it.answer.reason == PoolReason::NoExample,
                 }));
-                let new_nodes = nodes.into_iter().map(|it| Edit::Join(Box::new(it.like))).collect();
+                let new_nodes = nodes.iter().map(NewNode::edit).collect();
                 Verdict::Holds(Box::new(Success { consequences, new_nodes, report, end: run.sandbox }))
             }
             Err(objection) => Verdict::Fails(objection),
@@ -189,8 +189,12 @@ impl Baseline<'_> {
         let estimator = Estimator::new(ClusterState::of(self.cluster));
         let before: Vec<PoolAnswer> =
             estimator.pools().iter().map(|pool| estimator.offer(pool, self.owner.pod).0).collect();
+        let limited = self.pools.iter().filter(|it| it.reason.is_limit());
         let review = |_: &Pod, answer: PoolAnswer| {
-            let has_improved = before.iter().any(|it| it.pool == answer.pool && answer.outlook < it.outlook);
+            let has_improved = before
+                .iter()
+                .chain(limited.clone())
+                .any(|it| it.pool == answer.pool && answer.outlook < it.outlook);
             let grows = has_improved && matches!(answer.reason, PoolReason::Fits | PoolReason::NoExample);
             PoolAnswer { outlook: if grows { Outlook::CanCome } else { Outlook::Unknown }, ..answer }
         };

@@ -38,6 +38,11 @@ pub(crate) struct GrowthScope<'a> {
 }
 
 impl Growth {
+    /// Returns the edits that add the new nodes to a sandbox, which has no cloud to do that.
+    pub fn edits(&self) -> impl Iterator<Item = Edit> {
+        self.nodes.iter().map(NewNode::edit)
+    }
+
     /// Adds nodes to an idle run and continues it, until no pool adds another.
     pub(crate) fn simulate(
         run: &mut Run,
@@ -74,7 +79,7 @@ impl Growth {
             }
             let n_bound = run.sandbox.scheduler().counts().bound;
             for node in &nodes {
-                run.change(|sandbox| apply_edit(sandbox, &Edit::Join(Box::new(node.like.clone()))))?;
+                run.change(|sandbox| apply_edit(sandbox, &node.edit()))?;
             }
             growth.nodes.extend(nodes);
             run.change(activate_all)?;

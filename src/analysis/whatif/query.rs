@@ -174,12 +174,18 @@ impl Experiment<'_> {
         let mut baseline =
             start.clone().with_prediction(variation).with_halted(ComponentState::halted(before));
         let mut changed = run(baseline.clone().with_halted(ComponentState::halted(after)), edits)?;
-        // A node for a pod that is Pending anyway is not an effect of the changes.
+        // A node for a pod that is Pending anyway is not an effect of the changes, unless they edit a pool.
+        let [old_pools, new_pools] = [base, &changed.sandbox]
+            .map(|it| it.inventory().autoscaling.groups.values().map(|group| &group.spec));
+        let edits_pools = old_pools.ne(new_pools);
         let scope = GrowthScope {
             is_served: &|pod| {
-                base.api().objects().pods.get(&pod.key()).is_none_or(|old| old.uid() != pod.uid())
+                edits_pools
+                    || base.api().objects().pods.get(&pod.key()).is_none_or(|old| old.uid() != pod.uid())
             },
-            review: &|pod, answer| doubted(ClusterState::of(base), pod, answer),
+            review: &|pod, answer| {
+                if edits_pools { answer } else { doubted(ClusterState::of(base), pod, answer) }
+            },
             failed_zones: &changes.failed_zones,
         };
         let growth = Growth::simulate(&mut changed, &scope, job)?;

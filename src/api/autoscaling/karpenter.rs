@@ -123,7 +123,7 @@ impl NodePool {
     /// Converts the pool. `expects_status` is false for a handwritten one, and in versions without conditions.
     pub(crate) fn into_group(self, expects_status: bool) -> NodeGroup {
         let (fault, consolidation) = (self.fault(expects_status), self.spec.disruption.consolidation());
-        let Self { metadata, spec: PoolSpec { template, mut limits, weight, .. }, status } = self;
+        let Self { metadata, spec: PoolSpec { template, mut limits, weight, replicas, .. }, status } = self;
         let count = |nodes: Quantity| u32::try_from(nodes.value().max(0)).unwrap_or(u32::MAX);
         let max = limits.remove(NODES).map_or(u32::MAX, count);
         let mut usage = status.resources;
@@ -145,7 +145,13 @@ impl NodePool {
         NodeGroup {
             metadata,
             autoscaler: Autoscaler::Karpenter,
-            spec: NodeGroupSpec { max, template: node, rules, ..NodeGroupSpec::default() },
+            spec: NodeGroupSpec {
+                min: replicas.unwrap_or_default(),
+                max,
+                template: node,
+                rules,
+                ..NodeGroupSpec::default()
+            },
             status: NodeGroupStatus { fault, target_size, usage, ..NodeGroupStatus::default() },
         }
     }

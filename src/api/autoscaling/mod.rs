@@ -37,6 +37,15 @@ impl Autoscaling {
         Self { groups: groups.into_iter().map(|group| (group.id(), group)).collect(), ..Self::default() }
     }
 
+    /// Creates or replaces a group, as `kubectl apply` does: it keeps its status. Returns its previous spec.
+    pub fn apply(&mut self, new: &NodeGroup) -> Option<NodeGroupSpec> {
+        let old = self.groups.insert(new.id(), new.clone())?;
+        if !matches!(new.status.fault, Some(Fault::Invalid(_))) {
+            self.groups.get_mut(&new.id())?.status = old.status;
+        }
+        Some(old.spec)
+    }
+
     /// Adds what another object shows. It replaces an earlier object of the same name.
     pub(crate) fn merge(&mut self, other: Self) {
         self.groups.extend(other.groups);

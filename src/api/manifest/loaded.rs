@@ -229,6 +229,7 @@ impl LoadReport {
         self.unknown.retain(|kind, _| {
             let (version, kind) = kind.rsplit_once('/').unwrap_or(("", kind));
             ControllerObjectKind::find(version, kind).is_none()
+                && !(version.starts_with("karpenter.sh/") && kind == "NodePool")
         });
     }
 }

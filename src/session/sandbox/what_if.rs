@@ -98,8 +98,8 @@ impl WhatIf {
         let WhatIfStatus::Finished(report) = &view.status else { return Err(CommandError::WhatIfUnfinished) };
         playback.pause();
         debugger.begin_branch();
-        for edit in report.edits.iter() {
-            if let OperationResult::Edited(result) = debugger.apply(Operation::Edit(edit.clone())) {
+        for edit in report.edits.iter().cloned().chain(report.growth.edits()) {
+            if let OperationResult::Edited(result) = debugger.apply(Operation::Edit(edit)) {
                 result?;
             }
         }

@@ -46,7 +46,7 @@ pub(super) fn propose(cx: &Context<'_>, out: &mut Remedies) {
         let proposal = match &answer.reason {
             PoolReason::Limit { .. } | PoolReason::MaxSize(_) => raise_limits(cx, pool),
             PoolReason::Label(conflict) => offer_label(cx, pool, conflict),
-            PoolReason::Taint(taint) => Some(tolerate(cx, taint)),
+            PoolReason::Taint(taint) if answer.outlook == Outlook::CannotCome => Some(tolerate(cx, taint)),
             PoolReason::Fault(Fault::NotReady(condition)) => {
                 let class =
                     (condition.type_ == "NodeClassReady").then(|| pool.group.spec.rules.node_class.clone());
@@ -123,7 +123,9 @@ fn offer_label(cx: &Context<'_>, pool: &Pool, conflict: &LabelConflict) -> Optio
             let index = pool.group.spec.rules.requirements.iter().position(|it| it == offered)?;
             let risk = match key.rsplit('/').next() {
                 Some("zone") => Risk::Low,
-                Some("arch" | "os") => Risk::High,
+                // The image is that of the node class.
+                Some("os") => return None,
+                Some("arch") => Risk::High,
                 _ => Risk::Medium,
             };
             let setting = PoolSetting::Value { index, key: offered.key.clone(), value: value.clone() };
@@ -239,7 +241,7 @@ pub(super) fn next_step(situation: &Situation<'_>, answer: &PoolAnswer) -> NextS
         PoolReason::Expendable => {
             step(Owner, events, "If the pod should cause a scale-up, give it a priority of at least -10.")
         }
-        PoolReason::SelectsByName | PoolReason::Contradiction(_) => {
+        PoolReason::SelectsByName | PoolReason::Misread(_) => {
             step(Owner, events, "Select nodes only by labels that a NodePool offers.")
         }
         PoolReason::TooSmall { resource, .. } => step(

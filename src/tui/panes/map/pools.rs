@@ -9,7 +9,7 @@ use schedscope_api::autoscaling::Fault;
 use crate::theme::Role;
 
 /// Maximum number of pools in the legend.
-const MAX_REMARKS: usize = 3;
+const MAX_REMARKS: usize = 2;
 
 #[derive(Debug, Default)]
 pub(super) struct PoolOutlooks {
@@ -40,10 +40,10 @@ impl PoolOutlooks {
         nodes.iter().filter_map(|node| self.by_node.get(node)).min().copied().map(phrase)
     }
 
-    /// Returns the entries of the legend: the pools that have no row of their own.
+    /// Returns the entries of the legend: the pools that have no row of their own, or else the best.
     pub(super) fn remarks(&self, has_rows: bool) -> impl Iterator<Item = String> {
         let unseen = self.remarks.iter().filter(move |(_, has_nodes)| !(has_rows && *has_nodes));
-        unseen.take(MAX_REMARKS).map(|(remark, _)| remark.clone())
+        unseen.take(if has_rows { MAX_REMARKS } else { 1 }).map(|(remark, _)| remark.clone())
     }
 }
 
