@@ -37,14 +37,14 @@ impl TrialScheduler {
             pod.spec.node_name = name.clone();
             self.handle(Input::Added(pod.into()));
         }
-        // Otherwise each evaluation would rebuild the snapshot.
-        if !self.scheduler.is_in_cycle() {
-            self.scheduler.update_snapshot();
-        }
     }
 
     /// Returns the node that the scheduler would select for a pod, and assigns the pod to it in the clone.
     pub fn schedule(&mut self, pod: &Arc<Pod>) -> Option<Str> {
+        // Otherwise each evaluation would rebuild the snapshot.
+        if !self.scheduler.is_in_cycle() {
+            self.scheduler.update_snapshot();
+        }
         let trace = self.scheduler.evaluate(pod)?;
         let CycleOutcome::Tried { node } = trace.outcome else { return None };
         let mut bound = Pod::clone(pod);
@@ -58,7 +58,7 @@ impl TrialScheduler {
 
     /// Returns what each plugin holds against a node. It is also empty if the node or the pod's profile does not exist.
     pub fn rejections(&self, pod: &Arc<Pod>, node: &Str) -> Vec<Rejection> {
-        let nodes = self.scheduler.evaluate_fully(pod, Some(node)).into_iter().flat_map(|it| it.nodes);
-        nodes.flat_map(|node| node.rejections).collect()
+        let nodes = self.scheduler.evaluate_fully(pod, None).into_iter().flat_map(|it| it.nodes);
+        nodes.filter(|it| it.node == *node).flat_map(|it| it.rejections).collect()
     }
 }

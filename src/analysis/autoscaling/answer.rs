@@ -16,7 +16,7 @@ pub const POOLS_HEADING: &str = "A new node:";
 
 /// Whether a pool adds a node that can run a pod. The best comes first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Outlook {
+pub enum Arrival {
     /// The autoscaler has requested the node.
     IsComing,
     /// Nothing in the cluster prevents it. The cloud's stock and quota are not known.
@@ -27,7 +27,7 @@ pub enum Outlook {
     CannotCome,
 }
 
-impl Outlook {
+impl Arrival {
     /// Returns the stable name in JSON output.
     pub const fn code(self) -> &'static str {
         match self {
@@ -60,7 +60,7 @@ pub struct LabelConflict {
     pub offered: Vec<NodeSelectorRequirement>,
 }
 
-/// The reason for an [`Outlook`].
+/// The reason for an [`Arrival`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum PoolReason {
     /// The pod fits on a node that the pool may add.
@@ -179,20 +179,20 @@ impl PoolReason {
     }
 }
 
-/// Whether one pool adds a node for a pod. `Display` gives the pool, the outlook and the reason.
+/// Whether one pool adds a node for a pod. `Display` gives the pool, the arrival and the reason.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PoolAnswer {
     /// The pool.
     pub pool: GroupId,
     /// The answer.
-    pub outlook: Outlook,
+    pub arrival: Arrival,
     /// Why.
     pub reason: PoolReason,
 }
 
 impl PoolAnswer {
     /// Sorts the best answer first, and then the pools that are closest to taking the pod.
-    pub(super) fn rank(&self) -> (Outlook, u8) {
+    pub(super) fn rank(&self) -> (Arrival, u8) {
         let distance = match self.reason {
             PoolReason::NominationRejected(..) | PoolReason::Stuck(..) => 0,
             PoolReason::TooSmall { .. } | PoolReason::Rejected(_) => 2,
@@ -201,7 +201,7 @@ impl PoolAnswer {
             PoolReason::Label(_) | PoolReason::TypeExcluded(..) => 5,
             _ => 1,
         };
-        (self.outlook, distance)
+        (self.arrival, distance)
     }
 
     /// Whether the pod only has to wait.
@@ -212,10 +212,10 @@ impl PoolAnswer {
     /// Returns the reason as a clause.
     pub fn clause(&self) -> String {
         let autoscaler = self.pool.autoscaler;
-        let is_certain = self.outlook == Outlook::CannotCome;
+        let is_certain = self.arrival == Arrival::CannotCome;
         match &self.reason {
             PoolReason::Taint(_) | PoolReason::Label(_) | PoolReason::TooSmall { .. } if !is_certain => {
-                format!("its nodes differ, and for some of them {}", Self { outlook: Outlook::CannotCome, ..self.clone() }.clause())
+                format!("its nodes differ, and for some of them {}", Self { arrival: Arrival::CannotCome, ..self.clone() }.clause())
             }
             PoolReason::Fits => "the pod fits on a node that the pool may add".to_owned(),
             PoolReason::Overdue(age) => format!("the pod would fit, but has waited for {}", format_age(*age)),
@@ -346,7 +346,7 @@ impl Display for LabelConflict {
 
 impl Display for PoolAnswer {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
-        write!(f, "{}: {}: {}", self.pool, self.outlook.label(), self.clause())
+        write!(f, "{}: {}: {}", self.pool, self.arrival.label(), self.clause())
     }
 }
 
@@ -368,7 +368,7 @@ impl From<&PoolAnswer> for PoolReport {
         Self {
             autoscaler: answer.pool.autoscaler.code(),
             name: answer.pool.name.clone(),
-            answer: answer.outlook.code(),
+            answer: answer.arrival.code(),
             reason: answer.reason.code(),
             message: answer.to_string(),
             quotation: answer.quotation(),

@@ -8,7 +8,7 @@ use schedscope_api::autoscaling::labels::{
     CAPACITY_TYPE, INSTANCE_TYPE, ZONE, canonical, describes_instance,
 };
 use schedscope_api::autoscaling::{Autoscaler, Fault, GroupId};
-use schedscope_api::node_selector::{NodeRequirement, SelectorSource};
+use schedscope_api::node_selector::{NodeRequirement, RequiredNodeAffinity, SelectorSource};
 use schedscope_api::objects::{Labels, Node, NodeSelectorRequirement, Pod, ResourceList};
 use schedscope_api::{Duration, Quantity, Str};
 use schedscope_sandbox::controllers::pod_replacement::is_controlled_by;
@@ -21,8 +21,8 @@ use schedscope_scheduler::framework::resource::names::PODS;
 use schedscope_scheduler::plugins::helper::taints::untolerated;
 use schedscope_scheduler::plugins::names;
 
-use super::answer::Outlook::{CanCome, CannotCome, Unknown};
-use super::answer::{Outlook, PoolAnswer, PoolReason};
+use super::answer::Arrival::{CanCome, CannotCome, Unknown};
+use super::answer::{Arrival, PoolAnswer, PoolReason};
 use super::launch_options::LaunchOptions;
 use super::pools::{Pool, amount, capacity, n_resources};
 use super::requirements::{
@@ -47,7 +47,7 @@ const CONCLUSIVE_PLUGINS: [&str; 5] = [
 ];
 
 /// Why a node is not offered.
-type Refusal = (Outlook, PoolReason);
+type Refusal = (Arrival, PoolReason);
 
 /// The pools of a cluster, with a scheduler that tries their nodes.
 pub(crate) struct Estimator<'a> {
@@ -120,21 +120,21 @@ impl<'a> Estimator<'a> {
                 self.copy_member(pool, pod, &terms).map(|node| (CanCome, node))
             }
         };
-        let ((outlook, reason), node) = match (found, &pool.group.status.fault) {
+        let ((arrival, reason), node) = match (found, &pool.group.status.fault) {
             (Err((CannotCome, _)), _) if let Some(key) = misread_label(pool, pod, &terms) => {
                 ((Unknown, PoolReason::Misread(key.into())), None)
             }
-            (Err((outlook, PoolReason::Label(it))), _)
+            (Err((arrival, PoolReason::Label(it))), _)
                 if self.failed_zones.iter().any(|zones| it.required.contains(zones)) =>
             {
-                ((outlook, PoolReason::ZoneFailed), None)
+                ((arrival, PoolReason::ZoneFailed), None)
             }
             (Err(refusal), _) => (refusal, None),
             (Ok(_), Some(fault)) => ((Unknown, PoolReason::Fault(fault.clone())), None),
             (Ok((CanCome, node)), None) => ((CanCome, PoolReason::Fits), Some(node)),
             (Ok((_, node)), None) => ((Unknown, PoolReason::NoExample), Some(node)),
         };
-        (PoolAnswer { pool: pool.group.id(), outlook, reason }, node)
+        (PoolAnswer { pool: pool.group.id(), arrival, reason }, node)
     }
 
     /// cluster-autoscaler takes any node of a group as its template, so all kinds of members have to agree.
@@ -182,7 +182,7 @@ impl<'a> Estimator<'a> {
     }
 
     /// Returns a copy of an example that can come, or else a made-up node that only shows that the rules allow the pod.
-    fn choose_node(&self, pool: &Pool, pod: &Arc<Pod>, terms: &[Term]) -> Result<(Outlook, Node), Refusal> {
+    fn choose_node(&self, pool: &Pool, pod: &Arc<Pod>, terms: &[Term]) -> Result<(Arrival, Node), Refusal> {
         if NodeRequirement::of_pod(pod)
             .any(|it| it.source == SelectorSource::Field || it.declared.key == HOSTNAME)
         {
@@ -218,7 +218,7 @@ impl<'a> Estimator<'a> {
             }
         }
         let is_complete = refusals.len() < MAX_ALTERNATIVES;
-        let best = refusals.into_iter().min_by_key(|(outlook, _)| *outlook).filter(|_| is_complete);
+        let best = refusals.into_iter().min_by_key(|(arrival, _)| *arrival).filter(|_| is_complete);
         Err(best.unwrap_or((Unknown, PoolReason::NoExample)))
     }
 
@@ -242,7 +242,7 @@ impl<'a> Estimator<'a> {
     /// Returns a node of an instance type that exists, or `None` if too few suit the pod.
     fn copy_example(&self, pool: &Pool, pod: &Arc<Pod>, terms: &[Term]) -> Result<Option<Node>, Refusal> {
         let LaunchOptions { space, examples, .. } = &self.launch_options()[&pool.group.id()];
-        let (domains, mut refusal) = (self.spread_domains(pool, pod), None);
+        let (domains, mut rejected, mut refusal) = (self.spread_domains(pool, pod), BTreeSet::new(), None);
         let holds = |node: &Node, daemons: &[Pod]| {
             check_size(&self.requests(pod, daemons), |resource| {
                 Some(amount(&node.status.allocatable, resource))
@@ -254,15 +254,29 @@ impl<'a> Estimator<'a> {
                 let label_sets = space.solve(pod, term, Some(example)).into_iter().flatten();
                 label_sets.map(|labels| Node { status: example.status.clone(), ..node_of(pool, labels) })
             });
-            let with_daemons = copies.map(|node| (self.daemons_in_any_zone(pool, &node), node));
-            let large_enough = with_daemons.filter(|(daemons, node)| holds(node, daemons));
             let mut fitting: Vec<Node> = Vec::new();
-            for (daemons, node) in large_enough.take(MAX_EVALUATIONS) {
+            for node in copies {
+                // A domain that the scheduler rejects is no better with another instance type.
+                let domain: Vec<_> = topology_keys(pod)
+                    .into_iter()
+                    .chain([ZONE])
+                    .map(|key| node.metadata.labels.get(key).cloned())
+                    .collect();
+                if rejected.contains(&domain) || rejected.len() + fitting.len() >= MAX_EVALUATIONS {
+                    continue;
+                }
+                let daemons = self.daemons_in_any_zone(pool, &node);
+                if !holds(&node, &daemons) {
+                    continue;
+                }
                 match check_limits(pool, &node)
                     .and_then(|()| self.check_filters(pod, &node, daemons, &domains))
                 {
                     Ok(()) => fitting.push(node),
-                    Err((_, reason)) => _ = refusal.get_or_insert((Unknown, reason)),
+                    Err((_, reason)) => {
+                        rejected.extend((!reason.is_limit()).then_some(domain));
+                        refusal.get_or_insert((Unknown, reason));
+                    }
                 }
                 let n_values =
                     |key: &str| fitting.iter().filter_map(|it| it.label(key)).collect::<BTreeSet<_>>().len();
@@ -290,7 +304,7 @@ impl<'a> Estimator<'a> {
         daemons.into_values().collect()
     }
 
-    /// Returns the domains that Karpenter may count for a pod's spread constraints, whether or not they have a node.
+    /// Returns the domains that Karpenter may count for a pod's spread constraints, and the scheduler may not.
     fn spread_domains(&self, pool: &Pool, pod: &Pod) -> Vec<(Str, Str)> {
         let mut domains = BTreeSet::new();
         for key in spread_keys(pod) {
@@ -299,6 +313,12 @@ impl<'a> Estimator<'a> {
             // If there is a zone that the input does not show, this pool can use it too.
             if of_pool(&self.launch_options()[&pool.group.id()]).contains(OTHER_VALUE) {
                 values.remove(OTHER_VALUE);
+            }
+            let constraints = &pod.spec.topology_spread_constraints;
+            if constraints.len() == 1 && constraints[0].node_taints_policy.as_deref() != Some("Honor") {
+                let affinity = RequiredNodeAffinity::of(pod);
+                let eligible = self.cluster.objects().nodes.values().filter(|node| affinity.matches(node));
+                eligible.filter_map(|node| node.label(key)).for_each(|counted| _ = values.remove(counted));
             }
             domains.extend(values.into_iter().map(|value| (Str::from(key), value)));
         }
@@ -347,10 +367,10 @@ impl<'a> Estimator<'a> {
         }
         trial.add_node(node, daemons);
         let refusals = trial.rejections(pod, &name).into_iter().map(|it| {
-            let outlook = if CONCLUSIVE_PLUGINS.contains(&it.plugin) { CannotCome } else { Unknown };
-            (outlook, PoolReason::Rejected(it.status.message()))
+            let arrival = if CONCLUSIVE_PLUGINS.contains(&it.plugin) { CannotCome } else { Unknown };
+            (arrival, PoolReason::Rejected(it.status.message()))
         });
-        refusals.max_by_key(|(outlook, _)| *outlook).map_or(Ok(()), Err)
+        refusals.max_by_key(|(arrival, _)| *arrival).map_or(Ok(()), Err)
     }
 
     fn next_name(&self) -> Str {

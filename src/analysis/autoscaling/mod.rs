@@ -13,7 +13,7 @@ mod requirements;
 mod scale_down;
 mod scale_up;
 
-pub use answer::{LabelConflict, Outlook, POOLS_HEADING, PoolAnswer, PoolReason, PoolReport};
+pub use answer::{Arrival, LabelConflict, POOLS_HEADING, PoolAnswer, PoolReason, PoolReport};
 pub(crate) use estimator::Estimator;
 pub(crate) use pools::Pool;
 pub(crate) use reported::{answers, doubted, is_about_nodes};

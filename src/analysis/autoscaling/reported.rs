@@ -12,7 +12,7 @@ use schedscope_api::{Duration, Str, Time};
 use schedscope_sandbox::controllers::pod_replacement::is_controlled_by;
 use schedscope_scheduler::plugins::helper::taints::untolerated;
 
-use super::answer::Outlook::{CanCome, CannotCome, IsComing, Unknown};
+use super::answer::Arrival::{CanCome, CannotCome, IsComing, Unknown};
 use super::answer::{PoolAnswer, PoolReason};
 use super::estimator::Estimator;
 use super::pools::{Pool, amount};
@@ -58,9 +58,9 @@ pub(crate) fn answers(estimator: &Estimator<'_>, pod: &Arc<Pod>) -> Vec<PoolAnsw
 
 /// Makes a pool's yes for a new pod unknown if the pool has a stuck node, or adds none for a pod like it.
 pub(crate) fn doubted(cluster: ClusterState<'_>, pod: &Pod, answer: PoolAnswer) -> PoolAnswer {
-    let Some(inventory) = cluster.inventory.filter(|_| answer.outlook == CanCome) else { return answer };
+    let Some(inventory) = cluster.inventory.filter(|_| answer.arrival == CanCome) else { return answer };
     let mut claims = inventory.autoscaling.claims.values().filter_map(|claim| progress(inventory, claim));
-    let stuck = claims.find(|it| it.pool == answer.pool && it.outlook != IsComing).map(|it| it.reason);
+    let stuck = claims.find(|it| it.pool == answer.pool && it.arrival != IsComing).map(|it| it.reason);
     let pending = cluster.objects().pods.unassigned_in(&pod.metadata.namespace);
     let siblings = pending
         .filter(|it| it.metadata.controller().is_some_and(|owner| pod.metadata.controller() == Some(owner)));
@@ -69,7 +69,7 @@ pub(crate) fn doubted(cluster: ClusterState<'_>, pod: &Pod, answer: PoolAnswer) 
         None => overdue(inventory, it),
     });
     match stuck.or_else(|| failures.next()) {
-        Some(reason) => PoolAnswer { outlook: Unknown, reason, ..answer },
+        Some(reason) => PoolAnswer { arrival: Unknown, reason, ..answer },
         None => answer,
     }
 }
@@ -105,16 +105,16 @@ impl Reports<'_> {
             matches!(it.reason, PoolReason::Stuck(..) | PoolReason::NominationRejected(..))
         };
         let awaited = promised.iter().find(is_awaited);
-        for answer in answers.iter_mut().filter(|it| it.outlook != CannotCome) {
+        for answer in answers.iter_mut().filter(|it| it.arrival != CannotCome) {
             match (awaited, &answer.reason) {
-                (Some(it), _) => (answer.outlook, answer.reason) = (it.outlook, it.reason.clone()),
+                (Some(it), _) => (answer.arrival, answer.reason) = (it.arrival, it.reason.clone()),
                 (None, PoolReason::Fault(Fault::NotInInput | Fault::Invalid(_)))
                     if !answer.pool.name.is_empty() => {}
                 (None, _) if !is_refused => {}
                 (None, PoolReason::Limit { .. }) if event.message.contains("limits") => {
-                    answer.outlook = CannotCome
+                    answer.arrival = CannotCome
                 }
-                (None, _) => (answer.outlook, answer.reason) = (CannotCome, refusal(event, &answer.pool)),
+                (None, _) => (answer.arrival, answer.reason) = (CannotCome, refusal(event, &answer.pool)),
             }
         }
         [promised, answers].concat()
@@ -130,7 +130,7 @@ impl Reports<'_> {
             return answer;
         }
         if pool.group.status.is_growing && !pool.members.is_empty() {
-            return PoolAnswer { outlook: IsComing, reason: PoolReason::Requested(None), ..answer };
+            return PoolAnswer { arrival: IsComing, reason: PoolReason::Requested(None), ..answer };
         }
         let (terms, needed) =
             (terms_of(self.estimator.cluster.objects(), self.pod), self.estimator.requests(self.pod, &[]));
@@ -142,16 +142,16 @@ impl Reports<'_> {
             if is_launched {
                 is_large && conflict_with(&terms, &claim.metadata.labels).is_none()
             } else {
-                answer.outlook == CanCome
+                answer.arrival == CanCome
             }
         });
         let own =
             claims.filter_map(|claim| progress(self.inventory, claim)).filter(|it| it.pool == answer.pool);
         match own.min_by_key(PoolAnswer::rank) {
             // The claim may be meant for other pods.
-            Some(it) if it.outlook == CannotCome => PoolAnswer { outlook: answer.outlook.max(Unknown), ..it },
+            Some(it) if it.arrival == CannotCome => PoolAnswer { arrival: answer.arrival.max(Unknown), ..it },
             Some(it) => it,
-            None if answer.outlook == CanCome
+            None if answer.arrival == CanCome
                 && let Some(reason) = overdue(self.inventory, self.pod) =>
             {
                 PoolAnswer { reason, ..answer }
@@ -182,7 +182,7 @@ impl Reports<'_> {
                 growing.insert(GroupId { autoscaler, name: name.unwrap_or_default().into() });
             }
         }
-        let coming = |pool| PoolAnswer { pool, outlook: IsComing, reason: PoolReason::Requested(None) };
+        let coming = |pool| PoolAnswer { pool, arrival: IsComing, reason: PoolReason::Requested(None) };
         growing.into_iter().map(coming).collect()
     }
 
@@ -210,7 +210,7 @@ impl Reports<'_> {
             let reason = PoolReason::NominationRejected(node.name().clone(), message);
             return Some(PoolAnswer {
                 pool: node_pool(karpenter_pool_of(node)),
-                outlook: CannotCome,
+                arrival: CannotCome,
                 reason,
             });
         }
@@ -220,7 +220,7 @@ impl Reports<'_> {
         if events.is_some_and(|it| it.observations.iter().any(|event| *event.reason == *NO_CAPACITY)) {
             return Some(PoolAnswer {
                 pool,
-                outlook: CannotCome,
+                arrival: CannotCome,
                 reason: PoolReason::Refused(NO_CAPACITY.into()),
             });
         }
@@ -228,7 +228,7 @@ impl Reports<'_> {
             || !self.inventory.autoscaling.claims.is_empty();
         (!is_deleted).then_some(PoolAnswer {
             pool,
-            outlook: IsComing,
+            arrival: IsComing,
             reason: PoolReason::Requested(Some(name)),
         })
     }
@@ -277,14 +277,14 @@ fn progress(inventory: &Inventory, claim: &NodeClaim) -> Option<PoolAnswer> {
             .get(&pool)
             .is_some_and(|it| matches!(it.status.fault, Some(Fault::NodesFail(_))));
     let age = age(inventory, claim.metadata.creation_timestamp);
-    let outlook = if has_failed || is_repeated || age > PROVISION_TIMEOUT {
+    let arrival = if has_failed || is_repeated || age > PROVISION_TIMEOUT {
         CannotCome
     } else if age > USUAL_PROVISION_TIME {
         Unknown
     } else {
-        return Some(PoolAnswer { pool, outlook: IsComing, reason: PoolReason::Requested(Some(name)) });
+        return Some(PoolAnswer { pool, arrival: IsComing, reason: PoolReason::Requested(Some(name)) });
     };
-    Some(PoolAnswer { pool, outlook, reason: PoolReason::Stuck(name, Box::new(awaited)) })
+    Some(PoolAnswer { pool, arrival, reason: PoolReason::Stuck(name, Box::new(awaited)) })
 }
 
 /// Returns an autoscaler's last word on a pod, unless that is outdated.

@@ -11,7 +11,7 @@ use schedscope_sandbox::edit::Edit;
 use schedscope_sandbox::job::{Canceled, JobHandle};
 use schedscope_scheduler::Scheduler;
 
-use super::answer::{Outlook, PoolAnswer};
+use super::answer::{Arrival, PoolAnswer};
 use super::estimator::Estimator;
 use super::pools::PREDICTED;
 use crate::causes::ClusterState;
@@ -81,7 +81,7 @@ impl ScaleUp {
                 continue;
             }
             match best_offer(estimator, pod, review) {
-                Some((answer, Some(mut like))) if answer.outlook == Outlook::CanCome => {
+                Some((answer, Some(mut like))) if answer.arrival == Arrival::CanCome => {
                     like.metadata.annotations.insert(PREDICTED.into(), "true".into());
                     added.insert(estimator.add(&answer.pool, &like), answer.pool.clone());
                     estimator.trial.schedule(pod);
@@ -108,7 +108,7 @@ pub(crate) fn shortage(
     let mut estimator = Estimator::new(cluster).without_requested_nodes();
     let plan = ScaleUp::plan(&mut estimator, &pods[..pods.len().min(MAX_PODS)], &|_, answer| answer, job)?;
     let mut answers =
-        plan.refused.into_iter().map(|(_, answer)| PoolAnswer { outlook: Outlook::Unknown, ..answer });
+        plan.refused.into_iter().map(|(_, answer)| PoolAnswer { arrival: Arrival::Unknown, ..answer });
     Ok(answers.find(|it| !plan.served.is_empty() && it.reason.is_limit()))
 }
 
@@ -122,10 +122,10 @@ fn best_offer(
         let (mut answer, node) = estimator.offer(pool, pod);
         // Karpenter may use the room with nodes of other sizes.
         if answer.reason.is_limit() && pool.has_grown && pool.group.autoscaler == Autoscaler::Karpenter {
-            answer.outlook = Outlook::Unknown;
+            answer.arrival = Arrival::Unknown;
         }
         match review(pod, answer) {
-            answer if answer.outlook == Outlook::CanCome && node.is_some() => return Some((answer, node)),
+            answer if answer.arrival == Arrival::CanCome && node.is_some() => return Some((answer, node)),
             answer => refusals.push(answer),
         }
     }

@@ -189,9 +189,9 @@ pub fn diagnose(cluster: ClusterState<'_>, pod: &Arc<Pod>) -> Diagnosis {
     diagnose_evaluated(cluster, pod, evaluate(cluster, pod).as_ref())
 }
 
-/// Returns only the outcome of [`diagnose`]. The search for evidence, which it omits, can visit all pods.
-pub(crate) fn outcome_of(cluster: ClusterState<'_>, pod: &Arc<Pod>) -> Outcome {
-    without_evidence(cluster, pod, evaluate(cluster, pod).as_ref()).outcome
+/// Like [`diagnose`], without findings, reports and pools. Those can visit all pods, and take further evaluations.
+pub(crate) fn diagnose_causes(cluster: ClusterState<'_>, pod: &Arc<Pod>) -> Diagnosis {
+    without_evidence(cluster, pod, evaluate(cluster, pod).as_ref())
 }
 
 fn evaluate(cluster: ClusterState<'_>, pod: &Arc<Pod>) -> Option<PodEvaluation> {

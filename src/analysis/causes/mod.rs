@@ -27,7 +27,7 @@ mod volumes;
 use schedscope_sandbox::taints;
 
 pub use cause::*;
-pub(crate) use diagnosis::outcome_of;
+pub(crate) use diagnosis::diagnose_causes;
 pub use diagnosis::{Diagnosis, NoPreemption, Outcome, diagnose, diagnose_evaluated};
 pub use funnel::{Funnel, FunnelRow};
 pub use labels::nearest;

@@ -22,7 +22,7 @@ use super::report::FixResult;
 use super::step::Step;
 use crate::analysis::AnalysisError;
 use crate::assumed::Warnings;
-use crate::autoscaling::{Estimator, NewNode, Outlook, PoolAnswer, PoolReason};
+use crate::autoscaling::{Arrival, Estimator, NewNode, PoolAnswer, PoolReason};
 use crate::causes::outside::PERIODIC_RETRY;
 use crate::causes::{Cause, ClusterState, Diagnosis, OutsideCause, VolumeInUse, WorkloadName, diagnose};
 use crate::rollout::{Hold, Rollout, RolloutState, Stall};
@@ -194,9 +194,9 @@ impl Baseline<'_> {
             let has_improved = before
                 .iter()
                 .chain(limited.clone())
-                .any(|it| it.pool == answer.pool && answer.outlook < it.outlook);
+                .any(|it| it.pool == answer.pool && answer.arrival < it.arrival);
             let grows = has_improved && matches!(answer.reason, PoolReason::Fits | PoolReason::NoExample);
-            PoolAnswer { outlook: if grows { Outlook::CanCome } else { Outlook::Unknown }, ..answer }
+            PoolAnswer { arrival: if grows { Arrival::CanCome } else { Arrival::Unknown }, ..answer }
         };
         let owners = run.sandbox.clone();
         let is_served = |pod: &Pod| ClusterState::of(&owners).workload_of(pod) == self.owner.top;

@@ -22,7 +22,7 @@ use crate::causes::outside::provisioner::{csi_driver, is_csi_driver};
 use crate::causes::outside::unready_condition;
 use crate::causes::{
     Cause, ClaimProblem, ClusterState, Outcome, OutsideCause, TaintClass, WorkloadName, as_clause,
-    daemon_node, known_taint, outcome_of,
+    daemon_node, diagnose_causes, known_taint,
 };
 use crate::explain::selectors::describe;
 
@@ -308,7 +308,7 @@ impl<'a> Search<'a> {
         if is_ready(pod) {
             return Provider::Ready(pod.key());
         }
-        match outcome_of(self.cluster, pod) {
+        match diagnose_causes(self.cluster, pod).outcome {
             Outcome::Blocked(cause) if pod.status.phase != "Running" => {
                 Provider::Pending(pod.key(), Box::new(cause))
             }

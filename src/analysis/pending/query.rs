@@ -18,8 +18,8 @@ use crate::analysis::{Analysis, AnalysisError};
 use crate::assumed::{self, Answer, Aspect, RecordedVerdict, Warnings};
 use crate::autoscaling::{self, Estimator};
 use crate::causes::{
-    AffinityTargets, Cause, ClusterState, MissingPods, Outcome, OutsideCause, WorkloadName, diagnose,
-    missing_pods, outcome_of, outside,
+    AffinityTargets, Cause, ClusterState, MissingPods, Outcome, OutsideCause, WorkloadName, diagnose_causes,
+    missing_pods, outside,
 };
 use crate::observed::{Need, blocks_stateful_set, is_stuck_terminating};
 
@@ -182,12 +182,12 @@ fn find_fitting(
 
 /// Returns the reason for one pod, or `None` if the simulation has bound it.
 fn reason_for(base: &Sandbox, cluster: ClusterState<'_>, pod: &Arc<Pod>) -> Option<Reason> {
-    // `outcome_of` would also evaluate the pod, to find the further causes.
+    // `diagnose_causes` would also evaluate the pod, to find the further causes.
     if let Some(cause) = outside::find(cluster, pod) {
         return Some(Reason::Blocked(Cause::Outside(cause)));
     }
     let verdict = RecordedVerdict::of(pod, base.inventory());
-    Some(match outcome_of(cluster, pod) {
+    Some(match diagnose_causes(cluster, pod).outcome {
         Outcome::Blocked(Cause::NodesUnknown) => {
             Reason::WithoutNodes(verdict.map(|it| it.message).filter(|it| !it.is_empty()))
         }
@@ -228,7 +228,7 @@ fn fit_together(base: &Sandbox, entries: &mut [DiagnosedPod<'_>], job: &JobHandl
         let left = pod.filter(|pod| !pod.is_assigned() && pod.status.nominated_node_name.is_empty());
         let Some(pod) = left else { continue };
         let displaced = known.entry(entry.identity).or_insert_with(|| {
-            let diagnosis = diagnose(ClusterState::of(&after), pod);
+            let diagnosis = diagnose_causes(ClusterState::of(&after), pod);
             let (cause, placed) = (diagnosis.cause()?.clone(), Arc::clone(&placed));
             Some(Arc::new(Reason::Displaced(Box::new(Displacement {
                 cause,

@@ -13,7 +13,7 @@ use schedscope_sandbox::workloads::{RolloutPod, RolloutProgress};
 
 use crate::assumed::dependencies::claim_keys;
 use crate::causes::outside::unready_condition;
-use crate::causes::{ClusterState, Diagnosis, WorkloadName, diagnose};
+use crate::causes::{ClusterState, Diagnosis, WorkloadName, diagnose_causes};
 
 /// The state of a workload once its controller can make no more progress.
 #[derive(Clone, Debug, PartialEq)]
@@ -223,7 +223,7 @@ fn diagnose_pending(sandbox: &Sandbox, pods: &[RolloutPod]) -> Vec<PendingPods> 
     let mut pending: Vec<PendingPods> = Vec::new();
     for ((is_old, _), pods) in groups {
         let Some(first) = pods.first() else { continue };
-        let diagnosis = diagnose(ClusterState::of(sandbox), first);
+        let diagnosis = diagnose_causes(ClusterState::of(sandbox), first);
         let pods = pods.iter().map(|pod| pod.key());
         // The last attempts of equal pods may have been made at different times.
         match pending

@@ -14,7 +14,7 @@ use super::budgets::budgets_of;
 use super::effect::{PodEffect, PodOutcome};
 use super::report::{Verdict, WhatIfReport};
 use crate::assumed::Action;
-use crate::autoscaling::Outlook;
+use crate::autoscaling::Arrival;
 use crate::causes::Cause;
 
 /// Returns the actions that may turn out differently in the cluster, and would then change the verdict.
@@ -92,7 +92,7 @@ fn failures<'a>(report: &'a WhatIfReport, end: &'a Sandbox) -> Vec<Action<'a>> {
         let pod = end.api().objects().pods.get(effect.current());
         matches!(&effect.cause, Some(Cause::VolumeTopology { volume, .. }) if canonical(&volume.key) != ZONE)
             || pod.is_some_and(|pod| is_controlled_by(pod, "DaemonSet"))
-            || answer(effect).is_some_and(|it| it.outlook == Outlook::CannotCome)
+            || answer(effect).is_some_and(|it| it.arrival == Arrival::CannotCome)
     };
     if pending().next().is_some() && !pending().any(gets_no_node) {
         actions.push(Action::LeavesPending(pending().find_map(answer).map(|it| &it.pool)));

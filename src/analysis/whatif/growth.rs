@@ -14,7 +14,7 @@ use schedscope_sandbox::job::JobHandle;
 use super::simulation::{Run, activate_all, apply_edit};
 use crate::analysis::AnalysisError;
 use crate::autoscaling::{
-    Estimator, MAX_PODS, NewNode, Outlook, PoolAnswer, PoolReason, Review, ScaleUp, unschedulable_pods,
+    Arrival, Estimator, MAX_PODS, NewNode, PoolAnswer, PoolReason, Review, ScaleUp, unschedulable_pods,
 };
 use crate::causes::{ClusterState, WorkloadName};
 
@@ -66,7 +66,7 @@ impl Growth {
             if nodes.is_empty() {
                 let pool = GroupId { name: "".into(), ..any_pool };
                 let unknown =
-                    PoolAnswer { pool, outlook: Outlook::Unknown, reason: PoolReason::NotSimulated };
+                    PoolAnswer { pool, arrival: Arrival::Unknown, reason: PoolReason::NotSimulated };
                 let all = skipped.into_iter().map(|pod| (pod, unknown.clone())).chain(refused);
                 growth.refused = all.map(|(pod, answer)| (cluster.replica_owner(&pod), answer)).collect();
                 return Ok(growth);

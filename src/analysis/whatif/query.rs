@@ -31,7 +31,7 @@ use super::simulation::{Run, activate_all, apply_edit};
 use crate::analysis::{Analysis, AnalysisError};
 use crate::assumed::{Action, Answer, Aspect, Outcome, Warnings};
 use crate::autoscaling::{Estimator, ScaleDownBlocker, doubted};
-use crate::causes::{Cause, ClusterState, Diagnosis, diagnose};
+use crate::causes::{Cause, ClusterState, Diagnosis, diagnose_causes};
 use crate::observed::ComponentState;
 use crate::rollout::{rollouts, working_copy};
 
@@ -306,7 +306,7 @@ fn add_causes(
         let key = if is_replica { controller_reference(pod) } else { ObjectRef::new("Pod", pod.key()) };
         if !known.contains_key(&key) && known.len() < MAX_DIAGNOSES {
             job.check()?;
-            let diagnosis = diagnose(ClusterState::of(end), pod);
+            let diagnosis = diagnose_causes(ClusterState::of(end), pod);
             known.insert(key.clone(), (relevant_cause(start, end, pod, &diagnosis)?, diagnosis.message));
         }
         if let Some(((cause, setback), message)) = known.get(&key) {
@@ -354,7 +354,7 @@ fn relevant_cause(
     for node in diagnosis.intended_nodes.iter().filter(|node| is_changed(node)) {
         apply_edit(&mut rest, &Edit::DeleteNode(node.clone()))?;
     }
-    Ok(match diagnose(ClusterState::of(&rest), pod).cause() {
+    Ok(match diagnose_causes(ClusterState::of(&rest), pod).cause() {
         Some(Cause::NoNodes) => (root, Some(Setback::NoNode)),
         Some(Cause::NodeSelector(_)) => (root, Some(Setback::NoSelectedNode)),
         Some(Cause::ResourceNotAdvertised { .. }) => (root, Some(Setback::NoNodeWithResource)),

@@ -11,7 +11,7 @@ use super::growth::Growth;
 use super::report::{Verdict, WhatIfReport};
 use super::runs::{Chance, Runs};
 use super::text::{MAX_NAMES, heading, pods_that};
-use crate::autoscaling::Outlook;
+use crate::autoscaling::Arrival;
 use crate::explain::{counted, first_and_more, listed};
 use crate::observed::Outage;
 use crate::rollout::{Replicas, Rollout, RolloutState};
@@ -69,9 +69,9 @@ fn waiting_sentence(Growth { waiting, .. }: &Growth) -> Option<String> {
     let workloads: Vec<String> = waiting.keys().map(|it| format!("{it} in {}", it.key.namespace)).collect();
     let pools: Vec<String> = BTreeSet::from_iter(waiting.values()).iter().map(ToString::to_string).collect();
     let (workloads, pools) = (listed(&workloads, MAX_NAMES), listed(&pools, MAX_NAMES));
-    let outlook = Outlook::CanCome.label();
+    let arrival = Arrival::CanCome.label();
     (!waiting.is_empty())
-        .then(|| format!("Pods of {workloads} wait for a new node from {pools}, which {outlook}"))
+        .then(|| format!("Pods of {workloads} wait for a new node from {pools}, which {arrival}"))
 }
 
 /// Returns `VERDICT: reason.`, and states how many runs have the verdict unless all do.

@@ -171,7 +171,7 @@ fn without_ages(report: &PendingReport) -> Vec<String> {
         // This sentence contains an age.
         let code = group.reason.code();
         let cause = if code == "scheduler-down" { code.to_owned() } else { group.sentence() };
-        let pools: Vec<_> = group.pools.iter().map(|it| (it.outlook, it.reason.code())).collect();
+        let pools: Vec<_> = group.pools.iter().map(|it| (it.arrival, it.reason.code())).collect();
         format!(
             "{} {} {}/{} {cause} {pools:?}",
             group.workload.key.namespace, group.workload, group.count, group.total
@@ -279,7 +279,7 @@ fn pools_table(groups: &[PendingGroup], is_wide: bool) -> String {
         rows.extend(
             shown
                 .iter()
-                .map(|it| row(it.pool.to_string(), format!("{}: {}", it.outlook.label(), it.clause()))),
+                .map(|it| row(it.pool.to_string(), format!("{}: {}", it.arrival.label(), it.clause()))),
         );
         if !rest.is_empty() {
             rows.push(row(counted(rest.len(), "other pool"), "no better (-o wide lists them)".to_owned()));

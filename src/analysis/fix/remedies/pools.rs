@@ -17,7 +17,7 @@ use super::next_step::{NextStep, describe, get, step};
 use super::proposal::{Proposal, Remedies};
 use super::{labels, taints};
 use crate::autoscaling::{
-    Estimator, LabelConflict, MAX_PODS, Outlook, Pool, PoolAnswer, PoolReason, ScaleUp, unschedulable_pods,
+    Arrival, Estimator, LabelConflict, MAX_PODS, Pool, PoolAnswer, PoolReason, ScaleUp, unschedulable_pods,
 };
 use crate::causes::Cause;
 use crate::fix::change::{Change, Risk, TemplateEdit};
@@ -46,7 +46,7 @@ pub(super) fn propose(cx: &Context<'_>, out: &mut Remedies) {
         let proposal = match &answer.reason {
             PoolReason::Limit { .. } | PoolReason::MaxSize(_) => raise_limits(cx, pool),
             PoolReason::Label(conflict) => offer_label(cx, pool, conflict),
-            PoolReason::Taint(taint) if answer.outlook == Outlook::CannotCome => Some(tolerate(cx, taint)),
+            PoolReason::Taint(taint) if answer.arrival == Arrival::CannotCome => Some(tolerate(cx, taint)),
             PoolReason::Fault(Fault::NotReady(condition)) => {
                 let class =
                     (condition.type_ == "NodeClassReady").then(|| pool.group.spec.rules.node_class.clone());
@@ -72,7 +72,7 @@ fn raise_limits(cx: &Context<'_>, pool: &Pool) -> Option<Proposal> {
     pods.truncate(MAX_PODS);
     let review = |_: &Pod, answer: PoolAnswer| {
         let is_used = answer.pool == id && matches!(answer.reason, PoolReason::Fits | PoolReason::NoExample);
-        PoolAnswer { outlook: if is_used { Outlook::CanCome } else { Outlook::Unknown }, ..answer }
+        PoolAnswer { arrival: if is_used { Arrival::CanCome } else { Arrival::Unknown }, ..answer }
     };
     let plan = ScaleUp::plan(&mut estimator, &pods, &review, &JobHandle::default()).ok()?;
     let is_made_up = plan.nodes.first()?.answer.reason == PoolReason::NoExample;

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use schedscope_analysis::autoscaling::{Outlook, PoolAnswer, PoolReason, PoolReport};
+use schedscope_analysis::autoscaling::{Arrival, PoolAnswer, PoolReason, PoolReport};
 use schedscope_analysis::explain::report::TextFormat;
 use schedscope_analysis::whatif::{
     Availability, DrainReport, Growth, PodEffect, PodOutcome, WhatIfReport, text,
@@ -179,7 +179,7 @@ pub(super) fn document(report: &WhatIfReport, kubectl: &ConnectionFlags) -> Valu
 fn growth_document(growth: &Growth) -> Value {
     let fits = |pool: &GroupId| PoolAnswer {
         pool: pool.clone(),
-        outlook: Outlook::CanCome,
+        arrival: Arrival::CanCome,
         reason: PoolReason::Fits,
     };
     let waiting = growth.waiting.iter().map(|(workload, pool)| (workload, PoolReport::from(&fits(pool))));

@@ -17,7 +17,7 @@ use schedscope_scheduler::framework::{NodeInfo, PodInfo, Status};
 use schedscope_scheduler::trace::{CycleOutcome, CycleTrace, NodeVerdict, ScoreTrace};
 use schedscope_session::SessionView;
 
-use super::pools::PoolOutlooks;
+use super::pools::PoolArrivals;
 use super::sign::Sign;
 use super::topic::{Topic, finished_audit, finished_what_if};
 use crate::panes::names;
@@ -96,7 +96,7 @@ pub(super) struct Layer {
     pub(super) pod: Option<Arc<PodInfo>>,
     /// The resource that most nodes lack for that pod.
     pub(super) resource: Option<Str>,
-    pub(super) pools: PoolOutlooks,
+    pub(super) pools: PoolArrivals,
     pub(super) leaving: BTreeSet<NamespacedName>,
     /// Whether those pods are gone in the state that is shown. The victims of a preemption are not.
     have_left: bool,
@@ -260,7 +260,7 @@ impl Layer {
             layer.leaving.extend(victims.iter().cloned());
         }
         layer.paint_funnel(&diagnosis.funnel);
-        layer.pools = PoolOutlooks::new(&diagnosis, |node| layer.index_of(node));
+        layer.pools = PoolArrivals::new(&diagnosis, |node| layer.index_of(node));
         Some(Self { pod: Some(info), ..layer })
     }
 

@@ -83,8 +83,8 @@ impl Picture {
         let mut most_notable: Vec<_> = groups.nodes().collect();
         most_notable.sort_by_key(|(node, _)| rank(node));
         let note = |nodes: &[usize]| {
-            let outlook = layer.pools.of_nodes(nodes).filter(|_| query.grouping == Grouping::PoolAndZone);
-            outlook.into_iter().chain(row_note(&layer, nodes)).collect()
+            let arrival = layer.pools.of_nodes(nodes).filter(|_| query.grouping == Grouping::PoolAndZone);
+            arrival.into_iter().chain(row_note(&layer, nodes)).collect()
         };
         let notes = groups.blocks.iter().map(|row| note(&row.concat())).collect();
         Self { layer, groups, ranked, most_notable, notes, is_match }

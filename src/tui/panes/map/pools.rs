@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use schedscope_analysis::autoscaling::{Outlook, PoolReason};
+use schedscope_analysis::autoscaling::{Arrival, PoolReason};
 use schedscope_analysis::causes::Diagnosis;
 use schedscope_api::autoscaling::Fault;
 
@@ -12,27 +12,27 @@ use crate::theme::Role;
 const MAX_REMARKS: usize = 2;
 
 #[derive(Debug, Default)]
-pub(super) struct PoolOutlooks {
+pub(super) struct PoolArrivals {
     /// The answer of each node's pool, by the index of the node.
-    by_node: BTreeMap<usize, Outlook>,
+    by_node: BTreeMap<usize, Arrival>,
     /// Each pool with its answer, best first, and whether it has a node.
     remarks: Vec<(String, bool)>,
 }
 
-impl PoolOutlooks {
+impl PoolArrivals {
     pub(super) fn new(diagnosis: &Diagnosis, index_of: impl Fn(&str) -> Option<usize>) -> Self {
-        let mut outlooks = Self::default();
+        let mut arrivals = Self::default();
         // A row has little room, and why its nodes reject the pod says more than that its pool was not read.
         for answer in diagnosis.pools.iter().filter(|it| it.reason != PoolReason::Fault(Fault::NotInInput)) {
             let nodes = diagnosis.pool_nodes.get(&answer.pool).map_or(&[][..], Vec::as_slice);
-            outlooks
+            arrivals
                 .by_node
-                .extend(nodes.iter().filter_map(|node| Some((index_of(node.name())?, answer.outlook))));
-            outlooks
+                .extend(nodes.iter().filter_map(|node| Some((index_of(node.name())?, answer.arrival))));
+            arrivals
                 .remarks
-                .push((format!("{}: {}", answer.pool, phrase(answer.outlook).0), !nodes.is_empty()));
+                .push((format!("{}: {}", answer.pool, phrase(answer.arrival).0), !nodes.is_empty()));
         }
-        outlooks
+        arrivals
     }
 
     /// Returns the best answer of the pools of some nodes. On GKE, a pool has one group in each zone.
@@ -47,12 +47,12 @@ impl PoolOutlooks {
     }
 }
 
-fn phrase(outlook: Outlook) -> (String, Role) {
-    let (words, role) = match outlook {
-        Outlook::IsComing => ("a node is coming", Role::Strong),
-        Outlook::CanCome => ("a node can come", Role::Strong),
-        Outlook::Unknown => ("new node unknown", Role::Warning),
-        Outlook::CannotCome => ("no node can come", Role::StatusUnresolvable),
+fn phrase(arrival: Arrival) -> (String, Role) {
+    let (words, role) = match arrival {
+        Arrival::IsComing => ("a node is coming", Role::Strong),
+        Arrival::CanCome => ("a node can come", Role::Strong),
+        Arrival::Unknown => ("new node unknown", Role::Warning),
+        Arrival::CannotCome => ("no node can come", Role::StatusUnresolvable),
     };
     (words.to_owned(), role)
 }
