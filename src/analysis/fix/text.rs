@@ -14,7 +14,7 @@ use super::consequence::{Consequence, Manager, Objection};
 use super::remedies::NextStep;
 use super::report::{Fix, FixAction, FixReport, FixResult, Snippet};
 use super::step::Step;
-use crate::autoscaling::{POOLS_HEADING, PoolReport};
+use crate::autoscaling::PoolReport;
 use crate::causes::{Cause, Outcome, OutsideCause, as_clause};
 use crate::explain::{counted, first_and_more};
 use crate::observed::{ClusterReport, Finding, REPORTS_HEADING};
@@ -62,9 +62,8 @@ pub fn report_header(report: &FixReport) -> Vec<String> {
             // Each fix names the object to change.
             let is_news = |it: &&Finding| report.fixes.is_empty() || !matches!(it, Finding::Generated(..));
             lines.extend(report.diagnosis.findings.iter().filter(is_news).map(|it| format!("{it}.")));
-            let pools = &report.diagnosis.pools;
-            lines.extend((!pools.is_empty()).then(|| POOLS_HEADING.to_owned()));
-            lines.extend(pools.iter().map(|it| format!("  - {}", PoolReport::from(it))));
+            let pools = report.diagnosis.pools.iter().map(|it| PoolReport::from(it).to_string());
+            lines.extend(pools.map(|it| format!("A new node from {}.", it.trim_end_matches('.'))));
             return lines;
         }
         Outcome::Fits { node, .. } | Outcome::Bound { node } | Outcome::Preempts { node, .. } => {
