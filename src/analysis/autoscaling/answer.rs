@@ -314,7 +314,9 @@ fn fault_clause(fault: &Fault, autoscaler: Autoscaler) -> String {
         Fault::NotReady(condition) => format!("the pool is not ready: {}", state(condition)),
         Fault::Deleted => "the pool is being deleted".to_owned(),
         Fault::Static => "the pool has a fixed number of replicas".to_owned(),
-        Fault::Unhealthy => "too many nodes are not ready, so scale-up is suspended".to_owned(),
+        Fault::Unhealthy => {
+            "too many nodes are not ready (by default, scale-up stops above 3 nodes and 45%)".to_owned()
+        }
         Fault::Backoff { code, .. } => with_code("the pool is in backoff after a failed scale-up", code),
     }
 }

@@ -2,11 +2,10 @@
 //!
 //! Source: <https://kubernetes.io/docs/reference/labels-annotations-taints/> and the cloud providers' documentation.
 
+pub(super) use schedscope_api::autoscaling::labels::{INSTANCE_TYPE, OS};
 use schedscope_api::objects::Node;
 
 pub(super) const HOSTNAME: &str = "kubernetes.io/hostname";
-pub(super) const OS: &str = "kubernetes.io/os";
-pub(super) const INSTANCE_TYPE: &str = "node.kubernetes.io/instance-type";
 
 /// Label names, without the prefix, that state a fact wherever they are used.
 const FACT_NAMES: &[&str] = &[

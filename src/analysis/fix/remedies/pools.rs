@@ -165,9 +165,11 @@ pub(super) fn next_step(situation: &Situation<'_>, answer: &PoolAnswer) -> NextS
     let fallback =
         |action: String| NextStep { is_fallback: true, ..step(Administrator, details.clone(), action) };
     let found = match &answer.reason {
-        PoolReason::Requested(_) => {
-            step(Controller, events, format!("{autoscaler} is adding a node. No change is needed."))
-        }
+        PoolReason::Requested(_) => step(
+            Controller,
+            events,
+            format!("{autoscaler} is adding a node. No change is needed unless it fails to join."),
+        ),
         PoolReason::Fits => step(
             Controller,
             events,
@@ -184,7 +186,7 @@ pub(super) fn next_step(situation: &Situation<'_>, answer: &PoolAnswer) -> NextS
                 "Launched" => "Resolve the cloud's error, such as a missing permission or quota.",
                 "Registered" => JOIN_FAILURE,
                 _ => {
-                    "Repair what should make the node ready, remove its startup taints or advertise its devices. Karpenter waits for this node indefinitely."
+                    "Repair the component that the condition names, such as the owner of a startup taint or a device plugin. Karpenter waits for this node indefinitely."
                 }
             };
             step(
@@ -207,7 +209,7 @@ pub(super) fn next_step(situation: &Situation<'_>, answer: &PoolAnswer) -> NextS
             "Resolve the cloud's error, such as an exceeded quota or a full subnet. If it lacks instances, add a group with another type or zone. The autoscaler retries by itself.",
         ),
         PoolReason::Fault(Fault::Unhealthy) => {
-            step(Administrator, get("nodes"), "Repair or delete the nodes that are not ready.")
+            step(Administrator, get("nodes"), "Find out why these nodes are not ready, and repair them.")
         }
         PoolReason::Refused(text) if is_empty && text.starts_with("NotTriggerScaleUp") => step(
             Administrator,
