@@ -6,7 +6,7 @@ use schedscope_api::objects::{Node, Pod};
 use schedscope_api::{Object, Str};
 use schedscope_scheduler::Scheduler;
 use schedscope_scheduler::full_evaluation::Rejection;
-use schedscope_scheduler::input::Input;
+use schedscope_scheduler::input::{Command, Input};
 use schedscope_scheduler::trace::CycleOutcome;
 
 /// A clone of a scheduler, whose effects are discarded.
@@ -27,6 +27,12 @@ impl TrialScheduler {
     pub(crate) fn handle(&mut self, input: Input) {
         self.scheduler.handle(self.scheduler.now(), input);
         while self.scheduler.poll_effect().is_some() {}
+    }
+
+    /// Moves all queued pods to activeQ. Otherwise each added node runs the queueing hints of each unschedulable pod.
+    pub fn activate_all(&mut self) {
+        let pods = self.scheduler.objects().pods.unassigned().values().cloned().collect();
+        self.handle(Input::Command(Command::Activate(pods)));
     }
 
     /// Adds a node that runs `daemons`. An autoscaler counts all of them, whether or not they fit.
@@ -57,8 +63,7 @@ impl TrialScheduler {
     }
 
     /// Returns what each plugin holds against a node. It is also empty if the node or the pod's profile does not exist.
-    pub fn rejections(&self, pod: &Arc<Pod>, node: &Str) -> Vec<Rejection> {
-        let nodes = self.scheduler.evaluate_fully(pod, None).into_iter().flat_map(|it| it.nodes);
-        nodes.filter(|it| it.node == *node).flat_map(|it| it.rejections).collect()
+    pub fn into_rejections(self, pod: &Arc<Pod>, node: &Str) -> Vec<Rejection> {
+        self.scheduler.into_rejections(pod, node).unwrap_or_default()
     }
 }

@@ -5,6 +5,7 @@
 //! and makes no decisions.
 
 use std::collections::BTreeSet;
+use std::ops::Range;
 use std::sync::Arc;
 
 use crate::framework::runtime::{PluginVerdict, ScoreOutcome};
@@ -101,6 +102,18 @@ impl Scheduler {
         self.run_full_evaluation(pod, node, false, on_progress)
     }
 
+    /// Returns what [`Self::evaluate_fully`] reports for an unassigned pod on one node, without filtering or scoring the
+    /// others. It updates the snapshot, so call it on a clone.
+    pub fn into_rejections(mut self, pod: &Arc<Pod>, node: &Str) -> Option<Vec<Rejection>> {
+        self.update_snapshot();
+        let framework = framework_of(&self.shared.profiles, &pod.spec.scheduler_name)?;
+        let at = self.shared.snapshot.list().iter().position(|it| it.name() == node)?;
+        let pod = Arc::new(PodInfo::with_options(Arc::clone(pod), self.shared.request_options));
+        let mut evaluator = Evaluator::new(framework, self.shared.handle(framework), pod);
+        evaluator.pre_filter();
+        Some(evaluator.nodes(at..at + 1, &mut |_, _| true)?.pop()?.rejections)
+    }
+
     fn run_full_evaluation(
         &self,
         pod: &Arc<Pod>,
@@ -117,7 +130,7 @@ impl Scheduler {
         let handle = scheduler.shared.handle(framework);
         let mut evaluator = Evaluator::new(framework, handle, Arc::clone(&trace.pod_info));
         evaluator.pre_filter();
-        let evaluations = evaluator.nodes(on_progress)?;
+        let evaluations = evaluator.nodes(0..scheduler.shared.snapshot.list().len(), on_progress)?;
         let n_feasible = evaluations.iter().filter(|evaluation| evaluation.rejections.is_empty()).count();
         let (nodes, scores) = match node {
             None => (evaluations, None),
@@ -198,9 +211,13 @@ impl<'a> Evaluator<'a> {
         (!verdict.status.is_success() && !verdict.status.is_skip()).then_some(&verdict.status)
     }
 
-    /// Runs every Filter plugin on every node. Returns `None` if `on_progress` cancels the evaluation.
-    fn nodes(&self, on_progress: &mut dyn FnMut(usize, usize) -> bool) -> Option<Vec<NodeEvaluation>> {
-        let nodes = self.handle.snapshot.list();
+    /// Runs every Filter plugin on a range of the snapshot. Returns `None` if `on_progress` cancels the evaluation.
+    fn nodes(
+        &self,
+        range: Range<usize>,
+        on_progress: &mut dyn FnMut(usize, usize) -> bool,
+    ) -> Option<Vec<NodeEvaluation>> {
+        let nodes = &self.handle.snapshot.list()[range.clone()];
         let empty =
             |node: &Arc<NodeInfo>| NodeEvaluation { node: node.name().clone(), rejections: Vec::new() };
         let mut evaluations: Vec<NodeEvaluation> = nodes.iter().map(empty).collect();
@@ -219,8 +236,12 @@ impl<'a> Evaluator<'a> {
             {
                 continue;
             }
-            for (position, status) in self.rejected_nodes(filter) {
-                evaluations[position].rejections.push(Rejection { plugin, status, is_for_nominated: false });
+            for (position, status) in self.rejected_nodes(filter, range.clone()) {
+                evaluations[position - range.start].rejections.push(Rejection {
+                    plugin,
+                    status,
+                    is_for_nominated: false,
+                });
             }
             for (at, (state, node)) in &with_nominated {
                 let rejections = &mut evaluations[*at].rejections;
@@ -238,10 +259,9 @@ impl<'a> Evaluator<'a> {
     }
 
     /// Returns the position and the status of each node that a plugin rejects.
-    fn rejected_nodes(&self, filter: &dyn FilterPlugin) -> Vec<(usize, Status)> {
+    fn rejected_nodes(&self, filter: &dyn FilterPlugin, range: Range<usize>) -> Vec<(usize, Status)> {
         let (Self { handle, state, pod, .. }, nodes) = (self, self.handle.snapshot.list());
-        let (mut remaining, mut rejections) =
-            (NodeSet::range(nodes.len(), 0..nodes.len()), Rejections::default());
+        let (mut remaining, mut rejections) = (NodeSet::range(nodes.len(), range), Rejections::default());
         filter.filter_nodes(
             handle,
             state,

@@ -290,6 +290,11 @@ fn autoscaler_without_a_ready_pod_adds_no_node_unless_the_pod_is_a_tenants() {
     };
     assert_eq!(with_pod("kube-system").answers(), "cannotCome autoscaler-down");
     assert_eq!(with_pod("shop").answers(), "canCome fits");
+    assert_eq!(with_pod("kube-system").event(NOMINATED, NOW).answers(), "cannotCome autoscaler-down");
+    let named =
+        |name: &str| with_pod("kube-system").patch("karpenter-0", json!({"metadata": {"name": name}}));
+    assert_eq!(named("karpenter-6d5f8c7b9-x2x4k").answers(), "cannotCome autoscaler-down");
+    assert_eq!(named("karpenter-exporter-0").answers(), "canCome fits");
 }
 
 #[test]
@@ -479,6 +484,9 @@ fn no_node_comes_in_a_failed_zone() {
     assert_eq!(cluster.verdict("down --zone a"), "safe");
     let zonal = cluster.node_template(&zones);
     assert_eq!([zonal.verdict("down n1"), zonal.verdict("down --zone a")], ["safe", "degraded"]);
+    assert_eq!(zonal.verdict(&format!("down -l {ZONE}=a")), "degraded");
+    let regional = Cluster::eks(2, 9, "NoActivity").two_full_nodes();
+    regional.assert_prints("whatif down --zone a", "unknown: the cloud chooses among its zones");
 }
 
 #[test]
@@ -624,4 +632,71 @@ fn applied_node_pool_takes_effect() {
     let report = Cluster::karpenter().cpu_limit("2").json(&format!("whatif apply {}", file.path().display()));
     assert_eq!(report["pods"][0]["outcome"], "scheduled", "{report}");
     assert!(!report["messages"].to_string().contains("skipped"), "{report}");
+}
+
+fn requesting(requests: &Value) -> Value {
+    json!({"containers": [{"name": "c", "image": "web:1", "resources": {"requests": requests, "limits": requests}}]})
+}
+
+fn requiring(expressions: &Value) -> Value {
+    let terms = json!({"nodeSelectorTerms": [{"matchExpressions": expressions}]});
+    json!({"affinity": {"nodeAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": terms}}})
+}
+
+#[test]
+fn pod_that_requests_all_cpus_of_the_largest_type_leaves_none_for_the_kubelet() {
+    let sizes = json!({"key": "karpenter.k8s.aws/instance-cpu", "operator": "In", "values": ["2", "8"]});
+    let cluster = Cluster::karpenter()
+        .node_template(&json!({"requirements": [sizes]}))
+        .pod_spec(&requesting(&json!({"cpu": "8"})));
+    assert_eq!(cluster.answers(), "unknown no-example");
+    let reserving = cluster.patch("n1", json!({"status": {"allocatable": {"cpu": "1930m"}}}));
+    reserving.assert_prints("pending", "request 8 of cpu, and its nodes have at most 7930m");
+}
+
+#[test]
+fn misread_label_matters_only_if_the_pool_meets_the_other_requirements() {
+    let answers = |expressions: Value| Cluster::karpenter().pod_spec(&requiring(&expressions)).answers();
+    let [exists, lacks] = ["Exists", "DoesNotExist"].map(|it| json!({"key": "team", "operator": it}));
+    assert_eq!(answers(json!([exists, lacks])), "unknown misread");
+    let no_arch = json!({"key": "kubernetes.io/arch", "operator": "DoesNotExist"});
+    assert_eq!(answers(json!([exists, lacks, no_arch])), "cannotCome label");
+}
+
+#[test]
+fn huge_node_affinity_is_not_searched() {
+    let expressions = (0..3000).map(|n| json!({"key": format!("k{n}"), "operator": "DoesNotExist"}));
+    assert_eq!(
+        Cluster::karpenter().pod_spec(&requiring(&expressions.collect())).answers(),
+        "unknown not-simulated"
+    );
+}
+
+#[test]
+fn new_node_lacks_a_label_that_names_the_copied_one() {
+    let own = json!({"topology.topolvm.io/node": "n1"});
+    Cluster::eks(1, 3, "NoActivity")
+        .patch("n1", json!({"metadata": {"labels": own}}))
+        .pod_spec(&json!({"nodeSelector": own}))
+        .assert_prints("pending", "In [n1], which the pool does not offer");
+}
+
+#[test]
+fn node_whose_device_plugin_has_failed_is_no_example_of_its_type() {
+    let gpu = json!({"nvidia.com/gpu": "1"});
+    let cluster = Cluster::karpenter()
+        .second_node()
+        .patch("n2", json!({"spec": {"unschedulable": true}, "status": {"allocatable": gpu}}));
+    assert_eq!(cluster.pod_spec(&requesting(&gpu)).answers(), "canCome fits");
+}
+
+#[test]
+fn raising_a_limit_is_riskier_if_the_pool_is_turned_off_or_no_node_is_large_enough() {
+    let risk = |cluster: Cluster| cluster.json("fix web-b")["fixes"][0]["risk"].take();
+    assert_eq!(risk(Cluster::karpenter().cpu_limit("2")), "low");
+    assert_eq!(risk(Cluster::karpenter().cpu_limit("0")), "medium");
+    assert_eq!(
+        risk(Cluster::karpenter().cpu_limit("2").pod_spec(&requesting(&json!({"cpu": "500"})))),
+        "medium"
+    );
 }

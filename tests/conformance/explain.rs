@@ -224,6 +224,11 @@ fn wrong_evidence(scheduler: &Scheduler, key: &NamespacedName, golden: &Decision
     let tolerated = nodes.iter().filter(|(_, results)| !results.contains_key(names::TAINT_TOLERATION));
     let tolerated: Vec<_> = tolerated.flat_map(|(node, _)| &node.node().unwrap().spec.taints).collect();
     let mut wrong = Vec::new();
+    for among_all in evaluation.nodes.iter().rev().take(3) {
+        let alone =
+            scheduler.clone().into_rejections(&scheduler.objects().pods[key], &among_all.node).unwrap();
+        wrong.extend((alone != among_all.rejections).then(|| format!("{among_all:?}, but alone {alone:?}")));
+    }
     for (node, results) in nodes {
         for plugin in PLUGINS.into_iter().filter(|plugin| evaluation.plugins.contains(plugin)) {
             let evidence = trace.evidence(plugin, node);

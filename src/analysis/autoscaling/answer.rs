@@ -197,7 +197,7 @@ impl PoolAnswer {
             PoolReason::NominationRejected(..) | PoolReason::Stuck(..) => 0,
             PoolReason::TooSmall { .. } | PoolReason::Rejected(_) => 2,
             PoolReason::Refused(_) => 3,
-            PoolReason::Taint(_) => 4,
+            PoolReason::Taint(_) | PoolReason::ZoneFailed => 4,
             PoolReason::Label(_) | PoolReason::TypeExcluded(..) => 5,
             _ => 1,
         };
@@ -215,7 +215,8 @@ impl PoolAnswer {
         let is_certain = self.arrival == Arrival::CannotCome;
         match &self.reason {
             PoolReason::Taint(_) | PoolReason::Label(_) | PoolReason::TooSmall { .. } if !is_certain => {
-                format!("its nodes differ, and for some of them {}", Self { arrival: Arrival::CannotCome, ..self.clone() }.clause())
+                let certain = Self { arrival: Arrival::CannotCome, ..self.clone() };
+                format!("its nodes differ, and for some of them {}", certain.clause())
             }
             PoolReason::Fits => "the pod fits on a node that the pool may add".to_owned(),
             PoolReason::Overdue(age) => format!("the pod would fit, but has waited for {}", format_age(*age)),
@@ -238,13 +239,15 @@ impl PoolAnswer {
                 let bound = if autoscaler == Autoscaler::Karpenter { "limit" } else { "maximum size" };
                 let verb = if is_certain { "is at" } else { "may reach" };
                 let when = if is_certain { "" } else { " before all pods have a node" };
-format!("the pool {verb} its {bound} of {}{when}", counted(*max as usize, "node"))
+                format!("the pool {verb} its {bound} of {}{when}", counted(*max as usize, "node"))
             }
             PoolReason::Limit { resource, limit, used } if is_certain => {
                 format!("its {resource} limit of {limit} leaves no room, with {used} in use")
             }
             PoolReason::Limit { resource, limit, .. } => {
-                format!("its {resource} limit of {limit} may leave too little room, depending on the instance types")
+                format!(
+                    "its {resource} limit of {limit} may leave too little room, depending on the instance types"
+                )
             }
             PoolReason::TooSmall { resource, available, .. } if available.is_zero() => {
                 format!("its nodes have no {resource}")
@@ -278,8 +281,15 @@ format!("the pool {verb} its {bound} of {}{when}", counted(*max as usize, "node"
             PoolReason::Devices => {
                 "the pod has ResourceClaims, and a new node's devices are not known".to_owned()
             }
-            PoolReason::ZoneFailed => "it has no working zone that suits the pod".to_owned(),
-            PoolReason::NotSimulated => "it is not simulated, because the pods or their requirements are too many, or nodes did not help".to_owned(),
+            PoolReason::ZoneFailed if is_certain => "it has no working zone that suits the pod".to_owned(),
+            PoolReason::ZoneFailed => {
+                "the cloud chooses among its zones, and may choose a failed one".to_owned()
+            }
+            PoolReason::NotSimulated => {
+                "it is not simulated, because the pods or their requirements are too many, \
+                or nodes did not help"
+                    .to_owned()
+            }
             PoolReason::Taint(taint) => format!("the pod does not tolerate its taint {taint}"),
             PoolReason::Label(conflict) => conflict.to_string(),
         }

@@ -1,12 +1,10 @@
 //! Finds the node that a pool could add for a pod, from the pool's rules and the nodes that exist.
 
-use std::cell::OnceCell;
+use std::cell::{LazyCell, OnceCell};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use schedscope_api::autoscaling::labels::{
-    CAPACITY_TYPE, INSTANCE_TYPE, ZONE, canonical, describes_instance,
-};
+use schedscope_api::autoscaling::labels::{CAPACITY_TYPE, INSTANCE_TYPE, ZONE, canonical};
 use schedscope_api::autoscaling::{Autoscaler, Fault, GroupId};
 use schedscope_api::node_selector::{NodeRequirement, RequiredNodeAffinity, SelectorSource};
 use schedscope_api::objects::{Labels, Node, NodeSelectorRequirement, Pod, ResourceList};
@@ -26,8 +24,8 @@ use super::answer::{Arrival, PoolAnswer, PoolReason};
 use super::launch_options::LaunchOptions;
 use super::pools::{Pool, amount, capacity, n_resources};
 use super::requirements::{
-    MAX_ALTERNATIVES, OTHER_VALUE, Term, conflict_with, contradicts_itself, is_too_large, reliable_terms,
-    requirement, spread_keys, terms_of, topology_keys, with_preferences,
+    MAX_ALTERNATIVES, OTHER_VALUE, Term, conflict_with, is_misread, is_too_large, reliable_terms,
+    requirement, spread_keys, terms_of, topology_keys,
 };
 use crate::causes::ClusterState;
 
@@ -48,6 +46,8 @@ const CONCLUSIVE_PLUGINS: [&str; 5] = [
 
 /// Why a node is not offered.
 type Refusal = (Arrival, PoolReason);
+/// A node's zone, and its values for a pod's topology keys. If the scheduler rejects it, no instance type helps.
+type Domain = Vec<Option<Str>>;
 
 /// The pools of a cluster, with a scheduler that tries their nodes.
 pub(crate) struct Estimator<'a> {
@@ -121,8 +121,8 @@ impl<'a> Estimator<'a> {
             }
         };
         let ((arrival, reason), node) = match (found, &pool.group.status.fault) {
-            (Err((CannotCome, _)), _) if let Some(key) = misread_label(pool, pod, &terms) => {
-                ((Unknown, PoolReason::Misread(key.into())), None)
+            (Err((CannotCome, _)), _) if let Some(key) = self.misread_label(pool, pod, &terms) => {
+                ((Unknown, PoolReason::Misread(key)), None)
             }
             (Err((arrival, PoolReason::Label(it))), _)
                 if self.failed_zones.iter().any(|zones| it.required.contains(zones)) =>
@@ -203,16 +203,18 @@ impl<'a> Estimator<'a> {
         // Karpenter counts the domains of one term at a time, and the scheduler those of all.
         let are_domains_known = topology_keys(pod).iter().all(|key| [ZONE, CAPACITY_TYPE].contains(key))
             && (terms.len() == 1 || spread_keys(pod).next().is_none());
-        let mut refusals = Vec::new();
+        let (mut refusals, mut rejected) = (Vec::new(), BTreeMap::new());
         for (term, labels) in candidates.take(MAX_ALTERNATIVES) {
+            let domain = domain_of(pod, &labels);
             match self.make_up(pool, pod, term, labels) {
                 Ok(made_up) => {
                     return Ok(self
-                        .copy_example(pool, pod, terms)?
+                        .copy_example(pool, pod, terms, rejected)?
                         .map_or((Unknown, made_up), |it| (CanCome, it)));
                 }
-                Err((_, reason @ PoolReason::Rejected(_))) if !are_domains_known => {
-                    refusals.push((Unknown, reason))
+                Err((arrival, reason @ PoolReason::Rejected(_))) => {
+                    rejected.insert(domain, reason.clone());
+                    refusals.push((if are_domains_known { arrival } else { Unknown }, reason));
                 }
                 Err(refusal) => refusals.push(refusal),
             }
@@ -220,6 +222,20 @@ impl<'a> Estimator<'a> {
         let is_complete = refusals.len() < MAX_ALTERNATIVES;
         let best = refusals.into_iter().min_by_key(|(arrival, _)| *arrival).filter(|_| is_complete);
         Err(best.unwrap_or((Unknown, PoolReason::NoExample)))
+    }
+
+    /// Returns a label that Karpenter misreads, if that is all that keeps a NodePool from adding a node.
+    fn misread_label(&self, pool: &Pool, pod: &Pod, terms: &[Term]) -> Option<Str> {
+        let (options, template) = (self.launch_options().get(&pool.group.id())?, &pool.group.spec.template);
+        check_taints(pod, template).and_then(|()| self.check_state(pool)).ok()?;
+        terms.iter().find_map(|term| {
+            let (misread, rest): (Term, Term) = term
+                .iter()
+                .cloned()
+                .partition(|(it, _)| template.label(&it.key).is_none() && is_misread(pod, term, &it.key));
+            let (first, _) = misread.first()?;
+            options.solve(pool, pod, &rest).is_ok().then(|| first.key.as_str().into())
+        })
     }
 
     /// Returns the smallest conceivable node for a pod. What rules it out rules out every instance type.
@@ -240,9 +256,15 @@ impl<'a> Estimator<'a> {
     }
 
     /// Returns a node of an instance type that exists, or `None` if too few suit the pod.
-    fn copy_example(&self, pool: &Pool, pod: &Arc<Pod>, terms: &[Term]) -> Result<Option<Node>, Refusal> {
+    fn copy_example(
+        &self,
+        pool: &Pool,
+        pod: &Arc<Pod>,
+        terms: &[Term],
+        mut rejected: BTreeMap<Domain, PoolReason>,
+    ) -> Result<Option<Node>, Refusal> {
         let LaunchOptions { space, examples, .. } = &self.launch_options()[&pool.group.id()];
-        let (domains, mut rejected, mut refusal) = (self.spread_domains(pool, pod), BTreeSet::new(), None);
+        let (domains, mut refusal) = (LazyCell::new(|| self.spread_domains(pool, pod)), None);
         let holds = |node: &Node, daemons: &[Pod]| {
             check_size(&self.requests(pod, daemons), |resource| {
                 Some(amount(&node.status.allocatable, resource))
@@ -256,13 +278,12 @@ impl<'a> Estimator<'a> {
             });
             let mut fitting: Vec<Node> = Vec::new();
             for node in copies {
-                // A domain that the scheduler rejects is no better with another instance type.
-                let domain: Vec<_> = topology_keys(pod)
-                    .into_iter()
-                    .chain([ZONE])
-                    .map(|key| node.metadata.labels.get(key).cloned())
-                    .collect();
-                if rejected.contains(&domain) || rejected.len() + fitting.len() >= MAX_EVALUATIONS {
+                let domain = domain_of(pod, &node.metadata.labels);
+                if let Some(reason) = rejected.get(&domain) {
+                    refusal.get_or_insert_with(|| (Unknown, reason.clone()));
+                    continue;
+                }
+                if rejected.len() + fitting.len() >= MAX_EVALUATIONS {
                     continue;
                 }
                 let daemons = self.daemons_in_any_zone(pool, &node);
@@ -274,7 +295,7 @@ impl<'a> Estimator<'a> {
                 {
                     Ok(()) => fitting.push(node),
                     Err((_, reason)) => {
-                        rejected.extend((!reason.is_limit()).then_some(domain));
+                        rejected.extend((!reason.is_limit()).then(|| (domain, reason.clone())));
                         refusal.get_or_insert((Unknown, reason));
                     }
                 }
@@ -366,7 +387,7 @@ impl<'a> Estimator<'a> {
             trial.add_node(empty, Vec::new());
         }
         trial.add_node(node, daemons);
-        let refusals = trial.rejections(pod, &name).into_iter().map(|it| {
+        let refusals = trial.into_rejections(pod, &name).into_iter().map(|it| {
             let arrival = if CONCLUSIVE_PLUGINS.contains(&it.plugin) { CannotCome } else { Unknown };
             (arrival, PoolReason::Rejected(it.status.message()))
         });
@@ -414,19 +435,8 @@ impl<'a> Estimator<'a> {
     }
 }
 
-/// Karpenter takes the lack of a custom label to satisfy contradictory requirements, or `Exists` with `NotIn`.
-fn misread_label<'t>(pool: &Pool, pod: &Pod, terms: &'t [Term]) -> Option<&'t str> {
-    let is_misread = |term: &Term, key: &str| {
-        let operators: BTreeSet<&str> =
-            term.iter().filter(|(it, _)| it.key == key).map(|(it, _)| &*it.operator).collect();
-        contradicts_itself(term, key) || operators == ["Exists", "NotIn"].into()
-    };
-    let mut keys = terms.iter().flat_map(|term| term.iter().map(move |(it, _)| (term, it.key.as_str())));
-    let (_, key) =
-        keys.find(|(term, key)| !describes_instance(key) && is_misread(&with_preferences(pod, term), key))?;
-    let template = &pool.group.spec.template;
-    let is_accepted = template.label(key).is_none() && check_taints(pod, template).is_ok();
-    (pool.group.autoscaler == Autoscaler::Karpenter && is_accepted).then_some(key)
+fn domain_of(pod: &Pod, labels: &Labels) -> Domain {
+    topology_keys(pod).into_iter().chain([ZONE]).map(|key| labels.get(key).cloned()).collect()
 }
 
 fn node_of(pool: &Pool, labels: Labels) -> Node {

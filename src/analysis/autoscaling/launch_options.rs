@@ -158,6 +158,15 @@ impl LaunchOptions {
             least = sizes.clone().min().filter(|_| resource == CPU).unwrap_or_default().max(least);
             most = most.or(sizes.max().filter(|_| !values.contains(&OTHER_VALUE.into())));
         }
-        (least, most)
+        (least, most.map(|size| if resource == CPU { size - self.reserved_cpu(size) } else { size }))
+    }
+
+    /// Returns the least CPU that the kubelet keeps from the pods. A larger node of a class reserves no less.
+    fn reserved_cpu(&self, size: Quantity) -> Quantity {
+        let launched = self.examples.iter().filter(|node| karpenter_pool_of(node).is_some());
+        let amounts =
+            launched.map(|node| [capacity(node), &node.status.allocatable].map(|it| amount(it, CPU)));
+        let smaller = amounts.filter(|[capacity, _]| *capacity <= size);
+        smaller.map(|[capacity, allocatable]| capacity - allocatable).min().unwrap_or_default()
     }
 }

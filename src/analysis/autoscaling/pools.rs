@@ -160,7 +160,12 @@ fn has_ready_pod(objects: &ObjectStore, autoscaler: Autoscaler) -> Option<bool> 
     // Only the suffixes of a Deployment's pod may follow, or it is something like an operator or an exporter.
     let own = pods.filter(|pod| pod.metadata.name.contains(autoscaler.code())).filter(|pod| {
         let Some((_, rest)) = pod.metadata.name.rsplit_once(autoscaler.code()) else { return false };
-        rest.split('-').filter(|word| !["", "controller", "default"].contains(word)).count() <= 2
+        let suffixes = rest.split('-').filter(|word| !["", "controller", "default"].contains(word));
+        match Vec::from_iter(suffixes)[..] {
+            [] | [_] => true,
+            [hash, _] => hash.contains(char::is_numeric) || !hash.contains(['a', 'e', 'i', 'o', 'u']),
+            _ => false,
+        }
     });
     own.map(|pod| is_serving(objects, pod)).max()
 }

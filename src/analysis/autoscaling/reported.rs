@@ -203,7 +203,8 @@ impl Reports<'_> {
             && node.is_none_or(|it| it.label("karpenter.sh/initialized").is_none());
         if !is_starting {
             let node = node?;
-            let rejection = self.estimator.trial.rejections(self.pod, node.name()).into_iter().next()?;
+            let rejection =
+                self.estimator.trial.clone().into_rejections(self.pod, node.name()).into_iter().next()?;
             let taint = untolerated(&node.spec.taints, &self.pod.spec.tolerations, true).next();
             let message =
                 taint.map_or_else(|| rejection.status.message(), |it| format!("untolerated taint {it}"));

@@ -6,7 +6,8 @@
 use std::collections::BTreeSet;
 
 use schedscope_api::autoscaling::labels::{
-    CAPACITY_TYPE, NODE_POOL, OS, ZONE, canonical, describes_instance, is_provider_label, karpenter_pool_of,
+    ARCH, CAPACITY_TYPE, INSTANCE_TYPE, NODE_POOL, OS, ZONE, canonical, describes_instance,
+    is_provider_label, karpenter_pool_of,
 };
 use schedscope_api::node_selector::required_terms;
 use schedscope_api::objects::{
@@ -110,9 +111,17 @@ pub(super) fn allows(requirement: &NodeSelectorRequirement, value: Option<&str>)
 }
 
 /// Returns whether no value of a label, nor its lack, satisfies a term.
-pub(super) fn contradicts_itself(term: &Term, key: &str) -> bool {
+fn contradicts_itself(term: &Term, key: &str) -> bool {
     let unrestricted = vec![requirement::<&str>(key, "NotIn", [])];
     LabelSpace { requirements: unrestricted, ..LabelSpace::default() }.values(key, term, None).is_empty()
+}
+
+/// Karpenter takes the lack of a custom label to satisfy contradictory requirements, or `Exists` with `NotIn`.
+pub(super) fn is_misread(pod: &Pod, term: &Term, key: &str) -> bool {
+    let term = with_preferences(pod, term);
+    let operators: BTreeSet<&str> =
+        term.iter().filter(|(it, _)| it.key == key).map(|(it, _)| &*it.operator).collect();
+    !describes_instance(key) && (contradicts_itself(&term, key) || operators == ["Exists", "NotIn"].into())
 }
 
 fn preferred_terms(pod: &Pod) -> impl Iterator<Item = &PreferredSchedulingTerm> {
@@ -120,7 +129,7 @@ fn preferred_terms(pod: &Pod) -> impl Iterator<Item = &PreferredSchedulingTerm> 
 }
 
 /// Returns a term as Karpenter tries it first, with the pod's strongest preference as a requirement.
-pub(super) fn with_preferences(pod: &Pod, term: &Term) -> Term {
+fn with_preferences(pod: &Pod, term: &Term) -> Term {
     let strongest = preferred_terms(pod).min_by_key(|it| std::cmp::Reverse(it.weight));
     let added = strongest
         .into_iter()
@@ -158,8 +167,10 @@ pub(super) fn conflict_with(terms: &[Term], labels: &Labels) -> Option<LabelConf
     let conflicts = terms.iter().map(|term| {
         let value = |key: &str| labels.get(key).or_else(|| labels.get(canonical(key))).map(|it| &**it);
         let (unmet, claim) = term.iter().find(|(it, _)| !allows(it, value(&it.key)))?;
-        let offered =
-            value(&unmet.key).filter(|_| unmet.key != HOSTNAME).map(|it| requirement(&unmet.key, "In", [it]));
+        // The name of a new node is not known.
+        let offered = value(&unmet.key)
+            .filter(|it| Some(*it) != value(HOSTNAME))
+            .map(|it| requirement(&unmet.key, "In", [it]));
         Some(LabelConflict {
             required: vec![unmet.clone()],
             claim: claim.clone(),
@@ -231,6 +242,7 @@ impl LabelSpace {
             (CAPACITY_TYPE, Some(_)) => some(&["on-demand", "spot"]),
             (CAPACITY_TYPE, None) => some(&["on-demand", "spot", "reserved"]),
             (OS, None) => some(&["linux", "windows"]),
+            (ARCH | INSTANCE_TYPE, None) => distinguished_values(&on_key),
             (ZONE, Some(node)) if self.all(term).any(|it| it.key.ends_with("/zone-id")) => {
                 some(node.label(ZONE).as_slice())
             }

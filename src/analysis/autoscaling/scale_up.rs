@@ -68,6 +68,7 @@ impl ScaleUp {
     ) -> Result<Self, Canceled> {
         let (mut plan, mut added) = (Self::default(), BTreeMap::<Str, GroupId>::new());
         let mut refused_sets = BTreeSet::new();
+        estimator.trial.activate_all();
         for pod in pods {
             job.check()?;
             let set = pod.metadata.controller().filter(|owner| owner.kind == "ReplicaSet");

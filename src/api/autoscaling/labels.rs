@@ -10,6 +10,8 @@ pub const CAPACITY_TYPE: &str = "karpenter.sh/capacity-type";
 pub const ZONE: &str = "topology.kubernetes.io/zone";
 /// The label with a node's instance type.
 pub const INSTANCE_TYPE: &str = "node.kubernetes.io/instance-type";
+/// The label with a node's processor architecture.
+pub const ARCH: &str = "kubernetes.io/arch";
 /// The label with a node's operating system.
 pub const OS: &str = "kubernetes.io/os";
 
@@ -48,7 +50,7 @@ const STANDARD_LABELS: [(&str, Option<&str>); 6] = [
     (INSTANCE_TYPE, Some("beta.kubernetes.io/instance-type")),
     (OS, Some("beta.kubernetes.io/os")),
     (ZONE, Some("failure-domain.beta.kubernetes.io/zone")),
-    ("kubernetes.io/arch", Some("beta.kubernetes.io/arch")),
+    (ARCH, Some("beta.kubernetes.io/arch")),
     ("node.kubernetes.io/windows-build", None),
     ("topology.kubernetes.io/region", Some("failure-domain.beta.kubernetes.io/region")),
 ];
@@ -121,10 +123,7 @@ pub fn implied_labels(instance_type: &str, provider: &str) -> Option<Labels> {
     labels.extend(parts.map(|(key, value)| (format!("{provider}/instance-{key}").into(), value.into())));
     labels.insert(INSTANCE_TYPE.into(), instance_type.into());
     if PLAIN_CATEGORIES.contains(&category) {
-        labels.insert(
-            "kubernetes.io/arch".into(),
-            if options.starts_with('g') { "arm64" } else { "amd64" }.into(),
-        );
+        labels.insert(ARCH.into(), if options.starts_with('g') { "arm64" } else { "amd64" }.into());
     }
     Some(labels)
 }

@@ -60,6 +60,15 @@ fn rows(report: &AuditReport) -> Vec<Row<'_>> {
     exposures.enumerate().map(|(rank, exposure)| Row(rank, exposure)).collect()
 }
 
+/// Starts with why an autoscaler keeps a removable node, which qualifies the headline.
+fn notes(report: &AuditReport) -> String {
+    let kept = report.removal.kept.split_first().map(|((node, blocker), others)| match others.len() {
+        0 => format!("{node}: {blocker}"),
+        n => format!("{node}: {blocker} schedscope audit lists {n} more."),
+    });
+    Vec::from_iter(kept.as_deref().into_iter().chain(sentences::notes(report))).join(" ")
+}
+
 impl Overlay for AuditOverlay {
     fn contexts(&self) -> &'static [Context] {
         CONTEXTS
@@ -88,7 +97,7 @@ impl Overlay for AuditOverlay {
         let width = WIDTH.min(screen.width.saturating_sub(4));
         let (headline, notes) = (
             format!("{} {}.", sentences::summary(report), sentences::removable(&report.removal)),
-            sentences::notes(report).join(" "),
+            notes(report),
         );
         let [n_headline, n_notes] = [&headline, &notes]
             .map(|it| text::length(text::wrap(it, usize::from(width.saturating_sub(2))).len()));

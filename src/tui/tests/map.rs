@@ -359,6 +359,7 @@ fn row_of_a_pool_says_whether_a_node_can_come_and_an_empty_pool_is_in_the_legend
     for (pool, answer) in [
         ("general ", "no node can come"),
         ("large ", "a node can come"),
+        ("a new node", "needs capacity in the cloud"),
         ("NodePool empty", "no node can come"),
     ] {
         assert!(text.lines().any(|line| line.contains(pool) && line.contains(answer)), "{text}");

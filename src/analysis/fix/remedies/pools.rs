@@ -89,8 +89,11 @@ fn raise_limits(cx: &Context<'_>, pool: &Pool) -> Option<Proposal> {
         limits.extend((needed > *limit).then(|| (resource.clone(), rounded_up(needed))));
     }
     let max = Some(grown.target_size).filter(|size| *size > spec.max);
+    // A limit of 0 turns a pool off on purpose, and no instance may be as large as a made-up node.
+    let is_off = spec.max == 0 || spec.rules.limits.values().any(|it| it.is_zero());
+    let risk = if is_off || is_made_up { Risk::Medium } else { Risk::Low };
     (!limits.is_empty() || max.is_some())
-        .then(|| edit(pool, Risk::Low, PoolSetting::Limits(limits, max)).with_notes([Advice::LimitCapsCost]))
+        .then(|| edit(pool, risk, PoolSetting::Limits(limits, max)).with_notes([Advice::LimitCapsCost]))
 }
 
 /// Rounds a number of bytes up to whole gibibytes, and any other amount to a whole number.
@@ -122,7 +125,8 @@ fn offer_label(cx: &Context<'_>, pool: &Pool, conflict: &LabelConflict) -> Optio
         [offered] if offered.operator == "In" => {
             let index = pool.group.spec.rules.requirements.iter().position(|it| it == offered)?;
             let risk = match key.rsplit('/').next() {
-                Some("zone") => Risk::Low,
+                // A zone that only the pod names may not exist.
+                Some("zone") if conflict.claim.is_some() || mismatch.is_none() => Risk::Low,
                 // The image is that of the node class.
                 Some("os") => return None,
                 Some("arch") => Risk::High,

@@ -17,6 +17,7 @@ pub(super) struct PoolArrivals {
     by_node: BTreeMap<usize, Arrival>,
     /// Each pool with its answer, best first, and whether it has a node.
     remarks: Vec<(String, bool)>,
+    can_any_come: bool,
 }
 
 impl PoolArrivals {
@@ -24,6 +25,7 @@ impl PoolArrivals {
         let mut arrivals = Self::default();
         // A row has little room, and why its nodes reject the pod says more than that its pool was not read.
         for answer in diagnosis.pools.iter().filter(|it| it.reason != PoolReason::Fault(Fault::NotInInput)) {
+            arrivals.can_any_come |= answer.arrival == Arrival::CanCome;
             let nodes = diagnosis.pool_nodes.get(&answer.pool).map_or(&[][..], Vec::as_slice);
             arrivals
                 .by_node
@@ -43,7 +45,9 @@ impl PoolArrivals {
     /// Returns the entries of the legend: the pools that have no row of their own, or else the best.
     pub(super) fn remarks(&self, has_rows: bool) -> impl Iterator<Item = String> {
         let unseen = self.remarks.iter().filter(move |(_, has_nodes)| !(has_rows && *has_nodes));
-        unseen.take(if has_rows { MAX_REMARKS } else { 1 }).map(|(remark, _)| remark.clone())
+        let shown = unseen.take(if has_rows { MAX_REMARKS } else { 1 }).map(|(remark, _)| remark.clone());
+        // A row has no room for the condition.
+        shown.chain(self.can_any_come.then(|| String::from("a new node needs capacity in the cloud")))
     }
 }
 
