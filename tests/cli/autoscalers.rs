@@ -155,6 +155,30 @@ impl Cluster {
         self.json(&format!("whatif {change}"))["verdict"].take()
     }
 
+    /// Adds Karpenter's Event for a NodePool that can launch nothing.
+    fn without_types(self, at: &str) -> Self {
+        let reason = "NoCompatibleInstanceTypes";
+        let pool = json!({"apiVersion": "karpenter.sh/v1", "kind": "NodePool", "name": "general"});
+        self.event(
+            [
+                "karpenter",
+                reason,
+                "NodePool requirements filtered out all compatible available instance types",
+            ],
+            at,
+        )
+        .patch(reason, json!({"type": "Warning", "involvedObject": pool}))
+    }
+
+    /// Returns whether `web-b` is scheduled once the NodePool of another cluster is applied.
+    fn is_fixed_by(&self, other: &Self) -> bool {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        std::fs::write(&file, other.0[4].to_string()).unwrap();
+        let report = self.json(&format!("whatif apply {}", file.path().display()));
+        assert!(!report["messages"].to_string().contains("skipped"), "{report}");
+        report["pods"][0]["outcome"] == "scheduled"
+    }
+
     fn run(&self, command: &str) -> RunOutput {
         let list = json!({"apiVersion": "v1", "kind": "List", "items": self.0}).to_string();
         TestDir::with(&[("c.json", &list)])
@@ -627,11 +651,43 @@ fn cluster_autoscaler_adds_no_node_once_more_than_three_and_most_nodes_are_down(
 
 #[test]
 fn applied_node_pool_takes_effect() {
-    let file = tempfile::NamedTempFile::new().unwrap();
-    std::fs::write(&file, Cluster::karpenter().cpu_limit("4").0[4].to_string()).unwrap();
-    let report = Cluster::karpenter().cpu_limit("2").json(&format!("whatif apply {}", file.path().display()));
-    assert_eq!(report["pods"][0]["outcome"], "scheduled", "{report}");
-    assert!(!report["messages"].to_string().contains("skipped"), "{report}");
+    let [full, larger] = ["2", "4"].map(|limit| Cluster::karpenter().cpu_limit(limit));
+    assert!(full.is_fixed_by(&larger));
+    assert!(Cluster::karpenter().cpu_limit("many").is_fixed_by(&larger));
+    assert!(!full.is_fixed_by(&larger.patch("general", json!({"spec": {"replicas": 1}}))));
+}
+
+#[test]
+fn pool_without_instance_types_adds_no_node_until_it_is_corrected() {
+    let reported = Cluster::karpenter().without_types(MINUTE_AGO);
+    assert_eq!(reported.answers(), "cannotCome no-instance-types");
+    assert_eq!(reported.clone().settled().verdict("drain n1"), "unsafe");
+    assert_eq!(Cluster::karpenter().without_types(HOUR_AGO).answers(), "canCome fits");
+    assert_eq!(reported.clone().claim("Registered", "NodeNotFound", NOW).answers(), "isComing requested");
+
+    let zones = json!({"requirements": [{"key": ZONE, "operator": "In", "values": ["a"]}]});
+    assert!(reported.is_fixed_by(&Cluster::karpenter().node_template(&zones)));
+    assert!(!reported.is_fixed_by(&Cluster::karpenter().cpu_limit("100")));
+}
+
+#[test]
+fn zone_is_certain_only_if_the_node_class_has_a_subnet_or_a_node_there() {
+    let zones = json!({"requirements": [{"key": ZONE, "operator": "In", "values": ["a", "b"]}]});
+    let cluster =
+        Cluster::karpenter().node_template(&zones).pod_spec(&json!({"nodeSelector": {ZONE: "b"}})).with(
+            "v1",
+            "Node",
+            "system",
+            json!({"metadata": {"labels": {ZONE: "b"}}, "spec": {"unschedulable": true}}),
+        );
+    assert_eq!(cluster.answers(), "unknown no-example");
+    for (zone, expected) in [("a", "cannotCome label"), ("b", "canCome fits")] {
+        let class = json!({"status": {"subnets": [{"zone": zone}]}});
+        assert_eq!(
+            cluster.clone().with("karpenter.k8s.aws/v1", "EC2NodeClass", "default", class).answers(),
+            expected
+        );
+    }
 }
 
 fn requesting(requests: &Value) -> Value {

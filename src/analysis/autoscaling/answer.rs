@@ -146,6 +146,7 @@ impl PoolReason {
             Self::Fault(Fault::NoStatus) => "no-status",
             Self::Fault(Fault::NodesFail(_)) => "nodes-fail",
             Self::Fault(Fault::NotReady(_)) => "not-ready",
+            Self::Fault(Fault::NoInstanceTypes) => "no-instance-types",
             Self::Fault(Fault::Deleted) => "deleted",
             Self::Fault(Fault::Static) => "static",
             Self::Fault(Fault::Unhealthy) => "unhealthy",
@@ -322,6 +323,9 @@ fn fault_clause(fault: &Fault, autoscaler: Autoscaler) -> String {
         Fault::NoStatus => format!("{autoscaler} has reported no status for it"),
         Fault::NodesFail(condition) => format!("its recent nodes did not join: {}", state(condition)),
         Fault::NotReady(condition) => format!("the pool is not ready: {}", state(condition)),
+        Fault::NoInstanceTypes => {
+            "Karpenter reports that no available instance type meets the pool's requirements".to_owned()
+        }
         Fault::Deleted => "the pool is being deleted".to_owned(),
         Fault::Static => "the pool has a fixed number of replicas".to_owned(),
         Fault::Unhealthy => {

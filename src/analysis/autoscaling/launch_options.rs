@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use schedscope_api::autoscaling::labels::{
-    INSTANCE_TYPE, OS, PLAIN_CATEGORIES, SIZE_LABELS, ZONE, canonical, describes_instance, implied_labels,
+    INSTANCE_TYPE, OS, PLAIN_CATEGORIES, SIZE_LABELS, ZONE, describes_instance, implied_labels,
     karpenter_pool_of,
 };
 use schedscope_api::objects::{Labels, Node, Pod};
@@ -43,10 +43,8 @@ impl LaunchOptions {
             .extend(subnets.filter(|zones| !zones.is_empty()).map(|zones| requirement(ZONE, "In", zones)));
         let zones = cluster.objects().nodes.values().filter_map(|node| node.metadata.labels.get(ZONE));
         let cluster_zones: BTreeSet<Str> = zones.cloned().collect();
-        // A pool may name a zone in which the cluster has no subnet.
-        let named = requirements.iter().filter(|it| canonical(&it.key) == ZONE && it.operator == "In");
-        let in_use = named.flat_map(|it| &it.values).filter_map(|zone| cluster_zones.get(zone.as_str()));
-        let mut known_zones: BTreeSet<Str> = in_use.chain(subnets.into_iter().flatten()).cloned().collect();
+        // A pool may name a zone in which its class has no subnet, even if other nodes run there.
+        let mut known_zones = subnets.cloned().unwrap_or_default();
         known_zones.extend(launched.iter().filter_map(|node| node.label(ZONE)).map(Str::from));
 
         // A node that is starting lacks the resources of its device plugins.

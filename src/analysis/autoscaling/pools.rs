@@ -9,11 +9,13 @@ use schedscope_api::autoscaling::{Autoscaler, Fault, GroupId, NAMESPACES, NodeGr
 use schedscope_api::inventory::{Coverage, Inventory};
 use schedscope_api::objects::{Node, ResourceList};
 use schedscope_api::reported::ObjectId;
-use schedscope_api::{ObjectStore, Quantity, Str};
+use schedscope_api::{Duration, ObjectStore, Quantity, Str, Time};
 use schedscope_sandbox::store::node_state::{is_down, is_serving};
 
 use crate::causes::ClusterState;
 
+/// The time after which both autoscalers give up on a node by default. They repeat an Event that still holds sooner.
+pub(super) const PROVISION_TIMEOUT: Duration = Duration::from_secs(15 * 60);
 /// The annotation of a node that a pool adds in a simulation.
 pub(super) const PREDICTED: &str = "sandbox.schedscope.dev/predicted";
 
@@ -76,6 +78,9 @@ impl Pool {
                 && (*has_outage || are_unhealthy(present) && !are_unhealthy(pool.members.iter()))
             {
                 pool.group.status.fault.get_or_insert(Fault::Unhealthy);
+            }
+            if id.autoscaler == Autoscaler::Karpenter && lacks_instance_types(inventory, &pool.group) {
+                pool.group.status.fault.get_or_insert(Fault::NoInstanceTypes);
             }
             pools.push(pool);
         }
@@ -142,6 +147,26 @@ fn are_unhealthy<'a>(nodes: impl Iterator<Item = &'a Arc<Node>>) -> bool {
 /// Returns what a node counts against the limits of its pool.
 pub(super) fn capacity(node: &Node) -> &ResourceList {
     if node.status.capacity.is_empty() { &node.status.allocatable } else { &node.status.capacity }
+}
+
+pub(super) fn age(inventory: &Inventory, at: Option<Time>) -> Duration {
+    inventory.captured_at.zip(at).map_or(Duration::ZERO, |(now, at)| now.saturating_since(at))
+}
+
+/// Karpenter never withdraws this Event, but a later NodeClaim shows that the pool was corrected.
+fn lacks_instance_types(inventory: &Inventory, group: &NodeGroup) -> bool {
+    let has_later_claim = |at: Option<Time>| {
+        let mut claims = inventory.autoscaling.claims.values();
+        claims.any(|it| it.pool() == Some(group.name()) && it.metadata.creation_timestamp > at)
+    };
+    let reported = inventory.reported.get(&ObjectId::new("NodePool", "", group.name()));
+    let mut events =
+        reported.filter(|_| !group.status.is_superseded).into_iter().flat_map(|it| &it.observations);
+    events.any(|it| {
+        *it.reason == *"NoCompatibleInstanceTypes"
+            && age(inventory, it.at) <= PROVISION_TIMEOUT
+            && !has_later_claim(it.at)
+    })
 }
 
 fn has_events(inventory: &Inventory, autoscaler: Autoscaler) -> bool {

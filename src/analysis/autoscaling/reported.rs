@@ -8,19 +8,17 @@ use schedscope_api::autoscaling::{Autoscaler, Fault, GroupId, NodeClaim, short_n
 use schedscope_api::inventory::{Coverage, Inventory};
 use schedscope_api::objects::Pod;
 use schedscope_api::reported::{ObjectId, Observation};
-use schedscope_api::{Duration, Str, Time};
+use schedscope_api::{Duration, Str};
 use schedscope_sandbox::controllers::pod_replacement::is_controlled_by;
 use schedscope_scheduler::plugins::helper::taints::untolerated;
 
 use super::answer::Arrival::{CanCome, CannotCome, IsComing, Unknown};
 use super::answer::{PoolAnswer, PoolReason};
 use super::estimator::Estimator;
-use super::pools::{Pool, amount};
+use super::pools::{PROVISION_TIMEOUT, Pool, age, amount};
 use super::requirements::{conflict_with, terms_of};
 use crate::causes::{Cause, ClaimProblem, ClusterState};
 
-/// The time after which both autoscalers give up on a node by default. They repeat an Event that still holds sooner.
-const PROVISION_TIMEOUT: Duration = Duration::from_secs(15 * 60);
 /// Most nodes are ready well within this time. Bare metal and Windows nodes may not be.
 const USUAL_PROVISION_TIME: Duration = Duration::from_secs(5 * 60);
 /// The reasons of the Events with which an autoscaler promises a node.
@@ -298,8 +296,4 @@ fn latest_event<'a>(inventory: &'a Inventory, pod: &Pod, autoscaler: Autoscaler)
             && (it.uid.is_empty() || it.uid == *pod.uid())
     });
     decisions.max_by_key(|it| it.at).filter(|it| age(inventory, it.at) <= PROVISION_TIMEOUT)
-}
-
-fn age(inventory: &Inventory, at: Option<Time>) -> Duration {
-    inventory.captured_at.zip(at).map_or(Duration::ZERO, |(now, at)| now.saturating_since(at))
 }

@@ -40,9 +40,16 @@ impl Autoscaling {
     /// Creates or replaces a group, as `kubectl apply` does: it keeps its status. Returns its previous spec.
     pub fn apply(&mut self, new: &NodeGroup) -> Option<NodeGroupSpec> {
         let old = self.groups.insert(new.id(), new.clone())?;
-        if !matches!(new.status.fault, Some(Fault::Invalid(_))) {
-            self.groups.get_mut(&new.id())?.status = old.status;
+        let mut status = old.status;
+        let follows_from_spec =
+            |fault: &Option<Fault>| matches!(fault, Some(Fault::Invalid(_) | Fault::Static));
+        if follows_from_spec(&status.fault) || follows_from_spec(&new.status.fault) {
+            status.fault.clone_from(&new.status.fault);
         }
+        let [before, after] =
+            [&old.spec.rules, &new.spec.rules].map(|it| (&it.requirements, &it.min_values, &it.node_class));
+        status.is_superseded |= before != after;
+        self.groups.get_mut(&new.id())?.status = status;
         Some(old.spec)
     }
 

@@ -168,6 +168,8 @@ pub struct NodeGroupStatus {
     pub usage: ResourceList,
     /// When a status that is rewritten periodically was written.
     pub updated: Option<Time>,
+    /// Whether a simulation has replaced the requirements or the node class, so that Events about them no longer hold.
+    pub is_superseded: bool,
 }
 
 /// Why a group adds no node for any pod, or why that is not known.
@@ -183,6 +185,8 @@ pub enum Fault {
     NodesFail(Box<Condition>),
     /// This condition keeps the group from being ready.
     NotReady(Box<Condition>),
+    /// Karpenter reports that no available instance type meets the group's requirements.
+    NoInstanceTypes,
     /// The group is being deleted.
     Deleted,
     /// The group has a fixed number of nodes.

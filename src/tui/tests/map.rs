@@ -203,7 +203,15 @@ fn after_what_if(query: &str) -> Shell {
     let owner =
         ", ownerReferences: [{apiVersion: apps/v1, kind: ReplicaSet, name: web, uid: u, controller: true}]";
     let manifest = pool("general", 30, "4", "") + &pod("web-1", "1", owner, ", nodeName: general-0000");
-    let mut backend = SandboxBackend::new(sandbox(&manifest));
+    after_what_if_in(SandboxBackend::new(sandbox(&manifest)), query)
+}
+
+fn with_inventory(manifest: &str) -> SandboxBackend {
+    let inventory = load(&[Source { name: String::new(), text: manifest.to_owned() }]).unwrap().inventory;
+    SandboxBackend::new(sandbox(manifest).with_inventory(inventory))
+}
+
+fn after_what_if_in(mut backend: SandboxBackend, query: &str) -> Shell {
     backend.command(AnalysisCommand::WhatIf(query.to_owned()));
     // Real time: only a deadline for the thread that runs the what-if.
     let deadline = Instant::now() + Duration::from_secs(60);
@@ -353,9 +361,7 @@ fn row_of_a_pool_says_whether_a_node_can_come_and_an_empty_pool_is_in_the_legend
              spec: {{limits: {{cpu: {limit}}}, template: {{spec: {{nodeClassRef: {{name: default}}}}}}}}\n---\n"
         );
     }
-    let inventory = load(&[Source { name: String::new(), text: manifest.clone() }]).unwrap().inventory;
-    let mut backend = SandboxBackend::new(sandbox(&manifest).with_inventory(inventory));
-    let text = map(backend.view(0), web(), (80, 16)).text();
+    let text = map(with_inventory(&manifest).view(0), web(), (80, 16)).text();
     for (pool, answer) in [
         ("general ", "no node can come"),
         ("large ", "a node can come"),
@@ -364,4 +370,13 @@ fn row_of_a_pool_says_whether_a_node_can_come_and_an_empty_pool_is_in_the_legend
     ] {
         assert!(text.lines().any(|line| line.contains(pool) && line.contains(answer)), "{text}");
     }
+}
+
+#[test]
+fn audit_says_why_an_autoscaler_keeps_a_removable_node() {
+    let manifest = pool("general", 3, "4", "")
+        + "apiVersion: karpenter.sh/v1\nkind: NodePool\nmetadata: {name: general}\n\
+           spec: {disruption: {consolidateAfter: Never}, template: {spec: {nodeClassRef: {name: default}}}}\n";
+    let mut shell = after_what_if_in(with_inventory(&manifest), "audit");
+    assert_has(&screen(&mut shell, (80, 24)), &["Karpenter keeps the node, because spec.disruption"]);
 }

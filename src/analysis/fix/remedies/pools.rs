@@ -212,6 +212,13 @@ pub(super) fn next_step(situation: &Situation<'_>, answer: &PoolAnswer) -> NextS
             details,
             "Resolve the cloud's error, such as an exceeded quota or a full subnet. If it lacks instances, add a group with another type or zone. The autoscaler retries by itself.",
         ),
+        PoolReason::Fault(Fault::NoInstanceTypes) => step(
+            Administrator,
+            details,
+            format!(
+                "Look for requirements of {pool} that exclude each other, and allow more instance types or zones."
+            ),
+        ),
         PoolReason::Fault(Fault::Unhealthy) => {
             step(Administrator, get("nodes"), "Find out why these nodes are not ready, and repair them.")
         }
