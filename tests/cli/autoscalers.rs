@@ -604,6 +604,16 @@ fn answers_agree_with_a_sample_of_karpenters() {
                 n_unknown += usize::from(pool["answer"] == "unknown");
             }
         }
+        for event in case["poolEvents"].as_array().unwrap() {
+            let name = event["involvedObject"]["name"].as_str().unwrap();
+            let found = pools(&Cluster([cluster.0.clone(), vec![event.clone()]].concat()));
+            let pool = found.iter().find(|it| it["name"] == name).unwrap();
+            assert!(
+                pool["answer"] == "cannotCome" && case["pools"][name] == false,
+                "seed {}: {pool}",
+                case["seed"]
+            );
+        }
         if let Some((reason, message)) = case["events"].as_object().unwrap().iter().next() {
             let reported = cluster.event(["karpenter", reason, message.as_str().unwrap()], NOW);
             let best = &pools(&reported.patch(reason, json!({"involvedObject": {"name": "pending"}})))[0];

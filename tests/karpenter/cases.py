@@ -53,6 +53,7 @@ class Case(random.Random):
     def __init__(self, seed):
         super().__init__(seed)
         self.zones = ["a", "b", "c"][: self.choice([2, 3, 3])]
+        self.types = TYPES
         self.items = [manifest("v1", "Namespace", "default")]
         self.pools = [f"pool{n}" for n in range(self.choice([1, 1, 2, 2, 3]))]
         if self.chance(0.6):

@@ -50,16 +50,26 @@ type verdict struct {
 	Pools map[string]bool `json:"pools"`
 	// Whether any adds a node in the unchanged cluster.
 	AddsNode bool `json:"addsNode"`
-	// The messages of the pod's Events, by reason.
-	Events recorder `json:"events"`
+	*recorder
 }
 
-type recorder map[string]string
+type recorder struct {
+	// The messages of the pod's Events, by reason.
+	Events map[string]string `json:"events"`
+	// The Events of the NodePools.
+	PoolEvents []corev1.Event `json:"poolEvents"`
+}
 
-func (r recorder) Publish(published ...events.Event) {
+func (r *recorder) Publish(published ...events.Event) {
 	for _, event := range published {
-		if _, isPod := event.InvolvedObject.(*corev1.Pod); isPod {
-			r[event.Reason] = event.Message
+		switch object := event.InvolvedObject.(type) {
+		case *corev1.Pod:
+			r.Events[event.Reason] = event.Message
+		case *karpv1.NodePool:
+			e := corev1.Event{Type: event.Type, Reason: event.Reason, Message: event.Message, LastTimestamp: object.CreationTimestamp}
+			e.APIVersion, e.Kind, e.Name, e.Source.Component = "v1", "Event", object.Name+".1", "karpenter"
+			e.InvolvedObject = corev1.ObjectReference{APIVersion: "karpenter.sh/v1", Kind: "NodePool", Name: object.Name}
+			r.PoolEvents = append(r.PoolEvents, e)
 		}
 	}
 }
@@ -76,11 +86,11 @@ func main() {
 		} else if err != nil {
 			log.Fatal(err)
 		}
-		v := verdict{Pools: map[string]bool{}, Events: recorder{}}
-		v.AddsNode = c.addsNode("", v.Events)
+		v := verdict{Pools: map[string]bool{}, recorder: &recorder{}}
+		v.AddsNode = c.addsNode("", v.recorder)
 		for _, object := range c.objects("") {
 			if pool, isPool := object.(*karpv1.NodePool); isPool {
-				v.Pools[pool.Name] = c.addsNode(pool.Name, recorder{})
+				v.Pools[pool.Name] = c.addsNode(pool.Name, &recorder{})
 			}
 		}
 		lo.Must0(output.Encode(v))
@@ -144,9 +154,9 @@ func (c testCase) cloud() *fake.CloudProvider {
 }
 
 // addsNode retries as Karpenter does, because it breaks ties between topology domains at random.
-func (c testCase) addsNode(onlyPool string, published recorder) bool {
+func (c testCase) addsNode(onlyPool string, published *recorder) bool {
 	for range 20 {
-		clear(published)
+		*published = recorder{map[string]string{}, []corev1.Event{}}
 		if c.provision(onlyPool, published) {
 			return true
 		}
@@ -155,7 +165,7 @@ func (c testCase) addsNode(onlyPool string, published recorder) bool {
 }
 
 // provision runs one round of the provisioner, and returns whether it has created a NodeClaim.
-func (c testCase) provision(onlyPool string, published recorder) bool {
+func (c testCase) provision(onlyPool string, published *recorder) bool {
 	ctx, objects, cloud := options.ToContext(context.Background(), test.Options()), c.objects(onlyPool), c.cloud()
 	byNode := func(pod client.Object) []string { return []string{pod.(*corev1.Pod).Spec.NodeName} }
 	tracker := clienttesting.NewObjectTracker(scheme.Scheme, scheme.Codecs.UniversalDecoder())
