@@ -9,6 +9,7 @@ use serde_json::{Value, json};
 use schedscope_api::manifest::{Source, unstructured};
 use schedscope_cluster::list::built_in_resources;
 
+use super::console;
 use super::harness::{ControlPlane, Options, kubectl};
 use super::manifests::objects;
 use crate::support::process::Command;
@@ -480,4 +481,15 @@ fn pools_give_the_same_answers_live_and_in_dumps_and_a_printed_patch_applies() {
         Command::new(kubectl()).args(&words[1..]).env("KUBECONFIG", cluster.kubeconfig()).output().unwrap();
     assert!(patched.status.success(), "{patched:?}");
     assert_eq!(reasons("--live"), ["no-example", "backoff"]);
+
+    let event = json!({
+        "metadata": {"namespace": "default"}, "type": "Warning", "reason": "NoCompatibleInstanceTypes",
+        "involvedObject": {"apiVersion": "karpenter.sh/v1", "kind": "NodePool", "name": "general"},
+    });
+    create(&cluster, ("v1", "Event", "events"), "no-types", event);
+    assert_eq!(run("dump -o later.json --redact").code, 0);
+    assert_eq!(reasons("-f later.json"), ["no-instance-types", "backoff"]);
+    let mut terminal = console::open(&cluster, &[]);
+    terminal.send(":explain shop/checkout\r").wait_text("every plugin, each node");
+    terminal.wait_text("NodePool general: cannot come: Karpenter reports");
 }

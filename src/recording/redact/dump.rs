@@ -164,7 +164,13 @@ fn object(names: &mut Names, object: &mut Value) -> serde_json::Result<()> {
         object["metadata"]["namespace"] == *namespace
             && object["metadata"]["name"] == format!("{name}-{node}")
     });
+    // The Events of cluster-scoped objects are found only in this namespace.
+    let is_cluster_event = object["metadata"]["namespace"] == "default"
+        && object.get("involvedObject").is_some_and(|it| it.get("namespace").is_none());
     fields::fields(names, object, kind);
+    if is_cluster_event {
+        object["metadata"]["namespace"] = "default".into();
+    }
     if let (Some((_, name)), Some(node)) = (static_pod, object["spec"]["nodeName"].as_str()) {
         object["metadata"]["name"] = format!("{name}-{node}").into();
     }

@@ -118,7 +118,10 @@ const KEYWORDS: &[(&str, &str)] = &[
     ("reasons", "Drifted Empty Underutilized"),
     ("karpenter.sh/capacity-type", "on-demand reserved spot"),
     ("kind", "EC2NodeClass NodeClaim NodeClass NodePool"),
-    ("reason", "AwaitingReconciliation FailedScaleUp Nominated NotTriggerScaleUp TriggeredScaleUp"),
+    (
+        "reason",
+        "AwaitingReconciliation FailedScaleUp NoCompatibleInstanceTypes Nominated NotTriggerScaleUp TriggeredScaleUp",
+    ),
     ("type", "Launched NodeClassReady NodeRegistrationHealthy Registered ValidationSucceeded"),
 ];
 

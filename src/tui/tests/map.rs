@@ -198,7 +198,6 @@ fn load_of_the_selected_node_includes_the_pod_that_was_bound() {
 }
 
 /// Returns a console with the result of a query about 30 nodes, the first of which has the only pod.
-#[expect(clippy::disallowed_methods, reason = "the wait has a deadline")]
 fn after_what_if(query: &str) -> Shell {
     let owner =
         ", ownerReferences: [{apiVersion: apps/v1, kind: ReplicaSet, name: web, uid: u, controller: true}]";
@@ -211,6 +210,7 @@ fn with_inventory(manifest: &str) -> SandboxBackend {
     SandboxBackend::new(sandbox(manifest).with_inventory(inventory))
 }
 
+#[expect(clippy::disallowed_methods, reason = "the wait has a deadline")]
 fn after_what_if_in(mut backend: SandboxBackend, query: &str) -> Shell {
     backend.command(AnalysisCommand::WhatIf(query.to_owned()));
     // Real time: only a deadline for the thread that runs the what-if.

@@ -102,6 +102,9 @@ pub(super) fn evaluation(page: &mut Page, pod: &NamespacedName, node: Option<&St
         Some(InspectResult::Unavailable(why)) => page.text(why.clone(), Role::Muted),
         Some(InspectResult::Object(_) | InspectResult::Calls(_)) | None => {}
     }
+    if let Some(pod) = object.filter(|_| node.is_none()) {
+        input::pools(page, pod, cx);
+    }
     if let Some(pod) = object {
         input::agreeing_verdict(page, pod, cx);
     }

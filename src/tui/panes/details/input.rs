@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use schedscope_analysis::assumed::{Agreement, Severity, Subject, Warning};
-use schedscope_analysis::autoscaling::POOLS_HEADING;
+use schedscope_analysis::autoscaling::{POOLS_HEADING, PoolReport};
 use schedscope_analysis::causes::{Diagnosis, as_clause};
 use schedscope_analysis::explain::counted;
 use schedscope_analysis::explain::report::Summary;
@@ -40,12 +40,7 @@ pub(super) fn evidence(page: &mut Page, pod: &Pod, cx: &Cx<'_>) -> bool {
     if let Some(gap) = unwatched::supplement_gap(cx.view) {
         page.text(gap, Role::Muted);
     }
-    if !summary.pools.is_empty() {
-        page.text(POOLS_HEADING.to_owned(), Role::Muted);
-    }
-    for pool in &summary.pools {
-        page.text(pool.to_string(), Role::Text);
-    }
+    pools(page, pod, cx);
     if !summary.reports.is_empty() {
         page.text(REPORTS_HEADING.to_owned(), Role::Muted);
     }
@@ -57,6 +52,15 @@ pub(super) fn evidence(page: &mut Page, pod: &Pod, cx: &Cx<'_>) -> bool {
         page.heading("status");
     }
     has_chart
+}
+
+/// Adds whether each autoscaled pool adds a node for a Pending pod.
+pub(super) fn pools(page: &mut Page, pod: &Pod, cx: &Cx<'_>) {
+    let Some(diagnosis) = diagnosis(pod, cx).filter(|it| !it.pools.is_empty()) else { return };
+    page.text(POOLS_HEADING.to_owned(), Role::Muted);
+    for answer in &diagnosis.pools {
+        page.text(PoolReport::from(answer).to_string(), Role::Text);
+    }
 }
 
 /// Returns the root cause with its evidence, for a Pending pod of a real cluster.
