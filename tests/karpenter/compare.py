@@ -64,7 +64,7 @@ def main():
     # The pod's own Events would give the answer away, so no input has them.
     bare, reported = (score(args.schedscope, judged, has_pool_events) for has_pool_events in (False, True))
     print(f"without Events: {bare}\nwith the NodePools' Events: {reported}")
-    # Without any Event, more than 15 % of the cases depend on the cloud. See undecidable.py.
+    # Without any Event, more than 15 % of the default cases depend on the cloud. See undecidable.py.
     shares = [bare.unknown_answers, reported.unknown_answers, reported.unknown_cases]
     return bare.n_wrong + reported.n_wrong > 0 or max(shares) > MAX_UNKNOWN
 
