@@ -163,9 +163,9 @@ impl Election {
         self.observed_at = now;
     }
 
-    /// Returns the record that releases the Lease for immediate takeover, or `None` if this instance is not the leader.
+    /// Returns the record that releases the Lease for immediate takeover, or `None` if this instance no longer holds it.
     pub fn release(&self, current: &LeaseRecord, now: Time) -> Option<LeaseRecord> {
-        self.is_leader().then(|| LeaseRecord {
+        (current.holder == self.options.identity).then(|| LeaseRecord {
             holder: String::new(),
             duration_secs: 1,
             acquired: Some(now),
@@ -265,10 +265,7 @@ mod tests {
         assert_eq!(released.as_ref().map(|record| record.duration_secs), Some(1));
         lease = released;
         assert!(attempt(&mut b, &mut lease, at(2)));
-        assert_eq!(
-            a.release(&LeaseRecord::default(), at(3)).map(|record| record.holder),
-            Some(String::new())
-        );
+        assert_eq!(a.release(&lease.unwrap_or_default(), at(3)), None, "the Lease now belongs to b");
     }
 
     #[test]
