@@ -1,5 +1,6 @@
 //! Holds a scheduling cycle before its first irreversible write, until the operator has answered.
 //!
+//! A cycle that the operator has paused is not held, but its plan is checked in the same way.
 //! There is one proposal at a time, so no decision rests on another that may yet be declined.
 
 use std::sync::Arc;
@@ -8,7 +9,9 @@ use schedscope_api::Time;
 use schedscope_scheduler::Scheduler;
 use schedscope_scheduler::effect::EffectKind;
 use schedscope_scheduler::input::Input;
-use schedscope_scheduler::plan::{Outdated, Plan};
+use schedscope_scheduler::plan::{Change, Outdated, Plan};
+
+use crate::informers::Informers;
 
 /// A plan that awaits the operator's answer.
 #[derive(Clone, Debug)]
@@ -32,6 +35,58 @@ pub enum Resolution {
     Outdated(Outdated),
     /// The session was disarmed.
     Withdrawn,
+}
+
+/// Checks that the plan for `input` suits the cluster as it is now, and that this is known.
+fn check_plan(
+    plan: &Plan,
+    input: &Input,
+    scheduler: &Scheduler,
+    informers: &Informers,
+) -> Result<(), Outdated> {
+    match informers.stale_kind() {
+        Some(kind) => Err(Outdated::StaleView(kind)),
+        None => plan.check(scheduler, input),
+    }
+}
+
+/// A cycle during which the scheduler was paused, so that its snapshot can have any age.
+#[derive(Debug)]
+pub(crate) struct PausedCycle {
+    number: u64,
+    /// Whether it has updated a volume or a claim.
+    has_written: bool,
+}
+
+impl PausedCycle {
+    /// Returns the cycle that is in progress, if there is one.
+    pub fn of(scheduler: &Scheduler) -> Option<Self> {
+        let cycle = Self { number: scheduler.counts().cycles, has_written: false };
+        cycle.is_in_progress(scheduler).then_some(cycle)
+    }
+
+    pub fn is_in_progress(&self, scheduler: &Scheduler) -> bool {
+        self.number == scheduler.counts().cycles
+            && (scheduler.is_in_cycle() || scheduler.has_stepped_binding_cycle())
+    }
+
+    /// Checks the plan for `input`, which the caller passes to the scheduler if the plan holds.
+    pub fn check(
+        &mut self,
+        plan: &Plan,
+        input: &Input,
+        scheduler: &Scheduler,
+        informers: &Informers,
+    ) -> Result<(), Outdated> {
+        match check_plan(plan, input, scheduler, informers) {
+            // The cycle itself has changed its volumes or devices.
+            Err(Outdated::Changed) if self.has_written => {}
+            result => result?,
+        }
+
+        self.has_written |= plan.changes.iter().any(|change| matches!(change, Change::Write(_)));
+        Ok(())
+    }
 }
 
 /// The proposals of a session.
@@ -67,27 +122,34 @@ impl Confirmations {
     }
 
     /// Returns what an answer to the proposal with this number amounts to, or `None` if that proposal is not open.
-    pub fn judge(&self, number: u64, is_approved: bool, scheduler: &Scheduler) -> Option<Resolution> {
+    pub fn judge(
+        &self,
+        number: u64,
+        is_approved: bool,
+        scheduler: &Scheduler,
+        informers: &Informers,
+    ) -> Option<Resolution> {
         let (proposal, input) = self.open.as_ref().filter(|(proposal, _)| proposal.number == number)?;
         if !is_approved {
             return Some(Resolution::Declined);
         }
-        Some(
-            proposal
-                .plan
-                .check(scheduler, input)
-                .map_or_else(Resolution::Outdated, |()| Resolution::Accepted),
-        )
+
+        match check_plan(&proposal.plan, input, scheduler, informers) {
+            Ok(()) => Some(Resolution::Accepted),
+            Err(reason) => Some(Resolution::Outdated(reason)),
+        }
     }
 
     /// Closes the open proposal. Returns its plan and the withheld input.
-    pub fn close(&mut self, resolution: Resolution) -> Option<(Arc<Plan>, Input)> {
-        let (Proposal { plan, .. }, input) = self.open.take()?;
+    pub fn close(&mut self) -> Option<(Arc<Plan>, Input)> {
+        self.open.take().map(|(proposal, input)| (proposal.plan, input))
+    }
+
+    pub fn record(&mut self, plan: Arc<Plan>, resolution: Resolution) {
         if resolution == Resolution::Accepted {
             self.accepted.push(Arc::clone(&plan));
         }
-        self.resolved.push((Arc::clone(&plan), resolution));
-        Some((plan, input))
+        self.resolved.push((plan, resolution));
     }
 
     pub fn take_resolved(&mut self) -> Vec<(Arc<Plan>, Resolution)> {

@@ -1,5 +1,7 @@
 //! Whether a live scheduler writes, runs and asks first. The engine owns this state, and every view reads its copy.
 
+use std::fmt;
+
 /// What a live scheduler does without further input from its operator.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Control {
@@ -34,6 +36,8 @@ pub enum Leadership {
     /// Not a candidate.
     #[default]
     None,
+    /// No longer a candidate, because the session was disarmed.
+    Disarmed(DisarmReason),
     /// Waiting for the pre-flight check.
     Checking,
     /// Waiting for the Lease.
@@ -58,5 +62,23 @@ impl Leadership {
     /// Returns whether an instance in this state is the active scheduler.
     pub const fn allows_writes(&self) -> bool {
         matches!(self, Self::Leading | Self::Unguarded)
+    }
+}
+
+/// Why a session was disarmed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum DisarmReason {
+    /// The operator entered `:disarm`.
+    Command,
+    /// The process was about to be suspended, and could then neither schedule nor renew its Lease.
+    Suspended,
+}
+
+impl fmt::Display for DisarmReason {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Self::Command => "disarmed by the operator",
+            Self::Suspended => "the console was suspended",
+        })
     }
 }

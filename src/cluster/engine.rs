@@ -22,13 +22,13 @@ use schedscope_scheduler::trace::CycleOutcome;
 use schedscope_scheduler::{Scheduler, SchedulerError, SchedulerOptions};
 
 use crate::alternatives::{Alternative, BestMatch};
-use crate::confirmation::{Confirmations, Proposal, Resolution};
+use crate::confirmation::{Confirmations, PausedCycle, Proposal, Resolution};
 use crate::control::{Control, Leadership};
 use crate::disagreement::Analyzer;
 use crate::heartbeat::Heartbeat;
 use crate::informers::{InformerState, Informers, Report};
 use crate::observer::{Decision, Observer};
-use crate::writer::DISARMED_MESSAGE;
+use crate::write_gate::WriteDenied;
 
 /// Maximum number of withheld writes retained for the caller.
 const MAX_WITHHELD: usize = 4_096;
@@ -47,6 +47,7 @@ pub struct Engine {
     informers: Informers,
     control: Control,
     confirmations: Confirmations,
+    paused_cycle: Option<PausedCycle>,
     /// Whether the current cycle runs to its end, although it advances phase by phase so that it can be held.
     finishes_cycle: bool,
     /// Predicted binds that were not sent, by pod UID.
@@ -89,6 +90,7 @@ impl Engine {
             informers: Informers::new(kinds),
             control: Control::default(),
             confirmations: Confirmations::default(),
+            paused_cycle: None,
             finishes_cycle: false,
             predicted_binds: BTreeMap::new(),
             observer: Observer::default(),
@@ -158,8 +160,17 @@ impl Engine {
     }
 
     /// Pauses or resumes scheduling.
-    pub const fn set_paused(&mut self, is_paused: bool) {
+    pub fn set_paused(&mut self, is_paused: bool) {
+        self.track_paused_cycle();
         self.control.is_paused = is_paused;
+    }
+
+    /// Must run before a paused cycle can continue.
+    fn track_paused_cycle(&mut self) {
+        self.paused_cycle.take_if(|cycle| !cycle.is_in_progress(&self.scheduler));
+        if self.control.is_paused && self.paused_cycle.is_none() {
+            self.paused_cycle = PausedCycle::of(&self.scheduler);
+        }
     }
 
     /// Returns the number of effects withheld in observe mode.
@@ -249,7 +260,9 @@ impl Engine {
     pub fn answer(&mut self, number: u64, is_approved: bool, now: Time) -> bool {
         // The check must see the same time as the cycle that follows it.
         self.input(Input::Timeout, now);
-        let Some(resolution) = self.confirmations.judge(number, is_approved, &self.scheduler) else {
+        let Some(resolution) =
+            self.confirmations.judge(number, is_approved, &self.scheduler, &self.informers)
+        else {
             return false;
         };
         self.resolve(resolution, now);
@@ -258,37 +271,50 @@ impl Engine {
 
     /// Ends the open proposal, if there is one.
     fn resolve(&mut self, resolution: Resolution, now: Time) {
-        let Some((plan, withheld)) = self.confirmations.close(resolution.clone()) else { return };
+        let Some((plan, withheld)) = self.confirmations.close() else { return };
         self.now = self.now.max(now);
-        let abort = |message: &str| Input::Command(Command::Abort { message: message.to_owned() });
-        match resolution {
-            Resolution::Accepted if plan.is_partial => {
-                self.finishes_cycle = true;
-                self.handle(withheld);
-            }
-            // The cycle ends at once even if it was stepped, because the plan was checked only now.
-            Resolution::Accepted => {
-                if !matches!(withheld, Input::Command(_)) {
-                    self.handle(withheld);
-                }
-                if self.scheduler.is_in_cycle() || self.scheduler.has_stepped_binding_cycle() {
-                    self.handle(Input::Command(Command::ScheduleOne));
-                }
-            }
-            Resolution::Declined => {
-                self.handle(abort("the scheduling decision was rejected by the operator"))
-            }
-            Resolution::Withdrawn => self.handle(abort(DISARMED_MESSAGE)),
-            Resolution::Outdated(reason) => {
-                self.handle(abort(&format!("the scheduling decision no longer holds: {reason}")));
-                // A pod group that cannot fit would propose the same evictions again, ahead of all other pods.
-                if reason != Outdated::EvictionsNotEnough {
-                    let pods = plan.pods.iter().filter_map(|(key, _)| self.scheduler.objects().pods.get(key));
-                    self.handle(Input::Command(Command::Activate(pods.cloned().collect())));
-                }
-            }
+
+        match &resolution {
+            Resolution::Accepted => self.carry_out(&plan, withheld),
+            Resolution::Declined => self.abort("the scheduling decision was rejected by the operator"),
+            Resolution::Withdrawn => self.abort(WriteDenied::Disarmed),
+            Resolution::Outdated(reason) => self.reschedule(&plan, reason),
         }
+
+        self.confirmations.record(plan, resolution);
         self.proceed();
+    }
+
+    /// Finishes the cycle at once, even if it was stepped, because its plan is known to hold only now.
+    fn carry_out(&mut self, plan: &Plan, withheld: Input) {
+        if plan.is_partial {
+            self.finishes_cycle = true;
+            return self.handle(withheld);
+        }
+
+        self.paused_cycle = None;
+        if !matches!(withheld, Input::Command(_)) {
+            self.handle(withheld);
+        }
+        if self.scheduler.is_in_cycle() || self.scheduler.has_stepped_binding_cycle() {
+            self.handle(Input::Command(Command::ScheduleOne));
+        }
+    }
+
+    /// Ends the cycle of a plan that no longer holds, and queues its pods again.
+    fn reschedule(&mut self, plan: &Plan, reason: &Outdated) {
+        self.abort(format_args!("the scheduling decision no longer holds: {reason}"));
+
+        // A new cycle would make the same plan, ahead of all other pods.
+        if matches!(reason, Outdated::EvictionsNotEnough | Outdated::StaleView(_)) {
+            return;
+        }
+        let pods = plan.pods.iter().filter_map(|(key, _)| self.scheduler.objects().pods.get(key));
+        self.handle(Input::Command(Command::Activate(pods.cloned().collect())));
+    }
+
+    fn abort(&mut self, message: impl std::fmt::Display) {
+        self.handle(Input::Command(Command::Abort { message: message.to_string() }));
     }
 
     /// Handles a report from an informer.
@@ -336,11 +362,43 @@ impl Engine {
         self.proceed();
     }
 
-    /// Passes an input to the scheduler, unless it requires confirmation.
-    fn admit(&mut self, mut input: Input) {
-        if !self.control.asks() {
-            return self.handle(input);
+    /// Passes an input to the scheduler, unless it commits to a plan that requires confirmation or no longer holds.
+    fn admit(&mut self, input: Input) {
+        if self.control.asks() {
+            self.admit_or_propose(input);
+        } else if self.control.is_armed() {
+            self.admit_unless_outdated(input);
+        } else {
+            self.handle(input);
         }
+    }
+
+    fn admit_unless_outdated(&mut self, input: Input) {
+        let Some(cycle) = &mut self.paused_cycle else { return self.handle(input) };
+
+        // A plan is visible only one phase ahead.
+        let is_finishing = matches!(input, Input::Command(Command::ScheduleOne));
+        let next = if is_finishing { Input::Command(Command::NextPhase) } else { input.clone() };
+        let Some(plan) = Plan::preview(&self.scheduler, &next) else {
+            if is_finishing && self.scheduler.is_in_cycle() {
+                self.finishes_cycle = true;
+                return self.handle(next);
+            }
+            return self.handle(input);
+        };
+
+        match cycle.check(&plan, &next, &self.scheduler, &self.informers) {
+            // Evictions cannot be checked again once some of them have started.
+            Ok(()) if is_finishing || plan.n_evictions() > 0 => self.carry_out(&plan, next),
+            Ok(()) => self.handle(next),
+            Err(reason) => {
+                self.reschedule(&plan, &reason);
+                self.confirmations.record(Arc::new(plan), Resolution::Outdated(reason));
+            }
+        }
+    }
+
+    fn admit_or_propose(&mut self, mut input: Input) {
         if matches!(input, Input::Command(Command::ScheduleOne)) {
             self.finishes_cycle = true;
             input = Input::Command(Command::NextPhase);
@@ -415,6 +473,8 @@ impl Engine {
             return false;
         }
         self.confirmations.forget_finished(&self.scheduler);
+        self.track_paused_cycle();
+
         let n_before = self.scheduler.counts().failed;
         self.input(Input::Command(command), now);
         if !self.control.is_armed() && self.scheduler.counts().failed > n_before {

@@ -201,6 +201,15 @@ impl Informers {
         self.has_started && self.informers.get(&Kind::Node).is_none_or(|nodes| nodes.is_listed)
     }
 
+    /// Returns a kind whose cached objects may be outdated because its watch has failed. Pods and nodes come first.
+    pub fn stale_kind(&self) -> Option<Kind> {
+        let stale = self.iter().filter(|(_, informer)| {
+            informer.is_listed
+                && matches!(informer.state, InformerState::Lagging { .. } | InformerState::Forbidden { .. })
+        });
+        stale.map(|(kind, _)| kind).min_by_key(|kind| !matches!(kind, Kind::Pod | Kind::Node))
+    }
+
     /// Returns why the cache is only a part of the cluster, if it is.
     pub fn partial_view(&self) -> Option<PartialView> {
         let essential = [Kind::Pod, Kind::Node].map(|kind| Some((kind, self.informers.get(&kind)?)));

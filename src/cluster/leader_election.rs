@@ -1,7 +1,7 @@
 //! Leader election against the API server.
 //!
-//! Acquires and renews the Lease and reports the results. The renew deadline is enforced here too: a leader
-//! that fails to renew in time reports the loss before another instance can take over.
+//! Acquires and renews the Lease and reports the results. Each renewal extends the time for which the [`WriteGate`]
+//! stays open.
 
 use std::fmt;
 use std::sync::Arc;
@@ -17,10 +17,11 @@ use tokio::time::{sleep, timeout};
 
 use schedscope_api::Time;
 
-use crate::clock::now;
+use crate::clock::{Stopwatch, now};
 use crate::connect::describe_error;
 use crate::heartbeat::Heartbeat;
 use crate::lease::{Election, ElectionOptions, LeaseRecord, LeaseStep, Watchdog};
+use crate::write_gate::WriteGate;
 
 /// Maximum jitter added to the retry period (`JitterFactor`), in percent.
 const JITTER_PERCENT: u32 = 120;
@@ -88,53 +89,67 @@ pub enum ElectionEvent {
     },
 }
 
-/// Runs the election until the receiver is dropped, leadership is lost, or the thread of `heartbeat` has stalled.
-pub async fn elect(
-    client: Client,
-    lease: LeaseName,
-    options: ElectionOptions,
-    events: UnboundedSender<ElectionEvent>,
-    watchdog: Arc<Watchdog>,
-    heartbeat: Heartbeat,
-) {
-    let api = Api::namespaced(client, &lease.namespace);
-    let mut elector = Elector { api, lease, election: Election::new(options), watchdog };
-    let mut last_event = None;
-    loop {
-        if events.is_closed() {
-            return;
-        }
-        let event = match elector.try_once().await {
-            Ok(true) => break,
-            Ok(false) => ElectionEvent::Other { holder: elector.election.leader().to_owned() },
-            Err(error) => ElectionEvent::Failing { error: elector.lease.describe_error(&error) },
-        };
-        if last_event.replace(event.clone()).as_ref() != Some(&event) && events.send(event).is_err() {
-            return;
-        }
-        tokio::select! {
-            () = sleep(jittered(elector.election.options().retry_period)) => {}
-            () = events.closed() => return,
-            () = heartbeat.stalled() => return,
-        }
-    }
-    if events.send(ElectionEvent::Leading).is_err() {
-        elector.release().await;
-        return;
-    }
-    let reason = elector.renew(&events, &heartbeat).await;
-    // The receiver may have been dropped.
-    let _ = events.send(ElectionEvent::Lost { reason });
-}
-
-struct Elector {
+/// One instance's part in an election.
+pub struct Elector {
     api: Api<Lease>,
     lease: LeaseName,
     election: Election,
     watchdog: Arc<Watchdog>,
+    gate: WriteGate,
 }
 
 impl Elector {
+    /// Creates a candidate that reports each renewal to `watchdog` and to `gate`.
+    pub fn new(
+        client: Client,
+        lease: LeaseName,
+        options: ElectionOptions,
+        watchdog: Arc<Watchdog>,
+        gate: WriteGate,
+    ) -> Self {
+        let api = Api::namespaced(client, &lease.namespace);
+        Self { api, lease, election: Election::new(options), watchdog, gate }
+    }
+
+    /// Runs the election until the receiver is dropped, leadership is lost, or the thread of `heartbeat` has stalled.
+    pub async fn run(mut self, events: UnboundedSender<ElectionEvent>, heartbeat: Heartbeat) {
+        if !self.acquire(&events, &heartbeat).await {
+            return;
+        }
+        if events.send(ElectionEvent::Leading).is_err() {
+            return self.release().await;
+        }
+
+        let reason = self.renew(&events, &heartbeat).await;
+        self.gate.set_renewal(None);
+        // The receiver may have been dropped.
+        let _ = events.send(ElectionEvent::Lost { reason });
+    }
+
+    /// Waits for the Lease. Returns `false` if the receiver is dropped or the thread stalls first.
+    async fn acquire(&mut self, events: &UnboundedSender<ElectionEvent>, heartbeat: &Heartbeat) -> bool {
+        let mut last_event = None;
+        while !events.is_closed() && !heartbeat.has_stalled() {
+            let event = match self.try_once().await {
+                Ok(true) => return true,
+                Ok(false) => ElectionEvent::Other { holder: self.election.leader().to_owned() },
+                Err(error) => ElectionEvent::Failing { error: self.lease.describe_error(&error) },
+            };
+            if last_event.as_ref() != Some(&event) {
+                last_event = Some(event.clone());
+                // The loop ends if the receiver has been dropped.
+                let _ = events.send(event);
+            }
+
+            tokio::select! {
+                () = sleep(jittered(self.election.options().retry_period)) => {}
+                () = events.closed() => {}
+                () = heartbeat.stalled() => {}
+            }
+        }
+        false
+    }
+
     /// Renews the Lease until leadership is lost, the receiver is dropped or the thread has stalled. Returns the reason.
     async fn renew(&mut self, events: &UnboundedSender<ElectionEvent>, heartbeat: &Heartbeat) -> String {
         let period = self.election.options().retry_period;
@@ -179,6 +194,8 @@ impl Elector {
     async fn try_acquire_or_renew(&mut self) -> Result<bool, kube::Error> {
         let existing = self.api.get_opt(&self.lease.name).await?;
         let record = existing.as_ref().map(record_of);
+
+        let renewal = Stopwatch::start();
         let record = match self.election.step(record.as_ref(), now()) {
             LeaseStep::Held { .. } => return Ok(false),
             LeaseStep::Create(record) => {
@@ -193,7 +210,9 @@ impl Elector {
                 record
             }
         };
+
         self.election.written(record, now());
+        self.gate.set_renewal(Some(renewal));
         Ok(true)
     }
 

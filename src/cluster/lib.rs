@@ -3,7 +3,7 @@
 //!
 //! `connect` resolves the API server, `reflector` lists and watches each kind, `informers` converts the
 //! reports to inputs, `engine` runs the scheduler, `observer` compares its decisions with the cluster's, and
-//! `writer` sends its writes. The session loop, input capture, history and forks are in
+//! `writer` sends the writes that `write_gate` allows. The session loop, input capture, history and forks are in
 //! `schedscope_session::live`.
 
 pub mod alternatives;
@@ -44,6 +44,7 @@ mod userinfo;
 pub mod version;
 pub mod view;
 mod watched_object;
+pub mod write_gate;
 pub mod writer;
 
 pub use transform::STRIPPED_FIELDS_NOTICE;

@@ -2,11 +2,11 @@
 //!
 //! Requests pass through a limiter of their rate (`clientConnection.qps` and `burst`) and their concurrency; Events use a
 //! separate one.
-//! Requests honor `Retry-After` after a 429 and are retried where kube-scheduler retries them. Nothing here
-//! is called in observe mode.
+//! Requests honor `Retry-After` after a 429 and are retried where kube-scheduler retries them. Each one carries
+//! the [`WritePass`] of its write.
 
 use std::io::ErrorKind;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
@@ -29,12 +29,12 @@ use schedscope_scheduler::framework::{ApiWrite, WriteVerb};
 use schedscope_scheduler::input::Input;
 
 use crate::connect::describe_error;
-use crate::heartbeat::Heartbeat;
 use crate::metrics::families::Metric;
 use crate::metrics::registry::Registry;
 use crate::requests;
 use crate::requests::{ApiRequest, EventRequests};
 use crate::transport::TransportError;
+use crate::write_gate::{WriteDenied, WritePass};
 
 /// Maximum number of retries in response to `Retry-After` (client-go's `maxRetries`).
 const MAX_RETRIES: usize = 10;
@@ -51,9 +51,7 @@ const MAX_PENDING_EVENTS: usize = 16_384;
 /// Frees the slot of a request that never gets a response. Twice the default timeout of kube-apiserver.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(120);
 
-/// The error message of a write that is dropped because writing was disabled.
-pub const DISARMED_MESSAGE: &str = "the session is disarmed";
-/// The pseudo HTTP status of a request that was not sent because writing is disabled.
+/// The pseudo HTTP status of a request that was not sent because its pass is not valid.
 const NOT_SENT: u16 = 1;
 
 /// A token bucket with capacity `burst`, refilled at `qps` tokens per second, and a limit on the requests in flight.
@@ -126,11 +124,6 @@ pub struct Writer {
     events: Arc<Mutex<EventRecorder>>,
     /// The metrics registry for requests, and the value of the `host` label.
     metrics: Option<(Arc<Registry>, String)>,
-    /// Whether requests may be sent. Checked just before each request, so that queued requests are not sent
-    /// after the Lease is lost.
-    is_enabled: Arc<AtomicBool>,
-    /// Checked in the same way, because a stalled thread cannot disable writing.
-    heartbeat: Heartbeat,
     /// The gates and behaviors of the scheduler, which determine the requests that are retried.
     gates: FeatureGates,
 }
@@ -182,7 +175,7 @@ impl RequestError {
 
     /// Returns the `code` label, as in client-go's metrics.
     fn code_text(&self) -> String {
-        if self.code == 0 { "<error>".to_owned() } else { self.code.to_string() }
+        if matches!(self.code, 0 | NOT_SENT) { "<error>".to_owned() } else { self.code.to_string() }
     }
 
     /// Returns the delay before an automatic retry (client-go's `withRetry`): the `Retry-After` value, or one
@@ -193,6 +186,12 @@ impl RequestError {
             _ if self.code == 429 || self.code >= 500 => self.retry_after,
             _ => None,
         }
+    }
+}
+
+impl From<WriteDenied> for RequestError {
+    fn from(denied: WriteDenied) -> Self {
+        Self::new(NOT_SENT, denied.to_string())
     }
 }
 
@@ -229,8 +228,6 @@ impl Writer {
                 n_dropped: AtomicU64::new(0),
             }),
             events: Arc::new(Mutex::new(EventRecorder::new(host))),
-            is_enabled: Arc::new(AtomicBool::new(false)),
-            heartbeat: Heartbeat::default(),
             metrics: None,
             gates: FeatureGates::default(),
         }
@@ -243,13 +240,6 @@ impl Writer {
         self
     }
 
-    /// Sends no request after the thread of `heartbeat` has stalled.
-    #[must_use]
-    pub fn with_heartbeat(mut self, heartbeat: Heartbeat) -> Self {
-        self.heartbeat = heartbeat;
-        self
-    }
-
     /// Enables request metrics, labeled with the host of `server`.
     #[must_use]
     pub fn with_metrics(mut self, registry: Arc<Registry>, server: &str) -> Self {
@@ -258,14 +248,15 @@ impl Writer {
         self
     }
 
-    /// Enables or disables writing, which is initially disabled. Disabling also fails the queued requests.
-    pub fn set_enabled(&self, is_enabled: bool) {
-        self.is_enabled.store(is_enabled, Ordering::SeqCst);
-    }
-
     /// Executes an effect and returns the input that reports its result to the core. Returns `None` for
     /// Events and extender calls.
-    pub async fn execute(&self, effect: Effect, context: EffectContext, now: Time) -> Option<Input> {
+    pub async fn execute(
+        &self,
+        pass: &WritePass,
+        effect: Effect,
+        context: EffectContext,
+        now: Time,
+    ) -> Option<Input> {
         let id = effect.id;
         let result = match effect.kind {
             EffectKind::Event(event) => {
@@ -274,46 +265,51 @@ impl Writer {
                     .map_or_else(|| Str::from("default-scheduler"), |pod| pod.spec.scheduler_name.clone());
                 let write = self.events().record(&event, &profile, regarding, related, now);
                 if let Some(write) = write {
-                    self.send_event(write).await;
+                    self.send_event(pass, write).await;
                 }
                 return None;
             }
             // Extenders are called by the session, which owns their transport.
             EffectKind::CallExtender(_) => return None,
             EffectKind::Write(write) => {
-                let result = self.write(write).await.map_err(ApiFailure::from);
+                let result = self.write(pass, write).await.map_err(ApiFailure::from);
                 return Some(Input::Written { id, result });
             }
             EffectKind::Bind { pod, uid, node } => {
                 let is_retried =
                     |error: &RequestError| self.gates.has(Behavior::BindRetry) && error.is_transient();
-                self.send_retrying_if(&requests::bind(&pod, &uid, &node), is_retried).await
+                self.send_retrying_if(pass, &requests::bind(&pod, &uid, &node), is_retried).await
             }
-            EffectKind::DeletePod { pod, uid } => match self.send(&requests::delete_pod(&pod, &uid)).await {
-                // The UID precondition failed: a new pod has the same name, so the victim is already deleted.
-                Err(error) if error.code == 409 => Err(RequestError { code: 404, ..error }),
-                result => result,
-            },
+            EffectKind::DeletePod { pod, uid } => {
+                match self.send(pass, &requests::delete_pod(&pod, &uid)).await {
+                    // The UID precondition failed: a new pod has the same name, so the victim is already deleted.
+                    Err(error) if error.code == 409 => Err(RequestError { code: 404, ..error }),
+                    result => result,
+                }
+            }
             EffectKind::PatchPodStatus { pod, condition, nominated_node_name, base, .. } => {
                 let node = nominated_node_name.as_ref();
                 match requests::patch_pod_status(&pod, &base, condition.as_ref(), node, now) {
-                    Some(request) => self.send_with_retry(&request).await,
+                    Some(request) => self.send_with_retry(pass, &request).await,
                     None => Ok(Bytes::new()),
                 }
             }
             EffectKind::PatchPodGroupStatus { pod_group, condition, base } => {
-                self.send_with_retry(&requests::patch_pod_group_status(&pod_group, &base, &condition, now))
-                    .await
+                self.send_with_retry(
+                    pass,
+                    &requests::patch_pod_group_status(&pod_group, &base, &condition, now),
+                )
+                .await
             }
         };
         Some(Input::EffectDone { id, result: result.map(|_| ()).map_err(ApiFailure::from) })
     }
 
     /// Writes the Event series that have ended or are due for a refresh.
-    pub async fn refresh_events(&self, now: Time) {
+    pub async fn refresh_events(&self, pass: &WritePass, now: Time) {
         let writes = self.events().refresh(now);
         for write in writes {
-            self.send_event(write).await;
+            self.send_event(pass, write).await;
         }
     }
 
@@ -321,15 +317,15 @@ impl Writer {
         self.events.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    async fn send_event(&self, write: EventWrite) {
+    async fn send_event(&self, pass: &WritePass, write: EventWrite) {
         let Some(_slot) = self.event_queue.enter() else { return };
         let EventRequests { request, if_missing } = requests::event(write);
         for _ in 0..MAX_EVENT_ATTEMPTS {
-            let mut result = self.send_limited(&self.event_limiter, &request).await;
+            let mut result = self.send_limited(pass, &self.event_limiter, &request).await;
             if let (Err(error), Some(recreate)) = (&result, &if_missing)
                 && error.code == 404
             {
-                result = self.send_limited(&self.event_limiter, recreate).await;
+                result = self.send_limited(pass, &self.event_limiter, recreate).await;
             }
             match result {
                 // Retry only if there was no response; a rejected Event would be rejected again.
@@ -344,22 +340,24 @@ impl Writer {
         tracing::warn!(target: "live", "an Event could not be written");
     }
 
-    async fn write(&self, write: ApiWrite) -> Result<Object, RequestError> {
+    async fn write(&self, pass: &WritePass, write: ApiWrite) -> Result<Object, RequestError> {
         let kind = write.object.kind();
         let response = match write.verb {
-            WriteVerb::Create => self.send(&requests::create(&write.object)).await?,
+            WriteVerb::Create => self.send(pass, &requests::create(&write.object)).await?,
             WriteVerb::Delete => {
-                self.send(&requests::delete(&write.object)).await?;
+                self.send(pass, &requests::delete(&write.object)).await?;
                 return Ok(write.object);
             }
-            WriteVerb::PatchStatus => self.send_with_retry(&requests::patch_status(&write.object)).await?,
+            WriteVerb::PatchStatus => {
+                self.send_with_retry(pass, &requests::patch_status(&write.object)).await?
+            }
             WriteVerb::RemoveReservation => {
-                self.send_with_retry(&requests::remove_reservation(&write.object)).await?
+                self.send_with_retry(pass, &requests::remove_reservation(&write.object)).await?
             }
             WriteVerb::Update | WriteVerb::UpdateStatus => {
                 let path = requests::path_of(kind, &write.object.key(), "");
                 let get = ApiRequest { method: "GET", path, content_type: "", body: Value::Null };
-                let server = parse_json(&self.send(&get).await?)?;
+                let server = parse_json(&self.send(pass, &get).await?)?;
                 let current = parse(kind, &server)?;
                 let expected = &write.object.metadata().resource_version;
                 if !expected.is_empty() && *expected != current.metadata().resource_version {
@@ -371,38 +369,46 @@ impl Writer {
                     );
                     return Err(RequestError::new(409, message));
                 }
-                self.send(&requests::update(write.verb, server, &current, &write.object)).await?
+                self.send(pass, &requests::update(write.verb, server, &current, &write.object)).await?
             }
         };
         parse(kind, &parse_json(&response)?)
     }
 
     /// Sends a request and retries retriable errors with kube-scheduler's backoff.
-    async fn send_with_retry(&self, request: &ApiRequest) -> Result<Bytes, RequestError> {
+    async fn send_with_retry(&self, pass: &WritePass, request: &ApiRequest) -> Result<Bytes, RequestError> {
         let retries_conflicts = self.gates.has(Behavior::StatusPatchFromLatestPod);
-        self.send_retrying_if(request, |error| error.is_transient() || retries_conflicts && error.code == 409)
-            .await
+        self.send_retrying_if(pass, request, |error| {
+            error.is_transient() || retries_conflicts && error.code == 409
+        })
+        .await
     }
 
     async fn send_retrying_if(
         &self,
+        pass: &WritePass,
         request: &ApiRequest,
         is_retried: impl Fn(&RequestError) -> bool,
     ) -> Result<Bytes, RequestError> {
         for delay in RETRY_DELAYS {
-            match self.send(request).await {
+            match self.send(pass, request).await {
                 Err(error) if is_retried(&error) => sleep(delay).await,
                 result => return result,
             }
         }
-        self.send(request).await
+        self.send(pass, request).await
     }
 
-    async fn send(&self, request: &ApiRequest) -> Result<Bytes, RequestError> {
-        self.send_limited(&self.limiter, request).await
+    async fn send(&self, pass: &WritePass, request: &ApiRequest) -> Result<Bytes, RequestError> {
+        self.send_limited(pass, &self.limiter, request).await
     }
 
-    async fn send_limited(&self, limiter: &Limiter, request: &ApiRequest) -> Result<Bytes, RequestError> {
+    async fn send_limited(
+        &self,
+        pass: &WritePass,
+        limiter: &Limiter,
+        request: &ApiRequest,
+    ) -> Result<Bytes, RequestError> {
         let mut n_retries = 0;
         loop {
             let start = Instant::now();
@@ -412,11 +418,10 @@ impl Writer {
                 let labels = [host, request.method];
                 registry.observe(Metric::RestClientRateLimiterDurationSeconds, &labels, waited);
             }
-            if !self.is_enabled.load(Ordering::SeqCst) || self.heartbeat.has_stalled() {
-                return Err(RequestError::new(NOT_SENT, DISARMED_MESSAGE.to_owned()));
-            }
+            // The transport checks again, but would first wait for a connection.
+            pass.check()?;
             // Boxed, so that a waiting write takes little memory.
-            let result = Box::pin(self.send_once(request)).await;
+            let result = Box::pin(self.send_once(pass, request)).await;
             drop(permit);
             match result.as_ref().err().and_then(|error| error.retry_delay(request.method)) {
                 Some(delay) if n_retries < MAX_RETRIES => {
@@ -433,9 +438,9 @@ impl Writer {
         }
     }
 
-    async fn send_once(&self, request: &ApiRequest) -> Result<Bytes, RequestError> {
+    async fn send_once(&self, pass: &WritePass, request: &ApiRequest) -> Result<Bytes, RequestError> {
         let start = Instant::now();
-        let result = timeout(REQUEST_TIMEOUT, self.round_trip(request)).await;
+        let result = timeout(REQUEST_TIMEOUT, self.round_trip(pass, request)).await;
         let result =
             result.unwrap_or_else(|_| Err(RequestError::local("the API server did not respond in time")));
         if let Some((registry, host)) = &self.metrics {
@@ -458,14 +463,15 @@ impl Writer {
         }
     }
 
-    async fn round_trip(&self, request: &ApiRequest) -> Result<Bytes, RequestError> {
+    async fn round_trip(&self, pass: &WritePass, request: &ApiRequest) -> Result<Bytes, RequestError> {
         let body = if request.body.is_null() {
             Vec::new()
         } else {
             serde_json::to_vec(&request.body).map_err(RequestError::local)?
         };
         self.count_bytes(Metric::RestClientRequestSizeBytes, request.method, body.len());
-        let mut builder = http::Request::builder().method(request.method).uri(&request.path);
+        let mut builder =
+            http::Request::builder().method(request.method).uri(&request.path).extension(pass.clone());
         if !request.content_type.is_empty() {
             builder = builder.header(CONTENT_TYPE, request.content_type);
         }
@@ -503,6 +509,7 @@ fn connection_error(error: &kube::Error) -> RequestError {
         || std::iter::successors(Some::<&(dyn std::error::Error + 'static)>(error), |&error| error.source());
     let io_kind = causes().find_map(|cause| cause.downcast_ref().map(std::io::Error::kind));
     let connection = match causes().find_map(|cause| cause.downcast_ref()) {
+        Some(TransportError::Denied(denied)) => return (*denied).into(),
         Some(TransportError::NotProcessed(_)) => ConnectionFailure::Refused,
         Some(TransportError::Broken(_)) => ConnectionFailure::Broken,
         _ if io_kind == Some(ErrorKind::ConnectionRefused) => ConnectionFailure::Refused,
@@ -523,6 +530,8 @@ fn parse(kind: schedscope_api::Kind, value: &Value) -> Result<Object, RequestErr
 #[expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 mod tests {
     use super::*;
+    use crate::heartbeat::Heartbeat;
+    use crate::write_gate::WriteGate;
     use schedscope_api::{NamespacedName, Uid};
     use schedscope_scheduler::effect::EffectId;
 
@@ -539,8 +548,9 @@ mod tests {
         Effect { id: EffectId(1), kind }
     }
 
-    async fn error_of(writer: &Writer) -> String {
-        let input = within_deadline(writer.execute(bind(), EffectContext::default(), Time::ZERO)).await;
+    async fn error_of(writer: &Writer, pass: WritePass) -> String {
+        let input =
+            within_deadline(writer.execute(&pass, bind(), EffectContext::default(), Time::ZERO)).await;
         let Some(Input::EffectDone { result: Err(failure), .. }) = input else { return String::new() };
         failure.message
     }
@@ -555,7 +565,6 @@ mod tests {
         let gates = FeatureGates::parse_for(release, "").unwrap();
         let writer =
             Writer::new(crate::transport::client(&config).unwrap(), 0.0, 1, "host").with_gates(gates);
-        writer.set_enabled(true);
         let mut n_requests = 0;
         let server = async {
             for code in codes.iter().cycle() {
@@ -570,7 +579,7 @@ mod tests {
         };
         tokio::select! {
             () = server => {}
-            _ = error_of(&writer) => {}
+            _ = error_of(&writer, WriteGate::open().pass()) => {}
         }
         n_requests
     }
@@ -600,10 +609,9 @@ mod tests {
         let config = kube::Config::new(format!("http://{}", listener.local_addr().unwrap()).parse().unwrap());
         let client = crate::transport::client(&config).unwrap();
         let writer = Writer::new(client.clone(), 0.0, 1, "host");
-        writer.set_enabled(true);
         for _ in 0..4 * MAX_CONCURRENT_WRITES {
             let writer = writer.clone();
-            tokio::spawn(async move { error_of(&writer).await });
+            tokio::spawn(async move { error_of(&writer, WriteGate::open().pass()).await });
         }
         let mut writes = Vec::new();
         while writes.len() < MAX_CONCURRENT_WRITES {
@@ -631,29 +639,58 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn no_request_is_sent_after_a_stall_even_if_writing_is_enabled() {
+    async fn no_request_is_sent_after_a_stall_even_if_the_session_is_armed() {
         let config = kube::Config::new("http://127.0.0.1:1".parse().unwrap());
+        let writer = Writer::new(crate::transport::client(&config).unwrap(), 0.0, 1, "host");
         let heartbeat = Heartbeat::new(Duration::from_millis(30));
-        let writer = Writer::new(crate::transport::client(&config).unwrap(), 0.0, 1, "host")
-            .with_heartbeat(heartbeat.clone());
+        let gate = WriteGate::new(None, heartbeat.clone());
+
         within_deadline(heartbeat.monitor()).await;
-        writer.set_enabled(true);
-        assert_eq!(error_of(&writer).await, DISARMED_MESSAGE);
+        gate.set_armed(true);
+        assert_eq!(error_of(&writer, gate.pass()).await, "the session is disarmed");
     }
 
     #[tokio::test]
-    async fn queued_request_is_not_sent_after_writing_is_disabled() {
+    async fn queued_request_is_not_sent_after_disarming() {
         let config = kube::Config::new("http://127.0.0.1:1".parse().unwrap());
         let writer = Writer::new(crate::transport::client(&config).unwrap(), 5.0, 1, "host");
-        assert_eq!(error_of(&writer).await, DISARMED_MESSAGE);
-        writer.set_enabled(true);
+        let gate = WriteGate::new(None, Heartbeat::default());
+        assert_eq!(error_of(&writer, gate.pass()).await, "the session is disarmed");
+
         // The bucket's only token has been used, so this request waits.
-        let waiting = tokio::spawn({
-            let writer = writer.clone();
-            async move { error_of(&writer).await }
-        });
+        gate.set_armed(true);
+        let pass = gate.pass();
+        let waiting = tokio::spawn(async move { error_of(&writer, pass).await });
         tokio::task::yield_now().await;
-        writer.set_enabled(false);
-        assert_eq!(waiting.await.unwrap(), DISARMED_MESSAGE);
+
+        gate.set_armed(false);
+        assert_eq!(waiting.await.unwrap(), "the session is disarmed");
+    }
+
+    #[tokio::test]
+    async fn request_is_not_sent_if_the_gate_closes_while_it_waits_for_a_connection() {
+        let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let config = kube::Config::new(format!("http://{}", listener.local_addr().unwrap()).parse().unwrap());
+        let writer = Writer::new(crate::transport::client(&config).unwrap(), 0.0, 1, "host");
+        let gate = WriteGate::open();
+
+        // The first poll passes the limiter and hands the request to the client.
+        let (error, ()) =
+            tokio::join!(biased; error_of(&writer, gate.pass()), async { gate.set_armed(false) });
+        assert_eq!(error, "the session is disarmed");
+    }
+
+    #[tokio::test]
+    async fn the_client_sends_no_write_without_a_pass() {
+        let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let config = kube::Config::new(format!("http://{}", listener.local_addr().unwrap()).parse().unwrap());
+        let client = crate::transport::client(&config).unwrap();
+
+        for method in ["POST", "PUT", "PATCH", "DELETE"] {
+            let request = http::Request::builder().method(method).uri("/api/v1/namespaces/shop/pods/a");
+            let error =
+                within_deadline(client.request_text(request.body(Vec::new()).unwrap())).await.unwrap_err();
+            assert_eq!(connection_error(&error).code, NOT_SENT, "{method}");
+        }
     }
 }

@@ -12,7 +12,7 @@ use schedscope_debugger::{Operation, Step};
 use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::edit::Edit;
 
-use crate::editor::EditorCommand;
+use crate::editor::{EditorCommand, Responder};
 use crate::sandbox::explained::HistorySubject;
 
 /// A command for a session. Each group converts into it with [`From`].
@@ -82,6 +82,12 @@ pub enum RunCommand {
     Slower,
     /// Advances simulated time and pauses.
     Advance(Advance),
+}
+
+impl RunCommand {
+    pub(crate) const fn is_step(self) -> bool {
+        matches!(self, Self::StepPhase | Self::StepPlacement | Self::StepCycle)
+    }
 }
 
 /// The speed of simulated time while the session runs.
@@ -215,7 +221,7 @@ pub enum AnalysisCommand {
 }
 
 /// A command that only live sessions support.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub enum LiveCommand {
     /// Runs the pre-flight check, which shows the authenticated user and other schedulers that serve the same
     /// names.
@@ -226,6 +232,8 @@ pub enum LiveCommand {
     ForceArm,
     /// Stops writing and releases the Lease.
     Disarm,
+    /// Disarms the session if it may write, and responds once the process can be suspended without holding a Lease.
+    PrepareSuspension(Responder<()>),
     /// Pauses the live scheduler, also while a past position or a fork is shown.
     Pause,
     /// Sets whether new decisions require confirmation.

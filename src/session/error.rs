@@ -1,9 +1,10 @@
 //! The errors of commands.
 
 use schedscope_analysis::AnalysisError;
-use schedscope_api::{NamespacedName, Str};
+use schedscope_api::{Kind, NamespacedName, Str};
 use schedscope_cluster::informers::PartialView;
 use schedscope_cluster::read_only::ReadOnly;
+use schedscope_cluster::write_gate::WriteDenied;
 use schedscope_debugger::CannotStep;
 use schedscope_debugger::breakpoints::BreakpointError;
 use schedscope_recording::recorder::RecorderError;
@@ -89,6 +90,10 @@ pub enum CommandError {
     NodesNotListed,
     #[error("cannot arm on a partial view: {0}. A scheduler requires cluster-wide read access")]
     PartialView(#[from] PartialView),
+    #[error("nothing was written: {0}")]
+    WriteDenied(#[from] WriteDenied),
+    #[error("nothing was written: the view of {} is stale; try again when its watch has resumed", .0.resource())]
+    StaleView(Kind),
     #[error("already armed")]
     AlreadyArmed,
     #[error("that plan is no longer waiting")]

@@ -2,14 +2,19 @@
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
 
 use tokio::sync::watch;
 
 use schedscope_sandbox::job::{JobHandle, JobProgress};
 
 use crate::backend::{Backend, Message, Sender};
-use crate::command::Command;
+use crate::command::{Command, LiveCommand};
+use crate::editor::Responder;
 use crate::view::SessionView;
+
+/// Maximum time for which a session that is busy, or cannot reach its cluster, delays a suspension.
+const SUSPENSION_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// A handle to a session. Dropping it ends the session.
 pub struct SessionHandle {
@@ -51,6 +56,19 @@ impl SessionHandle {
         }
         self.n_sent.fetch_add(1, Ordering::Relaxed);
         (self.commands)(command)
+    }
+
+    /// Disarms a live session and waits until it has released its Lease, so that another scheduler takes over at once.
+    /// Call it before the process is suspended.
+    pub async fn prepare_suspension(&self) {
+        if self.view().live.is_none() {
+            return;
+        }
+
+        let (responder, mut response) = Responder::channel();
+        self.send(LiveCommand::PrepareSuspension(responder));
+        // After a timeout, the Lease expires by itself, and the write gate closes before that.
+        let _ = tokio::time::timeout(SUSPENSION_TIMEOUT, response.recv()).await;
     }
 
     /// Returns the number of commands sent. A view whose [`SessionView::n_processed`] equals this number

@@ -8,6 +8,7 @@ use schedscope_analysis::explain::counted;
 use schedscope_analysis::fix::report_header;
 use schedscope_api::time::human_duration;
 use schedscope_api::{Duration, Kind, NamespacedName, Str};
+use schedscope_cluster::control::DisarmReason;
 use schedscope_debugger::breakpoints::{BreakpointChange, Condition, Stop};
 use schedscope_debugger::marks::Mark;
 use schedscope_debugger::recorded::Ending;
@@ -73,8 +74,7 @@ pub enum Reply {
     PlanOutdated(Outdated),
     Armed { profiles: Vec<Str>, is_paused: bool },
     NotArmed { reason: String },
-    Disarmed,
-    ReleasingLease { lease: String },
+    Disarmed { reason: DisarmReason, released: Option<String> },
     WaitingForLease { lease: String },
     StandingBy { holder: String },
     LeaseFailing { error: String },
@@ -104,6 +104,7 @@ impl Reply {
             | Self::PositionDiscarded
             | Self::PlanOutdated(_)
             | Self::Armed { .. }
+            | Self::Disarmed { reason: DisarmReason::Suspended, .. }
             | Self::NoEarlierChange(..)
             | Self::NotFound(_)
             | Self::ConditionNeverTrue(_)
@@ -242,8 +243,13 @@ impl fmt::Display for Reply {
                 write!(f, "ARMED: pods of {} are bound from now on", profiles.join(", "))
             }
             Self::NotArmed { reason } => write!(f, "not armed: {reason}"),
-            Self::Disarmed => f.write_str("writes are disabled"),
-            Self::ReleasingLease { lease } => write!(f, "writes are disabled; releasing the lease {lease}"),
+            Self::Disarmed { reason: DisarmReason::Command, released } => {
+                f.write_str("writes are disabled")?;
+                released.iter().try_for_each(|lease| write!(f, "; releasing the lease {lease}"))
+            }
+            Self::Disarmed { reason, .. } => {
+                write!(f, "disarmed, because {reason}; :arm enables writes again")
+            }
             Self::WaitingForLease { lease } => write!(f, "waiting for the lease {lease}"),
             Self::StandingBy { holder } => write!(f, "standing by: {holder} holds the lease"),
             Self::LeaseFailing { error } => f.write_str(error),

@@ -87,6 +87,7 @@ pub async fn run(
         is_session_alive: true,
         is_dirty: true,
         edit: None,
+        is_suspending: false,
         exit_reason: None,
     };
     console.run().await
@@ -108,6 +109,7 @@ struct Console {
     is_dirty: bool,
     /// What the user has requested to edit.
     edit: Option<EditTarget>,
+    is_suspending: bool,
     exit_reason: Option<ExitReason>,
 }
 
@@ -143,6 +145,9 @@ impl Console {
             self.is_dirty |= self.shell.set_now(self.started.elapsed());
             self.handle(reason)?;
             self.drain().await?;
+            if std::mem::take(&mut self.is_suspending) {
+                self.suspend().await?;
+            }
             if let Some(target) = self.edit.take() {
                 self.run_editor(target).await?;
             }
@@ -180,7 +185,7 @@ impl Console {
 
     /// Handles all ready events without blocking.
     async fn drain(&mut self) -> Result<(), TuiError> {
-        while self.exit_reason.is_none() && self.edit.is_none() {
+        while self.exit_reason.is_none() && self.edit.is_none() && !self.is_suspending {
             if let Some(signal) = ready(self.signals.next()).await {
                 self.handle(WakeReason::Signal(signal))?;
             } else if let Some(event) = ready(self.input.next()).await {
@@ -202,7 +207,7 @@ impl Console {
             WakeReason::Signal(Signal::Terminate(number)) => {
                 self.exit_reason = Some(ExitReason::Signal(number))
             }
-            WakeReason::Signal(Signal::Stop) => self.suspend()?,
+            WakeReason::Signal(Signal::Stop) => self.is_suspending = true,
             WakeReason::Signal(Signal::Continue) => {
                 self.input.resume(&mut self.terminal)?;
                 self.is_dirty = true;
@@ -293,7 +298,7 @@ impl Console {
             Effect::Copy(text) => self.terminal.copy(&text)?,
             Effect::Mouse(is_on) => self.terminal.set_mouse(is_on)?,
             Effect::Redraw => self.terminal.invalidate(),
-            Effect::Suspend => self.suspend()?,
+            Effect::Suspend => self.is_suspending = true,
             Effect::Quit => self.exit_reason = Some(ExitReason::Quit),
         }
         Ok(())
@@ -340,7 +345,8 @@ impl Console {
         Ok(())
     }
 
-    fn suspend(&mut self) -> Result<(), TuiError> {
+    async fn suspend(&mut self) -> Result<(), TuiError> {
+        self.session.prepare_suspension().await;
         self.input.suspend(&mut self.terminal)?;
         self.is_dirty = true;
         Ok(())

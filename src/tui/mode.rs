@@ -89,7 +89,7 @@ fn write_access(live: &LiveView, is_displayed: bool) -> ModeLabel {
         Leadership::Leading | Leadership::Unguarded => ("ARMED", Role::Armed),
         Leadership::Checking => ("arming", Role::Warning),
         Leadership::Waiting { .. } => ("standby", Role::Warning),
-        Leadership::None | Leadership::Lost | Leadership::Refused { .. } => {
+        Leadership::None | Leadership::Disarmed(_) | Leadership::Lost | Leadership::Refused { .. } => {
             ("observes only", Role::StatusBarValue)
         }
     };

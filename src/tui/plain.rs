@@ -30,7 +30,7 @@ use crate::panes::log::outcome_text;
 use crate::panes::predicted::decision_in;
 use crate::panes::{PaneId, Subject};
 use crate::shell::{Effect, ExpectedInput, Shell, pane_named};
-use crate::signals::{Signal, Signals};
+use crate::signals::{Signal, Signals, suspend};
 use crate::suggest::nearest;
 use crate::widgets::glyphs::ASCII;
 use crate::widgets::text::clean;
@@ -121,11 +121,7 @@ impl Plain {
             self.prompt()?;
             let reason = tokio::select! {
                 biased;
-                signal = self.signals.next() => match signal {
-                    Signal::Terminate(number) => Some(ExitReason::Signal(number)),
-                    // There is no screen to restore; the shell handles job control.
-                    Signal::Stop | Signal::Continue | Signal::Resized => None,
-                },
+                signal = self.signals.next() => self.handle_signal(signal).await?,
                 line = self.input.next_line() => match line? {
                     Some(_) if self.input.get_mut().limit() == 0 => return Err(TuiError::LineTooLong),
                     Some(line) => {
@@ -146,6 +142,15 @@ impl Plain {
                 return Ok(reason);
             }
         }
+    }
+
+    async fn handle_signal(&self, signal: Signal) -> io::Result<Option<ExitReason>> {
+        match signal {
+            Signal::Terminate(number) => return Ok(Some(ExitReason::Signal(number))),
+            Signal::Stop => suspend(&self.session).await?,
+            Signal::Continue | Signal::Resized => {}
+        }
+        Ok(None)
     }
 
     fn prompt(&self) -> io::Result<()> {
@@ -304,11 +309,11 @@ impl Plain {
             let job = self.session.job();
             tokio::select! {
                 biased;
-                signal = self.signals.next() => if let Signal::Terminate(number) = signal {
+                signal = self.signals.next() => if let Some(reason) = self.handle_signal(signal).await? {
                     // During a long job, an interrupt cancels only that job.
                     match job {
                         Some(job) => _ = self.session.send(Command::CancelJob(job.number)),
-                        None => return Ok(Some(ExitReason::Signal(number))),
+                        None => return Ok(Some(reason)),
                     }
                 },
                 is_alive = self.session.changed() => self.is_alive = is_alive,

@@ -8,6 +8,8 @@ mod unix;
 #[cfg(windows)]
 mod windows;
 
+use schedscope_session::SessionHandle;
+
 #[cfg(unix)]
 pub use unix::*;
 #[cfg(windows)]
@@ -35,4 +37,12 @@ pub enum ForegroundChild {
     Exited(std::process::ExitStatus),
     /// This process must exit because of this signal number. The child has been sent SIGTERM.
     Terminated(i32),
+}
+
+/// Disarms the session, and stops a process that has no screen to restore until it is resumed.
+pub(crate) async fn suspend(session: &SessionHandle) -> std::io::Result<()> {
+    session.prepare_suspension().await;
+    #[cfg(unix)]
+    signal_hook::low_level::emulate_default_handler(signal_hook::consts::SIGTSTP)?;
+    Ok(())
 }

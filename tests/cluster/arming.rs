@@ -5,7 +5,7 @@ use serde_json::json;
 use super::console::{arm, bound, create_preemptor, open, sentinel_node};
 use super::harness::{ControlPlane, Live, Options, configuration, controlplane, is_bound};
 use super::serve_process::ServeProcess;
-use crate::support::pty::Terminal;
+use crate::support::pty::{PtyCommand, Terminal, state};
 use crate::support::wait::wait_for;
 
 fn header(terminal: &Terminal) -> String {
@@ -13,13 +13,13 @@ fn header(terminal: &Terminal) -> String {
 }
 
 /// Returns the holder of a Lease in `kube-system`, if it has one.
-fn holder(cluster: &ControlPlane, name: &str) -> Option<String> {
+pub fn holder(cluster: &ControlPlane, name: &str) -> Option<String> {
     let leases = cluster.list("coordination.k8s.io/v1", "Lease", "leases", Some("kube-system"));
     let lease = leases.iter().find(|lease| lease["metadata"]["name"] == name)?;
     lease["spec"]["holderIdentity"].as_str().filter(|holder| !holder.is_empty()).map(ToOwned::to_owned)
 }
 
-fn kube_scheduler(cluster: &ControlPlane) -> ServeProcess {
+pub fn kube_scheduler(cluster: &ControlPlane) -> ServeProcess {
     ServeProcess::spawn(controlplane(), &["kube-scheduler"], &cluster.kubeconfig(), &[])
 }
 
@@ -134,4 +134,31 @@ fn a_forbidden_lease_is_reported_with_a_rule_that_grants_it() {
     wait_for("the Lease is acquired", || holder(&cluster, "kube-scheduler").is_some());
     live.end();
     assert_eq!(holder(&cluster, "kube-scheduler"), None, "the rule also allows the release");
+}
+
+#[test]
+#[ignore = "needs a real control plane, built with Go"]
+fn ctrl_z_disarms_and_releases_the_lease_before_the_process_stops() {
+    let cluster = ControlPlane::start(Options::default());
+    let kubeconfig = cluster.kubeconfig();
+    let suspensions: [(_, fn(&mut Terminal)); 3] = [
+        (None, |terminal| _ = terminal.send("\x1a")),
+        (None, |terminal| _ = terminal.send(":edit config\r")),
+        (Some("--plain"), |terminal| terminal.signal("TSTP")),
+    ];
+
+    for (flag, suspend) in suspensions {
+        let arguments =
+            [&["live", "--operate", "--kubeconfig", kubeconfig.to_str().unwrap()], flag.as_slice()].concat();
+        let mut terminal =
+            PtyCommand::new(&arguments).env("EDITOR", "sh -c 'kill -TSTP $PPID; read line'").start();
+        terminal.wait_text("ARMED").wait_gone("nodes ?");
+
+        suspend(&mut terminal);
+        terminal.wait_until("the process to stop", || state(terminal.pid()) == Some('T'));
+        assert_eq!(holder(&cluster, "kube-scheduler"), None);
+
+        terminal.signal("CONT");
+        terminal.send("\r:where\r").wait_text("observes only");
+    }
 }

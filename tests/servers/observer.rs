@@ -6,7 +6,9 @@ use serde_json::{Value, json};
 
 use schedscope_cluster::connect::{self, Connection};
 use schedscope_cluster::exec_auth::Terminal;
+use schedscope_cluster::heartbeat::Heartbeat;
 use schedscope_cluster::read_only::ReadOnlyClient;
+use schedscope_cluster::write_gate::WriteGate;
 use schedscope_recording::RecordingReader;
 
 use super::client::Version;
@@ -68,7 +70,10 @@ async fn client_of(sandbox: &Sandbox) -> kube::Client {
 }
 
 fn json_request(method: &str, path: &str, body: &Value) -> http::Request<Vec<u8>> {
-    let builder = http::Request::builder().method(method).uri(path);
+    let gate = WriteGate::new(None, Heartbeat::default());
+    gate.set_armed(true);
+
+    let builder = http::Request::builder().method(method).uri(path).extension(gate.pass());
     builder.header("content-type", "application/json").body(body.to_string().into_bytes()).unwrap()
 }
 

@@ -21,6 +21,7 @@ use tokio::time::{sleep, timeout};
 use tower::BoxError;
 
 use super::dialer::Stream;
+use crate::write_gate::{self, WriteDenied};
 
 /// Maximum amount of unread data per HTTP/2 response.
 const STREAM_WINDOW_BYTES: u32 = 1 << 20;
@@ -29,6 +30,9 @@ const CONNECTION_WINDOW_BYTES: u32 = 1 << 30;
 
 #[derive(Clone, Debug, thiserror::Error)]
 pub(crate) enum TransportError {
+    /// The request is a write without a valid pass, and was not sent.
+    #[error("{0}")]
+    Denied(#[from] WriteDenied),
     /// No connection could be opened.
     #[error("cannot connect")]
     Connect(#[source] Arc<dyn Error + Send + Sync>),
@@ -126,6 +130,8 @@ impl Connection {
         parts: &Parts,
         body: &Bytes,
     ) -> Result<Response<ResponseBody>, TransportError> {
+        write_gate::check_request(parts)?;
+
         let mut request = Request::new(());
         *request.method_mut() = parts.method.clone();
         *request.uri_mut() = parts.uri.clone();

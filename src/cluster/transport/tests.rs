@@ -21,6 +21,7 @@ use schedscope_https::certs::self_signed;
 
 use super::*;
 use crate::connect::describe_error;
+use crate::write_gate::WriteGate;
 
 /// Fails a test that would otherwise wait forever.
 const DEADLINE: Duration = Duration::from_secs(60);
@@ -76,7 +77,8 @@ async fn serve_http2(stream: TlsStream<TcpStream>, max_streams: u32) {
 }
 
 async fn post(client: &Client, text: &str) -> kube::Result<String> {
-    let request = Request::post("/echo").body(text.as_bytes().to_vec()).unwrap();
+    let request =
+        Request::post("/echo").extension(WriteGate::open().pass()).body(text.as_bytes().to_vec()).unwrap();
     tokio::time::timeout(DEADLINE, client.request_text(request)).await.unwrap()
 }
 

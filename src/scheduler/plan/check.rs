@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use schedscope_api::{NamespacedName, Object, Str};
+use schedscope_api::{Kind, NamespacedName, Object, Str};
 
 use super::{Change, Plan, finish_cycle, scratch_copy};
 use crate::Scheduler;
@@ -34,6 +34,9 @@ pub enum Outdated {
     /// The cycle would now make other changes.
     #[error("its volumes, devices or victims have changed")]
     Changed,
+    /// The plan cannot be checked, because the watch of this kind has failed. Only the driver can detect that.
+    #[error("the view of {} is stale", .0.resource())]
+    StaleView(Kind),
 }
 
 pub(super) fn against_cluster(plan: &Plan, scheduler: &Scheduler) -> Result<(), Outdated> {

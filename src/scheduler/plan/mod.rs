@@ -95,6 +95,11 @@ impl Plan {
         Ok(())
     }
 
+    /// Returns the number of pods that the plan evicts.
+    pub fn n_evictions(&self) -> usize {
+        self.changes.iter().filter(|change| matches!(change, Change::Evict { .. })).count()
+    }
+
     /// Returns whether the scheduler may still emit effects of this plan.
     pub fn is_running(&self, scheduler: &Scheduler) -> bool {
         let mut preemptors = scheduler.preemption_runs.iter().flat_map(|run| &run.preemptor.pods);

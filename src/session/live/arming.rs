@@ -9,9 +9,9 @@ use tokio::sync::Mutex;
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 
 use schedscope_cluster::clock::now;
-use schedscope_cluster::control::Leadership;
+use schedscope_cluster::control::{DisarmReason, Leadership};
 use schedscope_cluster::engine::Engine;
-use schedscope_cluster::leader_election::{ElectionEvent, LeaseName, elect};
+use schedscope_cluster::leader_election::{ElectionEvent, Elector, LeaseName};
 use schedscope_cluster::lease::{ElectionOptions, Watchdog};
 use schedscope_cluster::mutation_log::{MutationLog, OperatorView};
 use schedscope_cluster::preflight::{PreflightCheck, run_preflight};
@@ -19,6 +19,7 @@ use schedscope_cluster::preflight::{PreflightCheck, run_preflight};
 use super::effects::{EffectExecutor, armed, profile_names};
 use super::headless::HeadlessEvent;
 use super::setup::WriteAccess;
+use crate::editor::Responder;
 use crate::error::CommandError;
 use crate::reply::Reply;
 
@@ -120,12 +121,28 @@ impl Arming {
     }
 
     /// Stops writing, and then leaves the election, so that another scheduler can take over.
-    pub fn disarm(&mut self, engine: &mut Engine, effects: &mut EffectExecutor) -> Reply {
-        let held = self.lease().filter(|_| engine.control().leadership == Leadership::Leading);
+    pub fn disarm(
+        &mut self,
+        reason: DisarmReason,
+        engine: &mut Engine,
+        effects: &mut EffectExecutor,
+    ) -> Reply {
+        let was_leading = engine.control().leadership == Leadership::Leading;
+
         self.n_disarms += 1;
-        self.enter(Leadership::None, engine, effects);
+        self.enter(Leadership::Disarmed(reason), engine, effects);
         self.candidacy = None;
-        held.map_or(Reply::Disarmed, |lease| Reply::ReleasingLease { lease })
+
+        Reply::Disarmed { reason, released: if was_leading { self.lease() } else { None } }
+    }
+
+    /// Responds once a disarmed session has released its Lease, or has given up on that.
+    pub fn respond_after_release(&self, responder: Responder<()>) {
+        let tasks = self.tasks.clone();
+        self.runtime.spawn(async move {
+            tasks.ended().await;
+            responder.respond(Ok(()));
+        });
     }
 
     pub async fn next_event(&mut self) -> Option<ArmingEvent> {
@@ -178,10 +195,16 @@ impl Arming {
         };
         self.enter(Leadership::Waiting { holder: String::new() }, engine, effects);
         let reply = Reply::WaitingForLease { lease: lease.to_string() };
-        let watchdog = Arc::clone(&self.watchdog);
+
+        let elector = Elector::new(
+            self.client.clone(),
+            lease,
+            options,
+            Arc::clone(&self.watchdog),
+            effects.gate.clone(),
+        );
         let (sender, events) = unbounded_channel();
-        let election =
-            elect(self.client.clone(), lease, options, sender, watchdog, engine.heartbeat().clone());
+        let election = elector.run(sender, engine.heartbeat().clone());
         let tasks = self.tasks.clone();
         self.runtime.spawn(async move {
             let _turn = tasks.0.lock().await;

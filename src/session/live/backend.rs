@@ -15,6 +15,7 @@ use schedscope_cluster::cache_dump::{self, DumpSignal};
 use schedscope_cluster::clock::now;
 use schedscope_cluster::confirmation::Resolution;
 use schedscope_cluster::connect::Target;
+use schedscope_cluster::control::DisarmReason;
 use schedscope_cluster::engine::Engine;
 use schedscope_cluster::informers::Report;
 use schedscope_cluster::metrics::plugin_latency::Latencies;
@@ -23,6 +24,7 @@ use schedscope_cluster::observer::Decision;
 use schedscope_cluster::read_only::ReadOnly;
 use schedscope_cluster::reflector::reflect;
 use schedscope_cluster::view::LiveView;
+use schedscope_cluster::write_gate::WriteGate;
 use schedscope_cluster::writer::Writer;
 use schedscope_debugger::breakpoints::DebugCommand;
 use schedscope_debugger::inspect::Inspector;
@@ -55,6 +57,8 @@ const REPORT_CHANNEL_CAPACITY: usize = 4_096;
 const CHANGED: Refresh = Refresh::After(Duration::from_millis(100));
 /// The time between two views while only the clock changes.
 const TICK: Duration = Duration::from_secs(1);
+/// The interval at which a leader whose renewal is late checks whether it may schedule again.
+const RENEWAL_POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// The events of a live session, in order of priority.
 pub(super) enum LiveEvent {
@@ -125,17 +129,18 @@ impl LiveBackend {
         let writer = access.map(|access| {
             let _context = runtime.enter();
             let writer = Writer::new(access.client.clone(), setup.qps, setup.burst, &setup.host)
-                .with_gates(*engine.scheduler().gates())
-                .with_heartbeat(engine.heartbeat().clone());
+                .with_gates(*engine.scheduler().gates());
             match &access.registry {
                 Some(registry) => writer.with_metrics(Arc::clone(registry), &target.server),
                 None => writer,
             }
         });
         let is_armed = access.is_some_and(|access| access.is_armed);
-        let is_elected = access.is_some_and(|access| access.election.is_some());
+        let election = access.and_then(|access| access.election.as_ref());
+        let gate =
+            WriteGate::new(election.map(|(_, options)| options.renew_deadline), engine.heartbeat().clone());
         // A standby instance may delay its caches if configured to; an observing session always needs them.
-        let delays_caches = is_armed && is_elected && setup.operator.delays_caches;
+        let delays_caches = is_armed && election.is_some() && setup.operator.delays_caches;
         let monitor = headless.as_ref().map(|headless| headless.events.clone());
         let log = MutationLog::new(setup.operator, &target);
         if log.logs_withheld() {
@@ -170,7 +175,7 @@ impl LiveBackend {
             started,
             stepping: Stepping::default(),
             arming: writes.map(|access| Arming::new(access, runtime.clone(), monitor)),
-            effects: EffectExecutor::new(log, writer, setup.transport, runtime.clone()),
+            effects: EffectExecutor::new(log, writer, gate, setup.transport, runtime.clone()),
             dump_signal: DumpSignal::listen(runtime)?,
             start_reflectors,
             reports,
@@ -302,6 +307,33 @@ impl LiveBackend {
         Ok(Reply::Done)
     }
 
+    fn disarm(&mut self, reason: DisarmReason) -> Reply {
+        match &mut self.arming {
+            Ok(arming) => arming.disarm(reason, &mut self.engine, &mut self.effects),
+            Err(_) => Reply::Disarmed { reason, released: None },
+        }
+    }
+
+    /// Brings the view up to date before a command that can cause a write. An error leaves the cycle or the plan
+    /// waiting, so that the operator can try again.
+    fn prepare_write(&mut self) -> Result<(), CommandError> {
+        if !self.engine.control().is_armed() {
+            return Ok(());
+        }
+
+        // Commands overtake the watch events that have already arrived.
+        for _ in 0..self.reports.len() {
+            let Ok((kind, report)) = self.reports.try_recv() else { break };
+            self.handle_report(kind, report);
+        }
+        self.invalidate_analyses();
+
+        if let Some(kind) = self.engine.informers().stale_kind() {
+            return Err(CommandError::StaleView(kind));
+        }
+        Ok(self.effects.gate.check()?)
+    }
+
     fn control(&mut self, command: LiveCommand) -> Result<Reply, CommandError> {
         let Self { engine, arming, effects, .. } = self;
         let arming = arming.as_mut().map_err(|reason| *reason);
@@ -318,8 +350,18 @@ impl LiveBackend {
                 engine.set_paused(true);
                 Ok(Reply::Done)
             }
-            LiveCommand::Disarm => {
-                Ok(arming.map_or(Reply::Disarmed, |arming| arming.disarm(engine, effects)))
+            LiveCommand::Disarm => Ok(self.disarm(DisarmReason::Command)),
+            LiveCommand::PrepareSuspension(responder) => {
+                let reply = if engine.control().may_write() {
+                    self.disarm(DisarmReason::Suspended)
+                } else {
+                    Reply::Done
+                };
+                match &self.arming {
+                    Ok(arming) => arming.respond_after_release(responder),
+                    Err(_) => responder.respond(Ok(())),
+                }
+                Ok(reply)
             }
             LiveCommand::PreflightCheck => {
                 arming?.start_preflight(engine, Purpose::Display);
@@ -330,10 +372,13 @@ impl LiveBackend {
                 engine.set_confirming(is_confirming);
                 Ok(Reply::Confirming(is_confirming))
             }
-            LiveCommand::Confirm { number, is_approved } => engine
-                .answer(number, is_approved, now())
-                .then_some(Reply::Done)
-                .ok_or(CommandError::PlanNotWaiting),
+            LiveCommand::Confirm { number, is_approved } => {
+                if is_approved {
+                    self.prepare_write()?;
+                }
+                let was_waiting = self.engine.answer(number, is_approved, now());
+                if was_waiting { Ok(Reply::Done) } else { Err(CommandError::PlanNotWaiting) }
+            }
             // Every command is followed by a view.
             LiveCommand::Refresh => Ok(Reply::Done),
             LiveCommand::TakeControl | LiveCommand::ReleaseControl => Ok(Reply::HasControl),
@@ -352,7 +397,10 @@ impl LiveBackend {
     /// Intervenes in a cycle. These are the only edits of a live cluster.
     fn edit(&mut self, edit: &Edit) -> Result<Reply, CommandError> {
         let (inputs, outcome) = match edit {
-            Edit::Allow(pod) => edit::scheduler::allow(self.engine.scheduler(), pod)?,
+            Edit::Allow(pod) => {
+                self.prepare_write()?;
+                edit::scheduler::allow(self.engine.scheduler(), pod)?
+            }
             Edit::Reject(pod) => edit::scheduler::reject(self.engine.scheduler(), pod)?,
             Edit::SelectNode(pod, node) => edit::scheduler::select_node(self.engine.scheduler(), pod, node)?,
             _ => return Err(CommandError::LiveEdit),
@@ -412,10 +460,27 @@ impl LiveBackend {
         self.notices.reply(&self.stepping.check_breakpoints(&mut self.engine, before));
     }
 
+    /// Marks what is derived from the informers' cache as outdated.
+    fn invalidate_analyses(&mut self) {
+        self.diagnosers.invalidate();
+        if self.review.invalidate(&self.engine) {
+            // A copy from before the initial lists would present an empty cluster as complete.
+            self.diagnosers = Diagnosers::default();
+            if let Some(flight) = &self.flight {
+                flight.set_inventory(Arc::clone(&self.review.inventory));
+            }
+        }
+    }
+
     fn can_run(&self) -> bool {
         // A headless scheduler on standby has no use for predictions.
         let is_needed = self.engine.control().is_armed() || self.is_observing();
-        is_needed && self.engine.can_run() && !self.effects.is_saturated()
+        is_needed && self.engine.can_run() && !self.effects.is_saturated() && !self.awaits_renewal()
+    }
+
+    /// Returns whether the gate of an armed session is closed, until the election renews the Lease or reports its loss.
+    fn awaits_renewal(&self) -> bool {
+        self.engine.control().is_armed() && self.effects.gate.check().is_err()
     }
 
     /// Returns whether views are built.
@@ -505,7 +570,13 @@ impl Backend for LiveBackend {
                 ),
                 Displayed::Past,
             ) => self.record(command),
-            (Command::Run(command), Displayed::Cluster) => self.stepping.execute(&mut self.engine, command),
+            (Command::Run(command), Displayed::Cluster) => {
+                if command.is_step() {
+                    self.stepping.enter(&mut self.engine, RunState::Paused);
+                    self.prepare_write()?;
+                }
+                self.stepping.execute(&mut self.engine, command)
+            }
             (Command::Edit(edit), Displayed::Cluster) => self.edit(&edit),
             (
                 Command::Analyze(AnalysisCommand::Inspect(_) | AnalysisCommand::StopInspecting),
@@ -615,14 +686,7 @@ impl Backend for LiveBackend {
                 {
                     self.handle_report(kind, report);
                 }
-                self.diagnosers.invalidate();
-                if self.review.invalidate(&self.engine) {
-                    // A copy from before the initial lists would present an empty cluster as complete.
-                    self.diagnosers = Diagnosers::default();
-                    if let Some(flight) = &self.flight {
-                        flight.set_inventory(Arc::clone(&self.review.inventory));
-                    }
-                }
+                self.invalidate_analyses();
                 CHANGED
             }
         }
@@ -685,6 +749,7 @@ impl Backend for LiveBackend {
             .map(|at| at.saturating_since(now()))
             .chain(review)
             .chain(self.has_viewers().then_some(TICK))
+            .chain(self.awaits_renewal().then_some(RENEWAL_POLL_INTERVAL))
             .chain(self.diagnosers.due_in())
             .chain(self.flight.as_ref().map(|flight| flight.next_poll(now())))
             .chain([EVENT_REFRESH, self.engine.heartbeat().idle_interval()])

@@ -1,6 +1,6 @@
 //! Sends the engine's effects to the cluster and logs every write.
 //!
-//! This is the only code of a session that enables the writer or changes the engine's leadership.
+//! This is the only code of a session that arms the write gate or changes the engine's leadership.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -14,7 +14,8 @@ use schedscope_cluster::control::Leadership;
 use schedscope_cluster::engine::Engine;
 use schedscope_cluster::mutation_log::MutationLog;
 use schedscope_cluster::pod_ordering::PodWriteOrder;
-use schedscope_cluster::writer::{DISARMED_MESSAGE, EffectContext, Writer};
+use schedscope_cluster::write_gate::WriteGate;
+use schedscope_cluster::writer::{EffectContext, Writer};
 use schedscope_scheduler::effect::{Effect, EffectKind};
 use schedscope_scheduler::framework::extender::{ExtenderResponse, ExtenderVerb};
 use schedscope_scheduler::input::Input;
@@ -33,6 +34,7 @@ pub(super) struct EffectExecutor {
     pub log: MutationLog,
     /// `None` in a session that cannot be armed, whose engine emits no writes.
     writer: Option<Writer>,
+    pub gate: WriteGate,
     write_order: PodWriteOrder,
     transport: Arc<dyn ExtenderTransport>,
     runtime: Handle,
@@ -46,12 +48,23 @@ impl EffectExecutor {
     pub fn new(
         log: MutationLog,
         writer: Option<Writer>,
+        gate: WriteGate,
         transport: Arc<dyn ExtenderTransport>,
         runtime: Handle,
     ) -> Self {
         let (result_sender, results) = unbounded_channel();
         let (write_order, last_event_refresh) = (PodWriteOrder::default(), Instant::now());
-        Self { log, writer, write_order, transport, runtime, result_sender, results, last_event_refresh }
+        Self {
+            log,
+            writer,
+            gate,
+            write_order,
+            transport,
+            runtime,
+            result_sender,
+            results,
+            last_event_refresh,
+        }
     }
 
     /// Returns whether scheduling must wait for writes to complete. Pods that fail again and again could otherwise queue
@@ -64,10 +77,6 @@ impl EffectExecutor {
 
     /// Starts the pending effects, logs the withheld ones and periodically refreshes Event series.
     pub fn dispatch(&mut self, engine: &mut Engine) {
-        // The Lease is already released, and extenders bind without the writer.
-        if engine.heartbeat().has_stalled() {
-            return;
-        }
         for effect in engine.take_withheld() {
             self.log.record_withheld(&effect, engine.informers().objects(), now());
         }
@@ -82,26 +91,31 @@ impl EffectExecutor {
         }
         if self.last_event_refresh.elapsed() >= EVENT_REFRESH {
             self.last_event_refresh = Instant::now();
-            if let Some(writer) = self.writer.clone().filter(|_| engine.control().is_armed()) {
-                self.runtime.spawn(async move { writer.refresh_events(now()).await });
+            if engine.control().is_armed()
+                && let Some(writer) = self.writer.clone()
+            {
+                let pass = self.gate.pass();
+                self.runtime.spawn(async move { writer.refresh_events(&pass, now()).await });
             }
         }
     }
 
     fn start(&mut self, effect: Effect, engine: &Engine) {
-        let (id, results) = (effect.id, self.result_sender.clone());
+        let results = self.result_sender.clone();
+        let pass = self.gate.pass();
+
         if let EffectKind::CallExtender(call) = effect.kind {
-            if call.verb == ExtenderVerb::Bind && !engine.control().is_armed() {
-                let answer = ExtenderResponse::Failed(DISARMED_MESSAGE.to_owned());
-                let _ = results.send(Input::ExtenderResponded { id, answer });
-            } else {
-                let transport = Arc::clone(&self.transport);
-                self.runtime.spawn_blocking(move || {
-                    let _ = results.send(Input::ExtenderResponded { id, answer: transport.call(&call) });
-                });
-            }
+            let transport = Arc::clone(&self.transport);
+            self.runtime.spawn_blocking(move || {
+                let answer = match (call.verb, pass.check()) {
+                    (ExtenderVerb::Bind, Err(denied)) => ExtenderResponse::Failed(denied.to_string()),
+                    _ => transport.call(&call),
+                };
+                let _ = results.send(Input::ExtenderResponded { id: effect.id, answer });
+            });
             return;
         }
+
         let pods = &engine.informers().objects().pods;
         let context = match &effect.kind {
             EffectKind::Event(event) => EffectContext {
@@ -115,21 +129,15 @@ impl EffectExecutor {
         let mut ticket = self.write_order.enqueue(&effect.kind);
         self.runtime.spawn(async move {
             ticket.wait().await;
-            if let Some(result) = writer.execute(effect, context, now()).await {
+            if let Some(result) = writer.execute(&pass, effect, context, now()).await {
                 let _ = results.send(result);
             }
         });
     }
 
-    fn set_writer_enabled(&self, is_enabled: bool) {
-        if let Some(writer) = &self.writer {
-            writer.set_enabled(is_enabled);
-        }
-    }
-
     /// Changes the leadership, and starts or stops writing accordingly. Writes that are already queued stop too.
     pub fn set_leadership(&mut self, engine: &mut Engine, leadership: Leadership) {
-        self.set_writer_enabled(leadership.allows_writes());
+        self.gate.set_armed(leadership.allows_writes());
         if leadership.allows_writes() {
             if let Some(warning) = self.log.open_audit() {
                 tracing::warn!(target: "live", "{warning}");
@@ -138,20 +146,22 @@ impl EffectExecutor {
             tracing::info!(target: "live", "{reply}");
             self.log.record_session_event("arm", "done", &reply.to_string(), now());
         } else if engine.control().is_armed() {
-            let reason =
-                if leadership == Leadership::Lost { "the lease is lost" } else { "disarmed by the operator" };
+            let reason = match leadership {
+                Leadership::Disarmed(reason) => reason.to_string(),
+                _ => "the lease is lost".to_owned(),
+            };
             tracing::warn!(target: "live", "Writes are disabled: {reason}");
-            self.log.record_session_event("disarm", "done", reason, now());
+            self.log.record_session_event("disarm", "done", &reason, now());
         }
         engine.set_leadership(leadership, now());
     }
 
     /// Stops all writes without touching the engine.
     pub fn abort(self) {
-        self.set_writer_enabled(false);
+        self.gate.set_armed(false);
     }
 
-    /// Waits for the results of in-flight writes, so that their outcomes are logged, and disables the writer.
+    /// Waits for the results of in-flight writes, so that their outcomes are logged, and closes the gate.
     pub async fn drain(&mut self, is_armed: bool) {
         let all_results = async {
             while self.log.n_in_flight() > 0
@@ -166,7 +176,7 @@ impl EffectExecutor {
         if is_armed {
             self.log.record_session_event("disarm", "done", "the session has ended", now());
         }
-        self.set_writer_enabled(false);
+        self.gate.set_armed(false);
     }
 }
 

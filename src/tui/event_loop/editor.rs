@@ -139,7 +139,7 @@ impl Editor {
         let mut draft = Draft::new(&self.manifest);
         loop {
             write(&draft)?;
-            self.program.run(&self.path, signals).await?;
+            self.program.run(&self.path, session, signals).await?;
             let saved = read_regular_text(&self.path).map_err(file_error)?;
             if content(&saved).is_empty() {
                 // Restores an earlier attempt, so that it is kept.

@@ -45,7 +45,7 @@ pub fn proposal(view: &SessionView) -> Option<&Proposal> {
 
 /// Summarizes a plan in one line.
 pub fn summary(plan: &Plan) -> String {
-    let n_victims = plan.changes.iter().filter(|change| matches!(change, Change::Evict { .. })).count();
+    let n_victims = plan.n_evictions();
     let n_bindings = plan.changes.iter().filter(|change| matches!(change, Change::Bind { .. })).count();
     let subject = match &plan.group {
         Some(group) => format!("pod group {group}"),

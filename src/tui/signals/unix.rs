@@ -17,7 +17,9 @@ use signal_hook::low_level::pipe;
 use signal_hook::{SigId, flag};
 use tokio::signal::unix::{Signal as Stream, SignalKind, signal};
 
-use super::{ForegroundChild, Signal};
+use schedscope_session::SessionHandle;
+
+use super::{ForegroundChild, Signal, suspend};
 use crate::terminal;
 
 /// Timeout for the event loop to handle a termination signal, and then again for restoring the terminal.
@@ -88,10 +90,14 @@ impl Signals {
 
     /// Runs a program that uses the terminal, and waits for it. The keyboard's signals reach both processes: ctrl-c
     /// is left to the child, and ctrl-z stops both.
-    pub(crate) async fn run_in_foreground(&mut self, command: &mut Command) -> io::Result<ForegroundChild> {
+    pub(crate) async fn run_in_foreground(
+        &mut self,
+        command: &mut Command,
+        session: &SessionHandle,
+    ) -> io::Result<ForegroundChild> {
         let settings = tcgetattr(io::stdout()).ok();
         self.watchdog.ignore_keyboard();
-        let result = self.wait_for_child(command).await;
+        let result = self.wait_for_child(command, session).await;
         self.watchdog.watch_keyboard()?;
         // A child that was killed may have left the terminal in raw mode.
         if let (Ok(ForegroundChild::Exited(_)), Some(settings)) = (&result, settings)
@@ -102,7 +108,11 @@ impl Signals {
         result
     }
 
-    async fn wait_for_child(&mut self, command: &mut Command) -> io::Result<ForegroundChild> {
+    async fn wait_for_child(
+        &mut self,
+        command: &mut Command,
+        session: &SessionHandle,
+    ) -> io::Result<ForegroundChild> {
         let mut child = command.spawn()?;
         let pid = Pid::from_child(&child);
         let mut exit = tokio::task::spawn_blocking(move || child.wait());
@@ -111,7 +121,7 @@ impl Signals {
                 biased;
                 signal = self.next() => match signal {
                     Signal::Terminate(SIGINT | SIGQUIT) | Signal::Continue | Signal::Resized => {}
-                    Signal::Stop => signal_hook::low_level::emulate_default_handler(SIGTSTP)?,
+                    Signal::Stop => suspend(session).await?,
                     Signal::Terminate(number) => {
                         // This fails only if the child has already exited.
                         let _ = kill_process(pid, rustix::process::Signal::TERM);

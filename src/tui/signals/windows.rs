@@ -6,6 +6,8 @@ use std::process::Command;
 use signal_hook::consts::{SIGINT, SIGTERM};
 use tokio::signal::windows::{CtrlBreak, CtrlC, CtrlClose, ctrl_break, ctrl_c, ctrl_close};
 
+use schedscope_session::SessionHandle;
+
 use super::{ForegroundChild, Signal};
 
 /// The signals that the console handles.
@@ -22,7 +24,11 @@ impl Signals {
     }
 
     /// Runs a program that uses the terminal, and waits for it. Ctrl-c is left to the child.
-    pub(crate) async fn run_in_foreground(&mut self, command: &mut Command) -> io::Result<ForegroundChild> {
+    pub(crate) async fn run_in_foreground(
+        &mut self,
+        command: &mut Command,
+        _session: &SessionHandle,
+    ) -> io::Result<ForegroundChild> {
         let mut child = command.spawn()?;
         let status = tokio::task::spawn_blocking(move || child.wait()).await??;
         // A new stream does not receive earlier events.

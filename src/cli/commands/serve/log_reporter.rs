@@ -34,7 +34,7 @@ impl<'a> LogReporter<'a> {
                 tracing::info!(lock, holder, "Another instance holds the lease");
             }
             Leadership::Refused { reason } => bail!("not started: {reason}; use --serve-anyway to override"),
-            Leadership::None if !lock.is_empty() => self.endpoints.set_leader_gauge(lock, false),
+            Leadership::Disarmed(_) if !lock.is_empty() => self.endpoints.set_leader_gauge(lock, false),
             Leadership::Lost => {
                 self.endpoints.set_leader_gauge(lock, false);
                 self.endpoints.state.has_lost_lease.store(true, Ordering::Relaxed);

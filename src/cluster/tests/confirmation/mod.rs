@@ -2,6 +2,8 @@
 
 #![expect(clippy::unwrap_used, clippy::expect_used, clippy::panic, reason = "tests")]
 
+mod stepping;
+
 use std::time::Duration;
 
 use serde_json::{Value, json};
@@ -154,7 +156,11 @@ impl Cluster {
                     self.writes.push(format!("mark {}", pod.name));
                 }
                 EffectKind::Write(write) => {
-                    assert!(self.engine.is_confirmed(&effect.kind), "{write:?}");
+                    assert_eq!(
+                        self.engine.is_confirmed(&effect.kind),
+                        self.engine.control().asks(),
+                        "{write:?}"
+                    );
                     self.writes.push(format!("write {}", write.object.metadata().name));
                     result = Input::Written { id, result: Ok(write.object.clone()) };
                 }

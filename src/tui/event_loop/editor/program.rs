@@ -8,6 +8,8 @@ use std::process::{Command, ExitStatus, Stdio};
 
 use thiserror::Error;
 
+use schedscope_session::SessionHandle;
+
 use crate::signals::{ForegroundChild, Signals};
 
 /// The variables that name the editor, in kubectl's order of precedence.
@@ -53,7 +55,12 @@ impl Program {
     }
 
     /// Opens a file and waits until the editor exits.
-    pub(super) async fn run(&self, path: &Path, signals: &mut Signals) -> Result<(), ProgramError> {
+    pub(super) async fn run(
+        &self,
+        path: &Path,
+        session: &SessionHandle,
+        signals: &mut Signals,
+    ) -> Result<(), ProgramError> {
         let mut command = Command::new(&self.name);
         command.args(&self.args).arg(path);
         // The editor must not consume a script or a manifest on standard input.
@@ -62,7 +69,7 @@ impl Program {
             command.stdin(terminal.map_or_else(|_| Stdio::null(), Stdio::from));
         }
         let program = self.name.clone();
-        match signals.run_in_foreground(&mut command).await {
+        match signals.run_in_foreground(&mut command, session).await {
             Ok(ForegroundChild::Exited(status)) if status.success() => Ok(()),
             Ok(ForegroundChild::Exited(status)) => Err(ProgramError::Failed { program, status }),
             Ok(ForegroundChild::Terminated(number)) => Err(ProgramError::Terminated(number)),

@@ -147,7 +147,7 @@ fn startup(live: Option<&LiveView>, cx: &Cx<'_>) -> Line<'static> {
         |state: &InformerState| matches!(state, InformerState::Starting | InformerState::Listing);
     let n_listed = live.informers.iter().filter(|row| !is_listing(&row.state)).count();
     let election = match &live.control.leadership {
-        Leadership::None => "no election while observing",
+        Leadership::None | Leadership::Disarmed(_) => "no election while observing",
         Leadership::Waiting { .. } => "waiting for the Lease",
         Leadership::Checking => "looking for other schedulers",
         Leadership::Lost => "lost the Lease",
