@@ -1,6 +1,6 @@
-//! Holds a scheduling cycle before its first irreversible write, until the operator has answered.
+//! Stops a scheduling cycle before its first irreversible write, until the operator has answered.
 //!
-//! A cycle that the operator has paused is not held, but its plan is checked in the same way.
+//! A cycle that the operator has paused needs no answer, but its plan is checked in the same way.
 //! There is one proposal at a time, so no decision rests on another that may yet be declined.
 
 use std::sync::Arc;
@@ -29,8 +29,10 @@ pub struct Proposal {
 pub enum Resolution {
     /// The plan is carried out.
     Accepted,
-    /// The operator declined it. Its pods are retried after their backoff.
+    /// The operator declined it. Its pods are held.
     Declined,
+    /// The operator has left. Its pods are held if it has evictions, and are otherwise retried.
+    Unanswered,
     /// It no longer holds. Its pods are scheduled again.
     Outdated(Outdated),
     /// The session was disarmed.
@@ -121,18 +123,9 @@ impl Confirmations {
         }
     }
 
-    /// Returns what an answer to the proposal with this number amounts to, or `None` if that proposal is not open.
-    pub fn judge(
-        &self,
-        number: u64,
-        is_approved: bool,
-        scheduler: &Scheduler,
-        informers: &Informers,
-    ) -> Option<Resolution> {
+    /// Returns what accepting the proposal with this number amounts to, or `None` if that proposal is not open.
+    pub fn judge(&self, number: u64, scheduler: &Scheduler, informers: &Informers) -> Option<Resolution> {
         let (proposal, input) = self.open.as_ref().filter(|(proposal, _)| proposal.number == number)?;
-        if !is_approved {
-            return Some(Resolution::Declined);
-        }
 
         match check_plan(&proposal.plan, input, scheduler, informers) {
             Ok(()) => Some(Resolution::Accepted),

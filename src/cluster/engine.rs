@@ -26,6 +26,7 @@ use crate::confirmation::{Confirmations, PausedCycle, Proposal, Resolution};
 use crate::control::{Control, Leadership};
 use crate::disagreement::Analyzer;
 use crate::heartbeat::Heartbeat;
+use crate::holds;
 use crate::informers::{InformerState, Informers, Report};
 use crate::observer::{Decision, Observer};
 use crate::write_gate::WriteDenied;
@@ -48,7 +49,7 @@ pub struct Engine {
     control: Control,
     confirmations: Confirmations,
     paused_cycle: Option<PausedCycle>,
-    /// Whether the current cycle runs to its end, although it advances phase by phase so that it can be held.
+    /// Whether the current cycle runs to its end, although it advances phase by phase so that it can be stopped.
     finishes_cycle: bool,
     /// Predicted binds that were not sent, by pod UID.
     predicted_binds: BTreeMap<Uid, EffectId>,
@@ -220,7 +221,11 @@ impl Engine {
         match (self.control.is_armed(), self.scheduler.observed_periods().is_observing()) {
             (true, true) if self.informers.has_started() => {
                 self.predicted_binds.clear();
+
+                // The scheduler restarts, and so forgets its holds.
+                let holds = [holds::reported(&self.scheduler), holds::current(&self.scheduler)].concat();
                 self.input(Input::Command(Command::Operate), now);
+                self.execute(holds);
             }
             (false, false) => {
                 self.now = self.now.max(now);
@@ -256,17 +261,47 @@ impl Engine {
         }
     }
 
-    /// Accepts or declines the proposal with this number. Returns `false` if it is no longer waiting.
-    pub fn answer(&mut self, number: u64, is_approved: bool, now: Time) -> bool {
+    /// Carries out the proposal with this number if it still holds. Returns `false` if it is no longer waiting.
+    pub fn accept(&mut self, number: u64, now: Time) -> bool {
         // The check must see the same time as the cycle that follows it.
         self.input(Input::Timeout, now);
-        let Some(resolution) =
-            self.confirmations.judge(number, is_approved, &self.scheduler, &self.informers)
-        else {
+        let Some(resolution) = self.confirmations.judge(number, &self.scheduler, &self.informers) else {
             return false;
         };
+
         self.resolve(resolution, now);
         true
+    }
+
+    /// Declines the proposal with this number and holds its pods. Returns `false` if it is no longer waiting.
+    pub fn decline(&mut self, number: u64, operator: &str, now: Time) -> bool {
+        let Some(proposal) = self.proposal().filter(|proposal| proposal.number == number) else {
+            return false;
+        };
+        let holds = holds::of_plan(&self.scheduler, &proposal.plan, &format!("{operator} declined its plan"));
+
+        self.resolve(Resolution::Declined, now);
+        self.execute(holds);
+        true
+    }
+
+    /// Ends the open proposal, if there is one, because the operator has left.
+    pub fn abandon_proposal(&mut self, operator: &str, now: Time) {
+        let holds = match self.proposal() {
+            Some(Proposal { plan, .. }) if plan.n_evictions() > 0 => {
+                holds::of_plan(&self.scheduler, plan, &format!("{operator} did not confirm its evictions"))
+            }
+            _ => Vec::new(),
+        };
+
+        self.resolve(Resolution::Unanswered, now);
+        self.execute(holds);
+    }
+
+    fn execute(&mut self, commands: Vec<Command>) {
+        for command in commands {
+            self.input(Input::Command(command), self.now);
+        }
     }
 
     /// Ends the open proposal, if there is one.
@@ -277,6 +312,7 @@ impl Engine {
         match &resolution {
             Resolution::Accepted => self.carry_out(&plan, withheld),
             Resolution::Declined => self.abort("the scheduling decision was rejected by the operator"),
+            Resolution::Unanswered => self.abort("the scheduling decision was not confirmed"),
             Resolution::Withdrawn => self.abort(WriteDenied::Disarmed),
             Resolution::Outdated(reason) => self.reschedule(&plan, reason),
         }
@@ -321,6 +357,7 @@ impl Engine {
     pub fn report(&mut self, kind: Kind, report: Report, now: Time) {
         let is_watched =
             self.informers.has_started() && matches!(report, Report::Applied(_) | Report::Deleted(_));
+        let has_reconnected = matches!(report, Report::Resumed | Report::ListDone);
         let delivery = if is_watched { Delivery::Watch } else { Delivery::List };
         for input in self.informers.handle(kind, report, now) {
             // One report can have all objects of a large cluster.
@@ -332,6 +369,11 @@ impl Engine {
             self.analyzer.record(&input, delivery, &self.verifier, now);
             self.verifier.handle(now, input.clone());
             self.input(input, now);
+        }
+
+        // The condition of a pod that was declined during the outage is missing.
+        if has_reconnected && self.control.is_armed() {
+            self.execute(holds::current(&self.scheduler));
         }
         self.update_observing(now);
         if let Some(Err(reason)) = self.proposal().map(|proposal| proposal.plan.check_pods(&self.scheduler)) {

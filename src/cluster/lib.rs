@@ -19,6 +19,7 @@ pub mod engine;
 pub mod exec_auth;
 pub mod extender;
 pub mod heartbeat;
+pub mod holds;
 pub mod informers;
 mod interner;
 pub mod leader_election;

@@ -124,17 +124,18 @@ impl Mutation {
             EffectKind::PatchPodStatus { pod, uid, condition, nominated_node_name, base } => {
                 let nominated =
                     nominated_node_name.as_deref().filter(|node| **node != *base.status.nominated_node_name);
+                let summary = match (nominated, condition) {
+                    (Some(""), _) => format!("clear the nomination of {pod}"),
+                    (Some(node), _) => format!("nominate {pod} for {node}"),
+                    (None, Some(it)) => format!("set {}={} ({}) on {pod}", it.type_, it.status, it.reason),
+                    (None, None) => format!("update the status of {pod}"),
+                };
                 let condition = condition.as_ref().map(|condition| {
                     json!({
                         "type": condition.type_, "status": condition.status,
                         "reason": condition.reason, "message": condition.message,
                     })
                 });
-                let summary = match nominated {
-                    Some("") => format!("clear the nomination of {pod}"),
-                    Some(node) => format!("nominate {pod} for {node}"),
-                    None => format!("update the status of unschedulable pod {pod}"),
-                };
                 Self {
                     uid: uid.clone(),
                     body_summary: json!({"condition": condition, "nominatedNodeName": nominated}),

@@ -44,7 +44,7 @@ pub struct OperatorSettings {
     pub serves_anyway: bool,
     /// Whether to delay listing until this instance is the leader (`delayCacheUntilActive`).
     pub delays_caches: bool,
-    /// The name of the console's user, for the audit file.
+    /// The name of the console's user, for the audit file and for holds.
     pub operator: String,
     /// The flags that make kubectl connect to this cluster, for undo commands.
     pub kubectl: ConnectionFlags,
@@ -123,6 +123,11 @@ impl MutationLog {
     /// Returns the settings that control writes.
     pub const fn settings(&self) -> &OperatorSettings {
         &self.settings
+    }
+
+    /// Attributes the following answers and commands to another user.
+    pub fn set_operator(&mut self, operator: String) {
+        self.settings.operator = operator;
     }
 
     /// Returns whether withheld writes are logged too.
@@ -246,7 +251,7 @@ impl MutationLog {
         let outcome = match resolution {
             Resolution::Accepted => "done",
             Resolution::Declined => "declined",
-            Resolution::Withdrawn => "withheld",
+            Resolution::Withdrawn | Resolution::Unanswered => "withheld",
             Resolution::Outdated(reason) => {
                 detail.push(reason.to_string());
                 "refused"

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use schedscope_api::{Duration, Kind, NamespacedName, Str, Time};
+use schedscope_scheduler::hold;
 
 use crate::alternatives::BestMatch;
 use crate::confirmation::Proposal;
@@ -77,6 +78,8 @@ pub struct LiveView {
     pub control: Control,
     /// Number of pods of the profiles that have no node in the cluster.
     pub n_unscheduled: usize,
+    /// The pods that the operator holds.
+    pub held: Vec<NamespacedName>,
     /// The plan that awaits confirmation.
     pub proposal: Option<Proposal>,
     /// The status of each informer.
@@ -113,6 +116,7 @@ impl LiveView {
             profiles: engine.scheduler().profiles().map(|profile| profile.profile_name.clone()).collect(),
             control: engine.control().clone(),
             n_unscheduled: engine.scheduler().n_unscheduled(),
+            held: hold::held_pods(engine.scheduler()).map(|(pod, _)| pod.key()).collect(),
             proposal: engine.proposal().cloned(),
             informers: InformerRow::all(engine.informers()),
             has_started: engine.informers().has_started(),

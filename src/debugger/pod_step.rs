@@ -1,8 +1,8 @@
 //! Checks whether the cycle of a chosen pod can be stepped.
 
 use schedscope_api::{NamespacedName, Str};
-use schedscope_scheduler::Scheduler;
 use schedscope_scheduler::trace::CycleOutcome;
+use schedscope_scheduler::{Scheduler, hold};
 
 /// The reason why the scheduler cannot attempt a pod.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -14,6 +14,8 @@ pub enum CannotStep {
     Scheduled { pod: NamespacedName, node: Str },
     #[error("no cycle to run: {pod} is gated by {plugin} at PreEnqueue")]
     Gated { pod: NamespacedName, plugin: Str },
+    #[error("no cycle to run: {0} is held until :confirm release")]
+    Held(NamespacedName),
     #[error("no cycle to run: no profile has the schedulerName {scheduler_name} of {pod}")]
     OtherScheduler { pod: NamespacedName, scheduler_name: Str },
     #[error("no cycle to run: {0} is in no queue")]
@@ -47,8 +49,10 @@ pub(crate) fn readiness(scheduler: &Scheduler, key: &NamespacedName) -> Result<R
         let scheduler_name = pod.spec.scheduler_name.clone();
         return Err(CannotStep::OtherScheduler { pod: key.clone(), scheduler_name });
     }
-    if let Some(plugin) = scheduler.gating_plugin(pod.uid()) {
-        return Err(CannotStep::Gated { pod: key.clone(), plugin });
+    match scheduler.gating_plugin(pod.uid()) {
+        Some(gate) if *gate == *hold::HELD => return Err(CannotStep::Held(key.clone())),
+        Some(plugin) => return Err(CannotStep::Gated { pod: key.clone(), plugin }),
+        None => {}
     }
     if scheduler.is_queued(pod.uid()) {
         Ok(Readiness::Queued)

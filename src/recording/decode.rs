@@ -373,6 +373,11 @@ impl Fields<'_> {
                 node: Str::from(required(self.node, "node")?),
             }),
             "abort" => Input::Command(Command::Abort { message: required(self.message, "message")? }),
+            "hold" => Input::Command(Command::Hold {
+                uid: Str::from(required(self.uid, "uid")?),
+                message: required(self.message, "message")?,
+            }),
+            "release" => Input::Command(Command::Release(Str::from(required(self.uid, "uid")?))),
             "observe" => Input::Command(Command::Observe),
             "operate" | "restart" => Input::Command(Command::Operate),
             "allow" => Input::Command(Command::AllowWaitingPod {

@@ -197,6 +197,12 @@ impl Line {
             Command::Abort { message } => {
                 self.value("abort").field("message", message);
             }
+            Command::Hold { uid, message } => {
+                self.value("hold").field("uid", &**uid).field("message", message);
+            }
+            Command::Release(uid) => {
+                self.value("release").field("uid", &**uid);
+            }
             Command::Observe => {
                 self.value("observe");
             }

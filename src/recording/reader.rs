@@ -15,7 +15,7 @@ use super::checksum::{Chain, Mismatch};
 use super::decode::{self, DecodeError, Line};
 use super::files::InputBudget;
 use super::frames::{FrameError, FrameReader, ZSTD_MAGIC};
-use super::header::{FORMAT_VERSION, Header, MAGIC};
+use super::header::{FORMAT_VERSION, Header, MAGIC, OLDEST_FORMAT_VERSION};
 use super::record::{InputGroupKind, Record};
 use super::snapshot::{Gap, RecordedSnapshot};
 
@@ -35,7 +35,9 @@ pub enum ReadError {
     #[error("it is not a recording: {0}")]
     NotARecording(String),
     /// The file has an unsupported format version.
-    #[error("its format version is {found}, but this binary supports only {FORMAT_VERSION}")]
+    #[error(
+        "its format version is {found}, but this binary supports only {OLDEST_FORMAT_VERSION} to {FORMAT_VERSION}"
+    )]
     Format {
         /// The format version of the file.
         found: u64,
@@ -508,9 +510,10 @@ fn read_header<R: BufRead>(lines: &mut Lines<R>) -> Result<Header, ReadError> {
     };
     let text = lines.text(line.clone());
     let format = parse_format_version(text);
+    let supported = OLDEST_FORMAT_VERSION..=FORMAT_VERSION;
     let chain = match (lines.chain.check(text), format) {
-        (Ok(chain), Some(FORMAT_VERSION)) => chain,
-        (Ok(_) | Err(Mismatch::Unknown), Some(found)) if found != FORMAT_VERSION => {
+        (Ok(chain), Some(found)) if supported.contains(&found) => chain,
+        (Ok(_) | Err(Mismatch::Unknown), Some(found)) if !supported.contains(&found) => {
             return Err(ReadError::Format { found });
         }
         (Err(Mismatch::Flipped(at)), None) if at == text.len() => return Err(unknown_format_error(text)),

@@ -2,6 +2,7 @@
 
 use super::Scheduler;
 use super::abort::abort;
+use super::hold;
 use super::input::Command;
 use super::node_choice;
 use super::reconfigure;
@@ -42,6 +43,8 @@ impl Scheduler {
                 }
             }
             Command::Abort { message } => abort(self, &message),
+            Command::Hold { uid, message } => hold::hold(self, &uid, &message),
+            Command::Release(uid) => hold::release(self, &uid),
             Command::ResumeTask(task) => self.resume_task(&task),
             Command::Activate(pods) => self.queue.activate(&self.shared.queue_env(), &pods),
             Command::SetWeight { plugin, weight } => self.set_weight(&plugin, weight),

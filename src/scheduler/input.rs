@@ -78,6 +78,15 @@ pub enum Command {
         /// The error in the pods' conditions and Events.
         message: String,
     },
+    /// [Holds](crate::hold) a queued pod until it is released or the scheduler restarts. Its nomination stays.
+    Hold {
+        /// The pod's UID.
+        uid: Uid,
+        /// The message of the pod's condition, which names the operator.
+        message: String,
+    },
+    /// Moves a held pod to activeQ.
+    Release(Uid),
     /// Resumes a background task that is ready. See [`Scheduler::ready_tasks`](super::Scheduler::ready_tasks).
     ResumeTask(BackgroundTask),
     /// Moves pods to activeQ immediately, from any queue.

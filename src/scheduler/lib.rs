@@ -43,6 +43,7 @@ mod external_calls;
 mod failure;
 pub mod full_evaluation;
 pub mod gauges;
+pub mod hold;
 mod initial_list;
 pub mod input;
 pub mod internals;

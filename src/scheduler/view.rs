@@ -52,6 +52,17 @@ pub struct QueueRow {
     pub flush_at: Option<Time>,
 }
 
+impl QueueRow {
+    /// Returns the message that names the operator, if the pod is held.
+    pub fn hold(&self) -> Option<&str> {
+        if self.gated_by.as_deref() == Some(crate::framework::QueuedPodInfo::HELD) {
+            self.message.as_deref()
+        } else {
+            None
+        }
+    }
+}
+
 /// A pod that waits at Permit.
 #[derive(Clone, Debug)]
 pub struct WaitingRow {

@@ -341,7 +341,9 @@ impl Scheduler {
             pending_plugins: info.pending_plugins.iter().cloned().collect(),
             nominated_node: self.shared.nominator.nominated_node_of(info.uid()).cloned(),
             // Most pods in a long queue have no attempts, and the lookup costs more than the rest of the row.
-            message: (info.attempts > 0).then(|| self.last_messages.get(info.uid()).cloned()).flatten(),
+            message: (info.attempts > 0 || info.is_held())
+                .then(|| self.last_messages.get(info.uid()).cloned())
+                .flatten(),
             flush_at: None,
         }
     }

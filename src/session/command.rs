@@ -244,7 +244,11 @@ pub enum LiveCommand {
     TakeControl,
     /// Releases control of the session.
     ReleaseControl,
-    /// Accepts or declines the plan that awaits confirmation.
+    /// Names the user of the client that has taken control, for the audit file and for holds.
+    SetOperator(String),
+    /// Ends the hold of a pod and of its pod group.
+    ReleasePod(NamespacedName),
+    /// Accepts or declines the plan that awaits confirmation. Declining holds its pods.
     Confirm {
         /// The number of the proposal that the user has seen.
         number: u64,

@@ -94,6 +94,8 @@ pub enum CommandError {
     WriteDenied(#[from] WriteDenied),
     #[error("nothing was written: the view of {} is stale; try again when its watch has resumed", .0.resource())]
     StaleView(Kind),
+    #[error("pod {0} is not held")]
+    NotHeld(NamespacedName),
     #[error("already armed")]
     AlreadyArmed,
     #[error("that plan is no longer waiting")]

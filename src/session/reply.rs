@@ -70,7 +70,10 @@ pub enum Reply {
     LiveStopped(Stop),
     PositionDiscarded,
     HasControl,
-    Confirming(bool),
+    Confirming { ends_on_detach: bool },
+    NotConfirming,
+    Held(NamespacedName),
+    Released(NamespacedName),
     PlanOutdated(Outdated),
     Armed { profiles: Vec<Str>, is_paused: bool },
     NotArmed { reason: String },
@@ -230,10 +233,15 @@ impl fmt::Display for Reply {
             }
             Self::HasControl => f.write_str("you have control: no other console is attached to this session"),
             Self::PlanOutdated(reason) => write!(f, "the plan no longer holds and was dropped: {reason}"),
-            Self::Confirming(true) => {
+            Self::Held(pod) => write!(f, "declined: the pod is held until :confirm release {pod}"),
+            Self::Released(pod) => write!(f, "{pod} is released, and queued again"),
+            Self::Confirming { ends_on_detach: true } => {
+                f.write_str("new decisions require confirmation, until the last console detaches")
+            }
+            Self::Confirming { ends_on_detach: false } => {
                 f.write_str("new decisions require confirmation; those already made are carried out")
             }
-            Self::Confirming(false) => {
+            Self::NotConfirming => {
                 f.write_str("new decisions no longer require confirmation; a waiting plan still does")
             }
             Self::Armed { profiles, is_paused: true } => {

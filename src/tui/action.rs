@@ -248,6 +248,7 @@ actions! {
     DeleteBreak "delete-break" [Overlay] "Delete a breakpoint or a watch";
     CopyCommands "copy-commands" [Overlay] "Copy the commands of the selected fix";
     Accept "accept" [Overlay Confirm TextInput PlanPrompt] "Confirm the action";
+    Evict "accept-eviction" [PlanPrompt] "Accept a plan that evicts pods";
     Decline "decline" [Confirm PlanPrompt] hint 0 "cancel" "Decline the action";
     Cancel "cancel" [TextInput] hint 0 "cancel" "Cancel and close";
     Complete "complete" [TextInput] "Complete the input";

@@ -61,6 +61,7 @@ enum Arg {
     NodeSetting,
     Term,
     WaitingPod,
+    HeldPod,
     Plugin,
     Workload,
     Condition,
@@ -182,7 +183,8 @@ pub const COMMANDS: &[CommandInfo] = commands! {
         => edit::permit;
     "arm" "[anyway]" [] if Live "Enable writes to the cluster, after confirmation" => live::arm;
     "disarm" "" [] if Live "Disable writes to the cluster" => live::disarm;
-    "confirm" "[on | off]" [Word] if Live "Review the waiting plan, or ask before each decision" => live::confirm;
+    "confirm" "[on | off | release [POD]]" [Word HeldPod] if Live
+        "Review the waiting plan, ask before each decision, or release a held pod" => live::confirm;
     "control" "take | release" [Word] if SharedSession "Take or release control of a shared session"
         => live::control;
     "answer" "[ANSWER]" [] if Lesson "Answer the lesson's question, or continue" => console::answer;

@@ -198,13 +198,14 @@ impl Plain {
         let command = line.strip_prefix(':').unwrap_or(line);
         let words: Vec<&str> = command.split_whitespace().collect();
         match (self.shell.expected_input(), words.as_slice()) {
+            (Some(ExpectedInput::Plan(accept)), _) => return self.answer_plan(line, accept),
             (Some(ExpectedInput::Text | ExpectedInput::Confirmation), _) if line.is_empty() => {
                 self.shell.close_overlay();
                 return Ok(Some(Vec::new()));
             }
             (Some(ExpectedInput::Confirmation), _) => match line.to_ascii_lowercase().as_str() {
-                "y" | "yes" => return Ok(Some(self.shell.confirm(true))),
-                "n" | "no" => return Ok(Some(self.shell.confirm(false))),
+                "y" | "yes" => return Ok(Some(self.shell.answer(Action::Accept))),
+                "n" | "no" => return Ok(Some(self.shell.answer(Action::Decline))),
                 _ => print("Answer yes or no.")?,
             },
             (Some(ExpectedInput::Text), _) => return Ok(Some(self.shell.submit_text(line))),
@@ -234,6 +235,31 @@ impl Plain {
             _ => return Ok(Some(self.shell.run_line(command))),
         }
         Ok(None)
+    }
+
+    /// Answers the plan that was printed. Its prompt then closes, so that a line that is typed ahead cannot answer the
+    /// next plan. Any other line leaves the plan waiting, and is a command.
+    fn answer_plan(&mut self, line: &str, accept: Action) -> io::Result<Option<Vec<Effect>>> {
+        let action = match line.to_ascii_lowercase().as_str() {
+            "y" | "yes" => Action::Accept,
+            "evict" => Action::Evict,
+            "n" | "no" => Action::Decline,
+            _ => {
+                self.shell.close_overlay();
+                return self.submit(line);
+            }
+        };
+        if action != accept && action != Action::Decline {
+            print(&format!("Answer {}.", plan_answers(accept)))?;
+            return Ok(None);
+        }
+
+        // Without an effect, the prompt has turned to the next page of a long plan.
+        let effects = self.shell.answer(action);
+        if !effects.is_empty() {
+            self.shell.close_overlay();
+        }
+        Ok(Some(effects))
     }
 
     async fn apply_effect(&mut self, effect: Effect) -> Result<Option<ExitReason>, TuiError> {
@@ -350,10 +376,11 @@ impl Plain {
 
     /// Prints the open overlays and closes those that need no input.
     fn print_overlays(&mut self) -> io::Result<()> {
-        while let Some(expected) = self.shell.expected_input() {
+        while self.shell.has_overlay() {
             let lines = self.shell.overlay_text(Rect::new(0, 0, OVERLAY_WIDTH, HEIGHT));
             print(&lines.join("\n"))?;
-            match expected {
+            match self.shell.expected_input().unwrap_or(ExpectedInput::Nothing) {
+                ExpectedInput::Plan(accept) => return print(&format!("{}?", plan_answers(accept))),
                 ExpectedInput::Confirmation => return print("yes or no?"),
                 ExpectedInput::Text => return print("Enter a value, or an empty line to cancel."),
                 ExpectedInput::Nothing => self.shell.close_overlay(),
@@ -387,6 +414,10 @@ impl Plain {
         }
         Ok(())
     }
+}
+
+fn plan_answers(accept: Action) -> &'static str {
+    if accept == Action::Evict { "evict or no" } else { "yes or no" }
 }
 
 fn help(query: &str) -> String {

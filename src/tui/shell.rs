@@ -196,9 +196,10 @@ impl Shell {
         is_due
     }
 
-    /// Returns when the screen next changes without input: a highlight or notice expires.
+    /// Returns when the screen next changes without input: a highlight or notice expires, or a prompt accepts keys.
     pub fn deadline(&self) -> Option<Duration> {
-        self.model.deadline()
+        let of_overlay = self.overlays.deadline().filter(|at| *at > self.model.now);
+        self.model.deadline().into_iter().chain(of_overlay).min()
     }
 
     /// Returns the latest view.
@@ -833,9 +834,10 @@ impl Shell {
     }
 
     fn review_plan(&mut self) {
-        if plan_prompt::proposal(&self.model.view).is_none() {
+        let Some(prompt) = plan_prompt::proposal(&self.model.view).map(PlanPrompt::new) else {
             return self.notify(NoticeLevel::Info, "No plan is awaiting confirmation.");
-        }
+        };
+
         // The pane above the prompt must show the cycle of the plan.
         if self.model.can_return_to_cluster() {
             self.send(NavigateCommand::ToBranch(0));
@@ -844,7 +846,7 @@ impl Shell {
             self.go_to_pane(PaneId::Matrix);
         }
         self.workspace.following = Following::Cycle;
-        self.overlays.open(PlanPrompt::default());
+        self.overlays.open(prompt);
     }
 
     fn copy_name(&mut self) {
@@ -960,9 +962,9 @@ impl Shell {
         self.overlays.expected_input()
     }
 
-    /// Confirms or declines the top overlay.
-    pub(crate) fn confirm(&mut self, is_confirmed: bool) -> Vec<Effect> {
-        self.dispatch(if is_confirmed { Action::Accept } else { Action::Decline });
+    /// Answers the top overlay with an action.
+    pub(crate) fn answer(&mut self, action: Action) -> Vec<Effect> {
+        self.dispatch(action);
         self.take_effects()
     }
 
@@ -971,7 +973,7 @@ impl Shell {
         self.dispatch(Action::CursorEnd);
         self.dispatch(Action::DeleteToStart);
         self.insert_text(text);
-        self.confirm(true)
+        self.answer(Action::Accept)
     }
 
     pub(crate) fn close_overlay(&mut self) {

@@ -2,8 +2,11 @@
 
 use serde_json::{Value, json};
 
-use super::console::{arm, audit_lines, bound, create_preemptor, node_of, open, sentinel_node};
-use super::harness::{ControlPlane, Options};
+use super::console::{
+    arm, audit_lines, bound, create_preemptor, create_priority_class, node_of, open, sentinel_node,
+};
+use super::harness::{ControlPlane, Options, is_bound};
+use super::serve_process::ServeProcess;
 use crate::support::process::Command;
 use crate::support::pty::{PtyCommand, Terminal};
 use crate::support::wait::wait_for;
@@ -72,9 +75,9 @@ fn run_with_confirmation(terminal: &mut Terminal) {
 }
 
 /// Waits for a plan with this summary, and opens the prompt.
-fn review(terminal: &mut Terminal, summary: &str) {
+pub fn review(terminal: &mut Terminal, summary: &str) {
     terminal.wait_gone("n decline").wait_text(&format!("to review: {summary}"));
-    terminal.send(":confirm\r").wait_text("y accept");
+    terminal.send(":confirm\r").wait_text("n decline");
 }
 
 #[test]
@@ -90,7 +93,7 @@ fn victims_are_shown_before_they_are_touched_and_are_counted_once() {
     terminal.wait_text("evict default/bare from n0 (NOTHING RECREATES IT)");
     terminal.wait_text("evict default/owned from n0 (controlled by ReplicaSet web)");
     assert_eq!(cluster.pods(), before);
-    terminal.send("y").wait_text("bind default/urgent to n0").wait_text("preempted 2");
+    terminal.send("E").wait_text("bind default/urgent to n0").wait_text("preempted 2");
     assert_eq!((cluster.pods().len(), bound(&cluster)), (1, 0));
     terminal.escape().send("8").wait_text("2 in total").wait_text("would preempt").wait_text("2 predicted");
 }
@@ -107,10 +110,10 @@ fn a_gang_is_declined_and_accepted_as_one() {
     review(&mut terminal, "bind 3 pods of pod group default/train");
     terminal.send("n").wait_gone("n decline");
     wait_for("each member reports the rejection", || {
-        cluster.pods().iter().all(|pod| pod["status"].to_string().contains("rejected by the operator"))
+        cluster.pods().iter().all(|pod| pod["status"].to_string().contains("declined its plan"))
     });
     assert_eq!(bound(&cluster), 0);
-    terminal.send(":run\r");
+    terminal.send(":confirm release train-1\r:run\r");
     review(&mut terminal, "bind 3 pods");
     terminal.send("y");
     wait_for("all members are bound", || bound(&cluster) == 3);
@@ -128,7 +131,11 @@ fn a_plan_for_a_node_that_was_cordoned_meanwhile_is_replaced() {
     set_cordoned(&cluster, "n0", true);
     cluster.create_node("n1", "z0");
     sentinel_node(&cluster, &terminal, 3);
-    terminal.send("y").wait_text("NodeUnschedulable rejects node n0").wait_text("bind default/web to n1?");
+    terminal
+        .send("y")
+        .wait_text("NodeUnschedulable rejects node n0")
+        .wait_text("bind default/web to n1?")
+        .wait_text("y accept");
     assert_eq!(bound(&cluster), 0);
     terminal.send("y");
     wait_for("the pod is bound", || node_of(&cluster, "web").as_deref() == Some("n1"));
@@ -156,14 +163,16 @@ fn a_volume_is_claimed_only_after_the_answer_and_on_the_picked_node() {
     run_with_confirmation(&mut terminal);
     review(&mut terminal, "bind default/db to n0");
     terminal.wait_text("bind claim default/db to volume db-n0");
-    terminal.send("n");
+    terminal.send("n").wait_text("is held until").wait_gone("esc later");
+    terminal.send(":confirm release db\r");
     review(&mut terminal, "bind default/db to n0");
     terminal.escape().send(":cycle pick n2\r").wait_text("VolumeBinding rejects node n2");
     review(&mut terminal, "bind default/db to n0");
     terminal
         .send("Gp")
         .wait_text("bind claim default/db to volume db-n1")
-        .wait_text("picked by the operator");
+        .wait_text("picked by the operator")
+        .wait_text("y accept");
     assert_eq!(claimed(), [""; 0]);
     terminal.send("y").wait_gone("n decline");
     wait_for("the volume is claimed", || claimed() == ["db-n1"]);
@@ -178,7 +187,9 @@ fn a_volume_is_claimed_only_after_the_answer_and_on_the_picked_node() {
     assert!(done("update")["confirmedBy"].is_string());
     let text = std::fs::read_to_string(&recording).unwrap();
     assert!(
-        ["operate", "abort", "selectNode"].iter().all(|input| text.contains(&format!("\"in\":\"{input}\"")))
+        ["operate", "abort", "hold", "release", "selectNode"]
+            .iter()
+            .all(|input| text.contains(&format!("\"in\":\"{input}\"")))
     );
     let checked = Command::schedscope().args(["replay", "--check"]).arg(&recording).output().unwrap();
     assert!(checked.status.success(), "{checked:?}");
@@ -201,4 +212,78 @@ fn plain_mode_announces_a_plan_and_asks_for_it() {
     assert_eq!(bound(&cluster), 0);
     terminal.send("yes\r");
     wait_for("the pod is bound", || bound(&cluster) == 1);
+}
+
+#[test]
+#[ignore = "needs a real control plane, built with Go"]
+fn plain_mode_needs_another_word_for_an_eviction_and_answers_one_plan_at_a_time() {
+    let cluster = ControlPlane::start(Options::default());
+    create_preemptor(&cluster);
+    let kubeconfig = cluster.kubeconfig();
+    let arguments =
+        ["live", "--plain", "--operate", "--paused", "--kubeconfig", kubeconfig.to_str().unwrap()];
+    let mut terminal = PtyCommand::new(&arguments).size(200, 100).start();
+    terminal.wait_text("ARMED");
+
+    terminal.send("confirm on\rrun\r").wait_text("A plan waits: evict 2 pods");
+    terminal.send("confirm\ryes\r").wait_text("Answer evict or no.");
+    assert_eq!(cluster.pods().len(), 3);
+
+    terminal.send("evict\r").wait_text("A plan waits: bind default/urgent");
+    terminal.send("yes\rwhere\r").wait_text("confirm on, asking");
+    assert_eq!(bound(&cluster), 0);
+}
+
+/// Attaches a console of the user `ann` to `serve`, and opens the plan that evicts `bare` for `urgent`.
+pub fn attach_and_review_eviction(cluster: &ControlPlane, served: &ServeProcess) -> Terminal {
+    cluster.create_node("n0", "z0");
+    cluster.create_pod_with("bare", "ours", "3", json!({"nodeName": "n0"}));
+    create_priority_class(cluster);
+
+    let mut terminal = attach(served);
+    terminal.send(":confirm on\r").wait_text("until the last console detaches");
+    cluster.create_pod_with("urgent", "ours", "3", json!({"priorityClassName": "high"}));
+    review(&mut terminal, "evict 1 pod for default/urgent");
+    terminal
+}
+
+fn attach(served: &ServeProcess) -> Terminal {
+    let socket = served.socket();
+    let arguments = ["attach", "--operate", "--socket", socket.to_str().unwrap()];
+    let terminal = PtyCommand::new(&arguments).env("USER", "ann").size(240, 40).start();
+    terminal.wait_text("ARMED").wait_text("nodes 1");
+    terminal
+}
+
+/// Returns the output of `schedscope pending`, on one line.
+pub fn pending(cluster: &ControlPlane) -> String {
+    let output =
+        Command::schedscope().args(["pending", "--kubeconfig"]).arg(cluster.kubeconfig()).output().unwrap();
+    String::from_utf8_lossy(&output.stdout).split_whitespace().collect::<Vec<_>>().join(" ")
+}
+
+#[test]
+#[ignore = "needs a real control plane, built with Go"]
+fn a_declined_eviction_stays_held_after_the_console_is_lost_and_the_scheduler_restarts() {
+    let cluster = ControlPlane::start(Options::default());
+    let mut served = ServeProcess::start(&cluster, &[]);
+    let mut terminal = attach_and_review_eviction(&cluster, &served);
+    terminal.send("n").wait_text("is held until");
+    wait_for("pending names the operator", || pending(&cluster).contains("Held in schedscope: ann@"));
+
+    terminal.signal("KILL");
+    cluster.create_pod("first", "ours", "10m");
+    wait_for("other pods go on", || is_bound(&cluster, "first"));
+
+    served.end();
+    let served = ServeProcess::start(&cluster, &[]);
+    cluster.create_pod("second", "ours", "10m");
+    wait_for("other pods go on", || is_bound(&cluster, "second"));
+
+    let mut terminal = attach(&served);
+    terminal.send(":show queues\r").wait_text("Held: ann@");
+    assert!(cluster.pod("bare").is_some());
+
+    terminal.send(":confirm release urgent\r");
+    wait_for("the released pod preempts", || is_bound(&cluster, "urgent"));
 }

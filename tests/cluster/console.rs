@@ -137,12 +137,11 @@ fn console_predicts_arms_steps_confirms_declines_pauses_and_disarms() {
     terminal.send("n").wait_gone("n decline");
     let last = ["one", "two"].into_iter().find(|pod| node_of(&cluster, pod).is_none()).unwrap();
     wait_for("the pod condition reports the rejection", || {
-        cluster.pod(last).unwrap()["status"]["conditions"]
-            .to_string()
-            .contains("the scheduling decision was rejected by the operator")
+        cluster.pod(last).unwrap()["status"]["conditions"].to_string().contains("declined its plan")
     });
     // Writes to one pod are ordered, so a binding would have preceded the status patch.
     assert_eq!(bound(&cluster), 1, "a declined binding is not sent");
+    terminal.send(format!(":confirm release {last}\r"));
     one_cycle(&mut terminal);
     terminal.wait_text("A plan waits, ");
     terminal.send(":confirm\r").wait_text("n decline");

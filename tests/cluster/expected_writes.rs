@@ -151,7 +151,7 @@ impl Operator<'_> {
             // The prompt is the last frame on the screen.
             self.expected.accepted += self.terminal.text().rsplit('\u{256d}').next().unwrap();
         }
-        self.terminal.send(if is_accepted { "y" } else { "n" }).escape();
+        self.terminal.send(if is_accepted { "yE" } else { "n" }).escape();
         if is_accepted { "accept" } else { "decline" }
     }
 

@@ -252,6 +252,7 @@ const fn is_unsimulated(cause: &OutsideCause) -> bool {
     matches!(
         cause,
         OutsideCause::Provisioning { .. }
+            | OutsideCause::Held { .. }
             | OutsideCause::Unexplained { .. }
             | OutsideCause::VolumeAttach { .. }
             | OutsideCause::VolumeMount { .. }

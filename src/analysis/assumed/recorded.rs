@@ -8,6 +8,7 @@ use schedscope_api::objects::Pod;
 use schedscope_api::time::human_duration;
 use schedscope_api::{Duration, NamespacedName, Time};
 use schedscope_scheduler::full_evaluation::{PodEvaluation, Rejection};
+use schedscope_scheduler::hold;
 use schedscope_scheduler::trace::CycleOutcome;
 
 /// The meaning of the reason for nodes that a PreFilter plugin excludes. Older versions omit these nodes from
@@ -119,6 +120,10 @@ impl RecordedVerdict {
             return None;
         }
         let condition = pod.condition("PodScheduled");
+        if condition.is_some_and(|it| matches!(it.reason.as_str(), hold::HELD | hold::RELEASED)) {
+            return None;
+        }
+
         let condition = condition.filter(|it| it.status == "False" && it.reason != "SchedulingGated");
         // An Event outlives its pod, so it may be about an earlier pod of the same name.
         let event = inventory.scheduling_events.get(&pod.key()).filter(|event| {

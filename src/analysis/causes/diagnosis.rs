@@ -9,6 +9,7 @@ use schedscope_api::autoscaling::GroupId;
 use schedscope_api::objects::{Node, Pod};
 use schedscope_api::{NamespacedName, Str};
 use schedscope_scheduler::full_evaluation::PodEvaluation;
+use schedscope_scheduler::hold;
 use schedscope_scheduler::plugins::names;
 use schedscope_scheduler::trace::CycleOutcome;
 
@@ -274,7 +275,9 @@ fn held_by_plugin(cluster: ClusterState<'_>, pod: &Pod) -> Option<Cause> {
         return waiting.pending_plugins.keys().next().map(|plugin| held(plugin.clone(), "Permit"));
     }
     let gating = cluster.scheduler.gating_plugin(pod.uid());
-    gating.filter(|plugin| **plugin != *names::SCHEDULING_GATES).map(|plugin| held(plugin, "PreEnqueue"))
+    gating
+        .filter(|plugin| !matches!(&**plugin, names::SCHEDULING_GATES | hold::HELD))
+        .map(|plugin| held(plugin, "PreEnqueue"))
 }
 
 /// Returns the preemption that is under way for a pod.

@@ -246,6 +246,12 @@ fn backoff(view: &View, row: &QueueRow) -> PodDescription {
 }
 
 fn unschedulable(view: &View, row: &QueueRow, decision: Decision) -> PodDescription {
+    if let Some(message) = row.hold() {
+        return PodDescription {
+            headline: format!("Held: {message}."),
+            next: String::from("It enters activeQ when the operator releases it (:confirm release)."),
+        };
+    }
     if let Some(gate) = &row.gated_by {
         return gated(view, row, gate);
     }

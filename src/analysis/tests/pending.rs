@@ -231,6 +231,19 @@ fn scheduler_is_down_if_it_attempted_nothing_since_a_pod_that_fits_was_created()
 }
 
 #[test]
+fn held_pod_names_its_operator_until_it_is_released() {
+    let with_reason = |reason: &str| {
+        let condition = json!({"type": "PodScheduled", "status": "False", "reason": reason, "message": "ann@pc declined its plan"});
+        let declined =
+            event("Pod", "p", "FailedScheduling", "the scheduling decision was rejected by the operator");
+        [pod("p", &json!({"status": {"conditions": [condition]}})), declined]
+    };
+
+    assert_cause(&with_reason("HeldByOperator"), "held", "Held in schedscope: ann@pc declined its plan");
+    assert_rows(&with_reason("ReleasedByOperator"), &["pod/p 1/1 fits"]);
+}
+
+#[test]
 fn pod_whose_binding_has_failed_is_stuck_although_it_fits() {
     let failure = event("Pod", "p", "FailedScheduling", "running Bind plugin \"DefaultBinder\": denied");
     let sentence = "The pod fits, but default-scheduler has failed to bind it";

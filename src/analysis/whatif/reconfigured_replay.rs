@@ -275,7 +275,12 @@ impl Lockstep {
             Input::Command(Command::SetWeight { .. } | Command::Configure { .. }) => {
                 self.record_omitted("configuration changes");
             }
-            Input::Command(Command::SelectNode { .. } | Command::Abort { .. }) => {
+            Input::Command(
+                Command::SelectNode { .. }
+                | Command::Abort { .. }
+                | Command::Hold { .. }
+                | Command::Release(_),
+            ) => {
                 self.record_omitted("decisions of the operator");
             }
             Input::Command(manual) => self.sandbox.input(Input::Command(manual)),

@@ -26,6 +26,13 @@ pub(crate) async fn open(
     Ok((client, target))
 }
 
+/// Returns the user of this process, as `user@host`.
+pub(crate) fn operator_name() -> String {
+    let mut names = ["USER", "LOGNAME", "USERNAME"].into_iter().filter_map(std::env::var_os);
+    let user = names.find(|name| !name.is_empty()).unwrap_or_else(|| "unknown".into());
+    format!("{}@{}", user.to_string_lossy(), connect::host_name())
+}
+
 /// Builds the operator settings, including the audit log.
 pub(crate) fn operator_settings(
     audit: &AuditLogArgs,
@@ -33,16 +40,13 @@ pub(crate) fn operator_settings(
     configuration: &SchedulerConfig,
     kubectl: ConnectionFlags,
 ) -> anyhow::Result<OperatorSettings> {
-    let operator = ["USER", "LOGNAME", "USERNAME"].into_iter().find_map(std::env::var_os);
-    let operator = operator.map(|name| name.to_string_lossy().into_owned()).filter(|name| !name.is_empty());
-    let operator = operator.unwrap_or_else(|| "unknown".to_owned());
     Ok(OperatorSettings {
         audit: audit.open()?,
         default_audit: None,
         write_verbosity: None,
         serves_anyway,
         delays_caches: configuration.document.delay_cache_until_active,
-        operator: format!("{operator}@{}", connect::host_name()),
+        operator: operator_name(),
         kubectl,
     })
 }

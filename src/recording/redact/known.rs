@@ -61,14 +61,14 @@ const KEYWORDS: &[(&str, &str)] = &[
          CreateContainerConfigError CreateContainerError DeadlineExceeded Deferred DeletionByDeviceTaintManager \
          DeletionByPodGC DeletionByTaintManager DeploymentPaused DeploymentResumed ErrImageNeverPull ErrImagePull \
          Error Evicted EvictionByEvictionAPI Failed FailedAttachVolume FailedBinding FailedCreate \
-         FailedCreatePodSandBox FailedDelete FailedMapVolume FailedMount FailedScheduling FoundNewReplicaSet \
+         FailedCreatePodSandBox FailedDelete FailedMapVolume FailedMount FailedScheduling FoundNewReplicaSet HeldByOperator \
          ImageInspectError ImagePullBackOff Infeasible InsufficientPods InvalidImageName JobResumed JobSuspended \
          KubeletHasDiskPressure KubeletHasInsufficientMemory KubeletHasInsufficientPID KubeletHasNoDiskPressure \
          KubeletHasSufficientMemory KubeletHasSufficientPID KubeletNotReady KubeletReady MinimumReplicasAvailable \
          MinimumReplicasUnavailable NetworkNotReady NewReplicaSetAvailable NewReplicaSetCreated NoRouteCreated \
          NodeAffinity NodeLost NodeNotReady NodeShutdown NodeStatusNeverUpdated NodeStatusUnknown OOMKilled \
          OutOfcpu OutOfmemory OutOfpods PodCompleted PodFailed PodFailurePolicy PodInitializing Preempted \
-         PreemptionByScheduler ProgressDeadlineExceeded ReadinessGatesNotReady ReplicaSetCreateError \
+         PreemptionByScheduler ProgressDeadlineExceeded ReadinessGatesNotReady ReleasedByOperator ReplicaSetCreateError \
          ReplicaSetUpdated RouteCreated RunContainerError Scheduled SchedulerError SchedulingGated StartError \
          SufficientPods SyncFailed Terminated TerminationByKubelet UnexpectedAdmissionError Unschedulable",
     ),

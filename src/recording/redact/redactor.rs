@@ -213,6 +213,10 @@ impl Redactor {
                 Command::SelectNode { uid: uid(pod), node: self.names.name(node).into() }
             }
             Command::Abort { message } => Command::Abort { message: self.names.message(message) },
+            Command::Hold { uid: pod, message } => {
+                Command::Hold { uid: uid(pod), message: self.names.message(message) }
+            }
+            Command::Release(pod) => Command::Release(uid(pod)),
             Command::Observe => Command::Observe,
             Command::Operate => Command::Operate,
             Command::Pop(pod) => Command::Pop(uid(pod)),

@@ -115,6 +115,9 @@ pub struct QueuedPodInfo {
 }
 
 impl QueuedPodInfo {
+    /// Stands in for the gating plugin of a pod that the operator holds.
+    pub(crate) const HELD: &str = "HeldByOperator";
+
     /// Creates the entry for a newly added pod.
     pub fn new(pod_info: Arc<PodInfo>, now: Time) -> Self {
         Self {
@@ -148,6 +151,11 @@ impl QueuedPodInfo {
     /// Returns the time from which the pod's wait for the next flush is counted.
     pub fn waiting_since(&self) -> Time {
         self.flush_timestamp.unwrap_or(self.timestamp)
+    }
+
+    /// Returns whether the operator holds the pod. It then counts as gated.
+    pub(crate) fn is_held(&self) -> bool {
+        *self.gating_plugin == *Self::HELD
     }
 
     /// Returns whether a PreEnqueue plugin gates the pod.

@@ -248,6 +248,31 @@ impl SchedulingQueue {
         })
     }
 
+    /// Moves a pod to unschedulablePods, where no event, flush or activation moves it. Returns the pod, unless it is
+    /// in no queue.
+    pub(crate) fn hold(&mut self, uid: &Uid) -> Option<Arc<Pod>> {
+        let mut info = self.get(uid)?.0.clone();
+        info.gating_plugin = QueuedPodInfo::HELD.into();
+        info.gating_plugin_events.clear();
+
+        let pod = Arc::clone(info.pod());
+        let key = pod.key();
+        self.active.remove(&key);
+        self.backoff.remove(&key);
+        self.store_gated(&key, info, ClusterEvent::SCHEDULE_ATTEMPT_FAILURE);
+        Some(pod)
+    }
+
+    /// Activates a held pod. Returns the pod, unless it is not held.
+    pub(crate) fn release(&mut self, env: &QueueEnv<'_>, uid: &Uid) -> Option<Arc<Pod>> {
+        let (held, _) = self.get(uid).filter(|(info, _)| info.is_held())?;
+        let info = QueuedPodInfo { gating_plugin: "".into(), ..held.clone() };
+
+        let pod = Arc::clone(info.pod());
+        self.transfer(env, info, None, QueueName::Active, ClusterEvent::FORCE_ACTIVATE);
+        Some(pod)
+    }
+
     /// Pops the next pod to schedule (`Pop`): the head of activeQ or, if activeQ is empty, the head of
     /// backoffQ, excluding pods that failed with an error. The pod is in flight until
     /// [`SchedulingQueue::done`] or [`SchedulingQueue::add_unschedulable_pod_if_not_present`].
@@ -601,7 +626,7 @@ impl SchedulingQueue {
         }
     }
 
-    /// Moves a pod to `target` and returns that queue, or `Unschedulable` if a PreEnqueue plugin gates the pod.
+    /// Moves a pod to `target` and returns that queue, or `Unschedulable` if the pod is gated or held.
     ///
     /// PreEnqueue runs exactly when a pod becomes poppable (KEP-5142), so `origin` matters only if it is a poppable
     /// queue.
@@ -614,6 +639,7 @@ impl SchedulingQueue {
         event: ClusterEvent,
     ) -> QueueName {
         let key = info.pod().key();
+        let target = if info.is_held() { QueueName::Unschedulable } else { target };
         if self.is_poppable(target) && !origin.is_some_and(|origin| self.is_poppable(origin)) {
             run_pre_enqueue_plugins(env, &mut info, &self.options.gates);
             if info.is_gated() {

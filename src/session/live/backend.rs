@@ -17,6 +17,7 @@ use schedscope_cluster::confirmation::Resolution;
 use schedscope_cluster::connect::Target;
 use schedscope_cluster::control::DisarmReason;
 use schedscope_cluster::engine::Engine;
+use schedscope_cluster::holds;
 use schedscope_cluster::informers::Report;
 use schedscope_cluster::metrics::plugin_latency::Latencies;
 use schedscope_cluster::mutation_log::{MutationLog, OperatorView};
@@ -251,9 +252,7 @@ impl LiveBackend {
         let was_stepping = self.stepping.reset(&mut self.engine);
         let was_confirming = self.engine.control().is_confirming || self.engine.proposal().is_some();
         self.engine.set_confirming(false);
-        if let Some(proposal) = self.engine.proposal() {
-            self.engine.answer(proposal.number, false, now());
-        }
+        self.engine.abandon_proposal(&self.effects.log.settings().operator, now());
         self.dispatch();
         if was_stepping || was_confirming {
             tracing::warn!(
@@ -267,8 +266,10 @@ impl LiveBackend {
     fn dispatch(&mut self) {
         for (plan, resolution) in self.engine.take_resolved() {
             self.effects.log.record_resolution(&plan, &resolution, self.engine.informers().objects(), now());
-            if let Resolution::Outdated(reason) = resolution {
-                self.notices.reply(&Reply::PlanOutdated(reason));
+            match (resolution, plan.pods.first()) {
+                (Resolution::Outdated(reason), _) => self.notices.reply(&Reply::PlanOutdated(reason)),
+                (Resolution::Declined, Some((pod, _))) => self.notices.reply(&Reply::Held(pod.clone())),
+                _ => {}
             }
         }
         self.effects.dispatch(&mut self.engine);
@@ -370,19 +371,46 @@ impl LiveBackend {
             }
             LiveCommand::SetConfirming(is_confirming) => {
                 engine.set_confirming(is_confirming);
-                Ok(Reply::Confirming(is_confirming))
+                let ends_on_detach = self.headless.is_some();
+                Ok(if is_confirming { Reply::Confirming { ends_on_detach } } else { Reply::NotConfirming })
             }
-            LiveCommand::Confirm { number, is_approved } => {
-                if is_approved {
-                    self.prepare_write()?;
-                }
-                let was_waiting = self.engine.answer(number, is_approved, now());
-                if was_waiting { Ok(Reply::Done) } else { Err(CommandError::PlanNotWaiting) }
+            LiveCommand::Confirm { number, is_approved } => self.answer(number, is_approved),
+            LiveCommand::ReleasePod(pod) => self.release(pod),
+            LiveCommand::SetOperator(operator) => {
+                effects.log.set_operator(operator);
+                Ok(Reply::Done)
             }
             // Every command is followed by a view.
             LiveCommand::Refresh => Ok(Reply::Done),
             LiveCommand::TakeControl | LiveCommand::ReleaseControl => Ok(Reply::HasControl),
         }
+    }
+
+    fn answer(&mut self, number: u64, is_approved: bool) -> Result<Reply, CommandError> {
+        let was_waiting = if is_approved {
+            self.prepare_write()?;
+            self.engine.accept(number, now())
+        } else {
+            self.engine.decline(number, &self.effects.log.settings().operator, now())
+        };
+        if was_waiting { Ok(Reply::Done) } else { Err(CommandError::PlanNotWaiting) }
+    }
+
+    fn release(&mut self, pod: NamespacedName) -> Result<Reply, CommandError> {
+        // The hold would return with the next leader unless the pod's condition is written.
+        self.effects.gate.check()?;
+
+        let commands = holds::release(self.engine.scheduler(), &pod);
+        if commands.is_empty() {
+            return Err(CommandError::NotHeld(pod));
+        }
+        for command in commands {
+            self.engine.input(Input::Command(command), now());
+        }
+
+        let reply = Reply::Released(pod);
+        self.effects.log.record_session_event("override", "done", &reply.to_string(), now());
+        Ok(reply)
     }
 
     fn check_view_is_complete(&self) -> Result<(), CommandError> {

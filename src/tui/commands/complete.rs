@@ -223,6 +223,10 @@ fn words(info: &CommandInfo, kind: Arg, previous: &[&str], typed: &str, cx: &Com
         Arg::Plugin => analysis::plugin_names(&cx.view.scheduler),
         Arg::Workload => controllers::workload_names(cx.view),
         Arg::WaitingPod => cx.view.scheduler.waiting.iter().map(|row| row.pod.key().to_string()).collect(),
+        Arg::HeldPod => match (&cx.view.live, previous) {
+            (Some(live), ["release"]) => live.held.iter().map(ToString::to_string).collect(),
+            _ => Vec::new(),
+        },
         Arg::Pod => best_pods(&cx.view.scheduler, typed),
         Arg::Condition => condition_words(previous, typed, cx),
         Arg::File => paths(typed),

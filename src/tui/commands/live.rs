@@ -33,12 +33,13 @@ pub(super) fn disarm(call: &Invocation<'_>) -> ParseResult {
 
 pub(super) fn confirm(call: &Invocation<'_>) -> ParseResult {
     require_live(call)?;
-    session(LiveCommand::SetConfirming(match call.args {
-        [] => return Ok(ParsedCommand::Action(Action::ReviewPlan)),
-        ["on"] => true,
-        ["off"] => false,
-        _ => return Err(call.usage()),
-    }))
+    match call.args {
+        [] => Ok(ParsedCommand::Action(Action::ReviewPlan)),
+        ["on"] => session(LiveCommand::SetConfirming(true)),
+        ["off"] => session(LiveCommand::SetConfirming(false)),
+        ["release", pod @ ..] => session(LiveCommand::ReleasePod(call.pod_or_selected(pod)?)),
+        _ => Err(call.usage()),
+    }
 }
 
 pub(super) fn control(call: &Invocation<'_>) -> ParseResult {

@@ -51,6 +51,8 @@ pub mod what_if;
 pub struct OverlayCx<'a> {
     /// The latest view.
     pub view: &'a SessionView,
+    /// The time since the console started.
+    pub now: Duration,
     /// Styles by role.
     pub theme: &'a Theme,
     /// The available themes.
@@ -150,6 +152,16 @@ pub trait Overlay {
     /// Returns whether the overlay is obsolete and should close automatically.
     fn is_obsolete(&self, _view: &SessionView) -> bool {
         false
+    }
+
+    /// Returns when the overlay next changes without input, on the clock of [`OverlayCx::now`].
+    fn deadline(&self) -> Option<Duration> {
+        None
+    }
+
+    /// Returns the action that accepts the displayed plan, if the overlay is the prompt for one.
+    fn plan_action(&self) -> Option<Action> {
+        None
     }
 
     /// Returns whether the overlay is a message with this title.

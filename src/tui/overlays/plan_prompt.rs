@@ -2,6 +2,7 @@
 //!
 //! The prompt is drawn at the bottom of the screen so that the matrix or the map of the cycle stays visible, and it
 //! forwards their navigation keys. An answer applies to the displayed plan, and accepts it only once all of it was shown.
+//! A key that was meant for the previous plan must not accept the next one, least of all its evictions.
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
@@ -26,16 +27,81 @@ const CONTEXTS: &[Context] = &[Context::PlanPrompt, Context::Matrix, Context::Li
 const CHROME_HEIGHT: u16 = 3;
 /// The columns of the frame and its padding.
 const CHROME_WIDTH: u16 = 4;
+/// The time for which a plan that replaces another cannot be accepted.
+const ACCEPT_DELAY: Duration = Duration::from_secs(1);
 
 /// The plan confirmation prompt.
-#[derive(Default)]
 pub struct PlanPrompt {
-    /// The number of the displayed proposal.
-    displayed: Option<u64>,
+    /// The number of the proposal for which the user opened the prompt.
+    opened_for: u64,
+    displayed: Option<DisplayedPlan>,
+}
+
+/// What the last frame has shown of a plan.
+struct DisplayedPlan {
+    number: u64,
+    evicts: bool,
+    /// Cleared by a frame and not by the clock, so that a terminal that has blocked since the first frame does not unlock it.
+    locked_until: Option<Duration>,
     /// The index of the first displayed line.
     top: usize,
     /// The index of the first line below the displayed ones, if there is one.
     next_page: Option<usize>,
+}
+
+impl PlanPrompt {
+    /// Creates the prompt for a proposal. It stays open for the following ones.
+    pub const fn new(proposal: &Proposal) -> Self {
+        Self { opened_for: proposal.number, displayed: None }
+    }
+
+    /// Records that a frame shows this proposal.
+    fn display(&mut self, proposal: &Proposal, now: Duration) -> &mut DisplayedPlan {
+        self.displayed.take_if(|displayed| displayed.number != proposal.number);
+        let displayed = self.displayed.get_or_insert_with(|| DisplayedPlan {
+            number: proposal.number,
+            evicts: proposal.plan.n_evictions() > 0,
+            locked_until: (proposal.number != self.opened_for).then_some(now + ACCEPT_DELAY),
+            top: 0,
+            next_page: None,
+        });
+
+        displayed.locked_until.take_if(|until| *until <= now);
+        displayed
+    }
+}
+
+impl DisplayedPlan {
+    const fn accepting_action(&self) -> Action {
+        if self.evicts { Action::Evict } else { Action::Accept }
+    }
+
+    fn answer(&self, is_approved: bool) -> OverlayOutcome {
+        OverlayOutcome::SendCommand(LiveCommand::Confirm { number: self.number, is_approved }.into())
+    }
+
+    fn draw_hints(&self, area: Rect, buf: &mut Buffer, cx: &OverlayCx<'_>) {
+        if self.locked_until.is_some() {
+            let text = "NEW PLAN: read it first. It can be accepted in a moment.";
+            cx.put(buf, area.x, area.y, area.width, text, Role::Warning);
+            return;
+        }
+
+        let accept = match (self.next_page, self.evicts) {
+            (Some(_), _) => "show more",
+            (None, true) => "evict",
+            (None, false) => "accept",
+        };
+        let mut hints = vec![
+            (self.accepting_action(), accept),
+            (Action::Decline, "decline and hold"),
+            (Action::Close, "later"),
+        ];
+        if cx.view.scheduler.can_select_node {
+            hints.push((Action::PickNode, "pick the selected node"));
+        }
+        put_hints(area, buf, &hints, CONTEXTS, cx);
+    }
 }
 
 /// Returns the plan that awaits confirmation, if there is one.
@@ -101,17 +167,29 @@ impl Overlay for PlanPrompt {
     }
 
     fn handle(&mut self, action: Action, _cx: &OverlayCx<'_>) -> OverlayOutcome {
-        match (action, self.displayed, self.next_page) {
-            (Action::Accept | Action::PageDown, _, Some(next_page)) => self.top = next_page,
-            (Action::PageUp, ..) if self.top > 0 => self.top = 0,
-            (Action::Accept | Action::Decline, Some(number), _) => {
-                let is_approved = action == Action::Accept;
-                return OverlayOutcome::SendCommand(LiveCommand::Confirm { number, is_approved }.into());
-            }
-            (Action::Close, ..) => return OverlayOutcome::Close,
+        if action == Action::Close {
+            return OverlayOutcome::Close;
+        }
+        let Some(displayed) = &mut self.displayed else { return OverlayOutcome::Pane(action) };
+
+        let is_acceptance = action == displayed.accepting_action() && displayed.locked_until.is_none();
+        match (action, displayed.next_page) {
+            (Action::Accept | Action::Evict, _) if !is_acceptance => {}
+            (Action::Accept | Action::Evict | Action::PageDown, Some(next_page)) => displayed.top = next_page,
+            (Action::Accept | Action::Evict, None) => return displayed.answer(true),
+            (Action::Decline, _) => return displayed.answer(false),
+            (Action::PageUp, _) if displayed.top > 0 => displayed.top = 0,
             _ => return OverlayOutcome::Pane(action),
         }
         OverlayOutcome::Changed
+    }
+
+    fn deadline(&self) -> Option<Duration> {
+        self.displayed.as_ref()?.locked_until
+    }
+
+    fn plan_action(&self) -> Option<Action> {
+        self.displayed.as_ref().map(DisplayedPlan::accepting_action)
     }
 
     fn docked_height(&self, screen: Rect, view: &SessionView) -> u16 {
@@ -121,39 +199,39 @@ impl Overlay for PlanPrompt {
 
     fn render(&mut self, screen: Rect, buf: &mut Buffer, cx: &OverlayCx<'_>) {
         let proposal = proposal(cx.view);
-        let displayed = proposal.map(|proposal| proposal.number);
-        if self.displayed != displayed {
-            *self = Self { displayed, ..Self::default() };
-        }
-        let screen = screen.intersection(buf.area);
-        let width = screen.width.saturating_sub(CHROME_WIDTH);
-        let (title, lines) = match proposal {
+        let title = match proposal {
             Some(Proposal { plan, since, .. }) => {
                 let age = human_duration(Duration::from_secs(cx.view.now.saturating_since(*since).as_secs()));
-                let title = format!("{}? {} waiting {age}", summary(plan), cx.glyphs.dot);
-                (title, lines(plan, cx.view, screen))
+                format!("{}? {} waiting {age}", summary(plan), cx.glyphs.dot)
             }
-            None => ("waiting for the next plan".to_owned(), Vec::new()),
+            None => "waiting for the next plan".to_owned(),
         };
+
+        let screen = screen.intersection(buf.area);
         let height = self.docked_height(screen, cx.view);
-        let n_rows = height.saturating_sub(CHROME_HEIGHT);
-        self.next_page = Some(self.top + usize::from(n_rows)).filter(|end| *end < lines.len());
         let area = Rect { y: screen.bottom() - height, height, ..screen };
         clear(area, buf, cx);
         let title = Line::styled(title, cx.theme.style(Role::TitleFocused));
         let inner = frame::frame(area, buf, &title, cx.theme.style(Role::ArmedBorder), cx.glyphs);
         if inner.is_empty() {
+            self.displayed = None;
             return;
         }
-        for ((line, role), y) in lines.iter().skip(self.top).zip(inner.y..inner.y + n_rows) {
+
+        let width = screen.width.saturating_sub(CHROME_WIDTH);
+        let n_rows = height.saturating_sub(CHROME_HEIGHT);
+        let hint_area = Rect::new(inner.x + 1, inner.y + n_rows, width, 1);
+        let Some(proposal) = proposal else {
+            self.displayed = None;
+            return put_hints(hint_area, buf, &[(Action::Close, "later")], CONTEXTS, cx);
+        };
+
+        let lines = lines(&proposal.plan, cx.view, screen);
+        let displayed = self.display(proposal, cx.now);
+        displayed.next_page = Some(displayed.top + usize::from(n_rows)).filter(|end| *end < lines.len());
+        for ((line, role), y) in lines.iter().skip(displayed.top).zip(inner.y..hint_area.y) {
             cx.put(buf, inner.x + 1, y, width, line, *role);
         }
-        let accept = if self.next_page.is_some() { "show more" } else { "accept" };
-        let mut hints =
-            vec![(Action::Accept, accept), (Action::Decline, "decline"), (Action::Close, "later")];
-        if cx.view.scheduler.can_select_node {
-            hints.push((Action::PickNode, "pick the selected node"));
-        }
-        put_hints(Rect::new(inner.x + 1, inner.y + n_rows, width, 1), buf, &hints, CONTEXTS, cx);
+        displayed.draw_hints(hint_area, buf, cx);
     }
 }

@@ -559,17 +559,16 @@ impl<'a> Console<'a> {
 
     fn take_control(&mut self) {
         let mut consoles = lock(self.consoles);
-        let (level, text) = match &consoles.operator {
-            Some((id, name)) if *id != self.id => {
-                (NoticeLevel::Error, format!("read-only: {name} has control"))
-            }
-            _ => {
-                consoles.operator = Some((self.id, self.name.clone()));
-                (NoticeLevel::Warning, "you have control; run :control release to release it".to_owned())
-            }
-        };
+        if let Some((id, name)) = &consoles.operator
+            && *id != self.id
+        {
+            return self.shell.notify(NoticeLevel::Error, format!("read-only: {name} has control"));
+        }
+        consoles.operator = Some((self.id, self.name.clone()));
         drop(consoles);
-        self.shell.notify(level, text);
+
+        lock(self.session).send(LiveCommand::SetOperator(self.name.clone()));
+        self.shell.notify(NoticeLevel::Warning, "you have control; run :control release to release it");
     }
 }
 

@@ -3,6 +3,7 @@
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
+use schedscope_api::summary::counted;
 use schedscope_session::SessionView;
 
 use super::appearance::ActiveAppearance;
@@ -42,6 +43,12 @@ pub(super) fn banners(view: &SessionView, keymap: &Keymap, is_plan_shown: bool) 
         let key = keymap.key_for(Action::ReviewPlan, &[Context::Global]);
         let key = key.unwrap_or_else(|| format!(":{}", Action::ReviewPlan));
         banners.push(format!("A plan waits, {key} to review: {}", summary(&proposal.plan)));
+    }
+    if !live.held.is_empty() && !live.control.is_armed() {
+        banners.push(format!(
+            "Not armed: kube-scheduler ignores the hold on {}",
+            counted(live.held.len(), "pod")
+        ));
     }
     banners
 }

@@ -1,5 +1,7 @@
 //! The open overlays. Only the top one receives input.
 
+use std::time::Duration;
+
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
@@ -22,6 +24,8 @@ use crate::panes::map::finished_audit;
 pub(crate) enum ExpectedInput {
     /// Yes or no.
     Confirmation,
+    /// The answer to a plan, which only this action accepts.
+    Plan(Action),
     /// A line of text.
     Text,
     /// No input: the overlay is informational.
@@ -49,11 +53,20 @@ impl OverlayStack {
     }
 
     pub(super) fn expected_input(&self) -> Option<ExpectedInput> {
-        Some(match self.contexts()?.first() {
-            Some(Context::Confirm | Context::PlanPrompt) => ExpectedInput::Confirmation,
+        let overlay = self.0.last()?;
+        if let Some(action) = overlay.plan_action() {
+            return Some(ExpectedInput::Plan(action));
+        }
+
+        Some(match overlay.contexts().first() {
+            Some(Context::Confirm) => ExpectedInput::Confirmation,
             Some(Context::TextInput) => ExpectedInput::Text,
             _ => ExpectedInput::Nothing,
         })
+    }
+
+    pub(super) fn deadline(&self) -> Option<Duration> {
+        self.0.last()?.deadline()
     }
 
     pub(super) fn docked_height(&self, screen: Rect, view: &SessionView) -> u16 {

@@ -99,6 +99,7 @@ impl Workspace {
     pub(super) fn with_overlay_cx<T>(&self, model: &Model, f: impl FnOnce(&OverlayCx<'_>) -> T) -> T {
         f(&OverlayCx {
             view: &model.view,
+            now: model.now,
             theme: &model.appearance.theme,
             themes: &model.appearance.themes,
             glyphs: &model.appearance.glyphs,

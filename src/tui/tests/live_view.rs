@@ -61,6 +61,7 @@ pub fn live(is_armed: bool, suffix: &str) -> LiveView {
             is_confirming: is_armed,
         },
         n_unscheduled: 4,
+        held: Vec::new(),
         proposal: is_armed.then(|| {
             let changes = vec![
                 Change::Bind { pod: pod("asks"), uid: name("uid"), node: name("node-1") },

@@ -18,6 +18,11 @@ pub enum OutsideCause {
         /// The gates. Never empty.
         gates: Vec<Gate>,
     },
+    /// The operator of a schedscope scheduler holds the pod.
+    Held {
+        /// The message of the pod's condition, which names the operator.
+        message: String,
+    },
     /// The input has no sign of the scheduler that the pod names.
     SchedulerMissing {
         /// The pod's `schedulerName`.
@@ -247,6 +252,7 @@ impl OutsideCause {
     /// Every value of [`Self::code`].
     pub const CODES: &[&str] = &[
         "gated",
+        "held",
         "scheduler-missing",
         "other-scheduler",
         "scheduler-down",
@@ -277,6 +283,7 @@ impl OutsideCause {
     pub fn code(&self) -> &'static str {
         match self {
             Self::Gated { .. } => "gated",
+            Self::Held { .. } => "held",
             Self::SchedulerMissing { .. } => "scheduler-missing",
             Self::OtherScheduler { .. } => "other-scheduler",
             Self::SchedulerDown { .. } => "scheduler-down",

@@ -7,6 +7,7 @@ use schedscope_api::control_plane::Component;
 use schedscope_api::inventory::Inventory;
 use schedscope_api::objects::{Node, Pod};
 use schedscope_api::{Duration, NamespacedName, ObjectStore, Str, Time};
+use schedscope_scheduler::hold;
 
 use super::cause::{MAX_SILENCE, OutsideCause, PERIODIC_RETRY};
 use super::provisioner::{is_driver_missing, provisioner_of};
@@ -24,6 +25,10 @@ pub(crate) const MAX_EVALUATIONS: usize = 8;
 
 /// Returns the cause for an ungated pod without a node, if it lies with the pod's scheduler or provisioner.
 pub(super) fn find(cluster: ClusterState<'_>, pod: &Pod) -> Option<OutsideCause> {
+    if let Some(message) = hold::reported(pod) {
+        return Some(OutsideCause::Held { message: message.to_owned() });
+    }
+
     let objects = cluster.objects();
     if !cluster.scheduler.has_profile(&pod.spec.scheduler_name) {
         return Some(without_profile(objects, cluster.inventory.unwrap_or(&Inventory::default()), pod));

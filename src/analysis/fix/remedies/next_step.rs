@@ -533,6 +533,14 @@ fn outside(cause: &OutsideCause, pod: &NamespacedName) -> NextStep {
         OutsideCause::Gated { gates } => {
             step(Administrator, details, gates.iter().map(for_gate).collect::<Vec<_>>().join(" "))
         }
+        OutsideCause::Held { .. } => step(
+            Administrator,
+            details,
+            format!(
+                "Check with that operator: scheduling the pod may evict others. To release it, enter \
+                 \":confirm release {pod}\" in the console of the armed scheduler."
+            ),
+        ),
         OutsideCause::SchedulerMissing { nearest: Some(name), .. } => {
             fallback(Owner, details, format!("Set schedulerName to {name}, if that scheduler was meant."))
         }

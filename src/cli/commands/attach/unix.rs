@@ -7,6 +7,7 @@ use schedscope_tui::{TuiError, terminal};
 
 use crate::cli::commands::attach::AttachArgs;
 use crate::cli::output::print_notice;
+use crate::cli::sources::connection::operator_name;
 use crate::cli::{console, exit_code};
 
 /// Runs the attached console and returns the exit code.
@@ -14,11 +15,9 @@ pub(super) fn run(args: &AttachArgs) -> anyhow::Result<u8> {
     let options = console::options(&args.console)?;
     let path = console::socket::path(args.socket.as_ref())?;
     terminal::check().map_err(|error| anyhow::anyhow!("{error}"))?;
-    #[expect(clippy::disallowed_methods, reason = "the command line reads the environment")]
-    let user = std::env::var("USER").unwrap_or_else(|_| "unknown".to_owned());
     let hello = Hello {
         protocol: PROTOCOL,
-        name: format!("{user} (process {})", std::process::id()),
+        name: format!("{} (process {})", operator_name(), std::process::id()),
         size: (0, 0),
         theme: options.appearance.theme.name().to_owned(),
         depth: match options.appearance.depth {

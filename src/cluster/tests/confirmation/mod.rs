@@ -2,6 +2,7 @@
 
 #![expect(clippy::unwrap_used, clippy::expect_used, clippy::panic, reason = "tests")]
 
+mod holding;
 mod stepping;
 
 use std::time::Duration;
@@ -22,6 +23,7 @@ use schedscope_scheduler::{SchedulerOptions, TieBreak};
 use super::Resolution;
 use crate::control::Leadership;
 use crate::engine::Engine;
+use crate::holds;
 use crate::informers::Report;
 
 const GANGS: &str = "GenericWorkload=true,GangScheduling=true";
@@ -41,7 +43,10 @@ impl Cluster {
     }
 
     fn with_extenders(gates: &str, extenders: Vec<Extender>) -> Self {
-        let gates = FeatureGates::parse(gates).unwrap();
+        Self::with_gates(FeatureGates::parse(gates).unwrap(), extenders)
+    }
+
+    fn with_gates(gates: FeatureGates, extenders: Vec<Extender>) -> Self {
         let config = SchedulerConfig::default_for_gates(&gates);
         let profiles =
             || build_profiles(&config.profiles, &in_tree_registry(), &gates).unwrap().into_values().collect();
@@ -200,13 +205,21 @@ impl Cluster {
     }
 
     fn answer(&mut self, is_approved: bool) -> Resolution {
-        assert!(self.engine.answer(self.engine.proposal().unwrap().number, is_approved, self.now));
+        let number = self.engine.proposal().unwrap().number;
+        let was_waiting = if is_approved {
+            self.engine.accept(number, self.now)
+        } else {
+            self.engine.decline(number, "ann", self.now)
+        };
+        assert!(was_waiting);
+
         self.settle();
         self.engine.take_resolved().pop().unwrap().1
     }
 
-    /// Declines the plan, checks that nothing remains of it, and waits for the backoff.
+    /// Declines the plan, checks that nothing remains of it, and releases its pods.
     fn decline(&mut self) {
+        let (pod, _) = self.engine.proposal().unwrap().plan.pods[0].clone();
         assert_eq!(self.answer(false), Resolution::Declined);
         assert_eq!(self.writes, [""; 0]);
         let scheduler = self.engine.scheduler();
@@ -215,7 +228,17 @@ impl Cluster {
                 && scheduler.in_flight_pods().is_empty()
                 && !self.engine.can_run()
         );
+
         self.wait_for_backoff();
+        assert!(!self.engine.can_run(), "the pods are held");
+        self.release(&pod.name);
+    }
+
+    fn release(&mut self, pod: &str) {
+        for command in holds::release(self.engine.scheduler(), &NamespacedName::new("ns", pod)) {
+            self.engine.input(Input::Command(command), self.now);
+        }
+        self.settle();
     }
 
     fn wait_for_backoff(&mut self) {
@@ -343,7 +366,7 @@ fn volumes_and_devices_are_in_the_plan_and_follow_the_picked_node() {
     assert_eq!(cluster.ask(), on("a", "gpu-1"));
     let replaced = cluster.engine.proposal().unwrap().number;
     cluster.pick("db", "b").unwrap();
-    assert!(!cluster.engine.answer(replaced, true, cluster.now));
+    assert!(!cluster.engine.accept(replaced, cluster.now));
     assert_eq!(cluster.plan(), on("b", "gpu-0"));
     cluster.answer(true);
     cluster.writes.sort();

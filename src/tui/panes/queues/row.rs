@@ -116,7 +116,9 @@ impl RowBuilder<'_> {
             let backoff = if row.is_error_backoff { "Error backoff" } else { "Backoff" };
             parts.push(vec![self.span(format!("{backoff} ends in {left}"), Role::QueueBackoff)]);
         }
-        if let Some(node) = &row.nominated_node {
+        if let Some(message) = row.hold() {
+            parts.push(vec![self.span(format!("{} Held: {message}", self.cx.glyphs.gate), Role::QueueGated)]);
+        } else if let Some(node) = &row.nominated_node {
             let verb = if predicted::observes(self.cx) { "Would be nominated" } else { "Nominated" };
             parts.push(vec![self.span(format!("{verb} to {node}"), Role::Tie)]);
         } else if let Some(plugin) = &row.gated_by {

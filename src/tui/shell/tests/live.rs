@@ -43,6 +43,7 @@ fn live() -> LiveView {
         profiles: vec!["ours".into()],
         control: Control::default(),
         n_unscheduled: 0,
+        held: Vec::new(),
         proposal: None,
         informers: vec![InformerRow {
             kind: Kind::CSINode,
@@ -129,7 +130,11 @@ fn asking(number: u64, n_pods: usize) -> SessionView {
         uid: "u".into(),
         node: "n1".into(),
     };
-    let plan = Arc::new(Plan { changes: (0..n_pods).map(bind).collect(), ..Plan::default() });
+    proposing(number, (0..n_pods).map(bind).collect())
+}
+
+fn proposing(number: u64, changes: Vec<Change>) -> SessionView {
+    let plan = Arc::new(Plan { changes, ..Plan::default() });
     view(Some(LiveView {
         control: ARMED,
         proposal: Some(Proposal { number, plan, since: Time::ZERO }),
@@ -171,6 +176,50 @@ fn confirmation_requires_the_prompt_and_applies_to_the_shown_plan() {
     );
     console.shell.on_view(Arc::new(view(Some(live()))));
     assert!(!console.shell.has_overlay(), "no bind is pending");
+}
+
+#[test]
+fn a_plan_that_replaces_another_is_accepted_only_after_it_was_shown_for_a_second() {
+    let mut console = Console::with_view(asking(7, 1));
+    console.command("confirm").screen(80, 24);
+    console.shell.on_view(Arc::new(asking(8, 1)));
+
+    for millis in [0, 120, 999] {
+        console.shell.set_now(Duration::from_millis(millis));
+        let screen = console.screen(80, 24);
+        assert!(screen.contains("NEW PLAN") && !screen.contains("y accept"), "{screen}");
+        assert_eq!(console.press("y").take_effects(), []);
+    }
+
+    assert!(console.shell.set_now(Duration::from_secs(1)), "a frame is due");
+    assert_eq!(console.press("y").take_effects(), [], "the terminal may have been frozen");
+    assert!(console.screen(80, 24).contains("y accept"));
+    assert_eq!(
+        console.press("y").take_effects(),
+        live_command(LiveCommand::Confirm { number: 8, is_approved: true })
+    );
+}
+
+#[test]
+fn an_eviction_and_a_binding_are_accepted_with_different_keys() {
+    let eviction = Change::Evict {
+        pod: NamespacedName::new("shop", "bare"),
+        uid: "u".into(),
+        node: "n1".into(),
+        controller: None,
+        violates_budget: false,
+    };
+
+    for (view, wrong, right) in
+        [(proposing(7, vec![eviction]), "y enter", "E"), (asking(7, 1), "E enter", "y")]
+    {
+        let mut console = Console::with_view(view);
+        console.command("confirm").screen(80, 24);
+
+        let accepted = live_command(LiveCommand::Confirm { number: 7, is_approved: true });
+        assert!(!console.press(wrong).take_effects().contains(&accepted[0]));
+        assert_eq!(console.press(right).take_effects(), accepted);
+    }
 }
 
 #[test]

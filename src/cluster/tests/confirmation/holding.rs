@@ -1,0 +1,107 @@
+//! Tests of pods whose plan was declined or left unanswered.
+
+use schedscope_scheduler::config::Release;
+use schedscope_scheduler::hold;
+
+use super::*;
+
+fn ask_to_evict(mut cluster: Cluster) -> Cluster {
+    cluster.fill();
+    cluster.pod("urgent", "3", json!({"priority": 9}));
+    cluster.ask();
+    cluster
+}
+
+fn held(cluster: &Cluster) -> Vec<String> {
+    let pods = hold::held_pods(cluster.engine.scheduler());
+    pods.map(|(pod, message)| format!("{}: {message}", pod.metadata.name)).collect()
+}
+
+fn arm_again(cluster: &mut Cluster) {
+    cluster.engine.set_leadership(Leadership::Lost, cluster.now);
+    cluster.engine.set_leadership(Leadership::Leading, cluster.now);
+}
+
+#[test]
+fn only_a_release_ends_a_hold_and_other_pods_go_on() {
+    let events: [fn(&mut Cluster); 5] = [
+        |cluster| cluster.node("c", false),
+        |cluster| cluster.pod("urgent", "3", json!({"priority": 9, "tolerations": [{"operator": "Exists"}]})),
+        |cluster| (0..30).for_each(|_| cluster.wait_for_backoff()),
+        |cluster| {
+            let pods = cluster.engine.scheduler().objects().pods.values().cloned().collect();
+            cluster.engine.input(Input::Command(Command::Activate(pods)), cluster.now);
+        },
+        arm_again,
+    ];
+    for release in Release::all() {
+        let gates = FeatureGates::parse_for(release, "").unwrap();
+        let mut cluster = ask_to_evict(Cluster::with_gates(gates, Vec::new()));
+        cluster.answer(false);
+        cluster.engine.set_confirming(false);
+
+        for (i, event) in events.iter().enumerate() {
+            event(&mut cluster);
+            assert!(!cluster.engine.can_run(), "event {i} in {release}");
+            assert_eq!(held(&cluster), ["urgent: ann declined its plan"]);
+        }
+
+        cluster.pod("web", "1", json!({}));
+        cluster.step(Command::ScheduleOne);
+        cluster.release("urgent");
+        cluster.step(Command::ScheduleOne);
+        assert_eq!(cluster.writes, ["bind web c", "bind urgent c"]);
+    }
+}
+
+#[test]
+fn a_new_leader_continues_the_hold_in_a_condition() {
+    let mut cluster = Cluster::new("");
+    cluster.engine.set_leadership(Leadership::None, cluster.now);
+    let condition =
+        json!({"type": "PodScheduled", "status": "False", "reason": "HeldByOperator", "message": "bob"});
+    let pod = json!({"spec": {"schedulerName": "default-scheduler"}, "status": {"conditions": [condition]}});
+    cluster.apply(Kind::Pod, "web", pod);
+
+    cluster.engine.set_leadership(Leadership::Leading, cluster.now);
+    assert_eq!(held(&cluster), ["web: bob"]);
+    assert_eq!(cluster.engine.take_cluster_effects().count(), 0);
+}
+
+#[test]
+fn a_missing_condition_is_written_when_the_connection_returns() {
+    let mut cluster = ask_to_evict(Cluster::new(""));
+    cluster.answer(false);
+
+    cluster.engine.report(Kind::Pod, Report::Resumed, cluster.now);
+    let effect = cluster.engine.take_cluster_effects().next().unwrap();
+    assert!(
+        matches!(effect.kind, EffectKind::PatchPodStatus { condition: Some(it), .. } if it.reason == "HeldByOperator")
+    );
+}
+
+#[test]
+fn an_unanswered_eviction_is_held_and_an_unanswered_binding_is_retried() {
+    let mut cluster = ask_to_evict(Cluster::new(""));
+    cluster.engine.abandon_proposal("ann", cluster.now);
+    cluster.pod("web", "1", json!({}));
+    cluster.ask();
+    cluster.engine.abandon_proposal("ann", cluster.now);
+
+    cluster.wait_for_backoff();
+    assert_eq!(cluster.ask(), ["bind ns/web to a"]);
+    assert_eq!(held(&cluster), ["urgent: ann did not confirm its evictions"]);
+}
+
+#[test]
+fn declining_the_second_part_of_a_plan_holds_the_whole_gang() {
+    let mut cluster = Cluster::new(&[GANGS, SYNCHRONOUS].join(","));
+    cluster.fill();
+    cluster.gang(2, "3");
+    cluster.ask();
+    cluster.answer(true);
+
+    cluster.answer(false);
+    assert_eq!(held(&cluster), ["m0: ann declined its plan", "m1: ann declined its plan"]);
+    assert_eq!(cluster.writes, ["mark low-a", "delete low-a"]);
+}
