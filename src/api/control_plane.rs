@@ -17,6 +17,9 @@ pub fn is_trusted(namespace: &str) -> bool {
 /// The namespace of the Leases with which the components elect their leaders.
 pub const LEASE_NAMESPACE: &str = "kube-system";
 
+/// The start of the `holderIdentity` of a schedscope leader. The user, the host and a random number follow.
+pub const OWN_HOLDER_PREFIX: &str = "schedscope_";
+
 /// A component without which no pod is replaced.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Component {

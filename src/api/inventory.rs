@@ -58,8 +58,10 @@ pub struct PodAutoscaler {
 }
 
 /// The Lease of the leader of a component.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Lease {
+    /// `spec.holderIdentity`. Empty if the Lease was released.
+    pub holder: Str,
     /// `spec.renewTime`.
     pub renewed: Time,
     /// `spec.leaseDurationSeconds`.
@@ -257,8 +259,8 @@ pub struct Inventory {
     pub pod_autoscalers: BTreeMap<(Str, NamespacedName), PodAutoscaler>,
     /// The node groups of Karpenter and cluster-autoscaler.
     pub autoscaling: Arc<Autoscaling>,
-    /// The Leases of the control plane that the input has.
-    pub leases: BTreeMap<Component, Lease>,
+    /// The Leases in `kube-system` that the input has, by name.
+    pub leases: BTreeMap<Str, Lease>,
     /// The webhooks that have to admit new pods, by the kind and name of their configuration.
     pub pod_webhooks: BTreeMap<(&'static str, Str), Vec<Arc<PodWebhook>>>,
     /// The invalid objects that were not loaded.
@@ -310,6 +312,12 @@ impl Inventory {
         self.unused_settings
             .extend(emulated.map(|version| UnusedSetting::EmulatedVersion { pod: None, version }));
         self.server_version = Some(version);
+    }
+
+    /// Returns the Lease of a component's leader, if the input has it.
+    pub fn lease_of(&self, component: Component) -> Option<&Lease> {
+        let info = component.info();
+        if info.has_lease { self.leases.get(info.name) } else { None }
     }
 
     /// Sets when the input was captured, and with that the ages of its Leases.

@@ -26,7 +26,11 @@ impl Control {
 
     /// Returns whether the session is armed, or can become so without another command.
     pub const fn may_write(&self) -> bool {
-        self.is_armed() || matches!(self.leadership, Leadership::Checking | Leadership::Waiting { .. })
+        self.is_armed()
+            || matches!(
+                self.leadership,
+                Leadership::Checking | Leadership::Waiting { .. } | Leadership::Vacant
+            )
     }
 }
 
@@ -45,6 +49,8 @@ pub enum Leadership {
         /// The current holder. Empty if unknown.
         holder: String,
     },
+    /// On standby, and leaving the free Lease to other candidates because scheduling is paused.
+    Vacant,
     /// Holding the Lease.
     Leading,
     /// Writing without leader election; the user guarantees that no other instance writes.
@@ -72,6 +78,8 @@ pub enum DisarmReason {
     Command,
     /// The process was about to be suspended, and could then neither schedule nor renew its Lease.
     Suspended,
+    /// Pods waited for an operator who pressed no key.
+    Absence,
 }
 
 impl fmt::Display for DisarmReason {
@@ -79,6 +87,7 @@ impl fmt::Display for DisarmReason {
         f.write_str(match self {
             Self::Command => "disarmed by the operator",
             Self::Suspended => "the console was suspended",
+            Self::Absence => "pods waited and no key was pressed",
         })
     }
 }

@@ -504,6 +504,18 @@ impl Engine {
         !self.control.is_paused && self.can_step()
     }
 
+    /// Returns whether pods cannot be scheduled, here or elsewhere, until the operator acts. Held pods do not count.
+    pub fn waits_for_operator(&self) -> bool {
+        let Control { leadership, is_paused, is_confirming } = &self.control;
+        if *leadership == Leadership::Vacant {
+            // A standby that delays its caches cannot rule it out.
+            return *is_paused && (self.scheduler.n_unscheduled() > 0 || !self.informers.has_started());
+        }
+
+        let is_supervised = self.control.is_armed() && (*is_paused || *is_confirming);
+        self.proposal().is_some() || is_supervised && self.can_step()
+    }
+
     fn can_step(&self) -> bool {
         let can_schedule = self.informers.can_evaluate() && self.scheduler.can_schedule();
         self.proposal().is_none() && (can_schedule || self.scheduler.has_stepped_binding_cycle())

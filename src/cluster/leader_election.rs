@@ -5,6 +5,7 @@
 
 use std::fmt;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use k8s_openapi::api::coordination::v1::{Lease, LeaseSpec};
@@ -82,11 +83,21 @@ pub enum ElectionEvent {
         /// The leader's identity.
         holder: String,
     },
+    /// The Lease is free, and this instance does not take over because it is paused.
+    Vacant,
     /// The Lease cannot be read or written.
     Failing {
         /// The error message.
         error: String,
     },
+}
+
+/// The result of an attempt to acquire or renew the Lease.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Attempt {
+    Leading,
+    HeldByOther,
+    LeftVacant,
 }
 
 /// One instance's part in an election.
@@ -96,19 +107,24 @@ pub struct Elector {
     election: Election,
     watchdog: Arc<Watchdog>,
     gate: WriteGate,
+    is_paused: Arc<AtomicBool>,
+    /// Whether this instance has found another leader, and has not led since.
+    is_standby: bool,
 }
 
 impl Elector {
-    /// Creates a candidate that reports each renewal to `watchdog` and to `gate`.
+    /// Creates a candidate that reports each renewal to `watchdog` and to `gate`. While `is_paused` is set, it
+    /// acquires a Lease that is free from the start, but does not take over from another leader.
     pub fn new(
         client: Client,
         lease: LeaseName,
         options: ElectionOptions,
         watchdog: Arc<Watchdog>,
         gate: WriteGate,
+        is_paused: Arc<AtomicBool>,
     ) -> Self {
         let api = Api::namespaced(client, &lease.namespace);
-        Self { api, lease, election: Election::new(options), watchdog, gate }
+        Self { api, lease, election: Election::new(options), watchdog, gate, is_paused, is_standby: false }
     }
 
     /// Runs the election until the receiver is dropped, leadership is lost, or the thread of `heartbeat` has stalled.
@@ -131,8 +147,11 @@ impl Elector {
         let mut last_event = None;
         while !events.is_closed() && !heartbeat.has_stalled() {
             let event = match self.try_once().await {
-                Ok(true) => return true,
-                Ok(false) => ElectionEvent::Other { holder: self.election.leader().to_owned() },
+                Ok(Attempt::Leading) => return true,
+                Ok(Attempt::LeftVacant) => ElectionEvent::Vacant,
+                Ok(Attempt::HeldByOther) => {
+                    ElectionEvent::Other { holder: self.election.leader().to_owned() }
+                }
                 Err(error) => ElectionEvent::Failing { error: self.lease.describe_error(&error) },
             };
             if last_event.as_ref() != Some(&event) {
@@ -170,7 +189,7 @@ impl Elector {
             let renewed = timeout(deadline, async {
                 loop {
                     match self.try_once().await {
-                        Ok(is_leader) => return is_leader,
+                        Ok(attempt) => return attempt == Attempt::Leading,
                         Err(error) => last_error = self.lease.describe_error(&error),
                     }
                     sleep(period).await;
@@ -184,20 +203,25 @@ impl Elector {
         }
     }
 
-    /// Tries once to acquire or renew the Lease. Returns whether this instance is the leader.
-    async fn try_once(&mut self) -> Result<bool, kube::Error> {
+    /// Tries once to acquire or renew the Lease.
+    async fn try_once(&mut self) -> Result<Attempt, kube::Error> {
         let result = self.try_acquire_or_renew().await;
         self.watchdog.record_election(&self.election);
         result
     }
 
-    async fn try_acquire_or_renew(&mut self) -> Result<bool, kube::Error> {
+    async fn try_acquire_or_renew(&mut self) -> Result<Attempt, kube::Error> {
         let existing = self.api.get_opt(&self.lease.name).await?;
         let record = existing.as_ref().map(record_of);
 
         let renewal = Stopwatch::start();
         let record = match self.election.step(record.as_ref(), now()) {
-            LeaseStep::Held { .. } => return Ok(false),
+            LeaseStep::Held { .. } => {
+                self.is_standby = true;
+                return Ok(Attempt::HeldByOther);
+            }
+            // It would schedule nothing, and keep out a leader that is only restarting.
+            _ if self.is_standby && self.is_paused.load(Ordering::Relaxed) => return Ok(Attempt::LeftVacant),
             LeaseStep::Create(record) => {
                 self.api
                     .create(&PostParams::default(), &self.updated_lease(Lease::default(), &record))
@@ -213,7 +237,8 @@ impl Elector {
 
         self.election.written(record, now());
         self.gate.set_renewal(Some(renewal));
-        Ok(true)
+        self.is_standby = false;
+        Ok(Attempt::Leading)
     }
 
     /// Releases the Lease, so that other instances need not wait for it to expire.

@@ -6,6 +6,7 @@
 //! `writer` sends the writes that `write_gate` allows. The session loop, input capture, history and forks are in
 //! `schedscope_session::live`.
 
+pub mod absence;
 pub mod alternatives;
 pub mod audit;
 pub mod cache_dump;

@@ -13,6 +13,7 @@ use schedscope_scheduler::effect::{Effect, EffectId, EffectKind};
 use schedscope_scheduler::input::Input;
 use schedscope_scheduler::plan::{Change, Plan};
 
+use crate::absence::AbsencePolicy;
 use crate::audit::{Audit, AuditContext, Rotation};
 use crate::confirmation::Resolution;
 use crate::connect::Target;
@@ -44,6 +45,8 @@ pub struct OperatorSettings {
     pub serves_anyway: bool,
     /// Whether to delay listing until this instance is the leader (`delayCacheUntilActive`).
     pub delays_caches: bool,
+    /// What happens if pods wait for an absent operator.
+    pub absence: AbsencePolicy,
     /// The name of the console's user, for the audit file and for holds.
     pub operator: String,
     /// The flags that make kubectl connect to this cluster, for undo commands.

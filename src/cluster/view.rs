@@ -5,6 +5,7 @@ use std::sync::Arc;
 use schedscope_api::{Duration, Kind, NamespacedName, Str, Time};
 use schedscope_scheduler::hold;
 
+use crate::absence::Absence;
 use crate::alternatives::BestMatch;
 use crate::confirmation::Proposal;
 use crate::connect::Target;
@@ -80,6 +81,8 @@ pub struct LiveView {
     pub n_unscheduled: usize,
     /// The pods that the operator holds.
     pub held: Vec<NamespacedName>,
+    /// Set if the session is about to stop waiting for its operator, or has done so.
+    pub absence: Option<Absence>,
     /// The plan that awaits confirmation.
     pub proposal: Option<Proposal>,
     /// The status of each informer.
@@ -107,7 +110,7 @@ pub struct LiveView {
 
 impl LiveView {
     /// Creates a snapshot of the session.
-    pub fn new(engine: &Engine, target: &Target, operator: OperatorView) -> Self {
+    pub fn new(engine: &Engine, target: &Target, operator: OperatorView, absence: Option<Absence>) -> Self {
         let observer = engine.observer();
         let open = observer.open(engine.now()).take(MAX_PREDICTIONS);
         let partial = engine.informers().partial_view();
@@ -117,6 +120,7 @@ impl LiveView {
             control: engine.control().clone(),
             n_unscheduled: engine.scheduler().n_unscheduled(),
             held: hold::held_pods(engine.scheduler()).map(|(pod, _)| pod.key()).collect(),
+            absence,
             proposal: engine.proposal().cloned(),
             informers: InformerRow::all(engine.informers()),
             has_started: engine.informers().has_started(),

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use tokio::sync::watch;
 
+use schedscope_cluster::absence::Presence;
 use schedscope_sandbox::job::{JobHandle, JobProgress};
 
 use crate::backend::{Backend, Message, Sender};
@@ -23,6 +24,7 @@ pub struct SessionHandle {
     views: watch::Receiver<Arc<SessionView>>,
     job: JobHandle,
     progress: watch::Receiver<Option<JobProgress>>,
+    presence: Presence,
 }
 
 impl std::fmt::Debug for SessionHandle {
@@ -43,7 +45,17 @@ impl SessionHandle {
             let message = if command == Command::Quit { Message::Quit } else { Message::Command(command) };
             sender.send(message).is_ok()
         });
-        Self { commands, n_sent: AtomicU64::new(0), views, job, progress }
+        Self { commands, n_sent: AtomicU64::new(0), views, job, progress, presence: Presence::default() }
+    }
+
+    pub(crate) fn with_presence(mut self, presence: Presence) -> Self {
+        self.presence = presence;
+        self
+    }
+
+    /// Records input from the operator. A live session that keeps pods waiting gives way if there is none.
+    pub fn record_presence(&self) {
+        self.presence.record();
     }
 
     /// Sends a command. Returns `false` if the session has ended. A cancellation bypasses the queue, so it

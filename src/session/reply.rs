@@ -80,6 +80,7 @@ pub enum Reply {
     Disarmed { reason: DisarmReason, released: Option<String> },
     WaitingForLease { lease: String },
     StandingBy { holder: String },
+    LeaseVacant,
     LeaseFailing { error: String },
     LeaseLost { reason: String },
 }
@@ -112,6 +113,7 @@ impl Reply {
             | Self::NotFound(_)
             | Self::ConditionNeverTrue(_)
             | Self::FixApplied { is_bound: false, .. }
+            | Self::LeaseVacant
             | Self::LeaseFailing { .. } => NoticeLevel::Warning,
             Self::Edited { outcome, .. } | Self::EditedOnBranch { outcome, .. } if matches!(outcome, EditOutcome::Drained { blocked, lost, .. } if blocked + lost > 0) => {
                 NoticeLevel::Warning
@@ -260,6 +262,9 @@ impl fmt::Display for Reply {
             }
             Self::WaitingForLease { lease } => write!(f, "waiting for the lease {lease}"),
             Self::StandingBy { holder } => write!(f, "standing by: {holder} holds the lease"),
+            Self::LeaseVacant => {
+                f.write_str("the lease is free, but a paused standby does not take over: enter :run")
+            }
             Self::LeaseFailing { error } => f.write_str(error),
             Self::LeaseLost { reason } => write!(f, "the lease is lost ({reason}): writes are disabled"),
         }

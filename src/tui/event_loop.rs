@@ -272,6 +272,10 @@ impl Console {
         if matches!(event, Event::Resize(..)) {
             self.on_resized();
         }
+        if input::is_from_user(&event) {
+            self.session.record_presence();
+        }
+
         let Some(effects) = input::dispatch(event, &mut self.shell) else { return Ok(()) };
         self.is_dirty = true;
         self.limiter.record_input();

@@ -2,6 +2,7 @@
 
 use schedscope_api::Duration;
 use schedscope_api::time::human_duration;
+use schedscope_cluster::absence::{Absence, GiveWay};
 use schedscope_cluster::control::Leadership;
 use schedscope_cluster::view::LiveView;
 use schedscope_session::{ForkView, RunState, SessionView};
@@ -84,11 +85,31 @@ pub(crate) fn labels(view: &SessionView, requested: Option<RunState>) -> Vec<Mod
     labels
 }
 
+/// Returns the warning for an absent operator. `key` names what the operator can press.
+pub(crate) fn absence_warning(absence: Absence, key: &str) -> String {
+    match absence {
+        Absence::Countdown(give_way, left) => {
+            let action = match give_way {
+                GiveWay::Disarm => "disarming",
+                GiveWay::Resume => "resuming without confirmation",
+            };
+            format!("Pods wait: {action} in {}s, unless you press {key}", left.as_millis().div_ceil(1_000))
+        }
+        Absence::Expired(GiveWay::Disarm) => {
+            "Disarmed, because pods waited and no key was pressed".to_owned()
+        }
+        Absence::Expired(GiveWay::Resume) => {
+            "Resumed without confirmation, because pods waited and no key was pressed".to_owned()
+        }
+    }
+}
+
 fn write_access(live: &LiveView, is_displayed: bool) -> ModeLabel {
     let (text, role) = match live.control.leadership {
         Leadership::Leading | Leadership::Unguarded => ("ARMED", Role::Armed),
         Leadership::Checking => ("arming", Role::Warning),
         Leadership::Waiting { .. } => ("standby", Role::Warning),
+        Leadership::Vacant => ("standby, Lease free", Role::Warning),
         Leadership::None | Leadership::Disarmed(_) | Leadership::Lost | Leadership::Refused { .. } => {
             ("observes only", Role::StatusBarValue)
         }

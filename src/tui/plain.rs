@@ -5,6 +5,7 @@
 
 use std::io;
 use std::io::Write;
+use std::mem::{Discriminant, discriminant};
 use std::time::Duration;
 
 use ratatui::layout::Rect;
@@ -12,6 +13,7 @@ use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, BufReader, Lines, Stdin
 
 use schedscope_analysis::explain::cycle_status_line;
 use schedscope_api::Kind;
+use schedscope_cluster::absence::Absence;
 use schedscope_debugger::breakpoints::DebugCommand;
 use schedscope_sandbox::edit::EditTarget;
 use schedscope_sandbox::job::JobProgress;
@@ -125,6 +127,7 @@ impl Plain {
                 line = self.input.next_line() => match line? {
                     Some(_) if self.input.get_mut().limit() == 0 => return Err(TuiError::LineTooLong),
                     Some(line) => {
+                        self.session.record_presence();
                         self.input.get_mut().set_limit(MAX_LINE_BYTES);
                         self.handle_line(typed_text(&line).trim()).await?
                     }
@@ -512,6 +515,7 @@ fn warning_line(headline: &str) -> String {
     format!("Warning: {headline}. Type input for details.")
 }
 
+#[derive(Default)]
 struct Printed {
     /// The number of the last cycle and the line printed for it.
     cycle: Option<(u64, String)>,
@@ -520,11 +524,13 @@ struct Printed {
     warning: Option<String>,
     /// The number of the last proposal.
     proposal: Option<u64>,
+    /// A countdown is announced only once.
+    absence: Option<Discriminant<Absence>>,
 }
 
 impl Printed {
     fn new(view: &SessionView) -> Self {
-        let mut printed = Self { cycle: None, watches: Vec::new(), warning: None, proposal: None };
+        let mut printed = Self::default();
         printed.update(view);
         printed
     }
@@ -540,6 +546,13 @@ impl Printed {
                 plan_prompt::summary(&proposal.plan)
             ));
         }
+
+        let absence = view.live.as_ref().and_then(|live| live.absence);
+        if absence.as_ref().map(discriminant) != self.absence {
+            self.absence = absence.as_ref().map(discriminant);
+            lines.extend(absence.map(|absence| mode::absence_warning(absence, "Enter") + "."));
+        }
+
         let warning = input::headline(view);
         if warning != self.warning {
             lines.push(

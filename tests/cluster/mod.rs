@@ -10,6 +10,7 @@
     reason = "the tests use real time and print measurements"
 )]
 
+mod absence;
 mod admission;
 mod advice;
 mod agreement;

@@ -64,7 +64,7 @@ impl ComponentState {
         let needed = if component.info().needs_majority { instances.len() / 2 + 1 } else { 1 };
         let expiry = lease_expiry(component, objects, inventory);
         // That the input could be read shows that the API server and etcd worked, whatever their pods report.
-        let is_known_to_work = !component.info().has_lease || inventory.leases.contains_key(&component);
+        let is_known_to_work = !component.info().has_lease || inventory.lease_of(component).is_some();
         let outage = match expiry {
             _ if after > before => None,
             _ if after < before.min(needed) => Some(Outage::LosesInstances),
@@ -84,7 +84,7 @@ impl ComponentState {
         changes: &BTreeMap<Str, bool>,
     ) -> Vec<Self> {
         let is_ambiguous = matches!(
-            Vec::from_iter(inventory.leases.values()).as_slice(),
+            Vec::from_iter(Component::elected().filter_map(|it| inventory.lease_of(it))).as_slice(),
             [a, b] if a.age.abs_diff(b.age) <= a.duration
         );
         let mut states =
@@ -137,8 +137,7 @@ pub(crate) fn lease_expiry(
     objects: &ObjectStore,
     inventory: &Inventory,
 ) -> Option<Duration> {
-    let lease =
-        inventory.leases.get(&component).filter(|lease| lease.age >= lease.duration.max(MAX_SILENCE))?;
+    let lease = inventory.lease_of(component).filter(|lease| lease.age >= lease.duration.max(MAX_SILENCE))?;
     let last_action = match component {
         Component::Scheduler => last_attempts(objects, inventory).remove("default-scheduler"),
         _ => last_created(objects),

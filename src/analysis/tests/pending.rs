@@ -231,6 +231,40 @@ fn scheduler_is_down_if_it_attempted_nothing_since_a_pod_that_fits_was_created()
 }
 
 #[test]
+fn the_holder_of_the_lease_is_named_if_it_attempts_no_pod() {
+    const CONSOLE: &str = "schedscope_ann@pc_1f";
+    let lease = |name: &str, holder: &str, renewed: &str| {
+        json!({
+            "apiVersion": "coordination.k8s.io/v1", "kind": "Lease", "metadata": {"namespace": "kube-system", "name": name},
+            "spec": {"holderIdentity": holder, "leaseDurationSeconds": 15, "renewTime": renewed},
+        })
+    };
+    let old = |scheduler: &str| {
+        pod("p", &json!({"metadata": {"creationTimestamp": HOUR_AGO}, "spec": {"schedulerName": scheduler}}))
+    };
+
+    for (scheduler, name) in [("default-scheduler", "kube-scheduler"), ("mine", "mine")] {
+        let sentence =
+            format!("{CONSOLE} holds the Lease of {scheduler} and attempts no pod: it may be paused");
+        assert_cause(&[old(scheduler), lease(name, CONSOLE, NOW)], "scheduler-paused", &sentence);
+    }
+
+    let sentence =
+        "The pod fits, but default-scheduler has attempted no pod for 60m, although cp-1_9f renews its Lease";
+    assert_cause(
+        &[old("default-scheduler"), lease("kube-scheduler", "cp-1_9f", NOW)],
+        "scheduler-down",
+        sentence,
+    );
+
+    assert_rows(
+        &[old("default-scheduler"), lease("kube-scheduler", CONSOLE, HOUR_AGO)],
+        &["pod/p 1/1 scheduler-down"],
+    );
+    assert_rows(&[pod("p", &json!({})), lease("kube-scheduler", CONSOLE, NOW)], &["pod/p 1/1 fits"]);
+}
+
+#[test]
 fn held_pod_names_its_operator_until_it_is_released() {
     let with_reason = |reason: &str| {
         let condition = json!({"type": "PodScheduled", "status": "False", "reason": reason, "message": "ann@pc declined its plan"});

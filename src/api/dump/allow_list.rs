@@ -284,7 +284,7 @@ fn fields_of(api_version: &str, kind: &str) -> &'static Retain {
             &Fields("", &[("spec", &Fields("defaultNodeSelector mastersSchedulable profile", &[]))])
         }
         "Lease" if group == "coordination.k8s.io" => {
-            &Fields("", &[("spec", &Fields("leaseDurationSeconds renewTime", &[]))])
+            &Fields("", &[("spec", &Fields("holderIdentity leaseDurationSeconds renewTime", &[]))])
         }
         _ if api_version == crate::webhooks::API_VERSION => &Fields("", &[("webhooks", &WEBHOOK)]),
         "HorizontalPodAutoscaler" if group == "autoscaling" => {

@@ -171,12 +171,12 @@ pub(super) fn collect(
 fn lease(nodes: &[Node<'_>], root: usize, renewed: Time) -> Option<Item> {
     let metadata = |field| text_at(nodes, root, &["metadata", field]);
     metadata("namespace").filter(|namespace| *namespace == control_plane::LEASE_NAMESPACE)?;
-    let component =
-        control_plane::Component::elected().find(|it| metadata("name") == Some(it.info().name))?;
+
+    let holder = text_at(nodes, root, &["spec", "holderIdentity"]).unwrap_or_default().into();
     let seconds = get_path(nodes, root, &["spec", "leaseDurationSeconds"]);
     let seconds = seconds.and_then(|at| u32::deserialize(Decoder::new(nodes, at)).ok()).unwrap_or_default();
-    let lease = Lease { renewed, duration: Duration::from_secs(seconds.into()), age: Duration::ZERO };
-    Some(Item::Lease(Box::new((component, lease))))
+    let lease = Lease { holder, renewed, duration: Duration::from_secs(seconds.into()), age: Duration::ZERO };
+    Some(Item::Lease(Box::new((metadata("name")?.into(), lease))))
 }
 
 /// Returns the webhooks for pods, if the object is a webhook configuration.

@@ -10,7 +10,6 @@ use super::interner::Interner;
 use super::limits::DecodeBudget;
 use super::tree::Problem;
 use crate::autoscaling::Autoscaling;
-use crate::control_plane::Component;
 use crate::dump::{DumpMetadata, SchedulerPod};
 use crate::inventory::{
     FailureEvent, Lease, PendingPod, PodAutoscaler, PodColumns, SchedulingEvent, UnreadyContainer,
@@ -141,8 +140,8 @@ pub(super) enum Item {
     Reported(Box<(ObjectId, ReportedObject)>),
     /// The times of an Event or a Lease.
     Timestamps(Box<Timestamps>),
-    /// The Lease of a component of the control plane.
-    Lease(Box<(Component, Lease)>),
+    /// A Lease in `kube-system`, with its name.
+    Lease(Box<(Str, Lease)>),
     /// The webhooks of one configuration that have to admit new pods.
     Webhooks(Vec<Arc<PodWebhook>>),
     /// An object of Karpenter, or the status of cluster-autoscaler.

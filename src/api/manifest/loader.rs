@@ -359,9 +359,9 @@ impl Loader {
                 self.capture_time.add_written(times.written, &times.namespace);
             }
             Item::Lease(found) => {
-                let (component, lease) = *found;
-                if inventory.leases.get(&component).is_none_or(|known| known.renewed < lease.renewed) {
-                    inventory.leases.insert(component, lease);
+                let (name, lease) = *found;
+                if inventory.leases.get(&name).is_none_or(|known| known.renewed < lease.renewed) {
+                    inventory.leases.insert(name, lease);
                 }
             }
             Item::Webhooks(webhooks) => {

@@ -8,6 +8,7 @@ use std::sync::Arc;
 use anyhow::Context as _;
 use clap::Args;
 use schedscope_api::label::Format;
+use schedscope_cluster::absence::GiveWay;
 use schedscope_cluster::exec_auth::Terminal;
 use schedscope_cluster::heartbeat::Heartbeat;
 use schedscope_cluster::line_queue::DropCause;
@@ -233,6 +234,7 @@ async fn prepare(
     terminal: &Terminal,
     heartbeat: Heartbeat,
 ) -> anyhow::Result<(LiveSetup, Provenance)> {
+    let absence = args.stall.absence_policy(GiveWay::Disarm)?;
     let connection = connection::from_args(&args.connection);
     let (cluster, client) = Cluster::connect(&connection, terminal).await?;
     let schedulers = if args.operate {
@@ -268,7 +270,7 @@ async fn prepare(
         alternatives,
         options: setup::options(config, connection::random_seed(), RunMode::Console),
         writes,
-        operator: OperatorSettings { default_audit, ..operator },
+        operator: OperatorSettings { default_audit, absence, ..operator },
         fallback_namespace: args.namespace.as_deref(),
         is_running: !args.paused,
         heartbeat,

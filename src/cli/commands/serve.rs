@@ -17,6 +17,7 @@ use anyhow::{Context as _, bail};
 use schedscope_analysis::assumed::cluster_warnings;
 use schedscope_api::inventory::Inventory;
 use schedscope_api::{KubernetesVersion, ObjectStore};
+use schedscope_cluster::absence::GiveWay;
 use schedscope_cluster::clock::now;
 use schedscope_cluster::connect::Connection;
 use schedscope_cluster::exec_auth::Terminal;
@@ -75,6 +76,7 @@ pub(super) fn run(
     args.check_mode()?;
     history::validate(&args.history, &args.record)?;
     let heartbeat = args.stall.heartbeat()?;
+    let absence = args.stall.absence_policy(GiveWay::Resume)?;
     let started = now();
     let request = if args.observe {
         ConfigRequest::new(
@@ -167,7 +169,7 @@ pub(super) fn run(
         options,
         // An observer drops the only client that can write.
         writes: (!args.observe).then_some(access).ok_or(ReadOnly::Observer),
-        operator: OperatorSettings { write_verbosity: Some(3), ..operator },
+        operator: OperatorSettings { write_verbosity: Some(3), absence, ..operator },
         fallback_namespace: None,
         is_running: true,
         heartbeat,

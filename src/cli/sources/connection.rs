@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 use std::time::{SystemTime, UNIX_EPOCH};
 
+use schedscope_api::control_plane::OWN_HOLDER_PREFIX;
 use schedscope_api::shell::ConnectionFlags;
 use schedscope_api::{Kind, Url};
 use schedscope_cluster::connect::{self, Connection, Target};
@@ -42,12 +43,11 @@ pub(crate) fn operator_settings(
 ) -> anyhow::Result<OperatorSettings> {
     Ok(OperatorSettings {
         audit: audit.open()?,
-        default_audit: None,
-        write_verbosity: None,
         serves_anyway,
         delays_caches: configuration.document.delay_cache_until_active,
         operator: operator_name(),
         kubectl,
+        ..OperatorSettings::default()
     })
 }
 
@@ -83,7 +83,7 @@ pub(crate) fn election(
         return None;
     }
     let options = ElectionOptions {
-        identity: format!("{}_{:x}", connect::host_name(), random_seed()),
+        identity: format!("{OWN_HOLDER_PREFIX}{}_{:x}", operator_name(), random_seed()),
         lease_duration: leader.lease_duration.to_std(),
         renew_deadline: leader.renew_deadline.to_std(),
         retry_period: leader.retry_period.to_std(),

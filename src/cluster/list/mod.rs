@@ -149,10 +149,14 @@ pub async fn read_cluster(client: &Client, options: &ReadOptions) -> Result<Clus
     for listing in reader.read_built_in(&mut discovery).await? {
         listing.add_to(&mut dump);
     }
-    let leases = Component::elected().map(|it| (LEASE_NAMESPACE, it.info().name)).collect();
+
+    let mut lease_names = std::mem::take(&mut reader.reducer.lock().await.scheduler_names);
+    lease_names.extend(Component::elected().map(|it| it.info().name.to_owned()));
+    let leases = lease_names.iter().map(|name| (LEASE_NAMESPACE, name.as_str())).collect();
     reader
         .read_named(ResourceType::new("coordination.k8s.io/v1", "Lease", "leases"), leases, &mut dump)
         .await;
+
     let statuses = autoscaling::NAMESPACES.map(|namespace| (namespace, autoscaling::STATUS_CONFIG_MAP));
     reader.read_named(ResourceType::new("v1", "ConfigMap", "configmaps"), statuses.into(), &mut dump).await;
     for listing in reader.read_custom(&mut discovery).await {

@@ -6,11 +6,16 @@ use serde_json::Value;
 
 use schedscope_api::conversion::api_group;
 use schedscope_api::dump::{Additions, ResourceType, retain_allowed_fields};
+use schedscope_api::label::Format;
 use schedscope_api::reported::{explains_kept_node, is_relevant_event};
 use schedscope_api::template_digest::TemplateDigest;
+use schedscope_scheduler::config::v1::DEFAULT_SCHEDULER_NAME;
 
 use super::ReadOptions;
 use super::schedulers::SchedulerFinder;
+
+/// Limits the requests that the pods of a tenant can cause.
+const MAX_SCHEDULER_NAMES: usize = 8;
 
 /// What the objects of one read have shown so far.
 pub(super) struct Reducer {
@@ -20,6 +25,8 @@ pub(super) struct Reducer {
     /// The UIDs of the Pending and terminating pods, whose routine Events are kept too.
     waiting_pods: BTreeSet<String>,
     pub schedulers: SchedulerFinder,
+    /// The scheduler names of the pods without a node, other than the default one. Each may be the name of a Lease.
+    pub scheduler_names: BTreeSet<String>,
 }
 
 impl Reducer {
@@ -29,6 +36,7 @@ impl Reducer {
             owners: BTreeSet::new(),
             waiting_pods: BTreeSet::new(),
             schedulers: SchedulerFinder::default(),
+            scheduler_names: BTreeSet::new(),
         }
     }
 
@@ -43,6 +51,9 @@ impl Reducer {
         let is_pod = resource.api_version == "v1" && resource.kind == "Pod";
         if is_pod {
             self.schedulers.inspect(&object);
+            if self.scheduler_names.len() < MAX_SCHEDULER_NAMES {
+                self.scheduler_names.extend(awaited_scheduler(&object).map(str::to_owned));
+            }
             if object["status"]["phase"] == "Pending" || object["metadata"]["deletionTimestamp"].is_string() {
                 self.waiting_pods.extend(object["metadata"]["uid"].as_str().map(str::to_owned));
             }
@@ -65,6 +76,13 @@ impl Reducer {
         let has_digest = has_pod_template && self.options.has_template_digests;
         Some(if has_digest { TemplateDigest::record(object, reduce) } else { reduce(object) }.to_string())
     }
+}
+
+/// Returns the second scheduler that a pod waits for, if an object can have its name.
+fn awaited_scheduler(pod: &Value) -> Option<&str> {
+    let name = pod["spec"]["schedulerName"].as_str()?;
+    let is_waiting = pod["spec"]["nodeName"].is_null() && name != DEFAULT_SCHEDULER_NAME;
+    (is_waiting && Format::DNS_1123_SUBDOMAIN.errors(name).next().is_none()).then_some(name)
 }
 
 fn is_irrelevant_event(resource: &ResourceType, object: &Value) -> bool {

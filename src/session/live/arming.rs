@@ -1,6 +1,7 @@
 //! Decides when a session may write: after the pre-flight check, and only while it holds the Lease.
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use kube::Client;
@@ -64,6 +65,8 @@ pub(super) struct Arming {
     /// Number of disarm commands so far. Each cancels the requests to arm whose check is still running.
     n_disarms: u64,
     watchdog: Arc<Watchdog>,
+    /// The election task's copy of whether scheduling is paused.
+    is_paused: Arc<AtomicBool>,
     /// Set in a headless session.
     monitor: Option<UnboundedSender<HeadlessEvent>>,
     check_sender: UnboundedSender<ArmingEvent>,
@@ -86,10 +89,16 @@ impl Arming {
             tasks: ElectionTasks::default(),
             n_disarms: 0,
             watchdog,
+            is_paused: Arc::default(),
             monitor,
             check_sender,
             checks,
         }
+    }
+
+    /// Sets whether scheduling is paused, in which case a standby does not take over.
+    pub fn set_paused(&self, is_paused: bool) {
+        self.is_paused.store(is_paused, Ordering::Relaxed);
     }
 
     /// Starts the pre-flight check in the background.
@@ -202,6 +211,7 @@ impl Arming {
             options,
             Arc::clone(&self.watchdog),
             effects.gate.clone(),
+            Arc::clone(&self.is_paused),
         );
         let (sender, events) = unbounded_channel();
         let election = elector.run(sender, engine.heartbeat().clone());
@@ -235,6 +245,10 @@ impl Arming {
             ElectionEvent::Other { holder } => {
                 self.enter(Leadership::Waiting { holder: holder.clone() }, engine, effects);
                 Reply::StandingBy { holder }
+            }
+            ElectionEvent::Vacant => {
+                self.enter(Leadership::Vacant, engine, effects);
+                Reply::LeaseVacant
             }
             ElectionEvent::Failing { error } => {
                 tracing::warn!(target: "live", err = error, "Error retrieving or updating the lease");

@@ -11,6 +11,7 @@ use tokio::runtime::Handle;
 use tokio::sync::mpsc;
 
 use schedscope_api::{Kind, NamespacedName, Str, Time};
+use schedscope_cluster::absence::{AbsenceTimer, GiveWay, Presence};
 use schedscope_cluster::cache_dump::{self, DumpSignal};
 use schedscope_cluster::clock::now;
 use schedscope_cluster::confirmation::Resolution;
@@ -86,6 +87,7 @@ pub(super) struct LiveBackend {
     target: Target,
     started: Time,
     stepping: Stepping,
+    absence_timer: AbsenceTimer,
     arming: Result<Arming, ReadOnly>,
     effects: EffectExecutor,
     dump_signal: DumpSignal,
@@ -175,6 +177,7 @@ impl LiveBackend {
             target,
             started,
             stepping: Stepping::default(),
+            absence_timer: AbsenceTimer::new(log.settings().absence),
             arming: writes.map(|access| Arming::new(access, runtime.clone(), monitor)),
             effects: EffectExecutor::new(log, writer, gate, setup.transport, runtime.clone()),
             dump_signal: DumpSignal::listen(runtime)?,
@@ -204,6 +207,10 @@ impl LiveBackend {
             backend.notices.report(result);
         }
         Ok(backend)
+    }
+
+    pub(crate) fn presence(&self) -> Presence {
+        self.absence_timer.presence()
     }
 
     pub(crate) fn election_tasks(&self) -> ElectionTasks {
@@ -247,22 +254,47 @@ impl LiveBackend {
         Ok(())
     }
 
-    /// Ends everything that waits for a user. A paused leader would hold its Lease and schedule nothing.
-    fn resume_unattended(&mut self) {
-        let was_stepping = self.stepping.reset(&mut self.engine);
-        let was_confirming = self.engine.control().is_confirming || self.engine.proposal().is_some();
-        self.engine.set_confirming(false);
-        self.engine.abandon_proposal(&self.effects.log.settings().operator, now());
-        self.dispatch();
-        if was_stepping || was_confirming {
-            tracing::warn!(
-                target: "live",
-                "The last console detached; scheduling continues without breakpoints and confirmations"
-            );
+    /// Gives way if pods have waited too long for an operator who presses no key.
+    fn poll_absence(&mut self) {
+        match self.absence_timer.poll(self.engine.waits_for_operator(), Instant::now()) {
+            Some(GiveWay::Resume) => self.resume_unattended("Pods waited and no key was pressed"),
+            Some(GiveWay::Disarm) => {
+                let reply = self.disarm(DisarmReason::Absence);
+                // A console shows the absence instead, until the operator returns.
+                if !self.has_viewers() {
+                    self.notices.reply(&reply);
+                }
+            }
+            None => {}
         }
     }
 
-    /// Reports the plans that were resolved, and starts the pending writes.
+    /// Ends everything that waits for a user. A paused leader would hold its Lease and schedule nothing.
+    fn resume_unattended(&mut self, reason: &str) {
+        let is_confirming = self.engine.control().is_confirming || self.engine.proposal().is_some();
+        if is_confirming || self.stepping.is_active(&self.engine) {
+            tracing::warn!(target: "live", "{reason}; scheduling continues without breakpoints and confirmations");
+        }
+
+        if let Err(error) = self.change_breakpoints(DebugCommand::DeleteAll) {
+            tracing::error!(target: "live", "deleting the breakpoints: {error}");
+        }
+        self.stepping.enter(&mut self.engine, RunState::Running);
+
+        self.engine.set_confirming(false);
+        self.engine.abandon_proposal(&self.effects.log.settings().operator, now());
+        self.dispatch();
+    }
+
+    /// Changes the breakpoints and watches, which are shared with the history and the forks.
+    fn change_breakpoints(&mut self, command: DebugCommand) -> Result<Reply, CommandError> {
+        if let Some(history) = &self.history {
+            history.change_breakpoints(command.clone());
+        }
+        Ok(Reply::BreakpointsChanged(self.stepping.breakpoints.change(command, self.engine.scheduler())?))
+    }
+
+    /// Reports the plans that were resolved, starts the pending writes, and passes the run state to the election.
     fn dispatch(&mut self) {
         for (plan, resolution) in self.engine.take_resolved() {
             self.effects.log.record_resolution(&plan, &resolution, self.engine.informers().objects(), now());
@@ -272,7 +304,11 @@ impl LiveBackend {
                 _ => {}
             }
         }
+
         self.effects.dispatch(&mut self.engine);
+        if let Ok(arming) = &self.arming {
+            arming.set_paused(self.engine.control().is_paused);
+        }
     }
 
     fn history_view(&self) -> Option<Arc<HistoryView>> {
@@ -581,15 +617,7 @@ impl Backend for LiveBackend {
             (command @ Command::Debug(DebugCommand::RunTo(_) | DebugCommand::RunBackTo(_)), _) => {
                 self.forward(HistoryCommand::Session(command))
             }
-            // Breakpoints and watches are shared with the history and the forks.
-            (Command::Debug(command), _) => {
-                if let Some(history) = &self.history {
-                    history.change_breakpoints(command.clone());
-                }
-                Ok(Reply::BreakpointsChanged(
-                    self.stepping.breakpoints.change(command, self.engine.scheduler())?,
-                ))
-            }
+            (Command::Debug(command), _) => self.change_breakpoints(command),
 
             (Command::Record(command), Displayed::Cluster)
             | (
@@ -735,6 +763,7 @@ impl Backend for LiveBackend {
             self.notices.reply(&self.stepping.run(&mut self.engine));
             refresh = CHANGED;
         }
+        self.poll_absence();
         let has_console = self.has_viewers();
         let is_reviewed =
             self.is_observing() && self.review.update(&self.engine, &self.target.context, has_console);
@@ -778,6 +807,7 @@ impl Backend for LiveBackend {
             .chain(review)
             .chain(self.has_viewers().then_some(TICK))
             .chain(self.awaits_renewal().then_some(RENEWAL_POLL_INTERVAL))
+            .chain(self.absence_timer.time_left(Instant::now()))
             .chain(self.diagnosers.due_in())
             .chain(self.flight.as_ref().map(|flight| flight.next_poll(now())))
             .chain([EVENT_REFRESH, self.engine.heartbeat().idle_interval()])
@@ -797,7 +827,7 @@ impl Backend for LiveBackend {
         // Dropping the handle ends the thread and frees its forks.
         self.history = None;
         if !has_console {
-            self.resume_unattended();
+            self.resume_unattended("The last console detached");
         } else if let Err(error) = self.start_history() {
             tracing::error!(target: "live", "the console has no history: starting a thread: {error}");
         }
@@ -820,6 +850,7 @@ impl Backend for LiveBackend {
         // A forwarded command is complete when the history thread has replied.
         let history = self.history.as_ref().filter(|history| history.view().is_some());
         let n_waiting = history.map_or(0, |history| history.n_sent().saturating_sub(self.n_history_replies));
+        let absence = self.absence_timer.absence(Instant::now());
         let view = SessionView {
             input: Arc::clone(&self.review.input),
             loaded: self.review.loaded.clone(),
@@ -830,7 +861,7 @@ impl Backend for LiveBackend {
             elapsed: now - self.started,
             next_timeout: scheduler.next_timeout_reason().map(|(at, timer)| (at - now, timer)),
             debug: self.stepping.breakpoints.view(self.stepping.stop.as_ref()),
-            live: Some(Arc::new(LiveView::new(&self.engine, &self.target, self.operator_view()))),
+            live: Some(Arc::new(LiveView::new(&self.engine, &self.target, self.operator_view(), absence))),
             recorder: self.recorder_view(),
             outputs: self
                 .flight

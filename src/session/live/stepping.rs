@@ -42,12 +42,9 @@ impl Stepping {
         Ok(Reply::Done)
     }
 
-    /// Removes all breakpoints and watches, and resumes. Returns whether the scheduler was paused or could have been.
-    pub fn reset(&mut self, engine: &mut Engine) -> bool {
-        let was_stepping = self.run_state(engine) != RunState::Running || !self.breakpoints.is_idle();
-        self.breakpoints = Breakpoints::default();
-        self.enter(engine, RunState::Running);
-        was_stepping
+    /// Returns whether the scheduler is paused, or can pause by itself.
+    pub fn is_active(&self, engine: &Engine) -> bool {
+        self.run_state(engine) != RunState::Running || !self.breakpoints.is_idle()
     }
 
     pub const fn run_state(&self, engine: &Engine) -> RunState {

@@ -62,6 +62,15 @@ fn events() -> BoxStream<'static, io::Result<Event>> {
     super::paste::detect_pastes(crossterm::event::EventStream::new()).boxed()
 }
 
+/// Returns whether an event shows that a user is at the terminal.
+pub(crate) const fn is_from_user(event: &Event) -> bool {
+    match event {
+        Event::Key(_) | Event::Paste(_) => true,
+        Event::Mouse(mouse) => mouse_input(mouse).is_some(),
+        Event::Resize(..) | Event::FocusGained | Event::FocusLost => false,
+    }
+}
+
 /// Passes an event to the shell. Returns `None` if the event cannot change the screen.
 pub(crate) fn dispatch(event: Event, shell: &mut Shell) -> Option<Vec<Effect>> {
     match event {

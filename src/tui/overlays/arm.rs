@@ -93,7 +93,9 @@ fn describe_others(preflight: &PreflightCheck, live: &LiveView) -> (String, Role
         (OwnLease::Unreadable { error }, ..) => error.clone(),
         (OwnLease::Held { holder }, ..) => {
             let lease = live.operator.lease.as_deref().unwrap_or_default();
-            format!("{holder} holds {lease}. schedscope stands by, and takes over if that scheduler stops.")
+            format!(
+                "{holder} holds {lease}. schedscope stands by. After :run, it takes over if that scheduler stops."
+            )
         }
         (_, Some((lease, error)), _) => format!("unknown: {lease}: {error}"),
         (_, _, Some(last)) => format!(

@@ -487,6 +487,10 @@ impl<'a> Console<'a> {
         if let Event::Resize(columns, rows) = event {
             self.terminal.resize(area((columns, rows)))?;
         }
+        if input::is_from_user(&event) && self.session_role() == SessionRole::Operator {
+            lock(self.session).record_presence();
+        }
+
         let Some(effects) = input::dispatch(event, &mut self.shell) else { return Ok(()) };
         self.is_dirty = true;
         self.limiter.record_input();

@@ -9,6 +9,7 @@ use schedscope_session::SessionView;
 use super::appearance::ActiveAppearance;
 use crate::action::{Action, Context};
 use crate::keymap::Keymap;
+use crate::mode::absence_warning;
 use crate::overlays::plan_prompt::summary;
 use crate::theme::Role;
 use crate::widgets::text;
@@ -32,7 +33,8 @@ pub(super) fn steps_cluster(view: &SessionView) -> bool {
 /// Returns the warnings to show above the footer, one line each.
 pub(super) fn banners(view: &SessionView, keymap: &Keymap, is_plan_shown: bool) -> Vec<String> {
     let Some(live) = &view.live else { return Vec::new() };
-    let mut banners = Vec::new();
+
+    let mut banners = Vec::from_iter(live.absence.map(|absence| absence_warning(absence, "a key")));
     if live.target.is_insecure {
         banners.push(format!(
             "TLS IS NOT VERIFIED: an attacker on the path to {} can read and modify all traffic",

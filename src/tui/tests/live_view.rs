@@ -62,6 +62,7 @@ pub fn live(is_armed: bool, suffix: &str) -> LiveView {
         },
         n_unscheduled: 4,
         held: Vec::new(),
+        absence: None,
         proposal: is_armed.then(|| {
             let changes = vec![
                 Change::Bind { pod: pod("asks"), uid: name("uid"), node: name("node-1") },

@@ -45,6 +45,15 @@ pub enum OutsideCause {
         waited: Duration,
         /// A kube-scheduler pod, if the input has such pods and none of them is ready.
         pod: Option<NamespacedName>,
+        /// The holder of the scheduler's Lease, if that is being renewed.
+        leader: Option<Str>,
+    },
+    /// schedscope holds the Lease of the pod's scheduler, and attempts no pod. Its operator has probably paused it.
+    SchedulerPaused {
+        /// The pod's `schedulerName`.
+        name: Str,
+        /// The holder of the Lease, which names the user and the host.
+        leader: Str,
     },
     /// The pod fits, but the cluster does not bind it, and the input shows no other cause.
     Unexplained {
@@ -256,6 +265,7 @@ impl OutsideCause {
         "scheduler-missing",
         "other-scheduler",
         "scheduler-down",
+        "scheduler-paused",
         "unexplained",
         "not-retried",
         "volume-provisioning",
@@ -287,6 +297,7 @@ impl OutsideCause {
             Self::SchedulerMissing { .. } => "scheduler-missing",
             Self::OtherScheduler { .. } => "other-scheduler",
             Self::SchedulerDown { .. } => "scheduler-down",
+            Self::SchedulerPaused { .. } => "scheduler-paused",
             Self::Unexplained { .. } => "unexplained",
             Self::NotRetried { .. } => "not-retried",
             Self::ControllerInactive { .. } => "controller-inactive",

@@ -149,10 +149,7 @@ pub(crate) fn inactive_controller(
     let is_silent = inventory.captured_at?.saturating_since(workload.silent_since) >= MAX_SILENCE;
     // Pods and workloads are listed at different times, which is the likelier reason while the Lease is renewed.
     let is_race = workload.change == Unprocessed::PodDeletion
-        && inventory
-            .leases
-            .get(&Component::ControllerManager)
-            .is_some_and(|lease| lease.age <= lease.duration);
+        && inventory.lease_of(Component::ControllerManager).is_some_and(|lease| lease.age <= lease.duration);
     (is_silent && !is_race && !lacks_pods(inventory, &id.1.namespace)).then_some(workload)
 }
 

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use schedscope_api::control_plane::Component;
+use schedscope_api::control_plane::{Component, OWN_HOLDER_PREFIX};
 use schedscope_api::inventory::Inventory;
 use schedscope_api::objects::{Node, Pod};
 use schedscope_api::{Duration, NamespacedName, ObjectStore, Str, Time};
@@ -20,6 +20,8 @@ use crate::observed::control_plane::lease_expiry;
 const DEFAULT_SCHEDULER: &str = "default-scheduler";
 const KUBE_SCHEDULER: &str = "kube-scheduler";
 const SELECTED_NODE: &str = "volume.kubernetes.io/selected-node";
+/// How long a schedscope leader may attempt no pod before it is suspected. No change of leader explains its silence.
+const MAX_LEADER_SILENCE: Duration = Duration::from_secs(5);
 /// Maximum number of pods that are evaluated in search of one with a given cause.
 pub(crate) const MAX_EVALUATIONS: usize = 8;
 
@@ -31,12 +33,15 @@ pub(super) fn find(cluster: ClusterState<'_>, pod: &Pod) -> Option<OutsideCause>
 
     let objects = cluster.objects();
     if !cluster.scheduler.has_profile(&pod.spec.scheduler_name) {
-        return Some(without_profile(objects, cluster.inventory.unwrap_or(&Inventory::default()), pod));
+        let unevaluated =
+            || without_profile(objects, cluster.inventory.unwrap_or(&Inventory::default()), pod);
+        return Some(paused_leader(cluster, pod).unwrap_or_else(unevaluated));
     }
     let inventory = cluster.inventory?;
     let created = inventory.pending_pod(pod)?.created;
     let cause = provisioning(objects, pod)
         .or_else(|| binding_failure(inventory, pod))
+        .or_else(|| paused_leader(cluster, pod))
         .or_else(|| unattempted(cluster, pod, created?));
     let Some(cause) = cause else { return not_retried(cluster, pod) };
     // A pod that fits nowhere would stay Pending anyway, which is the better answer.
@@ -67,7 +72,7 @@ fn not_retried(cluster: ClusterState<'_>, pod: &Pod) -> Option<OutsideCause> {
     })
 }
 
-/// Returns a pod whose cause is that the scheduler with this name is down.
+/// Returns a pod whose cause is that the scheduler with this name is down or paused.
 pub(crate) fn unattempted_pod(cluster: ClusterState<'_>, scheduler: &Str) -> Option<NamespacedName> {
     let inventory = cluster.inventory?;
     let pods = cluster.objects().pods.unassigned().values();
@@ -77,8 +82,12 @@ pub(crate) fn unattempted_pod(cluster: ClusterState<'_>, scheduler: &Str) -> Opt
     // The scheduler may have attempted other pods since the older ones were created.
     overdue.sort_by_key(|(waited, _)| *waited);
     let mut candidates = overdue.into_iter().map(|(_, pod)| pod).take(MAX_EVALUATIONS);
-    let pod =
-        candidates.find(|pod| matches!(find(cluster, pod), Some(OutsideCause::SchedulerDown { .. })))?;
+    let pod = candidates.find(|pod| {
+        matches!(
+            find(cluster, pod),
+            Some(OutsideCause::SchedulerDown { .. } | OutsideCause::SchedulerPaused { .. })
+        )
+    })?;
     Some(pod.key())
 }
 
@@ -175,6 +184,39 @@ pub(crate) fn last_attempts(objects: &ObjectStore, inventory: &Inventory) -> BTr
     newest
 }
 
+fn last_attempt(cluster: ClusterState<'_>, scheduler: &str) -> Option<Time> {
+    match cluster.last_attempts {
+        Some(known) => known.get(scheduler).copied(),
+        None => last_attempts(cluster.objects(), cluster.inventory?).remove(scheduler),
+    }
+}
+
+/// Returns the holder of a scheduler's unexpired Lease. By convention, a second scheduler's Lease has its name.
+fn leader<'a>(inventory: &'a Inventory, scheduler: &str) -> Option<&'a Str> {
+    let lease = match scheduler {
+        DEFAULT_SCHEDULER => inventory.lease_of(Component::Scheduler)?,
+        // No scheduler serves this name, although there is such a Lease.
+        KUBE_SCHEDULER => return None,
+        _ => inventory.leases.get(scheduler)?,
+    };
+    (lease.age <= lease.duration && !lease.holder.is_empty()).then_some(&lease.holder)
+}
+
+fn paused_leader(cluster: ClusterState<'_>, pod: &Pod) -> Option<OutsideCause> {
+    let inventory = cluster.inventory?;
+    let name = &pod.spec.scheduler_name;
+    let leader = leader(inventory, name)?;
+    if !leader.starts_with(OWN_HOLDER_PREFIX) || !awaits_first_attempt(inventory, pod) {
+        return None;
+    }
+
+    // A leader that works through a backlog keeps attempting other pods.
+    let created = inventory.pending_pod(pod)?.created?;
+    let silent_since = last_attempt(cluster, name).map_or(created, |at| at.max(created));
+    let is_silent = inventory.captured_at?.saturating_since(silent_since) >= MAX_LEADER_SILENCE;
+    is_silent.then(|| OutsideCause::SchedulerPaused { name: name.clone(), leader: leader.clone() })
+}
+
 fn unattempted(cluster: ClusterState<'_>, pod: &Pod, created: Time) -> Option<OutsideCause> {
     let (objects, inventory) = (cluster.objects(), cluster.inventory?);
     let name = &pod.spec.scheduler_name;
@@ -182,11 +224,7 @@ fn unattempted(cluster: ClusterState<'_>, pod: &Pod, created: Time) -> Option<Ou
         let is_concerned = **name == *DEFAULT_SCHEDULER && awaits_first_attempt(inventory, pod);
         is_concerned.then(|| lease_expiry(Component::Scheduler, objects, inventory))?
     })?;
-    let last_attempt = match cluster.last_attempts {
-        Some(known) => known.get(name).copied(),
-        None => last_attempts(objects, inventory).remove(name),
-    };
-    if last_attempt > Some(created) {
+    if last_attempt(cluster, name) > Some(created) {
         return Some(OutsideCause::Unexplained { name: name.clone(), has_binding_failed: false });
     }
     let is_ready = |pod: &Pod| pod.condition("Ready").is_some_and(|it| it.status == "True");
@@ -195,5 +233,10 @@ fn unattempted(cluster: ClusterState<'_>, pod: &Pod, created: Time) -> Option<Ou
         .take_while(|(key, _)| &*key.namespace == "kube-system" && key.name.starts_with(KUBE_SCHEDULER));
     let instances: Vec<&Arc<Pod>> = named.map(|(_, pod)| pod).collect();
     let unready = instances.first().filter(|_| !instances.iter().any(|it| is_ready(it)));
-    Some(OutsideCause::SchedulerDown { name: name.clone(), waited, pod: unready.map(|it| it.key()) })
+    Some(OutsideCause::SchedulerDown {
+        name: name.clone(),
+        waited,
+        pod: unready.map(|it| it.key()),
+        leader: leader(inventory, name).cloned(),
+    })
 }

@@ -33,12 +33,16 @@ impl Display for OutsideCause {
             Self::OtherScheduler { name, message: Some(message) } => {
                 write!(f, "Rejected by the scheduler \"{name}\", which is not simulated: {}", clause(message))
             }
-            Self::SchedulerDown { name, waited, pod } => {
+            Self::SchedulerDown { name, waited, pod, leader } => {
                 write!(f, "The pod fits, but {name} has attempted no pod for {}", format_age(*waited))?;
-                match pod {
-                    Some(pod) => write!(f, ": {pod} is not ready"),
-                    None => f.write_str(" and may not be running"),
+                match (pod, leader) {
+                    (Some(pod), _) => write!(f, ": {pod} is not ready"),
+                    (None, Some(leader)) => write!(f, ", although {leader} renews its Lease"),
+                    (None, None) => f.write_str(" and may not be running"),
                 }
+            }
+            Self::SchedulerPaused { name, leader } => {
+                write!(f, "{leader} holds the Lease of {name} and attempts no pod: it may be paused")
             }
             Self::Unexplained { name, has_binding_failed: true } => {
                 write!(f, "The pod fits, but {name} has failed to bind it")

@@ -566,6 +566,12 @@ fn outside(cause: &OutsideCause, pod: &NamespacedName) -> NextStep {
                  its logs."
             ),
         ),
+        OutsideCause::SchedulerPaused { .. } => step(
+            Administrator,
+            get("leases").namespace("kube-system"),
+            "Contact the user in the holder's name. In that console, :run resumes scheduling and :disarm releases the \
+             Lease. An unattended console gives way by itself, after two minutes by default.",
+        ),
         OutsideCause::Unexplained { name, .. } => step(
             Administrator,
             details,

@@ -105,3 +105,25 @@ fn declining_the_second_part_of_a_plan_holds_the_whole_gang() {
     assert_eq!(held(&cluster), ["m0: ann declined its plan", "m1: ann declined its plan"]);
     assert_eq!(cluster.writes, ["mark low-a", "delete low-a"]);
 }
+
+#[test]
+fn a_plan_and_a_paused_queue_wait_for_the_operator_but_a_held_pod_does_not() {
+    let mut cluster = ask_to_evict(Cluster::new(""));
+    assert!(cluster.engine.waits_for_operator());
+
+    cluster.answer(false);
+    cluster.engine.set_confirming(false);
+    cluster.engine.set_paused(true);
+    assert!(!cluster.engine.waits_for_operator());
+
+    cluster.pod("web", "1", json!({}));
+    for (leadership, waits) in [
+        (Leadership::Leading, true),
+        (Leadership::Waiting { holder: "other".to_owned() }, false),
+        (Leadership::Vacant, true),
+        (Leadership::None, false),
+    ] {
+        cluster.engine.set_leadership(leadership.clone(), cluster.now);
+        assert_eq!(cluster.engine.waits_for_operator(), waits, "{leadership:?}");
+    }
+}

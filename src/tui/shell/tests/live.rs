@@ -44,6 +44,7 @@ fn live() -> LiveView {
         control: Control::default(),
         n_unscheduled: 0,
         held: Vec::new(),
+        absence: None,
         proposal: None,
         informers: vec![InformerRow {
             kind: Kind::CSINode,
