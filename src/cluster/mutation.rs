@@ -5,6 +5,8 @@
 //! audit file. A write that cannot be undone is marked as such: for example, a bound pod stays on its node
 //! for its lifetime.
 
+use std::fmt;
+
 use serde_json::{Value, json};
 
 use schedscope_api::backup::Backup;
@@ -99,6 +101,32 @@ pub struct MutationRow {
     pub outcome: Outcome,
 }
 
+/// A write that was attempted, for one line of a log. Displays with the command that undoes it.
+#[derive(Clone, Debug)]
+pub struct WriteReport {
+    summary: String,
+    undo: Option<Undo>,
+    outcome: Outcome,
+}
+
+impl WriteReport {
+    pub(crate) fn new(mutation: &Mutation, outcome: &Outcome) -> Self {
+        Self { summary: mutation.summary.clone(), undo: mutation.undo.clone(), outcome: outcome.clone() }
+    }
+}
+
+impl fmt::Display for WriteReport {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}: {}", self.outcome.as_str(), self.summary)?;
+        match (&self.outcome, &self.undo) {
+            (Outcome::Failed(error), _) => write!(f, ": {error}"),
+            (_, Some(Undo { command: Some(command), .. })) => write!(f, "; to revert: {command}"),
+            (_, Some(Undo { note, .. })) => write!(f, "; it cannot be undone: {note}"),
+            (_, None) => Ok(()),
+        }
+    }
+}
+
 impl Mutation {
     /// Describes an effect. `kubectl` holds the flags that select this cluster. Returns `None` for extender
     /// calls other than bind, which do not write to the cluster.
@@ -155,8 +183,16 @@ impl Mutation {
                 )
             },
             EffectKind::CallExtender(call) if call.verb == ExtenderVerb::Bind => {
-                let summary = "bind a pod through an extender".to_owned();
-                Self::new("bind", "extender", &NamespacedName::cluster(""), summary)
+                // The body is an `ExtenderBindingArgs`.
+                let args: Value = serde_json::from_str(&call.body).unwrap_or_default();
+                let arg = |name: &str| args[name].as_str().unwrap_or_default();
+                let pod = NamespacedName::new(arg("PodNamespace"), arg("PodName"));
+                Self::new(
+                    "bind",
+                    "extender",
+                    &pod,
+                    format!("bind {pod} to {} through an extender", arg("Node")),
+                )
             }
             EffectKind::CallExtender(_) => return None,
             EffectKind::Write(write) => from_write(write.verb, &write.object, objects, kubectl),

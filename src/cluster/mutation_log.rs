@@ -7,9 +7,12 @@ use std::collections::{BTreeMap, VecDeque};
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use tokio::sync::broadcast;
+
 use schedscope_api::shell::ConnectionFlags;
 use schedscope_api::{ObjectStore, Time};
 use schedscope_scheduler::effect::{Effect, EffectId, EffectKind};
+use schedscope_scheduler::framework::extender::{Extender, ExtenderResponse};
 use schedscope_scheduler::input::Input;
 use schedscope_scheduler::plan::{Change, Plan};
 
@@ -17,11 +20,16 @@ use crate::absence::AbsencePolicy;
 use crate::audit::{Audit, AuditContext, Rotation};
 use crate::confirmation::Resolution;
 use crate::connect::Target;
-use crate::mutation::{Mutation, MutationRow, Outcome};
+use crate::mutation::{Mutation, MutationRow, Outcome, WriteReport};
 use crate::preflight::{PreflightCheck, UserIdentity};
 use crate::read_only::ReadOnly;
 
 const MAX_MUTATIONS: usize = 200;
+/// Maximum number of reports that wait for a subscriber whose output is blocked.
+const MAX_UNREAD_REPORTS: usize = 16_384;
+
+/// Receives every write except Events, in the order in which they finish. Closes when the session has ended.
+pub type WriteReports = broadcast::Receiver<Arc<WriteReport>>;
 
 /// The audit file of a session whose user named none.
 #[derive(Debug)]
@@ -100,6 +108,7 @@ pub struct MutationLog {
     n_evicted: u64,
     in_flight: BTreeMap<EffectId, InFlight>,
     preflight: Option<PreflightCheck>,
+    subscriber: Option<broadcast::Sender<Arc<WriteReport>>>,
 }
 
 impl MutationLog {
@@ -120,7 +129,13 @@ impl MutationLog {
             in_flight: BTreeMap::new(),
             n_evicted: 0,
             preflight: None,
+            subscriber: None,
         }
+    }
+
+    /// Returns the reports of all writes from now on. Views have only the latest writes, and can be skipped.
+    pub fn subscribe(&mut self) -> WriteReports {
+        self.subscriber.insert(broadcast::Sender::new(MAX_UNREAD_REPORTS)).subscribe()
     }
 
     /// Returns the settings that control writes.
@@ -200,37 +215,38 @@ impl MutationLog {
         done.chain(self.in_flight.values().map(|write| &write.mutation)).any(|earlier| earlier == deletion)
     }
 
-    /// Logs the outcome of a write. Returns a message for the user if the write failed or has undo
-    /// information.
-    pub fn record_outcome(&mut self, input: &Input, now: Time) -> Option<String> {
-        let (id, failure) = match input {
-            Input::EffectDone { id, result } => (id, result.as_ref().err()),
-            Input::Written { id, result } => (id, result.as_ref().err()),
-            Input::ExtenderResponded { id, .. } => (id, None),
+    /// Logs the outcome of a write. Returns its report if the write failed or has undo information, unless a subscriber
+    /// receives it.
+    pub fn record_outcome(&mut self, input: &Input, now: Time) -> Option<Arc<WriteReport>> {
+        let (id, error) = match input {
+            Input::EffectDone { id, result } => (id, result.as_ref().err().map(|it| it.message.clone())),
+            Input::Written { id, result } => (id, result.as_ref().err().map(|it| it.message.clone())),
+            Input::ExtenderResponded { id, answer } if self.in_flight.contains_key(id) => {
+                (id, bind_error(answer))
+            }
             _ => return None,
         };
-        let error = failure.map(|failure| failure.message.clone());
         let InFlight { mutation, is_confirmed, evicts } = self.in_flight.remove(id)?;
-        self.n_evicted += u64::from(evicts && error.is_none());
-        let description = match (&error, &mutation.undo) {
-            (Some(error), _) => {
-                let description = format!("failed: {}: {error}", mutation.summary);
-                tracing::warn!(target: "live", "{description}");
-                Some(description)
-            }
-            (None, Some(undo)) => {
-                let undo_hint = undo.command.as_ref().map_or_else(
-                    || format!("it cannot be undone: {}", undo.note),
-                    |command| format!("to revert: {command}"),
-                );
-                let description = format!("done: {}; {undo_hint}", mutation.summary);
-                tracing::info!(target: "live", v = self.settings.write_verbosity, "{description}");
-                Some(description)
-            }
-            (None, None) => None,
-        };
-        self.append(mutation, error.map_or(Outcome::Done, Outcome::Failed), is_confirmed, now);
-        description
+        let outcome = error.map_or(Outcome::Done, Outcome::Failed);
+        let has_failed = outcome != Outcome::Done;
+        self.n_evicted += u64::from(evicts && !has_failed);
+
+        let report = Arc::new(WriteReport::new(&mutation, &outcome));
+        let is_notable = has_failed || mutation.undo.is_some();
+        if has_failed {
+            tracing::warn!(target: "live", "{report}");
+        } else if is_notable {
+            tracing::info!(target: "live", v = self.settings.write_verbosity, "{report}");
+        }
+
+        self.append(mutation, outcome, is_confirmed, now);
+        let is_published = self.publish(Arc::clone(&report));
+        (is_notable && !is_published).then_some(report)
+    }
+
+    /// Returns whether there is a subscriber.
+    fn publish(&self, report: Arc<WriteReport>) -> bool {
+        self.subscriber.as_ref().is_some_and(|subscriber| subscriber.send(report).is_ok())
     }
 
     /// Logs a write that was withheld because the session is read-only.
@@ -279,6 +295,7 @@ impl MutationLog {
     /// Logs all in-flight writes with an unknown outcome.
     pub fn abandon_in_flight(&mut self, now: Time) {
         for InFlight { mutation, is_confirmed, .. } in std::mem::take(&mut self.in_flight).into_values() {
+            self.publish(Arc::new(WriteReport::new(&mutation, &Outcome::Unknown)));
             self.append(mutation, Outcome::Unknown, is_confirmed, now);
         }
     }
@@ -317,6 +334,55 @@ impl MutationLog {
             n_evicted: self.n_evicted,
             audit: audit.map(|audit| (audit.path().display().to_string(), audit.failure())),
             kubectl: self.settings.kubectl.clone(),
+        }
+    }
+}
+
+/// Returns why an extender has not bound a pod, or `None` if it has.
+fn bind_error(response: &ExtenderResponse) -> Option<String> {
+    match response {
+        ExtenderResponse::Http { status, .. } if *status != 200 => Some(format!("HTTP status {status}")),
+        // Only the message for another status depends on the extender.
+        _ => Extender::default().bind_response(response).err().map(|error| error.to_string()),
+    }
+}
+
+#[cfg(test)]
+#[expect(clippy::unwrap_used, reason = "a test fails by panicking")]
+mod tests {
+    use super::*;
+    use schedscope_api::objects::Pod;
+
+    #[test]
+    fn a_binding_by_an_extender_is_reported_with_its_pod_and_its_result() {
+        let target = Target {
+            context: "prod".to_owned(),
+            is_from_kubeconfig: true,
+            user: "ann".to_owned(),
+            server: "https://api/".to_owned(),
+            is_insecure: false,
+        };
+        let mut log = MutationLog::new(OperatorSettings::default(), &target);
+        let mut reports = log.subscribe();
+
+        let mut pod = Pod::default();
+        pod.metadata.namespace = "shop".into();
+        pod.metadata.name = "web".into();
+        let call = Extender::default().bind_call(0, &pod, &"n1".into());
+        let effect = Effect { id: EffectId(1), kind: EffectKind::CallExtender(call) };
+
+        let http = |status, body: &str| ExtenderResponse::Http { status, body: body.to_owned() };
+        for (answer, outcome, error) in [
+            (http(200, "{}"), "done", ""),
+            (http(200, r#"{"Error": "full"}"#), "failed", ": full"),
+            (http(500, ""), "failed", ": HTTP status 500"),
+            (ExtenderResponse::Failed("not sent".to_owned()), "failed", ": not sent"),
+        ] {
+            log.record_sent(&effect, false, &ObjectStore::default(), Time::ZERO);
+            log.record_outcome(&Input::ExtenderResponded { id: effect.id, answer }, Time::ZERO);
+
+            let expected = format!("{outcome}: bind shop/web to n1 through an extender{error}");
+            assert_eq!(reports.try_recv().unwrap().to_string(), expected);
         }
     }
 }

@@ -7,6 +7,7 @@ use std::time::Duration;
 use tokio::sync::watch;
 
 use schedscope_cluster::absence::Presence;
+use schedscope_cluster::mutation_log::WriteReports;
 use schedscope_sandbox::job::{JobHandle, JobProgress};
 
 use crate::backend::{Backend, Message, Sender};
@@ -24,7 +25,14 @@ pub struct SessionHandle {
     views: watch::Receiver<Arc<SessionView>>,
     job: JobHandle,
     progress: watch::Receiver<Option<JobProgress>>,
-    presence: Presence,
+    link: LiveLink,
+}
+
+/// What a console and a live session exchange apart from commands and views.
+#[derive(Default)]
+pub(crate) struct LiveLink {
+    pub presence: Presence,
+    pub writes: Option<WriteReports>,
 }
 
 impl std::fmt::Debug for SessionHandle {
@@ -45,17 +53,22 @@ impl SessionHandle {
             let message = if command == Command::Quit { Message::Quit } else { Message::Command(command) };
             sender.send(message).is_ok()
         });
-        Self { commands, n_sent: AtomicU64::new(0), views, job, progress, presence: Presence::default() }
+        Self { commands, n_sent: AtomicU64::new(0), views, job, progress, link: LiveLink::default() }
     }
 
-    pub(crate) fn with_presence(mut self, presence: Presence) -> Self {
-        self.presence = presence;
+    pub(crate) fn with_link(mut self, link: LiveLink) -> Self {
+        self.link = link;
         self
+    }
+
+    /// Takes the reports of a live session's writes since its start. Until they are dropped, no write is a notice.
+    pub const fn take_write_reports(&mut self) -> Option<WriteReports> {
+        self.link.writes.take()
     }
 
     /// Records input from the operator. A live session that keeps pods waiting gives way if there is none.
     pub fn record_presence(&self) {
-        self.presence.record();
+        self.link.presence.record();
     }
 
     /// Sends a command. Returns `false` if the session has ended. A cancellation bypasses the queue, so it

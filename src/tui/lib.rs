@@ -112,7 +112,7 @@ pub fn run(session: SessionHandle, options: TuiOptions) -> Result<ExitReason, Tu
 /// # Errors
 /// See [`run`].
 pub fn run_with(
-    session: SessionHandle,
+    mut session: SessionHandle,
     options: TuiOptions,
     course: Option<Course>,
 ) -> Result<ExitReason, TuiError> {
@@ -137,6 +137,8 @@ pub fn run_with(
         let is_interactive = io::stdin().is_terminal() && io::stdout().is_terminal();
         runtime.block_on(plain::run(shell, session, options.log, is_interactive))
     } else {
+        // The screen lists the writes in a pane.
+        drop(session.take_write_reports());
         runtime.block_on(event_loop::run(shell, options.has_mouse, session, options.log, options.source))
     };
     // Do not wait for running jobs, the rest of a paste or a blocked read of standard input.

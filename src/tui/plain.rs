@@ -38,6 +38,10 @@ use crate::widgets::glyphs::ASCII;
 use crate::widgets::text::clean;
 use crate::{chrome, glossary, input};
 
+mod writes;
+
+use writes::WriteLines;
+
 /// Width at which panes are rendered, large enough that sentences do not wrap.
 const WIDTH: u16 = 800;
 /// Width that fits the widest overlay.
@@ -45,6 +49,8 @@ const OVERLAY_WIDTH: u16 = 160;
 /// Maximum number of lines printed per pane.
 const HEIGHT: u16 = 500;
 const REPLY_TIMEOUT: Duration = Duration::from_secs(60);
+/// Longer than an ending session waits for its writes. Only a session that has stalled reaches it.
+const QUIT_TIMEOUT: Duration = Duration::from_secs(5);
 
 const PLAIN_COMMANDS: [(&str, &str); 7] = [
     ("help [WORD]", "Define a term, or list the commands that match a word"),
@@ -59,7 +65,7 @@ const PLAIN_COMMANDS: [(&str, &str); 7] = [
 /// Runs plain mode until it exits. Set `is_interactive` to print prompts.
 pub(crate) async fn run(
     mut shell: Shell,
-    session: SessionHandle,
+    mut session: SessionHandle,
     log: LogRing,
     is_interactive: bool,
 ) -> Result<ExitReason, TuiError> {
@@ -71,7 +77,13 @@ pub(crate) async fn run(
     let signals = Signals::new()?;
     let printed = Printed::new(shell.view());
     let input = BufReader::new(tokio::io::stdin()).take(MAX_LINE_BYTES).lines();
-    Plain { shell, session, log, signals, input, printed, is_interactive, is_alive: true }.run().await
+    let writes = WriteLines(session.take_write_reports());
+
+    let mut plain =
+        Plain { shell, session, log, signals, input, writes, printed, is_interactive, is_alive: true };
+    let reason = plain.run().await?;
+    plain.quit().await?;
+    Ok(reason)
 }
 
 /// Maximum length of a command line in bytes, including its line break.
@@ -83,13 +95,14 @@ struct Plain {
     log: LogRing,
     signals: Signals,
     input: Lines<Take<BufReader<Stdin>>>,
+    writes: WriteLines,
     printed: Printed,
     is_interactive: bool,
     is_alive: bool,
 }
 
 impl Plain {
-    async fn run(mut self) -> Result<ExitReason, TuiError> {
+    async fn run(&mut self) -> Result<ExitReason, TuiError> {
         if !self.is_interactive {
             // A script's first command would otherwise run on an empty cluster, or before a lesson is set up.
             let n_sent = self.session.n_sent();
@@ -97,7 +110,6 @@ impl Plain {
                 view.n_processed >= n_sent && view.live.as_ref().is_none_or(|live| live.has_started)
             };
             if let Some(reason) = self.wait_until(is_synced).await? {
-                self.session.send(Command::Quit);
                 return Ok(reason);
             }
             self.shell.on_view(self.session.view());
@@ -133,6 +145,10 @@ impl Plain {
                     }
                     None => Some(ExitReason::TerminalGone),
                 },
+                Some(line) = self.writes.next() => {
+                    print(&line)?;
+                    None
+                }
                 is_alive = self.session.changed(), if self.is_alive => {
                     self.is_alive = is_alive;
                     self.print_updates()?;
@@ -140,11 +156,20 @@ impl Plain {
                 }
             };
             if let Some(reason) = reason {
-                // A failed send means that the session has already ended, which is the goal.
-                self.session.send(Command::Quit);
                 return Ok(reason);
             }
         }
+    }
+
+    /// Ends the session, and prints the writes that were in flight.
+    async fn quit(mut self) -> io::Result<()> {
+        // A failed send means that the session has already ended, which is the goal.
+        self.session.send(Command::Quit);
+
+        while let Ok(Some(line)) = tokio::time::timeout(QUIT_TIMEOUT, self.writes.next()).await {
+            print(&line)?;
+        }
+        Ok(())
     }
 
     async fn handle_signal(&self, signal: Signal) -> io::Result<Option<ExitReason>> {
@@ -345,6 +370,7 @@ impl Plain {
                         None => return Ok(Some(reason)),
                     }
                 },
+                Some(line) = self.writes.next() => print(&line)?,
                 is_alive = self.session.changed() => self.is_alive = is_alive,
                 () = tokio::time::sleep_until(deadline), if job.is_none() => {
                     print("No response yet: the session is still busy.")?;

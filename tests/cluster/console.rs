@@ -6,6 +6,7 @@ use std::path::Path;
 use serde_json::{Value, json};
 
 use super::harness::{ControlPlane, Options, wait_for_withheld_binding};
+use super::proxy::{Fault, Proxy, binding};
 use crate::support::pty::{PtyCommand, Terminal};
 use crate::support::wait::wait_for;
 
@@ -201,4 +202,34 @@ fn pods_of_a_preset_are_predicted_but_the_session_cannot_be_armed() {
     terminal.wait_text("would bind to n0");
     terminal.send(":arm\r").wait_text("cannot arm: this session uses a preset");
     assert_eq!(node_of(&cluster, "one"), None);
+}
+
+#[test]
+#[ignore = "needs a real control plane, built with Go"]
+fn plain_mode_prints_each_write_once_in_whatever_order_they_finish() {
+    // More than the list of writes in a view has.
+    const N_PODS: usize = 210;
+
+    let cluster = ControlPlane::start(Options::default());
+    ["n0", "n1"].iter().for_each(|node| cluster.create_node(node, "z0"));
+    let pods: Vec<String> = (0..N_PODS).map(|i| format!("p{i}")).collect();
+    pods.iter().for_each(|pod| cluster.create_pod(pod, "default-scheduler", "1m"));
+    cluster.create_pod("huge", "default-scheduler", "64");
+
+    let proxy = Proxy::start(&cluster);
+    proxy.fault("POST", &[&binding("p0")], Fault::Held, 1);
+    let arguments = ["live", "--plain", "--operate", "--kubeconfig", proxy.kubeconfig().to_str().unwrap()];
+    let mut terminal = PtyCommand::new(&arguments).start();
+    wait_for("all but the first pod are bound", || bound(&cluster) == N_PODS - 1);
+
+    proxy.release();
+    terminal.send("quit\r");
+    assert_eq!(terminal.wait_exit(), 0);
+
+    let output = String::from_utf8(terminal.bytes()).unwrap();
+    for pod in &pods {
+        let line = format!("done: bind default/{pod} to {};", node_of(&cluster, pod).unwrap());
+        assert_eq!(output.matches(&line).count(), 1, "{line}");
+    }
+    assert!(output.contains("done: set PodScheduled=False (Unschedulable) on default/huge"));
 }

@@ -11,7 +11,7 @@ use tokio::runtime::Handle;
 use tokio::sync::mpsc;
 
 use schedscope_api::{Kind, NamespacedName, Str, Time};
-use schedscope_cluster::absence::{AbsenceTimer, GiveWay, Presence};
+use schedscope_cluster::absence::{AbsenceTimer, GiveWay};
 use schedscope_cluster::cache_dump::{self, DumpSignal};
 use schedscope_cluster::clock::now;
 use schedscope_cluster::confirmation::Resolution;
@@ -49,6 +49,7 @@ use crate::command::{AnalysisCommand, BackTo, Command, LiveCommand, NavigateComm
 use crate::error::CommandError;
 use crate::fetcher::Fetcher;
 use crate::flight::FlightRecorder;
+use crate::handle::LiveLink;
 use crate::reply::Reply;
 use crate::sandbox::{attach_meter, log_internal_errors};
 use crate::view::{NoticeLevel, RecorderView, RunState, SessionView};
@@ -209,8 +210,9 @@ impl LiveBackend {
         Ok(backend)
     }
 
-    pub(crate) fn presence(&self) -> Presence {
-        self.absence_timer.presence()
+    pub(crate) fn link(&mut self) -> LiveLink {
+        let writes = self.headless.is_none().then(|| self.effects.log.subscribe());
+        LiveLink { presence: self.absence_timer.presence(), writes }
     }
 
     pub(crate) fn election_tasks(&self) -> ElectionTasks {
@@ -693,10 +695,10 @@ impl Backend for LiveBackend {
     fn handle_event(&mut self, event: LiveEvent) -> Refresh {
         match event {
             LiveEvent::EffectResult(result) => {
-                if let Some(description) = self.effects.log.record_outcome(&result, now())
+                if let Some(report) = self.effects.log.record_outcome(&result, now())
                     && (self.engine.control().is_paused || self.engine.control().is_confirming)
                 {
-                    self.notices.push(NoticeLevel::Info, description);
+                    self.notices.push(NoticeLevel::Info, report.to_string());
                 }
                 self.engine.input(result, now());
                 CHANGED

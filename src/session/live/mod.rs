@@ -76,7 +76,7 @@ pub fn spawn(setup: LiveSetup, runtime: Runtime) -> io::Result<(SessionHandle, S
     let heartbeat = setup.engine.heartbeat().clone();
     let mut backend = LiveBackend::start(setup, runtime.handle(), job.clone())?;
     let (mut session, sender) = SessionLoop::new(&mut backend)?;
-    let handle = SessionHandle::new(sender, session.views.subscribe(), job).with_presence(backend.presence());
+    let handle = SessionHandle::new(sender, session.views.subscribe(), job).with_link(backend.link());
     // Sending fails only if nothing waits for the thread.
     let (failure_sender, failures) = mpsc::channel();
     runtime.spawn({
