@@ -2,9 +2,12 @@
 //!
 //! An operator enters random keys and commands while workloads arrive. The test knows only the screen, and the
 //! requests that pass a proxy. The objects of workload N are named `wN` or `wN-...`.
+//! [`incidents`] interrupts the operator, the process and the network between such actions.
 
-use std::collections::BTreeSet;
-use std::time::Duration;
+mod incidents;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::{Duration, Instant};
 
 use serde_json::json;
 
@@ -13,11 +16,13 @@ use schedscope_api::Rng;
 use super::confirmation::{GANG_GATES, create_gang, create_pod_with_volume, set_cordoned};
 use super::console::{create_priority_class, node_of};
 use super::harness::{ControlPlane, Options};
-use super::proxy::Proxy;
+use super::proxy::{Exchange, Proxy};
 use crate::support::pty::{PtyCommand, Terminal};
 use crate::support::wait::{holds_within, wait_for, wait_for_with};
 
 const N_ACTIONS: usize = 250;
+/// The default of `leaderElection.leaseDuration`.
+const LEASE_DURATION: Duration = Duration::from_secs(15);
 const KEYS: &[&str] = &[
     "n",
     "n",
@@ -68,6 +73,8 @@ struct Expected {
     n_unasked: usize,
     /// The prompts that were accepted.
     accepted: String,
+    /// The workloads whose plan was declined and that are not released, each with the time of the answer.
+    declined: BTreeMap<usize, Instant>,
 }
 
 struct Operator<'a> {
@@ -82,7 +89,49 @@ struct Operator<'a> {
     confirmed: BTreeSet<String>,
 }
 
-impl Operator<'_> {
+/// Returns the workload that an object belongs to.
+fn workload_of(name: &str) -> Option<usize> {
+    name.strip_prefix('w')?.split(|c: char| !c.is_ascii_digit()).next()?.parse().ok()
+}
+
+fn seeds() -> Vec<u64> {
+    let seeds = std::env::var("SCHEDSCOPE_OPERATOR_SEEDS").unwrap_or_else(|_| "1,2".to_owned());
+    seeds.split(',').map(|seed| seed.parse().unwrap()).collect()
+}
+
+fn start_cluster() -> ControlPlane {
+    let cluster = ControlPlane::start(Options { gates: GANG_GATES, ..Options::default() });
+    ["n0", "n1"].iter().for_each(|node| cluster.create_node(node, "z0"));
+    create_priority_class(&cluster);
+    cluster
+}
+
+impl<'a> Operator<'a> {
+    fn start(cluster: &'a ControlPlane, seed: u64, flags: &[&str]) -> Self {
+        let proxy = Proxy::start(cluster);
+        let arguments =
+            ["live", "--feature-gates", GANG_GATES, "--kubeconfig", proxy.kubeconfig().to_str().unwrap()];
+        let terminal = PtyCommand::new(&[&arguments, flags].concat()).size(200, 30).start();
+        terminal.wait_text("nodes 2").wait_gone("not synced");
+
+        Self {
+            cluster,
+            proxy,
+            terminal,
+            rng: Rng::new(seed),
+            n_workloads: 0,
+            expected: Expected::default(),
+            actions: Vec::new(),
+            confirmed: BTreeSet::new(),
+        }
+    }
+
+    fn quit(&mut self) {
+        self.terminal.send("q");
+        assert_eq!(self.terminal.wait_exit(), 0);
+        self.check_writes();
+    }
+
     fn header(&self) -> Header {
         let screen = self.terminal.text();
         let [is_present, is_armed, is_paused, is_confirming] =
@@ -102,20 +151,39 @@ impl Operator<'_> {
         });
     }
 
-    fn act(&mut self) {
-        let before = self.header();
-        let action = match self.rng.below(10) {
-            0 | 1 => self.change_cluster(),
-            2..=4 if !before.is_armed => self.arm(),
-            2..=6 if self.terminal.text().contains("to review") => self.answer(),
+    fn act_at_random(&mut self) {
+        let is_armed = self.header().is_armed;
+        match self.rng.below(10) {
+            0 | 1 => self.act(Self::change_cluster),
+            2..=4 if !is_armed => self.act(Self::arm),
+            2..=6 if self.has_plan() => {
+                let is_accepted = self.rng.below(4) > 0;
+                self.act(if is_accepted { Self::accept } else { Self::decline });
+            }
+            7 if is_armed && !self.expected.declined.is_empty() && self.rng.below(3) == 0 => {
+                self.act(Self::release)
+            }
             _ => {
                 let keys = KEYS[self.rng.below(KEYS.len())];
-                self.terminal.send(keys);
-                keys
+                self.enter(keys);
             }
-        };
+        }
+    }
+
+    fn enter(&mut self, keys: &'static str) {
+        self.act(|operator| {
+            operator.terminal.send(keys);
+            keys
+        });
+    }
+
+    /// Performs an action, which returns its name, and checks all writes so far.
+    fn act(&mut self, action: impl FnOnce(&mut Self) -> &'static str) {
+        let before = self.header();
+        let action = action(self);
         self.actions.push(action);
         self.sync();
+
         let after = self.header();
         let is_step = matches!(action, "n" | "s");
         self.require(!is_step || before.is_present || !after.is_present, "a step has left the history");
@@ -144,50 +212,96 @@ impl Operator<'_> {
         "arm"
     }
 
-    fn answer(&mut self) -> &'static str {
+    fn has_plan(&self) -> bool {
+        self.terminal.text().contains("to review")
+    }
+
+    /// Opens the waiting plan, and returns its text.
+    fn review(&mut self) -> String {
         self.terminal.send(":confirm\r").wait_text("n decline");
-        let is_accepted = self.rng.below(4) > 0;
-        if is_accepted {
-            // The prompt is the last frame on the screen.
-            self.expected.accepted += self.terminal.text().rsplit('\u{256d}').next().unwrap();
-        }
-        self.terminal.send(if is_accepted { "yE" } else { "n" }).escape();
-        if is_accepted { "accept" } else { "decline" }
+        self.prompt()
+    }
+
+    fn prompt(&self) -> String {
+        // The prompt is the last frame on the screen.
+        self.terminal.text().rsplit('\u{256d}').next().unwrap().to_owned()
+    }
+
+    fn accept(&mut self) -> &'static str {
+        let prompt = self.review();
+        self.expected.accepted += &prompt;
+        self.terminal.send(if prompt.contains("E evict") { "E" } else { "y" }).escape();
+        "accept"
+    }
+
+    fn decline(&mut self) -> &'static str {
+        let workload = self.review().split("default/").find_map(workload_of).unwrap();
+        // Real time: an earlier plan of the workload may have been accepted.
+        self.expected.declined.insert(workload, Instant::now());
+        self.terminal.send("n").escape();
+        "decline"
+    }
+
+    fn release(&mut self) -> &'static str {
+        let (workload, _) = self.expected.declined.pop_first().unwrap();
+        // The workload is a single pod or a gang.
+        self.terminal.send(format!(":confirm release w{workload}\r:confirm release w{workload}-0\r"));
+        "release"
+    }
+
+    fn name_workload(&mut self) -> String {
+        self.n_workloads += 1;
+        format!("w{}", self.n_workloads - 1)
+    }
+
+    /// Creates a node with a victim, and a pod that fits only there.
+    fn create_preemptor(&self, name: &str) {
+        self.cluster.create_node(name, "z0");
+        self.cluster.create_pod_with(
+            &format!("{name}-victim"),
+            "default-scheduler",
+            "3",
+            json!({"nodeName": name}),
+        );
+
+        let spec = json!({"priorityClassName": "high", "nodeSelector": {"kubernetes.io/hostname": name}});
+        self.cluster.create_pod_with(name, "default-scheduler", "2", spec);
     }
 
     fn change_cluster(&mut self) -> &'static str {
-        let (cluster, name) = (self.cluster, format!("w{}", self.n_workloads));
-        self.n_workloads += 1;
+        let cluster = self.cluster;
+        let name = self.name_workload();
         match self.rng.below(5) {
             0 => create_gang(cluster, &name),
             1 => create_pod_with_volume(cluster, &name, &["n0", "n1"]),
-            2 => {
-                cluster.create_node(&name, "z0");
-                cluster.create_pod_with(
-                    &format!("{name}-victim"),
-                    "default-scheduler",
-                    "3",
-                    json!({"nodeName": name}),
-                );
-                let spec =
-                    json!({"priorityClassName": "high", "nodeSelector": {"kubernetes.io/hostname": name}});
-                cluster.create_pod_with(&name, "default-scheduler", "2", spec);
-            }
+            2 => self.create_preemptor(&name),
             3 => set_cordoned(cluster, "n0", self.rng.below(2) == 0),
             _ => cluster.create_pod(&name, "default-scheduler", "10m"),
         }
         "change"
     }
 
+    /// Checks that each write has started while no other scheduler could have held the Lease.
+    fn check_lease(&self, writes: &[Exchange]) {
+        let (renewals, others): (Vec<_>, Vec<_>) = writes.iter().partition(|it| it.path.contains("/leases"));
+
+        for write in others.into_iter().filter(|it| !it.path.contains("selfsubjectreviews")) {
+            let is_covered = renewals.iter().any(|renewal| {
+                let term = renewal.received..renewal.received + LEASE_DURATION;
+                matches!(renewal.status, 200 | 201) && term.contains(&write.received)
+            });
+            self.require(is_covered, &format!("{} {} after the Lease has run out", write.method, write.path));
+        }
+    }
+
     fn check_writes(&mut self) {
-        for exchange in
-            ["POST", "PUT", "PATCH", "DELETE"].map(|method| self.proxy.exchanges(method, "")).concat()
-        {
+        let writes = self.proxy.writes();
+        self.check_lease(&writes);
+
+        for exchange in writes {
             let path = exchange.path.split('?').next().unwrap();
             let request = format!("{} {path}", exchange.method);
-            let object = path
-                .split('/')
-                .find_map(|name| Some((name, name.strip_prefix('w')?.split('-').next()?.parse().ok()?)));
+            let object = path.split('/').find_map(|name| Some((name, workload_of(name)?)));
             let Some((name, workload)) = object else {
                 // The Lease, the review of the user's identity and new Events have no workload in their path.
                 self.require(self.actions.contains(&"arm"), &format!("{request} before arming"));
@@ -198,16 +312,24 @@ impl Operator<'_> {
                 self.require(step.is_some(), &format!("{request} while disarmed, or paused without a step"));
                 self.expected.steps.remove(step.unwrap());
             }
-            let line = match path {
-                _ if workload < self.expected.n_unasked || self.confirmed.contains(&request) => continue,
-                _ if path.ends_with("/binding") => {
-                    format!("bind default/{name} to {}", node_of(self.cluster, name).unwrap_or_default())
-                }
-                _ if exchange.method == "DELETE" || name.ends_with("-victim") => {
-                    format!("evict default/{name} ")
-                }
-                _ if path.contains("/persistentvolume") => format!("to volume {name} "),
-                _ => continue,
+
+            let is_binding = path.ends_with("/binding");
+            let is_eviction = exchange.method == "DELETE" || name.ends_with("-victim");
+            if !is_binding && !is_eviction && !path.contains("/persistentvolume") {
+                continue;
+            }
+            let is_declined = self.expected.declined.get(&workload).is_some_and(|at| *at < exchange.received);
+            self.require(!is_declined, &format!("{request} belongs to a declined plan"));
+
+            if workload < self.expected.n_unasked || self.confirmed.contains(&request) {
+                continue;
+            }
+            let line = if is_binding {
+                format!("bind default/{name} to {}", node_of(self.cluster, name).unwrap_or_default())
+            } else if is_eviction {
+                format!("evict default/{name} ")
+            } else {
+                format!("to volume {name} ")
             };
             self.require(
                 self.expected.accepted.contains(&line),
@@ -224,32 +346,16 @@ impl Operator<'_> {
 }
 
 fn every_write_is_expected(seed: u64) {
-    let cluster = ControlPlane::start(Options { gates: GANG_GATES, ..Options::default() });
-    ["n0", "n1"].iter().for_each(|node| cluster.create_node(node, "z0"));
-    create_priority_class(&cluster);
-    let proxy = Proxy::start(&cluster);
-    let arguments =
-        ["live", "--feature-gates", GANG_GATES, "--kubeconfig", proxy.kubeconfig().to_str().unwrap()];
-    let terminal = PtyCommand::new(&arguments).size(200, 30).start();
-    terminal.wait_text("nodes 2").wait_gone("not synced");
-    let mut operator = Operator {
-        cluster: &cluster,
-        proxy,
-        terminal,
-        rng: Rng::new(seed),
-        n_workloads: 0,
-        expected: Expected::default(),
-        actions: Vec::new(),
-        confirmed: BTreeSet::new(),
-    };
+    let cluster = start_cluster();
+    let mut operator = Operator::start(&cluster, seed, &[]);
+
     // A run without a confirmed write would show nothing about confirmation.
     while operator.actions.len() < N_ACTIONS || operator.confirmed.is_empty() {
         operator.require(operator.actions.len() < 4 * N_ACTIONS, "no plan was carried out");
-        operator.act();
+        operator.act_at_random();
     }
-    operator.terminal.send("q");
-    assert_eq!(operator.terminal.wait_exit(), 0);
-    operator.check_writes();
+    operator.quit();
+
     let n_bindings = operator.proxy.exchanges("POST", "/binding").len();
     eprintln!("seed {seed}: {n_bindings} bindings, {} confirmed writes", operator.confirmed.len());
 }
@@ -257,6 +363,5 @@ fn every_write_is_expected(seed: u64) {
 #[test]
 #[ignore = "needs a real control plane, built with Go"]
 fn random_keys_and_cluster_events_cause_only_expected_writes() {
-    let seeds = std::env::var("SCHEDSCOPE_OPERATOR_SEEDS").unwrap_or_else(|_| "1,2".to_owned());
-    seeds.split(',').for_each(|seed| every_write_is_expected(seed.parse().unwrap()));
+    seeds().into_iter().for_each(every_write_is_expected);
 }

@@ -7,7 +7,7 @@ use std::collections::VecDeque;
 use std::convert::Infallible;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use futures::{StreamExt as _, stream};
 use http_body_util::combinators::UnsyncBoxBody;
@@ -56,6 +56,8 @@ pub struct Exchange {
     pub path: String,
     /// The status code, or 0 if there was no response.
     pub status: u16,
+    /// When the request reached the proxy, before any delay.
+    pub received: Instant,
 }
 
 struct Rule {
@@ -72,6 +74,8 @@ struct State {
     exchanges: Vec<Exchange>,
     /// Dropping a sender releases a held request.
     held: Vec<oneshot::Sender<()>>,
+    delay: Duration,
+    is_offline: bool,
 }
 
 /// A running proxy, stopped on drop.
@@ -134,6 +138,31 @@ impl Proxy {
         self.cut.send_replace(());
     }
 
+    /// Delays each new request by this time.
+    pub fn set_delay(&self, delay: Duration) {
+        self.state.lock().unwrap().delay = delay;
+    }
+
+    /// Sets whether every connection breaks, including new ones.
+    pub fn set_offline(&self, is_offline: bool) {
+        self.state.lock().unwrap().is_offline = is_offline;
+        if is_offline {
+            self.cut();
+        }
+    }
+
+    /// Returns the recorded requests other than reads.
+    pub fn writes(&self) -> Vec<Exchange> {
+        self.state
+            .lock()
+            .unwrap()
+            .exchanges
+            .iter()
+            .filter(|exchange| exchange.method != "GET")
+            .cloned()
+            .collect()
+    }
+
     /// Returns the recorded requests that use `method` and contain `part` in their path and query.
     pub fn exchanges(&self, method: &str, part: &str) -> Vec<Exchange> {
         let state = self.state.lock().unwrap();
@@ -184,9 +213,19 @@ async fn handle_request(
     state: Arc<Mutex<State>>,
     request: Request<Incoming>,
 ) -> Result<Response<Body>, Break> {
+    // Real time: writes are compared with the duration of a Lease.
+    let received = Instant::now();
+    let delay = state.lock().unwrap().delay;
+    if !delay.is_zero() {
+        // Real time: network latency is the injected fault.
+        pause_async(delay).await;
+    }
+
     let method = request.method().to_string();
     let path = request.uri().path_and_query().map(ToString::to_string).unwrap_or_default();
-    let fault = {
+    let fault = if state.lock().unwrap().is_offline {
+        Some(Fault::Broken)
+    } else {
         let mut state = state.lock().unwrap();
         let found = state.rules.iter_mut().find(|rule| {
             rule.n_left > 0 && rule.method == method && rule.parts.iter().all(|part| path.contains(part))
@@ -197,7 +236,7 @@ async fn handle_request(
         })
     };
     let message = |status: u16| {
-        let exchange = Exchange { method: method.clone(), path: path.clone(), status };
+        let exchange = Exchange { method: method.clone(), path: path.clone(), status, received };
         state.lock().unwrap().exchanges.push(exchange);
     };
     match fault {
