@@ -26,7 +26,7 @@ use crate::confirmation::{Confirmations, PausedCycle, Proposal, Resolution};
 use crate::control::{Control, Leadership};
 use crate::disagreement::Analyzer;
 use crate::heartbeat::Heartbeat;
-use crate::holds;
+use crate::holds::Holds;
 use crate::informers::{InformerState, Informers, Report};
 use crate::observer::{Decision, Observer};
 use crate::write_gate::WriteDenied;
@@ -49,6 +49,7 @@ pub struct Engine {
     control: Control,
     confirmations: Confirmations,
     paused_cycle: Option<PausedCycle>,
+    holds: Holds,
     /// Whether the current cycle runs to its end, although it advances phase by phase so that it can be stopped.
     finishes_cycle: bool,
     /// Predicted binds that were not sent, by pod UID.
@@ -92,6 +93,7 @@ impl Engine {
             control: Control::default(),
             confirmations: Confirmations::default(),
             paused_cycle: None,
+            holds: Holds::default(),
             finishes_cycle: false,
             predicted_binds: BTreeMap::new(),
             observer: Observer::default(),
@@ -222,8 +224,7 @@ impl Engine {
             (true, true) if self.informers.has_started() => {
                 self.predicted_binds.clear();
 
-                // The scheduler restarts, and so forgets its holds.
-                let holds = [holds::reported(&self.scheduler), holds::current(&self.scheduler)].concat();
+                let holds = self.holds.take_over(&self.scheduler, now);
                 self.input(Input::Command(Command::Operate), now);
                 self.execute(holds);
             }
@@ -275,10 +276,12 @@ impl Engine {
 
     /// Declines the proposal with this number and holds its pods. Returns `false` if it is no longer waiting.
     pub fn decline(&mut self, number: u64, operator: &str, now: Time) -> bool {
-        let Some(proposal) = self.proposal().filter(|proposal| proposal.number == number) else {
+        let Some(proposal) = self.confirmations.proposal().filter(|proposal| proposal.number == number)
+        else {
             return false;
         };
-        let holds = holds::of_plan(&self.scheduler, &proposal.plan, &format!("{operator} declined its plan"));
+        let holds =
+            self.holds.start(&self.scheduler, &proposal.plan, &format!("{operator} declined its plan"), now);
 
         self.resolve(Resolution::Declined, now);
         self.execute(holds);
@@ -287,15 +290,25 @@ impl Engine {
 
     /// Ends the open proposal, if there is one, because the operator has left.
     pub fn abandon_proposal(&mut self, operator: &str, now: Time) {
-        let holds = match self.proposal() {
-            Some(Proposal { plan, .. }) if plan.n_evictions() > 0 => {
-                holds::of_plan(&self.scheduler, plan, &format!("{operator} did not confirm its evictions"))
-            }
+        let holds = match self.confirmations.proposal() {
+            Some(Proposal { plan, .. }) if plan.n_evictions() > 0 => self.holds.start(
+                &self.scheduler,
+                plan,
+                &format!("{operator} did not confirm its evictions"),
+                now,
+            ),
             _ => Vec::new(),
         };
 
         self.resolve(Resolution::Unanswered, now);
         self.execute(holds);
+    }
+
+    /// Periodically writes the conditions of held pods again if that has failed. Call it while writes can be sent.
+    pub fn retry_holds(&mut self, now: Time) {
+        for command in self.holds.retry(&self.scheduler, now) {
+            self.input(Input::Command(command), now);
+        }
     }
 
     fn execute(&mut self, commands: Vec<Command>) {
@@ -357,7 +370,6 @@ impl Engine {
     pub fn report(&mut self, kind: Kind, report: Report, now: Time) {
         let is_watched =
             self.informers.has_started() && matches!(report, Report::Applied(_) | Report::Deleted(_));
-        let has_reconnected = matches!(report, Report::Resumed | Report::ListDone);
         let delivery = if is_watched { Delivery::Watch } else { Delivery::List };
         for input in self.informers.handle(kind, report, now) {
             // One report can have all objects of a large cluster.
@@ -368,13 +380,12 @@ impl Engine {
             self.observe(&input, now);
             self.analyzer.record(&input, delivery, &self.verifier, now);
             self.verifier.handle(now, input.clone());
+
+            let holds = self.holds.follow(&self.scheduler, &input);
             self.input(input, now);
+            self.execute(holds);
         }
 
-        // The condition of a pod that was declined during the outage is missing.
-        if has_reconnected && self.control.is_armed() {
-            self.execute(holds::current(&self.scheduler));
-        }
         self.update_observing(now);
         if let Some(Err(reason)) = self.proposal().map(|proposal| proposal.plan.check_pods(&self.scheduler)) {
             self.resolve(Resolution::Outdated(reason), now);

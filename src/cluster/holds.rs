@@ -4,27 +4,91 @@
 
 use std::sync::Arc;
 
-use schedscope_api::NamespacedName;
 use schedscope_api::objects::Pod;
-use schedscope_scheduler::input::Command;
+use schedscope_api::{Duration, NamespacedName, Object, Time};
+use schedscope_scheduler::input::{Command, Input};
 use schedscope_scheduler::plan::Plan;
 use schedscope_scheduler::{Scheduler, hold};
 
-/// Returns the commands that hold the pods of a plan.
-pub(crate) fn of_plan(scheduler: &Scheduler, plan: &Plan, message: &str) -> Vec<Command> {
-    let Some((first, _)) = plan.pods.first() else { return Vec::new() };
-    with_group(scheduler, first).map(|pod| command(pod, message)).collect()
+/// The interval at which the condition of a held pod is written again while it is missing.
+const RETRY_INTERVAL: Duration = Duration::from_secs(5);
+
+/// Keeps the scheduler's holds and the pods' conditions consistent. Each method returns the commands to execute.
+#[derive(Debug, Default)]
+pub(crate) struct Holds {
+    /// When the conditions are next checked. `None` if no pod is held, which saves every search.
+    next_check: Option<Time>,
 }
 
-/// Returns the commands that repeat the scheduler's holds. They write the conditions that are missing.
-pub(crate) fn current(scheduler: &Scheduler) -> Vec<Command> {
-    hold::held_pods(scheduler).map(|(pod, message)| command(pod, message)).collect()
+impl Holds {
+    /// Holds the pods of a plan.
+    pub fn start(&mut self, scheduler: &Scheduler, plan: &Plan, message: &str, now: Time) -> Vec<Command> {
+        let Some((first, _)) = plan.pods.first() else { return Vec::new() };
+
+        self.next_check = Some(now + RETRY_INTERVAL);
+        with_group(scheduler, first).map(|pod| command(pod, message)).collect()
+    }
+
+    /// Continues the holds of earlier leaders and of this scheduler, which forgets its own when it is armed.
+    pub fn take_over(&mut self, scheduler: &Scheduler, now: Time) -> Vec<Command> {
+        let pending = scheduler.objects().pods.unassigned().values();
+        let reported = pending.filter_map(|pod| Some(command(pod, hold::reported(pod)?)));
+        let commands: Vec<Command> = reported.chain(unreported(scheduler)).collect();
+
+        self.next_check = (!commands.is_empty()).then_some(now + RETRY_INTERVAL);
+        commands
+    }
+
+    /// Writes the missing conditions again, if that is due.
+    pub fn retry(&mut self, scheduler: &Scheduler, now: Time) -> Vec<Command> {
+        if self.next_check.is_none_or(|at| now < at) {
+            return Vec::new();
+        }
+
+        self.next_check = hold::held_pods(scheduler).next().map(|_| now + RETRY_INTERVAL);
+        unreported(scheduler).collect()
+    }
+
+    /// Holds a new member of a held group, or releases a pod that was released outside this session. The scheduler
+    /// must receive `event` after this call, and before the commands.
+    pub fn follow(&self, scheduler: &Scheduler, event: &Input) -> Vec<Command> {
+        if self.next_check.is_none() {
+            return Vec::new();
+        }
+
+        match event {
+            Input::Updated { old: Object::Pod(old), new: Object::Pod(new) } if old.uid() == new.uid() => {
+                let is_released = match new.condition("PodScheduled") {
+                    // In a leader, this may be the late event of its own release, from before the current hold.
+                    Some(condition) => {
+                        condition.reason == hold::RELEASED && scheduler.observed_periods().is_observing()
+                    }
+                    None => true,
+                };
+                if is_released && hold::reported(old).is_some() {
+                    release(scheduler, &new.key())
+                } else {
+                    Vec::new()
+                }
+            }
+            Input::Added(Object::Pod(new)) | Input::Updated { new: Object::Pod(new), .. }
+                if new.pod_group_name().is_some() =>
+            {
+                let member = hold::held_pods(scheduler).find(|(held, _)| {
+                    held.metadata.namespace == new.metadata.namespace
+                        && held.pod_group_name() == new.pod_group_name()
+                });
+                Vec::from_iter(member.map(|(_, message)| command(new, message)))
+            }
+            _ => Vec::new(),
+        }
+    }
 }
 
-/// Returns the commands that continue the holds of an earlier leader.
-pub(crate) fn reported(scheduler: &Scheduler) -> Vec<Command> {
-    let pending = scheduler.objects().pods.unassigned().values();
-    pending.filter_map(|pod| Some(command(pod, hold::reported(pod)?))).collect()
+/// Repeats the holds that the pods' conditions do not report.
+fn unreported(scheduler: &Scheduler) -> impl Iterator<Item = Command> {
+    let pods = hold::held_pods(scheduler).filter(|(pod, _)| hold::reported(pod).is_none());
+    pods.map(|(pod, message)| command(pod, message))
 }
 
 /// Returns the commands that release a pod and its group. There are none if they are not held.

@@ -127,6 +127,13 @@ impl Elector {
         Self { api, lease, election: Election::new(options), watchdog, gate, is_paused, is_standby: false }
     }
 
+    /// Sets whether another leader is already known, although it may have stopped since.
+    #[must_use]
+    pub const fn with_standby(mut self, is_standby: bool) -> Self {
+        self.is_standby = is_standby;
+        self
+    }
+
     /// Runs the election until the receiver is dropped, leadership is lost, or the thread of `heartbeat` has stalled.
     pub async fn run(mut self, events: UnboundedSender<ElectionEvent>, heartbeat: Heartbeat) {
         if !self.acquire(&events, &heartbeat).await {
@@ -197,6 +204,9 @@ impl Elector {
             });
             match renewed.await {
                 Ok(true) => {}
+                Ok(false) if self.election.leader().is_empty() => {
+                    return "another instance has led meanwhile".to_owned();
+                }
                 Ok(false) => return format!("{} is now the leader", self.election.leader()),
                 Err(_) => return last_error,
             }

@@ -44,9 +44,9 @@ pub enum LeaseStep {
     Create(LeaseRecord),
     /// Update the Lease, provided that it has not changed since it was read.
     Update(LeaseRecord),
-    /// Wait: another instance holds the Lease.
+    /// Wait: another instance holds the Lease, or has held it since this one renewed it.
     Held {
-        /// The identity of the holder.
+        /// The identity of the holder. Empty if it has released the Lease.
         by: String,
     },
 }
@@ -128,10 +128,16 @@ impl Election {
             renewed: Some(now),
             transitions: 0,
         };
+
+        let own_transitions = self.is_leader().then_some(self.observed.transitions);
         match self.observe(current, now) {
             LeaseState::Absent => LeaseStep::Create(claim),
             LeaseState::Ours(&LeaseRecord { acquired, transitions, .. }) => {
                 LeaseStep::Update(LeaseRecord { acquired, transitions, ..claim })
+            }
+            // Another instance has led since the last renewal, so the decisions of this one are outdated.
+            LeaseState::Available(lease) if own_transitions.is_some_and(|own| own != lease.transitions) => {
+                LeaseStep::Held { by: lease.holder.clone() }
             }
             LeaseState::Available(lease) => {
                 LeaseStep::Update(LeaseRecord { transitions: lease.transitions.saturating_add(1), ..claim })
@@ -266,6 +272,19 @@ mod tests {
         lease = released;
         assert!(attempt(&mut b, &mut lease, at(2)));
         assert_eq!(a.release(&lease.unwrap_or_default(), at(3)), None, "the Lease now belongs to b");
+    }
+
+    #[test]
+    fn a_leader_has_lost_its_lease_even_if_its_successor_has_released_it() {
+        let mut a = election("a");
+        let mut b = election("b");
+        let mut lease = None;
+        attempt(&mut a, &mut lease, at(0));
+        attempt(&mut b, &mut lease, at(1));
+        assert!(attempt(&mut b, &mut lease, at(16)));
+
+        lease = lease.and_then(|current| b.release(&current, at(20)));
+        assert!(!attempt(&mut a, &mut lease, at(30)));
     }
 
     #[test]

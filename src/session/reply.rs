@@ -235,7 +235,9 @@ impl fmt::Display for Reply {
             }
             Self::HasControl => f.write_str("you have control: no other console is attached to this session"),
             Self::PlanOutdated(reason) => write!(f, "the plan no longer holds and was dropped: {reason}"),
-            Self::Held(pod) => write!(f, "declined: the pod is held until :confirm release {pod}"),
+            Self::Held(pod) => {
+                write!(f, "the pod is held until :confirm release {pod}, or until kube-scheduler takes over")
+            }
             Self::Released(pod) => write!(f, "{pod} is released, and queued again"),
             Self::Confirming { ends_on_detach: true } => {
                 f.write_str("new decisions require confirmation, until the last console detaches")

@@ -2,7 +2,9 @@
 
 use std::time::Duration;
 
-use super::arming::holder;
+use serde_json::json;
+
+use super::arming::{holder, kube_scheduler};
 use super::confirmation::{attach_and_review_eviction, pending};
 use super::console::open;
 use super::harness::{ControlPlane, Options, is_bound};
@@ -42,6 +44,12 @@ fn serve_resumes_and_holds_the_pod_of_an_unanswered_eviction() {
     wait_for("other pods go on", || is_bound(&cluster, "web"));
     wait_for("the preemptor is held", || pending(&cluster).contains("did not confirm its evictions"));
     assert!(cluster.pod("bare").is_some());
+
+    // The documentation has this patch, for a scheduler without a console.
+    let patch = json!({"status": {"conditions": [{"type": "PodScheduled", "$patch": "delete"}]}});
+    let path = "/api/v1/namespaces/default/pods/urgent/status";
+    cluster.send("PATCH", path, "application/strategic-merge-patch+json", &patch).unwrap();
+    wait_for("the released pod preempts", || is_bound(&cluster, "urgent"));
 }
 
 #[test]
@@ -71,4 +79,17 @@ fn pending_names_the_user_of_a_paused_leader() {
         });
         cluster.delete_pod("web");
     }
+}
+
+#[test]
+#[ignore = "needs a real control plane, built with Go"]
+fn a_leader_that_stops_while_the_arming_prompt_names_it_is_not_replaced() {
+    let cluster = ControlPlane::start(Options::default());
+    let mut rival = kube_scheduler(&cluster);
+    wait_for("the rival leads", || holder(&cluster, "kube-scheduler").is_some());
+    let mut terminal = open(&cluster, &[]);
+    terminal.send(":arm\r").wait_text("kube-system/kube-scheduler.");
+
+    rival.end();
+    terminal.send("test\r").wait_text("standby, Lease free");
 }

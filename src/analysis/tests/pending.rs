@@ -244,8 +244,9 @@ fn the_holder_of_the_lease_is_named_if_it_attempts_no_pod() {
     };
 
     for (scheduler, name) in [("default-scheduler", "kube-scheduler"), ("mine", "mine")] {
-        let sentence =
-            format!("{CONSOLE} holds the Lease of {scheduler} and attempts no pod: it may be paused");
+        let sentence = format!(
+            "The scheduler may be paused: {CONSOLE} holds the Lease of {scheduler} and attempts no pod"
+        );
         assert_cause(&[old(scheduler), lease(name, CONSOLE, NOW)], "scheduler-paused", &sentence);
     }
 

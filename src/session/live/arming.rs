@@ -15,7 +15,7 @@ use schedscope_cluster::engine::Engine;
 use schedscope_cluster::leader_election::{ElectionEvent, Elector, LeaseName};
 use schedscope_cluster::lease::{ElectionOptions, Watchdog};
 use schedscope_cluster::mutation_log::{MutationLog, OperatorView};
-use schedscope_cluster::preflight::{PreflightCheck, run_preflight};
+use schedscope_cluster::preflight::{OwnLease, PreflightCheck, run_preflight};
 
 use super::effects::{EffectExecutor, armed, profile_names};
 use super::headless::HeadlessEvent;
@@ -67,6 +67,8 @@ pub(super) struct Arming {
     watchdog: Arc<Watchdog>,
     /// The election task's copy of whether scheduling is paused.
     is_paused: Arc<AtomicBool>,
+    /// Whether the arming prompt has named another leader, and so has announced a standby.
+    has_shown_leader: bool,
     /// Set in a headless session.
     monitor: Option<UnboundedSender<HeadlessEvent>>,
     check_sender: UnboundedSender<ArmingEvent>,
@@ -90,6 +92,7 @@ impl Arming {
             n_disarms: 0,
             watchdog,
             is_paused: Arc::default(),
+            has_shown_leader: false,
             monitor,
             check_sender,
             checks,
@@ -190,6 +193,10 @@ impl Arming {
                 Reply::NotArmed { reason }
             }
             ArmingEvent::Preflight(check, _) => {
+                self.has_shown_leader = match (&check.own_lease, &self.election) {
+                    (OwnLease::Held { holder }, Some((_, options))) => *holder != options.identity,
+                    _ => false,
+                };
                 effects.log.record_preflight(check);
                 Reply::Done
             }
@@ -214,7 +221,9 @@ impl Arming {
             Arc::clone(&self.is_paused),
         );
         let (sender, events) = unbounded_channel();
-        let election = elector.run(sender, engine.heartbeat().clone());
+        let election = elector
+            .with_standby(std::mem::take(&mut self.has_shown_leader))
+            .run(sender, engine.heartbeat().clone());
         let tasks = self.tasks.clone();
         self.runtime.spawn(async move {
             let _turn = tasks.0.lock().await;

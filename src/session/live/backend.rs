@@ -447,7 +447,7 @@ impl LiveBackend {
         }
 
         let reply = Reply::Released(pod);
-        self.effects.log.record_session_event("override", "done", &reply.to_string(), now());
+        self.effects.log.record_session_event("release", "done", &reply.to_string(), now());
         Ok(reply)
     }
 

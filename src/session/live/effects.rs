@@ -77,6 +77,10 @@ impl EffectExecutor {
 
     /// Starts the pending effects, logs the withheld ones and periodically refreshes Event series.
     pub fn dispatch(&mut self, engine: &mut Engine) {
+        if self.gate.check().is_ok() {
+            engine.retry_holds(now());
+        }
+
         for effect in engine.take_withheld() {
             self.log.record_withheld(&effect, engine.informers().objects(), now());
         }

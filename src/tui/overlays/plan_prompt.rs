@@ -27,13 +27,15 @@ const CONTEXTS: &[Context] = &[Context::PlanPrompt, Context::Matrix, Context::Li
 const CHROME_HEIGHT: u16 = 3;
 /// The columns of the frame and its padding.
 const CHROME_WIDTH: u16 = 4;
-/// The time for which a plan that replaces another cannot be accepted.
+/// The time for which a plan that replaces another cannot be answered.
 const ACCEPT_DELAY: Duration = Duration::from_secs(1);
 
 /// The plan confirmation prompt.
 pub struct PlanPrompt {
     /// The number of the proposal for which the user opened the prompt.
     opened_for: u64,
+    /// The number of the last displayed proposal with evictions, until it is answered.
+    unanswered_eviction: Option<u64>,
     displayed: Option<DisplayedPlan>,
 }
 
@@ -41,7 +43,7 @@ pub struct PlanPrompt {
 struct DisplayedPlan {
     number: u64,
     evicts: bool,
-    /// Cleared by a frame and not by the clock, so that a terminal that has blocked since the first frame does not unlock it.
+    /// Cleared by a frame and not by the clock, so that the keys that arrive while drawing is blocked are ignored too.
     locked_until: Option<Duration>,
     /// The index of the first displayed line.
     top: usize,
@@ -52,15 +54,21 @@ struct DisplayedPlan {
 impl PlanPrompt {
     /// Creates the prompt for a proposal. It stays open for the following ones.
     pub const fn new(proposal: &Proposal) -> Self {
-        Self { opened_for: proposal.number, displayed: None }
+        Self { opened_for: proposal.number, unanswered_eviction: None, displayed: None }
     }
 
     /// Records that a frame shows this proposal.
     fn display(&mut self, proposal: &Proposal, now: Duration) -> &mut DisplayedPlan {
         self.displayed.take_if(|displayed| displayed.number != proposal.number);
+
+        let evicts = proposal.plan.n_evictions() > 0;
+        if evicts && self.displayed.is_none() {
+            self.unanswered_eviction = Some(proposal.number);
+        }
+
         let displayed = self.displayed.get_or_insert_with(|| DisplayedPlan {
             number: proposal.number,
-            evicts: proposal.plan.n_evictions() > 0,
+            evicts,
             locked_until: (proposal.number != self.opened_for).then_some(now + ACCEPT_DELAY),
             top: 0,
             next_page: None,
@@ -76,13 +84,9 @@ impl DisplayedPlan {
         if self.evicts { Action::Evict } else { Action::Accept }
     }
 
-    fn answer(&self, is_approved: bool) -> OverlayOutcome {
-        OverlayOutcome::SendCommand(LiveCommand::Confirm { number: self.number, is_approved }.into())
-    }
-
     fn draw_hints(&self, area: Rect, buf: &mut Buffer, cx: &OverlayCx<'_>) {
         if self.locked_until.is_some() {
-            let text = "NEW PLAN: read it first. It can be accepted in a moment.";
+            let text = "NEW PLAN: read it first. It can be answered in a moment.";
             cx.put(buf, area.x, area.y, area.width, text, Role::Warning);
             return;
         }
@@ -157,13 +161,18 @@ impl Overlay for PlanPrompt {
     }
 
     fn is_obsolete(&self, view: &SessionView) -> bool {
+        // A stalled connection can show the replaced eviction for any length of time, and both have the same key.
+        if let Some(Proposal { number, plan, .. }) = proposal(view) {
+            return plan.n_evictions() > 0 && self.unanswered_eviction.is_some_and(|shown| shown != *number);
+        }
+
         // The prompt stays open between two plans, where its keys would otherwise act on the panes.
         let asks = view.live.as_ref().is_some_and(|live| live.control.asks());
         let is_in_cycle =
             view.scheduler.cycle.as_ref().is_some_and(|trace| trace.outcome == CycleOutcome::InProgress);
         let has_work =
             view.run_state != RunState::Paused && (is_in_cycle || view.scheduler.counts.active > 0);
-        proposal(view).is_none() && !(asks && has_work)
+        !(asks && has_work)
     }
 
     fn handle(&mut self, action: Action, _cx: &OverlayCx<'_>) -> OverlayOutcome {
@@ -172,12 +181,16 @@ impl Overlay for PlanPrompt {
         }
         let Some(displayed) = &mut self.displayed else { return OverlayOutcome::Pane(action) };
 
-        let is_acceptance = action == displayed.accepting_action() && displayed.locked_until.is_none();
         match (action, displayed.next_page) {
-            (Action::Accept | Action::Evict, _) if !is_acceptance => {}
+            (Action::Accept | Action::Evict | Action::Decline, _) if displayed.locked_until.is_some() => {}
+            (Action::Accept | Action::Evict, _) if action != displayed.accepting_action() => {}
             (Action::Accept | Action::Evict | Action::PageDown, Some(next_page)) => displayed.top = next_page,
-            (Action::Accept | Action::Evict, None) => return displayed.answer(true),
-            (Action::Decline, _) => return displayed.answer(false),
+            (Action::Accept | Action::Evict | Action::Decline, _) => {
+                self.unanswered_eviction = None;
+                let answer =
+                    LiveCommand::Confirm { number: displayed.number, is_approved: action != Action::Decline };
+                return OverlayOutcome::SendCommand(answer.into());
+            }
             (Action::PageUp, _) if displayed.top > 0 => displayed.top = 0,
             _ => return OverlayOutcome::Pane(action),
         }

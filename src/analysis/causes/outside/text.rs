@@ -42,7 +42,10 @@ impl Display for OutsideCause {
                 }
             }
             Self::SchedulerPaused { name, leader } => {
-                write!(f, "{leader} holds the Lease of {name} and attempts no pod: it may be paused")
+                write!(
+                    f,
+                    "The scheduler may be paused: {leader} holds the Lease of {name} and attempts no pod"
+                )
             }
             Self::Unexplained { name, has_binding_failed: true } => {
                 write!(f, "The pod fits, but {name} has failed to bind it")

@@ -538,7 +538,8 @@ fn outside(cause: &OutsideCause, pod: &NamespacedName) -> NextStep {
             details,
             format!(
                 "Check with that operator: scheduling the pod may evict others. To release it, enter \
-                 \":confirm release {pod}\" in the console of the armed scheduler."
+                 \":confirm release {pod}\" in the console of the armed scheduler, or remove the pod's PodScheduled \
+                 condition."
             ),
         ),
         OutsideCause::SchedulerMissing { nearest: Some(name), .. } => {

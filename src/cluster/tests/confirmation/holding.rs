@@ -54,26 +54,66 @@ fn only_a_release_ends_a_hold_and_other_pods_go_on() {
     }
 }
 
-#[test]
-fn a_new_leader_continues_the_hold_in_a_condition() {
-    let mut cluster = Cluster::new("");
-    cluster.engine.set_leadership(Leadership::None, cluster.now);
-    let condition =
-        json!({"type": "PodScheduled", "status": "False", "reason": "HeldByOperator", "message": "bob"});
-    let pod = json!({"spec": {"schedulerName": "default-scheduler"}, "status": {"conditions": [condition]}});
-    cluster.apply(Kind::Pod, "web", pod);
-
-    cluster.engine.set_leadership(Leadership::Leading, cluster.now);
-    assert_eq!(held(&cluster), ["web: bob"]);
-    assert_eq!(cluster.engine.take_cluster_effects().count(), 0);
+/// Reports the pod `web` with this reason in its `PodScheduled` condition, or without the condition.
+fn report_reason(cluster: &mut Cluster, reason: Option<&str>) {
+    let condition = reason
+        .map(|reason| json!({"type": "PodScheduled", "status": "False", "reason": reason, "message": "bob"}));
+    let status = json!({"conditions": Vec::from_iter(condition)});
+    cluster.apply(
+        Kind::Pod,
+        "web",
+        json!({"spec": {"schedulerName": "default-scheduler"}, "status": status}),
+    );
 }
 
 #[test]
-fn a_missing_condition_is_written_when_the_connection_returns() {
+fn a_new_leader_continues_a_hold_until_its_condition_is_removed() {
+    let mut cluster = Cluster::new("");
+    report_reason(&mut cluster, Some("HeldByOperator"));
+    arm_again(&mut cluster);
+    assert_eq!(held(&cluster), ["web: bob"]);
+    assert_eq!(cluster.engine.take_cluster_effects().count(), 0);
+
+    report_reason(&mut cluster, None);
+    assert_eq!(cluster.ask(), ["bind ns/web to a"]);
+}
+
+#[test]
+fn the_event_of_a_release_counts_only_if_it_is_from_another_leader() {
+    for (leadership, n_held) in [(Leadership::Leading, 1), (Leadership::Lost, 0)] {
+        let mut cluster = Cluster::new("");
+        report_reason(&mut cluster, Some("HeldByOperator"));
+        arm_again(&mut cluster);
+
+        cluster.engine.set_leadership(leadership, cluster.now);
+        report_reason(&mut cluster, Some("ReleasedByOperator"));
+        arm_again(&mut cluster);
+        assert_eq!(held(&cluster).len(), n_held);
+    }
+}
+
+#[test]
+fn a_new_member_of_a_held_gang_is_held() {
+    let mut cluster = Cluster::new(GANGS);
+    cluster.fill();
+    cluster.gang(2, "3");
+    cluster.ask();
+    cluster.answer(false);
+
+    cluster.pod("m2", "3", json!({"priority": 9, "schedulingGroup": {"podGroupName": "gang"}}));
+    assert_eq!(held(&cluster).len(), 3);
+    assert!(!cluster.engine.can_run());
+}
+
+#[test]
+fn a_missing_condition_is_written_again() {
     let mut cluster = ask_to_evict(Cluster::new(""));
     cluster.answer(false);
 
-    cluster.engine.report(Kind::Pod, Report::Resumed, cluster.now);
+    cluster.engine.retry_holds(cluster.now);
+    assert_eq!(cluster.engine.take_cluster_effects().count(), 0, "the first patch may still be in flight");
+
+    cluster.engine.retry_holds(cluster.now + Duration::from_secs(5));
     let effect = cluster.engine.take_cluster_effects().next().unwrap();
     assert!(
         matches!(effect.kind, EffectKind::PatchPodStatus { condition: Some(it), .. } if it.reason == "HeldByOperator")

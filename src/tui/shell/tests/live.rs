@@ -189,7 +189,7 @@ fn a_plan_that_replaces_another_is_accepted_only_after_it_was_shown_for_a_second
         console.shell.set_now(Duration::from_millis(millis));
         let screen = console.screen(80, 24);
         assert!(screen.contains("NEW PLAN") && !screen.contains("y accept"), "{screen}");
-        assert_eq!(console.press("y").take_effects(), []);
+        assert_eq!(console.press("y n").take_effects(), []);
     }
 
     assert!(console.shell.set_now(Duration::from_secs(1)), "a frame is due");
@@ -201,8 +201,7 @@ fn a_plan_that_replaces_another_is_accepted_only_after_it_was_shown_for_a_second
     );
 }
 
-#[test]
-fn an_eviction_and_a_binding_are_accepted_with_different_keys() {
+fn evicting(number: u64) -> SessionView {
     let eviction = Change::Evict {
         pod: NamespacedName::new("shop", "bare"),
         uid: "u".into(),
@@ -210,10 +209,24 @@ fn an_eviction_and_a_binding_are_accepted_with_different_keys() {
         controller: None,
         violates_budget: false,
     };
+    proposing(number, vec![eviction])
+}
 
-    for (view, wrong, right) in
-        [(proposing(7, vec![eviction]), "y enter", "E"), (asking(7, 1), "E enter", "y")]
-    {
+#[test]
+fn the_prompt_closes_if_an_eviction_replaces_an_unanswered_one() {
+    for (key, stays_open) in [("E", true), ("n", true), ("y", false)] {
+        let mut console = Console::with_view(evicting(7));
+        console.command("confirm").screen(80, 24);
+        console.press(key).screen(80, 24);
+
+        console.shell.on_view(Arc::new(evicting(8)));
+        assert_eq!(console.shell.has_overlay(), stays_open, "after {key}");
+    }
+}
+
+#[test]
+fn an_eviction_and_a_binding_are_accepted_with_different_keys() {
+    for (view, wrong, right) in [(evicting(7), "y enter", "E"), (asking(7, 1), "E enter", "y")] {
         let mut console = Console::with_view(view);
         console.command("confirm").screen(80, 24);
 
