@@ -263,6 +263,9 @@ impl MatrixPane {
         let is_chosen =
             self.column.is_some() && self.settings.chosen.is_some_and(|(cycle, _)| cycle == trace.number);
         let is_on_top = self.cursor.index() == Some(0) && !is_chosen;
+        if is_on_top && cache.model.rows.is_empty() {
+            self.cursor = Cursor::default();
+        }
         let find = |key: &RowKey| if is_on_top { None } else { cache.row_of(key) };
         self.cursor.sync_by(cache.model.rows.len(), |index| cache.key(index), find);
         if self.cache.query() == Some(&self.settings) && self.seek(&cache) {
