@@ -93,6 +93,8 @@ impl WriteGate {
             return Err(WriteDenied::Disarmed);
         }
 
+        // DIVERGES: kube-scheduler writes until its election reports the loss of the Lease; here no write is sent while
+        // the last renewal is older than `renewDeadline`, and a Lease that another instance has held since then is lost.
         match (self.renew_deadline, state.renewal) {
             (None, _) => Ok(()),
             (Some(deadline), Some(renewal)) if renewal.elapsed() < deadline => Ok(()),

@@ -245,7 +245,7 @@ fn a_key_for_one_plan_does_not_accept_its_replacement() {
                 operator.expected.accepted += &prompt;
             }
 
-            // A write would arrive late, and the next step would then cover it.
+            // A wrong write needs time to arrive, and would be expected once confirmation is off.
             holds_within(Duration::from_secs(1), || is_bound(operator.cluster, &replacement));
             operator.enter(":run\r");
             run_until_idle(operator);
