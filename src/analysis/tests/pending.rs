@@ -262,7 +262,9 @@ fn the_holder_of_the_lease_is_named_if_it_attempts_no_pod() {
         &[old("default-scheduler"), lease("kube-scheduler", CONSOLE, HOUR_AGO)],
         &["pod/p 1/1 scheduler-down"],
     );
-    assert_rows(&[pod("p", &json!({})), lease("kube-scheduler", CONSOLE, NOW)], &["pod/p 1/1 fits"]);
+
+    let new = pod("p", &json!({"metadata": {"creationTimestamp": NOW}}));
+    assert_rows(&[new, lease("kube-scheduler", CONSOLE, NOW)], &["pod/p 1/1 fits"]);
 }
 
 #[test]
