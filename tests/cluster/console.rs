@@ -67,10 +67,16 @@ pub fn create_preemptor(cluster: &ControlPlane) {
     cluster.create_pod_with("urgent", "default-scheduler", "3", json!({"priorityClassName": "high"}));
 }
 
-/// Creates the PriorityClass `high`.
+/// Creates the PriorityClass `high`, and waits until pods can use it.
 pub fn create_priority_class(cluster: &ControlPlane) {
     let class = json!({"apiVersion": "scheduling.k8s.io/v1", "kind": "PriorityClass", "metadata": {"name": "high"}, "value": 100});
     cluster.create("priorityclasses", class);
+
+    let spec = json!({"priorityClassName": "high", "containers": [{"name": "c", "image": "x"}]});
+    let pod = json!({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "dry-run"}, "spec": spec});
+    wait_for("the cache of admission has the class", || {
+        cluster.send("POST", "/api/v1/namespaces/default/pods?dryRun=All", "application/json", &pod).is_ok()
+    });
 }
 
 pub fn audit_lines(path: &Path) -> Vec<Value> {
