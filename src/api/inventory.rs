@@ -7,6 +7,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use serde::{Deserialize, Serialize};
+
 use crate::autoscaling::Autoscaling;
 use crate::control_plane::Component;
 use crate::objects::{ObjectMeta, Pod};
@@ -15,12 +17,13 @@ use crate::startup::StartupError;
 use crate::webhooks::PodWebhook;
 use crate::workloads::WorkloadKind;
 use crate::{
-    ClusterVersion, Duration, KubernetesVersion, NamespacedName, ObjectStore, SelectedVersion, Str, Time,
-    VersionSource,
+    ClusterVersion, Duration, Kind, KubernetesVersion, NamespacedName, ObjectStore, SelectedVersion, Str,
+    Time, VersionSource,
 };
 
 /// How much of a kind an input contains.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
 pub enum Coverage {
     /// The input has neither an object nor a list of the kind.
     Absent,
@@ -34,6 +37,8 @@ pub enum Coverage {
     Forbidden,
     /// Listing the kind failed for another reason, or has not finished.
     Unavailable,
+    /// The source never reads or stores the kind, so it is no evidence that the cluster has none.
+    NotRead,
 }
 
 impl Coverage {
@@ -47,7 +52,8 @@ impl Coverage {
 }
 
 /// The limits that a HorizontalPodAutoscaler sets for its target.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
 pub struct PodAutoscaler {
     /// The autoscaler's name. It is in the namespace of its target.
     pub name: Str,
@@ -58,7 +64,8 @@ pub struct PodAutoscaler {
 }
 
 /// The Lease of the leader of a component.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
 pub struct Lease {
     /// `spec.holderIdentity`. Empty if the Lease was released.
     pub holder: Str,
@@ -97,7 +104,8 @@ pub struct FailureEvent {
 }
 
 /// What the input states about a pod in the phase `Pending`, apart from what the scheduler reads.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
 pub struct PendingPod {
     /// The pod's UID, or an empty string if the input has none.
     pub uid: Str,
@@ -105,12 +113,15 @@ pub struct PendingPod {
     pub node: Str,
     /// The pod's creation time in the input. A sandbox assigns its own time to a pod that has none.
     pub created: Option<Time>,
+    /// Whether the input has what the kubelet reports about the pod. A scheduler's watches do not.
+    pub has_kubelet_status: bool,
     /// The container that holds up the pod.
     pub container: Option<UnreadyContainer>,
 }
 
 /// A container that has not started, or an init container that has not completed.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
 pub struct UnreadyContainer {
     /// The container's name.
     pub name: Str,
@@ -125,7 +136,8 @@ pub struct UnreadyContainer {
 }
 
 /// What `kubectl get pods` derives from the states of a pod's containers.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
 pub struct PodColumns {
     /// The pod's UID, or an empty string if the input has none.
     pub uid: Str,
@@ -149,7 +161,8 @@ pub struct SkippedObject {
 }
 
 /// A workload whose status counts more ready pods than the input has.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
 pub struct WorkloadWithoutPods {
     /// The workload's kind, such as `Deployment`.
     pub kind: Str,
@@ -162,7 +175,8 @@ pub struct WorkloadWithoutPods {
 }
 
 /// What the controller of a workload has not processed.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
 pub enum Unprocessed {
     /// The workload has neither a status nor pods.
     Creation,
@@ -173,7 +187,8 @@ pub enum Unprocessed {
 }
 
 /// A workload whose status lags behind.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
 pub struct UnprocessedWorkload {
     /// What the status does not reflect.
     pub change: Unprocessed,
@@ -183,7 +198,8 @@ pub struct UnprocessedWorkload {
 }
 
 /// How a scheduler profile that the user did not configure was chosen.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
 pub enum Approximation {
     /// The preset with this name approximates a configuration that its vendor does not publish.
     Preset(Str),
@@ -192,7 +208,8 @@ pub enum Approximation {
 }
 
 /// A setting of the cluster's control plane that the simulation does not use.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
 pub enum UnusedSetting {
     /// A scheduler has feature gates that differ from those in use.
     FeatureGates {
@@ -222,9 +239,11 @@ pub struct Inventory {
     /// Whether the objects were read from a cluster, directly or through a dump. Handwritten manifests define
     /// the whole cluster, so nothing can be missing from them.
     pub is_snapshot: bool,
-    /// The coverage of each kind, by kind name such as `PersistentVolumeClaim` or `Deployment`. A kind without
-    /// an entry is [`Coverage::Absent`].
+    /// The coverage of each kind, by kind name such as `PersistentVolumeClaim` or `Deployment`. Read it with
+    /// [`Self::coverage`].
     pub kinds: BTreeMap<Str, Coverage>,
+    /// Whether the input has only what a scheduler watches. All other kinds are then [`Coverage::NotRead`].
+    pub has_only_watches: bool,
     /// The API server's `gitVersion`, such as `v1.35.2-gke.1200`, if the input contains it.
     pub server_version: Option<String>,
     /// The distinct values of `status.nodeInfo.kubeletVersion` of the nodes.
@@ -255,6 +274,8 @@ pub struct Inventory {
     pub terminating_pods: BTreeMap<NamespacedName, Time>,
     /// The workloads whose current generation their controller has not processed, by kind and key.
     pub unprocessed_workloads: BTreeMap<(Str, NamespacedName), UnprocessedWorkload>,
+    /// The ReplicaSets and StatefulSets that are in a rollout or being scaled. Their pods do not show what replaces them.
+    pub changing_controllers: BTreeSet<(Str, NamespacedName)>,
     /// The HorizontalPodAutoscalers, by the kind and key of their targets.
     pub pod_autoscalers: BTreeMap<(Str, NamespacedName), PodAutoscaler>,
     /// The node groups of Karpenter and cluster-autoscaler.
@@ -303,6 +324,12 @@ pub fn emulated_version(minor: &str, emulation_minor: Option<&str>) -> Option<St
 }
 
 impl Inventory {
+    /// Declares that the objects are those that a scheduler watches in a real cluster.
+    #[must_use]
+    pub fn into_watched(self) -> Self {
+        Self { is_snapshot: true, has_only_watches: true, ..self }
+    }
+
     /// Stores the API server's `gitVersion` and the version that it emulates. It replaces an earlier version.
     pub fn set_server_version(&mut self, version: String, emulated: Option<String>) {
         let number = |text: &str| text.parse::<KubernetesVersion>().ok();
@@ -346,14 +373,21 @@ impl Inventory {
             uid: pod.uid().clone(),
             node: pod.spec.node_name.clone(),
             created: pod.metadata.creation_timestamp,
+            has_kubelet_status: false,
             container: None,
         };
-        let pods = &objects.pods;
-        self.pending_pods = pods.unassigned().values().map(|pod| (pod.key(), as_listed(pod))).collect();
-        self.terminating_pods = pods
-            .values()
-            .filter_map(|pod| pod.metadata.deletion_timestamp.map(|at| (pod.key(), at)))
-            .collect();
+
+        self.pending_pods.clear();
+        self.terminating_pods.clear();
+        for pod in objects.pods.values() {
+            if self.is_pending(pod) {
+                self.pending_pods.insert(pod.key(), as_listed(pod));
+            }
+            if let Some(grace_end) = pod.metadata.deletion_timestamp {
+                self.terminating_pods.insert(pod.key(), grace_end);
+            }
+        }
+
         self.captured_at = Some(now);
         self.has_session_clock = true;
     }
@@ -363,6 +397,14 @@ impl Inventory {
         let loaded = self.pending_pods.get(&pod.key())?;
         ((loaded.uid.is_empty() || loaded.uid == *pod.uid()) && loaded.node == pod.spec.node_name)
             .then_some(loaded)
+    }
+
+    /// Returns whether a pod has no node, or has one and is in the phase `Pending` in its cluster.
+    pub fn is_pending(&self, pod: &Pod) -> bool {
+        let is_reported = || {
+            if self.has_only_watches { !is_bound_by_sandbox(pod) } else { self.pending_pod(pod).is_some() }
+        };
+        !pod.is_assigned() || pod.status.phase == "Pending" && is_reported()
     }
 
     /// Returns the failure Events of an object, without those of an earlier object with the same name.
@@ -377,6 +419,22 @@ impl Inventory {
 
     /// Returns the coverage of the kind with this name.
     pub fn coverage(&self, kind: &str) -> &Coverage {
-        self.kinds.get(kind).unwrap_or(&Coverage::Absent)
+        match self.kinds.get(kind) {
+            Some(coverage) => coverage,
+            None if self.has_only_watches && !is_watched_kind(kind) => &Coverage::NotRead,
+            None => &Coverage::Absent,
+        }
     }
+}
+
+/// Returns whether a scheduler watches the kind with this name. See [`Kind::is_watched`].
+pub fn is_watched_kind(name: &str) -> bool {
+    Kind::ALL.iter().any(|kind| kind.as_str() == name && kind.is_watched())
+}
+
+/// Returns whether a sandbox without kubelets has bound a pod, which then stays in the phase `Pending`.
+///
+/// Such a pod has a start time, which a kubelet never sets without the condition `Ready`.
+pub fn is_bound_by_sandbox(pod: &Pod) -> bool {
+    pod.status.phase == "Pending" && pod.status.start_time.is_some() && pod.condition("Ready").is_none()
 }

@@ -138,6 +138,20 @@ pub enum StartupError {
     NotFound,
 }
 
+impl serde::Serialize for StartupError {
+    fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.collect_str(self)
+    }
+}
+
+impl<'de> serde::Deserialize<'de> for StartupError {
+    fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let text = String::deserialize(deserializer)?;
+        Self::parse(&text)
+            .ok_or_else(|| serde::de::Error::custom(format_args!("{text:?} is not a known error")))
+    }
+}
+
 impl StartupError {
     /// Classifies the message of a waiting container or of an Event. Returns `None` if it is not recognized.
     pub fn parse(message: &str) -> Option<Self> {

@@ -30,6 +30,20 @@ pub trait TypedObject: Sized {
     fn of(object: &Object) -> Option<&Arc<Self>>;
 }
 
+impl Kind {
+    /// Whether a scheduler can watch the kind. Admission and controllers resolve the others before it sees a pod.
+    pub const fn is_watched(self) -> bool {
+        !matches!(
+            self,
+            Self::PriorityClass
+                | Self::RuntimeClass
+                | Self::LimitRange
+                | Self::ResourceQuota
+                | Self::ResourceClaimTemplate
+        )
+    }
+}
+
 /// The objects of one kind. It dereferences to a map that clones share until one of them changes.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Table<T>(Arc<BTreeMap<NamespacedName, Arc<T>>>);

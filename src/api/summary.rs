@@ -14,7 +14,7 @@ pub struct LoadSummary {
     pub nodes: usize,
     /// The number of pods that have not terminated.
     pub pods: usize,
-    /// The number of those pods that have no node.
+    /// The number of those pods that have no node, or have not started in their cluster.
     pub pending: usize,
     /// The Kubernetes version that is simulated.
     pub version: Option<SelectedVersion>,
@@ -34,7 +34,7 @@ impl LoadSummary {
             source,
             nodes: objects.nodes.len(),
             pods: pods().count(),
-            pending: pods().filter(|pod| !pod.is_assigned()).count(),
+            pending: pods().filter(|pod| inventory.is_pending(pod)).count(),
             version: inventory.version,
             files: 0,
             skipped_files: 0,

@@ -4,8 +4,8 @@
 
 use std::sync::Arc;
 
-use serde::Deserialize;
-use serde::de::IgnoredAny;
+use serde::de::{Error as _, IgnoredAny};
+use serde::{Deserialize, Deserializer, Serialize};
 
 use crate::objects::{LabelSelector, Labels, Pod, nullable};
 use crate::{NamespacedName, ObjectStore, Selector, Str};
@@ -20,9 +20,11 @@ pub const CONFIGURATIONS: [(&str, &str); 2] = [
 const NAME_LABEL: &str = "kubernetes.io/metadata.name";
 
 /// A webhook that is called for new pods, and whose `failurePolicy` rejects them if it does not answer.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
 pub struct PodWebhook {
     /// The kind and name of its configuration.
+    #[serde(deserialize_with = "known_configuration")]
     pub configuration: (&'static str, Str),
     /// Its name in that configuration.
     pub name: Str,
@@ -46,6 +48,20 @@ impl PodWebhook {
         };
         matches(&self.namespace_selector, &labels) && matches(&self.object_selector, &pod.metadata.labels)
     }
+}
+
+fn known_configuration<'de, D: Deserializer<'de>>(deserializer: D) -> Result<(&'static str, Str), D::Error> {
+    let (kind, name) = <(String, Str)>::deserialize(deserializer)?;
+    match CONFIGURATIONS.into_iter().find(|(known, _)| *known == kind) {
+        Some((kind, _)) => Ok((kind, name)),
+        None => Err(D::Error::custom(format_args!("{kind:?} does not configure webhooks"))),
+    }
+}
+
+/// Returns the name of the webhook that did not answer, according to an error of the API server.
+pub fn unreachable_webhook(message: &str) -> Option<&str> {
+    let (_, rest) = message.split_once("failed calling webhook \"")?;
+    Some(rest.split_once('"')?.0)
 }
 
 /// An object of one of the [`CONFIGURATIONS`].

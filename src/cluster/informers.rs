@@ -226,7 +226,7 @@ impl Informers {
 
     /// Returns the coverage of the objects that the scheduler has received, which is none before the start.
     pub fn inventory(&self) -> Inventory {
-        let mut inventory = Inventory { is_snapshot: true, ..self.base_inventory.clone() };
+        let mut inventory = self.base_inventory.clone().into_watched();
         for (kind, informer) in self.iter() {
             let coverage = match informer.coverage() {
                 Coverage::Listed | Coverage::Namespaces(_) if !self.has_started => Coverage::Unavailable,

@@ -3,7 +3,7 @@
 //! Objects are decoded into the fields that plugins read (`schedscope_api::objects`), so managedFields,
 //! environment variables, arguments and similar fields are never stored. Plugins read even less of an assigned
 //! pod, which is only counted and matched, never scheduled again. In a large cluster nearly all pods are
-//! assigned. They keep what the simulation of a drain reads.
+//! assigned. They keep what the simulation of a drain reads, including the limits that admission checks in a replacement.
 
 use serde_json::{Map, Value};
 
@@ -18,7 +18,7 @@ const UNUSED_CONDITIONS: &[&str] = &["ContainersReady", "Initialized", "PodReady
 
 /// The notice about stripped fields that is shown with an assigned pod, in short lines.
 pub const STRIPPED_FIELDS_NOTICE: &[&str] = &[
-    "not cached for pods that have a node: most annotations, limits, statuses",
+    "not cached for pods that have a node: most annotations, statuses",
     "of containers, volumes of files (configMap, secret, projected, ...), and",
     "the conditions ContainersReady, Initialized, PodReadyToStartContainers;",
     "kubectl get -o yaml shows them",
@@ -46,12 +46,6 @@ pub(crate) fn strip_unused_pod_fields(pod: &mut Map<String, Value>) {
     {
         let requests = requests_by_name(pod, containers);
         retain(pod, "status", statuses, |status| is_resized(status, &requests));
-        // Omitted requests have already been defaulted to the limits.
-        for container in list_in(pod, "spec", containers).into_iter().flatten() {
-            if let Some(resources) = container.get_mut("resources").and_then(Value::as_object_mut) {
-                resources.remove("limits");
-            }
-        }
     }
     retain(pod, "spec", "volumes", |volume| !PLAIN_VOLUMES.iter().any(|kind| volume.get(*kind).is_some()));
     retain(pod, "status", "conditions", |condition| {
@@ -146,7 +140,6 @@ mod tests {
     fn assigned_pod_keeps_only_fields_that_plugins_and_drains_read() {
         let mut expected = pod("n1");
         expected["metadata"]["annotations"] = json!({"karpenter.sh/do-not-disrupt": "true"});
-        expected["spec"]["containers"][0]["resources"] = json!({"requests": {"cpu": "1"}});
         // The first entry of each of these lists is unused.
         for list in ["/spec/volumes", "/status/conditions", "/status/containerStatuses"] {
             expected.pointer_mut(list).and_then(Value::as_array_mut).unwrap().remove(0);

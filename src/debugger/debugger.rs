@@ -315,7 +315,7 @@ impl Debugger {
         if self.is_at_end_of_sandbox() {
             return Ok(());
         }
-        self.target().to_sandbox_without_controllers().edit(edit).map(drop)
+        self.target().clone().fork().edit(edit).map(drop)
     }
 
     /// Makes the next operation start a new branch.

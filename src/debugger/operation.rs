@@ -6,10 +6,10 @@ use schedscope_api::inventory::Inventory;
 use schedscope_api::{Kind, NamespacedName, Time};
 use schedscope_recording::input_group::{InputGroup, InputGroupKind};
 use schedscope_recording::recorder::SharedInputLog;
-use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::edit::{Edit, EditError, EditOutcome};
 use schedscope_sandbox::run::RunStep;
 use schedscope_sandbox::store::requests::{ClientRequest, RequestResult};
+use schedscope_sandbox::{Sandbox, Supplement};
 use schedscope_scheduler::Scheduler;
 use schedscope_scheduler::framework::extender::ExtenderResponse;
 use schedscope_scheduler::pod_stages::StageChange;
@@ -113,13 +113,15 @@ pub enum OperationResult {
 }
 
 /// The external input that an operation received.
-#[derive(Clone, Debug, PartialEq, Eq, Default)]
+#[derive(Clone, Debug, PartialEq, Default)]
 pub struct ExternalInput {
     pub(crate) responses: Box<[ExtenderResponse]>,
     /// The position in the input log after the operation, if there is a log.
     pub(crate) log_position: Option<u64>,
     /// The coverage of the informers during an input group of a live session.
     pub(crate) inventory: Option<Arc<Inventory>>,
+    /// What a fork of a live cluster has read beyond the watches.
+    pub(crate) supplement: Option<Arc<Supplement>>,
 }
 
 /// A summary of an operation, used to search the history and to build its timeline.

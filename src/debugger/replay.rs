@@ -12,9 +12,9 @@ use schedscope_api::inventory::Inventory;
 use schedscope_recording::input_group::{InputGroup, InputGroupKind};
 use schedscope_recording::lazy::LazyRecord;
 use schedscope_recording::{Divergence, Header, Record, Replayer};
-use schedscope_sandbox::Sandbox;
-use schedscope_sandbox::controllers::{ClusterInput, Controllers};
+use schedscope_sandbox::controllers::Controllers;
 use schedscope_sandbox::store::object_limit::ObjectLimit;
+use schedscope_sandbox::{ClusterSnapshot, Sandbox, Supplement};
 use schedscope_scheduler::Scheduler;
 use schedscope_scheduler::effect::{Effect, EffectId, EffectKind};
 use schedscope_scheduler::input::{Command, Input};
@@ -54,6 +54,8 @@ pub struct Replay {
     pub(crate) object_limit: ObjectLimit,
     /// The coverage of the objects, which forks inherit.
     pub(crate) inventory: Arc<Inventory>,
+    /// What was read beyond the watches at this position. The next input discards it.
+    pub(crate) supplement: Option<Arc<Supplement>>,
     seed: u64,
 }
 
@@ -68,6 +70,7 @@ impl Replay {
             divergence: None,
             object_limit: ObjectLimit::default(),
             inventory: Arc::new(header.inventory()),
+            supplement: None,
             seed: header.seed,
         }
     }
@@ -79,8 +82,10 @@ impl Replay {
         if self.is_observing() || awaits_binding {
             reported.replayer.input(self.now, Input::Command(Command::Operate));
             reported.pending = PendingEffects::default();
-            // A header need not state it, but only a real cluster leaves a Binding unanswered, unless a fault is injected.
-            Arc::make_mut(&mut reported.inventory).is_snapshot = true;
+            // An old header does not state it, but only a real cluster leaves a Binding unanswered, unless a fault is injected.
+            if !self.inventory.is_snapshot {
+                reported.inventory = Arc::new(Inventory::clone(&self.inventory).into_watched());
+            }
         }
         reported
     }
@@ -89,8 +94,9 @@ impl Replay {
         self.replayer.scheduler().observed_periods().is_observing()
     }
 
-    /// Adopts the coverage of the informers during an operation of a live session.
-    pub(crate) fn use_inventory(&mut self, external: &ExternalInput) {
+    /// Adopts what a live session knew about its cluster when it stored an operation.
+    pub(crate) fn use_external(&mut self, external: &ExternalInput) {
+        self.supplement.clone_from(&external.supplement);
         if let Some(inventory) = &external.inventory {
             self.inventory = Arc::clone(inventory);
         }
@@ -145,55 +151,35 @@ impl Replay {
 
     /// Returns a sandbox that continues from this state without its predictions. Calls `prepare` before anything runs in it.
     pub(crate) fn fork(&self, with_controllers: bool, prepare: impl FnOnce(&mut Sandbox)) -> Sandbox {
-        let mut sandbox = without_predictions(self.resume(prepare));
-        if with_controllers {
-            let input = ClusterInput::resumed(sandbox.api().objects());
-            return sandbox.with_controllers(Controllers::new(self.seed).with_input(input));
-        }
-        sandbox.settle();
-        sandbox
+        let controllers = if with_controllers { Controllers::new(self.seed) } else { Controllers::default() };
+        self.snapshot_with_calls().fork(controllers, |sandbox| self.take_over(sandbox, prepare))
     }
 
-    /// Returns a sandbox with the same scheduler, which has not settled. One that only observes writes nothing there either.
+    /// See [`ClusterSnapshot::resume`].
     pub(crate) fn resume(&self, prepare: impl FnOnce(&mut Sandbox)) -> Sandbox {
-        let scheduler = self.replayer.scheduler();
-        let mut inventory = Inventory::clone(&self.inventory);
-        if inventory.is_snapshot {
-            inventory.capture(scheduler.objects(), self.now);
-        }
-        let effects = self.pending.0.values().filter(|_| !self.is_observing()).cloned();
-        let mut sandbox =
-            Sandbox::resume(scheduler.clone(), self.start, self.now, effects).with_inventory(inventory);
+        self.snapshot_with_calls().resume(|sandbox| self.take_over(sandbox, prepare))
+    }
+
+    pub(crate) fn snapshot(&self) -> ClusterSnapshot {
+        ClusterSnapshot::new(self.replayer.scheduler(), Arc::clone(&self.inventory), self.now)
+            .with_supplement(self.supplement.clone())
+    }
+
+    fn snapshot_with_calls(&self) -> ClusterSnapshot {
+        let effects =
+            if self.is_observing() { Vec::new() } else { self.pending.0.values().cloned().collect() };
+        self.snapshot().with_session(self.start, effects)
+    }
+
+    /// Prepares a new sandbox, and fails the calls that it cannot repeat.
+    fn take_over(&self, sandbox: &mut Sandbox, prepare: impl FnOnce(&mut Sandbox)) {
         sandbox.set_object_limit(self.object_limit);
-        prepare(&mut sandbox);
-        for (id, failure) in scheduler.pending_effect_failures(UNKNOWN_CALL) {
+        prepare(sandbox);
+
+        for (id, failure) in self.replayer.scheduler().pending_effect_failures(UNKNOWN_CALL) {
             if !self.is_observing() && !self.pending.0.contains_key(&id) {
                 sandbox.input(failure);
             }
         }
-        sandbox
     }
-}
-
-/// Makes a scheduler that only observes operate the sandbox, starting from the objects. An unfinished cycle is repeated
-/// up to the same phase, so that the user can change the cycle on screen.
-pub(crate) fn without_predictions(mut sandbox: Sandbox) -> Sandbox {
-    if !sandbox.scheduler().observed_periods().is_observing() {
-        return sandbox;
-    }
-    let progress = |scheduler: &Scheduler| {
-        scheduler.newest_trace().filter(|_| scheduler.is_in_cycle()).map(|it| (it.uid().clone(), it.phase))
-    };
-    let unfinished = progress(sandbox.scheduler());
-    sandbox.input(Input::Command(Command::Operate));
-    // This replaces the state that analyses treat as their input.
-    let inventory = Inventory::clone(sandbox.inventory());
-    let mut sandbox = sandbox.with_inventory(inventory);
-    if let Some((uid, phase)) = unfinished {
-        sandbox.input(Input::Command(Command::Pop(uid)));
-        while progress(sandbox.scheduler()).is_some_and(|(_, reached)| reached < phase)
-            && sandbox.step_phase()
-        {}
-    }
-    sandbox
 }

@@ -61,9 +61,12 @@ impl<'a> SavedHistory<'a> {
                 attach(sandbox);
                 sandbox.begin_capture(entry.external.responses.iter().cloned());
             };
+
+            if let Target::Replay(replay) = &mut target {
+                replay.use_external(&entry.external);
+            }
             match (&mut target, &entry.op) {
                 (Target::Replay(replay), Operation::Recorded(group)) => {
-                    replay.use_inventory(&entry.external);
                     replay.play(group, |record, replayer| match record {
                         Record::Input { at, input, .. } => {
                             handle().record(*at, input, replayer.effects(), replayer.scheduler());

@@ -7,13 +7,13 @@ use schedscope_api::watch::WatchEvent;
 use schedscope_api::{Duration, Str, Time};
 use schedscope_recording::input_group::changed_object;
 use schedscope_recording::{Divergence, Record};
-use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::store::object_limit::ObjectLimit;
+use schedscope_sandbox::{Sandbox, Supplement, without_predictions};
 use schedscope_scheduler::Scheduler;
 
 use crate::history::{Applied, Machine};
 use crate::operation::{ExternalInput, LogLengths, Operation, OperationResult, OperationSummary};
-use crate::replay::{Replay, without_predictions};
+use crate::replay::Replay;
 
 /// Number of lines of a snapshot that take about as long to restore as an operation takes to replay.
 const SNAPSHOT_LINES_PER_OPERATION: u64 = 8;
@@ -106,6 +106,13 @@ impl Target {
         }
     }
 
+    /// Adds a read of the live cluster to the analyses and forks of a replay, until it moves. A sandbox ignores it.
+    pub fn set_supplement(&mut self, supplement: Option<Arc<Supplement>>) {
+        if let Self::Replay(replay) = self {
+            replay.supplement = supplement;
+        }
+    }
+
     /// Returns the sandbox, or `None` in a replay.
     pub const fn sandbox(&self) -> Option<&Sandbox> {
         match self {
@@ -141,6 +148,14 @@ impl Target {
         match self {
             Self::Replay(replay) => Self::Replay(replay.as_reported()),
             Self::Sandbox(sandbox) => without_predictions(sandbox.clone()).into(),
+        }
+    }
+
+    /// Returns the state to diagnose: without predictions, and with the bindings of a replay still in flight.
+    pub fn into_reported(self) -> Sandbox {
+        match self {
+            Self::Replay(replay) => replay.snapshot().into_reported(),
+            Self::Sandbox(sandbox) => without_predictions(sandbox),
         }
     }
 
@@ -181,11 +196,17 @@ impl Machine for Target {
             let stored = external.into_iter().flat_map(|external| &external.responses);
             sandbox.begin_capture(stored.cloned());
         };
+
+        let mut supplement = None;
+        if let Self::Replay(replay) = self {
+            if let Some(external) = external {
+                replay.use_external(external);
+            }
+            supplement.clone_from(&replay.supplement);
+        }
+
         match (&mut *self, op) {
             (Self::Replay(replay), Operation::Recorded(group)) => {
-                if let Some(external) = external {
-                    replay.use_inventory(external);
-                }
                 let mut changed = Vec::new();
                 replay.play(group, |record, _| {
                     if let Record::Input { input, .. } = record {
@@ -199,6 +220,7 @@ impl Machine for Target {
             (Self::Replay(replay), _) => *self = replay.fork(true, prepare).into(),
             (Self::Sandbox(sandbox), _) => prepare(sandbox),
         }
+
         let sandbox = self.fork();
         let output = op.execute(sandbox);
         let responses = sandbox.end_capture().into();
@@ -212,7 +234,11 @@ impl Machine for Target {
             is_edit: matches!(output, OperationResult::Edited(Ok(_))),
             ..OperationSummary::new(sandbox.scheduler(), sandbox.now(), before, changed)
         };
-        Applied { external: ExternalInput { responses, log_position, inventory: None }, summary, output }
+        Applied {
+            external: ExternalInput { responses, log_position, inventory: None, supplement },
+            summary,
+            output,
+        }
     }
 
     fn restore_cost(op: &Operation) -> Option<usize> {

@@ -76,7 +76,7 @@ pub struct Header {
     /// session on a real cluster does. Inputs and snapshots have the later periods.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub observed: bool,
-    /// What the objects cover, if they were read from a cluster. See [`Header::inventory`].
+    /// What the objects cover, unless they are the whole cluster. See [`Header::inventory`].
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub coverage: Option<RecordedInventory>,
     /// The seed of the random number generator.
@@ -182,10 +182,14 @@ impl Header {
         Self { coverage: RecordedInventory::of(inventory), ..self }
     }
 
-    /// Returns what is known about the objects. Without a stored coverage, they are the whole cluster.
+    /// Returns what is known about the objects.
     pub fn inventory(&self) -> Inventory {
-        let stored = self.coverage.as_ref().map(RecordedInventory::to_inventory);
-        Inventory { version: self.version(), ..stored.unwrap_or_default() }
+        let inventory = match &self.coverage {
+            Some(stored) => stored.to_inventory(self.observed),
+            None if self.observed => Inventory::default().into_watched(),
+            None => Inventory::default(),
+        };
+        Inventory { version: self.version(), ..inventory }
     }
 
     /// Returns the release.

@@ -52,13 +52,14 @@ impl Masking {
         // The metadata that a template copies to its claims.
         let masks_template = matches!(object, Object::ResourceClaimTemplate(template)
             if self.has_unmasked_annotations(&template.spec.metadata.annotations));
-        let masks_runtime_fields = has_runtime_fields(object);
+        // Only kubelets and controllers read it.
+        let masks_restart_policy = matches!(object, Object::Pod(pod) if pod.spec.restart_policy.is_some());
         let masks_urls = has_url_credentials(object);
         if !(masks_annotations
             || masks_volumes
             || masks_parameters
             || masks_template
-            || masks_runtime_fields
+            || masks_restart_policy
             || masks_urls)
         {
             return Cow::Borrowed(object);
@@ -76,8 +77,8 @@ impl Masking {
         if masks_urls {
             redact_urls(&mut object);
         }
-        if masks_runtime_fields {
-            mask_runtime_fields(&mut object);
+        if masks_restart_policy && let Object::Pod(pod) = &mut object {
+            Arc::make_mut(pod).spec.restart_policy = None.into();
         }
         if masks_template && let Object::ResourceClaimTemplate(template) = &mut object {
             self.mask_annotations(&mut Arc::make_mut(template).spec.metadata);
@@ -102,33 +103,6 @@ impl Masking {
                 *text = Str::from(masked(text));
             }
         }
-    }
-}
-
-/// Returns whether an object has fields that only kubelets and controllers read.
-fn has_runtime_fields(object: &Object) -> bool {
-    match object {
-        Object::Pod(pod) => pod.spec.restart_policy.is_some(),
-        Object::PodDisruptionBudget(budget) => {
-            let status = &budget.status;
-            budget.spec.unhealthy_pod_eviction_policy.is_some()
-                || [status.current_healthy, status.desired_healthy, status.expected_pods] != [0; 3]
-        }
-        _ => false,
-    }
-}
-
-fn mask_runtime_fields(object: &mut Object) {
-    match object {
-        Object::Pod(pod) => Arc::make_mut(pod).spec.restart_policy = None.into(),
-        Object::PodDisruptionBudget(budget) => {
-            let budget = Arc::make_mut(budget);
-            budget.spec.unhealthy_pod_eviction_policy = None;
-            budget.status.current_healthy = 0;
-            budget.status.desired_healthy = 0;
-            budget.status.expected_pods = 0;
-        }
-        _ => {}
     }
 }
 

@@ -6,6 +6,7 @@
 
 pub mod backlog;
 pub mod change_feed;
+mod cluster_snapshot;
 pub mod controllers;
 pub mod declared_spec;
 pub mod edit;
@@ -18,11 +19,14 @@ pub mod sample;
 mod sandbox;
 pub mod scenario;
 pub mod store;
+mod supplement;
 pub mod taints;
 pub mod testkit;
 pub mod trial_scheduler;
 pub mod variation;
 pub mod workloads;
 
+pub use cluster_snapshot::{ClusterSnapshot, without_predictions};
 pub use edit::new_node::healthy_copy;
 pub use sandbox::{LoadedState, Reference, Sandbox, TICK};
+pub use supplement::Supplement;

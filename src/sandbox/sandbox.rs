@@ -163,7 +163,7 @@ impl Sandbox {
 
     /// Creates a sandbox around a running scheduler, with the objects that it has observed and its pending effects.
     /// Nothing is executed until [`Self::settle`] or the next operation.
-    pub fn resume(
+    pub(crate) fn resume(
         scheduler: Scheduler,
         start: Time,
         now: Time,

@@ -243,6 +243,11 @@ impl Scheduler {
         self.queue.get(uid).is_some()
     }
 
+    /// Returns a pod's entry in the scheduling queue, and the part of the queue that has it.
+    pub fn queue_entry(&self, uid: &Uid) -> Option<(&crate::framework::QueuedPodInfo, QueueName)> {
+        self.queue.get(uid)
+    }
+
     /// Returns the plugins that rejected a pod in its last attempt, if it is in unschedulablePods.
     pub fn unschedulable_plugins(&self, uid: &Uid) -> Option<impl ExactSizeIterator<Item = &Str>> {
         let (info, _) = self.queue.get(uid).filter(|(_, queue)| *queue == QueueName::Unschedulable)?;

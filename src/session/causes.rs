@@ -1,5 +1,6 @@
 //! Lets the console diagnose the Pending pods on one of its own threads, without a command to the session.
 
+use std::cell::LazyCell;
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
@@ -12,13 +13,10 @@ use schedscope_api::objects::Pod;
 use schedscope_api::{NamespacedName, Time};
 use schedscope_cluster::metrics::plugin_latency::Latencies;
 use schedscope_debugger::{Position, Target};
-use schedscope_sandbox::Sandbox;
-use schedscope_sandbox::controllers::{ClusterInput, Controllers};
 use schedscope_sandbox::job::JobHandle;
+use schedscope_sandbox::{ClusterSnapshot, Sandbox, Supplement};
 use schedscope_scheduler::Scheduler;
 use schedscope_scheduler::framework::meter::Meter;
-
-use crate::supplement::Supplement;
 
 /// The interval between copies while the cluster changes, unless their diagnoses exceed the [`Budget`].
 const REFRESH_INTERVAL: Duration = Duration::from_secs(1);
@@ -60,105 +58,35 @@ pub(crate) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// A copy of a session's cluster, which shares its objects.
-#[derive(Clone, Debug)]
-enum Cluster {
-    Sandbox(Box<Sandbox>),
-    Scheduler(Box<Scheduler>, Arc<Inventory>, Time),
-}
-
-impl Cluster {
-    fn of_target(target: &Target) -> Self {
-        let of_replay = || {
-            let scheduler = Box::new(target.scheduler().clone());
-            Self::Scheduler(scheduler, Arc::clone(target.inventory()), target.now())
-        };
-        target.sandbox().map_or_else(of_replay, |it| Self::Sandbox(Box::new(it.clone())))
-    }
-
-    /// Adds to the inventory of a watched cluster what a dump would state about its pods, unless that is done.
-    fn complete_inventory(&mut self, supplement: Option<&Supplement>) {
-        let Self::Scheduler(scheduler, inventory, now) = self else { return };
-        if !inventory.is_snapshot || inventory.captured_at == Some(*now) {
-            return;
-        }
-        let inventory = Arc::make_mut(inventory);
-        inventory.capture(scheduler.objects(), *now);
-        if let Some(supplement) = supplement {
-            supplement.add_to(inventory, scheduler.objects(), *now);
-        }
-    }
-
-    /// Returns a sandbox with this state, and the time to which ages refer unless it is that of a snapshot.
-    fn into_sandbox(self) -> (Sandbox, Option<Time>) {
-        match self {
-            Self::Sandbox(sandbox) => {
-                let inventory = sandbox.inventory();
-                let now =
-                    (inventory.has_session_clock || inventory.pending_pods.is_empty()).then(|| sandbox.now());
-                (*sandbox, now)
-            }
-            Self::Scheduler(scheduler, inventory, now) => {
-                let inventory = Arc::unwrap_or_clone(inventory);
-                (Sandbox::resume(*scheduler, now, now, []).with_inventory(inventory), Some(now))
-            }
-        }
-    }
-}
-
+/// A copy of a session's cluster. Making it reads every pod, so that is left to the first thread that needs it.
+type Cluster = LazyCell<Sandbox, Box<dyn FnOnce() -> Sandbox + Send>>;
 type Displaced = Mutex<BTreeMap<NamespacedName, Arc<Reason>>>;
 
 /// Finds the root causes of the Pending pods in one state of a cluster.
 #[derive(Debug)]
 pub struct Diagnoser {
     cluster: Mutex<Cluster>,
-    /// A target whose reported state replaces `cluster` on first use, because that takes time.
-    predictor: Mutex<Option<Target>>,
     /// The latest results, newest first, because a page is built again for every view.
     recent: Mutex<VecDeque<(NamespacedName, Arc<Diagnosis>)>>,
     /// The pods that [`Self::pending`] has found to fit only alone.
     displaced: Arc<Displaced>,
-    supplement: Option<Arc<Supplement>>,
     budget: Arc<Budget>,
 }
 
 impl Diagnoser {
-    fn new(cluster: Cluster, budget: Arc<Budget>) -> Self {
+    /// Creates a diagnoser that belongs to no session.
+    pub fn new(snapshot: ClusterSnapshot) -> Arc<Self> {
+        Arc::new(Self::with_budget(|| snapshot.into_reported(), &Arc::default()))
+    }
+
+    fn with_budget(cluster: impl FnOnce() -> Sandbox + Send + 'static, budget: &Arc<Budget>) -> Self {
+        let charged = Arc::clone(budget);
         Self {
-            cluster: Mutex::new(cluster),
-            predictor: Mutex::default(),
+            cluster: Mutex::new(LazyCell::new(Box::new(move || charged.spend(cluster)))),
             recent: Mutex::default(),
             displaced: Arc::default(),
-            supplement: None,
-            budget,
+            budget: Arc::clone(budget),
         }
-    }
-
-    /// Adds the workloads to a watched cluster as data. Those that were not read are inferred from their pods.
-    fn with_workloads(&self, sandbox: Sandbox) -> Sandbox {
-        let current = |it: &Supplement| it.current_workloads(sandbox.api().objects(), sandbox.inventory());
-        let workloads = self.supplement.as_deref().map(current).unwrap_or_default();
-        sandbox.with_controllers(Controllers::default().with_input(ClusterInput::new(&[], workloads, false)))
-    }
-
-    fn lock_cluster(&self) -> MutexGuard<'_, Cluster> {
-        let mut cluster = lock(&self.cluster);
-        if let Some(predictor) = lock(&self.predictor).take() {
-            *cluster = Cluster::of_target(&self.budget.spend(|| predictor.as_reported()));
-        }
-        cluster.complete_inventory(self.supplement.as_deref());
-        cluster
-    }
-
-    /// Creates a diagnoser for a replayed scheduler at the time `now`.
-    pub fn of_scheduler(scheduler: &Scheduler, now: Time) -> Arc<Self> {
-        Self::of_cluster(scheduler, Inventory::default(), now)
-    }
-
-    /// Creates a diagnoser for a watched cluster at the time `now`.
-    pub(crate) fn of_cluster(scheduler: &Scheduler, inventory: Inventory, now: Time) -> Arc<Self> {
-        let cluster = Cluster::Scheduler(Box::new(scheduler.clone()), Arc::new(inventory), now);
-        Arc::new(Self::new(cluster, Arc::default()))
     }
 
     /// Returns whether a diagnosis is in progress, or recent ones have used the session's share of a CPU for them.
@@ -171,29 +99,18 @@ impl Diagnoser {
     ///
     /// Costs one full evaluation, unless the pod was diagnosed recently.
     pub fn diagnose(&self, pod: &Pod) -> Option<Arc<Diagnosis>> {
-        let cluster = self.lock_cluster();
-        let state = match &*cluster {
-            Cluster::Sandbox(sandbox) => ClusterState::of(sandbox),
-            Cluster::Scheduler(scheduler, inventory, _) => {
-                ClusterState { inventory: Some(inventory), ..ClusterState::of_scheduler(scheduler) }
-            }
-        };
+        let cluster = lock(&self.cluster);
+        let state = ClusterState::of(&cluster);
         let key = pod.key();
         let copy = state.objects().pods.get(&key);
         let copy = copy.filter(|it| it.uid() == pod.uid() && it.spec.node_name == pod.spec.node_name)?;
+
         let mut recent = lock(&self.recent);
         if let Some((_, diagnosis)) = recent.iter().find(|(cached, _)| *cached == key) {
             return Some(Arc::clone(diagnosis));
         }
-        let diagnosis = Arc::new(self.budget.spend(|| match &*cluster {
-            // A new node runs the DaemonSets, which a scheduler does not watch.
-            Cluster::Scheduler(_, inventory, _)
-                if !inventory.autoscaling.groups.is_empty() && !copy.is_assigned() =>
-            {
-                diagnose(ClusterState::of(&self.with_workloads(cluster.clone().into_sandbox().0)), copy)
-            }
-            _ => diagnose(state, copy),
-        }));
+
+        let diagnosis = Arc::new(self.budget.spend(|| diagnose(state, copy)));
         recent.push_front((key, Arc::clone(&diagnosis)));
         recent.truncate(CACHE_SIZE);
         Some(diagnosis)
@@ -209,16 +126,14 @@ impl Diagnoser {
 
     /// Like [`Self::pending`], in a job that can be canceled.
     pub(crate) fn pending_in(&self, job: &JobHandle) -> Result<PendingReport, AnalysisError> {
-        let cluster = self.lock_cluster().clone();
-        let (mut sandbox, now) = cluster.into_sandbox();
-        if self.supplement.is_some() {
-            sandbox = self.budget.spend(|| self.with_workloads(sandbox));
-        }
+        let mut sandbox = self.cluster();
         // The cycles of the analysis must not count toward the session's plugin latencies.
         let discarded: Arc<dyn Meter> = Latencies::new();
         sandbox.scheduler_mut().measure(&discarded);
-        let query = PendingQuery { now, ..PendingQuery::default() };
+
+        let query = PendingQuery::default().at_time_of(&sandbox);
         let report = self.budget.spend(|| query.run(&sandbox, job))?;
+
         let pods = report.groups.iter().flat_map(|group| &group.pods);
         let displaced = pods.filter(|pod| matches!(*pod.reason, Reason::Displaced(_)));
         *lock(&self.displaced) = displaced.map(|pod| (pod.key.clone(), Arc::clone(&pod.reason))).collect();
@@ -227,11 +142,7 @@ impl Diagnoser {
 
     /// Returns a copy of the cluster without predictions.
     pub fn cluster(&self) -> Sandbox {
-        let cluster = self.lock_cluster().clone();
-        if let Cluster::Sandbox(sandbox) = cluster {
-            return *sandbox;
-        }
-        self.budget.spend(|| self.with_workloads(cluster.into_sandbox().0))
+        Sandbox::clone(&lock(&self.cluster))
     }
 
     /// Returns the reason for a pod that fits alone, but not after the Pending pods ahead of it.
@@ -256,6 +167,7 @@ struct Current {
     /// The position of a paused sandbox or replay.
     position: Option<Position>,
     made: Instant,
+    has_supplement: bool,
     /// How long the diagnoser is used, or `None` if it stays valid.
     lifetime: Option<Duration>,
 }
@@ -267,10 +179,9 @@ impl Diagnosers {
         self.current.take_if(|current| current.position != position);
         let current = self.current.get_or_insert_with(|| {
             let lifetime = position.is_none().then_some(REFRESH_INTERVAL);
-            let diagnoser = Arc::new(Diagnoser::new(Cluster::of_target(target), Arc::clone(&self.budget)));
-            let is_observing = target.scheduler().observed_periods().is_observing();
-            *lock(&diagnoser.predictor) = is_observing.then(|| target.clone());
-            Current { diagnoser, position, made: Instant::now(), lifetime }
+            let target = target.clone();
+            let diagnoser = Arc::new(Diagnoser::with_budget(|| target.into_reported(), &self.budget));
+            Current { diagnoser, position, made: Instant::now(), has_supplement: false, lifetime }
         });
         Arc::clone(&current.diagnoser)
     }
@@ -283,16 +194,18 @@ impl Diagnosers {
         supplement: Option<Arc<Supplement>>,
         now: Time,
     ) -> Arc<Diagnoser> {
-        self.current.take_if(|current| current.diagnoser.supplement.is_none() && supplement.is_some());
+        let has_supplement = supplement.is_some();
+        self.current.take_if(|current| has_supplement && !current.has_supplement);
+
         let current = self.current.get_or_insert_with(|| {
-            let cluster = Cluster::Scheduler(Box::new(scheduler.clone()), Arc::clone(inventory), now);
+            let snapshot =
+                ClusterSnapshot::new(scheduler, Arc::clone(inventory), now).with_supplement(supplement);
             let lifetime = (scheduler.n_pending() > 0).then_some(AGE_INTERVAL);
             let diagnoser = Arc::new(Diagnoser {
-                supplement,
                 displaced: Arc::clone(&self.displaced),
-                ..Diagnoser::new(cluster, Arc::clone(&self.budget))
+                ..Diagnoser::with_budget(|| snapshot.into_reported(), &self.budget)
             });
-            Current { diagnoser, position: None, made: Instant::now(), lifetime }
+            Current { diagnoser, position: None, made: Instant::now(), has_supplement, lifetime }
         });
         Arc::clone(&current.diagnoser)
     }

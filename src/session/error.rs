@@ -40,6 +40,8 @@ pub enum CommandError {
 
     #[error(transparent)]
     Analysis(#[from] AnalysisError),
+    #[error("cannot read the cluster: {0}. To use only what the scheduler watches, run :fork first")]
+    ReadCluster(Box<dyn std::error::Error + Send + Sync>),
     #[error("pod {0} not found")]
     PodNotFound(NamespacedName),
     #[error("no fixes yet: run :fix first")]

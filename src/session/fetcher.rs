@@ -3,6 +3,7 @@
 //! A call returns the latest result at once, and starts a read on the runtime if one is due.
 
 use std::error::Error;
+use std::sync::mpsc::RecvTimeoutError;
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
@@ -17,9 +18,10 @@ use schedscope_cluster::list::{
     EventRows, PodRows, ReadOptions, ReadScope, read_cluster, read_event_rows, read_pod_rows,
 };
 use schedscope_cluster::read_only::ReadOnlyClient;
+use schedscope_sandbox::Supplement;
+use schedscope_sandbox::job::JobHandle;
 
 use crate::causes::lock;
-use crate::supplement::Supplement;
 
 /// Minimum pause between two reads of one list.
 const LIST_PAUSE: Duration = Duration::from_secs(3);
@@ -27,7 +29,10 @@ const LIST_PAUSE: Duration = Duration::from_secs(3);
 const SUPPLEMENT_PAUSE: Duration = Duration::from_secs(10);
 /// A pause is at least this multiple of the read's duration, which bounds the load on the API server.
 const PAUSE_FACTOR: u32 = 10;
-const TIMEOUT: Duration = Duration::from_secs(300);
+/// Maximum duration of a read.
+pub(crate) const TIMEOUT: Duration = Duration::from_secs(300);
+/// The interval at which a blocking read checks whether its job is canceled.
+const CANCEL_INTERVAL: Duration = Duration::from_millis(50);
 
 type ReadResult<T> = Result<T, Box<dyn Error + Send + Sync>>;
 
@@ -75,13 +80,34 @@ impl Fetcher {
 
     /// Returns the supplement, which the session also passes to its next [`Diagnoser`](crate::Diagnoser).
     pub fn supplement(&self) -> Option<Arc<Fetched<Supplement>>> {
-        self.fetch(&self.supplement, self.fallback_namespace.as_ref(), SUPPLEMENT_PAUSE, read_supplement)
+        self.fetch(
+            &self.supplement,
+            self.fallback_namespace.as_ref(),
+            SUPPLEMENT_PAUSE,
+            |client, namespace| read_supplement(client, namespace, ReadScope::Unwatched),
+        )
     }
 
-    /// Reads the supplement now. Blocks, so it must not be called on the runtime.
-    pub(crate) fn fresh_supplement(&self) -> ReadResult<Supplement> {
-        let read = read_supplement(self.client.as_client().clone(), self.fallback_namespace.clone());
-        self.runtime.block_on(self.runtime.spawn(async { tokio::time::timeout(TIMEOUT, read).await }))??
+    /// Reads now what the command line reads. Blocks for at most `limit`, or until `job` is canceled.
+    pub(crate) fn fresh_supplement(&self, limit: Duration, job: &JobHandle) -> ReadResult<Supplement> {
+        let read = read_supplement(
+            self.client.as_client().clone(),
+            self.fallback_namespace.clone(),
+            ReadScope::Whole,
+        );
+        let (sender, receiver) = std::sync::mpsc::channel();
+        let task = self.runtime.spawn(async move {
+            // The receiver is gone if the job was canceled.
+            let _ = sender.send(tokio::time::timeout(limit, read).await);
+        });
+
+        loop {
+            match receiver.recv_timeout(CANCEL_INTERVAL) {
+                Ok(result) => return result.map_err(|_| format!("it takes more than {limit:?}"))?,
+                Err(RecvTimeoutError::Timeout) => job.check().inspect_err(|_| task.abort())?,
+                Err(error) => return Err(error.into()),
+            }
+        }
     }
 
     /// Returns the last supplement without starting a read.
@@ -138,14 +164,19 @@ impl Fetcher {
     }
 }
 
-async fn read_supplement(client: Client, fallback_namespace: Option<Str>) -> ReadResult<Supplement> {
+async fn read_supplement(
+    client: Client,
+    fallback_namespace: Option<Str>,
+    scope: ReadScope,
+) -> ReadResult<Supplement> {
+    let is_whole = scope == ReadScope::Whole;
     let options = ReadOptions {
-        scope: ReadScope::Unwatched,
+        scope,
         namespace: fallback_namespace.as_deref().unwrap_or(client.default_namespace()).to_owned(),
         annotations: Vec::new(),
-        has_template_digests: false,
+        has_template_digests: is_whole,
         has_all_messages: true,
     };
     let dump = read_cluster(&client, &options).await?;
-    Ok(tokio::task::spawn_blocking(|| Supplement::decode(dump)).await??)
+    Ok(tokio::task::spawn_blocking(move || Supplement::decode(dump, is_whole)).await??)
 }

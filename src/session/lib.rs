@@ -25,7 +25,6 @@ mod sandbox;
 mod scan;
 pub mod serving;
 mod spawn;
-mod supplement;
 mod view;
 
 pub use backend::{Backend, Notices, Refresh};
@@ -47,7 +46,6 @@ pub use sandbox::explained::{Explained, HistorySubject, explain_in_replay};
 pub use scan::{Scan, SpawnError};
 pub use schedscope_observation::RECONSTRUCTED_CYCLE;
 pub use spawn::{spawn_replay, spawn_sandbox, spawn_served};
-pub use supplement::Supplement;
 pub use view::{
     AnalysisResult, ForkView, Notice, NoticeLevel, Numbered, RecorderView, ReplayView, RunState, SessionView,
     WhatIfStatus, WhatIfView,

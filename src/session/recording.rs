@@ -2,9 +2,9 @@
 
 use std::path::{Path, PathBuf};
 
-use schedscope_api::{Str, Time};
-use schedscope_debugger::Debugger;
+use schedscope_api::Str;
 use schedscope_debugger::save::SavedHistory;
+use schedscope_debugger::{Debugger, Target};
 use schedscope_recording::recorder::{
     InputLog, Recorder, RecorderError, RecorderOptions, RecorderStatus, remove_partial_file,
 };
@@ -61,16 +61,15 @@ impl RecordingControl {
         RecorderView { file: self.file.clone(), stats: status.stats, failure: status.failure.map(Str::from) }
     }
 
-    /// Continues `log` in a new recording, which starts with the state of `scheduler` at time `at`.
+    /// Continues `log` in a new recording, which starts with the state of `start`.
     pub(crate) fn start(
         &mut self,
         log: &mut InputLog,
-        at: Time,
-        scheduler: &Scheduler,
+        start: &Target,
         to: &RecordTo,
     ) -> Result<Reply, CommandError> {
         let path = self.path(to)?;
-        let (recorder, started) = self.create(&path, at, scheduler)?;
+        let (recorder, started) = self.create(&path, start)?;
         log.attach(started);
         (self.recorder, self.file) = (Some(recorder), file_name(&path));
         Ok(Reply::Recording { file: self.file.clone() })
@@ -97,7 +96,7 @@ impl RecordingControl {
         job: &JobHandle,
     ) -> Result<Reply, CommandError> {
         let (path, history) = (self.path(to)?, SavedHistory::new(debugger).ok_or(CommandError::NoHistory)?);
-        let (recorder, log) = self.create(&path, history.start().now(), history.start().scheduler())?;
+        let (recorder, log) = self.create(&path, history.start())?;
         let written = history.write(log);
         let stats = recorder.finish_while(|| written != Err(Canceled) && job.check().is_ok());
         let file = file_name(&path);
@@ -116,19 +115,15 @@ impl RecordingControl {
         })
     }
 
-    fn create(
-        &self,
-        path: &Path,
-        at: Time,
-        scheduler: &Scheduler,
-    ) -> Result<(Recorder, InputLog), CommandError> {
+    fn create(&self, path: &Path, start: &Target) -> Result<(Recorder, InputLog), CommandError> {
         let options = RecorderOptions {
             compression: Compression::from_file_name(&path.to_string_lossy()),
             masking: self.masking.clone(),
-            redact_with: self.is_redacted.then(|| scheduler.registry().clone()),
+            redact_with: self.is_redacted.then(|| start.scheduler().registry().clone()),
             ..RecorderOptions::default()
         };
-        Ok(Recorder::create_from(path, self.header()?, options, at, scheduler)?)
+        let header = self.header()?.clone().with_coverage(start.inventory());
+        Ok(Recorder::create_from(path, &header, options, start.now(), start.scheduler())?)
     }
 }
 

@@ -195,6 +195,15 @@ impl Plain {
         let selected = self.shell.selected().cloned();
         let is_command = !matches!(self.shell.expected_input(), Some(ExpectedInput::Text));
         let words: Vec<&str> = line.trim_start_matches(':').split_whitespace().collect();
+
+        let shows_causes = matches!(
+            words[..],
+            ["show", "pending" | "details", ..] | ["explain" | "describe" | "select", ..]
+        );
+        if shows_causes && let Some(reason) = self.wait_for_supplement().await? {
+            return Ok(Some(reason));
+        }
+
         let Some(effects) = self.submit(line)? else { return Ok(None) };
         for effect in effects {
             if let Some(reason) = self.apply_effect(effect).await? {
@@ -219,6 +228,19 @@ impl Plain {
             }
         }
         Ok(None)
+    }
+
+    /// Waits for the first read of what a live session does not watch. A screen is redrawn after it, but printed text is not.
+    async fn wait_for_supplement(&mut self) -> Result<Option<ExitReason>, TuiError> {
+        let is_read = |view: &SessionView| view.fetcher.as_ref().is_none_or(|it| it.supplement().is_some());
+        if is_read(&self.session.view()) {
+            return Ok(None);
+        }
+
+        match self.wait_until(is_read).await? {
+            Some(reason) => Ok(Some(reason)),
+            None => self.send(LiveCommand::Refresh.into()).await,
+        }
     }
 
     /// Passes a line to the shell. Returns `None` if plain mode handled it instead.

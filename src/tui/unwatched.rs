@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use schedscope_api::Duration;
+use schedscope_api::inventory::Coverage;
 use schedscope_api::time::format_age;
 use schedscope_session::{Fetched, Fetcher, SessionView};
 
@@ -37,6 +38,13 @@ pub(crate) fn fetch<T>(
 
 /// Returns what the workloads and the causes of Pending pods lack, if anything.
 pub(crate) fn supplement_gap(view: &SessionView) -> Option<String> {
+    let inventory = &view.input.inventory;
+    // A fork has the read of its start, and a recording of files has their Events.
+    if view.fetcher.is_none() && inventory.is_snapshot && !inventory.has_only_watches {
+        let lacks_workloads = *inventory.coverage("Deployment") == Coverage::NotRead;
+        return lacks_workloads.then(|| "Workloads and the messages of Events are not recorded.".to_owned());
+    }
+
     let (supplement, gap) = fetch(view, "Workloads and Events", Fetcher::supplement);
     let unread: Vec<&str> = supplement.iter().flat_map(|it| it.unread()).collect();
     if unread.is_empty() { gap } else { Some(format!("Cannot list all {}.", unread.join(", "))) }

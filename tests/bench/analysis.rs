@@ -11,6 +11,7 @@ use criterion::{BenchmarkId, Criterion, criterion_group};
 use serde_json::{Value, json};
 
 use schedscope_analysis::Analysis as _;
+use schedscope_analysis::causes::ClusterState;
 use schedscope_analysis::explain::report::explain;
 use schedscope_analysis::fix::FixQuery;
 use schedscope_analysis::pending::PendingQuery;
@@ -117,7 +118,7 @@ fn analysis(criterion: &mut Criterion) {
     for (name, sandbox) in &sandboxes {
         let key = NamespacedName::new("default", *name);
         group.bench_function(BenchmarkId::from_parameter(name), |bencher| {
-            bencher.iter(|| explain(sandbox.scheduler(), &key, None).unwrap());
+            bencher.iter(|| explain(ClusterState::of(sandbox), &key, None).unwrap());
         });
     }
     group.finish();

@@ -24,8 +24,8 @@ use ratatui::layout::Rect;
 
 use schedscope_api::Time;
 use schedscope_api::manifest::{Source, load};
-use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::store::SandboxApi;
+use schedscope_sandbox::{ClusterSnapshot, Sandbox};
 use schedscope_scheduler::SchedulerOptions;
 use schedscope_scheduler::config::{FeatureGates, LoadOptions, SchedulerConfig};
 use schedscope_scheduler::framework::runtime::{Framework, PluginDefinition};
@@ -114,7 +114,8 @@ impl ScorePlugin for Arbitrary {
 
 fn session(sandbox: &Sandbox) -> Arc<SessionView> {
     let view = SessionView::new("large".into(), Arc::new(sandbox.scheduler().view()));
-    let diagnoser = Some(Diagnoser::of_scheduler(sandbox.scheduler(), sandbox.now()));
+    let snapshot = ClusterSnapshot::new(sandbox.scheduler(), Arc::clone(sandbox.inventory()), sandbox.now());
+    let diagnoser = Some(Diagnoser::new(snapshot));
     Arc::new(SessionView { elapsed: sandbox.elapsed(), diagnoser, ..view })
 }
 

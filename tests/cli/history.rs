@@ -692,7 +692,9 @@ fn a_damaged_segment_is_named_and_the_others_still_answer() {
         assert_eq!(done.stdout.contains("Events are missing from"), damaged == 1, "{done:?}");
     }
     let done = with_damaged_segment(2).0.run(&["pending", "--rec", "a.rec.zst"]);
-    assert!(done.code == 0 && done.stderr.contains("segment-1-000000-1.rec.zst: line "), "{done:?}");
+    // An observer does not see the pods that workloads fail to create.
+    assert!(done.code == 3 && done.stdout.contains("No Pending pods"), "{done:?}");
+    assert!(done.stderr.contains("segment-1-000000-1.rec.zst: line "), "{done:?}");
 }
 
 #[test]

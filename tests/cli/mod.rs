@@ -27,6 +27,7 @@ mod output;
 mod pending;
 mod recording;
 mod remedies;
+mod same_answer;
 mod security;
 mod shells;
 mod sources;

@@ -42,6 +42,7 @@ mod rate;
 mod rbac;
 mod reconstruction;
 mod safety;
+mod same_answer;
 mod serve;
 mod serve_process;
 mod shutdown;

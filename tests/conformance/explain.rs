@@ -4,12 +4,15 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
 
+use schedscope_analysis::causes::ClusterState;
 use schedscope_analysis::explain::report::{
     Explanation, PodStatus, RejectionReport, TextFormat, explain, render,
 };
 use schedscope_analysis::explain::{ResultPhase, plugin_result};
 use schedscope_api::NamespacedName;
+use schedscope_api::inventory::Inventory;
 use schedscope_conformance::{Case, Decision, PluginStatus};
+use schedscope_sandbox::{ClusterSnapshot, Sandbox};
 use schedscope_scheduler::Scheduler;
 use schedscope_scheduler::config::Release;
 use schedscope_scheduler::framework::{FilterEvidence, Reason, ReasonCode};
@@ -17,6 +20,10 @@ use schedscope_scheduler::plugins::names;
 
 use super::{archive, releases, runs};
 use crate::support::sweep::{Sweep, sweep};
+
+pub(super) fn whole_cluster(scheduler: &Scheduler) -> Sandbox {
+    ClusterSnapshot::new(scheduler, Inventory::default(), scheduler.now()).resume(|_| {})
+}
 
 type Files = BTreeMap<String, String>;
 
@@ -292,7 +299,7 @@ fn check_explanations(cases: BTreeMap<String, Files>) {
             let (namespace, pod) = golden.pod.split_once('/').unwrap();
             let key = NamespacedName::new(namespace, pod);
             let scheduler = case.scheduler_for(&key).unwrap();
-            let explanation = explain(&scheduler, &key, None).unwrap();
+            let explanation = explain(ClusterState::of(&whole_cluster(&scheduler)), &key, None).unwrap();
             n_pods += 1;
             let mut found = differences(&explanation, &golden);
             found.extend(wrong_evidence(&scheduler, &key, &golden));

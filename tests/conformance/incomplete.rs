@@ -5,16 +5,17 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use schedscope_analysis::assumed::{Answer, Checked, Outcome, Severity, Warnings};
+use schedscope_analysis::causes::ClusterState;
 use schedscope_api::inventory::{Coverage, Inventory};
 use schedscope_api::objects::Pod;
 use schedscope_api::{Kind, Str};
 use schedscope_conformance::EPOCH;
-use schedscope_sandbox::Sandbox;
+use schedscope_sandbox::{ClusterSnapshot, Sandbox};
 use schedscope_scheduler::Scheduler;
 use schedscope_scheduler::input::Input;
 use schedscope_scheduler::trace::CycleOutcome;
 
-use super::explain::{case, cases};
+use super::explain::{case, cases, whole_cluster};
 use crate::support::sweep::{Sweep, sweep};
 
 /// The kinds whose removal can reverse a verdict although the answer has only a note: they set limits that are
@@ -33,7 +34,10 @@ const MINOR: [Kind; 7] = [
 fn placement(scheduler: &Scheduler, pod: &Arc<Pod>) -> Option<Str> {
     let trace = scheduler.evaluate(pod)?;
     let CycleOutcome::Tried { node } = &trace.outcome else { return None };
-    let choice = schedscope_analysis::explain::report::explain(scheduler, &pod.key(), None).ok()?.choice?;
+    let cluster = whole_cluster(scheduler);
+    let choice = schedscope_analysis::explain::report::explain(ClusterState::of(&cluster), &pod.key(), None)
+        .ok()?
+        .choice?;
     Some(choice.ties.iter().min().map_or_else(|| node.clone(), |first| first.as_str().into()))
 }
 
@@ -55,7 +59,7 @@ fn snapshot(scheduler: &Scheduler, kind: Kind, coverage: Coverage) -> Sandbox {
         Kind::ALL.iter().map(|kind| (kind.as_str().into(), Coverage::Listed)).collect();
     kinds.insert(kind.as_str().into(), coverage);
     let inventory = Inventory { is_snapshot: true, kinds, ..Inventory::default() };
-    Sandbox::resume(scheduler.clone(), EPOCH, EPOCH, []).with_inventory(inventory)
+    ClusterSnapshot::new(scheduler, inventory, EPOCH).resume(|_| {})
 }
 
 fn warnings(sandbox: &Sandbox, pod: &Arc<Pod>, node: Option<&Str>) -> Warnings {

@@ -38,6 +38,7 @@ pub fn three_hours(start: Time, compression: Compression) -> Vec<u8> {
         let pending = Pod::clone(api.objects().pods.values().next().unwrap());
         let mut bound = pending.clone();
         bound.spec.node_name = "the-node".into();
+        bound.status.phase = "Running".into();
         let (pending, bound) = (Object::from(pending), Object::from(bound));
         let mut inputs = Vec::new();
         if hour == 0 {

@@ -2,6 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
+pub mod answer;
 pub mod hostile;
 #[cfg(unix)]
 pub mod process;

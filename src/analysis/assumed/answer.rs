@@ -24,6 +24,7 @@ use super::list::{Findings, Warnings};
 use super::recorded::{
     Agreement, ComparedVerdict, Comparison, Difference, RecordedVerdict, is_caused_by_pods, is_known_reason,
 };
+use super::unread::Unwatched;
 use super::warning::{Effect, LikelyReason, Severity, Subject};
 
 /// Maximum number of pending pods that are evaluated to confirm that pods are missing.
@@ -55,6 +56,10 @@ pub enum Aspect {
     Evictions,
     /// Pods are added to existing workloads.
     Replicas,
+    /// The answer depends on the specs of workloads: on how many pods they should have, or on how they roll out.
+    Workloads,
+    /// The answer predicts what the scheduler and the controllers do, if they run.
+    ControlPlane,
     /// The cluster's verdicts belong beside the answer, also where they agree.
     RecordedVerdicts,
     /// The verdict is certain for a reason other than scheduling, such as a blocked eviction.
@@ -131,15 +136,20 @@ impl<'a> Answer<'a> {
             findings: Findings::default(),
         };
         review.confirm_missing_pods();
+
+        let explicit = actions.iter().flat_map(|it| it.assumptions(objects, inventory));
+        let assumptions: BTreeSet<Assumption> = explicit.chain(self.implied_assumptions()).collect();
+        let unwatched = review.unwatched_needs(&assumptions);
         let mut doubted = Vec::new();
-        // Handwritten manifests define the whole cluster, so nothing about it is assumed.
+        // Handwritten manifests define the whole cluster, so there is no evidence against them.
         if let Some(snapshot) = &snapshot {
-            let explicit = actions.iter().flat_map(|it| it.assumptions(objects, inventory));
-            review.findings.assumptions = explicit.chain(self.implied_assumptions()).collect();
-            doubted = doubts(&review.findings.assumptions, snapshot);
+            doubted = doubts(&assumptions, snapshot, self.sandbox);
+            review.findings.assumptions = assumptions;
         }
-        let may_gain_nodes =
-            doubted.iter().any(|doubt| matches!(doubt.assumption, Assumption::NoNodeAdded(_)));
+
+        let lacks_node_groups = Unwatched::NodeGroups.unread_in(inventory).next().is_some();
+        let may_gain_nodes = lacks_node_groups && unwatched.contains(&Unwatched::NodeGroups)
+            || doubted.iter().any(|doubt| matches!(doubt.assumption, Assumption::NoNodeAdded(_)));
         let mut is_certain = self.has(Aspect::Certain);
         for (pod, outcome) in &self.pods {
             is_certain |= review.check_pod(pod, *outcome) && !may_gain_nodes;
@@ -147,7 +157,9 @@ impl<'a> Answer<'a> {
         review.add_doubts(doubted);
         review.check_owners();
         review.check_aspects();
+
         let mut findings = review.findings;
+        findings.add_unread(&unwatched, inventory);
         if self.has(Aspect::Certain) || !has_cluster_state(loaded, inventory) {
             findings.remove_suspicions();
         }
@@ -287,6 +299,43 @@ impl<'a> Review<'a> {
         }
     }
 
+    /// Returns what the verdict depends on, beyond the objects that a scheduler watches.
+    fn unwatched_needs(&self, assumptions: &BTreeSet<Assumption>) -> BTreeSet<Unwatched> {
+        let mut needs: BTreeSet<Unwatched> =
+            assumptions.iter().flat_map(Unwatched::behind).copied().collect();
+        if self.answer.has(Aspect::Workloads) {
+            needs.insert(Unwatched::Workloads);
+        }
+        if self.answer.has(Aspect::ControlPlane)
+            && assumptions.iter().any(|it| matches!(it, Assumption::SchedulerRuns(_)))
+        {
+            needs.insert(Unwatched::Leases);
+        }
+
+        for (pod, outcome) in &self.answer.pods {
+            if *outcome != Outcome::Unchanged && self.is_new_in_changing_workload(pod) {
+                needs.insert(Unwatched::Workloads);
+            }
+            if matches!(outcome, Outcome::Scheduled | Outcome::Counted) {
+                match self.admission(pod) {
+                    Admission::Done => {}
+                    Admission::Replica => needs.extend([Unwatched::Quotas]),
+                    Admission::New => needs.extend([Unwatched::Quotas, Unwatched::LimitRanges]),
+                }
+            }
+        }
+        needs
+    }
+
+    fn is_new_in_changing_workload(&self, pod: &Pod) -> bool {
+        let Some(owner) = pod.metadata.controller() else { return false };
+        let id =
+            (owner.kind.as_str().into(), NamespacedName::new(&*pod.metadata.namespace, owner.name.as_str()));
+
+        let is_new = self.loaded.pods.get(&pod.key()).is_none_or(|old| old.uid() != pod.uid());
+        is_new && self.answer.sandbox.inventory().changing_controllers.contains(&id)
+    }
+
     /// Adds the doubts, except for those that another finding reports or explains.
     fn add_doubts(&mut self, doubts: Vec<Doubt>) {
         let lacks_pods = self.gaps.of_kind(Kind::Pod, None).is_some_and(Evidence::is_strong);
@@ -382,8 +431,9 @@ impl<'a> Review<'a> {
     fn admission(&self, pod: &Pod) -> Admission {
         let is_admitted = match self.loaded.pods.get(&pod.key()) {
             Some(pod) => {
-                let is_stored =
-                    self.answer.sandbox.inventory().pending_pod(pod).is_some_and(|it| it.created.is_some());
+                let inventory = self.answer.sandbox.inventory();
+                let is_stored = inventory.has_only_watches
+                    || inventory.pending_pod(pod).is_some_and(|it| it.created.is_some());
                 is_stored
                     || pod.is_assigned()
                     || pod.metadata.controller().is_some()
@@ -649,7 +699,10 @@ impl<'a> Review<'a> {
 fn has_cluster_state(objects: &ObjectStore, inventory: &Inventory) -> bool {
     inventory.captured_at.is_some()
         || !inventory.kubelet_versions.is_empty()
-        || inventory.kinds.values().any(|coverage| !matches!(coverage, Coverage::Absent | Coverage::Present))
+        || inventory
+            .kinds
+            .values()
+            .any(|coverage| !matches!(coverage, Coverage::Absent | Coverage::Present | Coverage::NotRead))
         || objects.pods.has_ready_conditions()
         || objects.pods.unassigned().values().any(|pod| RecordedVerdict::of(pod, inventory).is_some())
 }

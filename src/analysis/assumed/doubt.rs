@@ -10,8 +10,9 @@ use schedscope_api::autoscaling::GroupId;
 use schedscope_api::control_plane::Component;
 use schedscope_api::inventory::{Coverage, Unprocessed};
 use schedscope_api::objects::Pod;
+use schedscope_api::webhooks::{CONFIGURATIONS, unreachable_webhook};
 use schedscope_api::{NamespacedName, ObjectStore, Str, Time};
-use schedscope_sandbox::LoadedState;
+use schedscope_sandbox::{LoadedState, Sandbox};
 
 use super::assumption::{Assumption, PodSource};
 use super::recorded::RecordedVerdict;
@@ -42,6 +43,8 @@ enum Observation {
     /// The input may lack this Service of a webhook, or its pods.
     UnseenWebhook(NamespacedName),
     FailedCreate(PodSource),
+    /// The API server has failed to call this webhook, whose selectors are unknown.
+    UnreachableWebhook(Str),
     NodeNotReady(Str),
     /// No running pod of this ReplicaSet is ready.
     NeverReady(PodSource),
@@ -64,11 +67,20 @@ enum Observation {
 }
 
 /// Returns the doubts about assumptions, one for each piece of evidence.
-pub(super) fn doubts(assumptions: &BTreeSet<Assumption>, loaded: &LoadedState) -> Vec<Doubt> {
+pub(super) fn doubts(
+    assumptions: &BTreeSet<Assumption>,
+    loaded: &LoadedState,
+    sandbox: &Sandbox,
+) -> Vec<Doubt> {
+    let cluster = ClusterState {
+        scheduler: &loaded.scheduler,
+        inventory: &loaded.inventory,
+        ..ClusterState::of(sandbox)
+    };
     let mut found: BTreeMap<Observation, &Assumption> = BTreeMap::new();
     let last_created = LazyCell::new(|| last_created(loaded.scheduler.objects()));
     for assumption in assumptions {
-        if let Some(evidence) = evidence_against(assumption, loaded, &|| *last_created) {
+        if let Some(evidence) = evidence_against(assumption, cluster, &|| *last_created) {
             found.entry(evidence).or_insert(assumption);
         }
     }
@@ -80,19 +92,18 @@ pub(super) fn doubts(assumptions: &BTreeSet<Assumption>, loaded: &LoadedState) -
 
 fn evidence_against(
     assumption: &Assumption,
-    loaded: &LoadedState,
+    cluster: ClusterState<'_>,
     last_created: &dyn Fn() -> Option<Time>,
 ) -> Option<Observation> {
-    let (objects, inventory) = (loaded.scheduler.objects(), &*loaded.inventory);
-    let cluster =
-        ClusterState { inventory: Some(inventory), ..ClusterState::of_scheduler(&loaded.scheduler) };
+    let objects = cluster.objects();
+    let inventory = cluster.inventory;
     match assumption {
         Assumption::SchedulerRuns(name) => {
             let unattempted = unattempted_pod(cluster, name).map(Observation::Unattempted);
             if &**name != "default-scheduler" {
                 return unattempted;
             }
-            unattempted.or_else(|| component_down(loaded, Component::Scheduler))
+            unattempted.or_else(|| component_down(cluster, Component::Scheduler))
         }
         // One process runs the controllers of all workloads. If it has acted since, the fault is that of one workload.
         Assumption::ControllerActs(source) => {
@@ -105,12 +116,14 @@ fn evidence_against(
                 Some(((kind, key), it)) => {
                     Some(Observation::Unreconciled(kind.clone(), key.clone(), it.change))
                 }
-                None => component_down(loaded, Component::ControllerManager),
+                None => component_down(cluster, Component::ControllerManager),
             }
         }
-        Assumption::AdmittedUnchanged(source) => failed_create(loaded, source),
-        Assumption::WebhookAnswers(name) => failed_call(loaded, name),
-        Assumption::WebhookFails(name) => webhook_may_not_fail(loaded, name),
+        Assumption::AdmittedUnchanged(source) => {
+            failed_create(cluster, source).or_else(|| failed_unlisted_webhook(cluster, &source.key.namespace))
+        }
+        Assumption::WebhookAnswers(name) => failed_call(cluster, name),
+        Assumption::WebhookFails(name) => webhook_may_not_fail(cluster, name),
         Assumption::KubeletRuns(name) => {
             let unready = unready_condition(objects, name).map(|_| Observation::NodeNotReady(name.clone()));
             unready.or_else(|| stuck_on_node(cluster, name))
@@ -123,7 +136,7 @@ fn evidence_against(
         Assumption::BecomesReady(source) if &*source.kind != "ReplicaSet" => None,
         Assumption::BecomesReady(source) => {
             let bound = source.pods(objects).filter(|pod| pod.is_assigned());
-            never_ready(loaded, source).or_else(|| stuck_pod(cluster, source, bound))
+            never_ready(cluster, source).or_else(|| stuck_pod(cluster, source, bound))
         }
         Assumption::DriverRuns(name) => {
             is_driver_missing(objects, name).then(|| Observation::DriverUnregistered(name.clone()))
@@ -147,24 +160,49 @@ fn has_only_system_namespace(objects: &ObjectStore) -> bool {
     !objects.pods.is_empty() && namespaces.all(|name| &**name == "kube-system")
 }
 
-fn component_down(loaded: &LoadedState, component: Component) -> Option<Observation> {
-    let state =
-        ComponentState::of(component, loaded.scheduler.objects(), &loaded.inventory, &BTreeMap::new());
+fn component_down(cluster: ClusterState<'_>, component: Component) -> Option<Observation> {
+    let state = ComponentState::of(component, cluster.objects(), cluster.inventory, &BTreeMap::new());
     Some(Observation::ComponentDown(component, state.outage?))
 }
 
 /// Finds a controller of any workload that has not created a pod since it failed to call a webhook.
-fn failed_call(loaded: &LoadedState, webhook: &str) -> Option<Observation> {
-    let error = format!("failed calling webhook {webhook:?}");
-    let all = loaded.inventory.failure_events.iter();
-    let mut failed = all.filter(|(_, events)| events.iter().any(|event| event.message.contains(&error)));
+fn failed_call(cluster: ClusterState<'_>, webhook: &str) -> Option<Observation> {
+    let all = cluster.inventory.failure_events.iter();
+    let mut failed = all.filter(|(_, events)| {
+        events.iter().any(|event| unreachable_webhook(&event.message) == Some(webhook))
+    });
     failed.find_map(|((kind, key), _)| {
-        failed_create(loaded, &PodSource { kind: kind.clone(), key: key.clone() })
+        failed_create(cluster, &PodSource { kind: kind.clone(), key: key.clone() })
     })
 }
 
-fn webhook_may_not_fail(loaded: &LoadedState, name: &Str) -> Option<Observation> {
-    let (objects, inventory) = (loaded.scheduler.objects(), &loaded.inventory);
+/// Finds a failing webhook whose configuration is not in the input, so that it may select any pod. A later pod in
+/// `namespace` shows that it does not, or that it has recovered.
+fn failed_unlisted_webhook(cluster: ClusterState<'_>, namespace: &Str) -> Option<Observation> {
+    let inventory = cluster.inventory;
+    if CONFIGURATIONS
+        .iter()
+        .all(|(kind, _)| matches!(inventory.coverage(kind), Coverage::Listed | Coverage::Present))
+    {
+        return None;
+    }
+
+    let last_admitted = LazyCell::new(|| {
+        cluster.objects().pods_in(namespace).filter_map(|pod| pod.metadata.creation_timestamp).max()
+    });
+    inventory.failure_events.values().flatten().find_map(|event| {
+        let name = unreachable_webhook(&event.message)?;
+        let is_listed = inventory.pod_webhooks.values().flatten().any(|webhook| *webhook.name == *name);
+        if is_listed || event.last_seen < *last_admitted {
+            return None;
+        }
+        failed_call(cluster, name).map(|_| Observation::UnreachableWebhook(name.into()))
+    })
+}
+
+fn webhook_may_not_fail(cluster: ClusterState<'_>, name: &Str) -> Option<Observation> {
+    let objects = cluster.objects();
+    let inventory = cluster.inventory;
     let webhook = inventory.pod_webhooks.values().flatten().find(|webhook| webhook.name == *name)?;
     if webhook.has_match_conditions {
         return Some(Observation::ConditionalWebhook(name.clone()));
@@ -186,16 +224,16 @@ fn are_all_unready<'a>(pods: impl Iterator<Item = &'a Arc<Pod>>) -> bool {
     pods.peek().is_some() && pods.all(|pod| pod.condition("Ready").is_some_and(|it| it.status == "False"))
 }
 
-fn failed_create(loaded: &LoadedState, source: &PodSource) -> Option<Observation> {
-    let events = loaded.inventory.failure_events.get(&(source.kind.clone(), source.key.clone()))?;
-    let own: Vec<Arc<Pod>> = source.pods(loaded.scheduler.objects()).cloned().collect();
+fn failed_create(cluster: ClusterState<'_>, source: &PodSource) -> Option<Observation> {
+    let events = cluster.inventory.failure_events.get(&(source.kind.clone(), source.key.clone()))?;
+    let own: Vec<Arc<Pod>> = source.pods(cluster.objects()).cloned().collect();
     let cause = events.iter().find_map(|event| reported_rejection(event, &own))?;
     // Quotas are simulated, so their rejections are part of the result.
     (cause.code() != "quota").then(|| Observation::FailedCreate(source.clone()))
 }
 
-fn never_ready(loaded: &LoadedState, source: &PodSource) -> Option<Observation> {
-    let own = source.pods(loaded.scheduler.objects());
+fn never_ready(cluster: ClusterState<'_>, source: &PodSource) -> Option<Observation> {
+    let own = source.pods(cluster.objects());
     let running = own.filter(|pod| pod.status.phase == "Running" && !pod.is_terminating());
     are_all_unready(running).then(|| Observation::NeverReady(source.clone()))
 }
@@ -216,7 +254,11 @@ fn stuck_pod<'a>(
 /// Finds a pod of any revision of `source` that the cluster's scheduler rejects although it fits.
 fn rejected_pod(cluster: ClusterState<'_>, source: &PodSource) -> Option<Observation> {
     // An evaluation calls no extenders.
-    let inventory = cluster.inventory.filter(|_| !cluster.scheduler.has_extenders())?;
+    if cluster.scheduler.has_extenders() {
+        return None;
+    }
+
+    let inventory = cluster.inventory;
     let pending = cluster.objects().pods.unassigned_in(&source.key.namespace);
     let own = pending.filter(|pod| source.has_same_workload(&PodSource::of(pod)) && is_overdue(cluster, pod));
     // A nominated pod is about to be bound, and a member of a group may fit alone although its group does not.
@@ -259,6 +301,7 @@ const fn is_unsimulated(cause: &OutsideCause) -> bool {
             | OutsideCause::Image { .. }
             | OutsideCause::Configuration { .. }
             | OutsideCause::PodSandbox { .. }
+            | OutsideCause::NotStarted { .. }
             | OutsideCause::InitContainer(_)
     )
 }
@@ -280,7 +323,9 @@ impl Doubt {
             Observation::Unattempted(_) => "the scheduler may be down",
             Observation::Unreconciled(..) => "the controller manager may be down",
             Observation::ComponentDown(..) => "the control plane is not ready",
-            Observation::ConditionalWebhook(_) | Observation::UnseenWebhook(_) => "a webhook may reject pods",
+            Observation::ConditionalWebhook(_)
+            | Observation::UnseenWebhook(_)
+            | Observation::UnreachableWebhook(_) => "a webhook may reject pods",
             Observation::FailedCreate(_) => "admission may reject pods",
             Observation::NodeNotReady(_) => "nodes not ready",
             Observation::NeverReady(_) => "pods not ready",
@@ -316,6 +361,9 @@ impl Doubt {
                 format!("the input may lack Service {service} or its pods")
             }
             Observation::FailedCreate(source) => format!("{source} has a FailedCreate Event"),
+            Observation::UnreachableWebhook(name) => {
+                format!("the API server has failed to call webhook {name}")
+            }
             Observation::NodeNotReady(node) => format!("node {node} is not ready"),
             Observation::NeverReady(source) => format!("no running pod of {source} is ready"),
             Observation::Stuck { pod, cause } => {
@@ -353,7 +401,7 @@ impl Doubt {
             Observation::ComponentDown(..) => {
                 "Restore the control plane first. To list its pods: kubectl get pods -n kube-system"
             }
-            Observation::FailedCreate(_) => {
+            Observation::FailedCreate(_) | Observation::UnreachableWebhook(_) => {
                 "Read the error: kubectl get events -A --field-selector reason=FailedCreate"
             }
             Observation::NodeNotReady(_) => {

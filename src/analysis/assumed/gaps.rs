@@ -110,7 +110,7 @@ impl<'a> Gaps<'a> {
             gaps.add_missing_pods();
             gaps.add_volumes_without_pods();
             for &kind in Kind::ALL {
-                if *inventory.coverage(kind.as_str()) == Coverage::Absent {
+                if matches!(inventory.coverage(kind.as_str()), Coverage::Absent | Coverage::NotRead) {
                     gaps.add(kind, || Evidence::Absent);
                 }
             }
@@ -199,7 +199,7 @@ impl<'a> Gaps<'a> {
                         Evidence::Namespaces(names)
                     }
                 }
-                Coverage::Absent | Coverage::Present | Coverage::Listed => continue,
+                Coverage::Absent | Coverage::Present | Coverage::Listed | Coverage::NotRead => continue,
             };
             self.evidence.insert(kind, evidence);
         }

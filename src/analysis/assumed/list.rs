@@ -8,6 +8,7 @@ use schedscope_api::{Kind, NamespacedName, SelectedVersion, Str};
 use super::assumption::Assumption;
 use super::gaps::Evidence;
 use super::recorded::{Agreement, ComparedVerdict};
+use super::unread::{Unread, UnreadKind, UnreadReason, Unwatched};
 use super::warning::{Effect, Severity, Subject, Warning};
 
 /// The warnings of an answer or a cluster, and the cluster's verdicts that belong beside the answer.
@@ -66,6 +67,12 @@ impl Warnings {
     /// Whether the verdict of the answer depends on something that is missing or not simulated.
     pub fn is_inconclusive(&self) -> bool {
         self.iter().any(|warning| warning.severity == Severity::Inconclusive)
+    }
+
+    /// Whether the answer would be inconclusive even if its source had read every kind.
+    pub(crate) fn has_contrary_evidence(&self) -> bool {
+        self.iter()
+            .any(|it| it.severity == Severity::Inconclusive && !matches!(it.subject, Subject::Unread(_)))
     }
 
     /// Returns the summaries of the most severe warnings on one line, or `None` if there are only notes.
@@ -173,6 +180,24 @@ impl Findings {
                 Severity::Warning,
                 Subject::OmittedExtenders(inventory.omitted_extenders.clone()),
             );
+        }
+    }
+
+    /// Adds the kinds that the verdict depends on and the source has not read, unless a finding already says so.
+    pub(super) fn add_unread(&mut self, needed: &BTreeSet<Unwatched>, inventory: &Inventory) {
+        let mut by_reason: BTreeMap<UnreadReason, Vec<UnreadKind>> = BTreeMap::new();
+        for (reason, unread) in needed.iter().flat_map(|group| group.unread_in(inventory)) {
+            let is_same = |subject: &Subject| matches!(subject, Subject::Missing(kind, _) if kind.as_str() == unread.kind);
+            self.found.retain(|subject, findings| {
+                !is_same(subject) || findings.iter().any(|(severity, ..)| *severity == Severity::Inconclusive)
+            });
+            if !self.found.keys().any(is_same) {
+                by_reason.entry(reason).or_default().push(unread);
+            }
+        }
+
+        for (reason, kinds) in by_reason {
+            self.add_general(Severity::Inconclusive, Subject::Unread(Unread { reason, kinds }));
         }
     }
 

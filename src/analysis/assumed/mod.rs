@@ -1,15 +1,16 @@
 //! What an answer assumes about the cluster, and the evidence in the input against that.
 //!
 //! An [`Answer`] describes the result of any analysis as a list of pods with their outcomes. Its [`Warnings`]
-//! follow from four things:
+//! follow from five things:
 //!
 //! - the assumptions behind what the simulation did (`assumption`), and the evidence against them (`doubt`);
 //! - the kinds that are missing from the input, and the evidence for that (`gaps`);
+//! - the kinds that the source has not read, or may not list (`unread`);
 //! - the kinds that each pod depends on, and in which direction they can change its outcome (`dependencies`);
 //! - the verdict that the cluster's scheduler recorded for the pod (`recorded`).
 //!
-//! An answer is inconclusive only if there is evidence against something that its verdict depends on. Its
-//! [`Checked`] verdict is then unknown.
+//! An answer is inconclusive only if there is evidence against something that its verdict depends on, or if that was
+//! not read. Its [`Checked`] verdict is then unknown.
 
 mod answer;
 mod assumption;
@@ -22,6 +23,7 @@ pub(crate) mod gaps;
 mod list;
 mod recorded;
 mod render;
+mod unread;
 mod warning;
 
 pub use answer::{Answer, Aspect, Outcome};
@@ -34,4 +36,5 @@ pub use gaps::Evidence;
 pub use list::Warnings;
 pub use recorded::{Agreement, ComparedVerdict, Comparison, Difference, RecordedVerdict};
 pub use render::{WarningsDocument, caveats, details, disagreements, document, epilogue, preamble, render};
+pub use unread::Unread;
 pub use warning::{CODES, Effect, LikelyReason, Severity, Subject, Warning};

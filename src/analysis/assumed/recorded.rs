@@ -138,8 +138,11 @@ impl RecordedVerdict {
                 (&event.message, event.last_seen)
             }
             (Some(condition), event) => {
-                let same =
-                    event.filter(|event| filter_result(&event.message) == filter_result(&condition.message));
+                // A recording has no messages of Events.
+                let same = event.filter(|event| {
+                    event.message.is_empty()
+                        || filter_result(&event.message) == filter_result(&condition.message)
+                });
                 (&condition.message, same.and_then(|event| event.last_seen))
             }
             (None, Some(event)) => (&event.message, event.last_seen),

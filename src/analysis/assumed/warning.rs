@@ -8,17 +8,19 @@ use super::doubt::Doubt;
 use super::features::Feature;
 use super::gaps::Evidence;
 use super::recorded::Difference;
+use super::unread::Unread;
 use crate::explain::{counted, listed};
 
 /// Maximum number of names in a sentence.
 const N_NAMES: usize = 3;
 
 /// All codes that [`Warning::code`] returns.
-pub const CODES: [&str; 18] = [
+pub const CODES: [&str; 19] = [
     "VerdictDisagrees",
     "KindMissing",
     "KindForbidden",
     "KindUnavailable",
+    "KindNotRead",
     "NamespacesMissing",
     "ObjectsSkipped",
     "KindAbsent",
@@ -88,6 +90,8 @@ pub enum Subject {
     Doubt(Doubt),
     /// Objects of a kind are missing.
     Missing(Kind, Evidence),
+    /// The source has not read kinds that no scheduler watches.
+    Unread(Unread),
     /// These files could not be parsed to their end, so objects of any kind may be missing.
     UnreadableFiles(Vec<String>),
     /// These handwritten files are invalid or not rendered, so their workloads are missing or differ.
@@ -139,6 +143,7 @@ impl Warning {
         match &self.subject {
             Subject::Disagreement(..) => "VerdictDisagrees",
             Subject::Doubt(_) => "AssumptionDoubted",
+            Subject::Unread(unread) => unread.code(),
             Subject::Missing(_, Evidence::Forbidden) => "KindForbidden",
             Subject::Missing(_, Evidence::Unavailable) => "KindUnavailable",
             Subject::Missing(_, Evidence::Namespaces(_) | Evidence::FewNamespaces(_)) => "NamespacesMissing",
@@ -166,6 +171,7 @@ impl Warning {
             Subject::InferredOwners(kinds) | Subject::NotSimulated(kinds) => {
                 kinds.iter().map(|kind| kind.rsplit('/').next().unwrap_or_default()).collect()
             }
+            Subject::Unread(unread) => unread.kinds.iter().map(|it| it.kind).collect(),
             _ => self.missing_kinds().into_iter().map(Kind::as_str).collect(),
         }
     }
@@ -192,6 +198,7 @@ impl Warning {
         match &self.subject {
             Subject::Disagreement(..) => "the cluster's scheduler disagrees".to_owned(),
             Subject::Doubt(doubt) => doubt.summary().to_owned(),
+            Subject::Unread(unread) => unread.summary(),
             Subject::Missing(kind, evidence) => {
                 let state = match evidence {
                     Evidence::Forbidden => "forbidden",
@@ -250,6 +257,7 @@ impl Warning {
                 )
             }
             Subject::Doubt(doubt) => doubt.message(),
+            Subject::Unread(unread) => unread.message(),
             Subject::Missing(kind, evidence) => {
                 let consequence = match self.effect {
                     _ if self.pods.is_empty() => String::new(),
@@ -364,6 +372,7 @@ impl Warning {
                     .to_owned()
             }
             Subject::Doubt(doubt) => doubt.remedy().to_owned(),
+Subject::Unread(unread) => unread.remedy(),
             Subject::Missing(kind, Evidence::Forbidden) => {
                 format!(
                     "Use credentials for which this succeeds: kubectl auth can-i list {} -A",

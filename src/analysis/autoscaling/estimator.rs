@@ -349,7 +349,7 @@ impl<'a> Estimator<'a> {
     /// Checks what keeps a pool from adding a node for any pod.
     fn check_state(&self, pool: &Pool) -> Result<(), Refusal> {
         let (spec, status) = (&pool.group.spec, &pool.group.status);
-        let now = self.cluster.inventory.and_then(|it| it.captured_at);
+        let now = self.cluster.inventory.captured_at;
         let age = now.zip(status.updated).map_or(Duration::ZERO, |(now, at)| now.saturating_since(at));
         Err(match &status.fault {
             _ if pool.is_autoscaler_down => (CannotCome, PoolReason::AutoscalerDown),
@@ -402,7 +402,7 @@ impl<'a> Estimator<'a> {
     /// Returns a new node like another one, with its DaemonSet and static pods.
     pub(super) fn instantiate(&self, like: &Node) -> (Node, Vec<Pod>) {
         let node = healthy_copy(like, &self.next_name());
-        let mut pods = self.cluster.workloads.map(|it| it.daemon_pods(&node)).unwrap_or_default();
+        let mut pods = self.cluster.workloads.daemon_pods(&node);
         for pod in self.cluster.objects().pods.on_node(like.name()) {
             if is_controlled_by(pod, "Node") {
                 let mut copy = Pod::clone(pod);

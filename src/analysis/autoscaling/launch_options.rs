@@ -29,7 +29,8 @@ pub(super) struct LaunchOptions {
 
 impl LaunchOptions {
     pub fn new(cluster: ClusterState<'_>, pools: &[Pool], pool: &Pool) -> Self {
-        let (spec, autoscaling) = (&pool.group.spec, cluster.inventory.map(|it| &it.autoscaling));
+        let spec = &pool.group.spec;
+        let autoscaling = &cluster.inventory.autoscaling;
         // The node class decides a node's subnet, image, disk and reserved resources.
         let of_class = pools.iter().filter(|it| it.group.spec.rules.node_class == spec.rules.node_class);
         let mut launched: Vec<&Arc<Node>> = of_class.flat_map(|it| &it.members).collect();
@@ -38,7 +39,7 @@ impl LaunchOptions {
         let mut requirements = spec.rules.requirements.clone();
         requirements
             .extend(spec.template.metadata.labels.iter().map(|(key, value)| requirement(key, "In", [value])));
-        let subnets = autoscaling.and_then(|it| it.class_zones.get(&spec.rules.node_class));
+        let subnets = autoscaling.class_zones.get(&spec.rules.node_class);
         requirements
             .extend(subnets.filter(|zones| !zones.is_empty()).map(|zones| requirement(ZONE, "In", zones)));
         let zones = cluster.objects().nodes.values().filter_map(|node| node.metadata.labels.get(ZONE));
@@ -48,10 +49,7 @@ impl LaunchOptions {
         known_zones.extend(launched.iter().filter_map(|node| node.label(ZONE)).map(Str::from));
 
         // A node that is starting lacks the resources of its device plugins.
-        let claims = autoscaling
-            .iter()
-            .flat_map(|it| it.claims.values())
-            .filter(|it| it.awaited_condition().is_some());
+        let claims = autoscaling.claims.values().filter(|it| it.awaited_condition().is_some());
         let starting: BTreeSet<&Str> = claims.filter_map(|claim| claim.node_name()).collect();
         let os = launched.iter().find_map(|node| node.label(OS)).unwrap_or("linux");
         let others = cluster.objects().nodes.values().filter(|node| {

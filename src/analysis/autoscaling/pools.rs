@@ -35,8 +35,8 @@ pub(crate) struct Pool {
 impl Pool {
     /// Returns the pools of the input, and those that it only shows to exist. The preferred pools come first.
     pub fn all(cluster: ClusterState<'_>) -> Vec<Self> {
-        let Some(inventory) = cluster.inventory else { return Vec::new() };
-        let loaded = cluster.sandbox.and_then(|sandbox| sandbox.as_loaded());
+        let inventory = cluster.inventory;
+        let loaded = cluster.sandbox.as_loaded();
         let now = cluster.objects();
         let before = loaded.as_ref().map_or(now, |it| it.scheduler.objects());
         let is_added = |node: &Node| before.node(node.name()).is_none();

@@ -46,7 +46,7 @@ pub(crate) fn is_about_nodes(pod: &Pod, cause: &Cause) -> bool {
 
 /// Returns the answer of each pool for an unschedulable pod, best first.
 pub(crate) fn answers(estimator: &Estimator<'_>, pod: &Arc<Pod>) -> Vec<PoolAnswer> {
-    let Some(inventory) = estimator.cluster.inventory else { return Vec::new() };
+    let inventory = estimator.cluster.inventory;
     let reports = Reports { estimator, inventory, pod };
     let mut all: Vec<PoolAnswer> =
         Autoscaler::ALL.into_iter().flat_map(|it| reports.answers_of(it)).collect();
@@ -56,7 +56,11 @@ pub(crate) fn answers(estimator: &Estimator<'_>, pod: &Arc<Pod>) -> Vec<PoolAnsw
 
 /// Makes a pool's yes for a new pod unknown if the pool has a stuck node, or adds none for a pod like it.
 pub(crate) fn doubted(cluster: ClusterState<'_>, pod: &Pod, answer: PoolAnswer) -> PoolAnswer {
-    let Some(inventory) = cluster.inventory.filter(|_| answer.arrival == CanCome) else { return answer };
+    if answer.arrival != CanCome {
+        return answer;
+    }
+
+    let inventory = cluster.inventory;
     let mut claims = inventory.autoscaling.claims.values().filter_map(|claim| progress(inventory, claim));
     let stuck = claims.find(|it| it.pool == answer.pool && it.arrival != IsComing).map(|it| it.reason);
     let pending = cluster.objects().pods.unassigned_in(&pod.metadata.namespace);

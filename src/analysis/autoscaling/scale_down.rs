@@ -64,8 +64,7 @@ impl ScaleDownBlocker {
         pods.retain(|pod| eviction_outcome(pod) != EvictionOutcome::NodeBound && !pod.is_terminating());
         let mut found = Vec::new();
         if group.autoscaler == Autoscaler::Karpenter {
-            let reported =
-                estimator.cluster.inventory.and_then(|it| it.reported.get(&ObjectId::new("Node", "", name)));
+            let reported = estimator.cluster.inventory.reported.get(&ObjectId::new("Node", "", name));
             let events = reported
                 .iter()
                 .flat_map(|it| &it.observations)

@@ -18,38 +18,26 @@ use super::cause::{Holder, WorkloadName};
 pub struct ClusterState<'a> {
     /// The scheduler, with the objects that it has observed.
     pub scheduler: &'a Scheduler,
-    /// The workloads. A replay and a live view have none.
-    pub workloads: Option<Workloads<'a>>,
-    /// What the input covers, if that is known.
-    pub inventory: Option<&'a Inventory>,
-    /// The sandbox, if the state is that of one.
-    pub sandbox: Option<&'a Sandbox>,
+    /// The workloads, including those that are inferred from their pods.
+    pub workloads: Workloads<'a>,
+    /// What the input covers.
+    pub inventory: &'a Inventory,
+    /// The sandbox that has this state, or was derived from it.
+    pub sandbox: &'a Sandbox,
     /// When each scheduler last attempted a pod. A caller that diagnoses many pods sets it to save a scan for each.
     pub last_attempts: Option<&'a BTreeMap<Str, Time>>,
-}
-
-impl<'a> From<&'a Scheduler> for ClusterState<'a> {
-    fn from(scheduler: &'a Scheduler) -> Self {
-        Self::of_scheduler(scheduler)
-    }
 }
 
 impl<'a> ClusterState<'a> {
     /// Returns the state of a sandbox.
     pub fn of(sandbox: &'a Sandbox) -> Self {
-        let (workloads, inventory) = (Some(sandbox.workloads()), Some(&**sandbox.inventory()));
         Self {
             scheduler: sandbox.scheduler(),
-            workloads,
-            inventory,
-            sandbox: Some(sandbox),
+            workloads: sandbox.workloads(),
+            inventory: sandbox.inventory(),
+            sandbox,
             last_attempts: None,
         }
-    }
-
-    /// Returns the state of a replay or a live view.
-    pub const fn of_scheduler(scheduler: &'a Scheduler) -> Self {
-        Self { scheduler, workloads: None, inventory: None, sandbox: None, last_attempts: None }
     }
 
     /// Returns the objects.
@@ -59,7 +47,7 @@ impl<'a> ClusterState<'a> {
 
     /// Returns the top controller of a pod, or the pod if it has none or is a static pod.
     pub fn workload_of(self, pod: &Pod) -> WorkloadName {
-        match self.workloads.and_then(|workloads| workloads.owners(pod).pop()) {
+        match self.workloads.owners(pod).pop() {
             Some(Owner::Workload(top)) if top.workload.kind() != WorkloadKind::ReplicaSet => {
                 named(pod, top.workload.kind_name(), &top.workload.metadata.name)
             }
@@ -79,9 +67,7 @@ impl<'a> ClusterState<'a> {
             return named("Pod", &pod.metadata.name);
         };
         if controller.kind == "ReplicaSet" {
-            if let Some(Owner::Workload(parent)) =
-                self.workloads.and_then(|it| it.owners(pod).get(1).copied())
-            {
+            if let Some(Owner::Workload(parent)) = self.workloads.owners(pod).get(1).copied() {
                 return named(parent.workload.kind_name(), &parent.workload.metadata.name);
             }
             let key = NamespacedName::new(namespace.clone(), controller.name.as_str());
@@ -123,7 +109,7 @@ impl<'a> ClusterState<'a> {
     where
         'a: 'p,
     {
-        let workloads: Workloads<'p> = self.workloads?;
+        let workloads: Workloads<'p> = self.workloads;
         let owners = workloads.owners(pod);
         let mut known = owners.into_iter().filter_map(|owner| match owner {
             Owner::Workload(it) if it.origin != WorkloadOrigin::Inferred => Some(it.workload),
@@ -134,7 +120,7 @@ impl<'a> ClusterState<'a> {
 
     /// Returns the HorizontalPodAutoscaler that sets the replicas of a workload.
     pub(crate) fn autoscaler_of(self, workload: &WorkloadName) -> Option<&'a PodAutoscaler> {
-        self.inventory?.pod_autoscalers.get(&(workload.kind.clone(), workload.key.clone()))
+        self.inventory.pod_autoscalers.get(&(workload.kind.clone(), workload.key.clone()))
     }
 
     /// Groups pods, each with the amount that it holds, by workload. The largest holder comes first.

@@ -13,7 +13,7 @@ use super::state::controller_of;
 pub(super) fn find(assessment: &Assessment<'_>) -> Option<Cause> {
     let (cluster, pod) = (assessment.cluster, assessment.pod);
     let all = &cluster.objects().pods;
-    let terminating = cluster.inventory?.terminating_pods.keys().filter_map(|key| all.get(key));
+    let terminating = cluster.inventory.terminating_pods.keys().filter_map(|key| all.get(key));
     let mut leaving: Vec<Arc<Pod>> =
         terminating.filter(|it| it.is_terminating() && it.is_assigned()).cloned().collect();
     let node = assessment.node_without(&leaving)?.info.name();

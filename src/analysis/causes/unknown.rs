@@ -5,7 +5,6 @@ use std::collections::BTreeSet;
 use schedscope_api::inventory::Coverage;
 use schedscope_api::objects::Pod;
 use schedscope_api::{Kind, NamespacedName};
-use schedscope_sandbox::Sandbox;
 
 use super::cause::Cause;
 use super::state::ClusterState;
@@ -15,7 +14,7 @@ use crate::assumed::gaps::Gaps;
 
 /// Returns what the input lacks to evaluate a pod. The simulated scheduler's message then says nothing about the cluster.
 pub fn unknown_cause(cluster: ClusterState<'_>, pod: &Pod) -> Option<Cause> {
-    let inventory = cluster.inventory?;
+    let inventory = cluster.inventory;
     let has_nodes = !cluster.objects().nodes.is_empty()
         || !inventory.is_snapshot
         || matches!(inventory.coverage(Kind::Node.as_str()), Coverage::Listed | Coverage::Present);
@@ -27,10 +26,10 @@ pub fn unknown_cause(cluster: ClusterState<'_>, pod: &Pod) -> Option<Cause> {
 
 /// Returns an object that a pod needs, and that may exist in the cluster although it is not in the input.
 fn unseen_object(cluster: ClusterState<'_>, pod: &Pod) -> Option<(Kind, NamespacedName)> {
-    let inventory = cluster.inventory?;
+    let inventory = cluster.inventory;
     missing_objects(cluster.objects(), pod).find(|(kind, key)| {
         // The simulation may have deleted the object, or the pod that shows that it exists.
-        let snapshot = cluster.sandbox.and_then(Sandbox::as_loaded);
+        let snapshot = cluster.sandbox.as_loaded();
         let loaded = snapshot.as_ref().map_or(cluster.objects(), |it| it.scheduler.objects());
         let verdict = loaded.pods.get(&pod.key()).and_then(|pod| RecordedVerdict::of(pod, inventory));
         if loaded.get(*kind, key).is_some() || verdict.is_some_and(|it| it.names(&key.name)) {

@@ -16,7 +16,7 @@ use super::remedies::{self, Advice, NextStep, Proposal, Remedies, Situation};
 use super::report::{Fix, FixQuery, FixReport, RejectedFix};
 use super::trial::{Baseline, Blocked, Success, Verdict};
 use crate::analysis::{Analysis, AnalysisError, StopReason};
-use crate::assumed::{Action, Answer, Outcome};
+use crate::assumed::{Action, Answer, Aspect, Outcome};
 use crate::autoscaling::{PoolAnswer, shortage};
 use crate::causes::{self, Cause, ClusterState, Diagnosis, OutsideCause, diagnose, missing_pods};
 use crate::observed::{Stuck, workload_reports};
@@ -97,7 +97,15 @@ impl Analysis for FixQuery {
         advice.extend(rejected.iter().find_map(harmful_preemption));
         let mut warnings = if diagnosis.cause().is_none() || loaded.is_assigned() {
             let outcome = if loaded.is_assigned() { Outcome::Unchanged } else { Outcome::Scheduled };
-            Answer::for_feasibility(base, loaded, outcome).warnings()
+            let mut answer = Answer::for_feasibility(base, loaded, outcome);
+            // That no fix is needed also says that the workload lacks no pod.
+            if diagnosis.cause().is_none()
+                && outcome == Outcome::Unchanged
+                && pod.metadata.controller().is_some()
+            {
+                answer.aspects.push(Aspect::Workloads);
+            }
+            answer.warnings()
         } else {
             let outcome = if fixes.is_empty() { Outcome::Unschedulable } else { Outcome::Scheduled };
             let mut subject = Arc::clone(&pod);
@@ -344,7 +352,7 @@ impl Search<'_> {
             self.enqueue([&parts[..omitted], &parts[omitted + 1..]].concat(), None);
         }
         let (result, warnings) = (self.baseline.result(&success), self.baseline.warnings(&success));
-        let is_inconclusive = warnings.is_inconclusive();
+        let is_inconclusive = warnings.has_contrary_evidence();
         let doubt = warnings.headline().filter(|_| is_inconclusive).map(Consequence::Inconclusive);
         let mut consequences =
             distinct(success.consequences.into_iter().chain(plan.consequences).chain(doubt));

@@ -93,7 +93,7 @@ impl Setting {
 pub(crate) fn findings(cluster: ClusterState<'_>, pod: &Pod, diagnosis: &Diagnosis) -> Vec<Finding> {
     let mut found = Vec::from_iter(outdated_pod(cluster, pod, diagnosis.cause()));
     let innermost = diagnosis.cause().map(|root| root.blocker().unwrap_or(root));
-    let Some(cause) = innermost.filter(|_| cluster.inventory.is_some_and(|it| it.is_snapshot)) else {
+    let Some(cause) = innermost.filter(|_| cluster.inventory.is_snapshot) else {
         return found;
     };
     let provider =

@@ -250,7 +250,7 @@ pub(crate) fn has_sign_of_device(cluster: ClusterState<'_>, resource: &str) -> b
 }
 
 fn workloads(cluster: ClusterState<'_>) -> impl Iterator<Item = WorkloadRef<'_>> {
-    cluster.workloads.into_iter().flat_map(|it| it.iter())
+    cluster.workloads.iter()
 }
 
 /// A running pod counts as ready if the input omits its conditions.
@@ -313,7 +313,7 @@ impl<'a> Search<'a> {
                 Provider::Pending(pod.key(), Box::new(cause))
             }
             _ => {
-                let columns = self.cluster.inventory.and_then(|it| it.pod_columns.get(&pod.key()));
+                let columns = self.cluster.inventory.pod_columns.get(&pod.key());
                 Provider::Unready(
                     pod.key(),
                     columns.map(|it| it.status.clone()).filter(|it| &**it != "Running"),
@@ -324,7 +324,7 @@ impl<'a> Search<'a> {
 
     fn without_pod(&self) -> Option<Provider> {
         let objects = self.cluster.objects();
-        let has_all_pods = match self.cluster.inventory?.coverage("Pod") {
+        let has_all_pods = match self.cluster.inventory.coverage("Pod") {
             Coverage::Present => objects.pods_in(&"kube-system".into()).next().is_some(),
             coverage => *coverage == Coverage::Listed,
         };

@@ -79,7 +79,11 @@ pub(crate) fn pod_reports(
     cause: &Cause,
     nodes: &[Str],
 ) -> Vec<ClusterReport> {
-    let Some(inventory) = cluster.inventory.filter(|it| !it.reported.is_empty()) else { return Vec::new() };
+    if cluster.inventory.reported.is_empty() {
+        return Vec::new();
+    }
+
+    let inventory = cluster.inventory;
     let (objects, metadata) = (cluster.objects(), &pod.metadata);
     let namespace = &*metadata.namespace;
     let since = inventory.pending_pod(pod).and_then(|it| it.created).max(last_progress(pod));
@@ -130,7 +134,7 @@ pub(crate) fn workload_reports(
     workload: &WorkloadName,
     cause: &Cause,
 ) -> Vec<ClusterReport> {
-    let Some(inventory) = cluster.inventory else { return Vec::new() };
+    let inventory = cluster.inventory;
     let id = ObjectId::new(&workload.kind, &workload.key.namespace, &workload.key.name);
     let owners = inventory.reported.get(&id).map(|it| it.owners.clone()).unwrap_or_default();
     let mut walk = Walk::new(&inventory.reported);

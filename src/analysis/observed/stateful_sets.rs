@@ -29,7 +29,7 @@ pub(crate) fn blocks_stateful_set(cluster: ClusterState<'_>, pod: &Pod) -> bool 
         _ => return false,
     }
     let Some((set, spec)) = stateful_set(cluster, pod) else { return false };
-    let pods = cluster.workloads.map(|it| it.pods(set)).unwrap_or_default();
+    let pods = cluster.workloads.pods(set);
     let lacks_pods = pods.len() < usize::try_from(set.replicas().unwrap_or(0)).unwrap_or(0);
     let is_updating =
         spec.update_strategy.type_ != "OnDelete" && pods.iter().any(|it| is_outdated(set, spec, it));
@@ -38,7 +38,7 @@ pub(crate) fn blocks_stateful_set(cluster: ClusterState<'_>, pod: &Pod) -> bool 
 
 /// Returns the StatefulSet that controls a pod, if it was read from a cluster.
 fn stateful_set<'a>(cluster: ClusterState<'a>, pod: &'a Pod) -> Option<(&'a Workload, &'a StatefulSetSpec)> {
-    let Owner::Workload(owner) = cluster.workloads?.owners(pod).into_iter().next()? else { return None };
+    let Owner::Workload(owner) = cluster.workloads.owners(pod).into_iter().next()? else { return None };
     let set: &'a Workload = owner.workload;
     let WorkloadSpec::StatefulSet(spec) = &set.spec else { return None };
     let spec: &'a StatefulSetSpec = spec;
@@ -65,6 +65,6 @@ fn outdated_unbound_pod(cluster: ClusterState<'_>, pod: &Pod) -> Option<Finding>
         WorkloadSpec::DaemonSet(spec) if spec.update_strategy.type_ == "OnDelete" => true,
         _ => return None,
     };
-    let own = cluster.workloads?.progress(workload)?.pods.into_iter().find(|it| it.pod.uid() == pod.uid())?;
+    let own = cluster.workloads.progress(workload)?.pods.into_iter().find(|it| it.pod.uid() == pod.uid())?;
     (!own.is_updated && !own.is_below_partition).then_some(Finding::OldRevision { is_on_delete })
 }

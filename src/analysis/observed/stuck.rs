@@ -70,7 +70,7 @@ fn is_awaited(cluster: ClusterState<'_>, pod: &Pod) -> bool {
     if pod.metadata.controller().is_some_and(|owner| owner.kind == "StatefulSet") {
         return true;
     }
-    let Some(workloads) = cluster.workloads else { return false };
+    let workloads = cluster.workloads;
     let Some(Owner::Workload(top)) = workloads.owners(pod).pop() else { return false };
     matches!(&top.workload.spec, WorkloadSpec::Deployment(spec) if spec.strategy.type_ == "Recreate")
         && top.workload.replicas() != Some(0)

@@ -74,6 +74,14 @@ impl Analysis for PendingQuery {
 }
 
 impl PendingQuery {
+    /// Makes ages refer to the clock of a session, unless its pods are from a dump, which has its own.
+    #[must_use]
+    pub fn at_time_of(self, session: &Sandbox) -> Self {
+        let inventory = session.inventory();
+        let is_from_dump = !inventory.has_session_clock && !inventory.pending_pods.is_empty();
+        Self { now: (!is_from_dump).then(|| session.now()), ..self }
+    }
+
     /// Diagnoses each selected pod on its own. The result is sorted by age, oldest first.
     fn diagnose<'a>(&self, base: &'a Sandbox, job: &JobHandle) -> Result<Vec<DiagnosedPod<'a>>, Canceled> {
         let last_attempts = outside::last_attempts(base.scheduler().objects(), base.inventory());
@@ -143,9 +151,9 @@ impl PendingQuery {
         }
         let has_all = |namespace: &Str| base.api().objects().pods_in(namespace).next().is_some();
         let is_about_all = !self.namespace.as_ref().is_some_and(has_all);
-        let aspects =
-            [(Aspect::AllPods, is_about_all), (Aspect::Certain, is_certain), (Aspect::Feasibility, true)];
-        let aspects = aspects.into_iter().filter_map(|(aspect, applies)| applies.then_some(aspect)).collect();
+        let mut aspects = vec![Aspect::Feasibility, Aspect::Workloads];
+        aspects.extend(is_about_all.then_some(Aspect::AllPods));
+        aspects.extend(is_certain.then_some(Aspect::Certain));
         Answer { sandbox: base, pods, aspects }.warnings()
     }
 }

@@ -160,7 +160,11 @@ impl Reason {
             Self::Blocked(
                 Cause::Preempting { .. }
                 | Cause::AwaitsTermination { stuck: None, .. }
-                | Cause::Outside(OutsideCause::Gated { .. } | OutsideCause::Starting { .. }),
+                | Cause::Outside(
+                    OutsideCause::Gated { .. }
+                    | OutsideCause::Starting { .. }
+                    | OutsideCause::NotStarted { .. },
+                ),
             )
             | Self::NotEvaluated => 1,
             Self::Blocked(_)

@@ -574,7 +574,7 @@ fn gang_must_be_complete_and_fit_as_a_whole() {
         let options = SchedulerOptions { gates, ..SchedulerOptions::default() };
         let sandbox = build(&(manifest + &members[..n_members].concat()), None, &Calls::default(), options);
         let scheduler = sandbox.scheduler();
-        let found = diagnose(ClusterState::of_scheduler(scheduler), &scheduler.objects().pods[&key("p")]);
+        let found = diagnose(ClusterState::of(&sandbox), &scheduler.objects().pods[&key("p")]);
         (found.outcome.to_string(), found.further.iter().map(Cause::code).collect::<Vec<_>>())
     };
     assert_eq!(

@@ -378,7 +378,8 @@ fn answer<'a>(report: &WhatIfReport, end: &'a Sandbox) -> Answer<'a> {
         pending.map(|(key, _)| (key, Outcome::Unchanged)).collect();
     outcomes.extend(report.pods.iter().filter_map(|effect| Some((effect.current(), outcome(effect)?))));
     let pods = outcomes.into_iter().filter_map(|(key, outcome)| Some((Arc::clone(all.get(key)?), outcome)));
-    let mut aspects = vec![Aspect::AllPods];
+    let mut aspects = vec![Aspect::AllPods, Aspect::ControlPlane];
+    aspects.extend((!report.rollouts.is_empty()).then_some(Aspect::Workloads));
     aspects.extend(report.edits.iter().filter_map(|edit| match edit {
         Edit::Drain { .. } | Edit::Upgrade { .. } | Edit::Evict(_) => Some(Aspect::Evictions),
         Edit::Apply { .. } | Edit::Scale { .. } | Edit::Patch(_) => Some(Aspect::Replicas),

@@ -1,6 +1,6 @@
 //! Karpenter's NodePool and NodeClaim, in `karpenter.sh/v1` and `v1beta1`. Source: <https://karpenter.sh/docs/concepts/>.
 
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 
 use super::labels::NODE_POOL;
 use super::node_group::{
@@ -180,7 +180,7 @@ impl NodePool {
 }
 
 /// Karpenter's request for one node.
-#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NodeClaim {
     /// Once the instance is launched, the labels are those of its node.
     pub metadata: ObjectMeta,
@@ -188,7 +188,7 @@ pub struct NodeClaim {
     status: ClaimStatus,
 }
 
-#[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 struct ClaimStatus {
     node_name: Option<Str>,
@@ -199,6 +199,17 @@ struct ClaimStatus {
 }
 
 impl NodeClaim {
+    /// Returns a copy without annotations and without the messages of conditions, which can contain credentials.
+    #[must_use]
+    pub fn without_free_text(&self) -> Self {
+        let mut copy = self.clone();
+        copy.metadata.annotations.clear();
+        for condition in &mut copy.status.conditions {
+            condition.message.clear();
+        }
+        copy
+    }
+
     /// Returns the name of its NodePool.
     pub fn pool(&self) -> Option<&Str> {
         self.metadata.labels.get(NODE_POOL)

@@ -33,7 +33,8 @@ pub struct Autoscaling {
 }
 
 impl Autoscaling {
-    pub(crate) fn of_groups(groups: impl IntoIterator<Item = NodeGroup>) -> Self {
+    /// Returns these groups, without NodeClaims and node classes.
+    pub fn of_groups(groups: impl IntoIterator<Item = NodeGroup>) -> Self {
         Self { groups: groups.into_iter().map(|group| (group.id(), group)).collect(), ..Self::default() }
     }
 

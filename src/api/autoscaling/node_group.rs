@@ -3,13 +3,14 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 
 use crate::objects::{Condition, Node, NodeSelectorRequirement, ObjectMeta, ResourceList, nullable};
 use crate::{Str, Time};
 
 /// A program that adds and removes nodes.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
 pub enum Autoscaler {
     /// It chooses an instance type for each node, within the rules of a NodePool.
     Karpenter,
@@ -123,7 +124,8 @@ pub struct NodeGroupSpec {
 }
 
 /// The rules of a group whose autoscaler chooses each node. Source: <https://karpenter.sh/docs/concepts/nodepools/>.
-#[derive(Clone, Debug, PartialEq, Eq, Default)]
+#[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
 pub struct PoolRules {
     /// The labels that a node may have, in the order of the NodePool. The operators include `Gte` and `Lte`.
     pub requirements: Vec<NodeSelectorRequirement>,
@@ -142,7 +144,8 @@ pub struct PoolRules {
 }
 
 /// Which nodes a NodePool's policy and its permanent disruption budgets let Karpenter remove.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
 pub enum Consolidation {
     /// Those whose pods fit elsewhere.
     #[default]
@@ -154,7 +157,8 @@ pub enum Consolidation {
 }
 
 /// What an autoscaler reports about a [`NodeGroup`].
-#[derive(Clone, Debug, PartialEq, Eq, Default)]
+#[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
 pub struct NodeGroupStatus {
     /// What is wrong with the group, or with what the input has of it.
     pub fault: Option<Fault>,
@@ -173,7 +177,8 @@ pub struct NodeGroupStatus {
 }
 
 /// Why a group adds no node for any pod, or why that is not known.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
 pub enum Fault {
     /// Nodes, pods or Events show that the group exists, but the input lacks it.
     NotInInput,

@@ -294,6 +294,7 @@ impl DecodedObject {
         let Some(Object::Pod(pod)) = &self.object else { return None };
         let is_pending = pod.status.phase == "Pending" || pod.status.phase.is_empty() && !pod.is_assigned();
         (is_pending && self.is_from_cluster()).then(|| PendingPod {
+            has_kubelet_status: true,
             uid: pod.uid().clone(),
             node: pod.spec.node_name.clone(),
             created: pod.metadata.creation_timestamp,

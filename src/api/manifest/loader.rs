@@ -564,6 +564,7 @@ impl Loader {
         if !is_verbatim {
             uids::make_unique(&mut loaded);
             loaded.inventory.unprocessed_workloads = replicas::find_unprocessed_workloads(&loaded);
+            loaded.inventory.changing_controllers = replicas::find_changing_controllers(&loaded);
             loaded.inventory.workload_without_pods = replicas::find_workload_without_pods(&loaded);
             for autoscaler in autoscalers {
                 if !autoscaler.is_stored && replicas::scales_up(&autoscaler, &loaded) {

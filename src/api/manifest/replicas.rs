@@ -1,6 +1,6 @@
 //! Compares the workloads of an input with its pods and its autoscalers.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use rustc_hash::{FxHashMap, FxHashSet};
 
@@ -125,6 +125,38 @@ pub(super) fn find_unprocessed_workloads(
         Some((id, UnprocessedWorkload { change, silent_since }))
     });
     found.collect()
+}
+
+/// Returns the ReplicaSets and StatefulSets whose pods differ from their workload in number or revision, by kind and key.
+pub(super) fn find_changing_controllers(loaded: &Loaded) -> BTreeSet<(Str, NamespacedName)> {
+    let mut by_workload: FxHashMap<_, Vec<_>> = FxHashMap::default();
+    for pod in loaded.objects.iter().filter(|object| object.kind() == Kind::Pod).map(Object::metadata) {
+        let Some(owner) = pod.controller() else { continue };
+        let (kind, name) = match (owner.kind.as_str(), owner.name.rsplit_once('-')) {
+            ("ReplicaSet", Some((deployment, _))) => ("Deployment", deployment),
+            ("StatefulSet", _) => ("StatefulSet", owner.name.as_str()),
+            _ => continue,
+        };
+        by_workload.entry((kind, &*pod.namespace, name)).or_default().push((pod, owner));
+    }
+
+    let mut changing = BTreeSet::new();
+    for workload in workloads(loaded) {
+        let ObjectMeta { namespace, name, .. } = &workload.metadata;
+        let Some(pods) = by_workload.get(&(workload.kind_name(), &**namespace, &**name)) else { continue };
+        let owners: BTreeSet<_> =
+            pods.iter().map(|(_, owner)| (owner.kind.as_str(), owner.name.as_str())).collect();
+
+        let wanted = workload.status.update_revision.as_str();
+        let mut revisions = pods.iter().filter_map(|(pod, _)| pod.labels.get("controller-revision-hash"));
+        let is_outdated = !wanted.is_empty() && revisions.any(|revision| **revision != *wanted);
+        if is_outdated || owners.len() > 1 || workload.replicas() != i32::try_from(pods.len()).ok() {
+            changing.extend(
+                owners.into_iter().map(|(kind, name)| (kind.into(), NamespacedName::new(&**namespace, name))),
+            );
+        }
+    }
+    changing
 }
 
 /// Returns whether an autoscaler would scale up a handwritten workload at once.

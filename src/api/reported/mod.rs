@@ -8,6 +8,8 @@ pub(crate) mod conventions;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use serde::{Deserialize, Serialize};
+
 use crate::url::mask_urls;
 use crate::{NamespacedName, Str, Time};
 use conventions::NODE_PROVISIONERS;
@@ -19,7 +21,8 @@ const MAX_OBSERVATIONS: usize = 8;
 const MAX_MESSAGE_CHARS: usize = 1024;
 
 /// Identifies an object of any kind.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
 pub struct ObjectId {
     /// A cluster-scoped object is in `default`, as its Events are. An Event in a tenant's namespace therefore cannot
     /// be about a node.
@@ -46,7 +49,8 @@ impl ObjectId {
 }
 
 /// Where an [`Observation`] is from. The most significant comes first.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
 pub enum Channel {
     /// An Event of the type `Warning`.
     Warning,
@@ -59,7 +63,8 @@ pub enum Channel {
 }
 
 /// One statement about an object.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
 pub struct Observation {
     /// The UID of the object, or an empty string if the input has none.
     pub uid: Str,
@@ -69,7 +74,9 @@ pub struct Observation {
     pub reporter: Str,
     /// The reason, such as `FailedMount`.
     pub reason: Str,
-    /// The message, on one line and without the credentials and paths of URLs. It may be empty.
+    /// The message, on one line and without the credentials and paths of URLs. It may be empty, and is never
+    /// serialized.
+    #[serde(skip)]
     pub message: String,
     /// When an Event last occurred, or a condition last changed.
     pub at: Option<Time>,
@@ -178,5 +185,15 @@ impl Reported {
     /// Returns the objects that add nodes to the cluster and have observations.
     pub fn node_provisioners(&self) -> impl Iterator<Item = &ObjectId> {
         self.node_provisioners.iter()
+    }
+}
+
+impl FromIterator<(ObjectId, Observation)> for Reported {
+    fn from_iter<I: IntoIterator<Item = (ObjectId, Observation)>>(observations: I) -> Self {
+        let mut reported = Self::default();
+        for (id, observation) in observations {
+            reported.add(id, ReportedObject { observations: vec![observation], ..ReportedObject::default() });
+        }
+        reported
     }
 }

@@ -95,8 +95,8 @@ pub(super) fn run(args: &PendingArgs, program: &Program) -> anyhow::Result<u8> {
     }
     let target = AnalysisTarget::load(&args.target, program)?;
     let sandbox = target.cluster.to_sandbox_without_controllers();
-    let now = args.target.rec.is_some().then(|| target.cluster.now());
-    let report = PendingQuery { now, ..query }.run(&sandbox, &JobHandle::default())?;
+    let query = if args.target.rec.is_some() { query.at_time_of(&sandbox) } else { query };
+    let report = query.run(&sandbox, &JobHandle::default())?;
     if let Some(namespace) = args.target.namespace.as_deref().filter(|_| report.groups.is_empty()) {
         check_namespace(&sandbox, namespace)?;
     }

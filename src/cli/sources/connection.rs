@@ -120,18 +120,12 @@ pub(crate) fn watched_kinds(configuration: &SchedulerConfig) -> Vec<Kind> {
         .iter()
         .copied()
         .filter(|kind| match kind {
-            // Admission and controllers have resolved these before the scheduler sees a pod.
-            Kind::PriorityClass
-            | Kind::RuntimeClass
-            | Kind::LimitRange
-            | Kind::ResourceQuota
-            | Kind::ResourceClaimTemplate => false,
             Kind::DeviceClass | Kind::ResourceClaim | Kind::ResourceSlice => {
                 configuration.gates.is_enabled(Gate::DynamicResourceAllocation)
             }
             Kind::DeviceTaintRule => configuration.gates.is_enabled(Gate::DRADeviceTaintRules),
             Kind::PodGroup => configuration.gates.is_enabled(Gate::GenericWorkload),
-            _ => true,
+            _ => kind.is_watched(),
         })
         .collect()
 }

@@ -194,8 +194,8 @@ fn find_by_prefix(
     namespace: Option<&str>,
     prefix: &str,
 ) -> anyhow::Result<Option<NamespacedName>> {
-    let state =
-        cluster.sandbox().map_or_else(|| ClusterState::of_scheduler(cluster.scheduler()), ClusterState::of);
+    let sandbox = cluster.clone().into_reported();
+    let state = ClusterState::of(&sandbox);
     let mut matches: BTreeMap<WorkloadName, Vec<&Arc<Pod>>> = BTreeMap::new();
     for (key, pod) in &state.objects().pods {
         if key.name.starts_with(prefix) && namespace.is_none_or(|it| *key.namespace == *it) {

@@ -63,7 +63,7 @@ pub enum ReadScope {
 impl ReadScope {
     fn includes(self, resource: &ResourceType) -> bool {
         let kind = Kind::ALL.iter().find(|kind| kind.as_str() == resource.kind);
-        self == Self::Whole || kind.is_none_or(|kind| PARTLY_WATCHED.contains(kind))
+        self == Self::Whole || kind.is_none_or(|kind| !kind.is_watched() || PARTLY_WATCHED.contains(kind))
     }
 }
 

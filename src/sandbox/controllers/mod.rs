@@ -87,7 +87,7 @@ impl ClusterInput {
 
     /// Describes the objects that a running scheduler has observed. The volume bindings that it has started
     /// are completed.
-    pub fn resumed(objects: &ObjectStore) -> Self {
+    pub(crate) fn resumed(objects: &ObjectStore, workloads: Vec<ControllerObject>) -> Self {
         let is_binding = |object: &Object| match object {
             Object::PersistentVolumeClaim(claim) => {
                 claim.spec.volume_name.is_empty() && claim.metadata.annotations.contains_key(SELECTED_NODE)
@@ -98,7 +98,7 @@ impl ClusterInput {
             _ => false,
         };
         let objects: Vec<Object> = objects.iter().filter(|object| !is_binding(object)).collect();
-        Self::new(&objects, Vec::new(), false)
+        Self::new(&objects, workloads, false)
     }
 }
 

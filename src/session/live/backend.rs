@@ -31,6 +31,7 @@ use schedscope_cluster::writer::Writer;
 use schedscope_debugger::breakpoints::DebugCommand;
 use schedscope_debugger::inspect::Inspector;
 use schedscope_recording::MarkKind;
+use schedscope_sandbox::Supplement;
 use schedscope_sandbox::edit::{self, Edit};
 use schedscope_sandbox::job::JobHandle;
 use schedscope_scheduler::input::Input;
@@ -538,6 +539,10 @@ impl LiveBackend {
         }
     }
 
+    fn supplement(&self) -> Option<Arc<Supplement>> {
+        self.fetcher.as_ref()?.last_supplement()
+    }
+
     fn can_run(&self) -> bool {
         // A headless scheduler on standby has no use for predictions.
         let is_needed = self.engine.control().is_armed() || self.is_observing();
@@ -723,7 +728,7 @@ impl Backend for LiveBackend {
                 Refresh::Now
             }
             LiveEvent::Fetched => {
-                self.diagnosers.invalidate();
+                self.invalidate_analyses();
                 Refresh::Now
             }
             // Every event is followed by a poll.
@@ -767,8 +772,8 @@ impl Backend for LiveBackend {
         }
         self.poll_absence();
         let has_console = self.has_viewers();
-        let is_reviewed =
-            self.is_observing() && self.review.update(&self.engine, &self.target.context, has_console);
+        let is_reviewed = self.is_observing()
+            && self.review.update(&self.engine, self.supplement(), &self.target.context, has_console);
         if is_reviewed {
             refresh = CHANGED;
         }
@@ -846,7 +851,7 @@ impl Backend for LiveBackend {
         // An attached console without control can open the inspector, but cannot send a query.
         let needs_internals = is_shown && (self.inspector.needs_internals() || self.headless.is_some());
         let now = now();
-        let supplement = self.fetcher.as_ref().and_then(|fetcher| fetcher.last_supplement());
+        let supplement = self.supplement();
         let diagnoser =
             Some(self.diagnosers.of_live(self.engine.verifier(), &self.review.inventory, supplement, now));
         // A forwarded command is complete when the history thread has replied.

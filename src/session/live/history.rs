@@ -18,6 +18,7 @@ use schedscope_debugger::timeline::Timeline;
 use schedscope_debugger::{Debugger, Position};
 use schedscope_sandbox::job::JobHandle;
 
+use super::cluster_reads::ClusterReads;
 use crate::backend::{Backend, Message, Notices, Refresh, Sender, SessionLoop};
 use crate::command::{Command, RecordTo, RunCommand};
 use crate::error::CommandError;
@@ -150,11 +151,11 @@ impl HistoryHandle {
         *debugger.breakpoints_mut() = breakpoints;
         let mut sandbox = SandboxBackend::with_debugger(debugger);
         sandbox.set_source(source);
-        sandbox.fetcher = fetcher;
         sandbox.set_job(job);
         sandbox.set_recording_control(recording());
         let mut backend = HistoryBackend {
             sandbox,
+            reads: ClusterReads::new(fetcher),
             is_at_live: true,
             shown: None,
             flight: flight.clone(),
@@ -217,6 +218,7 @@ impl HistoryHandle {
 
 struct HistoryBackend {
     sandbox: SandboxBackend,
+    reads: ClusterReads,
     /// Whether the live cluster is shown. If so, `sandbox` is paused.
     is_at_live: bool,
     /// The cached view of `sandbox`, which new live inputs do not change.
@@ -241,6 +243,22 @@ impl HistoryBackend {
         self.sandbox.command(RunCommand::Pause);
         self.sandbox.debugger.go_to_live();
         self.is_at_live = true;
+    }
+
+    /// Executes a command on the current state of the cluster, including what the scheduler does not watch.
+    fn execute_at_live(&mut self, command: Command) -> Result<Reply, CommandError> {
+        let supplement = self.reads.before(&command, &self.job)?;
+        self.read_ring(false);
+        self.sandbox.debugger.go_to_live();
+        self.sandbox.debugger.target_mut().set_supplement(supplement);
+
+        self.is_at_live = false;
+        let result = self.sandbox.execute(command);
+        if self.sandbox.debugger.is_at_live() {
+            self.sandbox.debugger.target_mut().set_supplement(None);
+            self.show_live();
+        }
+        result
     }
 
     /// Brings the live branch up to date with the ring. Returns whether it has changed.
@@ -289,18 +307,9 @@ impl Backend for HistoryBackend {
         self.shown = None;
         self.read_ring(false);
         match command {
-            HistoryCommand::Session(command) => {
-                let was_at_live = std::mem::take(&mut self.is_at_live);
-                if was_at_live {
-                    self.sandbox.debugger.go_to_live();
-                }
-                let result = self.sandbox.execute(command);
-                // Reaching the end of the history does not leave it: the next step would be a real one.
-                if was_at_live && self.sandbox.debugger.is_at_live() {
-                    self.show_live();
-                }
-                result
-            }
+            HistoryCommand::Session(command) if self.is_at_live => self.execute_at_live(command),
+            // Reaching the end of the history does not leave it: the next step would be a real one.
+            HistoryCommand::Session(command) => self.sandbox.execute(command),
             HistoryCommand::ShowLive => {
                 self.show_live();
                 Ok(Reply::Done)

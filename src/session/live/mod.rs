@@ -5,6 +5,7 @@
 
 mod arming;
 mod backend;
+mod cluster_reads;
 mod effects;
 mod headless;
 pub mod history;

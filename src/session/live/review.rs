@@ -8,7 +8,7 @@ use schedscope_api::summary::LoadSummary;
 use schedscope_api::{Kind, Str};
 use schedscope_cluster::clock::now;
 use schedscope_cluster::engine::Engine;
-use schedscope_sandbox::Sandbox;
+use schedscope_sandbox::{ClusterSnapshot, Supplement};
 
 use crate::input::{InputView, LoadMessages};
 
@@ -53,16 +53,21 @@ impl Review {
     }
 
     /// Reviews the cache again if that is due, and returns whether it was. Verdicts are compared only for a console.
-    pub fn update(&mut self, engine: &Engine, source: &str, has_console: bool) -> bool {
+    pub fn update(
+        &mut self,
+        engine: &Engine,
+        supplement: Option<Arc<Supplement>>,
+        source: &str,
+        has_console: bool,
+    ) -> bool {
         if self.due_in() != Some(Duration::ZERO) {
             return false;
         }
         let (start, now, objects) = (Instant::now(), now(), engine.informers().objects());
         // While the session is armed, the verdicts in the cluster are its own.
         self.input = Arc::new(if has_console && !engine.control().is_armed() {
-            let inventory = Inventory { captured_at: Some(now), ..Inventory::clone(&self.inventory) };
-            let sandbox = Sandbox::resume(engine.verifier().clone(), now, now, []);
-            InputView::of_sandbox(&sandbox.with_inventory(inventory))
+            let snapshot = ClusterSnapshot::new(engine.verifier(), Arc::clone(&self.inventory), now);
+            InputView::of_sandbox(&snapshot.with_supplement(supplement).resume(|_| {}))
         } else {
             InputView::of_objects(objects, Arc::clone(&self.inventory))
         });

@@ -39,7 +39,6 @@ use crate::backend::{Backend, Notices, Refresh};
 use crate::causes::Diagnosers;
 use crate::command::{AnalysisCommand, Command, Preset, RecordCommand, RunCommand, Speed};
 use crate::error::CommandError;
-use crate::fetcher::Fetcher;
 use crate::input::{InputView, LoadMessages};
 use crate::recording::RecordingControl;
 use crate::reply::Reply;
@@ -72,8 +71,6 @@ pub struct SandboxBackend {
     inspector: Inspector,
     diagnosers: Diagnosers,
     analyses: Analyses,
-    /// Set if the debugger has the history of a live console.
-    pub(crate) fetcher: Option<Arc<Fetcher>>,
     pub(crate) explained: Option<Arc<Explained>>,
     /// The cycle of `explained`, while views show it.
     reconstruction: Option<(Arc<CycleTrace>, Certainty)>,
@@ -120,7 +117,6 @@ impl SandboxBackend {
             inspector: Inspector::default(),
             diagnosers: Diagnosers::default(),
             analyses: Analyses::default(),
-            fetcher: None,
             explained: None,
             reconstruction: None,
             what_if: WhatIf::default(),
@@ -401,7 +397,7 @@ impl SandboxBackend {
                 }
                 let sandbox = self.debugger.sandbox().ok_or(CommandError::ReplayNotRecordable)?;
                 let mut log = sandbox.input_log().ok_or(CommandError::NotRecordable)?;
-                self.recording.start(&mut log, sandbox.now(), sandbox.scheduler(), &to)
+                self.recording.start(&mut log, self.debugger.history().machine(), &to)
             }
             RecordCommand::Save(to) => {
                 self.check_recordable()?;
@@ -445,8 +441,7 @@ impl SandboxBackend {
             }
             AnalysisCommand::WhatIf(text) => {
                 let target = self.target().as_reported();
-                let live = self.fetcher.clone().filter(|_| self.debugger.is_at_live());
-                self.what_if.start(target, live, &text)?;
+                self.what_if.start(target, &text)?;
                 self.playback.pause();
             }
             AnalysisCommand::DiscardWhatIf => self.what_if.discard(),

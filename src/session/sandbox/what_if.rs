@@ -6,47 +6,31 @@ use std::thread::JoinHandle;
 use schedscope_analysis::audit::AuditQuery;
 use schedscope_analysis::whatif::WhatIfQuery;
 use schedscope_analysis::{Analysis as _, AnalysisError};
-use schedscope_api::inventory::Inventory;
 use schedscope_debugger::{Debugger, Operation, OperationResult, Target};
 use schedscope_recording::files;
-use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::edit::parse::{ReadError, parse};
 use schedscope_sandbox::job::JobHandle;
 
 use super::playback::Playback;
 use crate::cores::on_all_cores;
 use crate::error::CommandError;
-use crate::fetcher::Fetcher;
 use crate::reply::Reply;
 use crate::view::{WhatIfStatus, WhatIfView};
-
-#[derive(Debug, thiserror::Error)]
-enum QueryError {
-    #[error(transparent)]
-    Analysis(#[from] AnalysisError),
-    #[error("cannot read the state of the control plane: {0}. To simulate without it, run :fork first")]
-    Read(Box<dyn std::error::Error + Send + Sync>),
-}
 
 /// The latest what-if query. Dropping it cancels the query.
 #[derive(Debug, Default)]
 pub(super) struct WhatIf {
     n_queries: u64,
     job: JobHandle,
-    thread: Option<JoinHandle<Result<WhatIfStatus, QueryError>>>,
+    thread: Option<JoinHandle<Result<WhatIfStatus, AnalysisError>>>,
     view: Option<Arc<WhatIfView>>,
     /// The finished audit from which the query was started.
     audit: Option<Arc<WhatIfView>>,
 }
 
 impl WhatIf {
-    /// Parses `text` as a list of edits and starts a query for them. `live` is set if the target is a live cluster.
-    pub fn start(
-        &mut self,
-        target: Target,
-        live: Option<Arc<Fetcher>>,
-        text: &str,
-    ) -> Result<(), CommandError> {
+    /// Parses `text` as a list of edits and starts a query for them.
+    pub fn start(&mut self, target: Target, text: &str) -> Result<(), CommandError> {
         let arguments = schedscope_sandbox::edit::command_words(text);
         let edits = match arguments[..] {
             [] => return Err(CommandError::EmptyWhatIf),
@@ -57,7 +41,7 @@ impl WhatIf {
         let thread = std::thread::Builder::new().name("what-if".to_owned()).spawn({
             let job = job.clone();
             move || {
-                let cluster = cluster(&target, live.as_deref())?;
+                let cluster = target.to_sandbox();
                 Ok(match edits {
                     Some(edits) => WhatIfStatus::Finished(WhatIfQuery { edits }.run(&cluster, &job)?.into()),
                     None => WhatIfStatus::Audited(AuditQuery::new(on_all_cores).run(&cluster, &job)?.into()),
@@ -120,15 +104,6 @@ impl Drop for WhatIf {
     fn drop(&mut self) {
         self.job.cancel_all();
     }
-}
-
-/// Returns the state to simulate. A scheduler watches no Leases or webhooks, so those of a live cluster are read now.
-fn cluster(target: &Target, live: Option<&Fetcher>) -> Result<Sandbox, QueryError> {
-    let sandbox = target.to_sandbox();
-    let Some(live) = live else { return Ok(sandbox) };
-    let mut inventory = Inventory::clone(sandbox.inventory());
-    live.fresh_supplement().map_err(QueryError::Read)?.add_components_to(&mut inventory);
-    Ok(sandbox.with_inventory(inventory))
 }
 
 fn read_file(name: &str) -> Result<String, ReadError> {

@@ -19,6 +19,7 @@ use schedscope_cluster::informers::InformerState;
 use schedscope_cluster::metrics::filter::MetricFilter;
 use schedscope_cluster::metrics::registry::{Family, Kind, Stability, write_header, write_sample};
 use schedscope_cluster::observer::Agreement;
+use schedscope_sandbox::ClusterSnapshot;
 use schedscope_sandbox::job::JobHandle;
 use schedscope_scheduler::Scheduler;
 
@@ -153,7 +154,8 @@ fn diagnose(scheduler: &Scheduler, inventory: Inventory, at: Time, filter: &Metr
         return String::new();
     }
     let job = JobHandle::with_time_limit(Some(DIAGNOSIS_TIME_LIMIT));
-    let report = Diagnoser::of_cluster(scheduler, inventory, at).pending_in(&job).unwrap_or_else(|error| {
+    let diagnoser = Diagnoser::new(ClusterSnapshot::new(scheduler, inventory, at));
+    let report = diagnoser.pending_in(&job).unwrap_or_else(|error| {
         tracing::warn!(pods = pods.len(), err = %error, "Unable to diagnose the Pending pods in time");
         PendingReport::default()
     });

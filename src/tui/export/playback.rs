@@ -17,13 +17,14 @@ use schedscope_debugger::timeline::TimelineBuilder;
 use schedscope_debugger::{Position, PositionSpec};
 use schedscope_recording::input_group::InputGroup;
 use schedscope_recording::{BranchReader, Record, RecordingReader, Replayer};
+use schedscope_sandbox::ClusterSnapshot;
 use schedscope_scheduler::Scheduler;
 use schedscope_scheduler::framework::runtime::Registry;
 use schedscope_scheduler::input::Input;
 
 pub use schedscope_recording::{Header, ReadError, ReplayError};
 
-use schedscope_session::{Diagnoser, Notice, NoticeLevel, RunState, SessionView, Speed};
+use schedscope_session::{Diagnoser, InputView, Notice, NoticeLevel, RunState, SessionView, Speed};
 
 /// An annotation at a position in a recording.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -310,6 +311,7 @@ impl PlaybackPoint<'_> {
         let now = self.now();
         let timeline = Arc::new(self.timeline.timeline());
         let index = timeline.end.position;
+        let inventory = Arc::new(self.outline.header.inventory());
         let view =
             SessionView::new(Str::from(self.outline.header.source.as_str()), Arc::new(scheduler.view()));
         SessionView {
@@ -323,7 +325,8 @@ impl PlaybackPoint<'_> {
             elapsed: self.elapsed(),
             next_timeout: scheduler.next_timeout_reason().map(|(at, reason)| (at - now, reason)),
             notice: notice.map(|(number, text)| Notice { number, level: NoticeLevel::Info, text }),
-            diagnoser: Some(Diagnoser::of_scheduler(scheduler, now)),
+            diagnoser: Some(Diagnoser::new(ClusterSnapshot::new(scheduler, Arc::clone(&inventory), now))),
+            input: Arc::new(InputView::of_objects(scheduler.objects(), inventory)),
             ..view
         }
     }

@@ -448,7 +448,7 @@ fn footnote(view: &SessionView, width: u16) -> Vec<String> {
     }
     // A watch has no container states, Events or Deployments.
     let command = ShellCommand::new("schedscope").arg("pending");
-    let sentence = input::suggestion("For bound and uncreated pods too", command, live);
+    let sentence = input::suggestion("For uncreated pods and container errors", command, live);
     text::wrap(&sentence, usize::from(width))
 }
 

@@ -40,7 +40,16 @@ fn dump_with_ages_in(unit: u64, pods: &[(&str, &str, &str)]) -> SandboxBackend {
     let manifest: String = pods.iter().map(|(name, cpu, spec)| pod(name, cpu, "", spec)).collect();
     let pending = pods.iter().zip(0..).map(|((name, ..), n)| {
         let created = Some(Time::from_secs(1_800_000_000 - (15 - n % 12) * unit));
-        (key(name), PendingPod { uid: "".into(), node: "".into(), created, container: None })
+        (
+            key(name),
+            PendingPod {
+                has_kubelet_status: true,
+                uid: "".into(),
+                node: "".into(),
+                created,
+                container: None,
+            },
+        )
     });
     let inventory = Inventory {
         is_snapshot: true,

@@ -140,6 +140,11 @@ pub enum OutsideCause {
         /// The waiting reason of a container, or `None` if the kubelet has reported none.
         reason: Option<Str>,
     },
+    /// The pod has a node and is Pending, and the input lacks what its kubelet reports.
+    NotStarted {
+        /// The pod's node.
+        node: Str,
+    },
     /// The API server rejects the pods of a workload, so they do not exist.
     NotCreated(CreateFailure),
     /// The controller has not processed a workload, so its pods do not exist.
@@ -279,6 +284,7 @@ impl OutsideCause {
         "bound-node-not-ready",
         "bound-node-missing",
         "starting",
+        "not-started",
         "quota",
         "limit-range",
         "create-failed",
@@ -316,6 +322,7 @@ impl OutsideCause {
             Self::NodeNotReady { .. } => "bound-node-not-ready",
             Self::NodeMissing { .. } => "bound-node-missing",
             Self::Starting { .. } => "starting",
+            Self::NotStarted { .. } => "not-started",
             Self::NotCreated(CreateFailure { message, .. }) => {
                 let has = |phrases: [&str; 2]| phrases.iter().any(|phrase| message.contains(phrase));
                 if has(["exceeded quota", "failed quota"]) {

@@ -9,7 +9,7 @@ use crate::causes::state::ClusterState;
 /// Returns the cause for a pod of a real cluster that is in the phase Running, which a pod keeps while its
 /// containers crash or its node is lost.
 pub(super) fn find(cluster: ClusterState<'_>, pod: &Pod) -> Option<OutsideCause> {
-    if pod.status.phase != "Running" || pod.is_terminating() || !cluster.inventory?.is_snapshot {
+    if pod.status.phase != "Running" || pod.is_terminating() || !cluster.inventory.is_snapshot {
         return None;
     }
     let node = &pod.spec.node_name;

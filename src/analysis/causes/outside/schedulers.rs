@@ -33,11 +33,10 @@ pub(super) fn find(cluster: ClusterState<'_>, pod: &Pod) -> Option<OutsideCause>
 
     let objects = cluster.objects();
     if !cluster.scheduler.has_profile(&pod.spec.scheduler_name) {
-        let unevaluated =
-            || without_profile(objects, cluster.inventory.unwrap_or(&Inventory::default()), pod);
+        let unevaluated = || without_profile(objects, cluster.inventory, pod);
         return Some(paused_leader(cluster, pod).unwrap_or_else(unevaluated));
     }
-    let inventory = cluster.inventory?;
+    let inventory = cluster.inventory;
     let created = inventory.pending_pod(pod)?.created;
     let cause = provisioning(objects, pod)
         .or_else(|| binding_failure(inventory, pod))
@@ -50,7 +49,11 @@ pub(super) fn find(cluster: ClusterState<'_>, pod: &Pod) -> Option<OutsideCause>
 }
 
 fn not_retried(cluster: ClusterState<'_>, pod: &Pod) -> Option<OutsideCause> {
-    let inventory = cluster.inventory.filter(|_| pod.pod_group_name().is_none())?;
+    if pod.pod_group_name().is_some() {
+        return None;
+    }
+
+    let inventory = cluster.inventory;
     let verdict = RecordedVerdict::of(pod, inventory)?;
     let age = verdict.age?;
     let time_ready = |node: &Node| {
@@ -60,7 +63,7 @@ fn not_retried(cluster: ClusterState<'_>, pod: &Pod) -> Option<OutsideCause> {
     };
     cluster.objects().nodes.values().find_map(|node| time_ready(node))?;
     // A simulation may have changed a node, or removed a pod from it.
-    let loaded = cluster.sandbox?.as_loaded()?;
+    let loaded = cluster.sandbox.as_loaded()?;
     let evaluation =
         loaded.scheduler.evaluate_fully(loaded.scheduler.objects().pods.get(&pod.key())?, None)?;
     // Repeating a message does not always update its time, so the message itself has to be obsolete.
@@ -74,7 +77,7 @@ fn not_retried(cluster: ClusterState<'_>, pod: &Pod) -> Option<OutsideCause> {
 
 /// Returns a pod whose cause is that the scheduler with this name is down or paused.
 pub(crate) fn unattempted_pod(cluster: ClusterState<'_>, scheduler: &Str) -> Option<NamespacedName> {
-    let inventory = cluster.inventory?;
+    let inventory = cluster.inventory;
     let pods = cluster.objects().pods.unassigned().values();
     let own = pods.filter(|pod| pod.spec.scheduler_name == *scheduler && !pod.is_terminating());
     let mut overdue: Vec<(Duration, &Arc<Pod>)> =
@@ -93,7 +96,7 @@ pub(crate) fn unattempted_pod(cluster: ClusterState<'_>, scheduler: &Str) -> Opt
 
 /// Returns whether a pod has been Pending for longer than its start normally takes.
 pub(crate) fn is_overdue(cluster: ClusterState<'_>, pod: &Pod) -> bool {
-    cluster.inventory.and_then(|inventory| time_pending(inventory, pod)) >= Some(MAX_SILENCE)
+    time_pending(cluster.inventory, pod) >= Some(MAX_SILENCE)
 }
 
 fn time_pending(inventory: &Inventory, pod: &Pod) -> Option<Duration> {
@@ -187,7 +190,7 @@ pub(crate) fn last_attempts(objects: &ObjectStore, inventory: &Inventory) -> BTr
 fn last_attempt(cluster: ClusterState<'_>, scheduler: &str) -> Option<Time> {
     match cluster.last_attempts {
         Some(known) => known.get(scheduler).copied(),
-        None => last_attempts(cluster.objects(), cluster.inventory?).remove(scheduler),
+        None => last_attempts(cluster.objects(), cluster.inventory).remove(scheduler),
     }
 }
 
@@ -203,7 +206,7 @@ fn leader<'a>(inventory: &'a Inventory, scheduler: &str) -> Option<&'a Str> {
 }
 
 fn paused_leader(cluster: ClusterState<'_>, pod: &Pod) -> Option<OutsideCause> {
-    let inventory = cluster.inventory?;
+    let inventory = cluster.inventory;
     let name = &pod.spec.scheduler_name;
     let leader = leader(inventory, name)?;
     if !leader.starts_with(OWN_HOLDER_PREFIX) || !awaits_first_attempt(inventory, pod) {
@@ -218,7 +221,7 @@ fn paused_leader(cluster: ClusterState<'_>, pod: &Pod) -> Option<OutsideCause> {
 }
 
 fn unattempted(cluster: ClusterState<'_>, pod: &Pod, created: Time) -> Option<OutsideCause> {
-    let (objects, inventory) = (cluster.objects(), cluster.inventory?);
+    let (objects, inventory) = (cluster.objects(), cluster.inventory);
     let name = &pod.spec.scheduler_name;
     let waited = time_unattempted(inventory, pod).or_else(|| {
         let is_concerned = **name == *DEFAULT_SCHEDULER && awaits_first_attempt(inventory, pod);

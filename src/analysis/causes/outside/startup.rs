@@ -27,8 +27,8 @@ pub(super) fn find(cluster: ClusterState<'_>, pod: &Pod) -> Option<OutsideCause>
     let (objects, node) = (cluster.objects(), pod.spec.node_name.clone());
     let in_use = || volumes::in_use(cluster, pod).map(OutsideCause::VolumeInUse);
     // Without a kubelet, a pod that the simulation binds stays Pending, so its phase is no evidence.
-    let loaded = cluster.inventory.and_then(|it| Some((it, it.pending_pod(pod)?)));
-    let Some((inventory, loaded)) = loaded else { return in_use() };
+    let Some(loaded) = cluster.inventory.pending_pod(pod) else { return in_use() };
+
     // A container status shows that the node has had a kubelet, so it may only be missing from the input.
     let is_certain = volumes::has_all_nodes(cluster);
     if objects.node(&node).is_none()
@@ -43,12 +43,19 @@ pub(super) fn find(cluster: ClusterState<'_>, pod: &Pod) -> Option<OutsideCause>
     if let Some(condition) = volumes::unready_condition(objects, &node).filter(holds_pod) {
         return Some(OutsideCause::NodeNotReady { node, condition: condition.clone() });
     }
-    let (failures, events): (Vec<&FailureEvent>, Vec<&FailureEvent>) =
-        inventory.failure_events_of("Pod", &pod.metadata).partition(|event| &*event.reason == "Failed");
+
+    let (failures, events): (Vec<&FailureEvent>, Vec<&FailureEvent>) = cluster
+        .inventory
+        .failure_events_of("Pod", &pod.metadata)
+        .partition(|event| &*event.reason == "Failed");
     let container = loaded.container.as_ref();
     if let Some(cause) = container.and_then(|it| of_container(pod, it, failures.first().copied())) {
         return Some(cause);
     }
+    if !loaded.has_kubelet_status {
+        return in_use().or(Some(OutsideCause::NotStarted { node }));
+    }
+
     // The kubelet mounts volumes, then creates the sandbox, then pulls images. Earlier errors are resolved.
     let has_sandbox = pod.condition("PodReadyToStartContainers").is_some_and(|it| it.status == "True");
     // A failed attachment also makes the mount time out, with a newer Event that has no details.

@@ -8,7 +8,11 @@ use crate::causes::state::ClusterState;
 
 /// Returns the cause for a bound pod of a real cluster that stays Terminating.
 pub(super) fn find(cluster: ClusterState<'_>, pod: &Pod) -> Option<OutsideCause> {
-    let inventory = cluster.inventory.filter(|it| it.is_snapshot && pod.is_terminating())?;
+    if !cluster.inventory.is_snapshot || !pod.is_terminating() {
+        return None;
+    }
+
+    let inventory = cluster.inventory;
     let node = pod.spec.node_name.clone();
     // A kubelet that reports Ready=False is alive, and still stops pods.
     if unready_condition(cluster.objects(), &node).is_some_and(|it| it.status == "Unknown") {

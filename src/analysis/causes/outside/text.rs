@@ -149,6 +149,9 @@ impl Display for OutsideCause {
             Self::Starting { node, reason: None } => {
                 write!(f, "Scheduled on {node}, but its kubelet has not reported the pod's containers")
             }
+            Self::NotStarted { node } => {
+                write!(f, "Scheduled on {node} and not started; the reason is not in the input")
+            }
             Self::NotCreated(CreateFailure { message, is_predicted }) => {
                 let verb = if *is_predicted { "cannot be created" } else { "are not created" };
                 write!(f, "Pods {verb}: {}", clause(message))

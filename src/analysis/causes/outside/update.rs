@@ -13,7 +13,11 @@ const MAX_AGE: Duration = Duration::from_secs(1200);
 /// Returns the cause for a pod whose StatefulSet's newest Event is a recent failure that may be about the pod.
 pub(super) fn find(cluster: ClusterState<'_>, pod: &Pod) -> Option<OutsideCause> {
     let owner = pod.metadata.controller().filter(|it| it.kind == "StatefulSet" && !pod.is_terminating())?;
-    let inventory = cluster.inventory.filter(|_| pod.status.phase == "Running")?;
+    if pod.status.phase != "Running" {
+        return None;
+    }
+
+    let inventory = cluster.inventory;
     let set = inventory.reported.get(&ObjectId::new(&owner.kind, &pod.metadata.namespace, &owner.name))?;
     let event = set.observations.iter().filter(|it| it.channel != Channel::Status).max_by_key(|it| it.at)?;
     let is_current = event.at > pod.metadata.creation_timestamp

@@ -68,7 +68,5 @@ pub(crate) fn unready_condition<'a>(objects: &'a ObjectStore, node: &Str) -> Opt
 
 /// Returns whether a node that is not in the input is known not to exist.
 pub(super) fn has_all_nodes(cluster: ClusterState<'_>) -> bool {
-    cluster
-        .inventory
-        .is_none_or(|it| !it.is_snapshot || *it.coverage(Kind::Node.as_str()) == Coverage::Listed)
+    !cluster.inventory.is_snapshot || *cluster.inventory.coverage(Kind::Node.as_str()) == Coverage::Listed
 }

@@ -43,12 +43,12 @@ const MAX_DETAILED_NODES: usize = 12;
 ///
 /// # Errors
 /// Returns an error if the pod or the node does not exist.
-pub fn explain<'a>(
-    cluster: impl Into<ClusterState<'a>>,
+pub fn explain(
+    cluster: ClusterState<'_>,
     pod: &NamespacedName,
     node: Option<&Str>,
 ) -> Result<Explanation, AnalysisError> {
-    explain_with_trace(cluster.into(), pod, node, None)
+    explain_with_trace(cluster, pod, node, None)
 }
 
 /// Like [`explain`]. If `recorded` is given, reports the results of that cycle instead of those of a dry run, which

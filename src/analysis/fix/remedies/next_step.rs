@@ -671,6 +671,9 @@ fn outside(cause: &OutsideCause, pod: &NamespacedName) -> NextStep {
                 "If the pod does not start within minutes, read its Events and the logs of the kubelet on {node}."
             ),
         ),
+        OutsideCause::NotStarted { .. } => {
+            step(Controller, details, "Read the states of the pod's containers, and its Events.".to_owned())
+        }
         OutsideCause::NotCreated(failure) => not_created(cause.code(), &failure.message, &pod.namespace),
     }
 }

@@ -59,7 +59,7 @@ fn is_unused(cx: &Context<'_>, key: &NamespacedName) -> Option<bool> {
         cx.objects().persistent_volumes.get(&NamespacedName::cluster(claim.spec.volume_name.clone()))?;
     let class = cx.objects().storage_classes.get(&NamespacedName::cluster(claim.class()))?;
     let oldest = claim.metadata.creation_timestamp?.min(volume.metadata.creation_timestamp?);
-    let lead = cx.cluster.inventory?.pending_pod(cx.pod)?.created?.saturating_since(oldest);
+    let lead = cx.cluster.inventory.pending_pod(cx.pod)?.created?.saturating_since(oldest);
     Some(lead <= MAX_LEAD && class.volume_binding_mode.as_deref() == Some("WaitForFirstConsumer"))
 }
 

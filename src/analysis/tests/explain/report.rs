@@ -1,6 +1,7 @@
 //! Tests for `explain` reports in text and JSON.
 
 use schedscope_analysis::AnalysisError;
+use schedscope_analysis::causes::ClusterState;
 use schedscope_analysis::explain::report::{PodStatus, TextFormat, explain, render};
 use schedscope_api::Str;
 use schedscope_sandbox::testkit::sandboxes::{node, pod, sandbox};
@@ -14,7 +15,7 @@ const TAINTED: &str = "apiVersion: v1\nkind: Node\nmetadata: {name: gpu}\n\
 #[test]
 fn pending_pod_report_lists_reasons_and_nodes_one_change_away() {
     let sandbox = drained(&(node("a", "1") + &node("b", "2") + TAINTED + &pod("web", "3", "", "")));
-    let explanation = explain(sandbox.scheduler(), &key("web"), None).unwrap();
+    let explanation = explain(ClusterState::of(&sandbox), &key("web"), None).unwrap();
     assert_eq!(explanation.status, PodStatus::Pending);
     let message = "0/3 nodes are available: 1 node(s) had untolerated taint(s), 2 Insufficient cpu. no new claims to \
                    deallocate, preemption: 0/3 nodes are available: 3 Preemption is not helpful for scheduling.";
@@ -51,7 +52,7 @@ fn bound_pod_is_explained_as_if_unassigned() {
     let manifest =
         node("a", "4") + &node("b", "2") + &pod("web", "1500m", "", "") + &pod("other", "100m", "", "");
     let sandbox = drained(&manifest);
-    let explanation = explain(sandbox.scheduler(), &key("web"), Some(&Str::from("b"))).unwrap();
+    let explanation = explain(ClusterState::of(&sandbox), &key("web"), Some(&Str::from("b"))).unwrap();
     assert_eq!(explanation.status, PodStatus::Placed);
     assert_eq!(explanation.assigned_to.as_deref(), Some("a"));
     assert!(explanation.notes[0].contains("as if it were pending now"), "{:?}", explanation.notes);
@@ -68,7 +69,7 @@ fn bound_pod_is_explained_as_if_unassigned() {
 fn gated_pod_report_predicts_the_result_without_the_gate() {
     let manifest = node("a", "4") + &pod("web", "1", "", ", schedulingGates: [{name: wait}]");
     let sandbox = sandbox(&manifest);
-    let explanation = explain(sandbox.scheduler(), &key("web"), None).unwrap();
+    let explanation = explain(ClusterState::of(&sandbox), &key("web"), None).unwrap();
     assert_eq!(explanation.status, PodStatus::Gated);
     assert_eq!(
         explanation.headline,
@@ -83,7 +84,7 @@ fn preemption_report_lists_victims() {
         + &pod("low", "1500m", "", ", priority: 1, nodeName: a")
         + &pod("high", "1", "", ", priority: 10");
     let sandbox = sandbox(&manifest);
-    let explanation = explain(sandbox.scheduler(), &key("high"), None).unwrap();
+    let explanation = explain(ClusterState::of(&sandbox), &key("high"), None).unwrap();
     let preemption = explanation.preemption.unwrap();
     assert_eq!(preemption.outcome, "wouldPreempt");
     assert_eq!(preemption.node.as_deref(), Some("a"));
@@ -95,9 +96,8 @@ fn preemption_report_lists_victims() {
 #[test]
 fn unknown_pod_or_node_is_an_error() {
     let sandbox = sandbox(&(node("a", "4") + &pod("web", "1", "", "")));
-    let scheduler = sandbox.scheduler();
-    let result = explain(scheduler, &key("wep"), None);
+    let result = explain(ClusterState::of(&sandbox), &key("wep"), None);
     assert!(matches!(result, Err(AnalysisError::PodNotFound(pod)) if pod == key("wep")));
-    let result = explain(scheduler, &key("web"), Some(&Str::from("z")));
+    let result = explain(ClusterState::of(&sandbox), &key("web"), Some(&Str::from("z")));
     assert!(matches!(result, Err(AnalysisError::NodeNotFound(node)) if &*node == "z"));
 }

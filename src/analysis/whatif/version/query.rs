@@ -10,8 +10,8 @@ use schedscope_api::watch::WatchEvent;
 use schedscope_api::{Duration, SelectedVersion};
 use schedscope_recording::files::InputBudget;
 use schedscope_recording::{BranchReader, ReadError, Record, Replayer};
-use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::run::run_with_observer;
+use schedscope_sandbox::{ClusterSnapshot, Sandbox};
 use schedscope_scheduler::config::{
     FeatureGates, ImportError, ImportedConfig, PortableConfig, PortedGates, ReadOptions, SchedulerConfig,
     UnknownPlugins,
@@ -116,8 +116,7 @@ impl VersionQuery {
             timeline.push_cycle(replay.scheduler());
         }
         timeline.push_running_pods(replay.scheduler().objects());
-        let end = Sandbox::resume(replay.scheduler().clone(), header.start, replay.now(), [])
-            .with_inventory(inventory);
+        let end = ClusterSnapshot::new(replay.scheduler(), inventory, replay.now()).resume(|_| {});
         self.report(&schedulers, &timeline, &end, &|config, tie_break, seed| {
             let options = SchedulerOptions { tie_break, seed, ..rerun_options(&header, config)? };
             Ok(rerun(BranchReader::open(&mut || open())?, config, options, registry)?)

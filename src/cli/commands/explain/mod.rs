@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use anyhow::{Context as _, ensure};
 use clap::Args;
-use schedscope_analysis::assumed::{Answer, Outcome};
+use schedscope_analysis::assumed::{Answer, Aspect, Outcome};
 use schedscope_analysis::causes::{ClusterState, MissingPods, diagnose, missing_pods};
 use schedscope_analysis::explain::report::{
     EXTENDERS_NOTE, Explanation, HistoryQuery, HistoryReport, PodStatus, SCHEMA, Summary, TextFormat,
@@ -121,8 +121,13 @@ pub(super) fn run(args: &ExplainArgs, program: &Program) -> anyhow::Result<u8> {
         true => Outcome::Scheduled,
         false => Outcome::Unschedulable,
     };
-    let warnings = Answer::for_pod(&sandbox, Arc::clone(pod), outcome).warnings();
     let is_pod_named = name.as_deref().is_some_and(|text| text.rsplit('/').next() == Some(&*key.name));
+    let mut answer = Answer::for_pod(&sandbox, Arc::clone(pod), outcome);
+    if name.is_some() && !is_pod_named && explanation.diagnosis.is_placed {
+        answer.aspects.push(Aspect::Workloads);
+    }
+    let warnings = answer.warnings();
+
     if is_hypothetical {
         explanation.is_hypothetical = true;
         explanation

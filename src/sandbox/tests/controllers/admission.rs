@@ -4,14 +4,14 @@
 use schedscope_api::inventory::Inventory;
 use schedscope_api::workloads::WorkloadKind;
 use schedscope_api::{Kind, NamespacedName};
-use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::controllers::pod_replacement::recreated_pod;
 use schedscope_sandbox::edit::Edit;
 use schedscope_sandbox::run::run_until_idle;
 use schedscope_sandbox::testkit::sandboxes::{self, sandbox};
+use schedscope_sandbox::{ClusterSnapshot, Sandbox};
 
 use super::fixture::{
-    SECOND, START, apply, controller_events, deployment, edit, key, names, nodes, pod, pods, row, run_for,
+    SECOND, apply, controller_events, deployment, edit, key, names, nodes, pod, pods, row, run_for,
     scale_edit, started,
 };
 
@@ -101,7 +101,8 @@ fn usage_that_a_dump_reports_for_missing_pods_is_kept_also_in_a_fork() {
     );
     assert_eq!(create_copy(&mut original, "a"), Err(format!("pods \"copy\" is forbidden: {}", exceeded(4))));
     edit(&mut original, &Edit::DeletePod(key("b"))).unwrap();
-    let mut fork = Sandbox::resume(original.scheduler().clone(), START, original.now(), []);
+    let mut fork =
+        ClusterSnapshot::new(original.scheduler(), Inventory::default(), original.now()).into_reported();
     assert_eq!(used(&fork, "pods"), "3");
     create_copy(&mut fork, "a").unwrap();
     sandboxes::apply(&mut fork, &quota("pods: '9', count/pods: '9'", ""));

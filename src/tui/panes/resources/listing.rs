@@ -462,14 +462,24 @@ fn events(read: Option<&EventRows>, cx: &Cx<'_>) -> Vec<Record> {
     for it in view.controllers.iter().flat_map(|controllers| controllers.events.iter().rev()) {
         add("simulated", (it.kind, &it.object), Some(it.at), it.is_warning, it.reason, &it.note);
     }
-    for (pod, it) in &inventory.scheduling_events {
-        add("cluster", ("Pod", pod), it.last_seen, true, "FailedScheduling", &it.message);
-    }
-    for (object, it) in inventory.reported.observations() {
-        if it.channel != Channel::Status && &*it.reason != "FailedScheduling" {
-            add("cluster", object.parts(), it.at, it.channel == Channel::Warning, &it.reason, &it.message);
+    if read.is_none() {
+        for (pod, it) in &inventory.scheduling_events {
+            add("cluster", ("Pod", pod), it.last_seen, true, "FailedScheduling", &it.message);
+        }
+        for (object, it) in inventory.reported.observations() {
+            if it.channel != Channel::Status && &*it.reason != "FailedScheduling" {
+                add(
+                    "cluster",
+                    object.parts(),
+                    it.at,
+                    it.channel == Channel::Warning,
+                    &it.reason,
+                    &it.message,
+                );
+            }
         }
     }
+
     events.sort_by_key(|(age, _)| *age);
     events.into_iter().map(|(_, record)| record).collect()
 }

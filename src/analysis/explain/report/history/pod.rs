@@ -2,13 +2,12 @@
 
 use std::sync::Arc;
 
-use schedscope_api::inventory::Inventory;
 use schedscope_api::objects::{Pod, PodCondition};
 use schedscope_api::{Kind, Object, Str, Time};
 use schedscope_observation::{
     Certainty, ClusterHistory, MissingInput, PodEvent, PodEventKind, PodHistory, Preemptor, Reconstruction,
 };
-use schedscope_sandbox::Sandbox;
+use schedscope_sandbox::{ClusterSnapshot, Sandbox};
 use schedscope_scheduler::input::Input;
 use schedscope_scheduler::trace::CycleTrace;
 
@@ -72,6 +71,9 @@ impl FoundPod {
         recorded: Option<&RecordedCycle<'_>>,
     ) -> Result<Option<HistoryReport>, HistoryError> {
         let (pod, (since, at)) = (&self.history, self.query.period(history));
+        let awaits_start =
+            pod.pod.is_assigned() && pod.end().is_none() && history.inventory(at).is_pending(&pod.pod);
+
         let mut events = pod.events.clone();
         let mut report = match (recorded, pod.decision_at(at)) {
             (Some(cycle), None) => self.of_cycle(cycle)?,
@@ -81,6 +83,7 @@ impl FoundPod {
                 events.extend(self.add_preemptions(&mut report.explanation, decision, history)?);
                 report
             }
+            (None, None) if awaits_start => return Ok(None),
             (None, None) => match self.without_decision() {
                 Some(report) => report,
                 None => return Ok(None),
@@ -88,6 +91,13 @@ impl FoundPod {
         };
         self.add_end(&mut report, history)?;
         let explanation = &mut report.explanation;
+        if awaits_start {
+            explanation
+                .diagnosis
+                .remarks
+                .push("It is still Pending: its containers have not started.".to_owned());
+        }
+
         let first = pod.events.first().filter(|first| first.kind == PodEventKind::Created);
         let last = pod.end().map_or(history.time_span().1, |end| end.at);
         explanation.diagnosis.remarks.extend(gap_remark(history, first.map_or(Time::ZERO, |it| it.at), last));
@@ -307,9 +317,9 @@ fn notable_end(pod: &PodHistory) -> Option<&PodEvent> {
 
 fn sandbox_before(reconstruction: &Reconstruction, history: &ClusterHistory<'_>) -> Sandbox {
     let at = reconstruction.at;
-    let inventory = history.inventory(at);
-    let inventory = Inventory { captured_at: inventory.is_snapshot.then_some(at), ..inventory };
-    Sandbox::resume(reconstruction.before.clone(), at, at, []).with_inventory(inventory)
+    let snapshot = ClusterSnapshot::new(&reconstruction.before, history.inventory(at), at);
+    // However long the pod had waited, the decision shows that its scheduler ran.
+    snapshot.resume(|sandbox| sandbox.inventory_mut().pending_pods.clear())
 }
 
 /// Returns the warnings about the kinds that a cycle reads and the input lacks.
@@ -323,8 +333,7 @@ fn warnings(before: &Sandbox, trace: &CycleTrace) -> Warnings {
     if let Some(old) = scheduler.objects().get(Kind::Pod, &pod.key()) {
         scheduler.handle(now, Input::Updated { old, new: Object::Pod(Arc::clone(&pod)) });
     }
-    let sandbox =
-        Sandbox::resume(scheduler, now, now, []).with_inventory(Inventory::clone(before.inventory()));
+    let sandbox = ClusterSnapshot::new(&scheduler, Arc::clone(before.inventory()), now).resume(|_| {});
     Answer::for_pod(&sandbox, pod, Outcome::Counted).warnings()
 }
 

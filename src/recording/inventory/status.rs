@@ -1,0 +1,189 @@
+//! What a cluster reported beyond the scheduler's objects, reduced to names, codes, numbers and times.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use serde::{Deserialize, Serialize};
+
+use schedscope_api::inventory::{
+    Inventory, Lease, PendingPod, PodAutoscaler, PodColumns, SkippedObject, UnprocessedWorkload,
+    UnusedSetting, WorkloadWithoutPods,
+};
+use schedscope_api::webhooks::PodWebhook;
+use schedscope_api::{NamespacedName, Str, Time};
+
+use super::events::{RecordedEvents, has_private_name};
+use super::node_groups::RecordedAutoscaling;
+
+/// Stands for the path of a file, which belongs to the machine that recorded.
+const FILE: &str = "the recorded input";
+
+/// The kind and key of a workload.
+type WorkloadId = (Str, NamespacedName);
+
+/// The fields have the meaning of those of [`Inventory`].
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+pub(super) struct RecordedStatus {
+    captured_at: Option<Time>,
+    has_session_clock: bool,
+    kubelet_versions: BTreeSet<String>,
+
+    pending_pods: BTreeMap<NamespacedName, PendingPod>,
+    pod_columns: BTreeMap<NamespacedName, PodColumns>,
+    terminating_pods: BTreeMap<NamespacedName, Time>,
+    unprocessed_workloads: Vec<(WorkloadId, UnprocessedWorkload)>,
+    changing_controllers: BTreeSet<WorkloadId>,
+    pod_autoscalers: Vec<(WorkloadId, PodAutoscaler)>,
+    leases: BTreeMap<Str, Lease>,
+    webhooks: Vec<Arc<PodWebhook>>,
+    events: RecordedEvents,
+    autoscaling: RecordedAutoscaling,
+
+    skipped_objects: Vec<(Str, Option<NamespacedName>)>,
+    truncated_kinds: BTreeSet<Str>,
+    has_unapplied_files: bool,
+    has_chosen_namespaces: bool,
+    omits_namespaces: bool,
+    workload_without_pods: Option<WorkloadWithoutPods>,
+    volumes_in_use: BTreeMap<Str, usize>,
+    not_simulated: BTreeMap<String, usize>,
+    unused_settings: BTreeSet<UnusedSetting>,
+    untrusted_schedulers: BTreeSet<String>,
+}
+
+impl RecordedStatus {
+    pub fn of(inventory: &Inventory) -> Self {
+        // There is no `..`, so that a new field does not compile until it is recorded or declared lost.
+        let Inventory {
+            captured_at,
+            has_session_clock,
+            kubelet_versions,
+            mut pending_pods,
+            pod_columns,
+            terminating_pods,
+            unprocessed_workloads,
+            changing_controllers,
+            pod_autoscalers,
+            leases,
+            pod_webhooks,
+            autoscaling,
+            skipped_objects,
+            truncated_kinds,
+            unapplied_files,
+            has_chosen_namespaces,
+            omits_namespaces,
+            workload_without_pods,
+            volumes_in_use,
+            not_simulated,
+            unused_settings,
+            untrusted_schedulers,
+            failure_events,
+            // These are elsewhere in the header.
+            scheduling_events: _,
+            reported: _,
+            is_snapshot: _,
+            kinds: _,
+            has_only_watches: _,
+            server_version: _,
+            version: _,
+            omitted_plugins: _,
+            omitted_extenders: _,
+            approximations: _,
+            // These are lost. Only lists of objects show them.
+            finished_pods: _,
+            workloads_created: _,
+        } = inventory.clone();
+
+        for (key, pod) in &mut pending_pods {
+            if let Some(container) = &mut pod.container {
+                container.error.take_if(|error| has_private_name(error));
+            }
+            let events = failure_events.get(&("Pod".into(), key.clone())).into_iter().flatten();
+            if events.flat_map(|event| &event.error).any(has_private_name) {
+                pod.has_kubelet_status = false;
+            }
+        }
+
+        Self {
+            captured_at,
+            has_session_clock,
+            kubelet_versions,
+            pending_pods,
+            pod_columns,
+            terminating_pods,
+            unprocessed_workloads: unprocessed_workloads.into_iter().collect(),
+            changing_controllers,
+            pod_autoscalers: pod_autoscalers.into_iter().collect(),
+            leases,
+            webhooks: pod_webhooks.into_values().flatten().collect(),
+            events: RecordedEvents::of(inventory),
+            autoscaling: RecordedAutoscaling::of(&autoscaling),
+            skipped_objects: skipped_objects.into_iter().map(|it| (it.kind, it.key)).collect(),
+            truncated_kinds: truncated_kinds.into_keys().collect(),
+            has_unapplied_files: !unapplied_files.is_empty(),
+            has_chosen_namespaces,
+            omits_namespaces,
+            workload_without_pods,
+            volumes_in_use,
+            not_simulated,
+            unused_settings,
+            untrusted_schedulers: untrusted_schedulers.into_iter().map(without_config_map_name).collect(),
+        }
+    }
+
+    /// Returns the kinds of which the source is known to lack objects.
+    pub fn incomplete_kinds(self) -> BTreeSet<Str> {
+        let mut kinds = self.truncated_kinds;
+        kinds.extend(self.skipped_objects.into_iter().map(|(kind, _)| kind));
+
+        let lacks_pods = self.omits_namespaces || self.workload_without_pods.is_some();
+        // A file that could not be read has no kind.
+        if kinds.remove("") || lacks_pods {
+            kinds.insert("Pod".into());
+        }
+        kinds
+    }
+
+    pub fn into_inventory(self) -> Inventory {
+        let mut pod_webhooks: BTreeMap<_, Vec<_>> = BTreeMap::new();
+        for webhook in self.webhooks {
+            pod_webhooks.entry(webhook.configuration.clone()).or_default().push(webhook);
+        }
+
+        let skipped = |(kind, key)| SkippedObject { kind, key, file: FILE.to_owned() };
+        Inventory {
+            captured_at: self.captured_at,
+            has_session_clock: self.has_session_clock,
+            kubelet_versions: self.kubelet_versions,
+            pending_pods: self.pending_pods,
+            pod_columns: self.pod_columns,
+            terminating_pods: self.terminating_pods,
+            unprocessed_workloads: self.unprocessed_workloads.into_iter().collect(),
+            changing_controllers: self.changing_controllers,
+            pod_autoscalers: self.pod_autoscalers.into_iter().collect(),
+            leases: self.leases,
+            pod_webhooks,
+            autoscaling: Arc::new(self.autoscaling.into_autoscaling()),
+            skipped_objects: self.skipped_objects.into_iter().map(skipped).collect(),
+            truncated_kinds: self.truncated_kinds.into_iter().map(|kind| (kind, FILE.to_owned())).collect(),
+            unapplied_files: self
+                .has_unapplied_files
+                .then(|| format!("a part of {FILE}"))
+                .into_iter()
+                .collect(),
+            has_chosen_namespaces: self.has_chosen_namespaces,
+            omits_namespaces: self.omits_namespaces,
+            workload_without_pods: self.workload_without_pods,
+            volumes_in_use: self.volumes_in_use,
+            not_simulated: self.not_simulated,
+            unused_settings: self.unused_settings,
+            untrusted_schedulers: self.untrusted_schedulers,
+            ..self.events.into_inventory()
+        }
+    }
+}
+
+fn without_config_map_name(object: String) -> String {
+    if object.starts_with("ConfigMap ") { "a ConfigMap".to_owned() } else { object }
+}

@@ -1,0 +1,90 @@
+//! Reads a live cluster before a command analyzes or forks it, so that the console knows what the command line knows.
+
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use schedscope_sandbox::Supplement;
+use schedscope_sandbox::job::JobHandle;
+
+use crate::command::{AnalysisCommand, Command, NavigateCommand};
+use crate::editor::EditorCommand;
+use crate::error::CommandError;
+use crate::fetcher::{Fetcher, TIMEOUT};
+
+/// How long a read serves the commands that act on its answer.
+const MAX_AGE: Duration = Duration::from_secs(60);
+/// How long a step waits. A scheduling cycle reads nothing that is not watched.
+const STEP_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// Why a command needs a read.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Purpose {
+    /// It answers a question, and fails without the read.
+    Question,
+    /// It forks the cluster for any later question. Without the read, those say what they lack.
+    Fork,
+    /// It forks the cluster to apply what the user has just seen.
+    FollowUp,
+    /// It forks the cluster to run a cycle.
+    Step,
+}
+
+impl Purpose {
+    const fn of(command: &Command) -> Option<Self> {
+        use AnalysisCommand::{ApplyWhatIf, Capacity, Fix, TryFix, WhatIf};
+        match command {
+            Command::Analyze(Fix(_) | Capacity { .. } | WhatIf(_)) => Some(Self::Question),
+            Command::Navigate(NavigateCommand::Fork) | Command::Editor(EditorCommand::Open(..)) => {
+                Some(Self::Fork)
+            }
+            Command::Analyze(TryFix(_) | ApplyWhatIf) | Command::Editor(EditorCommand::Apply { .. }) => {
+                Some(Self::FollowUp)
+            }
+            Command::StepPod(..) => Some(Self::Step),
+            _ => None,
+        }
+    }
+}
+
+/// The reads for the commands of one console.
+pub(super) struct ClusterReads {
+    /// `None` for an attached console, which must not make a scheduler list its cluster.
+    fetcher: Option<Arc<Fetcher>>,
+    last: Option<(Instant, Arc<Supplement>)>,
+}
+
+impl ClusterReads {
+    pub const fn new(fetcher: Option<Arc<Fetcher>>) -> Self {
+        Self { fetcher, last: None }
+    }
+
+    /// Returns what a command needs beyond the watches. The read is a job, which the user can cancel.
+    pub fn before(
+        &mut self,
+        command: &Command,
+        job: &JobHandle,
+    ) -> Result<Option<Arc<Supplement>>, CommandError> {
+        let (Some(fetcher), Some(purpose)) = (&self.fetcher, Purpose::of(command)) else { return Ok(None) };
+        if purpose == Purpose::FollowUp
+            && let Some((finished, supplement)) = &self.last
+            && finished.elapsed() < MAX_AGE
+        {
+            return Ok(Some(Arc::clone(supplement)));
+        }
+
+        let guard = job.begin("reading the cluster");
+        let limit = if purpose == Purpose::Step { STEP_TIMEOUT } else { TIMEOUT };
+        match fetcher.fresh_supplement(limit, job).map(Arc::new) {
+            Ok(supplement) => {
+                self.last = Some((Instant::now(), Arc::clone(&supplement)));
+                Ok(Some(supplement))
+            }
+            Err(_) if purpose == Purpose::Question && guard.is_canceled() => Err(CommandError::Canceled),
+            Err(error) if purpose == Purpose::Question => Err(CommandError::ReadCluster(error)),
+            Err(error) => {
+                tracing::warn!(target: "live", "the fork has only what the scheduler watches: reading the cluster: {error}");
+                Ok(None)
+            }
+        }
+    }
+}
