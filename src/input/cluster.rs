@@ -18,6 +18,7 @@ use super::error::{InputError, SkipReason};
 use super::layout::{Layout, Role, kind_of_manifest};
 use super::log_likeness::LogLikeness;
 use super::progress::StartProgress;
+use super::quoted_null;
 use super::released::ReleasedSources;
 use super::report::{FileReport, InputWarning, SkippedFile};
 use super::threads::join;
@@ -103,6 +104,8 @@ impl LoadedInput {
         let named: BTreeSet<String> =
             texts.iter().filter(|file| file.is_named).map(|file| file.path.clone()).collect();
         texts.retain(|file| file.log_likeness == LogLikeness::default() || !named.contains(&file.path));
+        quoted_null::repair(&mut texts);
+
         let size = texts.iter().map(|file| file.source.text.len() as u64).sum();
         let progress = start_progress("Decoding manifests", size);
         let mut decoding = Decoding {
@@ -116,6 +119,8 @@ impl LoadedInput {
             decoding.add(file, options.is_strict)?;
             progress.set_position(end);
         }
+        decoding.layout.observe_skipped(&decoding.report.skipped);
+
         // Memory use peaks here, so the text is freed before the loader allocates its result.
         let released = if keeps_text { None } else { ReleasedSources::release(&mut decoding.sources, paths) };
         Ok(Self { released, ..decoding.finish(paths, options.is_strict)? })
@@ -172,7 +177,7 @@ impl Decoding {
     /// Passes a file to the decoder. Returns whether it has objects or an empty list, or why it is not used.
     fn decode(&mut self, file: &TextFile, role: Option<&Role>) -> Result<bool, SkipReason> {
         match role {
-            Some(Role::Errors(_) | Role::Timestamps) => return Ok(false),
+            Some(Role::Errors(_) | Role::Timestamps | Role::RunRecord) => return Ok(false),
             None if file.path.contains("/templates/") && content::is_helm_template(&file.source.text) => {
                 return Err(SkipReason::HelmTemplate);
             }

@@ -114,7 +114,10 @@ pub(super) fn skip_reason(path: &str, head: &[u8]) -> Option<SkipReason> {
     } else if is_yaml(path) {
         true
     } else if has_extension(path, "json") {
-        head.len() < HEAD_SIZE || JSON_KEYS.iter().any(|key| text.contains(key))
+        head.len() < HEAD_SIZE
+            || text.contains("\"queryobj\"")
+            || path.ends_with("/meta/config.json")
+            || JSON_KEYS.iter().any(|key| text.contains(key))
     } else if start.is_empty() {
         !has_log_name(path)
             && ["Error from server", "Unable to connect to ", "The connection to "]

@@ -5,16 +5,18 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use schedscope_api::inventory::Coverage;
+use schedscope_api::inventory::{Coverage, Inventory};
 use schedscope_api::manifest::{self, FileOptions, Loaded, TypeMeta};
 use schedscope_api::transcript::RequestError;
 use schedscope_api::workloads::WorkloadKind;
-use schedscope_api::{Kind, Str, Time};
+use schedscope_api::{Kind, Object, Str, Time};
 use serde_json::Value;
 
 use super::collectors::CollectorRoots;
 use super::content::{file_name, has_manifest_extension, is_timestamp_file};
 use super::log_likeness::LogLikeness;
+use super::report::SkippedFile;
+use super::sonobuoy::{self, Queries};
 use super::walk::TextFile;
 
 /// The names that collectors use instead of resource names, without hyphens.
@@ -108,6 +110,8 @@ pub(super) enum Role {
     Errors(Resource),
     /// The start and end time of an OpenShift must-gather.
     Timestamps,
+    /// The configuration or the query log of Sonobuoy.
+    RunRecord,
 }
 
 impl Role {
@@ -116,7 +120,7 @@ impl Role {
         let (resource, namespace) = match self {
             Self::List { resource, namespace } => (resource, namespace.clone()),
             Self::InsightsObject(resource) => (resource, None),
-            Self::Errors(_) | Self::Timestamps => return FileOptions::default(),
+            Self::Errors(_) | Self::Timestamps | Self::RunRecord => return FileOptions::default(),
         };
         let default_type = Some(TypeMeta::new(resource.api_version, resource.kind));
         FileOptions { default_type, namespace, ..FileOptions::default() }
@@ -127,6 +131,7 @@ impl Role {
         let mut parts = path.rsplit('/');
         match (parts.next()?, parts.next()?) {
             _ if is_timestamp_file(path) => Some(Self::Timestamps),
+            _ if sonobuoy::is_metadata(path) => Some(Self::RunRecord),
             (file, "cluster-resources") => {
                 let name = file.strip_suffix("-errors.json").or_else(|| file.strip_suffix("-info.json"))?;
                 Resource::find(name).map(Self::Errors)
@@ -143,6 +148,8 @@ pub(super) struct Layout {
     likeness_of_nodes: Option<LogLikeness>,
     /// The directories that have the node list of `kubectl cluster-info dump`.
     cluster_info_roots: BTreeSet<String>,
+    /// What Sonobuoy has listed, by resource.
+    queries: BTreeMap<String, Queries>,
     /// The kinds that could not be listed.
     failed: BTreeMap<&'static str, Coverage>,
     captured_at: Option<Time>,
@@ -167,7 +174,15 @@ impl Layout {
             collector_roots,
             likeness_of_nodes: likeness_of_nodes(files),
             cluster_info_roots: roots.collect(),
+            queries: sonobuoy::queries(files).unwrap_or_default(),
             ..Self::default()
+        }
+    }
+
+    /// Forgets the queries whose results could not be read, so that those do not pass for empty lists.
+    pub fn observe_skipped(&mut self, files: &[SkippedFile]) {
+        for resource in files.iter().filter_map(|file| sonobuoy::resource_in(&file.name)) {
+            self.queries.remove(&resource);
         }
     }
 
@@ -243,7 +258,7 @@ impl Layout {
             Some(Role::List { resource, .. }) if resource.kind == Kind::Namespace.as_str() => {
                 self.may_omit_namespaces |= !resource.is_typed_list(text);
             }
-            Some(Role::List { .. }) | None => {}
+            Some(Role::List { .. } | Role::RunRecord) | None => {}
         }
     }
 
@@ -258,6 +273,8 @@ impl Layout {
         inventory.is_snapshot |= self.is_snapshot;
         inventory.has_chosen_namespaces = self.has_must_gather;
         inventory.captured_at = self.captured_at.or(inventory.captured_at);
+        add_queries(self.queries, objects, inventory);
+
         if self.may_omit_namespaces {
             let namespaces = objects.iter().map(|object| match object.kind() {
                 Kind::Namespace => &object.metadata().name,
@@ -285,6 +302,25 @@ impl Layout {
             && matches!(inventory.coverage(pods), Coverage::Absent | Coverage::Present)
         {
             inventory.kinds.insert(pods.into(), Coverage::Unavailable);
+        }
+    }
+}
+
+/// Sets the coverage of the kinds that Sonobuoy has queried.
+fn add_queries(by_resource: BTreeMap<String, Queries>, objects: &[Object], inventory: &mut Inventory) {
+    // A file that is missing stands for an empty list, unless the archive is damaged.
+    if by_resource.is_empty() || inventory.skipped_objects.iter().any(|it| it.kind.is_empty()) {
+        return;
+    }
+
+    let namespaces = objects.iter().filter(|object| object.kind() == Kind::Namespace);
+    let namespaces: BTreeSet<Str> = namespaces.map(|object| object.metadata().name.clone()).collect();
+    for (name, queries) in by_resource {
+        if let Some(Resource { kind, .. }) = Resource::find(&name)
+            && !inventory.truncated_kinds.contains_key(kind)
+            && *inventory.coverage(kind) != Coverage::Listed
+        {
+            inventory.kinds.insert(kind.into(), queries.coverage(&namespaces));
         }
     }
 }

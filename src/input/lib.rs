@@ -12,8 +12,10 @@ mod error;
 mod layout;
 mod log_likeness;
 mod progress;
+mod quoted_null;
 mod released;
 mod report;
+mod sonobuoy;
 mod streams;
 #[cfg(test)]
 mod tests;

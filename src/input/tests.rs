@@ -562,3 +562,61 @@ fn mutated_archives_and_trees_are_loaded_or_rejected() {
 fn soak_mutated_archives_and_trees() {
     fuzz(200_000);
 }
+
+#[test]
+fn sonobuoy_has_listed_what_its_log_has_no_error_for() {
+    let coverage_of_pods = |label_selector: &str, queries: &str| {
+        let all = list("Namespace", r#"{"metadata": {"name": "shop"}}, {"metadata": {"name": "empty"}}"#);
+        // A real log is longer than the start by which a file is recognized.
+        let others = r#"{"queryobj": "roles", "namespace": "shop"},"#.repeat(2_000);
+        let input = load_files(&[
+            ("meta/config.json", &format!(r#"{{"Filters": {{"LabelSelector": "{label_selector}"}}}}"#)),
+            (
+                "meta/query-time.json",
+                &format!(r#"[{others} {queries} {{"queryobj": "pods", "namespace": "shop"}}]"#),
+            ),
+            ("resources/cluster/core_v1_namespaces.json", &all),
+            ("resources/ns/shop/core_v1_pods.json", &list("Pod", BARE_POD)),
+        ]);
+        input.loaded.inventory.coverage("Pod").clone()
+    };
+    let listed = r#"{"queryobj": "pods", "namespace": "empty"},"#;
+    let failed = r#"{"queryobj": "pods", "namespace": "empty", "error": {}},"#;
+
+    assert_eq!(coverage_of_pods("", listed), Coverage::Listed);
+    assert_eq!(coverage_of_pods("", ""), namespaces(&["shop"]));
+    assert_eq!(coverage_of_pods("", failed), Coverage::Unavailable);
+    assert_eq!(coverage_of_pods("", &[listed, failed].concat()), Coverage::Unavailable);
+    assert_eq!(coverage_of_pods("", &[listed, &failed.replace("empty", "shop")].concat()), Coverage::Listed);
+    assert_ne!(coverage_of_pods("app=web", listed), Coverage::Listed);
+}
+
+#[test]
+fn unreadable_list_of_sonobuoy_is_not_an_empty_one() {
+    let input = load_files(&[
+        ("meta/config.json", "{}"),
+        ("meta/query-time.json", r#"[{"queryobj": "services"}, {"queryobj": "poddisruptionbudgets"}]"#),
+        (
+            "resources/cluster/core_v1_namespaces.json",
+            &list("Namespace", r#"{"metadata": {"name": "shop"}}"#),
+        ),
+        ("resources/ns/shop/core_v1_pods.json", &list("Pod", BARE_POD)),
+        ("resources/ns/shop/policy_v1_poddisruptionbudgets.json", ""),
+    ]);
+    assert_eq!(*input.loaded.inventory.coverage("Service"), Coverage::Listed);
+    assert_eq!(*input.loaded.inventory.coverage("PodDisruptionBudget"), Coverage::Absent);
+}
+
+#[test]
+fn quoted_null_is_empty_only_in_a_bundle_that_has_it_as_a_time() {
+    let node = "apiVersion: v1\nkind: Node\nmetadata:\n  name: \"null\"\n  labels:\n    role: \"null\"\n";
+    let pod = POD.replace("shop}", "shop, creationTimestamp: 'null', finalizers: 'null'}");
+    let role = |input: &LoadedInput| input.loaded.objects[0].metadata().labels["role"].to_string();
+
+    let bundle = load_files(&[("nodes.yaml", node), ("pods.yaml", &pod)]);
+    assert_eq!(objects(&bundle), ["Node null", "Pod shop/web"]);
+    assert_eq!(role(&bundle), "");
+
+    let imitation = POD.replace("shop}", "shop, annotations: {creationTimestamp: 'null'}}");
+    assert_eq!(role(&load_files(&[("nodes.yaml", node), ("pods.yaml", &imitation)])), "null");
+}
