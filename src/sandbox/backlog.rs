@@ -8,22 +8,12 @@ use schedscope_api::objects::Pod;
 use schedscope_api::watch::WatchEvent;
 use schedscope_api::{Kind, Object, PodMap, Str};
 use schedscope_scheduler::input::Input;
-use schedscope_scheduler::plugins::names;
 
 use crate::Sandbox;
 use crate::edit::kubectl::UNSCHEDULABLE_TAINT;
 use crate::job::{Canceled, JobHandle};
+use crate::missed_requeue::LOCAL_FILTERS;
 use crate::store::admission::UNREACHABLE_TAINT;
-
-/// The filters that accept a node that they have rejected only after it has changed or has lost a pod.
-const LOCAL_FILTERS: [&str; 6] = [
-    names::NODE_AFFINITY,
-    names::NODE_NAME,
-    names::NODE_PORTS,
-    names::NODE_RESOURCES_FIT,
-    names::NODE_UNSCHEDULABLE,
-    names::TAINT_TOLERATION,
-];
 
 /// Returns a copy of `start` in which the Pending pods that are not `is_related` have had their turn, or `None` if
 /// one of them preempts. `closed` are the nodes that the caller is going to cordon, stop or remove.

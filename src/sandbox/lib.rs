@@ -13,6 +13,7 @@ pub mod edit;
 pub mod faults;
 pub mod generate;
 pub mod job;
+pub mod missed_requeue;
 mod preemption_loop;
 pub mod run;
 pub mod sample;

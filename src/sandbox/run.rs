@@ -6,6 +6,7 @@ use schedscope_api::{Duration, NamespacedName, PodTable, Str, Time, Uid};
 use schedscope_scheduler::config::NotEvaluated;
 
 use crate::controllers::ControllerEventLog;
+use crate::missed_requeue::{FlushObserver, MissedRequeue};
 use crate::preemption_loop::PreemptionCounter;
 pub use crate::preemption_loop::PreemptionLoop;
 use crate::sandbox::{Sandbox, TICK};
@@ -81,6 +82,8 @@ pub struct RunSummary {
     pub cycles: u64,
     /// Simulated time, in milliseconds.
     pub simulated_ms: u64,
+    /// The pods that only the periodic flush got scheduled.
+    pub missed_requeue: Option<MissedRequeue>,
     /// Why the run was abandoned before it became idle, if it was.
     pub preemption_loop: Option<PreemptionLoop>,
 }
@@ -109,8 +112,16 @@ pub fn run_with_cycle_time(
     observer: &mut dyn FnMut(&Sandbox, RunStep) -> bool,
 ) -> RunSummary {
     let before = sandbox.api().objects().pods.clone();
-    let preemption_loop = run_with_observer(sandbox, cycle_time, observer).err();
-    summary(sandbox, &before, preemption_loop)
+    let mut flushes = FlushObserver::new(sandbox.scheduler());
+    let result = run_with_observer(sandbox, cycle_time, &mut |sandbox, step| {
+        flushes.observe(sandbox.scheduler(), sandbox.last_events());
+        observer(sandbox, step)
+    });
+    RunSummary {
+        missed_requeue: flushes.missed_requeue(),
+        preemption_loop: result.err(),
+        ..summary(sandbox, &before)
+    }
 }
 
 /// Runs scheduling cycles and advances time until the sandbox is idle. Calls `observer` after each step and
@@ -192,7 +203,6 @@ fn run_steps(
             }
             sandbox.now() + cycle_time
         } else {
-            // Do not wait for the periodic flush of unschedulable pods, which changes nothing by itself.
             let is_endless =
                 sandbox.now() >= horizon && !has_scenario_work && sandbox.controllers.has_schedules();
             if sandbox.is_settled() || is_endless {
@@ -212,7 +222,7 @@ fn run_steps(
     }
 }
 
-fn summary(sandbox: &Sandbox, before: &PodTable, preemption_loop: Option<PreemptionLoop>) -> RunSummary {
+fn summary(sandbox: &Sandbox, before: &PodTable) -> RunSummary {
     let mut pending: BTreeMap<&NamespacedName, &Uid> = before
         .unassigned()
         .iter()
@@ -236,10 +246,10 @@ fn summary(sandbox: &Sandbox, before: &PodTable, preemption_loop: Option<Preempt
     RunSummary {
         pods: results,
         evicted,
-        preemption_loop,
         rejected: sandbox.api().rejections().iter().cloned().collect(),
         cycles: sandbox.scheduler().counts().cycles,
         simulated_ms: u64::try_from(sandbox.elapsed().as_millis()).unwrap_or(u64::MAX),
+        ..RunSummary::default()
     }
 }
 

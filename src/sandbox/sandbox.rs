@@ -30,6 +30,7 @@ use crate::controllers::manager::{ControllersView, workloads};
 use crate::controllers::{ControllerEventLog, Controllers, RunningControllers, workload_status};
 use crate::edit::{self, ApplySummary, Edit, EditError, EditOutcome, EditTarget, EditableManifest};
 use crate::faults::{FaultsView, Injector};
+use crate::missed_requeue::LastChange;
 use crate::scenario::plan::Plan;
 use crate::scenario::{self, Scenario};
 use crate::store::object_limit::ObjectLimit;
@@ -61,6 +62,7 @@ pub struct Sandbox {
     /// Effects from the core that have not been executed yet.
     effects: VecDeque<Effect>,
     held_pods: HeldPods,
+    last_change: LastChange,
     pub(crate) dormant_pods: DormantPods,
     pub(crate) faults: Injector,
     transport: Arc<dyn ExtenderTransport>,
@@ -171,7 +173,12 @@ impl Sandbox {
     ) -> Self {
         let mut api = SandboxApi::resumed(scheduler.objects().clone(), SandboxApi::default().quota, now);
         api.start_pods_after_existing(now);
-        Self { now, effects: effects.into_iter().collect(), ..Self::from_parts(scheduler, api, start) }
+        Self {
+            now,
+            last_change: LastChange::at(now),
+            effects: effects.into_iter().collect(),
+            ..Self::from_parts(scheduler, api, start)
+        }
     }
 
     fn from_parts(scheduler: Scheduler, mut api: SandboxApi, start: Time) -> Self {
@@ -183,6 +190,7 @@ impl Sandbox {
             start,
             effects: VecDeque::new(),
             held_pods: HeldPods::default(),
+            last_change: LastChange::at(start),
             dormant_pods: DormantPods::default(),
             faults: Injector::default(),
             transport: Arc::new(NoTransport),
@@ -662,7 +670,7 @@ impl Sandbox {
             .min_by_key(|(at, _)| *at)
     }
 
-    /// Whether the sandbox is idle, apart from the periodic flush of unschedulable pods and from calls that hang.
+    /// Whether the sandbox is idle, apart from calls that hang and from the periodic flush of pods that fit nowhere.
     pub fn is_settled(&self) -> bool {
         let is_hung = self.faults.has_hung_call() && !self.scheduler.has_timed_work();
         let is_idle = !self.scheduler.can_schedule() && (is_hung || !self.scheduler.has_pending_work());
@@ -671,6 +679,7 @@ impl Sandbox {
             && self.api.next_timeout().is_none()
             && !self.controllers.has_pending_work()
             && !self.scenario.as_ref().is_some_and(Scenario::has_pending_work)
+            && (self.api.halted.scheduling || !self.last_change.awaits_flush(&self.scheduler))
     }
 
     /// Advances time to `to`, stopping at each timer. Calls `at_stop` at every stop and returns early if it
@@ -824,6 +833,7 @@ impl Sandbox {
     }
 
     fn deliver_to_scheduler(&mut self, event: WatchEvent) {
+        self.last_change.observe(&event, self.now);
         if let Some(capture) = &mut self.capture {
             capture.events.push(event.clone());
         }

@@ -1,4 +1,4 @@
-//! Tries pods on nodes that do not exist yet, as an autoscaler does.
+//! Tries pods in a state that the cluster does not have, such as with the nodes that an autoscaler could add.
 
 use std::sync::Arc;
 
@@ -24,7 +24,8 @@ impl TrialScheduler {
         Self { scheduler }
     }
 
-    pub(crate) fn handle(&mut self, input: Input) {
+    /// Passes an input to the clone.
+    pub fn handle(&mut self, input: Input) {
         self.scheduler.handle(self.scheduler.now(), input);
         while self.scheduler.poll_effect().is_some() {}
     }
@@ -45,14 +46,20 @@ impl TrialScheduler {
         }
     }
 
-    /// Returns the node that the scheduler would select for a pod, and assigns the pod to it in the clone.
-    pub fn schedule(&mut self, pod: &Arc<Pod>) -> Option<Str> {
+    /// Returns the node that the scheduler would select for a pod.
+    pub fn select_node(&mut self, pod: &Arc<Pod>) -> Option<Str> {
         // Otherwise each evaluation would rebuild the snapshot.
         if !self.scheduler.is_in_cycle() {
             self.scheduler.update_snapshot();
         }
         let trace = self.scheduler.evaluate(pod)?;
         let CycleOutcome::Tried { node } = trace.outcome else { return None };
+        Some(node)
+    }
+
+    /// Like [`Self::select_node`], and assigns the pod to the node in the clone.
+    pub fn schedule(&mut self, pod: &Arc<Pod>) -> Option<Str> {
+        let node = self.select_node(pod)?;
         let mut bound = Pod::clone(pod);
         bound.spec.node_name = node.clone();
         let exists = self.scheduler.objects().pods.contains_key(&pod.key());

@@ -3,9 +3,9 @@
 use std::fmt;
 use std::sync::Arc;
 
-use schedscope_analysis::causes::WorkloadName;
+use schedscope_analysis::causes::{Cause, WorkloadName};
 use schedscope_analysis::explain::counted;
-use schedscope_analysis::fix::report_header;
+use schedscope_analysis::fix::{FixReport, report_header};
 use schedscope_api::time::human_duration;
 use schedscope_api::{Duration, Kind, NamespacedName, Str};
 use schedscope_cluster::control::DisarmReason;
@@ -17,6 +17,7 @@ use schedscope_debugger::{CannotStep, Operation};
 use schedscope_recording::input_group::InputGroupKind;
 use schedscope_recording::{Divergence, MarkKind};
 use schedscope_sandbox::edit::EditOutcome;
+use schedscope_sandbox::edit::parse::IgnoredFlag;
 use schedscope_scheduler::plan::Outdated;
 
 use crate::view::{AnalysisResult, NoticeLevel};
@@ -57,6 +58,7 @@ pub enum Reply {
 
     Compared { a: usize, b: usize, n_differences: usize },
     Analyzed(Arc<AnalysisResult>),
+    FlagIgnored(IgnoredFlag),
     FixApplied { branch: usize, title: String, workload: WorkloadName, is_bound: bool },
     WhatIfApplied { query: String, branch: usize },
 
@@ -197,6 +199,7 @@ impl fmt::Display for Reply {
             Self::ForkedReplay { branch } => {
                 write!(f, "forked into a sandbox as branch {branch}; the recording is unchanged (:branch 0)")
             }
+            Self::FlagIgnored(flag) => write!(f, "{flag}"),
             Self::ForkedLive { branch } => write!(
                 f,
                 "forked: branch {branch} is a paused sandbox; changes do not affect the cluster, which keeps \
@@ -342,7 +345,11 @@ fn not_found_text(to: &SeekTo) -> String {
 /// Returns whether a search found no fix for a pod that needs one, or may need one.
 fn is_failed_fix_search(result: &AnalysisResult) -> bool {
     let AnalysisResult::Fix(report) = result else { return false };
-    report.fixes.is_empty() && report.needs_fix() != Some(false)
+    report.fixes.is_empty() && report.needs_fix() != Some(false) && !awaits_termination(report)
+}
+
+fn awaits_termination(report: &FixReport) -> bool {
+    matches!(report.cause(), Some(Cause::AwaitsTermination { stuck: None, .. }))
 }
 
 fn analysis_text(result: &AnalysisResult) -> String {
@@ -356,6 +363,7 @@ fn analysis_text(result: &AnalysisResult) -> String {
     match report.fixes.as_slice() {
         [] if report.cause().is_none() => report_header(report).concat(),
         [] if report.awaits_node() => format!("{pod} only has to wait for a new node"),
+        [] if awaits_termination(report) => format!("{pod} has to wait for other pods to terminate"),
         [] => format!("no safe fix for {pod} was found"),
         [only] => format!("1 fix for {pod}: {} (:fix apply 1 applies it)", only.title()),
         fixes @ [first, ..] => {

@@ -4,7 +4,7 @@
 //! parser, the palette and completion. Parsing has no side effects: it returns a [`ParsedCommand`], which the
 //! shell executes.
 
-use schedscope_sandbox::edit::Edit;
+use schedscope_sandbox::edit::parse::FORMS;
 
 use crate::action::Action;
 use crate::resource_list::ResourceKind;
@@ -12,6 +12,7 @@ use crate::suggest::nearest;
 
 mod analysis;
 mod breakpoints;
+mod change;
 mod complete;
 mod console;
 mod controllers;
@@ -123,7 +124,7 @@ pub const COMMANDS: &[CommandInfo] = commands! {
     "fix" "[POD | apply N]" [Pod] "Find fixes for a pod, or apply one on a new branch" => analysis::fix;
     "capacity" "[POD] [preempt]" [Pod] "Count how many more replicas of a pod fit" => analysis::capacity;
     "whatif" "drain [NODE] | audit | ..." [Change] "Simulate a change to the cluster"
-        => analysis::what_if;
+        => change::what_if;
     "describe" "[KIND/NAME]" [Kind] "Describe an object, a plugin or a profile" => analysis::describe;
     "show" "PANE|input" [Pane] "Show a pane or the input's warnings" => console::show;
     "pods" "[NAMESPACE]" [] "List the pods" => console::list;
@@ -159,17 +160,16 @@ pub const COMMANDS: &[CommandInfo] = commands! {
     "edit" "[KIND/NAME | config | workload [POD]]" [Editable] "Edit in $EDITOR, and retry on a new branch"
         => editor::edit;
     "create" "pod | node NAME [cpu=.. memory=..]" [Word] if Sandbox "Create a pod or a node" => edit::create;
-    "apply" "FILE" [File] if Sandbox "Create or update the objects of a manifest"
-        => |call| Ok(ParsedCommand::LoadFile(FileKind::Manifest, call.text()?));
-    "delete" "[KIND/NAME]" [Kind] if Sandbox "Delete an object, after confirmation" => edit::delete;
-    "cordon" "[NODE]" [Node] "Mark a node as unschedulable" => |call| call.edit_node(call.args, "", Edit::Cordon);
-    "uncordon" "[NODE]" [Node] "Mark a node as schedulable" => |call| call.edit_node(call.args, "", Edit::Uncordon);
-    "drain" "[NODE] [--force]" [Node] "Cordon a node and evict its pods" => controllers::drain;
-    "taint" "NODE KEY=VALUE:EFFECT" [Node Taint] "Taint a node; KEY:EFFECT- removes a taint" => edit::taint;
-    "label" "NODE KEY=VALUE" [Node Label] "Label a node; KEY- removes a label" => edit::label;
-    "scale" "KIND/NAME N" [Workload] if Controllers "Scale a workload" => controllers::scale;
+    "apply" "FILE" [File] if Sandbox "Create or update the objects of a manifest" => change::apply;
+    "delete" "[KIND/NAME]" [Kind] if Sandbox "Delete an object, after confirmation" => change::change;
+    "cordon" "[NODE]" [Node] "Mark a node as unschedulable" => change::change;
+    "uncordon" "[NODE]" [Node] "Mark a node as schedulable" => change::change;
+    "drain" "[NODE] [--force]" [Node] "Cordon a node and evict its pods" => change::change;
+    "taint" "NODE KEY=VALUE:EFFECT" [Node Taint] "Taint a node; KEY:EFFECT- removes a taint" => change::change;
+    "label" "NODE KEY=VALUE" [Node Label] "Label a node; KEY- removes a label" => change::change;
+    "scale" "KIND/NAME N" [Workload] if Controllers "Scale a workload" => change::change;
     "rollout" "restart KIND/NAME" [Word Workload] if Controllers "Restart all pods of a workload"
-        => controllers::rollout;
+        => change::change;
     "controllers" "[NAME] on | off" [Word] if Sandbox "Enable or disable the simulated controllers"
         => controllers::controllers;
     "fault" "[bind fail | down NODE | clear | ...]" [Fault] if Sandbox "Inject a fault, or list the faults"
@@ -217,6 +217,8 @@ pub fn implementation(action: Action) -> Option<&'static CommandInfo> {
 /// A command line whose name has been looked up.
 enum Resolved<'a> {
     Command(&'static CommandInfo, Vec<&'a str>),
+    /// A change that only `:whatif` lists, with its verb.
+    Change(&'static str, Vec<&'a str>),
     Action(Action),
 }
 
@@ -234,6 +236,7 @@ fn resolve(line: &str) -> Result<Resolved<'_>, CommandLineError> {
     match (CommandInfo::find(name), Action::parse(name).filter(|action| action.is_runnable())) {
         (Some(info), _) if args.is_empty() || !info.arguments.is_empty() => Ok(Resolved::Command(info, args)),
         (None, Some(action)) if args.is_empty() => Ok(Resolved::Action(action)),
+        (None, _) if let Some(verb) = change_verb(name) => Ok(Resolved::Change(verb, args)),
         (None, None) => {
             let actions = Action::TABLE.iter().filter(|info| info.action.is_runnable());
             let names = COMMANDS.iter().map(|info| info.name).chain(actions.map(|info| info.name));
@@ -241,6 +244,10 @@ fn resolve(line: &str) -> Result<Resolved<'_>, CommandLineError> {
         }
         _ => Err(CommandLineError::UnexpectedArguments { command: name.to_owned() }),
     }
+}
+
+fn change_verb(word: &str) -> Option<&'static str> {
+    FORMS.iter().filter_map(|(form, _)| form.split(' ').next()).find(|verb| *verb == word)
 }
 
 /// Checks the part of a command line that does not depend on a session.
@@ -256,18 +263,19 @@ pub(crate) fn check_name(line: &str) -> Result<(), CommandLineError> {
 /// # Errors
 /// Returns an error if the command is unknown, its arguments are invalid, or it does not apply to the session.
 pub fn parse(line: &str, cx: &CommandCx<'_>) -> Result<ParsedCommand, CommandLineError> {
+    let CommandCx { view, selected, pod, .. } = *cx;
     match resolve(line)? {
         Resolved::Action(action) => Ok(ParsedCommand::Action(action)),
-        Resolved::Command(info, args) => {
-            let CommandCx { view, selected, pod, .. } = *cx;
-            (info.parse)(&Invocation {
-                name: info.name,
-                synopsis: info.arguments,
-                args: &args,
-                view,
-                selected,
-                pod,
-            })
+        Resolved::Command(info, args) => (info.parse)(&Invocation {
+            name: info.name,
+            synopsis: info.arguments,
+            args: &args,
+            view,
+            selected,
+            pod,
+        }),
+        Resolved::Change(name, args) => {
+            change::change(&Invocation { name, synopsis: "", args: &args, view, selected, pod })
         }
     }
 }

@@ -182,3 +182,181 @@ fn export_of_an_observed_recording_shows_no_prediction_as_a_state() {
     let done = TestDir::new().run(&["recording", "export", "--svg", "--at", "60%", "--keys", "0", recording]);
     assert!(done.stdout.contains("scheduled") && !done.stdout.contains("Assumed"), "{done:?}");
 }
+
+#[test]
+fn all_commands_agree_with_run_on_every_pod_of_the_sample() {
+    let ask = |question: &str| Answer::of(question, &["--sample"]);
+    let pending = ask("pending").report;
+    let listed_cause = |key: &str| {
+        let mut pods =
+            items(&pending["groups"]).flat_map(|group| items(&group["pods"]).map(move |pod| (group, pod)));
+        let found =
+            pods.find(|(group, pod)| format!("{}/{}", text(&group["namespace"]), text(&pod["name"])) == key);
+        text(&found.unwrap().1["cause"]["code"])
+    };
+    // The node is schedulable already, so this only lists the pods that stay Pending.
+    let unchanged = ask("whatif uncordon a-1").report;
+
+    let run = ask("run").report;
+    assert_eq!(items(&run["pods"]).count(), 15);
+    for result in items(&run["pods"]) {
+        let pod = text(&result["pod"]);
+        let is_bound = result["state"] == "bound";
+        assert_eq!(items(&unchanged["pods"]).all(|it| it["pod"] != pod), is_bound, "{pod}");
+
+        let cause = listed_cause(pod);
+        assert_eq!(
+            ["fits", "fits-by-preemption", "awaits-termination"].contains(&cause),
+            is_bound,
+            "{pod}: {cause}"
+        );
+
+        let expected = if matches!(cause, "fits" | "fits-by-preemption") { vec![] } else { vec![cause] };
+        assert_eq!(ask(&format!("fix {pod}")).codes(), expected, "{pod}");
+
+        let explained = ask(&format!("explain {pod}"));
+        let is_displaced =
+            items(&explained.report["diagnosis"]["remarks"]).any(|it| text(it).contains("stays Pending"));
+        assert_eq!(is_displaced, pod == "ml/tune-1", "{pod}");
+        assert!(is_displaced || explained.codes() == expected, "{pod}: {:?}", explained.codes());
+    }
+}
+
+#[test]
+fn explain_says_if_another_pod_takes_a_node_that_is_uncordoned() {
+    let dir = TestDir::new();
+    let after = dir.json_of(&["whatif", "uncordon", "b-4", "--sample"]);
+    let winner = text(&items(&after["pods"]).find(|it| it["to"] == "b-4").unwrap()["pod"]);
+
+    for command in ["explain", "fix"] {
+        let report = dir.run(&[command, "shop/legacy-1", "--sample"]).stdout;
+        assert!(report.contains("Uncordoning is not enough") && report.contains(winner), "{report}");
+    }
+}
+
+#[test]
+fn explain_says_that_a_pod_stays_pending_only_if_run_leaves_it_pending() {
+    let node =
+        "{apiVersion: v1, kind: Node, metadata: {name: n1}, status: {allocatable: {cpu: 4, pods: 9}}}\n";
+    let pod = |metadata: &str, spec: &str, cpu: u8| {
+        format!(
+            "---\n{{apiVersion: v1, kind: Pod, metadata: {{name: {metadata}}}, \
+             spec: {{{spec}, containers: [{{name: c, image: i, resources: {{requests: {{cpu: {cpu}}}}}}}]}}}}\n"
+        )
+    };
+    let terminating = "old, deletionTimestamp: '2025-01-01T00:00:20Z', deletionGracePeriodSeconds: 30";
+
+    for (old, priority, cpu, stays_pending) in
+        [("old", 9, 2, true), ("old", 0, 2, false), (terminating, 9, 2, false), (terminating, 9, 4, true)]
+    {
+        let pods = [
+            pod(old, &format!("nodeName: n1, priority: {priority}"), cpu),
+            pod("first", "priority: 2", cpu),
+            pod("second", "priority: 1", cpu),
+        ];
+        let dir = TestDir::with(&[("cluster.yaml", &(node.to_owned() + &pods.concat()))]);
+
+        let run = dir.json_of(&["run", "-f", "cluster.yaml"]);
+        assert_eq!(
+            items(&run["pods"]).any(|it| it["pod"] == "default/second" && it["state"] != "bound"),
+            stays_pending
+        );
+        let explained = dir.run(&["explain", "second", "-f", "cluster.yaml"]).stdout;
+        assert_eq!(explained.contains("stays Pending"), stays_pending, "{explained}");
+    }
+}
+
+/// kube-scheduler v1.34.3 bound the pod after 5m26s.
+#[test]
+fn simulation_waits_for_the_flush_that_schedules_a_pod() {
+    let [cluster, web, db] = ["cluster", "web", "db"].map(|name| {
+        stored("simulation-stops-before-the-flush").replace("cluster.yaml", &format!("{name}.yaml"))
+    });
+    let source = ["-f", &cluster, "--kubernetes-version", "1.34.3"];
+
+    let report = TestDir::new().json_of(&[&["whatif", "add", &web, "add", &db], &source[..]].concat());
+    assert_eq!(report["verdict"], "rollsOut");
+    let missed = &report["missedRequeue"];
+    assert!((300..=330).contains(&missed["seconds"].as_u64().unwrap()), "{missed}");
+    assert!(text(&missed["message"]).contains("after the binding of Pod"), "{missed}");
+
+    let commands =
+        [&format!("apply {web}"), "cycle", &format!("apply {db}"), "run to pod ~ web && point == Bind"];
+    let output = console(&source, &commands);
+    assert!(output.contains("Bind") && !output.contains("nothing to schedule"), "{output}");
+}
+
+#[test]
+fn budget_counts_a_pod_that_is_scheduled_before_the_drain() {
+    let file = stored("budget-ignores-newly-scheduled-pod");
+    assert_eq!(Answer::of("whatif drain n2 --run", &["-f", &file]).codes(), ["safe"]);
+    assert_ne!(Answer::of("whatif upgrade -l pool=main", &["-f", &file]).codes(), ["blocked"]);
+
+    let commands = ["run outcome", "advance 5m", "run outcome"];
+    let output = console(&["-f", &file], &[&commands[..], &["whatif drain n2"]].concat());
+    assert!(output.contains("\nSAFE"), "{output}");
+
+    let dir = TestDir::new();
+    let recording = record(&dir, &file, &[], &commands);
+    assert_eq!(Answer::of("pending", &["--rec", &recording]).codes(), [""; 0]);
+    assert_eq!(Answer::of("whatif drain n2", &["--rec", &recording]).codes(), ["safe"]);
+}
+
+#[test]
+fn a_change_has_one_syntax_on_the_command_line_in_whatif_and_as_a_command() {
+    let file = stored("budget-ignores-newly-scheduled-pod");
+    // Each change has its name in a report, and a part of the console's reply.
+    for (change, name, reply) in [
+        ("drain n1 --ignore-daemonsets", "drain n1", "n1"),
+        ("drain -l kubernetes.io/hostname=n1", "drain -l kubernetes.io/hostname=n1", "n1"),
+        ("drain --selector=kubernetes.io/hostname=n1", "drain -l kubernetes.io/hostname=n1", "n1"),
+        ("scale deployment/api -n lab --replicas=3", "scale deployment/api in lab to 3", "scaled"),
+        ("rollout restart deploy api", "restart deployment/api", "restarted"),
+        ("remove node/n1", "remove n1", "n1"),
+        ("upgrade n1 --surge=2", "upgrade n1 --surge 2", "1 node"),
+        ("add 2 like n1", "add 2 like n1", "2 nodes like"),
+        ("down n1", "node n1 down", "n1"),
+        ("label nodes n1 pool=other --overwrite", "label n1 pool=other", "labeled"),
+    ] {
+        let answer = Answer::of(&format!("whatif {change}"), &["-f", &file]);
+        assert_eq!(answer.report["changes"][0], name);
+
+        for command in [answer.console_command(), &format!("{change} --dry-run")] {
+            let output = console(&["-f", &file], &[command]);
+            assert!(answer.is_in(&output), "{command}: {output}");
+        }
+        let output = console(&["-f", &file], &[change]);
+        assert!(output.contains(reply) && !output.contains("error"), "{change}: {output}");
+    }
+}
+
+#[test]
+fn a_flag_that_is_not_simulated_is_named_everywhere() {
+    let file = stored("budget-ignores-newly-scheduled-pod");
+    for flag in ["--timeout", "--pod-selector"] {
+        let notice = format!("{flag} is not simulated");
+        assert!(
+            TestDir::new().run(&["whatif", "drain", "n1", flag, "5m", "-f", &file]).stderr.contains(&notice)
+        );
+
+        for prefix in ["whatif ", ""] {
+            let done =
+                TestDir::new().run_with(&["-f", &file, "--plain"], format!("{prefix}drain n1 {flag} 5m\n"));
+            assert!(done.stdout.contains(&notice), "{done:?}");
+        }
+    }
+}
+
+#[test]
+fn console_takes_quotes_and_several_changes_and_ignores_no_flag() {
+    let file = stored("budget-ignores-newly-scheduled-pod");
+    for (command, expected) in [
+        ("whatif drain -l 'kubernetes.io/hostname in (n1)'", "SAFE: no pod has to be evicted"),
+        ("drain n2 cordon n3", "budgets hold back 1 eviction"),
+        ("taint n1", "expected taint NODE"),
+        ("apply web.yaml -n lab", "set metadata.namespace"),
+    ] {
+        let done = TestDir::new().run_with(&["-f", &file, "--plain"], format!("{command}\n"));
+        assert!(done.stdout.contains(expected), "{done:?}");
+    }
+}

@@ -3,20 +3,27 @@
 use std::sync::Arc;
 
 use schedscope_api::objects::Pod;
+use schedscope_sandbox::store::node_state::has_lost_node;
 
 use super::assessment::Assessment;
 use super::cause::Cause;
 use super::outside::{self, OutsideCause};
 use super::state::controller_of;
 
-/// Evaluates the pod without the terminating pods of a real cluster, and returns the cause if it then fits.
+/// Evaluates the pod without the terminating pods, and returns the cause if it then fits.
 pub(super) fn find(assessment: &Assessment<'_>) -> Option<Cause> {
     let (cluster, pod) = (assessment.cluster, assessment.pod);
     let all = &cluster.objects().pods;
-    let terminating = cluster.inventory.terminating_pods.keys().filter_map(|key| all.get(key));
+    // A pod on a node that has failed in the simulation does not leave, so its room is as taken as any other.
+    let may_leave = |it: &Pod| {
+        cluster.inventory.terminating_pods.contains_key(&it.key())
+            || outside::unready_condition(cluster.objects(), &it.spec.node_name).is_none()
+                && !has_lost_node(it)
+    };
     let mut leaving: Vec<Arc<Pod>> =
-        terminating.filter(|it| it.is_terminating() && it.is_assigned()).cloned().collect();
+        all.values().filter(|it| it.is_terminating() && it.is_assigned() && may_leave(it)).cloned().collect();
     let node = assessment.node_without(&leaving)?.info.name();
+
     // A pod on another node matters only through a rule that spans nodes, which mostly selects the same namespace.
     let scopes: [&dyn Fn(&Pod) -> bool; 2] =
         [&|it| it.spec.node_name == *node, &|it| it.metadata.namespace == pod.metadata.namespace];
@@ -29,12 +36,14 @@ pub(super) fn find(assessment: &Assessment<'_>) -> Option<Cause> {
     {
         return None;
     }
+
     for is_in_scope in scopes {
         let fewer: Vec<Arc<Pod>> = leaving.iter().filter(|it| is_in_scope(it)).cloned().collect();
         if fewer.len() < leaving.len() && assessment.node_without(&fewer).is_some() {
             leaving = fewer;
         }
     }
+
     let stuck = leaving.iter().find_map(|it| {
         let cause = outside::find(cluster, it).filter(|it| matches!(it, OutsideCause::Terminating { .. }))?;
         Some((it.key(), cause))

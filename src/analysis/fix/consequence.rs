@@ -66,6 +66,8 @@ pub enum Consequence {
         /// Whether the simulation has assumed a node of which the cluster has no example.
         is_made_up: bool,
     },
+    /// The change does not requeue a pod, which waits up to this long for the periodic flush of unschedulable pods.
+    AwaitsRetry(Duration),
     /// A paused Deployment is resumed.
     Resumes,
     /// The partition of a StatefulSet is lowered to this ordinal.
@@ -111,6 +113,7 @@ impl Consequence {
             Self::LosesProgress => "losesProgress",
             Self::SkipsRuns(_) => "skipsRuns",
             Self::NeedsNode { .. } => "needsNode",
+            Self::AwaitsRetry(_) => "awaitsRetry",
             Self::Resumes => "resumes",
             Self::LowersPartition(_) => "lowersPartition",
             Self::InferredTemplate(_) => "inferredTemplate",
@@ -126,6 +129,7 @@ impl Consequence {
         match self {
             Self::Restarts(_)
             | Self::NeedsNode { .. }
+            | Self::AwaitsRetry(_)
             | Self::KeepsOldPods
             | Self::NotReady(_)
             | Self::Recreates(_)

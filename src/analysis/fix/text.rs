@@ -435,6 +435,11 @@ impl Display for Consequence {
                 f,
                 "This takes a new node from {pool}. The simulation assumes that it can launch one that suits the pod, which no existing node shows."
             ),
+            Self::AwaitsRetry(delay) => write!(
+                f,
+                "The scheduler may take up to {} minutes to try again.",
+                delay.as_secs().div_ceil(60)
+            ),
             Self::Resumes => {
                 f.write_str("Resumes the paused Deployment, which also rolls out its other changes.")
             }

@@ -23,7 +23,6 @@ use super::step::Step;
 use crate::analysis::AnalysisError;
 use crate::assumed::Warnings;
 use crate::autoscaling::{Arrival, Estimator, NewNode, PoolAnswer, PoolReason};
-use crate::causes::outside::PERIODIC_RETRY;
 use crate::causes::{Cause, ClusterState, Diagnosis, OutsideCause, VolumeInUse, WorkloadName, diagnose};
 use crate::rollout::{Hold, Rollout, RolloutState, Stall};
 use crate::whatif::{
@@ -150,13 +149,6 @@ impl Baseline<'_> {
             run.change(|copy| copy.continue_rollout_of(it.workload));
             run.settle(Duration::ZERO, job)?;
         }
-        // Not every change that lets a pod fit requeues it, such as a new node without the pods that exclude it.
-        let fits = |pod: &Arc<Pod>| diagnose(ClusterState::of(&run.sandbox), pod).cause().is_none();
-        let adds_nodes = changes.iter().any(|it| matches!(it, Change::AddNodes { .. }));
-        if adds_nodes && self.owner.pending_pods(&run.sandbox).first().is_some_and(fits) {
-            run.change(|copy| copy.advance_time_to(copy.now() + PERIODIC_RETRY));
-            run.settle(Duration::ZERO, job)?;
-        }
         if let Some((pod, diagnosis)) = self.blocked_pod(&run.sandbox) {
             let n_pending = self.owner.pending_pods(&run.sandbox).len();
             return Ok(Verdict::Incomplete(Box::new(Blocked {
@@ -169,6 +161,7 @@ impl Baseline<'_> {
         let report = effects_since(self.cluster, &run, steps.iter().flat_map(Step::edits).collect());
         Ok(match self.consequences(changes, &report, &run.sandbox) {
             Ok(mut consequences) => {
+                consequences.extend(run.missed_requeue().map(|it| Consequence::AwaitsRetry(it.delay)));
                 consequences.extend(nodes.iter().map(|it| Consequence::NeedsNode {
                     pool: it.answer.pool.clone(),
                     is_made_up: it.answer.reason == PoolReason::NoExample,

@@ -9,12 +9,14 @@ use schedscope_api::objects::Pod;
 use schedscope_api::url::mask_urls;
 use schedscope_api::{NamespacedName, Str};
 
+use super::pods_ahead;
 use super::providers::{self, Need, Provider, is_ready};
 use super::stateful_sets::outdated_pod;
 use crate::causes::{
-    Cause, ClaimProblem, ClusterState, Diagnosis, OutsideCause, Oversize, SelectorAuthor, SelectorSource,
-    Shortage, WorkloadName,
+    Cause, ClaimProblem, ClusterState, Diagnosis, Outcome, OutsideCause, Oversize, SelectorAuthor,
+    SelectorSource, Shortage, WorkloadName,
 };
+use crate::explain::listed;
 use crate::explain::selectors::{describe, describe_toleration};
 
 /// Evidence that points to the origin of a cause. `Display` gives one sentence without a final period, which is
@@ -42,6 +44,13 @@ pub enum Finding {
     ClaimElsewhere(Str),
     /// Two of the pod's volumes refer to this claim.
     ClaimListedTwice(Str),
+    /// The pod fits alone, but not after these Pending pods, which are ahead of it.
+    RoomTaken {
+        /// The pods that go to the node that it would get.
+        pods: Vec<NamespacedName>,
+        /// Whether it fits only if the cordon that is its cause is lifted.
+        is_after_uncordon: bool,
+    },
     /// The input has a warning Event about the cause without its message.
     MessageOmitted,
 }
@@ -92,6 +101,8 @@ impl Setting {
 /// Returns what the other objects of a real cluster show about a diagnosed pod.
 pub(crate) fn findings(cluster: ClusterState<'_>, pod: &Pod, diagnosis: &Diagnosis) -> Vec<Finding> {
     let mut found = Vec::from_iter(outdated_pod(cluster, pod, diagnosis.cause()));
+    found.extend(room_taken(cluster, pod, diagnosis));
+
     let innermost = diagnosis.cause().map(|root| root.blocker().unwrap_or(root));
     let Some(cause) = innermost.filter(|_| cluster.inventory.is_snapshot) else {
         return found;
@@ -108,6 +119,16 @@ pub(crate) fn findings(cluster: ClusterState<'_>, pod: &Pod, diagnosis: &Diagnos
         found.push(Finding::MessageOmitted);
     }
     found
+}
+
+fn room_taken(cluster: ClusterState<'_>, pod: &Pod, diagnosis: &Diagnosis) -> Option<Finding> {
+    let uncordoned: &[Str] = match &diagnosis.outcome {
+        Outcome::Fits { .. } | Outcome::Blocked(Cause::AwaitsTermination { stuck: None, .. }) => &[],
+        Outcome::Blocked(Cause::Cordoned { .. }) => &diagnosis.nodes,
+        _ => return None,
+    };
+    let pods = pods_ahead::taking_room(cluster, pod, uncordoned)?;
+    Some(Finding::RoomTaken { pods, is_after_uncordon: !uncordoned.is_empty() })
 }
 
 fn difference(cluster: ClusterState<'_>, pod: &Pod, cause: &Cause) -> Option<Finding> {
@@ -231,6 +252,11 @@ impl Display for Finding {
             }
             Self::ClaimListedTwice(claim) => {
                 write!(f, "Two volumes of the pod refer to the claim {claim}, and the kubelet can wait for the second indefinitely")
+            }
+            Self::RoomTaken { pods, is_after_uncordon } => {
+                let result = if *is_after_uncordon { "Uncordoning is not enough" } else { "It stays Pending, however" };
+                let names: Vec<String> = pods.iter().map(ToString::to_string).collect();
+                write!(f, "{result}: other Pending pods take the room first ({})", listed(&names, 3))
             }
             Self::MessageOmitted => f.write_str(
                 "The input lacks the Event's message: kubectl describe shows it, and schedscope dump --all-messages \

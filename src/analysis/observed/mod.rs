@@ -2,6 +2,7 @@
 
 pub(crate) mod control_plane;
 mod findings;
+mod pods_ahead;
 mod providers;
 mod reports;
 mod stateful_sets;

@@ -7,9 +7,9 @@ use schedscope_api::workloads::WorkloadSpec;
 use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::workloads::Owner;
 
-use crate::causes::{ClusterState, Diagnosis, OutsideCause, diagnose, outside};
+use crate::causes::{Cause, ClusterState, Diagnosis, OutsideCause, diagnose, outside};
 
-/// A pod of a real cluster that makes no progress there.
+/// A pod that makes no progress in a real cluster, or waits for other pods to terminate.
 pub(crate) struct Stuck {
     pub pod: Arc<Pod>,
     /// The diagnosis in the observed state, which always has a cause.
@@ -17,17 +17,16 @@ pub(crate) struct Stuck {
 }
 
 impl Stuck {
-    /// Diagnoses a pod of `observed`. Returns `None` if nothing blocks it, or it was not read from a cluster.
+    /// Diagnoses a pod of `observed`. Returns `None` if it is not stuck.
     pub fn find(observed: &Sandbox, pod: &Arc<Pod>) -> Option<Self> {
         let cluster = ClusterState::of(observed);
-        if observed.inventory().pending_pod(pod).is_none()
-            && !pod.is_terminating()
-            && !is_stuck_running(cluster, pod)
-        {
-            return None;
-        }
+        let is_reported = observed.inventory().pending_pod(pod).is_some()
+            || pod.is_terminating()
+            || is_stuck_running(cluster, pod);
+
         let diagnosis = diagnose(cluster, pod);
-        diagnosis.cause().is_some().then(|| Self { pod: Arc::clone(pod), diagnosis })
+        let awaits_termination = matches!(diagnosis.cause()?, Cause::AwaitsTermination { .. });
+        (is_reported || awaits_termination).then(|| Self { pod: Arc::clone(pod), diagnosis })
     }
 
     /// Returns whether the pod is also stuck after a simulation without changes. If it is not, the model lacks

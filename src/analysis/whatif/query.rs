@@ -27,7 +27,7 @@ use super::growth::{Growth, GrowthScope};
 use super::readiness::ServingPods;
 use super::report::{Verdict, WhatIfReport};
 use super::runs::Runs;
-use super::simulation::{Run, activate_all, apply_edit};
+use super::simulation::{Run, apply_edit};
 use crate::analysis::{Analysis, AnalysisError};
 use crate::assumed::{Action, Answer, Aspect, Outcome, Warnings};
 use crate::autoscaling::{Estimator, ScaleDownBlocker, doubted};
@@ -81,11 +81,8 @@ pub(crate) fn simulate(
     sampling: Sampling,
     job: &JobHandle,
 ) -> Result<(WhatIfReport, Sandbox), AnalysisError> {
-    let mut start = working_copy(base);
+    let start = working_copy(base);
     let changes = &Changes::new(&start, edits)?;
-    if changes.edits.iter().any(|edit| matches!(edit, Edit::AddNodes { .. })) {
-        activate_all(&mut start)?;
-    }
     let components = &[&BTreeMap::new(), &changes.node_states]
         .map(|states| ComponentState::affected(base.api().objects(), base.inventory(), states));
     let is_scheduling = components.iter().all(|it| !ComponentState::halted(it).scheduling);
@@ -144,6 +141,7 @@ impl Experiment<'_> {
         }
         compare_runs(&mut worst.workloads, &workloads);
         worst.runs = Runs::new(&verdicts);
+        worst.missed_requeue = end.missed_requeue();
         if let Some(drain) =
             worst.drain.as_mut().filter(|drain| drain.blocked.is_empty() && drain.upgrade.is_none())
         {
@@ -160,15 +158,6 @@ impl Experiment<'_> {
             let mut run = Run::new(sandbox);
             edits.iter().try_for_each(|edit| run.apply(edit))?;
             run.settle(Duration::ZERO, job)?;
-            // Each retry may let an upgrade go on to another node.
-            for _ in &changes.upgraded {
-                let n_bound = run.sandbox.scheduler().counts().bound;
-                run.change(activate_all)?;
-                run.settle(Duration::ZERO, job)?;
-                if run.sandbox.scheduler().counts().bound == n_bound {
-                    break;
-                }
-            }
             Ok(run)
         };
         let mut baseline =
@@ -382,7 +371,9 @@ fn answer<'a>(report: &WhatIfReport, end: &'a Sandbox) -> Answer<'a> {
     aspects.extend((!report.rollouts.is_empty()).then_some(Aspect::Workloads));
     aspects.extend(report.edits.iter().filter_map(|edit| match edit {
         Edit::Drain { .. } | Edit::Upgrade { .. } | Edit::Evict(_) => Some(Aspect::Evictions),
-        Edit::Apply { .. } | Edit::Scale { .. } | Edit::Patch(_) => Some(Aspect::Replicas),
+        Edit::Apply { .. } | Edit::Scale { .. } | Edit::RestartWorkload(_) | Edit::Patch(_) => {
+            Some(Aspect::Replicas)
+        }
         _ => None,
     }));
     let mut blockers = report.drain.iter().flat_map(|drain| &drain.blocked).map(|group| &group.blocker);

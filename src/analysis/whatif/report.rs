@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use schedscope_api::webhooks::PodWebhook;
 use schedscope_sandbox::edit::Edit;
+use schedscope_sandbox::missed_requeue::MissedRequeue;
 use schedscope_sandbox::store::Rejection;
 use schedscope_sandbox::store::denial::Denial;
 
@@ -106,6 +107,8 @@ pub struct WhatIfReport {
     pub rejected: Vec<Rejection>,
     /// PodDisruptionBudgets that preemption violates.
     pub violated_budgets: Vec<BudgetViolation>,
+    /// The pods that only the periodic flush gets scheduled.
+    pub missed_requeue: Option<MissedRequeue>,
     /// Whether other orders and timings lead to the same verdict.
     pub runs: Runs,
     /// Totals without and with the changes.

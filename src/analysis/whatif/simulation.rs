@@ -10,6 +10,7 @@ use schedscope_recording::comparison::RunOutcome;
 use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::edit::{Edit, NodeSelection};
 use schedscope_sandbox::job::JobHandle;
+use schedscope_sandbox::missed_requeue::{FlushObserver, MissedRequeue};
 use schedscope_sandbox::run::{RunStep, run_with_observer};
 use schedscope_sandbox::scenario::Scenario;
 use schedscope_scheduler::view::Counts;
@@ -47,6 +48,7 @@ pub(super) struct Observations {
     pub readiness: ReadinessLog,
     /// Result message of each change.
     pub messages: Vec<String>,
+    flushes: FlushObserver,
     outcome: RunOutcome,
 }
 
@@ -54,6 +56,7 @@ impl Observations {
     /// Processes the sandbox's latest watch events.
     fn observe(&mut self, sandbox: &Sandbox) {
         let now = sandbox.now();
+        self.flushes.observe(sandbox.scheduler(), sandbox.last_events());
         for event in sandbox.last_events() {
             self.readiness.observe(sandbox, event);
             match event {
@@ -126,7 +129,8 @@ pub(crate) struct Run {
 
 impl Run {
     pub fn new(sandbox: Sandbox) -> Self {
-        let mut observed = Observations::default();
+        let mut observed =
+            Observations { flushes: FlushObserver::new(sandbox.scheduler()), ..Observations::default() };
         for pod in sandbox.api().objects().pods.unassigned().values() {
             observed.outcome.on_pod_changed(sandbox.now(), pod);
         }
@@ -167,6 +171,11 @@ impl Run {
             job.check()?;
         }
         Ok(())
+    }
+
+    /// Returns the pods that only the periodic flush got scheduled.
+    pub fn missed_requeue(&self) -> Option<MissedRequeue> {
+        self.observed.flushes.missed_requeue()
     }
 
     /// Sums up the run so far.

@@ -131,6 +131,9 @@ pub(super) fn find_unprocessed_workloads(
 pub(super) fn find_changing_controllers(loaded: &Loaded) -> BTreeSet<(Str, NamespacedName)> {
     let mut by_workload: FxHashMap<_, Vec<_>> = FxHashMap::default();
     for pod in loaded.objects.iter().filter(|object| object.kind() == Kind::Pod).map(Object::metadata) {
+        if pod.deletion_timestamp.is_some() {
+            continue;
+        }
         let Some(owner) = pod.controller() else { continue };
         let (kind, name) = match (owner.kind.as_str(), owner.name.rsplit_once('-')) {
             ("ReplicaSet", Some((deployment, _))) => ("Deployment", deployment),

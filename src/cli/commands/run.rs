@@ -61,6 +61,10 @@ pub(super) fn run(args: &RunArgs, program: &Program) -> anyhow::Result<u8> {
     setup.recorder.map(Recording::finish).transpose()?;
     setup.sandbox.api().quota.check()?;
     summary.preemption_loop.clone().map_or(Ok(()), Err)?;
+    if let Some(missed) = &summary.missed_requeue {
+        print_notice(&missed.to_string());
+    }
+
     let mut answer = Answer::for_run(&setup.sandbox, &summary.pods);
     // The expectations of a scenario are about the simulation itself, and admission precedes scheduling.
     answer.aspects.extend((scenario.is_some() || !summary.rejected.is_empty()).then_some(Aspect::Certain));

@@ -66,7 +66,7 @@ fn edit_for(sandbox: &Sandbox, step: &Step, replicas: u32) -> Option<Edit> {
             source: "test".to_owned(),
             text: deployment(replicas, &format!("nginx:{version}"), ""),
         },
-        Step::Restart => Edit::RestartWorkload { kind: WorkloadKind::Deployment, key: key() },
+        Step::Restart => Edit::RestartWorkload(WorkloadSelector::Simulated(WorkloadKind::Deployment, key())),
         Step::DeletePod(n) => {
             let pods = pods(sandbox, "nginx");
             Edit::DeletePod(pods.get(usize::from(*n) % pods.len().max(1))?.key())

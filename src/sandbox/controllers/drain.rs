@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use schedscope_api::objects::Pod;
 use schedscope_api::watch::WatchEvent;
-use schedscope_api::{Duration, NamespacedName, Object, Str, Uid};
+use schedscope_api::{Duration, NamespacedName, Object, ObjectStore, Str, Uid};
 
 use super::context::{Controller, ControllerContext, Item};
 use super::event_log::EventMessage;
@@ -40,7 +40,6 @@ enum Retry {
 pub(super) struct Drainer {
     drains: BTreeMap<Str, Drain>,
     budgets: BudgetEstimator,
-    keeps_estimates: bool,
 }
 
 #[derive(Clone, Debug)]
@@ -90,11 +89,8 @@ impl Controller for Drainer {
         self.budgets.update(cx, &pods);
         nodes.iter().for_each(|node| self.advance(cx, node));
         if !self.drains.values().any(is_untimed) {
-            // The next drain starts from the status, so it must reflect the last evictions.
+            // The status that remains must reflect the last evictions.
             self.budgets.update(cx, &pods);
-            if !std::mem::take(&mut self.keeps_estimates) && cx.api.prediction.is_none() {
-                self.budgets = BudgetEstimator::default();
-            }
         }
     }
 
@@ -110,6 +106,11 @@ impl Controller for Drainer {
 }
 
 impl Drainer {
+    /// Creates a drainer for a cluster as it was loaded.
+    pub(super) fn new(loaded: &ObjectStore) -> Self {
+        Self { drains: BTreeMap::new(), budgets: BudgetEstimator::new(loaded) }
+    }
+
     /// Whether a drain with a retry timer can still make progress.
     pub(super) fn has_pending_work(&self) -> bool {
         self.drains.values().any(|drain| drain.retry == Retry::Timer && !drain.is_blocked)
@@ -121,12 +122,6 @@ impl Drainer {
 
     pub(super) fn is_idle(&self) -> bool {
         self.drains.is_empty()
-    }
-
-    /// Keeps following the budgets after the next drain, as a prediction always does. Otherwise, a later drain would
-    /// miss the pods that become ready in between.
-    pub(super) const fn keep_budget_estimates(&mut self) {
-        self.keeps_estimates = true;
     }
 
     /// Cordons all nodes, then evicts the pods that can be evicted immediately.
@@ -149,6 +144,11 @@ impl Drainer {
         for node in nodes {
             kubectl::cordon(cx.api, node)?;
         }
+        // A prediction makes all of its edits at the start.
+        if self.is_idle() && cx.api.prediction.is_none() {
+            self.budgets.forget_edited(cx);
+        }
+
         // The drains of a prediction stand for one command.
         match self.drains.values_mut().next().filter(|_| cx.api.prediction.is_some()) {
             Some(running) => running.next.extend(nodes.iter().cloned()),

@@ -220,6 +220,7 @@ impl Controllers {
 
     /// Starts the controllers and reconciles the existing objects that are not settled.
     pub fn start(&mut self, api: &mut SandboxApi, now: Time) {
+        self.running.drainer = Drainer::new(api.objects());
         if let Some(resources) = &mut self.running.resources {
             api.set_has_controllers();
             observe_existing(&mut self.state.context(api, now), &mut resources.controllers());

@@ -68,7 +68,6 @@ impl NodeUpgrade {
     ) -> Result<(), EditError> {
         match self.stage {
             Stage::Pause => {
-                drainer.keep_budget_estimates();
                 drainer.start(cx, std::slice::from_ref(node), true)?;
                 self.stage = Stage::Drain;
             }

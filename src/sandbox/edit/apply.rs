@@ -117,8 +117,10 @@ fn dispatch(sandbox: &mut Sandbox, edit: &Edit) -> Result<EditOutcome, EditError
             }
             None => cluster::scale_pods(api, workload, *replicas, now),
         },
-        Edit::RestartWorkload { kind, key } => {
-            workloads::restart(&mut controllers.workload_context(api, now)?, &(*kind, key.clone()))
+        Edit::RestartWorkload(workload) => {
+            let found = find_workload(controllers, api, workload)?;
+            let mut cx = controllers.workload_context(api, now)?;
+            workloads::restart(&mut cx, &found.ok_or_else(|| EditError::UnknownWorkload(workload.clone()))?)
         }
         Edit::DeleteWorkload { kind, key } => {
             workloads::delete(&mut controllers.workload_context(api, now)?, &(*kind, key.clone()))
@@ -175,8 +177,16 @@ fn dispatch(sandbox: &mut Sandbox, edit: &Edit) -> Result<EditOutcome, EditError
             // A dry run on a copy makes the batch atomic.
             let mut copy = sandbox.clone();
             edits.iter().try_for_each(|edit| apply(&mut copy, edit).map(drop))?;
-            edits.iter().try_for_each(|edit| apply(sandbox, edit).map(drop))?;
-            Ok(EditOutcome::Batch(description.clone()))
+
+            let mut parts = vec![description.clone()];
+            for edit in edits {
+                let outcome = apply(sandbox, edit)?;
+                // A drain may not have finished.
+                if matches!(edit, Edit::Drain { .. }) {
+                    parts.push(outcome.to_string());
+                }
+            }
+            Ok(EditOutcome::Batch(parts.join("; ")))
         }
     }
 }

@@ -7,6 +7,7 @@ pub(crate) mod apply;
 mod apply_patch;
 pub mod cluster;
 mod editable;
+mod flags;
 pub mod kubectl;
 pub(crate) mod manifest;
 pub(crate) mod new_node;
@@ -111,12 +112,7 @@ pub enum Edit {
         replicas: usize,
     },
     /// `kubectl rollout restart`.
-    RestartWorkload {
-        /// The workload's kind.
-        kind: WorkloadKind,
-        /// The workload's namespace and name.
-        key: NamespacedName,
-    },
+    RestartWorkload(WorkloadSelector),
     /// Deletes a workload with its pods.
     DeleteWorkload {
         /// The workload's kind.
@@ -199,7 +195,7 @@ pub enum DrainMode {
     Force,
 }
 
-/// Identifies the workload to scale.
+/// Identifies the workload to scale or restart.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum WorkloadSelector {
     /// A workload of the simulated controllers.
@@ -265,7 +261,7 @@ impl Edit {
             Self::NodeDown(node) => ("node", format!("{node} down")),
             Self::NodeUp(node) => ("node", format!("{node} up")),
             Self::Scale { workload, replicas } => ("scale", format!("{workload} to {replicas}")),
-            Self::RestartWorkload { kind, key } => ("restart", object(kind.as_str(), key)),
+            Self::RestartWorkload(workload) => ("restart", workload.to_string()),
             Self::DeleteWorkload { kind, key } => ("delete", object(kind.as_str(), key)),
             Self::SetControllers(_) => ("start", "the controllers".to_owned()),
             Self::SwitchController { controller, is_enabled } => {

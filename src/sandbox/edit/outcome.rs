@@ -340,6 +340,9 @@ pub enum EditError {
     /// The selector matches pods in several namespaces.
     #[error("{0} exists in several namespaces: specify one")]
     AmbiguousWorkload(WorkloadSelector),
+    /// No workload has this kind and name.
+    #[error("{0} not found")]
+    UnknownWorkload(WorkloadSelector),
     /// The kind has no replica count.
     #[error("a {0} cannot be scaled")]
     NotScalable(WorkloadKind),

@@ -1,15 +1,17 @@
 //! Parses textual cluster changes such as `drain node-1`, `scale deployment/web 5` and `weight
 //! NodeResourcesFit=3`.
 //!
-//! `schedscope whatif`, the console's `:whatif` and scenario steps share this syntax. Each form consumes a
-//! fixed number of words, or with `NODE...` those up to the next verb, so several changes can be written in
-//! sequence. `rule` consumes all remaining words. Files are read through a callback from the caller.
+//! `schedscope whatif`, the console's `:whatif` and its commands, and scenario steps share this syntax, with kubectl's
+//! flags. Each form consumes a fixed number of words, or with `NODE...` those up to the next verb, so several changes
+//! can be written in sequence. `rule` consumes all remaining words. Files are read through a callback from the caller.
 
 use schedscope_api::selector::SelectorSyntaxError;
 use schedscope_api::workloads::WorkloadKind;
 use schedscope_api::{Kind, NamespacedName, Selector, Str};
 use schedscope_scheduler::config::UnknownPreset;
 
+use super::flags::{Flag, Flags, Role, join_quoted};
+pub use super::flags::{FlagError, IgnoredFlag};
 use super::{DrainMode, Edit, NodeSelection, RuleChange, WorkloadSelector};
 
 /// An error from a caller's callback for reading files.
@@ -44,6 +46,12 @@ pub enum ParseError {
     /// The label selector for the nodes of this verb is invalid.
     #[error("{0}: {1}")]
     InvalidNodeSelector(String, SelectorSyntaxError),
+    /// A flag is invalid.
+    #[error(transparent)]
+    Flag(#[from] FlagError),
+    /// A flag would be ignored, and the caller cannot report that.
+    #[error("{0}")]
+    IgnoredFlag(IgnoredFlag),
     /// The preset does not exist.
     #[error(transparent)]
     UnknownPreset(#[from] UnknownPreset),
@@ -53,11 +61,11 @@ pub enum ParseError {
 }
 
 /// The syntax and description of each change to the cluster.
-pub const FORMS: [(&str, &str); 16] = [
+pub const FORMS: [(&str, &str); 17] = [
     ("drain NODE...", "cordon nodes and evict their pods, as kubectl drain does"),
     ("drain -l SELECTOR", "drain the nodes that match a label selector"),
     ("drain --zone ZONE", "drain the nodes of a zone"),
-    ("remove NODE...", "remove nodes, selected as for drain; controllers recreate their pods"),
+    ("remove NODE...", "remove nodes, selected as for drain; their pods are replaced"),
     ("upgrade NODE... [--surge N]", "replace nodes, selected as for drain, one after another"),
     ("add FILE", "apply a manifest, such as a release or nodes; - is standard input"),
     ("add N like NODE", "add copies of an existing node, with their DaemonSet pods"),
@@ -68,6 +76,7 @@ pub const FORMS: [(&str, &str); 16] = [
     ("down NODE...", "let nodes fail, selected as for drain: they become unreachable"),
     ("up NODE", "restart a node's kubelet"),
     ("scale KIND/[NAMESPACE/]NAME N", "scale a controller's pods; LABEL=VALUE N selects pods by label"),
+    ("rollout restart KIND/NAME", "replace all pods of a workload, by its update strategy"),
     ("apply FILE", "create or replace the objects of a manifest"),
     ("delete KIND [NAMESPACE/]NAME", "delete an object, or a workload with its pods"),
 ];
@@ -80,9 +89,6 @@ const SCHEDULER_FORMS: [&str; 5] = [
     "rule filter|score NAME EXPRESSION",
     "rule delete NAME",
 ];
-
-/// The flags of `kubectl drain` that a simulated drain always has.
-const IMPLIED_DRAIN_FLAGS: [&str; 3] = ["--ignore-daemonsets", "--delete-emptydir-data", "--force"];
 
 const SHORT_NAMES: [(&str, Kind); 15] = [
     ("po", Kind::Pod),
@@ -102,126 +108,283 @@ const SHORT_NAMES: [(&str, Kind); 15] = [
     ("claim", Kind::ResourceClaim),
 ];
 
-/// Parses a sequence of changes.
-///
-/// # Errors
-/// Returns an error for the first invalid change.
-pub fn parse(words: &[&str], read_file: ReadFile<'_>) -> Result<Vec<Edit>, ParseError> {
-    parse_in_namespace(words, None, read_file)
+/// A parsed sequence of changes.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ParsedChanges {
+    /// The changes, in order.
+    pub edits: Vec<Edit>,
+    /// What to tell the user.
+    pub ignored_flags: Vec<IgnoredFlag>,
+    /// Whether `--dry-run` asks only for the result.
+    pub is_dry_run: bool,
 }
 
-/// Like [`parse`], with the namespace of the names that have none.
+/// Parses the changes of a script, in which a drain implies `--force`.
 ///
 /// # Errors
-/// Returns an error for the first invalid change.
-pub fn parse_in_namespace(
+/// Returns an error for the first invalid change, or for a flag that would be ignored.
+pub fn parse(words: &[&str], read_file: ReadFile<'_>) -> Result<Vec<Edit>, ParseError> {
+    let ParsedChanges { edits, ignored_flags, .. } = parse_command(words, None, DrainMode::Force, read_file)?;
+    ignored_flags.first().map_or(Ok(edits), |flag| Err(ParseError::IgnoredFlag(*flag)))
+}
+
+/// Parses the changes that a user has typed. `namespace` applies without `-n`, and `drain_mode` without `--force`.
+///
+/// # Errors
+/// Returns an error for the first invalid change or flag.
+pub fn parse_command(
     words: &[&str],
     namespace: Option<&str>,
+    drain_mode: DrainMode,
     read_file: ReadFile<'_>,
-) -> Result<Vec<Edit>, ParseError> {
+) -> Result<ParsedChanges, ParseError> {
+    let words = join_quoted(words);
+    let (flags, words) = Flags::extract(&Vec::from_iter(words.iter().map(String::as_str)))?;
+    let is_dry_run = flags.has("--dry-run");
+    let mut parser = Parser {
+        namespace: flags.namespace()?.or(namespace),
+        drain_mode,
+        flags,
+        words,
+        start: 0,
+        next: 0,
+        read_file,
+    };
+
     let mut edits = Vec::new();
-    let mut rest = words;
-    while !rest.is_empty() {
-        let (edit, remaining) = parse_one(rest, namespace, read_file)?;
-        edits.push(edit);
-        rest = remaining;
+    while parser.peek().is_some() {
+        edits.push(parser.change()?);
     }
-    Ok(edits)
+
+    let ignored_flags = parser.flags.finish(edits.iter().any(|edit| matches!(edit, Edit::Drain { .. })))?;
+    Ok(ParsedChanges { edits, ignored_flags, is_dry_run })
 }
 
-/// Parses the first change and returns it with the remaining words.
-fn parse_one<'w, 't>(
-    words: &'w [&'t str],
-    namespace: Option<&str>,
-    read_file: ReadFile<'_>,
-) -> Result<(Edit, &'w [&'t str]), ParseError> {
-    let verb = words.first().copied().unwrap_or_default();
-    // In `taint nodes NAME ...`, the kind takes the place of the verb, so that the name is the second word.
-    let has_node_kind = forms_of(verb)
-        .any(|form| form.split(' ').nth(1).is_some_and(|it| it.starts_with("NODE")))
-        && matches!(words, [_, "no" | "node" | "nodes", name, ..] if is_node_name(name));
-    let words = if has_node_kind { &words[1..] } else { words };
-    let usage = || ParseError::Usage(verb.to_owned());
-    let word = |index: usize| words.get(index).copied().ok_or_else(usage);
-    let name = |index: usize| word(index).map(node_name).map(Str::from);
-    let number = |text: &str| {
-        text.parse::<usize>()
-            .map_err(|_| ParseError::NotANumber { verb: verb.to_owned(), text: text.to_owned() })
-    };
-    let file = |index: usize| -> Result<(String, String), ParseError> {
-        let path = word(index)?;
-        Ok((path.to_owned(), read_file(path).map_err(ParseError::Read)?))
-    };
-    let (edit, n) = match verb {
-        _ if selects_nodes(verb) => {
-            // The first argument, or the value of a flag, may have the name of a verb.
-            let is_next_change =
-                |at: &usize| is_verb(words[*at]) && !matches!(words[at - 1], "-l" | "--selector" | "--zone");
-            let n = (2..words.len()).find(is_next_change).unwrap_or(words.len());
-            (change_of_nodes(verb, words[1..n].to_vec())?, n)
+struct Parser<'a> {
+    flags: Flags<'a>,
+    /// The words that are not flags.
+    words: Vec<&'a str>,
+    /// The index of the current change's verb.
+    start: usize,
+    /// The index of the next word.
+    next: usize,
+    namespace: Option<&'a str>,
+    drain_mode: DrainMode,
+    read_file: ReadFile<'a>,
+}
+
+impl<'a> Parser<'a> {
+    fn change(&mut self) -> Result<Edit, ParseError> {
+        self.start = self.next;
+        let verb = self.word()?;
+        if starts_with_node(verb)
+            && matches!(self.rest(), ["no" | "node" | "nodes", name, ..] if is_node_name(name))
+        {
+            self.next += 1;
         }
-        "up" => (Edit::NodeUp(name(1)?), 2),
-        "cordon" => (Edit::Cordon(name(1)?), 2),
-        "uncordon" => (Edit::Uncordon(name(1)?), 2),
-        "taint" => (Edit::Taint { node: name(1)?, taint: word(2)?.to_owned() }, 3),
-        "label" => (Edit::Label { node: name(1)?, label: word(2)?.to_owned() }, 3),
-        "add" if word(1)?.parse::<usize>().is_ok() => {
-            let count = number(word(1)?)?;
-            match (word(2)?, word(3)?) {
-                ("node" | "nodes", "like") => (Edit::AddNodes { like: name(4)?, count }, 5),
-                ("like", _) => (Edit::AddNodes { like: name(3)?, count }, 4),
-                _ => return Err(usage()),
+
+        Ok(match verb {
+            "drain" => {
+                let nodes = self.nodes()?;
+                let mode = if self.flag(Role::Force).is_some() { DrainMode::Force } else { self.drain_mode };
+                Edit::Drain { nodes, mode }
             }
-        }
-        "add" | "apply" => {
-            let (source, text) = file(1)?;
-            (Edit::Apply { source, text }, 2)
-        }
-        "config" => {
-            let (source, text) = file(1)?;
-            (Edit::Configure { source, text }, 2)
-        }
-        "preset" => (Edit::Preset(word(1)?.parse()?), 2),
-        "rule" => (Edit::Rule(RuleChange::parse(&words[1..]).ok_or_else(usage)?), words.len()),
-        "weight" => {
-            let (plugin, weight, n) = match word(1)?.split_once('=') {
-                Some((plugin, weight)) => (plugin, weight, 2),
-                None => (word(1)?, word(2)?, 3),
-            };
-            let weight = i64::try_from(number(weight)?).map_err(|_| usage())?;
-            (Edit::Weight { plugin: plugin.into(), weight }, n)
-        }
-        "scale" => {
-            let (target, n) = match word(1)? {
-                target if target.contains(['/', '=']) => (target.to_owned(), 3),
-                kind => (format!("{kind}/{}", word(2)?), 4),
-            };
-            let replicas = number(word(n - 1)?.trim_start_matches("--replicas="))?;
-            (Edit::Scale { workload: workload(&target, namespace)?, replicas }, n)
-        }
-        "delete" => {
-            let (kind_name, target, n) = match word(1)?.split_once('/') {
-                Some((kind, name)) => (kind, name, 2),
-                None => (word(1)?, word(2)?, 3),
-            };
-            let edit = match (kind_named(kind_name), workload_kind(kind_name)) {
-                (Some(kind), _) => delete(kind, target, namespace),
-                (None, Some(kind)) => {
-                    let (namespace, name) =
-                        target.split_once('/').unwrap_or((namespace.unwrap_or("default"), target));
-                    Edit::DeleteWorkload { kind, key: NamespacedName::new(namespace, name) }
+            "down" => Edit::NodeDown(self.nodes()?),
+            "remove" => Edit::RemoveNode(self.nodes()?),
+            "upgrade" => {
+                let nodes = self.nodes()?;
+                let surge = self.flag(Role::Surge).unwrap_or("1");
+                Edit::Upgrade { nodes, surge: self.number(surge)? }
+            }
+            "up" => Edit::NodeUp(self.node()?),
+            "cordon" => Edit::Cordon(self.node()?),
+            "uncordon" => Edit::Uncordon(self.node()?),
+            "taint" => Edit::Taint { node: self.node()?, taint: self.word()?.to_owned() },
+            "label" => Edit::Label { node: self.node()?, label: self.word()?.to_owned() },
+            "add" if self.peek().is_some_and(|word| word.parse::<usize>().is_ok()) => self.add_nodes()?,
+            "add" | "apply" if self.flags.namespace()?.is_some() => {
+                return Err(FlagError::NamespaceOfFile.into());
+            }
+            "add" | "apply" => {
+                let (source, text) = self.file()?;
+                Edit::Apply { source, text }
+            }
+            "scale" => self.scale()?,
+            "rollout" => match (self.word()?, self.workload()?) {
+                ("restart", workload @ WorkloadSelector::Owner { .. }) => Edit::RestartWorkload(workload),
+                _ => return Err(self.usage()),
+            },
+            "delete" => self.delete()?,
+            "config" => {
+                let (source, text) = self.file()?;
+                Edit::Configure { source, text }
+            }
+            "preset" => Edit::Preset(self.word()?.parse()?),
+            "weight" => {
+                let (plugin, weight) = self.pair('=')?;
+                Edit::Weight {
+                    plugin: plugin.into(),
+                    weight: self.number(weight)?.try_into().map_err(|_| self.usage())?,
                 }
-                (None, None) => return Err(ParseError::UnknownKind(kind_name.to_owned())),
-            };
-            (edit, n)
+            }
+            "rule" => {
+                let change = RuleChange::parse(self.rest()).ok_or_else(|| self.usage())?;
+                self.next = self.words.len();
+                Edit::Rule(change)
+            }
+            _ => return Err(ParseError::UnknownVerb(verb.to_owned())),
+        })
+    }
+
+    fn add_nodes(&mut self) -> Result<Edit, ParseError> {
+        let count = self.word()?;
+        if matches!(self.peek(), Some("node" | "nodes")) {
+            self.next += 1;
         }
-        _ => return Err(ParseError::UnknownVerb(verb.to_owned())),
-    };
-    Ok((edit, words.get(n..).unwrap_or_default()))
+        match self.word()? {
+            "like" => Ok(Edit::AddNodes { like: self.node()?, count: self.number(count)? }),
+            _ => Err(self.usage()),
+        }
+    }
+
+    fn scale(&mut self) -> Result<Edit, ParseError> {
+        let workload = self.workload()?;
+        let replicas = if self.is_at_end_of_change() {
+            self.flag(Role::Replicas).ok_or_else(|| self.usage())?
+        } else {
+            self.word()?
+        };
+        Ok(Edit::Scale { workload, replicas: self.number(replicas)? })
+    }
+
+    fn delete(&mut self) -> Result<Edit, ParseError> {
+        let (kind, target) = self.pair('/')?;
+        let (namespace, name) =
+            target.split_once('/').unwrap_or((self.namespace.unwrap_or("default"), target));
+        let key = NamespacedName::new(namespace, name);
+
+        Ok(match (workload_kind(kind), kind_named(kind)) {
+            (Some(kind), _) => Edit::DeleteWorkload { kind, key },
+            (None, Some(Kind::Pod)) => Edit::DeletePod(key),
+            (None, Some(Kind::Node)) => Edit::DeleteNode(key.name),
+            (None, Some(kind)) if kind.is_namespaced() => Edit::Delete { kind, key },
+            (None, Some(kind)) => Edit::Delete { kind, key: NamespacedName::cluster(target) },
+            (None, None) => return Err(ParseError::UnknownKind(kind.to_owned())),
+        })
+    }
+
+    /// Parses `NODE...`, `-l SELECTOR` or `--zone ZONE`.
+    fn nodes(&mut self) -> Result<NodeSelection, ParseError> {
+        if self.is_at_end_of_change()
+            && let Some(flag) = self.take_flag(&[Role::Selector, Role::Zone])
+        {
+            return if flag.role == Role::Zone {
+                Ok(NodeSelection::zone(flag.value))
+            } else {
+                self.labels(flag.value)
+            };
+        }
+
+        // The first node may have the name of a verb.
+        let mut names = vec![self.node()?];
+        while !self.is_at_end_of_change() {
+            names.push(self.node()?);
+        }
+        Ok(NodeSelection::Names(names))
+    }
+
+    fn labels(&self, text: &str) -> Result<NodeSelection, ParseError> {
+        match Selector::parse(text) {
+            // An empty shell variable must not select every node.
+            Ok(selector) if selector.is_empty() => Err(self.usage()),
+            Ok(selector) => Ok(NodeSelection::Labels { text: text.to_owned(), selector }),
+            Err(error) => Err(ParseError::InvalidNodeSelector(self.verb(), error)),
+        }
+    }
+
+    /// Parses `KIND/[NAMESPACE/]NAME`, `KIND [NAMESPACE/]NAME` or `LABEL=VALUE,...`.
+    fn workload(&mut self) -> Result<WorkloadSelector, ParseError> {
+        let namespace = self.namespace.map(Str::from);
+        if self.peek().is_some_and(|word| word.contains('=')) {
+            let text = self.word()?;
+            let pair = |pair: &str| pair.split_once('=').map(|(key, value)| (key.into(), value.into()));
+            let pairs: Option<Vec<(Str, Str)>> = text.split(',').map(pair).collect();
+            let pairs = pairs.ok_or_else(|| ParseError::InvalidSelector(text.to_owned()))?;
+            return Ok(WorkloadSelector::Labels { namespace, pairs });
+        }
+
+        let (kind, target) = self.pair('/')?;
+        let (namespace, name) = match target.split_once('/') {
+            Some((_, name)) if name.contains('/') => return Err(self.usage()),
+            Some((namespace, name)) => (Some(namespace.into()), name),
+            None => (namespace, target),
+        };
+        let kind = workload_kind(kind).map_or_else(|| kind.to_owned(), |kind| kind.as_str().to_lowercase());
+        Ok(WorkloadSelector::Owner { namespace, kind: kind.into(), name: name.into() })
+    }
+
+    /// Parses two words, or one that contains `separator`.
+    fn pair(&mut self, separator: char) -> Result<(&'a str, &'a str), ParseError> {
+        let first = self.word()?;
+        match first.split_once(separator) {
+            Some(pair) => Ok(pair),
+            None => Ok((first, self.word()?)),
+        }
+    }
+
+    /// Returns the name and the text of a file.
+    fn file(&mut self) -> Result<(String, String), ParseError> {
+        let path = self.word()?;
+        Ok((path.to_owned(), (self.read_file)(path).map_err(ParseError::Read)?))
+    }
+
+    fn node(&mut self) -> Result<Str, ParseError> {
+        self.word().map(node_name).map(Str::from)
+    }
+
+    fn number(&self, text: &str) -> Result<usize, ParseError> {
+        text.parse().map_err(|_| ParseError::NotANumber { verb: self.verb(), text: text.to_owned() })
+    }
+
+    fn flag(&mut self, role: Role) -> Option<&'a str> {
+        Some(self.take_flag(&[role])?.value)
+    }
+
+    fn take_flag(&mut self, roles: &[Role]) -> Option<Flag<'a>> {
+        // An optional flag belongs to the last change that can have it.
+        let is_optional = matches!(roles, [Role::Surge | Role::Force]);
+        let may_be_distant = !is_optional || !self.rest().contains(&self.verb().as_str());
+        self.flags.take(roles, &(self.start + 1..=self.next), may_be_distant)
+    }
+
+    fn word(&mut self) -> Result<&'a str, ParseError> {
+        let word = self.peek().ok_or_else(|| self.usage())?;
+        self.next += 1;
+        Ok(word)
+    }
+
+    fn rest(&self) -> &[&'a str] {
+        self.words.get(self.next..).unwrap_or_default()
+    }
+
+    fn peek(&self) -> Option<&'a str> {
+        self.rest().first().copied()
+    }
+
+    fn is_at_end_of_change(&self) -> bool {
+        self.peek().is_none_or(is_verb)
+    }
+
+    fn verb(&self) -> String {
+        self.words.get(self.start).copied().unwrap_or_default().to_owned()
+    }
+
+    fn usage(&self) -> ParseError {
+        ParseError::Usage(self.verb())
+    }
 }
 
-/// Whether a word starts a change.
-pub fn is_verb(word: &str) -> bool {
+fn is_verb(word: &str) -> bool {
     forms_of(word).next().is_some()
 }
 
@@ -230,80 +393,14 @@ fn forms_of(verb: &str) -> impl Iterator<Item = &'static str> {
     forms.filter(move |form| form.split(' ').next() == Some(verb))
 }
 
-/// Whether a change takes several nodes, `-l SELECTOR` or `--zone ZONE`.
-pub fn selects_nodes(verb: &str) -> bool {
-    forms_of(verb).any(|form| form.contains("NODE..."))
-}
-
-fn change_of_nodes(verb: &str, mut arguments: Vec<&str>) -> Result<Edit, ParseError> {
-    Ok(match verb {
-        "down" => Edit::NodeDown(node_selection(verb, &arguments)?),
-        "remove" => Edit::RemoveNode(node_selection(verb, &arguments)?),
-        "upgrade" => {
-            let mut surge = 1;
-            if let Some(at) = arguments.windows(2).position(|pair| pair[0] == "--surge") {
-                let text = arguments[at + 1].to_owned();
-                surge = text.parse().map_err(|_| ParseError::NotANumber { verb: verb.to_owned(), text })?;
-                arguments.drain(at..at + 2);
-            }
-            Edit::Upgrade { nodes: node_selection(verb, &arguments)?, surge }
-        }
-        _ => {
-            arguments.retain(|it| !IMPLIED_DRAIN_FLAGS.contains(it));
-            Edit::Drain { nodes: node_selection(verb, &arguments)?, mode: DrainMode::Force }
-        }
-    })
-}
-
-fn node_selection(verb: &str, arguments: &[&str]) -> Result<NodeSelection, ParseError> {
-    let usage = Err(ParseError::Usage(verb.to_owned()));
-    match *arguments {
-        ["-l" | "--selector", text] => match Selector::parse(text) {
-            // An empty shell variable must not select every node.
-            Ok(selector) if selector.is_empty() => usage,
-            Ok(selector) => Ok(NodeSelection::Labels { text: text.to_owned(), selector }),
-            Err(error) => Err(ParseError::InvalidNodeSelector(verb.to_owned(), error)),
-        },
-        ["--zone", zone] => Ok(NodeSelection::zone(zone)),
-        _ if arguments.is_empty() || arguments.iter().any(|it| it.starts_with('-')) => usage,
-        _ => Ok(NodeSelection::Names(arguments.iter().map(|it| Str::from(node_name(it))).collect())),
-    }
+/// Whether the first argument of a change is a node.
+pub fn starts_with_node(verb: &str) -> bool {
+    forms_of(verb).any(|form| form.split(' ').nth(1).is_some_and(|it| it.starts_with("NODE")))
 }
 
 fn usage(verb: &str) -> String {
     let forms: Vec<&str> = forms_of(verb).collect();
     format!("{verb}: expected {}", forms.join(" or "))
-}
-
-fn delete(kind: Kind, target: &str, namespace: Option<&str>) -> Edit {
-    let key = match target.split_once('/') {
-        Some((namespace, name)) => NamespacedName::new(namespace, name),
-        None if kind.is_namespaced() => NamespacedName::new(namespace.unwrap_or("default"), target),
-        None => NamespacedName::cluster(target),
-    };
-    match kind {
-        Kind::Pod => Edit::DeletePod(key),
-        Kind::Node => Edit::DeleteNode(key.name),
-        kind => Edit::Delete { kind, key },
-    }
-}
-
-fn workload(text: &str, namespace: Option<&str>) -> Result<WorkloadSelector, ParseError> {
-    let namespace = namespace.map(Str::from);
-    if text.contains('=') {
-        let pairs: Option<Vec<(Str, Str)>> =
-            text.split(',').map(|pair| pair.split_once('=').map(|(k, v)| (k.into(), v.into()))).collect();
-        let pairs = pairs.ok_or_else(|| ParseError::InvalidSelector(text.to_owned()))?;
-        return Ok(WorkloadSelector::Labels { namespace, pairs });
-    }
-    let parts: Vec<&str> = text.split('/').collect();
-    let (kind, namespace, name) = match parts.as_slice() {
-        [kind, name] => (*kind, namespace, *name),
-        [kind, namespace, name] => (*kind, Some(Str::from(*namespace)), *name),
-        _ => return Err(ParseError::Usage("scale".to_owned())),
-    };
-    let kind = workload_kind(kind).map_or_else(|| kind.to_owned(), |kind| kind.as_str().to_lowercase());
-    Ok(WorkloadSelector::Owner { namespace, kind: kind.as_str().into(), name: name.into() })
 }
 
 /// Returns the name in `NAME` or in kubectl's `node/NAME`.
@@ -397,6 +494,17 @@ mod tests {
             ("add 2 like a", &["add 2 like node/a"]),
             ("scale deploy/web 5", &["scale deployments web 5", "scale deployment.apps/web --replicas=5"]),
             ("delete sts web", &["delete statefulsets.apps/web"]),
+            (
+                "drain -l a=b",
+                &["drain --selector=a=b", "drain -la=b", "-l=a=b drain", "drain -l a=b --grace-period -1"],
+            ),
+            (
+                "scale deploy/shop/web 3",
+                &["scale deploy web -n shop --replicas 3", "scale --replicas=3 deploy/web -nshop"],
+            ),
+            ("rollout restart deploy/shop/web", &["rollout restart deployment web --namespace=shop"]),
+            ("upgrade a --surge 1 upgrade b --surge 3", &["upgrade a upgrade b --surge 3"]),
+            ("cordon a down --zone z", &["--zone z cordon a down"]),
         ] {
             for form in forms {
                 assert_eq!(read(form).unwrap(), read(plain).unwrap(), "{form}");
@@ -420,6 +528,10 @@ mod tests {
             ("add 3 n-1", "add: expected add FILE or add N like NODE"),
             ("scale web 3", "scale: expected scale KIND/[NAMESPACE/]NAME N"),
             ("delete thing x", "delete: unknown kind \"thing\""),
+            ("rollout undo deploy/web", "rollout: expected rollout restart KIND/NAME"),
+            ("drain a --forse", "unknown flag \"--forse\""),
+            ("drain -l", "-l requires a value"),
+            ("cordon a --force", "--force applies only to drain"),
             ("config lost", "lost: not found"),
         ] {
             assert_eq!(read(words).unwrap_err(), message);

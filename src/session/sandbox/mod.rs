@@ -441,8 +441,9 @@ impl SandboxBackend {
             }
             AnalysisCommand::WhatIf(text) => {
                 let target = self.target().as_reported();
-                self.what_if.start(target, &text)?;
+                let reply = self.what_if.start(target, &text)?;
                 self.playback.pause();
+                return Ok(reply);
             }
             AnalysisCommand::DiscardWhatIf => self.what_if.discard(),
             AnalysisCommand::Inspect(query) => self.inspector.set_query(query),

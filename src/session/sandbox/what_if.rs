@@ -8,7 +8,8 @@ use schedscope_analysis::whatif::WhatIfQuery;
 use schedscope_analysis::{Analysis as _, AnalysisError};
 use schedscope_debugger::{Debugger, Operation, OperationResult, Target};
 use schedscope_recording::files;
-use schedscope_sandbox::edit::parse::{ReadError, parse};
+use schedscope_sandbox::edit::DrainMode;
+use schedscope_sandbox::edit::parse::{ReadError, parse_command};
 use schedscope_sandbox::job::JobHandle;
 
 use super::playback::Playback;
@@ -30,13 +31,17 @@ pub(super) struct WhatIf {
 
 impl WhatIf {
     /// Parses `text` as a list of edits and starts a query for them.
-    pub fn start(&mut self, target: Target, text: &str) -> Result<(), CommandError> {
+    pub fn start(&mut self, target: Target, text: &str) -> Result<Reply, CommandError> {
         let arguments = schedscope_sandbox::edit::command_words(text);
-        let edits = match arguments[..] {
-            [] => return Err(CommandError::EmptyWhatIf),
+        let changes = match arguments[..] {
             [WhatIfView::AUDIT] => None,
-            _ => Some(parse(&arguments, &read_file)?),
+            _ => Some(parse_command(&arguments, None, DrainMode::Force, &read_file)?),
         };
+        let (edits, ignored_flags) = changes.map(|it| (it.edits, it.ignored_flags)).unzip();
+        if edits.as_ref().is_some_and(Vec::is_empty) {
+            return Err(CommandError::EmptyWhatIf);
+        }
+
         let job = JobHandle::default();
         let thread = std::thread::Builder::new().name("what-if".to_owned()).spawn({
             let job = job.clone();
@@ -49,11 +54,12 @@ impl WhatIf {
             }
         });
         let thread = Some(thread.map_err(CommandError::WhatIfThread)?);
+
         let number = self.n_queries + 1;
         let view = WhatIfView { number, text: arguments.join(" "), status: WhatIfStatus::Running(0) };
         let audit = self.view.take().filter(|view| matches!(view.status, WhatIfStatus::Audited(_)));
         *self = Self { n_queries: number, job, thread, audit, view: Some(Arc::new(view)) };
-        Ok(())
+        Ok(ignored_flags.into_iter().flatten().next().map_or(Reply::Done, Reply::FlagIgnored))
     }
 
     pub const fn is_running(&self) -> bool {

@@ -57,14 +57,6 @@ pub(super) fn capacity(call: &Invocation<'_>) -> ParseResult {
     session(AnalysisCommand::Capacity { pod, may_preempt: before_flag.is_some() })
 }
 
-/// The node of a change defaults to the selection.
-pub(super) fn what_if(call: &Invocation<'_>) -> ParseResult {
-    session(AnalysisCommand::WhatIf(match (call.args, call.selected.and_then(Subject::node)) {
-        ([verb @ ("drain" | "remove" | "cordon" | "down")], Some(node)) => format!("{verb} {node}"),
-        _ => call.optional_text().ok_or(CommandLineError::MissingChange)?,
-    }))
-}
-
 /// A selected plugin or phase is explained by its glossary entry, and a node without a pod by its page.
 pub(super) fn explain(call: &Invocation<'_>) -> ParseResult {
     if let ([], Some(Subject::Plugin { .. } | Subject::Phase(_))) = (call.args, call.selected) {

@@ -8,7 +8,7 @@ use schedscope_cluster::read_only::ReadOnly;
 use schedscope_debugger::InvalidPosition;
 use schedscope_debugger::breakpoints::ParseError;
 use schedscope_debugger::breakpoints::expr::Field;
-use schedscope_sandbox::edit::parse::FORMS;
+use schedscope_sandbox::edit::parse::{self, FORMS};
 use schedscope_sandbox::faults::FaultSyntaxError;
 use schedscope_scheduler::node_choice::NodeRefusal;
 
@@ -39,8 +39,10 @@ pub enum CommandLineError {
     MissingWatch,
     #[error("usage: :whatif CHANGE, one of: {}", change_forms())]
     MissingChange,
-    #[error("specify the node, then {form}")]
-    MissingNodeArgument { form: &'static str },
+    #[error("{0}")]
+    InvalidChange(String),
+    #[error("a file is applied by a command of its own: enter the changes one by one, or use :whatif")]
+    FileAmongChanges,
     #[error("specify only one node")]
     TooManyNodes,
     #[error("{argument:?} is not {expected}")]
@@ -104,4 +106,10 @@ fn field_names() -> String {
 
 fn change_forms() -> String {
     FORMS.iter().map(|(form, _)| *form).collect::<Vec<_>>().join(", ")
+}
+
+impl From<parse::ParseError> for CommandLineError {
+    fn from(error: parse::ParseError) -> Self {
+        Self::InvalidChange(error.to_string())
+    }
 }

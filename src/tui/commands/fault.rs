@@ -3,6 +3,7 @@
 use schedscope_sandbox::edit::Edit;
 use schedscope_sandbox::faults::FaultChange;
 
+use super::change::change_with;
 use super::controllers::require_controllers;
 use super::error::CommandLineError;
 use super::invocation::{Invocation, ParseResult, session};
@@ -17,9 +18,7 @@ pub(super) fn fault(call: &Invocation<'_>) -> ParseResult {
         [] => return Ok(ParsedCommand::Faults),
         [verb @ ("down" | "up"), node @ ..] => {
             require_controllers(call)?;
-            return call.edit_node(node, "", |node| {
-                if *verb == "down" { Edit::NodeDown((*node).into()) } else { Edit::NodeUp(node) }
-            });
+            return change_with(call, verb, node);
         }
         _ => {}
     }

@@ -3,14 +3,12 @@
 use std::str::FromStr;
 
 use schedscope_api::{Kind, NamespacedName, Str};
-use schedscope_sandbox::edit::Edit;
 use schedscope_sandbox::edit::parse::kind_named;
 use schedscope_scheduler::framework::NodeInfo;
-use schedscope_session::{AnalysisCommand, Command, SessionView};
+use schedscope_session::{Command, SessionView};
 
 use super::error::CommandLineError;
 use super::parsed::ParsedCommand;
-use super::requirement::shows_live_cluster;
 use crate::panes::Subject;
 use crate::suggest::nearest;
 use crate::theme::library::Themes;
@@ -108,32 +106,6 @@ impl Invocation<'_> {
             Some((name, [])) => Ok(Str::from(name)),
             Some(_) => Err(CommandLineError::TooManyNodes),
         }
-    }
-
-    /// Returns the command for an edit of the node that `args` name, or else of the selected node after
-    /// confirmation. On a live cluster, it is a what-if of the same change, whose last argument is `value`.
-    pub(super) fn edit_node(
-        &self,
-        args: &[&str],
-        value: &str,
-        edit: impl FnOnce(Str) -> Edit,
-    ) -> ParseResult {
-        let node = self.node_or_selected(args)?;
-        if shows_live_cluster(self.view) {
-            return session(AnalysisCommand::WhatIf(
-                format!("{} {node} {value}", self.name).trim_end().to_owned(),
-            ));
-        }
-        let command = Command::Edit(edit(node.clone()));
-        if !args.is_empty() {
-            return Ok(ParsedCommand::Session(command));
-        }
-        let line = [&[self.name], self.args].concat().join(" ");
-        Ok(ParsedCommand::Confirm {
-            prompt: format!("Run :{line} on node {node}?"),
-            detail: "This changes only the simulation. Undo with :back.".to_owned(),
-            command,
-        })
     }
 }
 

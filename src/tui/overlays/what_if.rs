@@ -264,6 +264,7 @@ fn changed_totals(report: &WhatIfReport) -> String {
 fn headline(report: &WhatIfReport) -> String {
     let mut parts = vec![sentences::summary(report)];
     parts.extend(report.violated_budgets.iter().map(sentences::violation_message));
+    parts.extend(report.missed_requeue.iter().map(ToString::to_string));
     parts.extend(sentences::refusals(&report.growth).into_iter().next());
     let mut notes = report.drain.iter().flat_map(|drain| drain.notes.keys());
     let kept = notes.find(|it| matches!(it, DrainNote::Kept(..)) && !it.is_routine());

@@ -113,7 +113,7 @@ proptest! {
 #[test]
 fn a_node_that_is_opened_on_the_map_answers_for_the_pod_of_the_map() {
     let mut console = Console::sample(MEDIUM);
-    assert_shows(&console.keys("n 0 5"), &["why each node rejects batch/report-2", "f fix"], &[]);
+    assert_shows(&console.keys("n 0 j j j j j j 5"), &["why each node rejects batch/report-2", "f fix"], &[]);
     let page = console.keys("/ c - 1 enter enter");
     let answers =
         ["node c-1 · for batch/report-2", "Rejected by NodeResourcesFit", "possible preemption victims"];
@@ -156,7 +156,7 @@ fn the_fullest_nodes_fill_a_large_screen() {
 
 #[test]
 fn the_map_draws_the_cause_of_a_pod_that_fits_only_alone() {
-    let shown = Console::sample(LARGE).keys("0 j");
+    let shown = Console::sample(LARGE).keys("0");
     assert_shows(
         &shown,
         &["rejects ml/tune-1 after the other Pending pods", "example.com/gpu 2 short"],

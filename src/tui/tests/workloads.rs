@@ -40,12 +40,12 @@ fn command_lines_are_parsed_into_edits() {
         [Effect::Session(Command::Edit(edit))] => edit.clone(),
         other => panic!("{line}: {other:?}"),
     };
-    let key = NamespacedName::new("shop", "web");
-    let kind = WorkloadKind::Deployment;
-    let scale = |replicas| Edit::Scale { workload: WorkloadSelector::Simulated(kind, key.clone()), replicas };
+    let web =
+        |namespace| WorkloadSelector::Owner { namespace, kind: "deployment".into(), name: "web".into() };
+    let scale = |replicas| Edit::Scale { workload: web(None), replicas };
     assert_eq!(edit("scale deploy web 3"), scale(3));
     assert_eq!(edit("scale deployment/web 0"), scale(0));
-    assert_eq!(edit("rollout restart deployment shop/web"), Edit::RestartWorkload { kind, key });
+    assert_eq!(edit("rollout restart deployment shop/web"), Edit::RestartWorkload(web(Some("shop".into()))));
     assert_eq!(edit("drain node-1"), Edit::Drain { nodes: "node-1".into(), mode: DrainMode::Default });
     assert_eq!(edit("drain node-1 --force"), Edit::Drain { nodes: "node-1".into(), mode: DrainMode::Force });
     assert_eq!(edit("fault down node-1"), Edit::NodeDown("node-1".into()));
@@ -65,9 +65,7 @@ fn invalid_commands_show_errors() {
         screen(&mut shell, (160, 36))
     };
     assert!(screen_after(session(2), "fault down node-1").contains("no simulated controllers are running"));
-    assert!(
-        screen_after(view(), "scale pod web 3").contains("\"pod\" is not one of cronjob, job, deployment")
-    );
-    assert!(screen_after(view(), "scale deploy web -1").contains("\"-1\" is not a replica count"));
+    assert!(screen_after(view(), "scale web 3").contains("scale: expected scale KIND/"));
+    assert!(screen_after(view(), "scale deploy web -1").contains("\"-1\" is not a number"));
     assert!(screen_after(view(), "controllers moon on").contains("\"moon\" is not one of kubelets, nodes"));
 }

@@ -16,10 +16,10 @@ use schedscope_api::objects::Pod;
 
 use super::state::ClusterState;
 
+pub(crate) use cause::MAX_SILENCE;
 pub use cause::{
     CreateFailure, Gate, GateOwner, HolderRole, KnownGate, OutsideCause, TerminationBlock, VolumeInUse,
 };
-pub(crate) use cause::{MAX_SILENCE, PERIODIC_RETRY};
 pub use creation::{MissingPods, missing_pods, top_controller, unexplained_missing_pods};
 pub(crate) use creation::{inactive_controller, reported_rejection};
 pub(crate) use schedulers::{MAX_EVALUATIONS, is_overdue, last_attempts, unattempted_pod};

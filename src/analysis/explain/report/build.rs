@@ -28,6 +28,7 @@ use crate::explain::{
     Decision, PodLocation, backoff_left, cycle_status_line, describe_pod, gang, gang_headline, listed,
     locate_pod, one_change_away, preemption, rejection_counts, requests,
 };
+use crate::observed::Finding;
 
 /// The caveat for a configuration with extenders.
 pub const EXTENDERS_NOTE: &str =
@@ -66,7 +67,12 @@ pub(super) fn explain_with_trace(
     }
     let view = scheduler.view();
     let evaluation = scheduler.evaluate_fully_with_post_filter(object);
-    let diagnosis = diagnose_evaluated(cluster, object, evaluation.as_ref());
+    let mut diagnosis = diagnose_evaluated(cluster, object, evaluation.as_ref());
+    if recorded.is_some() {
+        // No pod is ahead of one whose cycle has run.
+        diagnosis.findings.retain(|finding| !matches!(finding, Finding::RoomTaken { .. }));
+    }
+
     let is_unknown = diagnosis.cause().is_some_and(Cause::is_unknown);
     let diagnosis = Summary::new(object, &diagnosis);
     let Some(mut evaluation) = evaluation else {

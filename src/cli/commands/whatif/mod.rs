@@ -12,11 +12,13 @@ use clap::Args;
 use schedscope_analysis::Analysis as _;
 use schedscope_analysis::explain::report::TextFormat;
 use schedscope_analysis::whatif::WhatIfQuery;
-use schedscope_sandbox::edit::parse::{self, FORMS};
+use schedscope_sandbox::edit::DrainMode;
+use schedscope_sandbox::edit::parse::{FORMS, ParsedChanges, parse_command};
 use schedscope_sandbox::job::JobHandle;
 
 use crate::cli::commands::whatif::kubectl_flags::KubectlFlags;
 use crate::cli::exit_code;
+use crate::cli::output::print_notice;
 use crate::cli::output::report::{print_details, print_json, print_verdict};
 use crate::cli::program::Program;
 use crate::cli::sources::analysis_target::{AnalysisArgs, AnalysisTarget, ReportFormat};
@@ -61,10 +63,10 @@ fn after_help() -> String {
 /// Runs the what-if simulation, prints the report and returns the exit code.
 pub(super) fn run(args: &WhatIfArgs, program: &Program) -> anyhow::Result<u8> {
     // With `--` or quoting, one argument may contain several words.
-    let split =
-        args.flags.insert_into(args.words.iter().flat_map(|word| word.split_whitespace()).collect())?;
-    match split.as_slice() {
-        ["version", version] => {
+    let words: Vec<&str> = args.words.iter().flat_map(|word| word.split_whitespace()).collect();
+    let flags = args.flags.words();
+    match words.as_slice() {
+        ["version", version] if flags.is_empty() => {
             let version = version.parse().with_context(|| format!("version {version}"))?;
             return version::run(version, &args.target, args.output, program);
         }
@@ -74,11 +76,17 @@ pub(super) fn run(args: &WhatIfArgs, program: &Program) -> anyhow::Result<u8> {
         ),
         _ => {}
     }
-    let edits = parse::parse_in_namespace(&split, args.target.namespace.as_deref(), &|name| {
-        Ok(schedscope_input::read_file(Path::new(name))?.text)
-    })?;
-    let target = AnalysisTarget::load(&args.target, program)?;
 
+    let words: Vec<&str> = flags.iter().map(String::as_str).chain(words).collect();
+    let ParsedChanges { edits, ignored_flags, .. } =
+        parse_command(&words, args.target.namespace.as_deref(), DrainMode::Force, &|name| {
+            Ok(schedscope_input::read_file(Path::new(name))?.text)
+        })?;
+    for flag in ignored_flags {
+        print_notice(&flag.to_string());
+    }
+
+    let target = AnalysisTarget::load(&args.target, program)?;
     let report = WhatIfQuery { edits }.run(target.cluster.fork(), &JobHandle::default())?;
     print_details(&report.warnings, args.target.input.verbose);
     let print = |format| {

@@ -46,6 +46,7 @@ pub(super) fn render(
         .chunk_by(|a, b| a.outcome == b.outcome)
         .for_each(|effects| write_effects(&mut out, effects, &mut messages));
     let mut notes: Vec<String> = report.violated_budgets.iter().map(text::violation_message).collect();
+    notes.extend(report.missed_requeue.iter().map(ToString::to_string));
     notes.extend(text::refusals(&report.growth));
     let drain_notes = report
         .drain
@@ -149,6 +150,10 @@ pub(super) fn document(report: &WhatIfReport, kubectl: &ConnectionFlags) -> Valu
             "down": it.outage.is_some(), "message": text::component_message(it),
         })
     });
+    let missed_requeue = report.missed_requeue.as_ref().map(|it| {
+        json!({"pod": it.pod.to_string(), "seconds": it.delay.as_secs(), "plugins": it.plugins, "message": it.to_string()})
+    });
+
     let [before, after] = &report.totals;
     json!({
         "schema": SCHEMA,
@@ -171,6 +176,7 @@ pub(super) fn document(report: &WhatIfReport, kubectl: &ConnectionFlags) -> Valu
         "rollouts": rollout_report::document(&report.rollouts),
         "rejected": rejections::documents(&report.rejected),
         "violatedBudgets": violated.collect::<Vec<_>>(),
+        "missedRequeue": missed_requeue,
         "before": totals_document(before),
         "after": totals_document(after),
     })

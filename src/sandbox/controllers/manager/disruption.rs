@@ -7,11 +7,12 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use schedscope_api::inventory::is_bound_by_sandbox;
 use schedscope_api::objects::{
     IntOrString, Pod, PodDisruptionBudget, PodDisruptionBudgetSpec, PodDisruptionBudgetStatus,
 };
 use schedscope_api::watch::WatchEvent;
-use schedscope_api::{NamespacedName, Object, PodTable, Str, Uid};
+use schedscope_api::{NamespacedName, Object, ObjectStore, PodTable, Str, Uid};
 
 use super::pods::changed_pod;
 use super::settings::ControllerKind;
@@ -187,15 +188,17 @@ fn expected_scale(cx: &ControllerContext<'_>, pods: &[Arc<Pod>]) -> Result<i32, 
 
 /// Stands in for the disruption controller during a drain in a sandbox without the optional controllers.
 ///
-/// A budget starts from [`initial_status`], and its allowed disruptions then follow the number of healthy pods.
+/// A budget starts from the status that it was loaded with, and its allowed disruptions follow the number of healthy pods.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct BudgetEstimator {
+    /// The objects that the reported statuses describe.
+    loaded: ObjectStore,
     baselines: BTreeMap<NamespacedName, Baseline>,
     /// The pods at the last update.
     counted: PodTable,
 }
 
-/// The state of a budget when it was first observed.
+/// The state of a budget when it was loaded or last computed.
 #[derive(Clone, Debug)]
 struct Baseline {
     spec: PodDisruptionBudgetSpec,
@@ -205,6 +208,16 @@ struct Baseline {
 }
 
 impl BudgetEstimator {
+    pub(crate) fn new(loaded: &ObjectStore) -> Self {
+        Self { loaded: loaded.clone(), ..Self::default() }
+    }
+
+    /// Makes the next update compute the budgets again whose expected pods an edit may have changed.
+    pub(crate) fn forget_edited(&mut self, cx: &ControllerContext<'_>) {
+        let budgets = &cx.api.objects().pod_disruption_budgets;
+        self.baselines.retain(|key, _| budgets.get(key).is_some_and(|budget| !is_edited(cx, budget)));
+    }
+
     /// Recomputes the status of the budgets that cover any of `pods`.
     pub(crate) fn update(&mut self, cx: &mut ControllerContext<'_>, pods: &[Arc<Pod>]) {
         let api: &SandboxApi = cx.api;
@@ -223,9 +236,12 @@ impl BudgetEstimator {
             let status = match baseline {
                 Some(baseline) => baseline.current_status(),
                 None => {
-                    let status = initial_status(cx, &budget);
-                    let spec = budget.spec.clone();
-                    let baseline = Baseline { spec, status: status.clone(), change: 0 };
+                    let baseline = self.first_baseline(cx, &budget);
+                    let status = if baseline.change == 0 {
+                        baseline.status.clone()
+                    } else {
+                        baseline.current_status()
+                    };
                     self.baselines.insert(budget.metadata.key(), baseline);
                     status
                 }
@@ -234,6 +250,37 @@ impl BudgetEstimator {
                 cx.api.write(PodDisruptionBudget { status, ..Arc::unwrap_or_clone(budget) }.into());
             }
         }
+    }
+
+    fn first_baseline(&self, cx: &ControllerContext<'_>, budget: &PodDisruptionBudget) -> Baseline {
+        let spec = budget.spec.clone();
+        if budget.status == PodDisruptionBudgetStatus::default() || is_edited(cx, budget) {
+            return Baseline { spec, status: estimated_status(cx, budget), change: 0 };
+        }
+
+        match self.loaded.pod_disruption_budgets.get(&budget.metadata.key()) {
+            Some(loaded) if loaded.spec == spec && loaded.status != PodDisruptionBudgetStatus::default() => {
+                let change = healthy_pods(cx.api, budget) - self.n_reported_healthy(cx.api, loaded);
+                Baseline { spec, status: loaded.status.clone(), change }
+            }
+            _ => Baseline { spec, status: budget.status.clone(), change: 0 },
+        }
+    }
+
+    /// Returns how many of the loaded pods the status of a loaded budget counts as healthy.
+    fn n_reported_healthy(&self, api: &SandboxApi, budget: &PodDisruptionBudget) -> i32 {
+        let is_covered = covers(budget);
+        let mut n_healthy = 0;
+        let mut n_from_cluster = 0;
+        for pod in self.loaded.pods_in(&budget.metadata.namespace) {
+            if is_covered(pod) && is_healthy(api, pod) {
+                n_healthy += 1;
+                n_from_cluster += i32::from(!is_bound_by_sandbox(pod));
+            }
+        }
+
+        // A recorded sandbox may have bound pods without updating the status.
+        budget.status.current_healthy.clamp(n_from_cluster, n_healthy)
     }
 
     fn count_changes(&mut self, api: &SandboxApi) {
@@ -250,15 +297,16 @@ impl BudgetEstimator {
     }
 }
 
-/// Returns the status that the cluster reported, or computes one if there is none or an edit has outdated it.
-fn initial_status(cx: &ControllerContext<'_>, budget: &PodDisruptionBudget) -> PodDisruptionBudgetStatus {
-    let is_edited = covered(cx.api, budget).any(|pod| {
+/// Whether an edit has outdated the status that the cluster reported.
+fn is_edited(cx: &ControllerContext<'_>, budget: &PodDisruptionBudget) -> bool {
+    covered(cx.api, budget).any(|pod| {
         has_lost_node(pod)
             || cx.workloads.controller_of(&pod.metadata).is_some_and(|owner| owner.is_simulated)
-    });
-    if budget.status != PodDisruptionBudgetStatus::default() && !is_edited {
-        return budget.status.clone();
-    }
+    })
+}
+
+/// Computes a budget's status, also if the input lacks the scale of a controller.
+fn estimated_status(cx: &ControllerContext<'_>, budget: &PodDisruptionBudget) -> PodDisruptionBudgetStatus {
     computed_status(cx, budget).unwrap_or_else(|_| {
         // Any other controller may have a scale subresource that the input does not show.
         let has_no_scale =
@@ -277,6 +325,12 @@ impl Baseline {
         let allowed = match self.status.disruptions_allowed {
             // The controller could not compute the expected pods, and more healthy pods do not change that.
             0 if self.status.expected_pods == 0 && self.status.desired_healthy == 0 => -change,
+            // It allows nothing after it has failed to sync, and keeps the earlier counts.
+            0 if self.status.current_healthy > self.status.desired_healthy
+                && self.status.disrupted_pods.is_empty() =>
+            {
+                -change
+            }
             // The budget may already be below its desired number of healthy pods.
             0 => (self.status.current_healthy - self.status.desired_healthy).min(0),
             allowed => allowed,

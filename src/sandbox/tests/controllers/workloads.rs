@@ -7,6 +7,7 @@ use schedscope_api::workloads::WorkloadKind;
 use schedscope_api::{Duration, Kind};
 use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::edit::Edit;
+use schedscope_sandbox::edit::WorkloadSelector;
 
 use super::fixture::{
     SECOND, apply, controller_events, deployment, edit, is_ready, key, names, nodes, pod, pods, row,
@@ -104,7 +105,8 @@ fn a_deployment_is_scaled_and_restarted() {
     run_for(&mut sandbox, 30 * SECOND);
     let before = names(&sandbox, "nginx");
     assert_eq!(before.len(), 2);
-    let restart = Edit::RestartWorkload { kind: WorkloadKind::Deployment, key: key("nginx-deployment") };
+    let restart =
+        Edit::RestartWorkload(WorkloadSelector::Simulated(WorkloadKind::Deployment, key("nginx-deployment")));
     assert_eq!(edit(&mut sandbox, &restart).unwrap(), "deployment/nginx-deployment restarted");
     run_for(&mut sandbox, 60 * SECOND);
     let after = names(&sandbox, "nginx");

@@ -73,6 +73,8 @@ impl FoundPod {
         let (pod, (since, at)) = (&self.history, self.query.period(history));
         let awaits_start =
             pod.pod.is_assigned() && pod.end().is_none() && history.inventory(at).is_pending(&pod.pod);
+        // A recorded sandbox starts by creating the pods of its input.
+        let is_as_loaded = matches!(&pod.events[..], [only] if only.kind == PodEventKind::Created && only.at == history.time_span().0);
 
         let mut events = pod.events.clone();
         let mut report = match (recorded, pod.decision_at(at)) {
@@ -83,7 +85,7 @@ impl FoundPod {
                 events.extend(self.add_preemptions(&mut report.explanation, decision, history)?);
                 report
             }
-            (None, None) if awaits_start => return Ok(None),
+            (None, None) if awaits_start || is_as_loaded => return Ok(None),
             (None, None) => match self.without_decision() {
                 Some(report) => report,
                 None => return Ok(None),
