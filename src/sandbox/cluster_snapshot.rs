@@ -109,7 +109,8 @@ pub fn without_predictions(mut sandbox: Sandbox) -> Sandbox {
     }
 
     let progress = |scheduler: &Scheduler| {
-        scheduler.newest_trace().filter(|_| scheduler.is_in_cycle()).map(|it| (it.uid().clone(), it.phase))
+        let trace = scheduler.newest_trace()?;
+        scheduler.is_in_cycle().then(|| (trace.uid().clone(), trace.phase))
     };
     let unfinished = progress(sandbox.scheduler());
     sandbox.input(Input::Command(Command::Operate));

@@ -139,7 +139,7 @@ pub struct SkippedEvent {
 }
 
 impl SkippedEvent {
-    /// Describes an event, and returns the input that takes it back.
+    /// Describes an event, and returns the input that undoes it.
     fn with_undo(event: &WatchEvent) -> (Self, Input) {
         let (action, undo) = match event.clone() {
             WatchEvent::Added(object) => ("creation", Input::Deleted(object)),
@@ -247,7 +247,7 @@ impl FlushObserver {
         }
     }
 
-    /// Returns the pods that needed a flush, if any did. It takes back the recent changes until the first no longer fits.
+    /// Returns the pods that needed a flush, if any did. It undoes the recent changes until the first no longer fits.
     pub fn missed_requeue(&self) -> Option<MissedRequeue> {
         let (entry, flush) = self.first_bound.as_ref()?;
         let pod = &entry.pod_info.pod;

@@ -29,6 +29,7 @@ struct Row {
 impl Unwatched {
     const fn row(self) -> Row {
         const ADMISSION: &str = "whether new pods are admitted";
+
         match self {
             Self::Quotas => Row {
                 name: "ResourceQuotas",

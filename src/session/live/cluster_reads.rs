@@ -64,7 +64,9 @@ impl ClusterReads {
         command: &Command,
         job: &JobHandle,
     ) -> Result<Option<Arc<Supplement>>, CommandError> {
-        let (Some(fetcher), Some(purpose)) = (&self.fetcher, Purpose::of(command)) else { return Ok(None) };
+        let Some(fetcher) = &self.fetcher else { return Ok(None) };
+        let Some(purpose) = Purpose::of(command) else { return Ok(None) };
+
         if purpose == Purpose::FollowUp
             && let Some((finished, supplement)) = &self.last
             && finished.elapsed() < MAX_AGE
