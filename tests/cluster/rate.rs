@@ -25,7 +25,7 @@ use super::harness::{ControlPlane, Options, controlplane, kube_scheduler_1_34};
 use super::serve_process::ServeProcess;
 use crate::support::dist_build;
 use crate::support::process::program;
-use crate::support::wait::wait_for_with;
+use crate::support::wait::{wait_for, wait_for_with};
 
 /// The deadline for creating or deleting all objects of a benchmark.
 const BULK_DEADLINE: Duration = Duration::from_secs(3600);
@@ -130,6 +130,14 @@ fn resource_use(pid: u32) -> (f64, f64) {
     (ticks / TICKS_PER_SECOND, number(peak) / 1024.0)
 }
 
+/// Waits until a new process runs `program`. Linux resumes the parent earlier, while the child still has its descriptors.
+fn wait_for_exec(pid: u32, program: &Path) {
+    wait_for("the process has its own command line", || {
+        let command_line = fs::read(format!("/proc/{pid}/cmdline")).unwrap();
+        command_line.starts_with(program.as_os_str().as_encoded_bytes())
+    });
+}
+
 /// Runs a scheduler until it has bound the pods of the cluster. Returns the measurement and the log.
 fn measure(cluster: &ControlPlane, size: Size, program: &Path, subcommand: &[&str]) -> (Measurement, String) {
     let events = api(cluster, "Event", "events");
@@ -142,6 +150,8 @@ fn measure(cluster: &ControlPlane, size: Size, program: &Path, subcommand: &[&st
     let start = Instant::now();
     let flags = ["--kube-api-qps=5000", "--kube-api-burst=5000"];
     let mut scheduler = ServeProcess::spawn(program, subcommand, &cluster.kubeconfig(), &flags);
+    wait_for_exec(scheduler.pid(), program);
+
     let mut peak_descriptors = 0;
     let is_done = || {
         let descriptors = fs::read_dir(format!("/proc/{}/fd", scheduler.pid())).unwrap().count();
