@@ -532,7 +532,8 @@ fn analyses_start_from_the_observed_objects_without_predicted_placements() {
         cluster.create(name, 10, 0);
     }
     // The recorded scheduler has assumed a and b, so that c fits nowhere in its cache.
-    cluster.finish().assert_reports("c", "", 0, &["it fits on 2 of 2 nodes"]);
+    let report = cluster.finish().json("c");
+    assert_eq!([&report["attempt"]["feasible"], &report["attempt"]["nodes"]], [2, 2], "{report}");
 }
 
 #[test]

@@ -154,7 +154,8 @@ fn handwritten_workloads_beside_a_dump_get_their_pods() {
         "{done:?}"
     );
     // The CronJob has no pod, so its template is used.
-    assert_eq!(run(&dir, "explain cj/daily -f cluster.yaml -f chart.yaml").code, 0);
+    let daily = dir.json_of(&["explain", "cj/daily", "-f", "cluster.yaml", "-f", "chart.yaml"]);
+    assert!(daily["isHypothetical"] == true && daily["attempt"]["outcome"] == "fits", "{daily}");
     // The fix of a pod is not undone by its simulated controller.
     let fixed = run(&dir, "fix deploy/big -f cluster.yaml -f chart.yaml");
     assert!(fixed.code == 0 && fixed.stdout.contains("kubectl"), "{fixed:?}");
