@@ -119,7 +119,6 @@ impl LoadedInput {
             decoding.add(file, options.is_strict)?;
             progress.set_position(end);
         }
-        decoding.layout.observe_skipped(&decoding.report.skipped);
 
         // Memory use peaks here, so the text is freed before the loader allocates its result.
         let released = if keeps_text { None } else { ReleasedSources::release(&mut decoding.sources, paths) };
@@ -242,7 +241,7 @@ impl Decoding {
         if loaded.objects.iter().any(is_redacted) {
             report.warnings.push(InputWarning::RedactedNodes);
         }
-        layout.apply_to(&mut loaded);
+        layout.apply_to(&mut loaded, &report.skipped);
         Ok(LoadedInput { loaded, sources, released: None, files: Some(report) })
     }
 }

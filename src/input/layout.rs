@@ -59,6 +59,12 @@ impl Resource {
             .filter(|found| found.api_version.rsplit_once('/').map_or("", |(group, _)| group) == group)
     }
 
+    /// Returns the resource of a list in a Sonobuoy archive. Other API groups have resources of the same names.
+    fn of_sonobuoy_list(path: &str) -> Option<Self> {
+        let name = sonobuoy::resource_in(path)?;
+        if name.contains('.') { Self::find_qualified(&name) } else { Self::find(&name) }
+    }
+
     /// Returns the resource that a file is named for: `pods.json.gz`, or `cluster-resources/pods/shop.json`.
     fn of_file(path: &str) -> Option<Self> {
         let mut parts = path.rsplit('/');
@@ -179,13 +185,6 @@ impl Layout {
         }
     }
 
-    /// Forgets the queries whose results could not be read, so that those do not pass for empty lists.
-    pub fn observe_skipped(&mut self, files: &[SkippedFile]) {
-        for resource in files.iter().filter_map(|file| sonobuoy::resource_in(&file.name)) {
-            self.queries.remove(&resource);
-        }
-    }
-
     /// Returns whether a file was found in a place where its collector stores no objects.
     pub fn excludes(&self, file: &TextFile) -> bool {
         !file.is_named && self.collector_roots.excludes(&file.path)
@@ -267,13 +266,13 @@ impl Layout {
         self.has_insights_archive
     }
 
-    /// Adds what the layouts show to the inventory of `loaded`.
-    pub fn apply_to(self, loaded: &mut Loaded) {
+    /// Adds what the layouts show to the inventory of `loaded`. Nothing was loaded from the `skipped` files.
+    pub fn apply_to(self, loaded: &mut Loaded, skipped: &[SkippedFile]) {
         let Loaded { objects, inventory, .. } = loaded;
         inventory.is_snapshot |= self.is_snapshot;
         inventory.has_chosen_namespaces = self.has_must_gather;
         inventory.captured_at = self.captured_at.or(inventory.captured_at);
-        add_queries(self.queries, objects, inventory);
+        add_queries(self.queries, objects, skipped, inventory);
 
         if self.may_omit_namespaces {
             let namespaces = objects.iter().map(|object| match object.kind() {
@@ -307,19 +306,35 @@ impl Layout {
 }
 
 /// Sets the coverage of the kinds that Sonobuoy has queried.
-fn add_queries(by_resource: BTreeMap<String, Queries>, objects: &[Object], inventory: &mut Inventory) {
-    // A file that is missing stands for an empty list, unless the archive is damaged.
-    if by_resource.is_empty() || inventory.skipped_objects.iter().any(|it| it.kind.is_empty()) {
+fn add_queries(
+    by_resource: BTreeMap<String, Queries>,
+    objects: &[Object],
+    skipped: &[SkippedFile],
+    inventory: &mut Inventory,
+) {
+    if by_resource.is_empty() {
         return;
     }
+
+    // Sonobuoy writes a list only if it has objects, so a list that cannot be read stands for some.
+    let damaged = inventory.skipped_objects.iter().filter(|it| it.kind.is_empty()).map(|it| &it.file);
+    let unread = damaged.clone().chain(skipped.iter().map(|file| &file.name));
+    let lost: BTreeSet<&str> =
+        unread.filter_map(|path| Resource::of_sonobuoy_list(path)).map(|it| it.kind).collect();
+
+    // A file that is missing stands for an empty list, unless the archive itself may be damaged.
+    let may_lack_files = damaged.clone().any(|path| sonobuoy::resource_in(path).is_none());
 
     let namespaces = objects.iter().filter(|object| object.kind() == Kind::Namespace);
     let namespaces: BTreeSet<Str> = namespaces.map(|object| object.metadata().name.clone()).collect();
     for (name, queries) in by_resource {
-        if let Some(Resource { kind, .. }) = Resource::find(&name)
-            && !inventory.truncated_kinds.contains_key(kind)
-            && *inventory.coverage(kind) != Coverage::Listed
-        {
+        let Some(Resource { kind, .. }) = Resource::find(&name) else { continue };
+
+        let is_settled =
+            inventory.truncated_kinds.contains_key(kind) || *inventory.coverage(kind) == Coverage::Listed;
+        if lost.contains(kind) {
+            inventory.kinds.insert(kind.into(), Coverage::Unavailable);
+        } else if !may_lack_files && !is_settled {
             inventory.kinds.insert(kind.into(), queries.coverage(&namespaces));
         }
     }

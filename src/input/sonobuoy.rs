@@ -16,10 +16,18 @@ pub(super) fn is_metadata(path: &str) -> bool {
     path.ends_with(QUERY_LOG) || path.ends_with(CONFIGURATION)
 }
 
-/// Returns the lowercase name of the resource that a file would have, if it is one of Sonobuoy's lists.
+/// Returns the resource of a file that is named like one of Sonobuoy's lists, as `pods` or `deployments.apps`.
+///
+/// The names in early versions have no API group.
 pub(super) fn resource_in(path: &str) -> Option<String> {
     let (_, list) = path.split_once("resources/")?;
-    Some(list.strip_suffix(".json")?.rsplit(['/', '_']).next()?.to_lowercase())
+    let name = list.strip_suffix(".json")?.rsplit('/').next()?.to_lowercase();
+
+    match name.split('_').collect::<Vec<_>>()[..] {
+        [resource] | ["core", _, resource] => Some(resource.to_owned()),
+        [group, _, resource] => Some(format!("{resource}.{group}")),
+        _ => None,
+    }
 }
 
 /// The queries for one resource.

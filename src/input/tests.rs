@@ -593,18 +593,23 @@ fn sonobuoy_has_listed_what_its_log_has_no_error_for() {
 
 #[test]
 fn unreadable_list_of_sonobuoy_is_not_an_empty_one() {
-    let input = load_files(&[
-        ("meta/config.json", "{}"),
-        ("meta/query-time.json", r#"[{"queryobj": "services"}, {"queryobj": "poddisruptionbudgets"}]"#),
-        (
-            "resources/cluster/core_v1_namespaces.json",
-            &list("Namespace", r#"{"metadata": {"name": "shop"}}"#),
-        ),
-        ("resources/ns/shop/core_v1_pods.json", &list("Pod", BARE_POD)),
-        ("resources/ns/shop/policy_v1_poddisruptionbudgets.json", ""),
-    ]);
-    assert_eq!(*input.loaded.inventory.coverage("Service"), Coverage::Listed);
-    assert_eq!(*input.loaded.inventory.coverage("PodDisruptionBudget"), Coverage::Absent);
+    let queries = r#"[{"queryobj": "services"}, {"queryobj": "pods"}, {"queryobj": "poddisruptionbudgets"}]"#;
+    let namespaces = list("Namespace", r#"{"metadata": {"name": "shop"}}"#);
+
+    for budgets in ["", "no list", r#"{"apiVersion": "policy/v1", "items": [{"metadata": {"na"#] {
+        let input = load_files(&[
+            ("meta/config.json", "{}"),
+            ("meta/query-time.json", queries),
+            ("resources/cluster/core_v1_namespaces.json", &namespaces),
+            ("resources/ns/shop/core_v1_pods.json", &list("Pod", BARE_POD)),
+            ("resources/ns/shop/metrics.k8s.io_v1beta1_pods.json", ""),
+            ("resources/ns/shop/policy_v1_poddisruptionbudgets.json", budgets),
+        ]);
+
+        let coverage = |kind| input.loaded.inventory.coverage(kind).clone();
+        assert_eq!(coverage("PodDisruptionBudget"), Coverage::Unavailable, "{budgets}");
+        assert_eq!([coverage("Service"), coverage("Pod")], [Coverage::Listed, Coverage::Listed], "{budgets}");
+    }
 }
 
 #[test]

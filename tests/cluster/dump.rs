@@ -357,6 +357,31 @@ fn restricted_user_gets_what_can_be_known_and_the_role_completes_it() {
 
 #[test]
 #[ignore = "needs a real control plane, built with Go"]
+fn drain_is_unknown_for_a_user_who_may_not_read_the_lease_of_the_scheduler() {
+    let cluster = shop();
+    let mut role = objects("dump.yaml").remove(0);
+    role["rules"].as_array_mut().unwrap().retain(|rule| rule["resources"] != json!(["leases"]));
+    cluster.create("clusterroles", role);
+    grant(&cluster, None);
+
+    let directory = tempfile::tempdir().unwrap();
+    let as_dev = |arguments: &str| run(directory.path(), &cluster.kubeconfig_of("dev"), arguments);
+    assert_eq!(as_dev("dump -o d.json").code, 0);
+
+    for source in ["--live", "-f d.json"] {
+        let drained = as_dev(&format!("whatif drain alpha {source}"));
+        assert!(drained.code == 3 && drained.stderr.contains("listing Leases is forbidden"), "{drained:?}");
+
+        // The cause of a pod that fits nowhere does not depend on whether a scheduler runs.
+        assert_eq!(as_dev(&format!("explain checkout -n shop {source}")).code, 1);
+    }
+
+    let as_admin = run(directory.path(), &cluster.kubeconfig(), "whatif drain alpha --live");
+    assert!(!as_admin.stderr.contains("Leases"), "{as_admin:?}");
+}
+
+#[test]
+#[ignore = "needs a real control plane, built with Go"]
 fn devices_are_read_from_a_server_that_serves_only_v1beta1() {
     let flags = "--runtime-config=resource.k8s.io/v1=false,resource.k8s.io/v1beta2=false";
     let cluster =

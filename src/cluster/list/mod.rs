@@ -150,15 +150,18 @@ pub async fn read_cluster(client: &Client, options: &ReadOptions) -> Result<Clus
         listing.add_to(&mut dump);
     }
 
+    // Only a role that names them may read the Leases of other schedulers, and no verdict depends on those.
+    let components: Vec<&str> = Component::elected().map(|it| it.info().name).collect();
     let mut lease_names = std::mem::take(&mut reader.reducer.lock().await.scheduler_names);
-    lease_names.extend(Component::elected().map(|it| it.info().name.to_owned()));
-    let leases = lease_names.iter().map(|name| (LEASE_NAMESPACE, name.as_str())).collect();
-    reader
-        .read_named(ResourceType::new("coordination.k8s.io/v1", "Lease", "leases"), leases, &mut dump)
-        .await;
+    lease_names.extend(components.iter().map(|name| (*name).to_owned()));
+    let keys = lease_names.iter().map(|name| (LEASE_NAMESPACE, name.as_str())).collect();
+    let leases = ResourceType::new("coordination.k8s.io/v1", "Lease", "leases");
+    reader.read_named(leases, keys, &components, &mut dump).await;
 
-    let statuses = autoscaling::NAMESPACES.map(|namespace| (namespace, autoscaling::STATUS_CONFIG_MAP));
-    reader.read_named(ResourceType::new("v1", "ConfigMap", "configmaps"), statuses.into(), &mut dump).await;
+    let keys = autoscaling::NAMESPACES.map(|namespace| (namespace, autoscaling::STATUS_CONFIG_MAP));
+    let config_maps = ResourceType::new("v1", "ConfigMap", "configmaps");
+    reader.read_named(config_maps, keys.into(), &[], &mut dump).await;
+
     for listing in reader.read_custom(&mut discovery).await {
         listing.add_to(&mut dump);
     }
@@ -296,19 +299,32 @@ impl Reader<'_> {
         Listing { result: ResourceOutcome { resource, outcome }, items: result.ok() }
     }
 
-    /// Adds single objects by namespace and name. Many clusters hide or lack them, so that is not recorded as a gap.
-    async fn read_named(&self, resource: ResourceType, keys: Vec<(&str, &str)>, dump: &mut ClusterDump) {
+    /// Adds single objects by namespace and name. Many clusters lack them, so that is not recorded as a gap. A forbidden
+    /// one is a gap only if its name is `required`.
+    async fn read_named(
+        &self,
+        resource: ResourceType,
+        keys: Vec<(&str, &str)>,
+        required: &[&str],
+        dump: &mut ClusterDump,
+    ) {
         let mut items = Vec::new();
+        let mut gap = None;
         for (namespace, name) in keys {
             let path = requests::path(&resource.api_version, Some(namespace), &resource.resource, Some(name));
             match self.get(&resource, &path).await {
                 Ok(object) => items.extend(object),
+                Err(RequestError::Forbidden) if required.contains(&name) => gap = Some(Outcome::Forbidden),
                 Err(RequestError::Forbidden | RequestError::NotFound) => {}
                 Err(error) => {
-                    let outcome = Outcome::Failed { message: error.to_string() };
-                    return dump.metadata.resources.push(ResourceOutcome { resource, outcome });
+                    gap = Some(Outcome::Failed { message: error.to_string() });
+                    break;
                 }
             }
+        }
+
+        if let Some(outcome) = gap {
+            dump.metadata.resources.push(ResourceOutcome { resource: resource.clone(), outcome });
         }
         if !items.is_empty() {
             dump.lists.push(ObjectList { resource, items });
