@@ -2,6 +2,7 @@
 
 use std::cell::LazyCell;
 use std::collections::{BTreeMap, VecDeque};
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
@@ -70,6 +71,8 @@ pub struct Diagnoser {
     recent: Mutex<VecDeque<(NamespacedName, Arc<Diagnosis>)>>,
     /// The pods that [`Self::pending`] has found to fit only alone.
     displaced: Arc<Displaced>,
+    /// Whether `displaced` is for this copy, and not for an earlier one.
+    has_report: AtomicBool,
     budget: Arc<Budget>,
 }
 
@@ -85,6 +88,7 @@ impl Diagnoser {
             cluster: Mutex::new(LazyCell::new(Box::new(move || charged.spend(cluster)))),
             recent: Mutex::default(),
             displaced: Arc::default(),
+            has_report: AtomicBool::new(false),
             budget: Arc::clone(budget),
         }
     }
@@ -137,6 +141,7 @@ impl Diagnoser {
         let pods = report.groups.iter().flat_map(|group| &group.pods);
         let displaced = pods.filter(|pod| matches!(*pod.reason, Reason::Displaced(_)));
         *lock(&self.displaced) = displaced.map(|pod| (pod.key.clone(), Arc::clone(&pod.reason))).collect();
+        self.has_report.store(true, Ordering::Release);
         Ok(report)
     }
 
@@ -145,7 +150,18 @@ impl Diagnoser {
         Sandbox::clone(&lock(&self.cluster))
     }
 
-    /// Returns the reason for a pod that fits alone, but not after the Pending pods ahead of it.
+    /// Makes [`Self::displacement`] complete, by running [`Self::pending`] unless that has run.
+    ///
+    /// # Errors
+    /// Returns the error of the analysis.
+    pub fn find_displacements(&self) -> Result<(), AnalysisError> {
+        if !self.has_report.load(Ordering::Acquire) {
+            self.pending()?;
+        }
+        Ok(())
+    }
+
+    /// Returns the reason for a pod that would get a node alone, but not after the Pending pods ahead of it.
     ///
     /// Finding it takes a simulation of all of them, so the result is `None` until [`Self::pending`] has run.
     pub fn displacement(&self, pod: &NamespacedName) -> Option<Arc<Reason>> {

@@ -3,6 +3,8 @@
 use std::path::{Path, PathBuf};
 
 use schedscope_api::manifest::{Source, unstructured};
+use schedscope_api::rng::Rng;
+use serde_json::Value;
 
 use super::{TestDir, text};
 use crate::support::answer::{Answer, console, items};
@@ -214,11 +216,7 @@ fn all_commands_agree_with_run_on_every_pod_of_the_sample() {
         let expected = if matches!(cause, "fits" | "fits-by-preemption") { vec![] } else { vec![cause] };
         assert_eq!(ask(&format!("fix {pod}")).codes(), expected, "{pod}");
 
-        let explained = ask(&format!("explain {pod}"));
-        let is_displaced =
-            items(&explained.report["diagnosis"]["remarks"]).any(|it| text(it).contains("stays Pending"));
-        assert_eq!(is_displaced, pod == "ml/tune-1", "{pod}");
-        assert!(is_displaced || explained.codes() == expected, "{pod}: {:?}", explained.codes());
+        assert_eq!(ask(&format!("explain {pod}")).codes(), expected, "{pod}");
     }
 }
 
@@ -234,36 +232,162 @@ fn explain_says_if_another_pod_takes_a_node_that_is_uncordoned() {
     }
 }
 
+const NODE_WITH_4_CPUS: &str =
+    "{apiVersion: v1, kind: Node, metadata: {name: n1}, status: {allocatable: {cpu: 4, pods: 9}}}\n";
+
+fn pod_requesting(cpu: u8, metadata: &str, spec: &str) -> String {
+    format!(
+        "---\n{{apiVersion: v1, kind: Pod, metadata: {{name: {metadata}}}, \
+         spec: {{{spec}, containers: [{{name: c, image: i, resources: {{requests: {{cpu: {cpu}}}}}}}]}}}}\n"
+    )
+}
+
 #[test]
-fn explain_says_that_a_pod_stays_pending_only_if_run_leaves_it_pending() {
-    let node =
-        "{apiVersion: v1, kind: Node, metadata: {name: n1}, status: {allocatable: {cpu: 4, pods: 9}}}\n";
-    let pod = |metadata: &str, spec: &str, cpu: u8| {
+fn no_command_promises_the_room_that_another_pending_pod_takes() {
+    let terminating = "old, deletionTimestamp: '2025-01-01T00:00:20Z', deletionGracePeriodSeconds: 30";
+
+    // The pod `first` gets the free room, or else that of the terminating pod.
+    for (old, priority, cpu, cause, stays_pending) in [
+        ("old", 9, 2, Some("full"), true),
+        ("old", 0, 2, None, false),
+        (terminating, 9, 2, Some("awaits-termination"), false),
+        (terminating, 9, 4, Some("full"), true),
+    ] {
+        let manifest = [
+            NODE_WITH_4_CPUS.to_owned(),
+            pod_requesting(cpu, old, &format!("nodeName: n1, priority: {priority}")),
+            pod_requesting(cpu, "first, namespace: other", "priority: 2"),
+            pod_requesting(cpu, "second", "priority: 1"),
+        ];
+        let dir = TestDir::with(&[("cluster.yaml", &manifest.concat())]);
+        let file = dir.path().join("cluster.yaml");
+        let source = ["-f", file.to_str().unwrap()];
+        let case = format!("{old}, {cpu} cpu");
+
+        let run = Answer::of("run", &source).report;
+        let result = items(&run["pods"]).find(|it| it["pod"] == "default/second").unwrap();
+        assert_eq!(result["state"] != "bound", stays_pending, "{case}");
+
+        let listed = Answer::of("pending -n default", &source);
+        assert_eq!(listed.codes(), [cause.unwrap_or("fits")], "{case}");
+
+        let explained = Answer::of("explain default/second", &source);
+        assert_eq!(explained.codes(), Vec::from_iter(cause), "{case}");
+        let output = console(&source, &[explained.console_command()]);
+        assert!(explained.is_in(&output), "{case}: {output}");
+
+        let done = dir.run(&["explain", "default/second", "-f", "cluster.yaml"]);
+        assert_eq!(done.stdout.contains("stays Pending"), stays_pending, "{case}: {done:?}");
+        assert_eq!(
+            done.stdout.contains("take the room first: other/first"),
+            cause.is_some(),
+            "{case}: {done:?}"
+        );
+        assert_eq!(done.code, i32::from(cause.is_some()), "{case}");
+    }
+}
+
+#[test]
+fn each_terminating_pod_makes_room_for_one_pending_pod() {
+    let terminating = "deletionTimestamp: '2025-01-01T00:00:20Z', deletionGracePeriodSeconds: 30";
+    let manifest = [
+        NODE_WITH_4_CPUS.to_owned(),
+        pod_requesting(4, &format!("old-1, {terminating}"), "nodeName: n1, priority: 9"),
+        format!("---\n{}", NODE_WITH_4_CPUS.replace("n1", "n2")),
+        pod_requesting(4, &format!("old-2, {terminating}"), "nodeName: n2, priority: 9"),
+        pod_requesting(4, "first", "priority: 3"),
+        pod_requesting(4, "second", "priority: 2"),
+        pod_requesting(4, "third", "priority: 1"),
+    ];
+    let dir = TestDir::with(&[("cluster.yaml", &manifest.concat())]);
+
+    let report = dir.json_of(&["pending", "-f", "cluster.yaml"]);
+    let causes: Vec<(&str, &str)> = items(&report["groups"])
+        .map(|it| (text(&it["workload"]["name"]), text(&it["cause"]["code"])))
+        .collect();
+    assert_eq!(
+        causes,
+        [("third", "full"), ("first", "awaits-termination"), ("second", "awaits-termination")]
+    );
+}
+
+/// Generates pods that compete for one node, so that no tie between nodes decides anything.
+fn competing_pods(seed: u64) -> String {
+    let mut rng = Rng::new(seed);
+    let mut manifest = NODE_WITH_4_CPUS.replace("cpu: 4", "cpu: 8");
+
+    let terminating = "old, deletionTimestamp: '2025-01-01T00:00:20Z', deletionGracePeriodSeconds: 30";
+    for (metadata, priority) in [(terminating, 9), ("victim", 0)] {
+        let cpu = rng.below(4) as u8;
+        manifest += &pod_requesting(cpu, metadata, &format!("nodeName: n1, priority: {priority}"));
+    }
+
+    for index in 0..4 {
+        let cpu = 1 + rng.below(4) as u8;
+        let metadata = format!("p{index}, namespace: ns{}", index % 2);
+        manifest += &pod_requesting(cpu, &metadata, &format!("priority: {}", 3 - index));
+    }
+    manifest
+}
+
+fn pending_and_explain_agree_with_run_on_competing_pods(sweep: Sweep) {
+    for seed in sweep.select(0..60) {
+        let manifest = competing_pods(seed);
+        let dir = TestDir::with(&[("cluster.yaml", &manifest)]);
+        let ask = |question: &[&str]| dir.json_of(&[question, &["-f", "cluster.yaml"]].concat());
+        let all = ask(&["pending"]);
+
+        for result in items(&ask(&["run"])["pods"]) {
+            let pod = text(&result["pod"]);
+            let (namespace, name) = pod.split_once('/').unwrap();
+            let cause_in = |report: &Value| {
+                let group = items(&report["groups"]).find(|group| group["workload"]["name"] == name);
+                group.map(|group| group["cause"].clone())
+            };
+            let Some(cause) = cause_in(&all) else { continue };
+            let code = text(&cause["code"]);
+
+            let gets_node = code.starts_with("fits") || code == "awaits-termination";
+            // A pod that is gone was bound, and preempted later.
+            assert_eq!(gets_node, result["state"] != "pending", "{pod}: {code}\n{manifest}");
+            assert_eq!(
+                cause_in(&ask(&["pending", "-n", namespace])).as_ref(),
+                Some(&cause),
+                "{pod}\n{manifest}"
+            );
+
+            let explained = &ask(&["explain", pod])["diagnosis"]["cause"];
+            let expected = if code.starts_with("fits") { &Value::Null } else { &cause["code"] };
+            assert_eq!(explained["code"], *expected, "{pod}\n{manifest}");
+        }
+    }
+}
+sweep!(pending_and_explain_agree_with_run_on_competing_pods, one_in = 12);
+
+#[test]
+fn explain_of_a_workload_counts_the_replicas_that_do_not_fit_together() {
+    let deployment = |replicas: u8| {
         format!(
-            "---\n{{apiVersion: v1, kind: Pod, metadata: {{name: {metadata}}}, \
-             spec: {{{spec}, containers: [{{name: c, image: i, resources: {{requests: {{cpu: {cpu}}}}}}}]}}}}\n"
+            "{NODE_WITH_4_CPUS}---\n{{apiVersion: apps/v1, kind: Deployment, metadata: {{name: web}}, spec: {{replicas: {replicas}, \
+             selector: {{matchLabels: {{app: web}}}}, template: {{metadata: {{labels: {{app: web}}}}, \
+             spec: {{containers: [{{name: c, image: i, resources: {{requests: {{cpu: 1}}}}}}]}}}}}}}}\n"
         )
     };
     let terminating = "old, deletionTimestamp: '2025-01-01T00:00:20Z', deletionGracePeriodSeconds: 30";
+    let rollout = deployment(4) + &pod_requesting(2, terminating, "nodeName: n1, priority: 9");
+    let dir = TestDir::with(&[
+        ("four.yaml", &deployment(4)),
+        ("six.yaml", &deployment(6)),
+        ("rollout.yaml", &rollout),
+    ]);
 
-    for (old, priority, cpu, stays_pending) in
-        [("old", 9, 2, true), ("old", 0, 2, false), (terminating, 9, 2, false), (terminating, 9, 4, true)]
-    {
-        let pods = [
-            pod(old, &format!("nodeName: n1, priority: {priority}"), cpu),
-            pod("first", "priority: 2", cpu),
-            pod("second", "priority: 1", cpu),
-        ];
-        let dir = TestDir::with(&[("cluster.yaml", &(node.to_owned() + &pods.concat()))]);
+    assert_eq!(dir.run(&["explain", "deploy/web", "-f", "four.yaml"]).code, 0);
 
-        let run = dir.json_of(&["run", "-f", "cluster.yaml"]);
-        assert_eq!(
-            items(&run["pods"]).any(|it| it["pod"] == "default/second" && it["state"] != "bound"),
-            stays_pending
-        );
-        let explained = dir.run(&["explain", "second", "-f", "cluster.yaml"]).stdout;
-        assert_eq!(explained.contains("stays Pending"), stays_pending, "{explained}");
-    }
+    let done = dir.run(&["explain", "deploy/web", "-f", "six.yaml"]);
+    assert!(done.code == 1 && done.stdout.starts_with("2 of 6 pods of deploy/web stay Pending"), "{done:?}");
+
+    let done = dir.run(&["explain", "deploy/web", "-f", "rollout.yaml"]);
+    assert!(done.stdout.starts_with("2 of 4 pods of deploy/web are delayed"), "{done:?}");
 }
 
 /// kube-scheduler v1.34.3 bound the pod after 5m26s.
@@ -300,6 +424,40 @@ fn budget_counts_a_pod_that_is_scheduled_before_the_drain() {
     let recording = record(&dir, &file, &[], &commands);
     assert_eq!(Answer::of("pending", &["--rec", &recording]).codes(), [""; 0]);
     assert_eq!(Answer::of("whatif drain n2", &["--rec", &recording]).codes(), ["safe"]);
+}
+
+/// The disruption controller sets `disruptionsAllowed` to 0 when it cannot sync a budget, and leaves the counts.
+#[test]
+fn budget_that_has_failed_to_sync_allows_nothing_when_another_pod_is_scheduled() {
+    let manifest = std::fs::read_to_string(stored("budget-ignores-newly-scheduled-pod")).unwrap();
+    let failed =
+        manifest.replace("currentHealthy: 1, desiredHealthy: 1", "currentHealthy: 2, desiredHealthy: 1");
+    let dir = TestDir::with(&[("cluster.yaml", &failed)]);
+
+    assert_eq!(dir.json_of(&["whatif", "drain", "n2", "--run", "-f", "cluster.yaml"])["verdict"], "blocked");
+}
+
+#[test]
+fn whatif_does_not_count_on_a_held_pod_however_young_it_is() {
+    const CREATED: &str = "creationTimestamp: '2026-03-02T09:00:00Z'";
+    let cluster = |reason: &str| {
+        format!(
+            "{{apiVersion: v1, kind: Node, metadata: {{name: n1, uid: node-1, resourceVersion: '1', {CREATED}}}, \
+             spec: {{unschedulable: true}}, status: {{allocatable: {{cpu: 4, pods: 9}}}}}}\n---\n\
+             {{apiVersion: v1, kind: Pod, metadata: {{name: web, uid: pod-1, resourceVersion: '1', {CREATED}}}, \
+             spec: {{containers: [{{name: c, image: i}}]}}, \
+             status: {{phase: Pending, conditions: [{{type: PodScheduled, status: 'False', reason: {reason}}}]}}}}\n"
+        )
+    };
+    let dir = TestDir::with(&[
+        ("held.yaml", &cluster("HeldByOperator")),
+        ("rejected.yaml", &cluster("Unschedulable")),
+    ]);
+
+    assert_eq!(dir.run(&["whatif", "uncordon", "n1", "-f", "rejected.yaml"]).code, 0);
+
+    let done = dir.run(&["whatif", "uncordon", "n1", "-f", "held.yaml"]);
+    assert!(done.code == 3 && done.stderr.contains("default/web is stuck: held"), "{done:?}");
 }
 
 #[test]

@@ -13,6 +13,7 @@ use schedscope_api::objects::Pod;
 use schedscope_api::webhooks::{CONFIGURATIONS, unreachable_webhook};
 use schedscope_api::{NamespacedName, ObjectStore, Str, Time};
 use schedscope_sandbox::{LoadedState, Sandbox};
+use schedscope_scheduler::hold;
 
 use super::assumption::{Assumption, PodSource};
 use super::recorded::RecordedVerdict;
@@ -245,7 +246,10 @@ fn stuck_pod<'a>(
     pods: impl Iterator<Item = &'a Arc<Pod>>,
 ) -> Option<Observation> {
     let own = pods.filter(|pod| PodSource::of(pod) == *source);
-    own.filter(|pod| is_overdue(cluster, pod)).take(MAX_EVALUATIONS).find_map(|pod| {
+    // A young pod may be on its way, unless an operator holds it.
+    let is_waiting = |pod: &&Arc<Pod>| is_overdue(cluster, pod) || hold::reported(pod).is_some();
+
+    own.filter(is_waiting).take(MAX_EVALUATIONS).find_map(|pod| {
         let cause = outside::find(cluster, pod).filter(is_unsimulated)?;
         Some(stuck(pod, &cause))
     })

@@ -321,6 +321,11 @@ impl Cause {
         }
     }
 
+    /// Whether the cause ends by itself, when pods that are not stuck have terminated.
+    pub(crate) const fn ends_with_termination(&self) -> bool {
+        matches!(self, Self::AwaitsTermination { stuck: None, .. })
+    }
+
     /// Whether the cause is that an object does not exist.
     pub(super) const fn is_absence(&self) -> bool {
         use ClaimProblem::{ClassMissing, Missing, VolumeMissing};

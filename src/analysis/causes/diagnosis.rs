@@ -143,6 +143,17 @@ impl Diagnosis {
         }
     }
 
+    /// Returns whether the pod would get a node without any change, now or once other pods have terminated.
+    ///
+    /// Other Pending pods may take that room first. A [`PendingQuery`](crate::pending::PendingQuery) finds out.
+    pub const fn expects_node(&self) -> bool {
+        match &self.outcome {
+            Outcome::Fits { .. } | Outcome::Preempts { .. } => true,
+            Outcome::Blocked(cause) => cause.ends_with_termination(),
+            Outcome::Bound { .. } | Outcome::Finished => false,
+        }
+    }
+
     /// Returns the root cause, then the further causes, then those on other nodes.
     pub fn causes(&self) -> impl Iterator<Item = &Cause> {
         self.cause().into_iter().chain(&self.further).chain(&self.elsewhere)

@@ -38,4 +38,5 @@ pub use resources::{TinyRequest, tiny_memory_request};
 pub use sentence::as_clause;
 pub use state::ClusterState;
 pub use taints::{KnownTaint, TaintClass, is_virtual_node, known_taint};
+pub(crate) use terminating::leaving_pods;
 pub use unknown::unknown_cause;

@@ -8,20 +8,28 @@ use schedscope_sandbox::store::node_state::has_lost_node;
 use super::assessment::Assessment;
 use super::cause::Cause;
 use super::outside::{self, OutsideCause};
-use super::state::controller_of;
+use super::state::{ClusterState, controller_of};
 
-/// Evaluates the pod without the terminating pods, and returns the cause if it then fits.
-pub(super) fn find(assessment: &Assessment<'_>) -> Option<Cause> {
-    let (cluster, pod) = (assessment.cluster, assessment.pod);
-    let all = &cluster.objects().pods;
+/// Returns the terminating pods whose room may become free.
+pub(crate) fn leaving_pods(cluster: ClusterState<'_>) -> Vec<Arc<Pod>> {
     // A pod on a node that has failed in the simulation does not leave, so its room is as taken as any other.
     let may_leave = |it: &Pod| {
         cluster.inventory.terminating_pods.contains_key(&it.key())
             || outside::unready_condition(cluster.objects(), &it.spec.node_name).is_none()
                 && !has_lost_node(it)
     };
-    let mut leaving: Vec<Arc<Pod>> =
-        all.values().filter(|it| it.is_terminating() && it.is_assigned() && may_leave(it)).cloned().collect();
+
+    let all = cluster.objects().pods.values();
+    all.filter(|it| it.is_terminating() && it.is_assigned() && may_leave(it)).cloned().collect()
+}
+
+/// Evaluates the pod without the terminating pods, and returns the cause if it then fits.
+pub(super) fn find(assessment: &Assessment<'_>) -> Option<Cause> {
+    let cluster = assessment.cluster;
+    let pod = assessment.pod;
+    let all = &cluster.objects().pods;
+
+    let mut leaving = leaving_pods(cluster);
     let node = assessment.node_without(&leaving)?.info.name();
 
     // A pod on another node matters only through a rule that spans nodes, which mostly selects the same namespace.

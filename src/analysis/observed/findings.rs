@@ -13,8 +13,8 @@ use super::pods_ahead;
 use super::providers::{self, Need, Provider, is_ready};
 use super::stateful_sets::outdated_pod;
 use crate::causes::{
-    Cause, ClaimProblem, ClusterState, Diagnosis, Outcome, OutsideCause, Oversize, SelectorAuthor,
-    SelectorSource, Shortage, WorkloadName,
+    Cause, ClaimProblem, ClusterState, Diagnosis, OutsideCause, Oversize, SelectorAuthor, SelectorSource,
+    Shortage, WorkloadName,
 };
 use crate::explain::listed;
 use crate::explain::selectors::{describe, describe_toleration};
@@ -44,13 +44,8 @@ pub enum Finding {
     ClaimElsewhere(Str),
     /// Two of the pod's volumes refer to this claim.
     ClaimListedTwice(Str),
-    /// The pod fits alone, but not after these Pending pods, which are ahead of it.
-    RoomTaken {
-        /// The pods that go to the node that it would get.
-        pods: Vec<NamespacedName>,
-        /// Whether it fits only if the cordon that is its cause is lifted.
-        is_after_uncordon: bool,
-    },
+    /// If the cordon that is the pod's cause is lifted, these Pending pods, which are ahead of it, take its room.
+    RoomTaken(Vec<NamespacedName>),
     /// The input has a warning Event about the cause without its message.
     MessageOmitted,
 }
@@ -122,13 +117,8 @@ pub(crate) fn findings(cluster: ClusterState<'_>, pod: &Pod, diagnosis: &Diagnos
 }
 
 fn room_taken(cluster: ClusterState<'_>, pod: &Pod, diagnosis: &Diagnosis) -> Option<Finding> {
-    let uncordoned: &[Str] = match &diagnosis.outcome {
-        Outcome::Fits { .. } | Outcome::Blocked(Cause::AwaitsTermination { stuck: None, .. }) => &[],
-        Outcome::Blocked(Cause::Cordoned { .. }) => &diagnosis.nodes,
-        _ => return None,
-    };
-    let pods = pods_ahead::taking_room(cluster, pod, uncordoned)?;
-    Some(Finding::RoomTaken { pods, is_after_uncordon: !uncordoned.is_empty() })
+    let Cause::Cordoned { .. } = diagnosis.cause()? else { return None };
+    pods_ahead::taking_room(cluster, pod, &diagnosis.nodes).map(Finding::RoomTaken)
 }
 
 fn difference(cluster: ClusterState<'_>, pod: &Pod, cause: &Cause) -> Option<Finding> {
@@ -253,10 +243,9 @@ impl Display for Finding {
             Self::ClaimListedTwice(claim) => {
                 write!(f, "Two volumes of the pod refer to the claim {claim}, and the kubelet can wait for the second indefinitely")
             }
-            Self::RoomTaken { pods, is_after_uncordon } => {
-                let result = if *is_after_uncordon { "Uncordoning is not enough" } else { "It stays Pending, however" };
+            Self::RoomTaken(pods) => {
                 let names: Vec<String> = pods.iter().map(ToString::to_string).collect();
-                write!(f, "{result}: other Pending pods take the room first ({})", listed(&names, 3))
+                write!(f, "Uncordoning is not enough: other Pending pods take the room first ({})", listed(&names, 3))
             }
             Self::MessageOmitted => f.write_str(
                 "The input lacks the Event's message: kubectl describe shows it, and schedscope dump --all-messages \

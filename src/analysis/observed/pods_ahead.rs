@@ -1,4 +1,4 @@
-//! Finds the Pending pods that are ahead in the queue and take the room that a pod would fit in.
+//! Finds the Pending pods that are ahead in the queue and take the room that a pod would get from an uncordon.
 
 use std::cmp::Reverse;
 use std::sync::Arc;
@@ -10,7 +10,7 @@ use schedscope_scheduler::input::Input;
 
 use crate::causes::ClusterState;
 
-/// Maximum number of pod and node pairs that are evaluated. The `pending` report covers longer queues.
+/// Maximum number of pod and node pairs that are evaluated. With a longer queue, `fix` still simulates the uncordon.
 const MAX_PAIRS: usize = 2_000;
 
 /// Returns the pods that take the node of `pod` and leave it no other, not even by preemption.

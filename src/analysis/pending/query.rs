@@ -13,7 +13,7 @@ use schedscope_sandbox::job::{Canceled, JobHandle};
 
 use super::identity::Identities;
 use super::report::{Displacement, PendingGroup, PendingPod, PendingReport, Reason};
-use super::together;
+use super::together::JointRun;
 use crate::analysis::{Analysis, AnalysisError};
 use crate::assumed::{self, Answer, Aspect, RecordedVerdict, Warnings};
 use crate::autoscaling::{self, Estimator};
@@ -61,11 +61,20 @@ impl Analysis for PendingQuery {
 
     fn run(self, base: &Sandbox, job: &JobHandle) -> Result<PendingReport, AnalysisError> {
         let _guard = job.begin("diagnosing the Pending pods");
-        let mut entries = self.diagnose(base, job)?;
-        fit_together(base, &mut entries, job)?;
+
+        let mut identities = Identities::new(base.scheduler().objects());
+        let mut entries = self.diagnose(base, |pod| self.selects(pod), &mut identities, job)?;
+        if entries.iter().any(|entry| entry.reason.expects_node()) {
+            // The pods that are not listed compete for the same nodes.
+            let is_rival = |pod: &Pod| !self.selects(pod) && !pod.is_assigned();
+            let mut others = self.diagnose(base, is_rival, &mut identities, job)?;
+            fit_together(base, entries.iter_mut().chain(&mut others).collect(), job)?;
+        }
         mark_assumed(base, &mut entries);
+
         let mut missing = missing_pods(base, self.namespace.as_deref());
         missing.retain(|it| self.selector.matches(&it.labels));
+
         let warnings = self.warnings(base, &entries, !missing.is_empty());
         let mut groups = group(base, entries, missing, self.now);
         ask_pools(base, &mut groups, job)?;
@@ -82,20 +91,29 @@ impl PendingQuery {
         Self { now: (!is_from_dump).then(|| session.now()), ..self }
     }
 
-    /// Diagnoses each selected pod on its own. The result is sorted by age, oldest first.
-    fn diagnose<'a>(&self, base: &'a Sandbox, job: &JobHandle) -> Result<Vec<DiagnosedPod<'a>>, Canceled> {
+    fn selects(&self, pod: &Pod) -> bool {
+        self.namespace.as_ref().is_none_or(|it| *it == pod.metadata.namespace)
+            && self.selector.matches(&pod.metadata.labels)
+    }
+
+    /// Diagnoses each Pending pod that `is_included` on its own. The result is sorted by age, oldest first.
+    fn diagnose<'a>(
+        &self,
+        base: &'a Sandbox,
+        is_included: impl Fn(&Pod) -> bool,
+        identities: &mut Identities,
+        job: &JobHandle,
+    ) -> Result<Vec<DiagnosedPod<'a>>, Canceled> {
         let last_attempts = outside::last_attempts(base.scheduler().objects(), base.inventory());
         let cluster = ClusterState { last_attempts: Some(&last_attempts), ..ClusterState::of(base) };
         let is_selected = |pod: &&Arc<Pod>| {
             let is_pending = (!pod.is_assigned() || pod.status.phase == "Pending") && !pod.is_terminating();
-            (is_pending || is_stuck_terminating(cluster, pod) || blocks_stateful_set(cluster, pod))
-                && self.namespace.as_ref().is_none_or(|it| *it == pod.metadata.namespace)
-                && self.selector.matches(&pod.metadata.labels)
+            is_included(pod)
+                && (is_pending || is_stuck_terminating(cluster, pod) || blocks_stateful_set(cluster, pod))
         };
         let mut pods: Vec<&Arc<Pod>> = base.scheduler().objects().pods.values().filter(is_selected).collect();
         pods.sort_by_cached_key(|pod| Reverse(age(base, pod, self.now)));
         let max_evaluations = (MAX_PAIRS_PER_WORKLOAD / cluster.objects().nodes.len().max(1)).max(1);
-        let mut identities = Identities::new(cluster.objects());
         let pods: Vec<(&Arc<Pod>, Option<usize>)> =
             pods.into_iter().map(|pod| (pod, (!pod.is_assigned()).then(|| identities.of(pod)))).collect();
         let mut known = find_fitting(base, cluster, &pods, job)?;
@@ -179,12 +197,15 @@ fn find_fitting(
     if candidates.is_empty() {
         return Ok(BTreeMap::new());
     }
-    let after = together::schedule(base, &candidates, job)?;
+
+    let run = JointRun::new(base, &candidates, job)?;
     // A pod may have taken the place of a victim.
-    let has_preempted = after.scheduler().counts().preempted > base.scheduler().counts().preempted;
-    let is_bound = |pod: &Pod| after.api().objects().pods.get(&pod.key()).is_some_and(|it| it.is_assigned());
+    if run.n_preempted() > base.scheduler().counts().preempted {
+        return Ok(BTreeMap::new());
+    }
+
     let fits = Arc::new(Reason::Fits { is_rejected: false });
-    let bound = identities.into_iter().zip(candidates).filter(|(_, pod)| !has_preempted && is_bound(pod));
+    let bound = identities.into_iter().zip(candidates).filter(|(_, pod)| run.node_of(pod).is_some());
     Ok(bound.map(|(identity, _)| (identity, Arc::clone(&fits))).collect())
 }
 
@@ -208,47 +229,74 @@ fn reason_for(base: &Sandbox, cluster: ClusterState<'_>, pod: &Arc<Pod>) -> Opti
     })
 }
 
-/// Corrects the reasons of the pods that fit alone but not together.
-fn fit_together(base: &Sandbox, entries: &mut [DiagnosedPod<'_>], job: &JobHandle) -> Result<(), Canceled> {
-    let mut fitting: Vec<&mut DiagnosedPod<'_>> =
-        entries.iter_mut().filter(|it| it.reason.is_schedulable()).collect();
-    if fitting.len() < 2 {
+/// Corrects the reasons of the pods that would get a node alone, but not together.
+fn fit_together(
+    base: &Sandbox,
+    mut entries: Vec<&mut DiagnosedPod<'_>>,
+    job: &JobHandle,
+) -> Result<(), Canceled> {
+    entries.retain(|entry| entry.reason.expects_node());
+    if entries.len() < 2 {
         return Ok(());
     }
-    // This is the order of the queue, because the sort is stable.
-    fitting.sort_by_key(|entry| Reverse(entry.pod.priority()));
+
+    entries.sort_by_cached_key(|entry| {
+        let queued = base.scheduler().queue_entry(entry.pod.uid());
+        (Reverse(entry.pod.priority()), queued.map(|(info, _)| info.timestamp))
+    });
     let max = MAX_PAIRS_TOGETHER / base.api().objects().nodes.len().max(1);
     let alone = Arc::new(Reason::FitsAlone);
-    for entry in fitting.split_off(max.min(fitting.len())) {
-        entry.reason = Arc::clone(&alone);
+    for entry in entries.split_off(max.min(entries.len())) {
+        if entry.reason.is_schedulable() {
+            entry.reason = Arc::clone(&alone);
+        }
     }
-    let pods: Vec<&Arc<Pod>> = fitting.iter().map(|entry| entry.pod).collect();
-    let after = together::schedule(base, &pods, job)?;
-    let bound = pods
-        .iter()
-        .filter_map(|pod| after.scheduler().objects().pods.get(&pod.key()))
-        .filter(|pod| pod.is_assigned());
-    let placed: Arc<[Arc<Pod>]> = bound.chain(after.scheduler().assumed_pods()).cloned().collect();
-    let mut known: BTreeMap<Option<usize>, Option<Arc<Reason>>> = BTreeMap::new();
-    for entry in fitting {
-        let pod = after.scheduler().objects().pods.get(&entry.pod.key());
-        // A pod with a nominated node has preempted, or is in its binding cycle.
-        let left = pod.filter(|pod| !pod.is_assigned() && pod.status.nominated_node_name.is_empty());
-        let Some(pod) = left else { continue };
-        let displaced = known.entry(entry.identity).or_insert_with(|| {
-            let diagnosis = diagnose_causes(ClusterState::of(&after), pod);
-            let (cause, placed) = (diagnosis.cause()?.clone(), Arc::clone(&placed));
-            Some(Arc::new(Reason::Displaced(Box::new(Displacement {
-                cause,
-                funnel: diagnosis.funnel,
-                placed,
-            }))))
+
+    let pods: Vec<&Arc<Pod>> = entries.iter().map(|entry| entry.pod).collect();
+    let mut run = JointRun::new(base, &pods, job)?;
+    mark_displaced(&run, &mut entries, Reason::is_schedulable);
+    if entries.iter().all(|entry| run.left_over(entry.pod).is_none()) {
+        return Ok(());
+    }
+
+    let gone = run.finish_terminations(job)?;
+    if !gone.is_empty() {
+        mark_delayed(&run, &gone, &mut entries);
+        mark_displaced(&run, &mut entries, |_| true);
+    }
+    Ok(())
+}
+
+/// Gives each pod that a run has left over the cause that blocks it there, if its reason `is_due` to be checked.
+fn mark_displaced(run: &JointRun, entries: &mut [&mut DiagnosedPod<'_>], is_due: fn(&Reason) -> bool) {
+    let placed = run.placed();
+    let mut by_identity: BTreeMap<Option<usize>, Option<Arc<Reason>>> = BTreeMap::new();
+
+    for entry in entries.iter_mut().filter(|entry| is_due(&entry.reason)) {
+        let Some(pod) = run.left_over(entry.pod) else { continue };
+
+        let reason = by_identity.entry(entry.identity).or_insert_with(|| {
+            run.displacement(pod, &placed).map(|it| Arc::new(Reason::Displaced(Box::new(it))))
         });
-        if let Some(reason) = displaced {
+        if let Some(reason) = reason {
             entry.reason = Arc::clone(reason);
         }
     }
-    Ok(())
+}
+
+/// Corrects the causes of the displaced pods that have got a node after all, once the pods `gone` had terminated.
+fn mark_delayed(run: &JointRun, gone: &[Arc<Pod>], entries: &mut [&mut DiagnosedPod<'_>]) {
+    for entry in entries {
+        let Reason::Displaced(displacement) = &*entry.reason else { continue };
+        let Some(node) = run.node_of(entry.pod) else { continue };
+
+        // Without a pod that leaves its own node, it has waited because of a rule that spans nodes.
+        let is_local = gone.iter().any(|pod| pod.spec.node_name == *node);
+        let awaited = gone.iter().filter(|pod| !is_local || pod.spec.node_name == *node);
+        let cause = Cause::AwaitsTermination { pods: awaited.map(|pod| pod.key()).collect(), stuck: None };
+
+        entry.reason = Arc::new(Reason::Displaced(Box::new(Displacement { cause, ..*displacement.clone() })));
+    }
 }
 
 /// Corrects the reasons of the fitting pods for which the scheduler has already selected a node.

@@ -27,6 +27,11 @@ impl PendingReport {
     pub fn is_resolving(&self) -> bool {
         self.groups.iter().all(|group| group.reason.is_schedulable())
     }
+
+    /// Returns a pod with its group, if it is listed.
+    pub fn find(&self, pod: &NamespacedName) -> Option<(&PendingGroup, &PendingPod)> {
+        self.groups.iter().find_map(|group| Some((group, group.pods.iter().find(|it| it.key == *pod)?)))
+    }
 }
 
 /// The pods of one workload whose reasons have the same code.
@@ -97,7 +102,7 @@ pub struct PendingPod {
 pub enum Reason {
     /// The pod stays Pending.
     Blocked(Cause),
-    /// The pod fits alone, but not once the Pending pods ahead of it in the queue are scheduled.
+    /// The pod would get a node alone, but not once the Pending pods ahead of it in the queue are scheduled.
     Displaced(Box<Displacement>),
     /// The pod fits, together with the other pods that do.
     Fits {
@@ -125,6 +130,8 @@ pub struct Displacement {
     pub funnel: Funnel,
     /// The Pending pods that have a node in that state.
     pub placed: Arc<[Arc<Pod>]>,
+    /// Those of them on the nodes that the cause is about.
+    pub rivals: Vec<NamespacedName>,
 }
 
 impl Reason {
@@ -149,17 +156,31 @@ impl Reason {
         matches!(self, Self::Fits { .. } | Self::Assumed(_) | Self::Preempts(_))
     }
 
+    /// Returns whether the pod gets a node once other pods have terminated.
+    pub(crate) fn awaits_termination(&self) -> bool {
+        match self {
+            Self::Blocked(cause) => cause.ends_with_termination(),
+            Self::Displaced(it) => it.cause.ends_with_termination(),
+            _ => false,
+        }
+    }
+
+    /// Returns whether the pod gets a node without any change, now or later.
+    pub(super) fn expects_node(&self) -> bool {
+        self.is_schedulable() || self.awaits_termination()
+    }
+
     /// Returns whether the pod only waits for its turn, so that a list may sum it up with others.
     pub const fn simply_fits(&self) -> bool {
         matches!(self, Self::Fits { is_rejected: false } | Self::FitsAlone)
     }
 
     /// Returns 0 for a fault, 1 for a wait that may end by itself or is not evaluated, and 2 for a pod that fits.
-    pub(super) const fn rank(&self) -> u8 {
+    pub(super) fn rank(&self) -> u8 {
         match self {
+            _ if self.awaits_termination() => 1,
             Self::Blocked(
                 Cause::Preempting { .. }
-                | Cause::AwaitsTermination { stuck: None, .. }
                 | Cause::Outside(
                     OutsideCause::Gated { .. }
                     | OutsideCause::Starting { .. }

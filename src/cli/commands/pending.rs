@@ -317,15 +317,13 @@ fn next_command(
     // Given a workload, `explain` selects a pod itself, which may be that of another row.
     let is_unambiguous = report.groups.iter().filter(|it| it.workload == *workload).count() == 1
         && !sandbox.workloads().named(&workload.kind, &workload.key.name).is_empty();
-    // Alone, a displaced pod fits, so only a run shows why it stays Pending.
-    let is_displaced = matches!(*group.reason, Reason::Displaced(_));
     let name = workload.to_string();
     let (kind, name) = match group.pods.first() {
-        Some(pod) if !is_unambiguous || is_displaced || pod.node.is_some() => ("pod", &*pod.key.name),
+        Some(pod) if !is_unambiguous || pod.node.is_some() => ("pod", &*pod.key.name),
         _ => name.split_once('/')?,
     };
     let command = ShellCommand::new("schedscope").arg("explain").arg(&format!("{kind}/{name}"));
-    args.command_line(command.namespace(&workload.key.namespace), kubectl, is_displaced)
+    args.command_line(command.namespace(&workload.key.namespace), kubectl, false)
 }
 
 fn document(report: &PendingReport) -> Value {

@@ -70,7 +70,7 @@ pub(super) fn explain_with_trace(
     let mut diagnosis = diagnose_evaluated(cluster, object, evaluation.as_ref());
     if recorded.is_some() {
         // No pod is ahead of one whose cycle has run.
-        diagnosis.findings.retain(|finding| !matches!(finding, Finding::RoomTaken { .. }));
+        diagnosis.findings.retain(|finding| !matches!(finding, Finding::RoomTaken(_)));
     }
 
     let is_unknown = diagnosis.cause().is_some_and(Cause::is_unknown);

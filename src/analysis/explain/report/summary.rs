@@ -5,19 +5,22 @@ use std::sync::Arc;
 use schedscope_api::objects::Pod;
 use serde::Serialize;
 
-use crate::autoscaling::PoolReport;
+use crate::autoscaling::{PoolAnswer, PoolReport};
 use crate::causes::{
-    Cause, ClusterState, Diagnosis, FunnelRow, MissingPods, Obstacle, Outcome, as_clause, diagnose,
-    tiny_memory_request,
+    Cause, ClusterState, Diagnosis, FunnelRow, MissingPods, Obstacle, Outcome, WorkloadName, as_clause,
+    diagnose, tiny_memory_request,
 };
-use crate::explain::counted;
+use crate::explain::{counted, first_and_more};
 use crate::observed::{ClusterReport, workload_reports};
+use crate::pending::{PendingReport, Reason};
 
 const REGROUPED: &str =
     "Each node counts for its main obstacle here. The scheduler counts the first plugin that rejects it.";
 const N_EXAMPLES: usize = 5;
 /// Maximum number of a workload's other Pending pods that are diagnosed.
 const MAX_OTHER_PODS: usize = 5;
+/// Maximum number of pods that are named for taking a pod's room.
+const MAX_RIVALS: usize = 3;
 
 /// A [`Diagnosis`] as text. Field names are the keys of its JSON form.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
@@ -53,6 +56,9 @@ pub struct Summary {
     /// Whether the pod has a node, or gets one in the next scheduling cycle, and nothing else blocks it.
     #[serde(skip)]
     pub is_placed: bool,
+    /// Whether the pod gets a node if no other Pending pod takes its room. See [`Diagnosis::expects_node`].
+    #[serde(skip)]
+    pub expects_node: bool,
 }
 
 /// A cause with its code.
@@ -154,7 +160,57 @@ impl Summary {
             funnel_note: diagnosis.funnel.is_regrouped.then_some(REGROUPED),
             message: diagnosis.message.clone(),
             is_placed: !matches!(diagnosis.outcome, Outcome::Blocked(_) | Outcome::Preempts { .. }),
+            expects_node: diagnosis.expects_node(),
         }
+    }
+
+    /// Corrects the summary of a pod with what `report` has found by scheduling the Pending pods together.
+    pub fn add_competition(&mut self, pod: &Pod, report: &PendingReport) {
+        if let Some((group, listed)) = report.find(&pod.key()) {
+            self.add_joint_reason(&format!("Pod {}", listed.key), 1, &listed.reason, &group.pools);
+        }
+    }
+
+    /// Like [`Self::add_competition`], for all pods of a workload.
+    pub fn add_competition_of_workload(&mut self, workload: &WorkloadName, report: &PendingReport) {
+        let mut groups = report.groups.iter().filter(|group| group.workload == *workload);
+        let worst = groups.find(|group| matches!(*group.reason, Reason::Displaced(_) | Reason::FitsAlone));
+        let Some(group) = worst else { return };
+
+        let subject = format!("{} of {} of {workload}", group.count, counted(group.total, "pod"));
+        self.add_joint_reason(&subject, group.count, &group.reason, &group.pools);
+    }
+
+    /// Words the reason of `n_pods` pods, which `subject` names, if it depends on the other Pending pods.
+    fn add_joint_reason(&mut self, subject: &str, n_pods: usize, reason: &Reason, pools: &[PoolAnswer]) {
+        if *reason == Reason::FitsAlone {
+            self.remarks.push(format!("{subject}: {}.", as_clause(&reason.to_string())));
+        }
+        let Reason::Displaced(displacement) = reason else { return };
+
+        let predicate = match (reason.awaits_termination(), n_pods) {
+            (true, 1) => "is delayed",
+            (true, _) => "are delayed",
+            (false, 1) => "stays Pending once the other Pending pods are scheduled",
+            (false, _) => "stay Pending once the other Pending pods are scheduled",
+        };
+        let cause = CauseReport::from(&displacement.cause);
+        let headline = format!("{subject} {predicate}: {}", as_clause(&cause.message));
+
+        let mut remarks = std::mem::take(&mut self.remarks);
+        if !displacement.rivals.is_empty() {
+            let rivals = first_and_more(displacement.rivals.iter(), MAX_RIVALS);
+            remarks.insert(0, format!("Other Pending pods take the room first: {rivals}."));
+        }
+
+        *self = Self {
+            headline: sentence(headline),
+            cause: Some(CauseReport { message: reason.to_string(), ..cause }),
+            remarks,
+            pools: pools.iter().map(PoolReport::from).collect(),
+            funnel: displacement.funnel.rows.iter().map(FunnelReport::from).collect(),
+            ..Self::default()
+        };
     }
 
     /// Rewords the summary of `pod` as that of its workload, and adds the pods that have another cause.
@@ -181,12 +237,6 @@ impl Summary {
                 )));
                 (has_other_cause, self.is_placed) = (true, false);
             }
-        }
-        if self.is_placed && pending.len() > 1 {
-            self.remarks.push(format!(
-                "This result is for one of {} Pending pods. `schedscope pending` shows whether they fit together.",
-                pending.len()
-            ));
         }
         let Some(cause) = &self.cause else { return };
         let verb = if pending.len() == 1 { "is" } else { "are" };

@@ -7,16 +7,19 @@ use std::time::Duration;
 
 use anyhow::{Context as _, ensure};
 use clap::Args;
+use schedscope_analysis::Analysis as _;
 use schedscope_analysis::assumed::{Answer, Aspect, Outcome};
 use schedscope_analysis::causes::{ClusterState, MissingPods, diagnose, missing_pods};
 use schedscope_analysis::explain::report::{
     EXTENDERS_NOTE, Explanation, HistoryQuery, HistoryReport, PodStatus, SCHEMA, Summary, TextFormat,
     explain, render, render_comparison, render_history, render_summary,
 };
+use schedscope_analysis::pending::{PendingQuery, PendingReport, Reason};
 use schedscope_api::objects::Pod;
 use schedscope_api::shell::{ConnectionFlags, ShellCommand};
 use schedscope_api::{NamespacedName, Str, Time};
 use schedscope_sandbox::edit::parse::node_name;
+use schedscope_sandbox::job::JobHandle;
 
 use crate::cli::exit_code;
 use crate::cli::flags::SubjectArgs;
@@ -29,6 +32,8 @@ use crate::cli::sources::subject::{ResolvedPod, Subject};
 
 const NOTHING_TO_COMPARE: &str =
     "--against requires the evaluation of one pod, and this report has none. Omit it to see the report";
+const ALONE_NOTE: &str =
+    "The results for single nodes are for the pod alone. --run schedules the other Pending pods first.";
 
 /// Arguments of `schedscope explain`.
 #[derive(Clone, Debug, Args)]
@@ -116,14 +121,30 @@ pub(super) fn run(args: &ExplainArgs, program: &Program) -> anyhow::Result<u8> {
         Explanation { diagnosis: Summary::new(pod, &diagnose(cluster, pod)), ..Explanation::default() }
     };
     ensure!(against.is_none() || explanation.against.is_some(), NOTHING_TO_COMPARE);
-    let outcome = match explanation.diagnosis.is_placed {
-        _ if pod.is_assigned() => Outcome::Unchanged,
-        true => Outcome::Scheduled,
-        false => Outcome::Unschedulable,
+
+    // The diagnosis is for the pod alone. Whether other Pending pods take its room is the answer of `pending`.
+    let competition = if explanation.diagnosis.expects_node {
+        PendingQuery::default().run(&sandbox, &JobHandle::default())?
+    } else {
+        PendingReport::default()
+    };
+    let is_displaced =
+        competition.find(&key).is_some_and(|(_, it)| matches!(*it.reason, Reason::Displaced(_)));
+    if is_displaced {
+        explanation.status = PodStatus::Pending;
+        explanation.notes.push(ALONE_NOTE.to_owned());
+    }
+
+    let outcome = if pod.is_assigned() {
+        Outcome::Unchanged
+    } else if explanation.diagnosis.is_placed && !is_displaced {
+        Outcome::Scheduled
+    } else {
+        Outcome::Unschedulable
     };
     let is_pod_named = name.as_deref().is_some_and(|text| text.rsplit('/').next() == Some(&*key.name));
     let mut answer = Answer::for_pod(&sandbox, Arc::clone(pod), outcome);
-    if name.is_some() && !is_pod_named && explanation.diagnosis.is_placed {
+    if name.is_some() && !is_pod_named && explanation.diagnosis.is_placed && !is_displaced {
         answer.aspects.push(Aspect::Workloads);
     }
     let warnings = answer.warnings();
@@ -133,9 +154,13 @@ pub(super) fn run(args: &ExplainArgs, program: &Program) -> anyhow::Result<u8> {
         explanation
             .notes
             .push("The pod does not exist in the cluster: this is the predicted result.".to_owned());
+        explanation.diagnosis.add_competition(pod, &competition);
         explanation.diagnosis.make_hypothetical(pod);
-    } else if !is_pod_named {
+    } else if is_pod_named || pod.metadata.controller().is_none() {
+        explanation.diagnosis.add_competition(pod, &competition);
+    } else {
         explanation.diagnosis.extend_to_workload(cluster, pod);
+        explanation.diagnosis.add_competition_of_workload(&cluster.workload_of(pod), &competition);
     }
     if recording.is_some_and(|it| it.is_observed()) && !pod.is_assigned() {
         explanation
@@ -164,6 +189,9 @@ pub(super) fn run(args: &ExplainArgs, program: &Program) -> anyhow::Result<u8> {
         let summary = &mut explanation.diagnosis;
         if cluster.scheduler.has_extenders() && !pod.is_assigned() {
             summary.remarks.push(EXTENDERS_NOTE.to_owned());
+        }
+        if is_displaced && against.is_some() {
+            summary.remarks.push(ALONE_NOTE.to_owned());
         }
         // The cluster's own message is printed with the warnings.
         summary.message.take_if(|own| warnings.verdicts().iter().any(|it| it.recorded.message == *own));

@@ -70,7 +70,7 @@ pub(super) fn evaluation(page: &mut Page, pod: &NamespacedName, node: Option<&St
     };
     let object = cx.view.scheduler.pods.get(pod);
     if let Some(pod) = object.filter(|_| node.is_none()) {
-        input::cause(page, pod, cx);
+        input::cause_in_queue(page, pod, cx);
     }
     page.title(title);
     let inspected = inspection(&query, cx);

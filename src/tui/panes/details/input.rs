@@ -8,6 +8,7 @@ use schedscope_analysis::causes::{Diagnosis, as_clause};
 use schedscope_analysis::explain::counted;
 use schedscope_analysis::explain::report::Summary;
 use schedscope_analysis::observed::REPORTS_HEADING;
+use schedscope_analysis::pending::Reason;
 use schedscope_api::Kind;
 use schedscope_api::objects::Pod;
 
@@ -19,10 +20,37 @@ use crate::{input, unwatched};
 /// Adds the root cause of a Pending pod. Returns whether there is one.
 pub(super) fn cause(page: &mut Page, pod: &Pod, cx: &Cx<'_>) -> bool {
     let Some(diagnosis) = diagnosis(pod, cx) else { return false };
-    let displacement = || Some(cx.view.diagnoser.as_ref()?.displacement(&pod.key())?.to_string());
-    let Some(cause) = diagnosis.cause().map(ToString::to_string).or_else(displacement) else { return false };
+    let cause = match (displacement(pod, cx), diagnosis.cause()) {
+        (Some(reason), _) => reason.to_string(),
+        (None, Some(cause)) => cause.to_string(),
+        (None, None) => return false,
+    };
+
     page.text(format!("{cause}."), Role::StatusUnschedulable);
     true
+}
+
+/// Like [`cause`], after finding out whether other Pending pods take the room. That is too slow for every selection.
+pub(super) fn cause_in_queue(page: &mut Page, pod: &Pod, cx: &Cx<'_>) {
+    if diagnosis(pod, cx).is_some_and(|it| it.expects_node())
+        && let Some(diagnoser) = &cx.view.diagnoser
+        && let Err(error) = diagnoser.find_displacements()
+    {
+        page.text(format!("The other Pending pods are not simulated: {error}."), Role::Warning);
+    }
+
+    cause(page, pod, cx);
+    if displacement(pod, cx).is_some() {
+        page.text("The results below are for a cycle before theirs.", Role::Muted);
+    }
+}
+
+/// Returns the reason for a pod whose room other Pending pods are known to take.
+fn displacement(pod: &Pod, cx: &Cx<'_>) -> Option<Arc<Reason>> {
+    let reason = cx.view.diagnoser.as_ref()?.displacement(&pod.key())?;
+
+    // In a live session, the reason can be older than the diagnosis.
+    diagnosis(pod, cx)?.expects_node().then_some(reason)
 }
 
 /// Adds the evidence for the root cause, as `schedscope explain` prints it. A pod of a real cluster is Pending

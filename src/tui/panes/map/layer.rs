@@ -239,9 +239,10 @@ impl Layer {
         }
         let diagnosis = view.diagnoser.as_ref()?.diagnose(pod).filter(|it| it.funnel.n_nodes > 0)?;
         let info = Arc::new(PodInfo::new(Arc::clone(pod)));
-        let reason =
-            view.diagnoser.as_ref()?.displacement(&pod.key()).filter(|_| diagnosis.cause().is_none());
-        if let Some(Reason::Displaced(displacement)) = reason.as_deref() {
+        let reason = view.diagnoser.as_ref()?.displacement(&pod.key());
+        if diagnosis.expects_node()
+            && let Some(Reason::Displaced(displacement)) = reason.as_deref()
+        {
             layer.title = format!("why each node rejects {} after the other Pending pods", pod.key());
             displacement.placed.iter().for_each(|pod| layer.add_arriving(pod));
             layer.paint_funnel(&displacement.funnel);
