@@ -191,11 +191,12 @@ impl Summary {
         let predicate = match (reason.awaits_termination(), n_pods) {
             (true, 1) => "is delayed",
             (true, _) => "are delayed",
-            (false, 1) => "stays Pending once the other Pending pods are scheduled",
-            (false, _) => "stay Pending once the other Pending pods are scheduled",
+            (false, 1) => "stays Pending",
+            (false, _) => "stay Pending",
         };
         let cause = CauseReport::from(&displacement.cause);
-        let headline = format!("{subject} {predicate}: {}", as_clause(&cause.message));
+        let clause = as_clause(&cause.message);
+        let headline = format!("{subject} {predicate} once the other Pending pods are scheduled: {clause}");
 
         let mut remarks = std::mem::take(&mut self.remarks);
         if !displacement.rivals.is_empty() {
