@@ -5,11 +5,10 @@
 
 use std::collections::BTreeMap;
 
-use schedscope_api::objects::{Node, Pod};
+use schedscope_api::objects::{Node, Pod, ResourceList};
 
 use super::events::{ActionType, ClusterEvent, EventResource};
-use super::pod_resources::{PodResources, RequestOptions};
-use super::resource::Resource;
+use super::pod_resources::{RequestOptions, pod_requests};
 use crate::config::{Behavior, FeatureGates};
 
 /// Returns the cluster events for a pod update, in upstream's order. An update that changes no scheduling
@@ -25,7 +24,7 @@ pub fn pod_scheduling_properties_change(new: &Pod, old: &Pod, gates: &FeatureGat
     // Pod-level requests count here regardless of their feature gate, and those of devices do not.
     let options =
         RequestOptions { pod_level: true, device_claims: false, ..RequestOptions::from_gates(gates) };
-    let [after, before] = [new, old].map(|pod| PodResources::with_options(pod, options).requests);
+    let [after, before] = [new, old].map(|pod| pod_requests(pod, options, None));
     let changes = [
         (new.metadata.labels != old.metadata.labels, ActionType::UPDATE_POD_LABEL),
         (is_less(&after, &before), ActionType::UPDATE_POD_SCALE_DOWN),
@@ -80,21 +79,10 @@ fn condition_statuses(node: &Node) -> BTreeMap<&str, &str> {
     node.status.conditions.iter().map(|c| (c.type_.as_str(), c.status.as_str())).collect()
 }
 
-/// Returns whether any resource amount decreased or was removed.
-fn is_less(new: &Resource, old: &Resource) -> bool {
-    amounts(old).any(|(name, amount)| {
-        amounts(new).find(|(other, _)| *other == name).is_none_or(|(_, other)| other < amount)
-    })
-}
-
-fn amounts(resource: &Resource) -> impl Iterator<Item = (&str, i64)> {
-    [
-        ("cpu", resource.milli_cpu),
-        ("memory", resource.memory),
-        ("ephemeral-storage", resource.ephemeral_storage),
-    ]
-    .into_iter()
-    .chain(resource.scalar_resources.iter().map(|(name, amount)| (name.as_ref(), *amount)))
+/// Returns whether any request decreased or was removed. Removing a request of 0 counts too.
+fn is_less(new: &ResourceList, old: &ResourceList) -> bool {
+    old.iter()
+        .any(|(name, before)| new.get(name).is_none_or(|after| after.milli_value() < before.milli_value()))
 }
 
 #[cfg(test)]
@@ -178,16 +166,17 @@ mod tests {
 
     #[test]
     fn reducing_or_removing_a_resource_is_a_scale_down() {
-        let resource = |milli_cpu, gpus: Option<i64>| {
-            let mut resource = Resource { milli_cpu, ..Resource::default() };
-            resource.scalar_resources.extend(gpus.map(|gpus| ("example.com/gpu".into(), gpus)));
-            resource
+        let requests = |milli_cpu, gpus: Option<i64>| {
+            let mut requests = ResourceList::from([("cpu".into(), Quantity::from_milli(milli_cpu))]);
+            requests.extend(gpus.map(|gpus| ("example.com/gpu".into(), Quantity::from_value(gpus))));
+            requests
         };
-        let old = resource(100, Some(1));
-        assert!(is_less(&resource(50, Some(2)), &old));
-        assert!(is_less(&resource(100, None), &old));
-        assert!(!is_less(&resource(100, Some(1)), &old));
-        assert!(!is_less(&resource(200, Some(1)), &old));
+        let old = requests(100, Some(1));
+        assert!(is_less(&requests(50, Some(2)), &old));
+        assert!(is_less(&requests(100, None), &old));
+        assert!(is_less(&ResourceList::new(), &requests(0, None)));
+        assert!(!is_less(&requests(100, Some(1)), &old));
+        assert!(!is_less(&requests(200, Some(1)), &old));
     }
 
     #[test]

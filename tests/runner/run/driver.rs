@@ -423,6 +423,17 @@ impl Driver {
         self.is_after_attempt || self.scheduler.is_in_cycle()
     }
 
+    /// Returns whether the scheduling cycle waits for the patch. An asynchronous preemption starts when the cycle
+    /// ends, but clears the nominations of other pods in a goroutine of its own.
+    fn blocks_cycle(&self, patch: &Patch) -> bool {
+        if self.scheduler.is_in_cycle() {
+            return true;
+        }
+
+        let is_own_pod = self.scheduler.view().cycle.is_some_and(|cycle| cycle.pod_key() == patch.pod);
+        self.is_after_attempt && (is_own_pod || patch.condition.is_some())
+    }
+
     /// Executes the effects of the cycle that just ended.
     pub fn end_attempt(&mut self) {
         self.is_after_attempt = true;
@@ -545,7 +556,7 @@ impl Driver {
                     error == InjectedError::Internal || retries_conflicts && error == InjectedError::Conflict;
                 if let Some(&delay) = RETRY_DELAYS.get(patch.n_retries).filter(|_| is_retried) {
                     patch.n_retries += 1;
-                    if self.is_within_attempt() {
+                    if self.blocks_cycle(&patch) {
                         self.timer_clock += delay;
                         return self.patch(id, patch);
                     }
