@@ -7,7 +7,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use schedscope_api::hidden::one_line;
 use schedscope_api::objects::{Labels, Pod};
 use schedscope_api::{Duration, NamespacedName, Str};
 use schedscope_sandbox::Sandbox;
@@ -22,6 +21,8 @@ use schedscope_scheduler::full_evaluation::{PodEvaluation, Rejection};
 use crate::analysis::{Analysis, AnalysisError, StopReason, require_profile};
 use crate::assumed::{Action, Answer, Aspect, Outcome, Warnings};
 use crate::causes::{ClusterState, unknown_cause};
+use crate::document::{Column, Document, Table, Tone};
+use crate::explain::counted;
 use crate::explain::{FilterSummary, failure_message, first_and_more};
 use crate::rollout::working_copy;
 
@@ -108,65 +109,74 @@ impl CapacityReport {
         }
     }
 
-    /// Formats the report as human-readable text.
-    pub fn text(&self) -> String {
+    /// Returns the answer in one sentence, which is not sanitized.
+    pub fn headline(&self) -> String {
         let n = self.n;
         let fit = if n == 1 { "1 more pod fits".to_owned() } else { format!("{n} more pods fit") };
-        let mut text = one_line(&format!("{fit} like {}", self.pod));
+
         match self.stopped_early {
-            Some(reason) => text.push_str(&format!(" at least: {reason}.\n")),
-            None if self.may_preempt => text.push_str(", with preemption.\n"),
-            None => text.push_str(".\n"),
+            Some(reason) => format!("{fit} like {} at least: {reason}.", self.pod),
+            None if self.may_preempt => format!("{fit} like {}, with preemption.", self.pod),
+            None => format!("{fit} like {}.", self.pod),
         }
+    }
+
+    /// Adds the report to a document.
+    pub fn write(&self, out: &mut Document) {
+        out.answer(self.headline(), Tone::Strong);
         if self.n_pending_before > 0 {
-            text.push_str(&format!(
-                "Pods that were already pending and are still unschedulable: {}.\n",
-                self.n_pending_before
-            ));
+            let n = self.n_pending_before;
+            out.paragraph(format!("Pods that were already pending and are still unschedulable: {n}."));
         }
         if !self.evicted.is_empty() {
-            let names = first_and_more(self.evicted.iter(), 10);
-            text.push_str(&format!("Evicted by preemption: {}.\n", one_line(&names)));
+            out.paragraph(format!("Evicted by preemption: {}.", first_and_more(self.evicted.iter(), 10)));
         }
         if !self.message.is_empty() {
-            text.push_str(&format!("The next replica is rejected: {}\n", one_line(&self.message)));
+            out.paragraph(format!("The next replica is rejected: {}", self.message));
         }
+
         if let Some(denial) = &self.denial {
             let (kind, key) = denial.policy();
-            text.push_str(&format!("The next replica is forbidden: {}\n", one_line(&denial.to_string())));
-            text.push_str(&format!("\nLimiting factor: {kind} {}\n", one_line(&key.to_string())));
+            out.paragraph(format!("The next replica is forbidden: {denial}"));
+            out.heading(format!("Limiting factor: {kind} {key}"));
         }
-        if let Some(first) = self.reasons.first() {
-            text.push_str(&format!(
-                "\nLimiting factor: {} ({}), on {} of {} nodes\n",
-                one_line(first.reason.as_str()),
-                first.plugin,
-                first.n_nodes,
-                self.nodes.len()
-            ));
-            text.push_str("  NODES  ALONE  PLUGIN                REASON\n");
-            for reason in &self.reasons {
-                let CapacityReason { plugin, reason, n_nodes, n_alone } = reason;
-                text.push_str(&format!(
-                    "  {n_nodes:>5}  {n_alone:>5}  {plugin:<20}  {}\n",
-                    one_line(reason.as_str())
-                ));
-            }
+        self.write_reasons(out);
+        self.write_nodes(out);
+    }
+
+    fn write_reasons(&self, out: &mut Document) {
+        let Some(CapacityReason { plugin, reason, n_nodes, .. }) = self.reasons.first() else { return };
+        let share = format!("{n_nodes} of {} nodes", self.nodes.len());
+        out.heading(format!("Limiting factor: {} ({plugin}), on {share}", reason.as_str()));
+
+        let columns = [
+            Column::number("NODES"),
+            Column::number("ALONE"),
+            Column::word("PLUGIN"),
+            Column::sentences("REASON"),
+        ];
+        let rows = self.reasons.iter().map(|CapacityReason { plugin, reason, n_nodes, n_alone }| {
+            [n_nodes.to_string(), n_alone.to_string(), plugin.to_string(), reason.as_str().to_owned()]
+        });
+        out.table(Table::new(columns, rows).indented());
+    }
+
+    fn write_nodes(&self, out: &mut Document) {
+        if self.nodes.is_empty() {
+            return;
         }
-        if !self.nodes.is_empty() {
-            text.push_str("\nBy node\n");
-        }
-        for CapacityNode { node, n, stopped_by } in self.nodes.iter().take(N_NODES) {
+
+        let columns = [Column::number("FITS"), Column::word("NODE"), Column::sentences("STOPPED BY")];
+        let rows = self.nodes.iter().take(N_NODES).map(|CapacityNode { node, n, stopped_by }| {
             let reasons: Vec<&str> = stopped_by.iter().map(|(_, reason)| reason.as_str()).collect();
-            let stopped =
-                if reasons.is_empty() { String::new() } else { format!("  {}", reasons.join(", ")) };
-            text.push_str(&format!("  {n:>5}  {}{}\n", one_line(node), one_line(&stopped)));
+            [n.to_string(), node.to_string(), reasons.join(", ")]
+        });
+        out.heading("By node");
+        out.table(Table::new(columns, rows).indented());
+
+        if self.nodes.len() > N_NODES {
+            out.item(1, counted(self.nodes.len() - N_NODES, "more node"));
         }
-        let rest = self.nodes.len().saturating_sub(N_NODES);
-        if rest > 0 {
-            text.push_str(&format!("         {rest} more nodes\n"));
-        }
-        text
     }
 }
 

@@ -2,7 +2,7 @@
 //!
 //! [`causes`] and [`explain`] only read a scheduler's state. The other modules implement [`Analysis`]: they run the scheduler
 //! on copies of a sandbox. The caller chooses the thread and the time limit. [`assumed`] reports why
-//! an answer may be wrong.
+//! an answer may be wrong. Every report is worded as a [`document`].
 
 mod analysis;
 pub mod assumed;
@@ -10,6 +10,7 @@ pub mod audit;
 pub mod autoscaling;
 pub mod capacity;
 pub mod causes;
+pub mod document;
 pub mod explain;
 pub mod fix;
 pub mod observed;

@@ -32,6 +32,7 @@ pub mod startup;
 pub mod store;
 pub mod summary;
 pub mod template_digest;
+pub mod text;
 pub mod time;
 pub mod transcript;
 pub mod url;

@@ -1,13 +1,15 @@
 //! Lets the console diagnose the Pending pods on one of its own threads, without a command to the session.
 
 use std::cell::LazyCell;
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
+use schedscope_analysis::assumed::{Answer, Warnings};
 use schedscope_analysis::causes::{ClusterState, Diagnosis, diagnose};
-use schedscope_analysis::pending::{PendingQuery, PendingReport, Reason};
+use schedscope_analysis::explain::report::Summary;
+use schedscope_analysis::pending::{PendingGroup, PendingQuery, PendingReport, Reason};
 use schedscope_analysis::{Analysis as _, AnalysisError};
 use schedscope_api::inventory::Inventory;
 use schedscope_api::objects::Pod;
@@ -61,7 +63,7 @@ pub(crate) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 
 /// A copy of a session's cluster. Making it reads every pod, so that is left to the first thread that needs it.
 type Cluster = LazyCell<Sandbox, Box<dyn FnOnce() -> Sandbox + Send>>;
-type Displaced = Mutex<BTreeMap<NamespacedName, Arc<Reason>>>;
+type LastReport = Mutex<Arc<PendingReport>>;
 
 /// Finds the root causes of the Pending pods in one state of a cluster.
 #[derive(Debug)]
@@ -69,8 +71,8 @@ pub struct Diagnoser {
     cluster: Mutex<Cluster>,
     /// The latest results, newest first, because a page is built again for every view.
     recent: Mutex<VecDeque<(NamespacedName, Arc<Diagnosis>)>>,
-    /// The pods that [`Self::pending`] has found to fit only alone.
-    displaced: Arc<Displaced>,
+    /// The groups whose pods [`Self::pending`] has found to depend on the other Pending pods.
+    displaced: Arc<LastReport>,
     /// Whether `displaced` is for this copy, and not for an earlier one.
     has_report: AtomicBool,
     budget: Arc<Budget>,
@@ -138,9 +140,9 @@ impl Diagnoser {
         let query = PendingQuery::default().at_time_of(&sandbox);
         let report = self.budget.spend(|| query.run(&sandbox, job))?;
 
-        let pods = report.groups.iter().flat_map(|group| &group.pods);
-        let displaced = pods.filter(|pod| matches!(*pod.reason, Reason::Displaced(_)));
-        *lock(&self.displaced) = displaced.map(|pod| (pod.key.clone(), Arc::clone(&pod.reason))).collect();
+        let is_joint = |it: &&PendingGroup| matches!(*it.reason, Reason::Displaced(_) | Reason::FitsAlone);
+        let groups = report.groups.iter().filter(is_joint).cloned().collect();
+        *lock(&self.displaced) = Arc::new(PendingReport { groups, ..PendingReport::default() });
         self.has_report.store(true, Ordering::Release);
         Ok(report)
     }
@@ -150,22 +152,37 @@ impl Diagnoser {
         Sandbox::clone(&lock(&self.cluster))
     }
 
-    /// Makes [`Self::displacement`] complete, by running [`Self::pending`] unless that has run.
+    /// Returns the answer of `schedscope explain` for a pod, or `None` if it has changed nodes since the copy was made.
+    ///
+    /// If the pod would get a node alone, this runs [`Self::pending`], unless that has run.
     ///
     /// # Errors
-    /// Returns the error of the analysis.
-    pub fn find_displacements(&self) -> Result<(), AnalysisError> {
-        if !self.has_report.load(Ordering::Acquire) {
-            self.pending()?;
+    /// Returns the error of that analysis.
+    pub fn explain(&self, pod: &Arc<Pod>) -> Result<Option<(Summary, Warnings)>, AnalysisError> {
+        let Some(diagnosis) = self.diagnose(pod) else { return Ok(None) };
+        let sandbox = self.cluster();
+        let pod = sandbox.scheduler().objects().pods.get(&pod.key()).unwrap_or(pod);
+
+        let mut summary = Summary::new(pod, &diagnosis);
+        if diagnosis.expects_node() {
+            if !self.has_report.load(Ordering::Acquire) {
+                self.pending()?;
+            }
+            summary.add_competition(pod, &lock(&self.displaced));
         }
-        Ok(())
+
+        let answer = Answer::for_pod(&sandbox, Arc::clone(pod), summary.outcome_of(pod));
+        let warnings = self.budget.spend(|| answer.warnings());
+        Ok(Some((summary, warnings)))
     }
 
     /// Returns the reason for a pod that would get a node alone, but not after the Pending pods ahead of it.
     ///
     /// Finding it takes a simulation of all of them, so the result is `None` until [`Self::pending`] has run.
     pub fn displacement(&self, pod: &NamespacedName) -> Option<Arc<Reason>> {
-        lock(&self.displaced).get(pod).cloned()
+        let report = lock(&self.displaced);
+        let (_, listed) = report.find(pod)?;
+        matches!(*listed.reason, Reason::Displaced(_)).then(|| Arc::clone(&listed.reason))
     }
 }
 
@@ -173,7 +190,7 @@ impl Diagnoser {
 pub(crate) struct Diagnosers {
     current: Option<Current>,
     /// Shared by the copies of a live cluster, because the last report stays on the screen until the next is done.
-    displaced: Arc<Displaced>,
+    displaced: Arc<LastReport>,
     budget: Arc<Budget>,
 }
 

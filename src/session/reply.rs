@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use schedscope_analysis::causes::{Cause, WorkloadName};
 use schedscope_analysis::explain::counted;
-use schedscope_analysis::fix::{FixReport, report_header};
+use schedscope_analysis::fix::{FixReport, document};
 use schedscope_api::time::human_duration;
 use schedscope_api::{Duration, Kind, NamespacedName, Str};
 use schedscope_cluster::control::DisarmReason;
@@ -354,14 +354,12 @@ fn awaits_termination(report: &FixReport) -> bool {
 
 fn analysis_text(result: &AnalysisResult) -> String {
     let report = match result {
-        AnalysisResult::Capacity(report) => {
-            return report.text().lines().next().unwrap_or_default().to_owned();
-        }
+        AnalysisResult::Capacity(report) => return report.headline(),
         AnalysisResult::Fix(report) => report,
     };
     let pod = &report.pod;
     match report.fixes.as_slice() {
-        [] if report.cause().is_none() => report_header(report).concat(),
+        [] if report.cause().is_none() => document::headline(report),
         [] if report.awaits_node() => format!("{pod} only has to wait for a new node"),
         [] if awaits_termination(report) => format!("{pod} has to wait for other pods to terminate"),
         [] => format!("no safe fix for {pod} was found"),

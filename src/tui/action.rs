@@ -246,6 +246,7 @@ actions! {
     CompareBranch "compare-branch" [Overlay] "Compare the selected branch with the current one";
     ToggleBreak "toggle-break" [Overlay] "Enable or disable a breakpoint";
     DeleteBreak "delete-break" [Overlay] "Delete a breakpoint or a watch";
+    ShowReport "show-report" [Overlay] "Show the whole report of a what-if, an audit or the fixes, as -v prints it";
     CopyCommands "copy-commands" [Overlay] "Copy the commands of the selected fix";
     Accept "accept" [Overlay Confirm TextInput PlanPrompt] "Confirm the action";
     Evict "accept-eviction" [PlanPrompt] "Accept a plan that evicts pods";

@@ -44,8 +44,6 @@ use writes::WriteLines;
 
 /// Width at which panes are rendered, large enough that sentences do not wrap.
 const WIDTH: u16 = 800;
-/// Width that fits the widest overlay.
-const OVERLAY_WIDTH: u16 = 160;
 /// Maximum number of lines printed per pane.
 const HEIGHT: u16 = 500;
 const REPLY_TIMEOUT: Duration = Duration::from_secs(60);
@@ -304,7 +302,6 @@ impl Plain {
             return Ok(None);
         }
 
-        // Without an effect, the prompt has turned to the next page of a long plan.
         let effects = self.shell.answer(action);
         if !effects.is_empty() {
             self.shell.close_overlay();
@@ -427,9 +424,10 @@ impl Plain {
 
     /// Prints the open overlays and closes those that need no input.
     fn print_overlays(&mut self) -> io::Result<()> {
-        while self.shell.has_overlay() {
-            let lines = self.shell.overlay_text(Rect::new(0, 0, OVERLAY_WIDTH, HEIGHT));
-            print(&lines.join("\n"))?;
+        while let Some(contents) = self.shell.overlay_contents() {
+            // Sanitizing the text again could change the arguments of a command.
+            writeln!(io::stdout(), "{}", contents.to_text().trim_end())?;
+
             match self.shell.expected_input().unwrap_or(ExpectedInput::Nothing) {
                 ExpectedInput::Plan(accept) => return print(&format!("{}?", plan_answers(accept))),
                 ExpectedInput::Confirmation => return print("yes or no?"),

@@ -40,9 +40,10 @@ use crate::overlays::confirm::Confirm;
 use crate::overlays::filter::Filter;
 use crate::overlays::finder::Finder;
 use crate::overlays::help::Help;
+use crate::overlays::message::Message;
 use crate::overlays::palette::Palette;
 use crate::overlays::plan_prompt::{self, PlanPrompt};
-use crate::overlays::{Overlay, OverlayCx, OverlayOutcome};
+use crate::overlays::{Contents, Overlay, OverlayCx, OverlayOutcome};
 use crate::panes::inspector::InspectorPane;
 use crate::panes::{Outcome, Pane, PaneId, Request, Subject};
 use crate::prepared::{Job, Jobs};
@@ -277,7 +278,7 @@ impl Shell {
     /// Shows an error as a notice, or in a dialog with this title if it has several lines.
     pub(crate) fn report_error(&mut self, title: &str, text: String) {
         if text.contains('\n') {
-            self.overlays.open_message(title, text);
+            self.overlays.open_message(title, &text);
         } else {
             self.notify(NoticeLevel::Error, text);
         }
@@ -322,7 +323,7 @@ impl Shell {
         self.notify(NoticeLevel::Error, "The changed settings cannot be loaded.");
         let body = format!("{errors}\n\nThe previous settings apply until the errors are fixed.");
         self.overlays.close_message(SETTINGS_ERRORS_TITLE);
-        self.overlays.open_message(SETTINGS_ERRORS_TITLE, body);
+        self.overlays.open_message(SETTINGS_ERRORS_TITLE, &body);
     }
 
     /// Returns the focused pane.
@@ -650,6 +651,11 @@ impl Shell {
             }
             OverlayOutcome::SendCommand(command) => self.send(command),
             OverlayOutcome::Copy(text, notice) => self.copy(text, notice),
+            OverlayOutcome::ShowContents => {
+                if let Some(contents) = self.overlay_contents() {
+                    self.overlays.open(Message::new(contents));
+                }
+            }
             OverlayOutcome::Filter(filter) => self.set_filter(filter),
             OverlayOutcome::Pane(Action::PickNode) => self.perform(Action::PickNode),
             OverlayOutcome::Pane(action) => _ = self.send_to_pane(self.focused(), action),
@@ -699,12 +705,12 @@ impl Shell {
             ParsedCommand::Glossary(Some(term)) => self.explain_term(&term),
             ParsedCommand::Glossary(None) => self.explain_selection(),
             ParsedCommand::Faults => {
-                self.overlays.open_message("faults", crate::faults::report(&self.model.view.faults))
+                self.overlays.open_message("faults", &crate::faults::report(&self.model.view.faults))
             }
             ParsedCommand::Rules => {
-                self.overlays.open_message("rules", commands::rule_report(&self.model.view.rules))
+                self.overlays.open_message("rules", &commands::rule_report(&self.model.view.rules))
             }
-            ParsedCommand::Input => self.overlays.open_message("input", input::report(&self.model.view)),
+            ParsedCommand::Input => self.overlays.open_message("input", &input::report(&self.model.view)),
             ParsedCommand::ListInNamespace(kind) => {
                 let list = ResourceList { kind, namespace: self.namespace.clone(), owner: None };
                 self.workspace.open_list(&list, &self.model);
@@ -872,7 +878,7 @@ impl Shell {
     fn explain_term(&mut self, term: &str) {
         let view = &self.model.view.scheduler;
         if let Some((title, body)) = glossary::meaning(view, term) {
-            return self.overlays.open_message(title, body);
+            return self.overlays.open_message(title, &body);
         }
         let hint = nearest(term, session_entries(view).map(|entry| entry.term));
         self.notify(NoticeLevel::Warning, format!("{term:?} is not in the glossary{hint}"));
@@ -884,7 +890,7 @@ impl Shell {
             return self.notify(NoticeLevel::Info, "No glossary entry for the selection: use :help WORD.");
         }
         let entries: Vec<String> = terms.iter().map(|(term, body)| format!("{term}\n{body}")).collect();
-        self.overlays.open_message("glossary", entries.join("\n\n"));
+        self.overlays.open_message("glossary", &entries.join("\n\n"));
     }
 
     fn use_theme(&mut self, name: &str) {
@@ -1008,11 +1014,9 @@ impl Shell {
         self.workspace.pane_text(self.focused(), filter.as_deref(), area, &self.model)
     }
 
-    /// Renders the top overlay as text, without its frame.
-    pub(crate) fn overlay_text(&mut self, area: Rect) -> Vec<String> {
-        let mut buf = Buffer::empty(area);
-        self.with_overlay(|overlay, cx| overlay.render(area, &mut buf, cx));
-        buffer_text::without_frame(&buffer_text::lines(&buf))
+    /// Returns all that the top overlay says, if there is one.
+    pub(crate) fn overlay_contents(&mut self) -> Option<Contents> {
+        self.with_overlay(|overlay, cx| overlay.contents(cx))
     }
 }
 

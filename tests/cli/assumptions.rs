@@ -39,7 +39,7 @@ fn unrestricted() -> String {
 fn assumptions_without_evidence_are_listed_and_are_no_warnings() {
     let (code, report) = what_if("drain n1", &unrestricted());
     assert_eq!((code, &report["verdict"]), (0, &json!("safe")), "{report}");
-    let scheduler = json!({"code": "SchedulerRuns", "object": "default-scheduler"});
+    let scheduler = json!({"code": "scheduler-runs", "object": "default-scheduler"});
     assert!(report["assumptions"].as_array().unwrap().contains(&scheduler), "{report}");
     assert!(report["warnings"].as_array().unwrap().iter().all(|it| it["severity"] == "note"), "{report}");
 }
@@ -475,7 +475,7 @@ fn expired_lease_stops_replacements_and_rollouts() {
         let (code, report) = what_if("drain n1", &expired);
         assert_eq!((code, &report["pods"][0]["outcome"]), (1, &json!(outcome)), "{report}");
         assert!(report["components"][0]["message"].as_str().unwrap().contains("renewed 60m ago"), "{report}");
-        assert_eq!(what_if("add release.yaml", &expired).1["rollouts"][0]["reason"], "controlPlane");
+        assert_eq!(what_if("add release.yaml", &expired).1["rollouts"][0]["reason"], "control-plane");
         assert_safe(&later_with(&[lease(name, "kube-system", NOW), lease(name, "shop", HOUR_AGO)]));
     }
 }

@@ -249,38 +249,59 @@ const REFUSED: [&str; 3] =
 #[test]
 fn node_claim_is_coming_until_it_fails_or_is_late() {
     let nominated = || Cluster::karpenter().cpu_limit("2").event(NOMINATED, NOW);
-    assert_eq!(nominated().answers(), "isComing requested");
-    assert_eq!(nominated().claim("Registered", "NodeNotFound", MINUTE_AGO).answers(), "isComing requested");
+    assert_eq!(nominated().answers(), "is-coming requested");
+    assert_eq!(nominated().claim("Registered", "NodeNotFound", MINUTE_AGO).answers(), "is-coming requested");
     assert_eq!(
         nominated().claim("Launched", "LaunchFailed", MINUTE_AGO).answers(),
-        "cannotCome nodeclaim-stuck"
+        "cannot-come nodeclaim-stuck"
     );
     let slow = nominated().claim("Registered", "NodeNotFound", "2026-03-01T11:50:00Z");
     assert_eq!(slow.answers(), "unknown nodeclaim-stuck");
     let late = nominated().claim("Initialized", "StartupTaintsExist", HOUR_AGO);
     late.assert_prints(
         "explain web-b",
-        "cannot come: NodeClaim general-x is stuck at Initialized=Unknown (StartupTaintsExist): token",
+        "because NodeClaim general-x is stuck at Initialized=Unknown (StartupTaintsExist).\n  Its message: token",
     );
     assert!(!late.run("explain web-b -o markdown").stdout.contains("hunter2"));
     let without_event = Cluster::karpenter().cpu_limit("2").claim("Registered", "NodeNotFound", MINUTE_AGO);
-    assert_eq!(without_event.answers(), "isComing requested");
+    assert_eq!(without_event.answers(), "is-coming requested");
+}
+
+#[test]
+fn why_no_node_comes_is_the_cause_and_the_existing_nodes_follow() {
+    let full = Cluster::karpenter().cpu_limit("2");
+    let cause =
+        "Karpenter cannot add a node to NodePool general, because the pool's cpu limit of 2 leaves no room";
+
+    full.assert_prints("pending", &format!("0s   {cause}"));
+    for command in ["explain web-b", "fix web-b"] {
+        full.assert_prints(command, &format!("Pod default/web-b is Pending: {cause}"));
+        full.assert_prints(command, "\n  On the existing nodes: Insufficient cpu");
+    }
+
+    let misspelled =
+        Cluster::karpenter().pod_spec(&json!({"nodeSelector": {"karpenter.sh/nodepool": "genreal"}}));
+    misspelled.assert_prints(
+        "explain web-b",
+        "is Pending: nodeSelector karpenter.sh/nodepool=genreal matches no node",
+    );
 }
 
 #[test]
 fn nominated_node_that_the_scheduler_rejects_is_reported() {
     let event = ["karpenter", "Nominated", "Pod should schedule on: nodeclaim/general-x, node/n1"];
-    let expected = "cannot come: Karpenter has nominated n1 for the pod, but the scheduler rejects that node: Insufficient cpu";
+    let expected =
+        "because it has nominated n1 for the pod, but the scheduler rejects that node (Insufficient cpu)";
     Cluster::karpenter().event(event, NOW).assert_prints("pending", expected);
 }
 
 #[test]
 fn only_a_recent_and_last_refusal_overrides_the_rules_of_a_pool() {
-    assert_eq!(Cluster::karpenter().event(REFUSED, HOUR_AGO).answers(), "canCome fits");
+    assert_eq!(Cluster::karpenter().event(REFUSED, HOUR_AGO).answers(), "can-come fits");
     let refused = Cluster::karpenter().event(REFUSED, MINUTE_AGO);
-    assert_eq!(refused.answers(), "cannotCome refused");
+    assert_eq!(refused.answers(), "cannot-come refused");
     refused.assert_prints("pending", "FailedScheduling: no instance type has the required offering");
-    assert_eq!(refused.clone().event(NOMINATED, NOW).answers(), "isComing requested");
+    assert_eq!(refused.clone().event(NOMINATED, NOW).answers(), "is-coming requested");
     let text = refused.patch("web-b", json!({"status": {"conditions": []}})).run("explain web-b").stdout;
     assert!(!text.contains("Cluster's message"), "the Event is not the scheduler's: {text}");
 }
@@ -288,14 +309,17 @@ fn only_a_recent_and_last_refusal_overrides_the_rules_of_a_pool() {
 #[test]
 fn pool_that_is_missing_or_invalid_is_named_and_unknown() {
     let unknown = |cluster: Cluster, why: &str| {
-        cluster.assert_prints("explain web-b", &format!("NodePool general: unknown: {why}"))
+        cluster.assert_prints(
+            "explain web-b",
+            &format!("might not add a node to NodePool general, because {why}"),
+        )
     };
-    unknown(Cluster::karpenter().without("general"), "it was not read");
-    unknown(Cluster::karpenter().cpu_limit("many"), "it cannot be parsed: spec.limits.cpu");
+    unknown(Cluster::karpenter().without("general"), "the pool was not read");
+    unknown(Cluster::karpenter().cpu_limit("many"), "the pool cannot be parsed: spec.limits.cpu");
     let requirements = json!({"requirements": [{"key": "a", "operator": "Near"}]});
     unknown(
         Cluster::karpenter().node_template(&requirements),
-        "it cannot be parsed: spec.template.spec.requirements[0]",
+        "the pool cannot be parsed: spec.template.spec.requirements[0]",
     );
     assert_eq!(Cluster::eks(1, 3, "NoActivity").status("[").answers(), "unknown invalid");
 }
@@ -312,23 +336,23 @@ fn autoscaler_without_a_ready_pod_adds_no_node_unless_the_pod_is_a_tenants() {
             json!({"metadata": {"namespace": namespace}, "spec": spec, "status": status}),
         )
     };
-    assert_eq!(with_pod("kube-system").answers(), "cannotCome autoscaler-down");
-    assert_eq!(with_pod("shop").answers(), "canCome fits");
-    assert_eq!(with_pod("kube-system").event(NOMINATED, NOW).answers(), "cannotCome autoscaler-down");
+    assert_eq!(with_pod("kube-system").answers(), "cannot-come autoscaler-down");
+    assert_eq!(with_pod("shop").answers(), "can-come fits");
+    assert_eq!(with_pod("kube-system").event(NOMINATED, NOW).answers(), "cannot-come autoscaler-down");
     let named =
         |name: &str| with_pod("kube-system").patch("karpenter-0", json!({"metadata": {"name": name}}));
-    assert_eq!(named("karpenter-6d5f8c7b9-x2x4k").answers(), "cannotCome autoscaler-down");
-    assert_eq!(named("karpenter-exporter-0").answers(), "canCome fits");
+    assert_eq!(named("karpenter-6d5f8c7b9-x2x4k").answers(), "cannot-come autoscaler-down");
+    assert_eq!(named("karpenter-exporter-0").answers(), "can-come fits");
 }
 
 #[test]
 fn both_formats_of_the_status_give_the_same_answers() {
     for status in [yaml_status, text_status] {
         let answers = |text: String| Cluster::eks(1, 1, "").status(&text).answers();
-        assert_eq!(answers(status(EKS_GROUP, 1, 3, "NoActivity")), "canCome fits");
-        assert_eq!(answers(status(EKS_GROUP, 1, 1, "NoActivity")), "cannotCome max-size");
-        assert_eq!(answers(status(EKS_GROUP, 2, 2, "InProgress")), "isComing requested");
-        assert_eq!(answers(status(EKS_GROUP, 1, 3, "Backoff")), "cannotCome backoff");
+        assert_eq!(answers(status(EKS_GROUP, 1, 3, "NoActivity")), "can-come fits");
+        assert_eq!(answers(status(EKS_GROUP, 1, 1, "NoActivity")), "cannot-come max-size");
+        assert_eq!(answers(status(EKS_GROUP, 2, 2, "InProgress")), "is-coming requested");
+        assert_eq!(answers(status(EKS_GROUP, 1, 3, "Backoff")), "cannot-come backoff");
         assert_eq!(answers(status("other", 1, 3, "NoActivity")), "unknown no-template");
         assert_eq!(
             answers(status(EKS_GROUP, 1, 3, "NoActivity").replace(" 11:", " 10:")),
@@ -353,13 +377,13 @@ fn nodes_are_matched_to_the_groups_of_each_platform() {
         ("MachineDeployment/default/prod-md-0", "prod-md-0-x7k2p-abcde", json!({})),
     ] {
         let cluster = Cluster::new(node, labels).status(&yaml_status(group, 1, 3, "NoActivity"));
-        assert_eq!(cluster.answers(), "canCome fits", "{group}");
+        assert_eq!(cluster.answers(), "can-come fits", "{group}");
     }
     let message = format!("pod triggered scale-up: [{{{gce} 1->2 (max: 3)}}]");
     let triggered =
         Cluster::new("n1", json!({})).event(["cluster-autoscaler", "TriggeredScaleUp", &message], NOW);
-    assert_eq!(triggered.answers(), "isComing requested");
-    assert_eq!(triggered.status(&yaml_status(gce, 2, 3, "InProgress")).answers(), "isComing requested");
+    assert_eq!(triggered.answers(), "is-coming requested");
+    assert_eq!(triggered.status(&yaml_status(gce, 2, 3, "InProgress")).answers(), "is-coming requested");
 }
 
 #[test]
@@ -367,9 +391,9 @@ fn cluster_autoscaler_adds_only_copies_of_a_node_and_karpenter_may_add_a_larger_
     let large =
         json!({"containers": [{"name": "c", "image": "web:1", "resources": {"requests": {"cpu": "3"}}}]});
     let eks = |spec: &Value| Cluster::eks(1, 3, "NoActivity").pod_spec(spec).answers();
-    assert_eq!(eks(&large), "cannotCome too-small");
-    assert_eq!(eks(&json!({"nodeSelector": {ZONE: "b"}})), "cannotCome label");
-    assert_eq!(eks(&json!({"priority": -11})), "cannotCome expendable");
+    assert_eq!(eks(&large), "cannot-come too-small");
+    assert_eq!(eks(&json!({"nodeSelector": {ZONE: "b"}})), "cannot-come label");
+    assert_eq!(eks(&json!({"priority": -11})), "cannot-come expendable");
     assert_eq!(Cluster::karpenter().pod_spec(&large).answers(), "unknown no-example");
 }
 
@@ -409,16 +433,16 @@ fn fix_removes_each_obstacle_of_a_pool() {
         |key: &str, value: &str| Cluster::karpenter().pod_spec(&json!({"nodeSelector": {key: value}}));
     let unready = json!({"status": {"conditions": [{"type": "NodeClassReady", "status": "False"}]}});
     for (cluster, expected) in [
-        (Cluster::karpenter().cpu_limit("2"), "raisePoolLimit"),
-        (Cluster::eks(1, 1, "NoActivity"), "raisePoolLimit"),
-        (Cluster::karpenter().patch("general", unready), "repairPool"),
-        (selecting(ZONE, "b").node_template(&zones), "widenPool"),
-        (selecting("team", "shop").cpu_limit("2"), "labelPool+raisePoolLimit"),
-        (selecting("karpenter.sh/nodepool", "general").node_template(&taints), "addToleration"),
+        (Cluster::karpenter().cpu_limit("2"), "raise-pool-limit"),
+        (Cluster::eks(1, 1, "NoActivity"), "raise-pool-limit"),
+        (Cluster::karpenter().patch("general", unready), "repair-pool"),
+        (selecting(ZONE, "b").node_template(&zones), "widen-pool"),
+        (selecting("team", "shop").cpu_limit("2"), "label-pool+raise-pool-limit"),
+        (selecting("karpenter.sh/nodepool", "general").node_template(&taints), "add-toleration"),
     ] {
         let found = fixes(&cluster);
         assert_eq!(found[0], expected, "{found:?}");
-        assert!(found.iter().all(|it| !it.contains("Node") || it.contains("NodeSelector")), "{found:?}");
+        assert!(found.iter().all(|it| !it.contains("node") || it.contains("node-selector")), "{found:?}");
     }
 }
 
@@ -450,9 +474,9 @@ fn fix_counts_on_no_node_from_a_pool_that_refuses_or_is_not_read() {
         empty_pool,
     ] {
         let fixes = cluster.json("fix web-b --max 10")["fixes"].to_string();
-        assert!(!fixes.contains("needsNode") && !fixes.contains("addNodes"), "{fixes}");
+        assert!(!fixes.contains("needs-node") && !fixes.contains("add-nodes"), "{fixes}");
     }
-    assert_eq!(fixes(&Cluster::new("n1", json!({})))[0], "addNodes");
+    assert_eq!(fixes(&Cluster::new("n1", json!({})))[0], "add-nodes");
 }
 
 #[test]
@@ -462,7 +486,7 @@ fn only_replica_is_down_until_a_new_node_is_ready_and_no_time_is_given() {
             let report = cluster.json(&format!("whatif {change} n1"));
             assert_eq!(report["verdict"], "downtime", "{report}");
             assert_eq!(report["workloads"][0]["secondsAtLowest"], Value::Null);
-            assert_eq!(report["newNodes"][0]["pool"]["answer"], "canCome");
+            assert_eq!(report["newNodes"][0]["pool"]["answer"], "can-come");
         }
         cluster.assert_prints("whatif drain n1", "Pods of rs/web in default wait for a new node from");
     }
@@ -473,7 +497,7 @@ fn drained_node_counts_against_the_limit_and_a_removed_one_does_not() {
     for full in [Cluster::karpenter().cpu_limit("2"), Cluster::eks(1, 1, "NoActivity")].map(Cluster::settled)
     {
         assert_eq!([full.verdict("drain n1"), full.verdict("remove n1")], ["unsafe", "downtime"]);
-        full.assert_prints("whatif drain n1", "cannot come");
+        full.assert_prints("whatif drain n1", "cannot add a node");
     }
 }
 
@@ -496,7 +520,7 @@ fn new_nodes_let_a_drain_pass_a_budget_and_a_rollout_finish() {
         &format!("whatif apply {}", release.path().display()),
         "ROLLS OUT: deploy/shop finishes. Pods of",
     );
-    assert_eq!(deployed.verdict("scale deployment/shop 9"), "rollsOut");
+    assert_eq!(deployed.verdict("scale deployment/shop 9"), "rolls-out");
     // Larger instances may hold more pods per CPU.
     assert_eq!(deployed.cpu_limit("12").verdict("scale deployment/shop 7"), "unknown");
 }
@@ -510,7 +534,7 @@ fn no_node_comes_in_a_failed_zone() {
     assert_eq!([zonal.verdict("down n1"), zonal.verdict("down --zone a")], ["safe", "degraded"]);
     assert_eq!(zonal.verdict(&format!("down -l {ZONE}=a")), "degraded");
     let regional = Cluster::eks(2, 9, "NoActivity").two_full_nodes();
-    regional.assert_prints("whatif down --zone a", "unknown: the cloud chooses among its zones");
+    regional.assert_prints("whatif down --zone a", "because the cloud chooses among its zones");
 }
 
 #[test]
@@ -591,8 +615,11 @@ fn answers_agree_with_a_sample_of_karpenters() {
         let found = pools(&cluster);
         assert_eq!(found.len(), case["pools"].as_object().unwrap().len());
         for pool in found {
-            let expected =
-                if case["pools"][pool["name"].as_str().unwrap()] == true { "canCome" } else { "cannotCome" };
+            let expected = if case["pools"][pool["name"].as_str().unwrap()] == true {
+                "can-come"
+            } else {
+                "cannot-come"
+            };
             assert!(
                 pool["answer"] == expected || pool["answer"] == "unknown",
                 "seed {}: {pool}",
@@ -609,7 +636,7 @@ fn answers_agree_with_a_sample_of_karpenters() {
             let found = pools(&Cluster([cluster.0.clone(), vec![event.clone()]].concat()));
             let pool = found.iter().find(|it| it["name"] == name).unwrap();
             assert!(
-                pool["answer"] == "cannotCome" && case["pools"][name] == false,
+                pool["answer"] == "cannot-come" && case["pools"][name] == false,
                 "seed {}: {pool}",
                 case["seed"]
             );
@@ -619,7 +646,7 @@ fn answers_agree_with_a_sample_of_karpenters() {
             let best = &pools(&reported.patch(reason, json!({"involvedObject": {"name": "pending"}})))[0];
             assert_eq!(
                 best["answer"],
-                if case["addsNode"] == true { "isComing" } else { "cannotCome" },
+                if case["addsNode"] == true { "is-coming" } else { "cannot-come" },
                 "{}",
                 case["seed"]
             );
@@ -633,7 +660,7 @@ fn fix_does_not_say_to_wait_if_the_maximum_strands_another_replica() {
     let cluster = Cluster::eks(1, 2, "NoActivity").patch("web", json!({"spec": {"replicas": 3}}));
     let mut third = cluster.0[3].clone();
     merge(&mut third, json!({"metadata": {"name": "web-c", "uid": "web-c"}}));
-    assert_eq!(fixes(&cluster.with("v1", "Pod", "web-c", third))[0], "raisePoolLimit");
+    assert_eq!(fixes(&cluster.with("v1", "Pod", "web-c", third))[0], "raise-pool-limit");
 }
 
 #[test]
@@ -670,10 +697,10 @@ fn applied_node_pool_takes_effect() {
 #[test]
 fn pool_without_instance_types_adds_no_node_until_it_is_corrected() {
     let reported = Cluster::karpenter().without_types(MINUTE_AGO);
-    assert_eq!(reported.answers(), "cannotCome no-instance-types");
+    assert_eq!(reported.answers(), "cannot-come no-instance-types");
     assert_eq!(reported.clone().settled().verdict("drain n1"), "unsafe");
-    assert_eq!(Cluster::karpenter().without_types(HOUR_AGO).answers(), "canCome fits");
-    assert_eq!(reported.clone().claim("Registered", "NodeNotFound", NOW).answers(), "isComing requested");
+    assert_eq!(Cluster::karpenter().without_types(HOUR_AGO).answers(), "can-come fits");
+    assert_eq!(reported.clone().claim("Registered", "NodeNotFound", NOW).answers(), "is-coming requested");
 
     let zones = json!({"requirements": [{"key": ZONE, "operator": "In", "values": ["a"]}]});
     assert!(reported.is_fixed_by(&Cluster::karpenter().node_template(&zones)));
@@ -691,7 +718,7 @@ fn zone_is_certain_only_if_the_node_class_has_a_subnet_or_a_node_there() {
             json!({"metadata": {"labels": {ZONE: "b"}}, "spec": {"unschedulable": true}}),
         );
     assert_eq!(cluster.answers(), "unknown no-example");
-    for (zone, expected) in [("a", "cannotCome label"), ("b", "canCome fits")] {
+    for (zone, expected) in [("a", "cannot-come label"), ("b", "can-come fits")] {
         let class = json!({"status": {"subnets": [{"zone": zone}]}});
         assert_eq!(
             cluster.clone().with("karpenter.k8s.aws/v1", "EC2NodeClass", "default", class).answers(),
@@ -717,7 +744,7 @@ fn pod_that_requests_all_cpus_of_the_largest_type_leaves_none_for_the_kubelet() 
         .pod_spec(&requesting(&json!({"cpu": "8"})));
     assert_eq!(cluster.answers(), "unknown no-example");
     let reserving = cluster.patch("n1", json!({"status": {"allocatable": {"cpu": "1930m"}}}));
-    reserving.assert_prints("pending", "request 8 of cpu, and its nodes have at most 7930m");
+    reserving.assert_prints("pending", "request 8 of cpu, and the pool's nodes have at most 7930m");
 }
 
 #[test]
@@ -726,7 +753,7 @@ fn misread_label_matters_only_if_the_pool_meets_the_other_requirements() {
     let [exists, lacks] = ["Exists", "DoesNotExist"].map(|it| json!({"key": "team", "operator": it}));
     assert_eq!(answers(json!([exists, lacks])), "unknown misread");
     let no_arch = json!({"key": "kubernetes.io/arch", "operator": "DoesNotExist"});
-    assert_eq!(answers(json!([exists, lacks, no_arch])), "cannotCome label");
+    assert_eq!(answers(json!([exists, lacks, no_arch])), "cannot-come label");
 }
 
 #[test]
@@ -753,7 +780,7 @@ fn node_whose_device_plugin_has_failed_is_no_example_of_its_type() {
     let cluster = Cluster::karpenter()
         .second_node()
         .patch("n2", json!({"spec": {"unschedulable": true}, "status": {"allocatable": gpu}}));
-    assert_eq!(cluster.pod_spec(&requesting(&gpu)).answers(), "canCome fits");
+    assert_eq!(cluster.pod_spec(&requesting(&gpu)).answers(), "can-come fits");
 }
 
 #[test]

@@ -18,7 +18,7 @@ fn first_line(done: &RunOutput) -> &str {
 }
 
 #[test]
-fn report_has_the_cause_the_funnel_the_message_and_the_next_command() {
+fn report_has_the_cause_the_funnel_and_the_next_command_and_the_message_on_request() {
     let done = explain(TYPO, &["indexer-5f6d7-aaaaa"]);
     let expected = "\
 Pod shop/indexer-5f6d7-aaaaa is Pending: nodeSelector example.com/pool=memroy matches no node (did you mean \"memory\"?).
@@ -26,14 +26,16 @@ Pod shop/indexer-5f6d7-aaaaa is Pending: nodeSelector example.com/pool=memroy ma
 2 nodes
  └─ 2  node selector or affinity not matched (n1, n2)  NodeAffinity  would fit otherwise
 
-Scheduler's message: 0/2 nodes are available: 2 node(s) didn't match Pod's node affinity/selector. no new claims to \
-deallocate, preemption: 0/2 nodes are available: 2 Preemption is not helpful for scheduling.
-
 Source: cluster.yaml; Kubernetes v1.36.8 (assumed); default scheduler configuration
 Next: schedscope fix pod/indexer-5f6d7-aaaaa -n shop -f cluster.yaml
 ";
     assert_eq!((done.code, &*done.stdout), (1, expected));
-    assert!(explain(TYPO, &["indexer-5f6d7-aaaaa", "-v"]).stdout.contains("\nOne change away: 2 nodes\n"));
+
+    let verbose = explain(TYPO, &["indexer-5f6d7-aaaaa", "-v"]).stdout;
+    let message = "\nScheduler's message: 0/2 nodes are available: 2 node(s) didn't match Pod's node affinity/selector. \
+                   no new claims to deallocate, preemption: 0/2 nodes are available: 2 Preemption is not helpful \
+                   for scheduling.\n";
+    assert!(verbose.contains(message) && verbose.contains("\nOne change away: 2 nodes\n"), "{verbose}");
 }
 
 #[test]
@@ -46,14 +48,17 @@ fn node_condition_behind_a_taint_is_quoted() {
 
 #[test]
 fn zone_of_a_volume_is_named_in_text_markdown_and_json() {
-    let cause = "olume pv-1 of claim data-db-0 is in zone-c, which has no node";
-    assert_eq!(first_line(&explain(VOLUME_ZONE, &["db-0"])), format!("Pod shop/db-0 is Pending: v{cause}."));
+    let cause = "volume of claim data-db-0 (pv-1) is in zone-c, which has no node";
+    assert_eq!(
+        first_line(&explain(VOLUME_ZONE, &["db-0"])),
+        format!("Pod shop/db-0 is Pending: the {cause}.")
+    );
     let markdown = explain(VOLUME_ZONE, &["db-0", "-o", "markdown"]).stdout;
     assert!(markdown.contains("| 2 | no access to the volume (n1, n2) | VolumeBinding |"), "{markdown}");
     let report: Value = serde_json::from_str(&explain(VOLUME_ZONE, &["db-0", "-o", "json"]).stdout).unwrap();
     assert_eq!(
         report["diagnosis"]["cause"],
-        json!({"code": "volume-topology", "message": format!("V{cause}")})
+        json!({"code": "volume-topology", "message": format!("The {cause}")})
     );
 }
 

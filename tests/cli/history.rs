@@ -508,7 +508,7 @@ fn a_long_list_of_a_job_states_what_it_omits_and_that_pods_may_have_finished() {
         cluster.bind(&name, "n0");
         cluster.delete(&name);
     }
-    let parts = ["12 finished or deleted", "the earliest of each kind: 6 created (-v"];
+    let parts = ["12 finished or deleted", "the earliest of each kind: 6 created (explain -v"];
     cluster.finish().assert_reports("job/batch", "", 0, &parts);
 }
 

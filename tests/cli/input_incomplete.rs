@@ -30,13 +30,13 @@ fn drain_is_inconclusive_if_a_running_pod_uses_a_claim_that_is_not_in_the_dump()
 
     let markdown = dir.run(&["whatif", "drain", "n1", "-f", "dump.yaml", "-o", "markdown"]);
     assert_eq!(markdown.code, 3);
-    assert!(markdown.stdout.contains(&format!("> **Warning:** {message} {remedy}\n")), "{markdown:?}");
+    assert!(markdown.stdout.contains(&format!("> **Warning:** {message}\n\n- {remedy}\n")), "{markdown:?}");
 
     let (code, report) = document(&dir, &["whatif", "drain", "n1"]);
     assert_eq!((code, &report["inconclusive"]), (3, &json!(true)));
     assert_eq!(
         report["warnings"][0],
-        json!({"code": "KindMissing", "severity": "inconclusive", "kinds": ["PersistentVolumeClaim"],
+        json!({"code": "kind-missing", "severity": "inconclusive", "kinds": ["PersistentVolumeClaim"],
             "pods": ["shop/db-0"], "message": message, "remedy": remedy})
     );
 }
@@ -116,7 +116,7 @@ fn pod_of_another_scheduler_is_inconclusive_in_every_command() {
         let (code, report) = document(&dir, command);
         assert_eq!(
             (code, &report["warnings"][0]["code"]),
-            (3, &json!("SchedulerNotEvaluated")),
+            (3, &json!("scheduler-not-evaluated")),
             "{command:?}"
         );
     }

@@ -84,7 +84,7 @@ fn gke_pod_moves_to_the_other_node_when_its_node_is_drained() {
     let dir = field_case("gke-scheduler-name-drain", &["cluster.yaml"]);
     let done = dir.run(&["whatif", "drain", "n1", "-f", "cluster.yaml", "-o", "json"]);
     let drained = report(&done);
-    assert_eq!((done.code, &drained["verdict"]), (0, &json!("briefDowntime")), "{done:?}");
+    assert_eq!((done.code, &drained["verdict"]), (0, &json!("brief-downtime")), "{done:?}");
     assert_eq!((&drained["pods"][0]["from"], &drained["pods"][0]["to"]), (&json!("n1"), &json!("n2")));
     assert!(
         done.stdout.contains("gke-optimize-utilization") && done.stdout.contains("approximat"),
@@ -139,7 +139,7 @@ fn pod_of_an_unknown_scheduler_is_not_evaluated_by_any_command() {
     let drained = report(&run(&dir, "whatif drain busy -o json"));
     assert_eq!(
         (&drained["verdict"], &drained["pods"][0]["outcome"], &drained["pods"][0]["from"]),
-        (&json!("unknown"), &json!("notEvaluated"), &json!("busy"))
+        (&json!("unknown"), &json!("not-evaluated"), &json!("busy"))
     );
     assert_eq!((&drained["after"]["pending"], &drained["after"]["notEvaluated"]), (&json!(0), &json!(2)));
     let compared = report(&run(&dir, "compare --configs default --reschedule -o json"));

@@ -157,7 +157,7 @@ fn handwritten_workloads_beside_a_dump_get_their_pods() {
     let daily = dir.json_of(&["explain", "cj/daily", "-f", "cluster.yaml", "-f", "chart.yaml"]);
     assert!(daily["isHypothetical"] == true && daily["attempt"]["outcome"] == "fits", "{daily}");
     // The fix of a pod is not undone by its simulated controller.
-    let fixed = run(&dir, "fix deploy/big -f cluster.yaml -f chart.yaml");
+    let fixed = run(&dir, "fix deploy/big -f cluster.yaml -f chart.yaml -v");
     assert!(fixed.code == 0 && fixed.stdout.contains("kubectl"), "{fixed:?}");
 }
 

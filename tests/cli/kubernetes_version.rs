@@ -60,7 +60,8 @@ fn emulation_and_conflicting_versions_are_warnings() {
     let warnings = |files: &[&str]| {
         let args: Vec<&str> = ["c.yaml"].iter().chain(files).flat_map(|file| ["-f", file]).collect();
         let report = dir.json(&args);
-        let unused = report["warnings"].as_array().unwrap().iter().filter(|it| it["code"] == "SettingUnused");
+        let unused =
+            report["warnings"].as_array().unwrap().iter().filter(|it| it["code"] == "setting-unused");
         unused.map(|it| it["message"].as_str().unwrap().to_owned()).collect::<String>()
     };
     assert_eq!(warnings(&["own.json", "own.json"]), "");
@@ -83,7 +84,7 @@ fn an_unsupported_version_is_a_warning_on_every_answer() {
         ] {
             let report = dir.json_of(&[command, &source].concat());
             let warnings = report["warnings"].as_array().unwrap();
-            let warning = warnings.iter().find(|warning| warning["code"] == "VersionUnsupported");
+            let warning = warnings.iter().find(|warning| warning["code"] == "version-unsupported");
             assert_eq!(warning.map(|it| text(&it["severity"])), Some("warning"), "{command:?} {source:?}");
             assert_eq!(report["kubernetes"]["release"], "v1.33.13");
         }

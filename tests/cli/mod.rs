@@ -27,6 +27,7 @@ mod output;
 mod pending;
 mod recording;
 mod remedies;
+mod reports;
 mod same_answer;
 mod security;
 mod shells;

@@ -31,7 +31,7 @@ fn assert_stuck(file: &str, subject: &str, code: &str, next_step: &str) {
     let (exit, explained) = report(&file, &["explain", subject]);
     assert_eq!((exit, text(&explained["diagnosis"]["cause"]["code"])), (1, code));
     let (exit, fixed) = report(&file, &["fix", subject]);
-    assert_eq!((exit, text(&fixed["cause"]["code"]), text(&fixed["outcome"])), (1, code, "noSafeFix"));
+    assert_eq!((exit, text(&fixed["cause"]["code"]), text(&fixed["outcome"])), (1, code, "no-safe-fix"));
     assert!(text(&fixed["nextSteps"][0]["message"]).contains(next_step), "{fixed}");
 }
 

@@ -18,7 +18,7 @@ fn table_has_the_cause_and_a_next_command_that_shows_it() {
     let expected = format!(
         "NAMESPACE  WORKLOAD     PENDING  AGE  CAUSE\n\
          shop       deploy/blog  1 of 2   -    Scheduled on n2, but the ReadWriteOnce volume of claim data is in use \
-         on n1 by the old pod blog-6d5f8c7b9-aaaaa …\n\n{}\n\
+         on n1 by the old pod blog-6d5f8c7b9-aaaaa, which the rolling update keeps until this pod is ready\n\n{}\n\
          Next: schedscope explain pod/blog-7c9b4d6f8-bbbbb -n shop -f cluster.yaml\n",
         super::SOURCE
     );

@@ -56,7 +56,7 @@ fn advice(report: &Value) -> Vec<&str> {
 #[test]
 fn a_daemon_set_is_kept_off_fargate_nodes() {
     let report = fix!("agent-fargate-1", "fargate-daemonset/cluster.yaml");
-    assert_eq!(kinds(&report), ["restrictNodes"]);
+    assert_eq!(kinds(&report), ["restrict-nodes"]);
     let command = report["fixes"][0]["commands"][0].as_str().unwrap();
     let expression = r#"{"key":"eks.amazonaws.com/compute-type","operator":"NotIn","values":["fargate"]}"#;
     assert!(command.contains(expression), "{command}");
@@ -65,13 +65,13 @@ fn a_daemon_set_is_kept_off_fargate_nodes() {
 #[test]
 fn a_daemon_set_on_a_full_node_gets_a_priority_class() {
     let report = fix!("agent-n1", "fix-daemonset-drop-affinity/cluster.yaml");
-    assert_eq!(kinds(&report)[0], "createPriorityClass+setPriorityClass");
+    assert_eq!(kinds(&report)[0], "create-priority-class+set-priority-class");
 }
 
 #[test]
 fn the_annotation_of_an_injected_sidecar_is_named() {
     let report = fix!("web-6d5f8c7b9-aaaaa", "fix-injected-sidecar-wrong-container/cluster.yaml");
-    assert_eq!(report["outcome"], "noSafeFix");
+    assert_eq!(report["outcome"], "no-safe-fix");
     assert_eq!(
         advice(&report)[0],
         "The container mesh-proxy is an injected sidecar and is not in the template. Lower its cpu request with \
@@ -82,16 +82,16 @@ fn the_annotation_of_an_injected_sidecar_is_named() {
 #[test]
 fn nodes_that_an_autoscaler_removes_are_replaced() {
     let report = fix!("web-6d5f8c7b9-aaaaa", "fix-tolerates-lifecycle-taints/cluster.yaml");
-    assert_eq!(kinds(&report), ["addNodes"]);
+    assert_eq!(kinds(&report), ["add-nodes"]);
     assert_eq!(strings(&report["advice"], "code"), ["taint", "taint"]);
 }
 
 #[test]
 fn nodes_that_have_not_started_have_no_safe_fix() {
     let not_ready = fix!("dns-6d5f8c7b9-aaaaa", "not-ready-reason-hidden/cluster.yaml");
-    assert_eq!(not_ready["outcome"], "noSafeFix");
+    assert_eq!(not_ready["outcome"], "no-safe-fix");
     let report = fix!("kube-system/dns-6d5f8c7b9-aaaaa", "fix-tolerates-lifecycle-taints/uninitialized.yaml");
-    assert_eq!(report["outcome"], "noSafeFix");
+    assert_eq!(report["outcome"], "no-safe-fix");
     let cause = report["cause"]["message"].as_str().unwrap();
     assert!(cause.contains("the cloud-controller-manager removes the taint"), "{report}");
     assert!(advice(&report)[0].contains("uninitialized is not a fix"), "{report}");
@@ -100,7 +100,7 @@ fn nodes_that_have_not_started_have_no_safe_fix() {
 #[test]
 fn the_size_of_a_new_node_includes_its_daemon_set_pods() {
     let report = fix!("big-6d5f8c7b9-aaaaa", "new-node-without-daemonsets/cluster.yaml");
-    assert_eq!(kinds(&report), ["setRequest"]);
+    assert_eq!(kinds(&report), ["set-request"]);
     assert_eq!(
         advice(&report),
         ["To keep the request, add a larger node with at least 4.5 allocatable cpu (3.5 for the pod, 1 for \
@@ -111,20 +111,20 @@ fn the_size_of_a_new_node_includes_its_daemon_set_pods() {
 #[test]
 fn a_rollout_that_its_old_revision_blocks_loses_its_surge() {
     let report = fix!("web-7c9b4d6f8-ddddd", "rollout-deadlock-not-seen/cluster.yaml");
-    assert_eq!(kinds(&report)[0], "noSurge");
+    assert_eq!(kinds(&report)[0], "no-surge");
     let report = fix!("edge-7c9b4d6f8-bbbbb", "rollout-deadlock-not-seen/hostport.yaml");
-    assert!(kinds(&report).contains(&"noSurge".to_owned()), "{report}");
+    assert!(kinds(&report).contains(&"no-surge".to_owned()), "{report}");
 }
 
 #[test]
 fn a_misspelled_selector_is_only_corrected() {
-    assert_eq!(kinds(&fix!("indexer-5f6d7-aaaaa", "selector-typo/cluster.yaml")), ["correctNodeSelector"]);
+    assert_eq!(kinds(&fix!("indexer-5f6d7-aaaaa", "selector-typo/cluster.yaml")), ["correct-node-selector"]);
 }
 
 #[test]
 fn a_zonal_volume_gets_a_node_in_its_zone() {
     let report = fix!("db-0", "volume-zone-never-named/cluster.yaml");
-    assert_eq!(kinds(&report), ["addNodes"]);
+    assert_eq!(kinds(&report), ["add-nodes"]);
     assert_eq!(report["fixes"][0]["changes"][0]["labels"]["topology.kubernetes.io/zone"], "zone-c");
 }
 
@@ -151,7 +151,7 @@ fn a_selector_from_admission_is_named_as_such_and_only_a_worker_is_labeled() {
         (by_namespace, "; admission adds it from the namespace's annotation openshift.io/node-selector"),
     ] {
         assert!(report["cause"]["message"].as_str().unwrap().ends_with(origin), "{report}");
-        assert_eq!(kinds(&report), ["labelNode"]);
+        assert_eq!(kinds(&report), ["label-node"]);
         assert_eq!(
             report["fixes"][0]["commands"][0],
             "kubectl label node node-1 node-role.kubernetes.io/compute=true"
@@ -220,7 +220,7 @@ fn relaxed_anti_affinity_comes_with_a_strategy_that_removes_an_old_pod() {
     let rule = "affinity: {podAntiAffinity: {requiredDuringSchedulingIgnoredDuringExecution: \
                 [{labelSelector: {matchLabels: {app: web}}, topologyKey: kubernetes.io/hostname}]}}";
     let report = fix_deployment(3, rule, "");
-    assert_eq!(kinds(&report), ["addNodes", "preferAntiAffinity+noSurge", "scaleDown"]);
+    assert_eq!(kinds(&report), ["add-nodes", "prefer-anti-affinity+no-surge", "scale-down"]);
     assert_eq!(
         report["fixes"][1]["changes"][1]["description"],
         "roll out with maxSurge 0 and maxUnavailable 2"
@@ -231,19 +231,19 @@ fn relaxed_anti_affinity_comes_with_a_strategy_that_removes_an_old_pod() {
 fn a_corrected_selector_comes_with_the_toleration_for_its_pool() {
     let report =
         fix_deployment(1, "nodeSelector: {pool: bacth}", "taints: [{key: batch, effect: NoSchedule}]");
-    assert_eq!(kinds(&report), ["correctNodeSelector+addToleration"]);
+    assert_eq!(kinds(&report), ["correct-node-selector+add-toleration"]);
 }
 
 #[test]
 fn the_uname_of_an_architecture_is_corrected() {
     let report = fix_deployment(1, "nodeSelector: {kubernetes.io/arch: x86_64}", "");
-    assert_eq!(kinds(&report), ["correctNodeSelector"]);
+    assert_eq!(kinds(&report), ["correct-node-selector"]);
 }
 
 #[test]
 fn a_fix_has_no_needless_part_and_the_downtime_of_a_critical_pod_is_a_high_risk() {
     let report = fixes("deploy/coredns -n kube-system", &dump("fix-adds-needless-downtime"));
-    assert_eq!(kinds(&report), ["addNodes", "preferAntiAffinity", "scaleDown"]);
+    assert_eq!(kinds(&report), ["add-nodes", "prefer-anti-affinity", "scale-down"]);
     assert_eq!(strings(&report["fixes"], "risk"), ["low", "medium", "high"]);
     assert!(!strings(&report["fixes"][1]["consequences"], "code").contains(&"downtime"), "{report}");
 }
@@ -252,18 +252,21 @@ fn a_fix_has_no_needless_part_and_the_downtime_of_a_critical_pod_is_a_high_risk(
 fn a_node_that_cannot_attach_the_volume_is_no_fix_and_an_evicted_workload_states_its_downtime() {
     let cluster = dump("fix-moves-pod-from-its-volume");
     let report = fixes("ci/build-1-compile-pod", &cluster);
-    assert_eq!(kinds(&report), ["evict", "setRequest"]);
+    assert_eq!(kinds(&report), ["evict", "set-request"]);
     assert!(strings(&report["fixes"][0]["consequences"], "message")[0].contains("downtime: deploy/web"));
     let shared = fixes("ci/build-1-compile-pod", &cluster.replace("ReadWriteOnce", "ReadWriteMany"));
-    assert_eq!(kinds(&shared)[0], "preferAffinity");
+    assert_eq!(kinds(&shared)[0], "prefer-affinity");
 }
 
 #[test]
 fn no_fix_is_verified_without_the_quotas_that_it_depends_on() {
-    assert_eq!(fixes("deploy/web -n shop", &dump("fix-verified-without-the-quota"))["outcome"], "noSafeFix");
+    assert_eq!(
+        fixes("deploy/web -n shop", &dump("fix-verified-without-the-quota"))["outcome"],
+        "no-safe-fix"
+    );
     let cluster = dump("pod-selects-control-plane-by-other-label");
     let report = fixes("deploy/manager -n edge", &cluster);
-    assert!(report["outcome"] == "fixable" && kinds(&report) == ["addToleration"], "{report}");
+    assert!(report["outcome"] == "fixable" && kinds(&report) == ["add-toleration"], "{report}");
     let forbidden = cluster.replace("ResourceQuota, outcome: Listed", "ResourceQuota, outcome: Forbidden");
     let report = fixes("deploy/manager -n edge", &forbidden);
     assert_eq!(report["outcome"], "unknown");
@@ -273,16 +276,16 @@ fn no_fix_is_verified_without_the_quotas_that_it_depends_on() {
 #[test]
 fn a_device_request_is_removed_only_if_nothing_suggests_the_device() {
     const CASE: &str = "gpu-request-on-cluster-without-gpus";
-    assert_eq!(kinds(&fixes("deploy/mock-model -n models", &dump(CASE))), ["removeResource"]);
+    assert_eq!(kinds(&fixes("deploy/mock-model -n models", &dump(CASE))), ["remove-resource"]);
     let labeled = edited(&dump(CASE), "Node", |node| node["metadata"]["labels"]["pool"] = json!("gpu-large"));
-    assert_eq!(fixes("deploy/mock-model -n models", &labeled)["outcome"], "noSafeFix");
+    assert_eq!(fixes("deploy/mock-model -n models", &labeled)["outcome"], "no-safe-fix");
 }
 
 #[test]
 fn a_bound_claim_is_recreated_only_if_no_pod_can_have_used_it_and_its_volume_is_retained() {
     const CASE: &str = "two-local-volumes-on-one-node";
     let report = fixes("data/queue-2", &dump(CASE));
-    assert_eq!(kinds(&report), ["recreateClaim", "scheduleAnyway"]);
+    assert_eq!(kinds(&report), ["recreate-claim", "schedule-anyway"]);
     assert_eq!(report["fixes"][0]["risk"], "medium");
     let command = report["fixes"][0]["commands"][0].as_str().unwrap();
     assert!(command.split_once("kubectl delete").unwrap().0.contains("Retain"), "{command}");
@@ -290,7 +293,7 @@ fn a_bound_claim_is_recreated_only_if_no_pod_can_have_used_it_and_its_volume_is_
         let older = edited(&dump(CASE), kind, |it| {
             it["metadata"]["creationTimestamp"] = json!("2026-12-01T00:00:00Z")
         });
-        assert_eq!(kinds(&fixes("data/queue-2", &older)), ["scheduleAnyway"]);
+        assert_eq!(kinds(&fixes("data/queue-2", &older)), ["schedule-anyway"]);
     }
 }
 
@@ -304,7 +307,7 @@ fn another_deployment_of_an_operator_is_no_old_revision_and_is_stopped_only_if_i
     let distinct = edited(&dump(CASE), "Pod", |pod| {
         pod["spec"]["containers"][0]["image"] = pod["metadata"]["name"].clone()
     });
-    assert_eq!(fixes("deploy/monitor-a -n storage", &distinct)["outcome"], "noSafeFix");
+    assert_eq!(fixes("deploy/monitor-a -n storage", &distinct)["outcome"], "no-safe-fix");
 }
 
 /// Returns a dump in which `edit` has changed the objects of one kind whose names start with `prefix`.
@@ -424,7 +427,7 @@ fn what_generates_or_scales_a_workload_is_named() {
         &cluster,
         "HorizontalPodAutoscaler dns scales deploy/coredns to between 2 and 4 replicas",
     );
-    assert_eq!(kinds(&fixes(DNS, &cluster)), ["addNodes", "preferAntiAffinity"]);
+    assert_eq!(kinds(&fixes(DNS, &cluster)), ["add-nodes", "prefer-anti-affinity"]);
 }
 
 #[test]
@@ -437,7 +440,10 @@ fn the_action_follows_the_cause_and_no_clause_is_repeated() {
         (dump("cloud-controller-crashes"), "Fix kube-system/cloud-controller-manager-server-1 first"),
     ] {
         let text = run(&format!("fix {DNS}"), &cluster).stdout;
-        assert!(text.lines().take(4).any(|line| line.contains(action)), "{text}");
+        assert!(
+            text.lines().filter(|line| !line.is_empty()).take(4).any(|line| line.contains(action)),
+            "{text}"
+        );
         assert!(!text.contains("the machine runs"), "{text}");
         let mut clauses =
             text.split(['\n', ':', ';']).map(|it| it.trim_matches([' ', '.'])).filter(|it| it.len() > 40);
@@ -477,7 +483,7 @@ fn the_next_step_for_a_claim_names_the_attribute_that_its_volume_lacks() {
 #[test]
 fn a_stateful_set_needs_only_a_new_pod_for_a_corrected_template_or_a_deleted_claim() {
     let outdated = dump("statefulset-pod-outdated").replace("100000Gi", "100Gi");
-    assert_eq!(kinds(&fixes("default/db-0", &outdated)), ["replacePendingPods"]);
+    assert_eq!(kinds(&fixes("default/db-0", &outdated)), ["replace-pending-pods"]);
     let cluster = dump("two-local-volumes-on-one-node");
     let no_claim = edited_named(&cluster, "PersistentVolumeClaim", "data-queue-2", |it| drop(it.take()));
     let report = fixes("data/queue-2", &no_claim);

@@ -14,7 +14,7 @@ fn stored(name: &str) -> String {
     format!("{}/tests/data/sources/{name}/cluster.yaml", env!("CARGO_MANIFEST_DIR"))
 }
 
-fn stored_clusters() -> Vec<PathBuf> {
+pub(super) fn stored_clusters() -> Vec<PathBuf> {
     let groups = ["sources", "verdicts", "advice"].map(|group| Path::new("tests/data").join(group));
     let cases = groups.iter().flat_map(|group| group.read_dir().unwrap());
     let mut files: Vec<PathBuf> = cases.map(|case| case.unwrap().path().join("cluster.yaml")).collect();
@@ -33,6 +33,13 @@ fn record(dir: &TestDir, file: &str, flags: &[&str], commands: &[&str]) -> Strin
 /// Asks for the Pending pods, about the first of them, and for the drain of the first node.
 fn answers_about(file: &str) -> Vec<Answer> {
     let pending = Answer::of("pending", &["-f", file]);
+    let questions = questions_about(file, &pending);
+
+    questions.iter().map(|question| Answer::of(question, &["-f", file])).chain([pending]).collect()
+}
+
+/// Returns `explain` and `fix` for the first Pending pod, and the drain of the first node. There are none without nodes.
+pub(super) fn questions_about(file: &str, pending: &Answer) -> Vec<String> {
     let mut questions = Vec::new();
     if let Some(group) = items(&pending.report["groups"]).find(|group| !group["pods"][0].is_null()) {
         let pod = format!("{}/{}", text(&group["namespace"]), text(&group["pods"][0]["name"]));
@@ -41,11 +48,10 @@ fn answers_about(file: &str) -> Vec<Answer> {
 
     let sources = [Source { name: file.to_owned(), text: std::fs::read_to_string(file).unwrap() }];
     let Some(node) = unstructured(&sources).find(|object| object["kind"] == "Node") else {
-        return vec![pending];
+        return Vec::new();
     };
     questions.push(format!("whatif drain {}", text(&node["metadata"]["name"])));
-
-    questions.iter().map(|question| Answer::of(question, &["-f", file])).chain([pending]).collect()
+    questions
 }
 
 fn every_source_gives_the_answer_of_the_file(sweep: Sweep) {
@@ -399,7 +405,7 @@ fn simulation_waits_for_the_flush_that_schedules_a_pod() {
     let source = ["-f", &cluster, "--kubernetes-version", "1.34.3"];
 
     let report = TestDir::new().json_of(&[&["whatif", "add", &web, "add", &db], &source[..]].concat());
-    assert_eq!(report["verdict"], "rollsOut");
+    assert_eq!(report["verdict"], "rolls-out");
     let missed = &report["missedRequeue"];
     assert!((300..=330).contains(&missed["seconds"].as_u64().unwrap()), "{missed}");
     assert!(text(&missed["message"]).contains("after the binding of Pod"), "{missed}");

@@ -72,12 +72,12 @@ shop       rs/web-1  degraded      2       0  startup      1
   shop/web-1-x, now on a
     Cause: ";
     assert!(done.stdout.starts_with(start), "{}", done.stdout);
-    let message =
-        "Scheduler's message: 0/2 nodes are available: 1 Insufficient cpu, 1 node(s) were unschedulable";
-    assert!(done.stdout.contains(message), "{}", done.stdout);
-    let end = "1 pod is rescheduled:\n  shop/web-1-y: a -> b\n\nSimulated command:\n  kubectl drain a\n";
+    let end = "1 pod is rescheduled:\n  shop/web-1-y: a -> b\n\nSimulated command: kubectl drain a\n";
     assert!(done.stdout.ends_with(&format!("{end}\n{}\n", super::SOURCE)), "{}", done.stdout);
     let verbose = dir().run(&["whatif", "drain", "a", "-f", "cluster.yaml", "-v"]).stdout;
+    let message =
+        "Scheduler's message: 0/2 nodes are available: 1 Insufficient cpu, 1 node(s) were unschedulable";
+    assert!(verbose.contains(message) && !done.stdout.contains(message), "{verbose}");
     assert!(
         verbose.lines().any(|line| line.split_whitespace().eq(["scheduled", "pods", "2", "1"])),
         "{verbose}"
@@ -97,7 +97,7 @@ fn whatif_drain_names_the_flag_that_deletes_empty_dir_data() {
     let done = field_case("drain-emptydir-unmentioned").run(&["whatif", "drain", "n1", "-f", "cluster.yaml"]);
     let effects = ". 1 pod is rescheduled. 1 pod loses its emptyDir data. ";
     assert!(done.code == 0 && done.stdout.lines().next().unwrap().contains(effects), "{done:?}");
-    assert!(done.stdout.contains("\n  kubectl drain n1 --delete-emptydir-data\n\nSource: "), "{done:?}");
+    assert!(done.stdout.contains(": kubectl drain n1 --delete-emptydir-data\n\nSource: "), "{done:?}");
 }
 
 #[test]
@@ -344,7 +344,7 @@ fn a_message_of_the_scheduler_is_printed_once() {
     let cluster = CLUSTER.replacen("{cpu: '2', memory", "{cpu: '1', memory", 1);
     let cluster = cluster.replacen("name: web-1, uid: u1", "name: api, uid: u2", 1);
     let cluster = cluster.replacen("{cpu: '2'}", "{cpu: 1500m}", 1);
-    let done = TestDir::with(&[("c.yaml", &cluster)]).run(&["whatif", "drain", "a", "-f", "c.yaml"]);
+    let done = TestDir::with(&[("c.yaml", &cluster)]).run(&["whatif", "drain", "a", "-f", "c.yaml", "-v"]);
     let counts = ["Cause: ", "Scheduler's message: "].map(|label| done.stdout.matches(label).count());
     assert_eq!(counts, [2, 1], "{done:?}");
 }

@@ -68,7 +68,7 @@ fn spread_constraint_that_honors_taints_ignores_a_cordoned_node() {
     for (arguments, verdict) in [
         ("drain node-b -f cluster.yaml", "safe"),
         ("drain node-b -f budget.yaml", "safe"),
-        ("cordon node-b scale deployment/shop/web 6 -f cluster.yaml", "rollsOut"),
+        ("cordon node-b scale deployment/shop/web 6 -f cluster.yaml", "rolls-out"),
     ] {
         let report = what_if("drain-spread-honors-cordon", arguments);
         assert_eq!((&report["verdict"], &report["certain"]), (&json!(verdict), &json!(true)), "{report}");
@@ -79,7 +79,7 @@ fn spread_constraint_that_honors_taints_ignores_a_cordoned_node() {
 fn stateful_set_creates_its_next_pod_once_a_new_node_runs_the_pending_one() {
     let report = what_if("new-node-unblocks-later-ordinals", "add 1 like node-a -f cluster.yaml");
     let outcomes = ["shop/db-2", "shop/db-3", "shop/db-4"].map(|pod| outcome(&report, pod));
-    assert_eq!(outcomes, [Some("scheduled"), Some("stillPending"), None], "{report}");
+    assert_eq!(outcomes, [Some("scheduled"), Some("still-pending"), None], "{report}");
 }
 
 #[test]
@@ -96,7 +96,7 @@ fn pod_on_a_dead_node_is_recreated_only_with_the_out_of_service_taint() {
 fn pending_pod_that_takes_the_capacity_of_a_restarting_pod_is_preempted() {
     let report = what_if("pending-pod-takes-freed-room", "add release.yaml -f cluster.yaml");
     assert_eq!(outcome(&report, "shop/report-5c7d9f6b4-bbbbb"), Some("preempted"), "{report}");
-    assert_eq!(report["runs"], json!({"total": 8, "unsafe": 3, "dependsOn": "controllerDelay"}));
+    assert_eq!(report["runs"], json!({"total": 8, "unsafe": 3, "dependsOn": "controller-delay"}));
     assert_eq!(report["workloads"][0]["certain"], false, "{report}");
 }
 
@@ -106,5 +106,5 @@ fn read_write_once_volume_stalls_a_rolling_update_but_not_a_recreation() {
     let report = release("release.yaml");
     assert_eq!(report["verdict"], "stalls", "{report}");
     assert!(report["rollouts"][0]["messages"].to_string().contains("ReadWriteOnce"), "{report}");
-    assert_eq!(release("recreate.yaml")["verdict"], "briefDowntime");
+    assert_eq!(release("recreate.yaml")["verdict"], "brief-downtime");
 }

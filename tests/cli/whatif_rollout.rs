@@ -34,7 +34,7 @@ fn release_without_room_for_its_surge_pod_stalls() {
     assert!(out.starts_with("STALLS: deploy/web stops at 0 of 2 pods updated and available.\n"), "{out}");
     for part in [
         "shop       deploy/web  stalled        2        1          2    2        0\n",
-        "  kube-scheduler: 0/1 nodes are available: 1 Insufficient cpu.",
+        "  1 pod stays Pending. The rollout of deploy/web is blocked by its old revision: ",
         "  The Deployment reports ProgressDeadlineExceeded after 600s without progress.\n",
         "  To find fixes for a release, run: schedscope fix WORKLOAD --apply FILE\n",
     ] {
@@ -63,7 +63,7 @@ fn release_that_stalls_gets_fixes() {
         "shop",
     ]);
     assert_eq!(report["cause"]["code"], "old-revision", "{report}");
-    assert_eq!(report["fixes"][0]["changes"][0]["kind"], "noSurge", "{report}");
+    assert_eq!(report["fixes"][0]["changes"][0]["kind"], "no-surge", "{report}");
 }
 
 #[test]
@@ -82,8 +82,8 @@ fn release_that_is_invalid_or_not_simulated_is_neither_a_success_nor_a_stall() {
 #[test]
 fn new_node_does_not_help_a_pod_that_fits_only_without_the_daemon_set_pod() {
     let cluster = include_str!("../data/advice/new-node-without-daemonsets/cluster.yaml");
-    let output =
-        TestDir::with(&[("c.yaml", cluster)]).run(&["whatif", "add", "1", "like", "n1", "-f", "c.yaml"]);
+    let output = TestDir::with(&[("c.yaml", cluster)])
+        .run(&["whatif", "add", "1", "like", "n1", "-f", "c.yaml", "-v"]);
     let out = output.stdout;
     assert!(output.code == 1 && out.contains("0/2 nodes are available: 2 Insufficient cpu."), "{out}");
 }

@@ -80,7 +80,7 @@ fn a_moved_pod_and_its_consequence_are_attributed_for_a_dump_and_a_recording() {
         let (code, report) = rehearse(&dir, &[&["1.37"], &source[..]].concat());
         assert_eq!((code, text(&report["verdict"]), &report["comparedPods"]), (1, "unsafe", &json!(4)));
         let expected = [
-            "default/report indirect becomesPending node-a -> : BalancedAllocationDelta",
+            "default/report indirect becomes-pending node-a -> : BalancedAllocationDelta",
             "default/cache pending moves node-b -> node-a: BalancedAllocationDelta",
         ];
         assert_eq!(findings(&report), expected, "{source:?}");
@@ -92,7 +92,7 @@ fn a_downgrade_names_the_behavior_that_is_lost() {
     let dir = TestDir::with(&[("c.yaml", UPGRADE)]);
     let (code, report) = rehearse(&dir, &["1.33", "--kubernetes-version", "1.37", "-f", "c.yaml"]);
     let expected = [
-        "default/report indirect becomesSchedulable  -> node-a: BalancedAllocationDelta=false",
+        "default/report indirect becomes-schedulable  -> node-a: BalancedAllocationDelta=false",
         "default/cache pending moves node-a -> node-b: BalancedAllocationDelta=false",
     ];
     assert_eq!((code, findings(&report)), (0, expected.map(str::to_owned).to_vec()));
@@ -102,10 +102,10 @@ fn a_downgrade_names_the_behavior_that_is_lost() {
 fn a_running_pod_that_cannot_be_recreated_is_attributed_to_a_gate() {
     let dir = TestDir::with(&[("c.yaml", MISSING_DRIVER)]);
     let (code, report) = rehearse(&dir, &["1.37", "-f", "c.yaml"]);
-    assert_eq!(findings(&report), ["default/db recreated becomesPending n1 -> : VolumeLimitScaling=true"]);
+    assert_eq!(findings(&report), ["default/db recreated becomes-pending n1 -> : VolumeLimitScaling=true"]);
     let message = text(&report["pods"][0]["after"]["message"]);
     assert!(message.contains("1 disk.example.com CSI driver is not installed on the node"), "{message}");
-    assert_eq!((code, text(&report["causes"][0]["kind"])), (1, "featureGate"));
+    assert_eq!((code, text(&report["causes"][0]["kind"])), (1, "feature-gate"));
     let (code, report) =
         rehearse(&dir, &["1.37", "-f", "c.yaml", "--feature-gates", "VolumeLimitScaling=false"]);
     assert_eq!((code, findings(&report)), (0, Vec::new()));
@@ -180,7 +180,7 @@ fn a_version_outside_the_range_is_inconclusive() {
     for (current, target) in [("1.37", "1.99"), ("1.31", "1.33")] {
         let (code, report) = rehearse(&dir, &[target, "--kubernetes-version", current, "-f", "c.yaml"]);
         assert_eq!((code, text(&report["verdict"])), (3, "unknown"));
-        assert_eq!(report["warnings"][0]["code"], "VersionUnsupported");
+        assert_eq!(report["warnings"][0]["code"], "version-unsupported");
     }
 }
 

@@ -298,7 +298,7 @@ fn dump_has_all_pages_and_the_scheduler_configuration_but_no_secret() {
     assert_eq!(of_kind(&yaml, "PriorityClass"), of_kind(&objects, "PriorityClass"));
     // Without NodeResourcesFit, the pod fits.
     let explained = run("explain shop/checkout -f d.yaml -o json");
-    assert_eq!(answer(&explained).1["status"], "wouldBePlaced", "{explained:?}");
+    assert_eq!(answer(&explained).1["status"], "would-be-placed", "{explained:?}");
     assert!(explained.stdout.contains("Use them with --feature-gates=GenericWorkload=true"), "{explained:?}");
     assert_eq!(run("dump -o redacted.json --redact").code, 0);
     let (_, redacted) = answer(&run("pending -f redacted.json -o json"));
@@ -402,7 +402,7 @@ fn devices_are_read_from_a_server_that_serves_only_v1beta1() {
         dump[0]["resources"].as_array().unwrap().iter().find(|it| it["kind"] == "ResourceSlice").unwrap();
     assert_eq!(slices["apiVersion"], "resource.k8s.io/v1beta1");
     let (code, report) = answer(&run("explain shop/job --live -o json"));
-    assert_eq!((code, &report["status"]), (0, &json!("wouldBePlaced")), "{report}");
+    assert_eq!((code, &report["status"]), (0, &json!("would-be-placed")), "{report}");
 }
 
 /// Returns the lists of resources in the `kubectl get` commands that the user guide gives for a complete dump.
@@ -500,7 +500,7 @@ fn pools_give_the_same_answers_live_and_in_dumps_and_a_printed_patch_applies() {
 
     let (_, report) = answer(&run("fix shop/checkout --live -o json"));
     let fix =
-        report["fixes"].as_array().unwrap().iter().find(|it| it["changes"][0]["kind"] == "raisePoolLimit");
+        report["fixes"].as_array().unwrap().iter().find(|it| it["changes"][0]["kind"] == "raise-pool-limit");
     let words = shlex::split(fix.unwrap()["commands"][0].as_str().unwrap()).unwrap();
     let patched =
         Command::new(kubectl()).args(&words[1..]).env("KUBECONFIG", cluster.kubeconfig()).output().unwrap();

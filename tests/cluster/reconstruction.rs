@@ -197,7 +197,7 @@ fn check_command(recording: &Path, pod: &PodHistory) {
     assert_eq!(report["decision"]["node"].as_str().unwrap_or_default(), &*pod.pod.spec.node_name, "{report}");
     assert_eq!(report["eviction"].is_object(), pod.pod.is_preempted(), "{report}");
     let certainties = [&report["decision"]["certainty"], &report["eviction"]["certainty"]];
-    let is_unknown = certainties.iter().any(|it| it["level"] == "notReproduced");
+    let is_unknown = certainties.iter().any(|it| it["level"] == "not-reproduced");
     assert_eq!(output.status.code() == Some(3), is_unknown, "{report}");
 }
 

@@ -5,8 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::Value;
 
 use schedscope_analysis::causes::ClusterState;
+use schedscope_analysis::document::{Detail, Document};
 use schedscope_analysis::explain::report::{
-    Explanation, PodStatus, RejectionReport, TextFormat, explain, render,
+    Explanation, PodStatus, RejectionReport, explain, write_explanation,
 };
 use schedscope_analysis::explain::{ResultPhase, plugin_result};
 use schedscope_api::NamespacedName;
@@ -29,29 +30,29 @@ type Files = BTreeMap<String, String>;
 
 /// Plugins, messages of kube-scheduler, and the codes that `docs/explain.md` gives them.
 const PUBLISHED_CODES: &[(&str, &str, &str)] = &[
-    ("NodeResourcesFit", "Insufficient cpu", "InsufficientCpu"),
-    ("NodeResourcesFit", "Insufficient nvidia.com/gpu", "InsufficientExtendedResource"),
-    ("NodeResourcesFit", "Too many pods", "TooManyPods"),
-    ("TaintToleration", "node(s) had untolerated taint(s)", "UntoleratedTaint"),
-    ("NodeAffinity", "node(s) didn't satisfy plugin(s) [NodeAffinity]", "ExcludedByPreFilter"),
-    ("NodeAffinity", "node(s) didn't match Pod's node affinity/selector", "NodeAffinityMismatch"),
+    ("NodeResourcesFit", "Insufficient cpu", "insufficient-cpu"),
+    ("NodeResourcesFit", "Insufficient nvidia.com/gpu", "insufficient-extended-resource"),
+    ("NodeResourcesFit", "Too many pods", "too-many-pods"),
+    ("TaintToleration", "node(s) had untolerated taint(s)", "untolerated-taint"),
+    ("NodeAffinity", "node(s) didn't satisfy plugin(s) [NodeAffinity]", "excluded-by-pre-filter"),
+    ("NodeAffinity", "node(s) didn't match Pod's node affinity/selector", "node-affinity-mismatch"),
     (
         "PodTopologySpread",
         "node(s) didn't match pod topology spread constraints (missing required label)",
-        "SpreadLabelMissing",
+        "spread-label-missing",
     ),
-    ("PodTopologySpread", "node(s) didn't match pod topology spread constraints", "SpreadSkew"),
+    ("PodTopologySpread", "node(s) didn't match pod topology spread constraints", "spread-skew"),
     (
         "InterPodAffinity",
         "node(s) didn't satisfy existing pods anti-affinity rules",
-        "ExistingPodsAntiAffinity",
+        "existing-pods-anti-affinity",
     ),
-    ("InterPodAffinity", "node(s) didn't match pod anti-affinity rules", "PodAntiAffinity"),
-    ("InterPodAffinity", "node(s) didn't match pod affinity rules", "PodAffinity"),
-    ("VolumeBinding", "persistentvolumeclaim \"data\" not found", "VolumeClaimMissing"),
-    ("VolumeBinding", "pod has unbound immediate PersistentVolumeClaims", "ClaimUnboundImmediate"),
-    ("VolumeBinding", "node(s) didn't match PersistentVolume's node affinity", "VolumeNodeConflict"),
-    ("DynamicResources", "cannot allocate all claims", "DevicesUnavailable"),
+    ("InterPodAffinity", "node(s) didn't match pod anti-affinity rules", "pod-anti-affinity"),
+    ("InterPodAffinity", "node(s) didn't match pod affinity rules", "pod-affinity"),
+    ("VolumeBinding", "persistentvolumeclaim \"data\" not found", "volume-claim-missing"),
+    ("VolumeBinding", "pod has unbound immediate PersistentVolumeClaims", "claim-unbound-immediate"),
+    ("VolumeBinding", "node(s) didn't match PersistentVolume's node affinity", "volume-node-conflict"),
+    ("DynamicResources", "cannot allocate all claims", "devices-unavailable"),
 ];
 
 pub fn cases() -> BTreeMap<String, Files> {
@@ -317,7 +318,11 @@ fn check_explanations(cases: BTreeMap<String, Files>) {
                         error.instance_path()
                     ));
                 }
-                assert!(render(&explanation, TextFormat::Text).contains(&golden.pod));
+                assert!(
+                    Document::build(Detail::Full, |out| write_explanation(out, &explanation))
+                        .to_text(None)
+                        .contains(&golden.pod)
+                );
             }
         }
     }

@@ -224,8 +224,8 @@ def real_verdict(cluster, case, drain, is_preempted, workloads):
     if any(it.after < it.before for it in workloads):
         return "degraded"
     if any(it.drops_to_zero for it in workloads):
-        return "briefDowntime"
-    return "rollsOut" if case.change == "release" else "safe"
+        return "brief-downtime"
+    return "rolls-out" if case.change == "release" else "safe"
 
 
 def run_batch(options, cases, workload_outcomes):

@@ -39,7 +39,7 @@ def score(schedscope, judged, has_pool_events):
         by_case[found[0]["answer"]] += 1
         by_pool.update(it["answer"] for it in found)
         pairs = [(it, verdict["pools"][it["name"]]) for it in found] + [(found[0], verdict["addsNode"])]
-        wrong = [it for it, adds in pairs if it["answer"] not in ("unknown", "canCome" if adds else "cannotCome")]
+        wrong = [it for it, adds in pairs if it["answer"] not in ("unknown", "can-come" if adds else "cannot-come")]
         if wrong:
             n_wrong += 1
             print(f"seed {seed}: {wrong[0]['message']}\n  Karpenter: {verdict}")

@@ -310,9 +310,9 @@ fn markdown_has_verdicts_scores_and_outcome_per_cycle_and_notes() {
     assert!(headings.len() > 10);
     assert!(headings.iter().any(|heading| heading.contains(", bound to ")));
     assert!(headings.iter().any(|heading| heading.contains(", unschedulable")));
-    assert!(text.contains("> **Marker here** at ") && text.contains("> look \\| at \\<this\\>\n"));
+    assert!(text.contains("> **Marker:** here at ") && text.contains("> **Note:** look \\| at \\<this\\>\n"));
     assert!(text.contains("NodeResourcesFit") && text.contains("Insufficient"));
-    let (before, after) = text.split_once("> **Marker here**").unwrap();
+    let (before, after) = text.split_once("> **Marker:** here").unwrap();
     assert!(
         before.contains("## Cycle 3: ") && !before.contains("## Cycle 4: ") && after.contains("## Cycle 4: ")
     );

@@ -165,10 +165,7 @@ fn a_deleted_pod_and_its_workload_are_explained() {
     let screen = console.input(":goto end\n:explain db-0\n");
     assert_has(&screen, &["Pod default/db-0 was bound to large", "It was deleted at"]);
     assert_has(&console.input("3"), &["matrix · real decision, reproduced"]);
-    assert_has(
-        &console.input(":explain sts/db\n"),
-        &["default/db-0: Bound to large", "default/db-0: Finished or deleted"],
-    );
+    assert_has(&console.input(":explain sts/db\n"), &["db-0 Bound to large", "db-0 Finished or deleted"]);
     assert_has(
         &console.input(":explain nothing\n"),
         &["No decision of the cluster's scheduler was observed"],

@@ -50,7 +50,7 @@ impl Answer {
     pub fn assert_same_or_unknown(&self, source: &[&str]) {
         let other = Self::of(&self.question, source);
         let codes = other.codes();
-        let names_gap = items(&other.report["warnings"]).any(|it| it["code"] == "KindNotRead");
+        let names_gap = items(&other.report["warnings"]).any(|it| it["code"] == "kind-not-read");
 
         let is_unknown = match self.question.split(' ').next() {
             Some("whatif") => codes == ["unknown"] && names_gap,
@@ -73,6 +73,10 @@ impl Answer {
         let console = Vec::from_iter(console.split_whitespace()).join(" ");
         if let Some((verdict, _)) = self.report["summary"].as_str().and_then(|it| it.split_once(':')) {
             return console.contains(&format!(" {verdict}:"));
+        }
+
+        if self.report["diagnosis"]["headline"].as_str().is_some_and(|headline| console.contains(headline)) {
+            return true;
         }
 
         // A table cuts a cause short, and sums up the pods that fit.

@@ -62,7 +62,7 @@ fn prompts_and_results_are_printed_in_full() {
     assert!(printed.contains("Undo with :back.\n"), "{printed}");
     assert!(printed.contains("pod shop/nope not found"), "{printed}");
     assert!(printed.contains("nodes \"zz\" not found"), "{printed}");
-    assert!(printed.contains("what if: drain b-2") && printed.contains("moves "), "{printed}");
+    assert!(printed.contains("what if: drain b-2") && printed.contains("shop/cart-3: b-2 -> "), "{printed}");
 }
 
 #[test]

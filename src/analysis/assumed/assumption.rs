@@ -149,18 +149,18 @@ impl Assumption {
     /// Returns the stable name in JSON output.
     pub(super) const fn code(&self) -> &'static str {
         match self {
-            Self::SchedulerRuns(_) => "SchedulerRuns",
-            Self::ControllerActs(_) => "ControllerActs",
-            Self::AdmittedUnchanged(_) => "AdmittedUnchanged",
-            Self::WebhookAnswers(_) => "WebhookAnswers",
-            Self::WebhookFails(_) => "WebhookFails",
-            Self::KubeletRuns(_) => "KubeletRuns",
-            Self::BindingSucceeds(_) => "BindingSucceeds",
-            Self::BecomesReady(_) => "BecomesReady",
-            Self::DriverRuns(_) => "DriverRuns",
-            Self::PodsComplete => "PodsComplete",
-            Self::NoOperatorReactsToCordon(..) => "NoOperatorReactsToCordon",
-            Self::NoNodeAdded(_) => "NoNodeAdded",
+            Self::SchedulerRuns(_) => "scheduler-runs",
+            Self::ControllerActs(_) => "controller-acts",
+            Self::AdmittedUnchanged(_) => "admitted-unchanged",
+            Self::WebhookAnswers(_) => "webhook-answers",
+            Self::WebhookFails(_) => "webhook-fails",
+            Self::KubeletRuns(_) => "kubelet-runs",
+            Self::BindingSucceeds(_) => "binding-succeeds",
+            Self::BecomesReady(_) => "becomes-ready",
+            Self::DriverRuns(_) => "driver-runs",
+            Self::PodsComplete => "pods-complete",
+            Self::NoOperatorReactsToCordon(..) => "no-operator-reacts-to-cordon",
+            Self::NoNodeAdded(_) => "no-node-added",
         }
     }
 

@@ -35,6 +35,6 @@ pub use features::Feature;
 pub use gaps::Evidence;
 pub use list::Warnings;
 pub use recorded::{Agreement, ComparedVerdict, Comparison, Difference, RecordedVerdict};
-pub use render::{WarningsDocument, caveats, details, disagreements, document, epilogue, preamble, render};
+pub use render::{WarningsDocument, json, write_caveats, write_doubt, write_qualified, write_verdicts};
 pub use unread::Unread;
 pub use warning::{CODES, Effect, LikelyReason, Severity, Subject, Warning};

@@ -237,15 +237,21 @@ impl Agreement {
 }
 
 impl ComparedVerdict {
+    /// Formats how old the verdict is, such as `2h05m ago`, if the input shows that.
+    pub(super) fn age(&self) -> Option<String> {
+        let age = self.recorded.age?;
+        let age = if age.as_secs() == 0 { "0s".to_owned() } else { human_duration(age) };
+        Some(if self.recorded.is_from_event {
+            format!("{age} ago")
+        } else {
+            format!("unschedulable for {age}")
+        })
+    }
+
     /// Formats the age, the agreement and the message, such as `(2h05m ago, agrees): 0/2 nodes are ...`.
     pub(super) fn details(&self) -> String {
-        let RecordedVerdict { message, is_from_event, age, .. } = &self.recorded;
-        let age = match age.map(|age| if age.as_secs() == 0 { "0s".to_owned() } else { human_duration(age) })
-        {
-            Some(age) if *is_from_event => format!("{age} ago, "),
-            Some(age) => format!("unschedulable for {age}, "),
-            None => String::new(),
-        };
+        let age = self.age().map(|age| age + ", ").unwrap_or_default();
+        let message = &self.recorded.message;
         let message = if message.is_empty() { "unschedulable" } else { message.as_str() };
         format!("({age}{}): {message}", self.agreement.as_str())
     }

@@ -1,101 +1,108 @@
-//! Renders warnings and the cluster's verdicts as plain text, Markdown or JSON.
-//!
-//! Line breaks in names and messages are escaped. The caller must sanitize other control characters.
+//! Words warnings and the cluster's verdicts, for a document and as JSON.
 
 use schedscope_api::Time;
-use schedscope_api::hidden::one_line;
 use serde::Serialize;
 
 use super::assumption::Assumption;
 use super::list::Warnings;
 use super::recorded::{Agreement, ComparedVerdict};
 use super::warning::{Severity, Warning};
-use crate::explain::report::{TextFormat, escape_markdown};
+use crate::document::{Block, Detail, Document, Paragraph, Tone};
 use crate::explain::{counted, listed};
 
 /// Maximum number of distinct messages of the cluster that are shown as text.
 const MAX_MESSAGES: usize = 10;
 
-/// Renders every warning with its remedy. The result is empty if there are none.
-pub fn render(warnings: &Warnings, format: TextFormat) -> String {
-    warnings.iter().map(|warning| render_one(warning, format)).collect()
-}
+/// Adds the warnings that can change the answer, with their remedies. A full document also gets the minor notes, and
+/// one line for each kind of assumption.
+pub fn write_caveats(out: &mut Document, warnings: &Warnings) {
+    for warning in warnings.relevant() {
+        write_warning(out, warning);
+    }
+    if !out.includes(Detail::Full) {
+        return;
+    }
 
-/// Renders the warnings that can change the answer.
-pub fn caveats(warnings: &Warnings, format: TextFormat) -> String {
-    warnings.relevant().map(|warning| render_one(warning, format)).collect()
-}
+    for warning in warnings.iter().filter(|it| it.severity == Severity::Detail) {
+        write_warning(out, warning);
+    }
 
-fn render_one(warning: &Warning, format: TextFormat) -> String {
-    let (message, remedy) = (one_line(&warning.message()), warning.remedy());
-    let is_note = warning.severity >= Severity::Note;
-    match format {
-        TextFormat::Text => {
-            let remedy = remedy.map(|remedy| format!("  {remedy}\n")).unwrap_or_default();
-            format!("{}: {message}\n{remedy}", if is_note { "note" } else { "warning" })
-        }
-        TextFormat::Markdown => {
-            let remedy = remedy.map(|remedy| format!(" {}", escape_markdown(&remedy))).unwrap_or_default();
-            format!(
-                "> **{}:** {}{remedy}\n\n",
-                if is_note { "Note" } else { "Warning" },
-                escape_markdown(&message)
-            )
-        }
+    let assumptions: Vec<&Assumption> = warnings.assumptions().collect();
+    for alike in assumptions.chunk_by(|a, b| a.code() == b.code()) {
+        let objects: Vec<String> = alike.iter().filter_map(|it| it.object()).collect();
+        let objects = if objects.is_empty() { String::new() } else { format!(": {}", listed(&objects, 3)) };
+
+        let paragraph = Paragraph::new(format!("{}{objects}", alike[0].clause())).with_tone(Tone::Muted);
+        out.push(Block::Aside { label: "Assumed", paragraph });
     }
 }
 
-/// Renders the notes that [`caveats`] omits, and one line for each kind of assumption.
-pub fn details(warnings: &Warnings) -> String {
-    let all: Vec<&Assumption> = warnings.assumptions().collect();
-    let line = |group: &[&Assumption]| {
-        let clause = group.first()?.clause();
-        let objects: Vec<String> = group.iter().filter_map(|it| it.object()).collect();
-        let objects = if objects.is_empty() { String::new() } else { format!(": {}", listed(&objects, 3)) };
-        Some(format!("assumed: {clause}{}\n", one_line(&objects)))
+fn write_warning(out: &mut Document, warning: &Warning) {
+    let is_note = warning.severity >= Severity::Note;
+    let (label, tone) = if is_note { ("Note", Tone::Muted) } else { ("Warning", Tone::Warning) };
+    out.push(Block::Aside { label, paragraph: Paragraph::new(warning.message()).with_tone(tone) });
+
+    if let Some(remedy) = warning.remedy()
+        && (out.includes(Detail::Normal) || !is_note)
+    {
+        out.add(Paragraph::new(remedy).indented(2).with_tone(Tone::Muted));
+    }
+}
+
+/// Adds a report that has no word for an inconclusive result. That word then precedes it, with the cluster's messages
+/// that the simulation does not reproduce. Otherwise the cluster's verdicts follow it.
+pub fn write_qualified(out: &mut Document, report: Document, warnings: &Warnings) {
+    let warnings = &warnings.without_quoted(&report.to_text(None));
+    if !warnings.is_inconclusive() {
+        out.append(report);
+        return write_verdicts(out, warnings);
+    }
+
+    write_doubt(out, warnings);
+    out.gap();
+    out.append(report);
+    out.gap();
+    write_agreement(out, warnings);
+}
+
+/// Adds that a result is inconclusive, if it is, with the cluster's messages that the simulation does not reproduce.
+pub fn write_doubt(out: &mut Document, warnings: &Warnings) {
+    if let Some(headline) = warnings.headline()
+        && warnings.is_inconclusive()
+    {
+        let text = format!("INCONCLUSIVE: {headline}. The result below may not hold in the cluster.");
+        out.answer(text, Tone::Doubtful);
+        write_messages(out, warnings, |agreement| agreement != Agreement::Agrees);
+    }
+}
+
+/// Begins the section that follows a report, with what the cluster's scheduler says about its pods.
+pub fn write_verdicts(out: &mut Document, warnings: &Warnings) {
+    out.gap();
+    write_messages(out, warnings, |agreement| agreement != Agreement::Agrees);
+    write_agreement(out, warnings);
+}
+
+/// A message that agrees adds nothing to the report, so only a full document quotes it.
+fn write_agreement(out: &mut Document, warnings: &Warnings) {
+    if out.includes(Detail::Full) {
+        return write_messages(out, warnings, |agreement| agreement == Agreement::Agrees);
+    }
+
+    let verdicts = warnings.verdicts();
+    let agreeing: Vec<&ComparedVerdict> =
+        verdicts.iter().filter(|it| it.agreement == Agreement::Agrees).collect();
+    let scope = match agreeing[..] {
+        [] => return,
+        _ if agreeing.len() < verdicts.len() => format!(" for {}", counted(agreeing.len(), "other pod")),
+        [only] => only.age().map(|age| format!(" ({age})")).unwrap_or_default(),
+        _ => String::new(),
     };
-    let notes = warnings
-        .iter()
-        .filter(|it| it.severity == Severity::Detail)
-        .map(|it| render_one(it, TextFormat::Text));
-    notes.chain(all.chunk_by(|a, b| a.code() == b.code()).filter_map(line)).collect()
+    out.add(Paragraph::new(format!("The cluster's scheduler agrees{scope}.")).with_tone(Tone::Muted));
 }
 
-/// Renders the verdict of an inconclusive report that has no word for that, followed by the cluster's messages that
-/// the simulation does not reproduce. The result is empty for any other report.
-pub fn preamble(warnings: &Warnings, format: TextFormat) -> String {
-    let Some(headline) = warnings.headline().filter(|_| warnings.is_inconclusive()) else {
-        return String::new();
-    };
-    let mut lines = vec![format!("INCONCLUSIVE: {headline}. The result below may not hold in the cluster.")];
-    lines.extend(message_lines(warnings, |agreement| agreement != Agreement::Agrees));
-    paragraphs(&lines, format) + if format == TextFormat::Text { "\n" } else { "" }
-}
-
-/// Renders the cluster's messages that the simulation does not reproduce, to follow a report without a [`preamble`].
-pub fn disagreements(warnings: &Warnings, format: TextFormat) -> String {
-    appended(&message_lines(warnings, |agreement| agreement != Agreement::Agrees), format)
-}
-
-/// Renders what follows a report: the cluster's messages that agree with it.
-pub fn epilogue(warnings: &Warnings, format: TextFormat) -> String {
-    appended(&message_lines(warnings, |agreement| agreement == Agreement::Agrees), format)
-}
-
-fn appended(lines: &[String], format: TextFormat) -> String {
-    if lines.is_empty() { String::new() } else { format!("\n{}", paragraphs(lines, format)) }
-}
-
-fn paragraphs(lines: &[String], format: TextFormat) -> String {
-    let paragraph = |line: &String| match format {
-        TextFormat::Text => format!("{}\n", one_line(line)),
-        TextFormat::Markdown => format!("{}\n\n", escape_markdown(&one_line(line))),
-    };
-    lines.iter().map(paragraph).collect()
-}
-
-/// Returns one line per distinct message, with the age of its first pod.
-fn message_lines(warnings: &Warnings, is_shown: fn(Agreement) -> bool) -> Vec<String> {
+/// Adds one paragraph per distinct message, with the age of its first pod.
+fn write_messages(out: &mut Document, warnings: &Warnings, is_shown: fn(Agreement) -> bool) {
     let mut groups: Vec<(&ComparedVerdict, Vec<String>)> = Vec::new();
     let mut n_more = 0;
     for verdict in warnings.verdicts().iter().filter(|verdict| is_shown(verdict.agreement)) {
@@ -108,12 +115,13 @@ fn message_lines(warnings: &Warnings, is_shown: fn(Agreement) -> bool) -> Vec<St
             None => n_more += 1,
         }
     }
-    let line = |(first, pods): &(&ComparedVerdict, Vec<String>)| {
-        format!("Cluster's message for {} {}", listed(pods, 1), first.details())
-    };
-    let more = (n_more > 0)
-        .then(|| format!("The JSON output has the messages for {}.", counted(n_more, "more pod")));
-    groups.iter().map(line).chain(more).collect()
+
+    for (first, pods) in groups {
+        out.paragraph(format!("Cluster's message for {} {}", listed(&pods, 1), first.details()));
+    }
+    if n_more > 0 {
+        out.paragraph(format!("The JSON output has the messages for {}.", counted(n_more, "more pod")));
+    }
 }
 
 /// The keys that every JSON report has in addition to its own.
@@ -159,13 +167,13 @@ struct VerdictDocument<'a> {
 }
 
 /// Returns the JSON form of warnings.
-pub fn document(warnings: &Warnings) -> WarningsDocument<'_> {
+pub fn json(warnings: &Warnings) -> WarningsDocument<'_> {
     let verdicts = warnings.verdicts().iter().map(|verdict| VerdictDocument {
         pod: verdict.pod.to_string(),
         message: &verdict.recorded.message,
         agreement: match verdict.agreement {
             Agreement::Agrees => "agrees",
-            Agreement::NotCompared => "notCompared",
+            Agreement::NotCompared => "not-compared",
             Agreement::Disagrees(_) => "disagrees",
         },
         time: verdict.recorded.at.map(Time::to_rfc3339),

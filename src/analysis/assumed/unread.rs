@@ -117,9 +117,9 @@ pub struct Unread {
 impl Unread {
     pub(super) const fn code(&self) -> &'static str {
         match self.reason {
-            UnreadReason::NotRead => "KindNotRead",
-            UnreadReason::Forbidden => "KindForbidden",
-            UnreadReason::Unavailable => "KindUnavailable",
+            UnreadReason::NotRead => "kind-not-read",
+            UnreadReason::Forbidden => "kind-forbidden",
+            UnreadReason::Unavailable => "kind-unavailable",
         }
     }
 

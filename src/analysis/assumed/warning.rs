@@ -16,25 +16,25 @@ const N_NAMES: usize = 3;
 
 /// All codes that [`Warning::code`] returns.
 pub const CODES: [&str; 19] = [
-    "VerdictDisagrees",
-    "KindMissing",
-    "KindForbidden",
-    "KindUnavailable",
-    "KindNotRead",
-    "NamespacesMissing",
-    "ObjectsSkipped",
-    "KindAbsent",
-    "FilesUnreadable",
-    "SchedulerNotEvaluated",
-    "NotSimulated",
-    "PluginsOmitted",
-    "ExtendersOmitted",
-    "ProfileApproximate",
-    "OwnersInferred",
-    "VersionUnsupported",
-    "SettingUnused",
-    "SchedulerUntrusted",
-    "AssumptionDoubted",
+    "verdict-disagrees",
+    "kind-missing",
+    "kind-forbidden",
+    "kind-unavailable",
+    "kind-not-read",
+    "namespaces-missing",
+    "objects-skipped",
+    "kind-absent",
+    "files-unreadable",
+    "scheduler-not-evaluated",
+    "not-simulated",
+    "plugins-omitted",
+    "extenders-omitted",
+    "profile-approximate",
+    "owners-inferred",
+    "version-unsupported",
+    "setting-unused",
+    "scheduler-untrusted",
+    "assumption-doubted",
 ];
 
 /// How much a warning matters for an answer.
@@ -141,27 +141,27 @@ impl Warning {
     /// Returns the stable code, which is one of [`CODES`].
     pub const fn code(&self) -> &'static str {
         match &self.subject {
-            Subject::Disagreement(..) => "VerdictDisagrees",
-            Subject::Doubt(_) => "AssumptionDoubted",
+            Subject::Disagreement(..) => "verdict-disagrees",
+            Subject::Doubt(_) => "assumption-doubted",
             Subject::Unread(unread) => unread.code(),
-            Subject::Missing(_, Evidence::Forbidden) => "KindForbidden",
-            Subject::Missing(_, Evidence::Unavailable) => "KindUnavailable",
-            Subject::Missing(_, Evidence::Namespaces(_) | Evidence::FewNamespaces(_)) => "NamespacesMissing",
-            Subject::Missing(_, Evidence::Skipped { .. }) => "ObjectsSkipped",
-            Subject::Missing(..) => "KindMissing",
-            Subject::UnreadableFiles(_) => "FilesUnreadable",
-            Subject::NotEvaluated(_) => "SchedulerNotEvaluated",
+            Subject::Missing(_, Evidence::Forbidden) => "kind-forbidden",
+            Subject::Missing(_, Evidence::Unavailable) => "kind-unavailable",
+            Subject::Missing(_, Evidence::Namespaces(_) | Evidence::FewNamespaces(_)) => "namespaces-missing",
+            Subject::Missing(_, Evidence::Skipped { .. }) => "objects-skipped",
+            Subject::Missing(..) => "kind-missing",
+            Subject::UnreadableFiles(_) => "files-unreadable",
+            Subject::NotEvaluated(_) => "scheduler-not-evaluated",
             Subject::NotSimulated(_) | Subject::UnappliedFiles(_) | Subject::UnsimulatedFeature(_) => {
-                "NotSimulated"
+                "not-simulated"
             }
-            Subject::OmittedPlugins(_) => "PluginsOmitted",
-            Subject::OmittedExtenders(_) => "ExtendersOmitted",
-            Subject::Approximate(..) => "ProfileApproximate",
-            Subject::Absent(_) => "KindAbsent",
-            Subject::InferredOwners(_) => "OwnersInferred",
-            Subject::UnsupportedVersion(_) => "VersionUnsupported",
-            Subject::UnusedSetting(_) => "SettingUnused",
-            Subject::UntrustedSchedulers(_) => "SchedulerUntrusted",
+            Subject::OmittedPlugins(_) => "plugins-omitted",
+            Subject::OmittedExtenders(_) => "extenders-omitted",
+            Subject::Approximate(..) => "profile-approximate",
+            Subject::Absent(_) => "kind-absent",
+            Subject::InferredOwners(_) => "owners-inferred",
+            Subject::UnsupportedVersion(_) => "version-unsupported",
+            Subject::UnusedSetting(_) => "setting-unused",
+            Subject::UntrustedSchedulers(_) => "scheduler-untrusted",
         }
     }
 

@@ -24,9 +24,9 @@ impl DisruptionKind {
     /// Returns the stable name in JSON output.
     pub const fn code(self) -> &'static str {
         match self {
-            Self::NodeFailure => "nodeFailure",
+            Self::NodeFailure => "node-failure",
             Self::Drain => "drain",
-            Self::ZoneOutage => "zoneOutage",
+            Self::ZoneOutage => "zone-outage",
         }
     }
 }

@@ -1,6 +1,7 @@
 //! The audit of a cluster: one what-if query for the failure of each node and zone, and for the drain of each node.
 
 mod disruption;
+pub mod document;
 mod problem;
 mod query;
 mod removal;

@@ -6,7 +6,6 @@ use super::disruption::DisruptionKind;
 use super::problem::{Harm, Problem, Weakness};
 use super::removal::{Pin, RemovalPlan};
 use super::report::{AuditReport, Exposure, Finding};
-use crate::autoscaling::Arrival;
 use crate::explain::{counted, listed};
 use crate::whatif::Verdict;
 use crate::whatif::text::{blocker_advice, blocker_message, component_message, setback_message};
@@ -56,7 +55,9 @@ fn waiting_sentence(report: &AuditReport) -> Option<String> {
     let names: Vec<String> = workloads.iter().map(|it| format!("{it} in {}", it.key.namespace)).collect();
     let (checks, names) = (counted(n_checks, "check"), listed(&names, MAX_TARGETS));
     (n_checks > 0).then(|| {
-        format!(" In {checks}, pods of {names} wait for a new node, which {}.", Arrival::CanCome.label())
+        format!(
+            " In {checks}, pods of {names} wait for a new node, which can come if the cloud has capacity."
+        )
     })
 }
 

@@ -11,9 +11,6 @@ use serde::Serialize;
 
 use crate::explain::{counted, selectors};
 
-/// The line that precedes the answers.
-pub const POOLS_HEADING: &str = "A new node:";
-
 /// Whether a pool adds a node that can run a pod. The best comes first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Arrival {
@@ -31,20 +28,10 @@ impl Arrival {
     /// Returns the stable name in JSON output.
     pub const fn code(self) -> &'static str {
         match self {
-            Self::IsComing => "isComing",
-            Self::CanCome => "canCome",
+            Self::IsComing => "is-coming",
+            Self::CanCome => "can-come",
             Self::Unknown => "unknown",
-            Self::CannotCome => "cannotCome",
-        }
-    }
-
-    /// Returns the words for it, of which a node is the subject.
-    pub const fn label(self) -> &'static str {
-        match self {
-            Self::IsComing => "is coming",
-            Self::CanCome => "can come if the cloud has capacity",
-            Self::Unknown => "unknown",
-            Self::CannotCome => "cannot come",
+            Self::CannotCome => "cannot-come",
         }
     }
 }
@@ -180,7 +167,7 @@ impl PoolReason {
     }
 }
 
-/// Whether one pool adds a node for a pod. `Display` gives the pool, the arrival and the reason.
+/// Whether one pool adds a node for a pod. `Display` gives one sentence without a final period.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PoolAnswer {
     /// The pool.
@@ -210,31 +197,42 @@ impl PoolAnswer {
         matches!(self.reason, PoolReason::Fits | PoolReason::Requested(_))
     }
 
+    /// Returns whether the answer shows why a pod has no new node yet. Otherwise the input is insufficient.
+    pub(crate) const fn is_informative(&self) -> bool {
+        !matches!(
+            self.reason,
+            PoolReason::Fault(Fault::NotInInput | Fault::Invalid(_))
+                | PoolReason::NoExample
+                | PoolReason::NoTemplate
+                | PoolReason::Devices
+                | PoolReason::NotSimulated
+        )
+    }
+
     /// Returns the reason as a clause.
-    pub fn clause(&self) -> String {
+    fn clause(&self) -> String {
         let autoscaler = self.pool.autoscaler;
         let is_certain = self.arrival == Arrival::CannotCome;
         match &self.reason {
             PoolReason::Taint(_) | PoolReason::Label(_) | PoolReason::TooSmall { .. } if !is_certain => {
                 let certain = Self { arrival: Arrival::CannotCome, ..self.clone() };
-                format!("its nodes differ, and for some of them {}", certain.clause())
+                format!("the pool's nodes differ, and for some of them {}", certain.clause())
             }
             PoolReason::Fits => "the pod fits on a node that the pool may add".to_owned(),
             PoolReason::Overdue(age) => format!("the pod would fit, but has waited for {}", format_age(*age)),
-            PoolReason::Requested(Some(claim)) => format!("Karpenter is scaling up with NodeClaim {claim}"),
-            PoolReason::Requested(None) => format!("{autoscaler} is scaling up"),
+            PoolReason::Requested(_) => "it is scaling up".to_owned(),
             PoolReason::Stuck(claim, condition) => {
                 let verb = if is_certain { "is" } else { "is late, and may be" };
                 format!("NodeClaim {claim} {verb} stuck at {}", state(condition))
             }
             PoolReason::NominationRejected(node, message) => {
                 format!(
-                    "Karpenter has nominated {node} for the pod, but the scheduler rejects that node: {message}"
+                    "it has nominated {node} for the pod, but the scheduler rejects that node ({message})"
                 )
             }
-            PoolReason::Refused(reason) => format!("{autoscaler} reports {reason}"),
-            PoolReason::AutoscalerDown => format!("{autoscaler} has no ready pod"),
-            PoolReason::Stale(age) => format!("{autoscaler} last wrote its status {} ago", format_age(*age)),
+            PoolReason::Refused(reason) => format!("it reports {reason}"),
+            PoolReason::AutoscalerDown => "it has no ready pod".to_owned(),
+            PoolReason::Stale(age) => format!("it last wrote its status {} ago", format_age(*age)),
             PoolReason::Fault(fault) => fault_clause(fault, autoscaler),
             PoolReason::MaxSize(max) => {
                 let bound = if autoscaler == Autoscaler::Karpenter { "limit" } else { "maximum size" };
@@ -243,18 +241,18 @@ impl PoolAnswer {
                 format!("the pool {verb} its {bound} of {}{when}", counted(*max as usize, "node"))
             }
             PoolReason::Limit { resource, limit, used } if is_certain => {
-                format!("its {resource} limit of {limit} leaves no room, with {used} in use")
+                format!("the pool's {resource} limit of {limit} leaves no room, with {used} in use")
             }
             PoolReason::Limit { resource, limit, .. } => {
                 format!(
-                    "its {resource} limit of {limit} may leave too little room, depending on the instance types"
+                    "the pool's {resource} limit of {limit} may leave too little room, depending on the instance types"
                 )
             }
             PoolReason::TooSmall { resource, available, .. } if available.is_zero() => {
-                format!("its nodes have no {resource}")
+                format!("the pool's nodes have no {resource}")
             }
             PoolReason::TooSmall { resource, needed, available } => format!(
-                "the pod and the DaemonSets request {needed} of {resource}, and its nodes have at most {available}"
+                "the pod and the DaemonSets request {needed} of {resource}, and the pool's nodes have at most {available}"
             ),
             PoolReason::TypeExcluded(name, requirement) => {
                 format!(
@@ -270,28 +268,26 @@ impl PoolAnswer {
                 "the pool allows the pod, but no node shows that it can launch one that suits it".to_owned()
             }
             PoolReason::NoTemplate => {
-                "no node is known to belong to it, so its template is not known".to_owned()
+                "no node is known to belong to the pool, so its template is not known".to_owned()
             }
             PoolReason::Expendable => "by default, no node is added for a priority below -10".to_owned(),
-            PoolReason::SelectsByName => "Karpenter ignores a pod that selects nodes by name".to_owned(),
+            PoolReason::SelectsByName => "it ignores a pod that selects nodes by name".to_owned(),
             PoolReason::Misread(key) => {
                 format!(
-                    "Karpenter misreads the pod's combined requirements on {key}, and may add a node that is of no use"
+                    "it misreads the pod's combined requirements on {key}, and may add a node that is of no use"
                 )
             }
             PoolReason::Devices => {
                 "the pod has ResourceClaims, and a new node's devices are not known".to_owned()
             }
-            PoolReason::ZoneFailed if is_certain => "it has no working zone that suits the pod".to_owned(),
+            PoolReason::ZoneFailed if is_certain => "the pool has no working zone that suits the pod".to_owned(),
             PoolReason::ZoneFailed => {
                 "the cloud chooses among its zones, and may choose a failed one".to_owned()
             }
             PoolReason::NotSimulated => {
-                "it is not simulated, because the pods or their requirements are too many, \
-                or nodes did not help"
-                    .to_owned()
+                "the simulation has stopped: the pods or their requirements are too many, or nodes did not help".to_owned()
             }
-            PoolReason::Taint(taint) => format!("the pod does not tolerate its taint {taint}"),
+            PoolReason::Taint(taint) => format!("the pod does not tolerate the pool's taint {taint}"),
             PoolReason::Label(conflict) => conflict.to_string(),
         }
     }
@@ -312,19 +308,19 @@ impl PoolAnswer {
 fn fault_clause(fault: &Fault, autoscaler: Autoscaler) -> String {
     match fault {
         Fault::NotInInput if autoscaler == Autoscaler::Karpenter => {
-            "it was not read (kubectl get nodepools,nodeclaims -o yaml)".to_owned()
+            "the pool was not read (kubectl get nodepools,nodeclaims -o yaml)".to_owned()
         }
         Fault::NotInInput => {
             format!(
                 "its status was not read (kubectl get configmap {STATUS_CONFIG_MAP} -n kube-system -o yaml)"
             )
         }
-        Fault::Invalid(error) => format!("it cannot be parsed: {error}"),
-        Fault::NoStatus => format!("{autoscaler} has reported no status for it"),
-        Fault::NodesFail(condition) => format!("its recent nodes did not join: {}", state(condition)),
+        Fault::Invalid(error) => format!("the pool cannot be parsed: {error}"),
+        Fault::NoStatus => "it has reported no status for the pool".to_owned(),
+        Fault::NodesFail(condition) => format!("the pool's recent nodes did not join: {}", state(condition)),
         Fault::NotReady(condition) => format!("the pool is not ready: {}", state(condition)),
         Fault::NoInstanceTypes => {
-            "Karpenter reports that no available instance type meets the pool's requirements".to_owned()
+            "it reports that no available instance type meets the pool's requirements".to_owned()
         }
         Fault::Deleted => "the pool is being deleted".to_owned(),
         Fault::Static => "the pool has a fixed number of replicas".to_owned(),
@@ -362,11 +358,31 @@ impl Display for LabelConflict {
 
 impl Display for PoolAnswer {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
-        write!(f, "{}: {}: {}", self.pool, self.arrival.label(), self.clause())
+        let autoscaler = self.pool.autoscaler;
+        let to_pool = if self.pool.name.is_empty() { String::new() } else { format!(" to {}", self.pool) };
+
+        match (self.arrival, &self.reason) {
+            (Arrival::IsComing, PoolReason::Requested(Some(claim))) => {
+                write!(f, "{autoscaler} is adding a node{to_pool} with NodeClaim {claim}")
+            }
+            (Arrival::IsComing, _) => write!(f, "{autoscaler} is adding a node{to_pool}"),
+            (Arrival::CanCome, PoolReason::Fits) => {
+                write!(f, "{autoscaler} can add a node{to_pool} if the cloud has capacity")
+            }
+            (Arrival::CanCome, _) => {
+                write!(f, "{autoscaler} has not added a node{to_pool}: {}", self.clause())
+            }
+            (Arrival::Unknown, _) => {
+                write!(f, "{autoscaler} might not add a node{to_pool}, because {}", self.clause())
+            }
+            (Arrival::CannotCome, _) => {
+                write!(f, "{autoscaler} cannot add a node{to_pool}, because {}", self.clause())
+            }
+        }
     }
 }
 
-/// A [`PoolAnswer`] as text. Field names are the keys of its JSON form. `Display` includes the quotation.
+/// A [`PoolAnswer`] as text. Field names are the keys of its JSON form.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct PoolReport {
     autoscaler: &'static str,
@@ -375,8 +391,15 @@ pub struct PoolReport {
     reason: &'static str,
     /// The answer in one line, which may be shared.
     pub(crate) message: String,
+    /// The message of the controller or the cloud, which can contain credentials.
     #[serde(skip_serializing_if = "Option::is_none")]
-    quotation: Option<String>,
+    pub(crate) quotation: Option<String>,
+    /// Whether the answer is taken from an Event of the autoscaler, which then adds nothing.
+    #[serde(skip)]
+    pub(crate) repeats_event: bool,
+    /// Whether the labels or taints of the pool exclude the pod.
+    #[serde(skip)]
+    pub(crate) is_for_other_pods: bool,
 }
 
 impl From<&PoolAnswer> for PoolReport {
@@ -388,13 +411,12 @@ impl From<&PoolAnswer> for PoolReport {
             reason: answer.reason.code(),
             message: answer.to_string(),
             quotation: answer.quotation(),
+            is_for_other_pods: answer.reason.is_mismatch(),
+            repeats_event: match &answer.reason {
+                PoolReason::Requested(_) => true,
+                PoolReason::Refused(reason) => reason.starts_with("NotTriggerScaleUp: "),
+                _ => false,
+            },
         }
-    }
-}
-
-impl Display for PoolReport {
-    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.message)?;
-        self.quotation.iter().try_for_each(|text| write!(f, ": {text}"))
     }
 }

@@ -13,9 +13,9 @@ mod requirements;
 mod scale_down;
 mod scale_up;
 
-pub use answer::{Arrival, LabelConflict, POOLS_HEADING, PoolAnswer, PoolReason, PoolReport};
+pub use answer::{Arrival, LabelConflict, PoolAnswer, PoolReason, PoolReport};
 pub(crate) use estimator::Estimator;
 pub(crate) use pools::Pool;
-pub(crate) use reported::{answers, doubted, is_about_nodes};
+pub(crate) use reported::{answers, doubted, is_about_nodes, leading_answer};
 pub use scale_down::ScaleDownBlocker;
 pub(crate) use scale_up::{MAX_PODS, NewNode, Review, ScaleUp, shortage, unschedulable_pods};

@@ -44,6 +44,17 @@ pub(crate) fn is_about_nodes(pod: &Pod, cause: &Cause) -> bool {
     }
 }
 
+/// Returns the best of `answers` if that, and not the `cause` on the existing nodes, is why a pod is Pending.
+///
+/// With an autoscaler, nodes that lack room are normal. If every pool is meant for other pods, the cause on the nodes
+/// says the same, and more precisely.
+pub(crate) fn leading_answer<'a>(cause: &Cause, answers: &'a [PoolAnswer]) -> Option<&'a PoolAnswer> {
+    let best = answers.first().filter(|best| best.is_informative())?;
+    let lacks_room = matches!(cause, Cause::Full(_) | Cause::Fragmented(_) | Cause::PodLimit { .. });
+
+    (lacks_room || !best.reason.is_mismatch() && !cause.ends_with_termination()).then_some(best)
+}
+
 /// Returns the answer of each pool for an unschedulable pod, best first.
 pub(crate) fn answers(estimator: &Estimator<'_>, pod: &Arc<Pod>) -> Vec<PoolAnswer> {
     let inventory = estimator.cluster.inventory;

@@ -372,15 +372,14 @@ impl Cause {
         matches!(self, Self::NodesUnknown | Self::NotInInput { .. })
     }
 
-    /// Returns the sentence that states what is wrong with a pod, and this cause. It has no final period.
-    pub(crate) fn headline(&self, pod: &NamespacedName) -> String {
-        let state = match self {
+    /// Returns what a pod with this cause is, such as `Pending`.
+    pub(crate) const fn pod_state(&self) -> &'static str {
+        match self {
             Self::Outside(OutsideCause::Terminating { .. }) => "stuck Terminating",
             Self::Outside(OutsideCause::NotReady { .. }) => "not ready",
             Self::Outside(OutsideCause::UpdateFailed { .. }) => "not updated",
             _ => "Pending",
-        };
-        format!("Pod {pod} is {state}: {}", as_clause(&self.to_string()))
+        }
     }
 
     /// Returns the sentence without its asides, for a table.
@@ -470,8 +469,12 @@ impl Cause {
                 old_revision(workload, conflict, old_pods.len(), *is_deadlock)
             }
             Self::VolumeTopology { volume, nodes, blocker } => {
-                let start =
-                    format!("Volume {} of claim {} is {}", volume.volume, volume.claim.name, place(volume));
+                let start = format!(
+                    "The volume of claim {} ({}) is {}",
+                    volume.claim.name,
+                    volume.volume,
+                    place(volume)
+                );
                 match blocker {
                     _ if nodes.is_empty() && !volume.unlabeled_nodes.is_empty() => format!(
                         "{start}, but the node label {} that it requires is missing on {}",

@@ -143,6 +143,16 @@ impl Diagnosis {
         }
     }
 
+    /// Returns why the pod is Pending, if it is: why no new node comes, or else the root cause. The sentence has no
+    /// final period, and is not sanitized.
+    pub fn reason(&self) -> Option<String> {
+        let cause = self.cause()?;
+        Some(
+            autoscaling::leading_answer(cause, &self.pools)
+                .map_or_else(|| cause.to_string(), ToString::to_string),
+        )
+    }
+
     /// Returns whether the pod would get a node without any change, now or once other pods have terminated.
     ///
     /// Other Pending pods may take that room first. A [`PendingQuery`](crate::pending::PendingQuery) finds out.

@@ -24,7 +24,7 @@ const MAX_QUOTED: usize = 240;
 /// kube-scheduler's "Insufficient", which users search for.
 pub fn as_clause(sentence: &str) -> String {
     let word = sentence.split([' ', ',']).next().unwrap_or_default();
-    if word == "Insufficient" || word.chars().skip(1).any(|c| !c.is_ascii_lowercase()) {
+    if matches!(word, "Insufficient" | "Karpenter") || word.chars().skip(1).any(|c| !c.is_ascii_lowercase()) {
         return sentence.to_owned();
     }
     let mut chars = sentence.chars();

@@ -64,6 +64,7 @@ pub use preemption_victims::{CandidateNumbers, Evictable, candidate_numbers, evi
 pub use registered_events::{RegisteredEvents, registered_events};
 pub use rejections::{NodeRejections, PluginActivity, node_rejections, plugin_activity};
 pub use result_explanation::ResultExplanation;
+pub(crate) use rules::request_text;
 pub use rules::{Rule, rules};
 pub use score_results::no_scores;
 pub use text::first_and_more;

@@ -1,7 +1,10 @@
 //! Lists a pod's scheduling constraints.
 
+use schedscope_api::Quantity;
 use schedscope_api::objects::Pod;
 use schedscope_scheduler::framework::host_ports;
+use schedscope_scheduler::framework::resource::names;
+use schedscope_scheduler::plugins::helper::amount;
 
 use super::selectors::{describe_term, describe_toleration};
 use super::text::describe_port;
@@ -45,4 +48,9 @@ pub fn rules(pod: &Pod) -> Vec<Rule> {
         add("gate", gate.name.clone());
     }
     rules
+}
+
+/// Formats a request exactly, and CPU in cores, as the causes do.
+pub(crate) fn request_text(resource: &str, request: Quantity) -> String {
+    if resource == names::CPU { amount::cores(request.milli_value()) } else { request.to_string() }
 }

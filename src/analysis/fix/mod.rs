@@ -6,6 +6,7 @@
 
 mod change;
 mod consequence;
+pub mod document;
 mod merge_patch;
 mod ownership;
 mod plan;
@@ -24,6 +25,4 @@ pub use pool_edit::PoolEdit;
 pub use remedies::{Actor, Advice, NextStep};
 pub use report::{Fix, FixAction, FixQuery, FixReport, FixResult, RejectedFix, Snippet};
 pub use step::Step;
-pub use text::{
-    FixLine, cluster_report_lines, fix_lines, instruction, next_step_lines, report_footer, report_header,
-};
+pub use text::instruction;

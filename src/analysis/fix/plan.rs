@@ -377,7 +377,12 @@ impl Planner<'_> {
         self.plan.steps.extend(printed);
         if !self.edits.is_empty() {
             let fields = self.spec_patch(&spec)?;
-            self.plan.snippets.push(Snippet { object: object.clone(), fields, is_pod_spec: true });
+            self.plan.snippets.push(Snippet {
+                object: object.clone(),
+                fields,
+                is_pod_spec: true,
+                may_be_unapplied: false,
+            });
         }
         if matches!(self.owner.access, Access::Unknown) {
             self.plan.consequences.push(Consequence::UnknownOwner(object));
@@ -505,7 +510,11 @@ impl Planner<'_> {
     }
 
     fn add_snippet(&mut self, object: WorkloadName, fields: Value) {
-        self.plan.snippets.push(Snippet { object, fields, is_pod_spec: false });
+        let is_manifest = self.owner.workload.is_some_and(|it| it.origin == WorkloadOrigin::Manifest);
+        let has_real_pod = self.cluster.inventory().pending_pod(self.owner.pod).is_some();
+        let may_be_unapplied = object == self.owner.top && is_manifest && !has_real_pod;
+
+        self.plan.snippets.push(Snippet { object, fields, is_pod_spec: false, may_be_unapplied });
     }
 }
 

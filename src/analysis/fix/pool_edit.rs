@@ -38,10 +38,10 @@ pub(super) enum PoolSetting {
 impl PoolEdit {
     pub(super) const fn code(&self) -> &'static str {
         match self.setting {
-            PoolSetting::Limits(..) => "raisePoolLimit",
-            PoolSetting::Label(..) => "labelPool",
-            PoolSetting::Value { .. } => "widenPool",
-            PoolSetting::Ready(_) => "repairPool",
+            PoolSetting::Limits(..) => "raise-pool-limit",
+            PoolSetting::Label(..) => "label-pool",
+            PoolSetting::Value { .. } => "widen-pool",
+            PoolSetting::Ready(_) => "repair-pool",
         }
     }
 

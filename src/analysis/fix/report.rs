@@ -15,6 +15,7 @@ use crate::analysis::StopReason;
 use crate::assumed::{Checked, Warnings};
 use crate::autoscaling::PoolAnswer;
 use crate::causes::{Cause, Diagnosis, WorkloadName};
+use crate::explain::report::Summary;
 
 /// Searches for fixes for a Pending pod and its workload. Progress is the number of simulations. A canceled search
 /// returns the fixes verified until then.
@@ -147,6 +148,8 @@ pub struct Snippet {
     pub fields: Value,
     /// Whether the fields are relative to the pod spec, because its place in the object is unknown.
     pub is_pod_spec: bool,
+    /// Whether the object may exist only in the user's manifest, so that no command can change it.
+    pub may_be_unapplied: bool,
 }
 
 /// A set of changes that was considered and is not a fix.
@@ -176,6 +179,8 @@ pub struct FixReport {
     pub workload: WorkloadName,
     /// The pod's state without any change.
     pub diagnosis: Diagnosis,
+    /// The same state in words.
+    pub summary: Summary,
     /// The verified fixes, best first.
     pub fixes: Vec<Fix>,
     /// What to do about each cause, unless a fix makes that redundant.

@@ -19,6 +19,7 @@ use crate::analysis::{Analysis, AnalysisError, StopReason};
 use crate::assumed::{Action, Answer, Aspect, Outcome};
 use crate::autoscaling::{PoolAnswer, shortage};
 use crate::causes::{self, Cause, ClusterState, Diagnosis, OutsideCause, diagnose, missing_pods};
+use crate::explain::report::Summary;
 use crate::observed::{Stuck, workload_reports};
 use crate::rollout::{roll_out, working_copy};
 
@@ -126,6 +127,7 @@ impl Analysis for FixQuery {
             queried: self.pod.clone(),
             pod: pod.key(),
             workload: owner.top,
+            summary: Summary::new(&pod, &diagnosis),
             diagnosis,
             fixes,
             next_steps,
@@ -153,6 +155,7 @@ fn advice_only(base: &Sandbox, Stuck { pod, diagnosis }: Stuck) -> FixReport {
         queried: pod.key(),
         pod: pod.key(),
         workload: owner.top,
+        summary: Summary::new(&pod, &diagnosis),
         diagnosis,
         fixes: Vec::new(),
         next_steps,

@@ -1,155 +1,21 @@
-//! The sentences of a report on fixes, for the command line and the console.
+//! The sentences for changes, their consequences, and the objections to them.
 
 use std::fmt::{self, Display, Formatter};
 
 use schedscope_api::Str;
 use schedscope_api::backup::Backup;
 use schedscope_api::objects::{NodeSelectorRequirement, Toleration};
-use schedscope_api::shell::{ConnectionFlags, UnsafeArgument};
 use schedscope_api::time::format_age;
-use schedscope_api::workloads::WorkloadKind;
 
 use super::change::{Change, Risk, SpreadEdit, TemplateEdit, UpdateStrategy};
 use super::consequence::{Consequence, Manager, Objection};
-use super::remedies::NextStep;
-use super::report::{Fix, FixAction, FixReport, FixResult, Snippet};
+use super::report::{FixResult, Snippet};
 use super::step::Step;
-use crate::autoscaling::PoolReport;
-use crate::causes::{Cause, Outcome, OutsideCause, as_clause};
-use crate::explain::{counted, first_and_more};
-use crate::observed::{ClusterReport, Finding, REPORTS_HEADING};
+use crate::causes::as_clause;
+use crate::explain::{counted, first_and_more, request_text};
 
-/// Maximum number of pods or rejected changes that are listed.
+/// Maximum number of pods that are listed.
 const MAX_LISTED: usize = 5;
-
-/// How the commands that recreate an object behave, and how to continue if they stop.
-const RECREATION: &str = "The commands stop before the deletion if the server refuses the new object. If only a \
-                          ResourceQuota refuses it, because the old one still counts, continue from kubectl \
-                          replace. If the creation fails after the deletion, run kubectl create -f on the .new.yaml \
-                          file.";
-
-/// A line in the description of a fix. Only a command is safe to print as it is.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum FixLine {
-    /// A sentence.
-    Text(String),
-    /// A sentence about a side effect of the fix.
-    Consequence(String),
-    /// A line of a shell command. It has no comment, which interactive zsh would pass on as arguments.
-    Command(String),
-    /// A line of a YAML snippet.
-    Yaml(String),
-}
-
-/// Returns the lines that precede the fixes: the cause, or that no fix is needed. They are not sanitized.
-pub fn report_header(report: &FixReport) -> Vec<String> {
-    let pod = &report.pod;
-    let state = match &report.diagnosis.outcome {
-        Outcome::Blocked(cause) => {
-            let mut lines = vec![match cause {
-                Cause::Outside(OutsideCause::NotCreated(_) | OutsideCause::ControllerInactive { .. }) => {
-                    format!("{} lacks pods. {cause}.", report.workload)
-                }
-                _ => format!("{}.", cause.headline(pod)),
-            }];
-            if report.queried != *pod {
-                let queried = &report.queried;
-                lines.push(format!(
-                    "In the simulation, this pod of {} stays Pending, and {queried} does not.",
-                    report.workload
-                ));
-            }
-            // Each fix names the object to change.
-            let is_news = |it: &&Finding| report.fixes.is_empty() || !matches!(it, Finding::Generated(..));
-            lines.extend(report.diagnosis.findings.iter().filter(is_news).map(|it| format!("{it}.")));
-            let pools = report.diagnosis.pools.iter().map(|it| PoolReport::from(it).to_string());
-            lines.extend(pools.map(|it| format!("A new node from {}.", it.trim_end_matches('.'))));
-            return lines;
-        }
-        Outcome::Fits { node, .. } | Outcome::Bound { node } | Outcome::Preempts { node, .. } => {
-            format!("pod {pod} can be scheduled on {node} without changes")
-        }
-        Outcome::Finished => format!("pod {pod} has finished"),
-    };
-    if report.needs_fix().is_none() {
-        return vec![format!("No fix can be verified: in the simulation, {state}.")];
-    }
-    let mut lines = vec![format!("No fix is needed: {state}.")];
-    lines.extend(report.diagnosis.findings.iter().map(|it| format!("{it}.")));
-    lines
-}
-
-/// Returns a blank line and the section with the cluster's reports, if there are any. The lines are not sanitized.
-pub fn cluster_report_lines(reports: &[ClusterReport]) -> Vec<String> {
-    if reports.is_empty() {
-        return Vec::new();
-    }
-    let items = reports.iter().map(|report| format!("  - {report}"));
-    [String::new(), REPORTS_HEADING.to_owned()].into_iter().chain(items).collect()
-}
-
-/// Returns the lines for next steps, each with its command for the cluster that `connection` selects. They are not
-/// sanitized.
-pub fn next_step_lines(steps: &[NextStep], connection: &ConnectionFlags) -> Vec<String> {
-    if steps.is_empty() {
-        return Vec::new();
-    }
-    let mut lines = vec!["What to do (not verified):".to_owned()];
-    for step in steps {
-        lines.push(format!("  - {}: {}", step.actor, step.action));
-        lines.push(match step.command.line(connection) {
-            Ok(command) => format!("    Details: {command}"),
-            Err(error) => format!("    No command: {error}"),
-        });
-    }
-    lines
-}
-
-/// Returns the lines that follow the fixes and the next steps: the cluster's reports, the advice, and what was tried if
-/// nothing holds. They are not sanitized.
-pub fn report_footer(report: &FixReport) -> Vec<String> {
-    let mut lines = cluster_report_lines(&report.diagnosis.reports);
-    if !report.advice.is_empty() {
-        lines.extend([String::new(), "Advice (not verified):".to_owned()]);
-        lines.extend(report.advice.iter().map(|advice| format!("  - {advice}")));
-    }
-    if report.fixes.is_empty() && !report.rejected.is_empty() {
-        lines.extend([String::new(), "Tried without success:".to_owned()]);
-        let rejected = report.rejected.iter().take(MAX_LISTED);
-        for it in rejected {
-            let is_unchanged = matches!(&it.objection, Objection::StillPending(cause)
-                if cause.to_string() == report.diagnosis.outcome.to_string());
-            let reason = if is_unchanged { "the cause remains".to_owned() } else { it.objection.to_string() };
-            lines.push(format!("  - {}: {reason}.", it.title()));
-        }
-    }
-    if let Some(reason) = report.stopped_early {
-        lines.extend([String::new(), format!("The search ended early: {reason}.")]);
-    }
-    lines
-}
-
-/// Returns the result, the consequences, the steps and the snippets of a fix.
-pub fn fix_lines(fix: &Fix, connection: &ConnectionFlags) -> Vec<FixLine> {
-    let mut lines = vec![FixLine::Text(format!("Result: {}", fix.result))];
-    lines.extend(fix.consequences.iter().map(|it| FixLine::Consequence(it.to_string())));
-    lines.extend(fix.notes.iter().map(|it| FixLine::Text(it.to_string())));
-    lines.extend(deletion_reason(&fix.steps).map(|it| FixLine::Text(it.to_owned())));
-    match action_lines(fix, connection) {
-        Ok(actions) => {
-            let recreates = fix.steps.iter().any(Step::recreates);
-            lines.extend(recreates.then(|| FixLine::Text(RECREATION.to_owned())));
-            lines.extend(actions);
-        }
-        Err(error) => lines.push(FixLine::Text(format!("No command: {error}"))),
-    }
-    for snippet in &fix.snippets {
-        let place = if snippet.is_pod_spec { "the pod spec" } else { "the manifest" };
-        lines.push(FixLine::Text(format!("In {place} of {} (changed fields only):", snippet.object)));
-        lines.extend(snippet.to_string().lines().map(|line| FixLine::Yaml(line.to_owned())));
-    }
-    lines
-}
 
 /// Returns what the user must do for a step that has no command. The text is not sanitized.
 pub fn instruction(step: &Step) -> Option<String> {
@@ -161,34 +27,6 @@ pub fn instruction(step: &Step) -> Option<String> {
         Step::EditManually { object, .. } => Some(format!("Make this change in {object}.")),
         _ => None,
     }
-}
-
-fn action_lines(fix: &Fix, connection: &ConnectionFlags) -> Result<Vec<FixLine>, UnsafeArgument> {
-    let mut lines = Vec::new();
-    for action in fix.actions() {
-        match action {
-            FixAction::Run(command) => {
-                lines.extend(command.lines(connection)?.into_iter().map(FixLine::Command));
-            }
-            FixAction::Manual(step) => {
-                lines.extend(instruction(step).map(|it| FixLine::Text(format!("Manual step: {it}"))));
-            }
-        }
-    }
-    Ok(lines)
-}
-
-/// Returns why the steps delete Pending pods, if they do.
-fn deletion_reason(steps: &[Step]) -> Option<&'static str> {
-    steps.iter().find_map(|step| match step {
-        Step::DeletePod(_, WorkloadKind::StatefulSet) => {
-            Some("Deletes the Pending pods, because a StatefulSet does not replace them.")
-        }
-        Step::DeletePod(..) => {
-            Some("Deletes the Pending pods, because their controller does not update them.")
-        }
-        _ => None,
-    })
 }
 
 fn new_nodes(like: &str, count: usize, labels: &[(Str, Str)]) -> String {
@@ -261,6 +99,7 @@ impl Display for TemplateEdit {
                 let verb = if to < from { "lower" } else { "set" };
                 let of =
                     container.as_ref().map_or_else(|| "the pod".to_owned(), |it| format!("container {it}"));
+                let [from, to] = [from, to].map(|request| request_text(resource, *request));
                 write!(f, "{verb} the {resource} request of {of}: {from} -> {to}")
             }
             Self::RenameResource { from, to } => write!(f, "correct the resource name: {from} -> {to}"),

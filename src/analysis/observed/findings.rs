@@ -16,8 +16,8 @@ use crate::causes::{
     Cause, ClaimProblem, ClusterState, Diagnosis, OutsideCause, Oversize, SelectorAuthor, SelectorSource,
     Shortage, WorkloadName,
 };
-use crate::explain::listed;
 use crate::explain::selectors::{describe, describe_toleration};
+use crate::explain::{listed, request_text};
 
 /// Evidence that points to the origin of a cause. `Display` gives one sentence without a final period, which is
 /// not sanitized.
@@ -70,7 +70,7 @@ impl Setting {
             | Cause::Fragmented(Shortage { resource, requester, .. }) => {
                 let resources = &container(&requester.name)?.resources;
                 let request = resources.requests.get(resource).or(resources.limits.get(resource));
-                (format!("{resource} request"), request.map(ToString::to_string))
+                (format!("{resource} request"), request.map(|it| request_text(resource, *it)))
             }
             // The cause itself names any other author.
             Cause::NodeSelector(it) if it.author == SelectorAuthor::User => {

@@ -13,7 +13,7 @@ pub(crate) use findings::findings;
 pub use findings::{Finding, Setting};
 pub(crate) use providers::has_sign_of_device;
 pub use providers::{Exclusion, Need, Provider};
-pub use reports::{ClusterReport, REPORTS_HEADING};
+pub use reports::ClusterReport;
 pub(crate) use reports::{pod_reports, workload_reports};
 pub(crate) use stateful_sets::blocks_stateful_set;
 pub(crate) use stuck::{Stuck, is_stuck_terminating};

@@ -18,9 +18,6 @@ use serde::Serialize;
 use crate::assumed::dependencies::claim_keys;
 use crate::causes::{Cause, ClusterState, OutsideCause, WorkloadName};
 
-/// The line that precedes the reports.
-pub const REPORTS_HEADING: &str = "The cluster reports:";
-
 /// Maximum number of reports.
 const MAX_REPORTS: usize = 3;
 /// Maximum number of owners that are visited. Owner references may form a cycle.

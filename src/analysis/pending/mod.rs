@@ -3,6 +3,8 @@
 //! The cost is one pass over the pods, one scheduling cycle per pod that fits, and one full evaluation per set of
 //! identical pods that do not.
 
+pub mod document;
+mod fault;
 mod identity;
 mod query;
 mod report;

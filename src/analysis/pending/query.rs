@@ -385,12 +385,7 @@ fn ask_pools(base: &Sandbox, groups: &mut [PendingGroup], job: &JobHandle) -> Re
     let estimator = LazyCell::new(|| Estimator::new(ClusterState::of(base)));
     let unschedulable = groups.iter_mut().filter_map(|group| {
         let pod = base.scheduler().objects().pods.get(&group.pods.first()?.key)?;
-        let cause = match &*group.reason {
-            Reason::Blocked(cause) => cause,
-            Reason::Displaced(it) => &it.cause,
-            _ => return None,
-        };
-        autoscaling::is_about_nodes(pod, cause).then_some((group, pod))
+        autoscaling::is_about_nodes(pod, group.reason.cause()?).then_some((group, pod))
     });
     for (group, pod) in unschedulable.take(MAX_POOL_QUERIES) {
         job.check()?;

@@ -7,7 +7,7 @@ use schedscope_api::objects::Pod;
 use schedscope_api::{Duration, NamespacedName, Str, Time};
 
 use crate::assumed::Warnings;
-use crate::autoscaling::PoolAnswer;
+use crate::autoscaling::{PoolAnswer, leading_answer};
 use crate::causes::{Cause, Funnel, OutsideCause, WorkloadName, as_clause};
 use crate::explain::counted;
 
@@ -59,13 +59,26 @@ impl PendingGroup {
         self.with_similar(&self.reason.to_string())
     }
 
-    /// Like [`Self::sentence`], without the asides of the cause.
+    /// Like [`Self::sentence`], without the asides of the cause, and with whether an autoscaler adds a node.
     pub fn clause(&self) -> String {
-        self.with_similar(&match &*self.reason {
+        if let Some(answer) = self.leading_answer() {
+            return answer.to_string();
+        }
+
+        let cause = self.with_similar(&match &*self.reason {
             Reason::Blocked(cause) => cause.brief(),
             Reason::Displaced(it) => displaced(&it.cause.brief()),
             other => other.to_string(),
-        })
+        });
+        match self.pools.first() {
+            Some(answer) => format!("{cause}. {answer}"),
+            None => cause,
+        }
+    }
+
+    /// Returns the answer of a pool if that is why the pods are Pending.
+    pub(super) fn leading_answer(&self) -> Option<&PoolAnswer> {
+        leading_answer(self.reason.cause()?, &self.pools)
     }
 
     fn with_similar(&self, reason: &str) -> String {
@@ -148,6 +161,15 @@ impl Reason {
             Self::Preempts(_) => "fits-by-preemption",
             Self::WithoutNodes(_) => Cause::NodesUnknown.code(),
             Self::NotEvaluated => "not-evaluated",
+        }
+    }
+
+    /// Returns the root cause, if the pod stays Pending.
+    pub(super) const fn cause(&self) -> Option<&Cause> {
+        match self {
+            Self::Blocked(cause) => Some(cause),
+            Self::Displaced(it) => Some(&it.cause),
+            _ => None,
         }
     }
 

@@ -106,7 +106,7 @@ fn a_pod_on_a_dead_node_does_not_serve_whatever_its_last_status_is() {
 fn the_replacement_of_a_crashing_pod_crashes() {
     let cluster = nodes(&["4", "4"]) + &with_status(&replica("web-9", "a"), CRASHING);
     let alone = what_if(&[&cluster], "drain a");
-    assert_eq!(effects(&alone), ["web-9 notReady"]);
+    assert_eq!(effects(&alone), ["web-9 not-ready"]);
     assert_eq!(rows(&alone), ["rs/web already down 0 0 - 0"]);
     assert_eq!(rows(&what_if(&[&cluster, &web(&["a"])], "drain a")), ["rs/web brief downtime 1 0 startup 1"]);
     let guarded = what_if(&[&cluster, &web(&["a"]), &budget("web", "minAvailable: 1")], "drain a");

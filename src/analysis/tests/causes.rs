@@ -446,7 +446,7 @@ fn volume_zone_is_followed_to_the_nodes_there() {
     assert_causes(
         &[nodes.clone(), bound_claim("data", "z1"), pod("x", "3", "", &on("a")), mounting(&["data"])],
         &[
-            "volume-topology: Volume pv-data of claim data is in zone z1, where there is insufficient cpu: requests 2, \
+            "volume-topology: The volume of claim data (pv-data) is in zone z1, where there is insufficient cpu: requests 2, \
            node a has 1 free; in use by pod/x in default (3)",
         ],
     );
@@ -592,7 +592,7 @@ fn volume_topology_label_that_the_nodes_lack_is_named() {
     let volume = bound_claim("data", "z1").replace(ZONE, "topology.disk.example.com/zone");
     assert_causes(
         &[zonal("a", "z1", ""), volume, mounting(&["data"])],
-        &["volume-topology: Volume pv-data of claim data is in zone z1, but the node label \
+        &["volume-topology: The volume of claim data (pv-data) is in zone z1, but the node label \
            topology.disk.example.com/zone that it requires is missing on a"],
     );
 }

@@ -182,7 +182,7 @@ fn a_toleration_is_added_to_those_of_the_template_without_those_of_admission() {
     let fix = first_fix(&(pool_node(TAINT) + &owned_pod("web-0", "StatefulSet", "1", spec)));
     let tolerations = format!(r#"{{"tolerations":[{{"key":"own","operator":"Exists"}},{TOLERATION}]}}"#);
     assert_eq!(commands(&fix)[0], template_patch("statefulset", &tolerations));
-    assert_eq!(consequences(&fix), ["inferredTemplate"]);
+    assert_eq!(consequences(&fix), ["inferred-template"]);
 }
 
 #[test]
@@ -231,8 +231,8 @@ fn an_owner_of_unknown_schema_gets_a_description_and_no_command() {
     assert!(
         matches!(&fix.steps[..], [Step::EditManually { object, .. }] if object.to_string() == "cluster/pg")
     );
-    assert_eq!(consequences(&fix), ["unknownOwner"]);
-    assert_eq!(fix.changes.iter().map(Change::code).collect::<Vec<_>>(), ["addToleration", "setRequest"]);
+    assert_eq!(consequences(&fix), ["unknown-owner"]);
+    assert_eq!(fix.changes.iter().map(Change::code).collect::<Vec<_>>(), ["add-toleration", "set-request"]);
 }
 
 #[test]
@@ -256,7 +256,7 @@ fn no_pod_is_removed_past_its_budget_or_without_a_controller() {
         include_str!("../../../tests/data/advice/fix-deletes-past-budget/cluster.yaml"),
         include_str!("../../../tests/data/advice/fix-deletes-past-budget/bare.yaml"),
     ] {
-        assert_eq!(kinds(&report(manifest)), [["addNodes"], ["setRequest"]]);
+        assert_eq!(kinds(&report(manifest)), [["add-nodes"], ["set-request"]]);
     }
 }
 
@@ -270,7 +270,7 @@ fn no_replica_is_evicted_for_its_sibling() {
 #[test]
 fn a_new_node_finishes_the_rollout_of_an_inferred_deployment() {
     let report = report(include_str!("../../../tests/data/advice/rollout-deadlock-not-seen/cluster.yaml"));
-    assert_eq!(kinds(&report), [["noSurge"], ["addNodes"]]);
+    assert_eq!(kinds(&report), [["no-surge"], ["add-nodes"]]);
 }
 
 #[test]
@@ -303,7 +303,7 @@ fn daemon_on_full_node() -> String {
 fn a_priority_class_that_takes_down_a_workload_is_only_advice() {
     for (kind, name) in [("StatefulSet", "sts/db"), ("ReplicaSet", "rs/db")] {
         let report = report(&daemon_on_full_node().replace("StatefulSet", kind));
-        assert!(!kinds(&report).concat().contains(&"setPriorityClass"));
+        assert!(!kinds(&report).concat().contains(&"set-priority-class"));
         let expected = format!(
             "A priority class would schedule the pod, but take down a pod of {name} in default, which no other \
              node can run. Make room for that pod first."
@@ -317,14 +317,14 @@ fn the_strategy_recreate_releases_the_volume_of_the_old_pod() {
     let base = loaded(include_str!("../../../tests/data/advice/multi-attach-unmentioned/cluster.yaml"));
     let pod = NamespacedName::new("shop", "blog-7c9b4d6f8-bbbbb");
     let report = FixQuery::new(pod).run(&base, &JobHandle::default()).unwrap();
-    assert_eq!(kinds(&report), [["recreateStrategy"]], "{:?}", report.rejected);
+    assert_eq!(kinds(&report), [["recreate-strategy"]], "{:?}", report.rejected);
     assert!(matches!(report.fixes[0].consequences[0], Consequence::Downtime { n_pods: 1, .. }), "{report:?}");
 }
 
 #[test]
 fn a_node_for_the_selected_pool_comes_before_the_nodes_of_another_pool() {
     let report = report(&(pool_node("") + &workload("Deployment", "", "nodeSelector: {pool: customer}")));
-    assert_eq!(kinds(&report), [["addNodes"], ["removeNodeSelector"]]);
+    assert_eq!(kinds(&report), [["add-nodes"], ["remove-node-selector"]]);
     assert_eq!(report.fixes[0].title(), "Add 1 node like n1 with pool=customer");
     let removal = &report.fixes[1];
     assert_eq!(removal.risk, Risk::High);
@@ -335,7 +335,7 @@ fn a_node_for_the_selected_pool_comes_before_the_nodes_of_another_pool() {
 #[test]
 fn the_strategy_of_a_blocked_rollout_comes_first_despite_downtime() {
     let report = report(include_str!("../../../tests/data/advice/rollout-deadlock-not-seen/hostport.yaml"));
-    assert_eq!(kinds(&report), [["noSurge"], ["addNodes"]]);
+    assert_eq!(kinds(&report), [["no-surge"], ["add-nodes"]]);
     assert!(matches!(report.fixes[0].consequences[0], Consequence::Downtime { n_pods: 1, .. }), "{report:?}");
 }
 
@@ -344,8 +344,8 @@ fn a_weaker_guarantee_is_a_stated_consequence() {
     let rule = "affinity: {podAntiAffinity: {requiredDuringSchedulingIgnoredDuringExecution: \
                 [{labelSelector: {matchLabels: {app: web}}, topologyKey: kubernetes.io/hostname}]}}";
     let report = report(&(node("n1", "4") + &node("n2", "4") + &workload("Deployment", "replicas: 3", rule)));
-    assert_eq!(consequences(&report.fixes[2]), ["fewerReplicas"]);
-    assert_eq!(consequences(&report.fixes[1]), ["sharesDomain", "moreUnavailable", "restarts"]);
+    assert_eq!(consequences(&report.fixes[2]), ["fewer-replicas"]);
+    assert_eq!(consequences(&report.fixes[1]), ["shares-domain", "more-unavailable", "restarts"]);
 }
 
 #[test]
@@ -371,10 +371,10 @@ fn a_fix_that_works_only_if_a_tie_is_broken_one_way_is_never_certain() {
         let base = loaded(&(nodes + &deployment));
         let pod = base.api().objects().pods.values().map(|pod| pod.key()).max().unwrap();
         let report = FixQuery::new(pod).run(&base, &JobHandle::default()).unwrap();
-        let is_correction = |fix: &Fix| fix.changes.iter().map(Change::code).eq(["correctNodeSelector"]);
+        let is_correction = |fix: &Fix| fix.changes.iter().map(Change::code).eq(["correct-node-selector"]);
         corrections.extend(report.fixes.into_iter().filter(is_correction));
     }
-    assert_eq!(corrections.iter().map(consequences).collect::<Vec<_>>(), [["dependsOnChance"]]);
+    assert_eq!(corrections.iter().map(consequences).collect::<Vec<_>>(), [["depends-on-chance"]]);
 }
 
 #[test]
@@ -383,7 +383,7 @@ fn preemption_past_a_budget_is_not_a_fix() {
                   spec: {minAvailable: 1, selector: {matchLabels: {app: db}}}\n\
                   status: {disruptionsAllowed: 0, currentHealthy: 1, desiredHealthy: 1, expectedPods: 1}\n---\n";
     let report = report(&(daemon_on_full_node() + budget));
-    assert!(!kinds(&report).concat().contains(&"setPriorityClass"));
+    assert!(!kinds(&report).concat().contains(&"set-priority-class"));
     assert!(
         report.rejected.iter().any(|it| it.objection == Objection::Budget(key("db"))),
         "{:#?}",
@@ -441,7 +441,7 @@ fn a_canceled_search_keeps_the_fixes_that_it_has_verified() {
     let partial = (0..100).filter_map(run).find(|report| !report.fixes.is_empty()).unwrap();
     assert_eq!(
         (kinds(&partial), partial.stopped_early),
-        (vec![vec!["addNodes"]], Some(StopReason::Canceled))
+        (vec![vec!["add-nodes"]], Some(StopReason::Canceled))
     );
 }
 
@@ -472,7 +472,7 @@ fn a_new_node_is_a_fix_also_if_the_scheduler_does_not_requeue_the_pod_for_it() {
             .concat(),
     );
     let report = FixQuery::new(key("web")).run(&base, &JobHandle::default()).unwrap();
-    assert_eq!(kinds(&report), [["addNodes"]], "{:?}", report.rejected);
+    assert_eq!(kinds(&report), [["add-nodes"]], "{:?}", report.rejected);
 }
 
 #[test]

@@ -2,10 +2,12 @@
 
 use schedscope_analysis::Analysis as _;
 use schedscope_analysis::causes::{ClusterState, diagnose};
-use schedscope_analysis::explain::report::{Summary, TextFormat, render_summary};
-use schedscope_analysis::fix::{Actor, FixQuery, NextStep, report_footer};
+use schedscope_analysis::document::{Detail, Document};
+use schedscope_analysis::explain::report::{Summary, write_summary};
+use schedscope_analysis::fix::{Actor, FixQuery, NextStep, document};
 use schedscope_api::NamespacedName;
 use schedscope_api::manifest::{Source, load};
+use schedscope_api::shell::ConnectionFlags;
 use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::controllers::{ClusterInput, Controllers};
 use schedscope_sandbox::job::JobHandle;
@@ -95,13 +97,14 @@ fn error_of_a_bound_pod_is_quoted_in_the_terminal_and_in_markdown_only_for_a_lis
         event("attachdetach-controller", "FailedAttachVolume", attach),
         event("kubelet", "FailedCreatePodSandBox", network),
     ]);
-    let text = render_summary(&summary, TextFormat::Text);
+    let document = Document::build(Detail::Normal, |out| write_summary(out, &summary));
+    let text = document.to_text(None);
     let expected = format!(
         "\nThe cluster reports:\n  Pod p (attachdetach-controller, 0s ago): FailedAttachVolume: {attach}\n  \
          Pod p (kubelet, 0s ago): FailedCreatePodSandBox: {network}\n"
     );
     assert!(text.ends_with(&expected), "{text}");
-    let markdown = render_summary(&summary, TextFormat::Markdown);
+    let markdown = document.to_markdown();
     assert!(
         markdown.contains("max number of volumes") && markdown.contains("FailedCreatePodSandBox"),
         "{markdown}"
@@ -166,7 +169,9 @@ fn condition_of_a_dependent_explains_a_gate_also_among_the_fixes() {
     let reports: Vec<String> = summary(&objects).reports.iter().map(ToString::to_string).collect();
     assert_eq!(reports, [expected]);
     let fixes = FixQuery::new(key()).run(&cluster(&objects), &JobHandle::default()).unwrap();
-    assert_eq!(report_footer(&fixes)[1..3], ["The cluster reports:".to_owned(), format!("  - {expected}")]);
+    let report =
+        Document::build(Detail::Normal, |out| document::write(out, &fixes, &ConnectionFlags::default()));
+    assert!(report.to_text(None).contains(&format!("The cluster reports:\n  {expected}\n")), "{report:?}");
 }
 
 #[test]

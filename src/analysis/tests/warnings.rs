@@ -6,9 +6,9 @@ use std::sync::Arc;
 use schedscope_analysis::Analysis as _;
 use schedscope_analysis::assumed::{
     Agreement, Answer, Checked, Difference, LikelyReason, Severity, Subject, Warnings, cluster_warnings,
-    epilogue, preamble,
+    write_doubt, write_verdicts,
 };
-use schedscope_analysis::explain::report::TextFormat;
+use schedscope_analysis::document::{Detail, Document};
 use schedscope_analysis::whatif::WhatIfQuery;
 use schedscope_api::inventory::{Approximation, Coverage, Inventory, SchedulingEvent, SkippedObject};
 use schedscope_api::{Kind, Str, Time};
@@ -73,9 +73,9 @@ fn found(warnings: &Warnings) -> Vec<(Severity, &'static str, Vec<&str>)> {
 fn missing_pods_can_reverse_a_fit_but_not_a_rejection() {
     let forbidden = [(Kind::Pod, Coverage::Namespaces(["default".into()].into()))];
     let fits = run(snapshot(&(node("a", "4") + &pod("web", "1", "", "")), &forbidden));
-    assert_eq!(found(&fits), [(Inconclusive, "NamespacesMissing", vec!["Pod"])]);
+    assert_eq!(found(&fits), [(Inconclusive, "namespaces-missing", vec!["Pod"])]);
     let tainted = run(snapshot(&(TAINTED.to_owned() + &pod("web", "1", "", "")), &forbidden));
-    assert_eq!(found(&tainted), [(Warning, "NamespacesMissing", vec!["Pod"])]);
+    assert_eq!(found(&tainted), [(Warning, "namespaces-missing", vec!["Pod"])]);
 }
 
 #[test]
@@ -92,9 +92,9 @@ fn missing_claim_decides_only_if_nothing_else_rejects_the_pod() {
     let absent = [(Kind::PersistentVolumeClaim, Coverage::Absent)];
     let claim = vec!["PersistentVolumeClaim"];
     let open = run(snapshot(&(node("a", "4") + &pod("db", "1", "", CLAIM)), &absent));
-    assert_eq!(found(&open), [(Inconclusive, "KindMissing", claim.clone())]);
+    assert_eq!(found(&open), [(Inconclusive, "kind-missing", claim.clone())]);
     let tainted = run(snapshot(&(TAINTED.to_owned() + &pod("db", "1", "", CLAIM)), &absent));
-    assert_eq!(found(&tainted), [(Warning, "KindMissing", claim)]);
+    assert_eq!(found(&tainted), [(Warning, "kind-missing", claim)]);
 }
 
 #[test]
@@ -114,7 +114,7 @@ fn bound_claim_proves_that_its_volume_exists() {
         {pv.kubernetes.io/bind-completed: 'yes'}}\nspec: {volumeName: pv-1}\nstatus: {phase: Bound}\n---\n";
     let manifest = node("a", "4") + claim + &pod("db", "1", "", CLAIM);
     let warnings = run(snapshot(&manifest, &[(Kind::PersistentVolume, Coverage::Present)]));
-    assert_eq!(found(&warnings), [(Inconclusive, "KindMissing", vec!["PersistentVolume"])]);
+    assert_eq!(found(&warnings), [(Inconclusive, "kind-missing", vec!["PersistentVolume"])]);
 }
 
 #[test]
@@ -122,9 +122,9 @@ fn missing_node_matters_only_for_pods_that_do_not_fit() {
     let cluster = node("a", "4") + &pod("old", "1", "", ", nodeName: b");
     let present = [(Kind::Node, Coverage::Present)];
     let large = run(snapshot(&(cluster.clone() + &pod("web", "5", "", "")), &present));
-    assert_eq!(found(&large), [(Inconclusive, "KindMissing", vec!["Node"])]);
+    assert_eq!(found(&large), [(Inconclusive, "kind-missing", vec!["Node"])]);
     let small = run(snapshot(&(cluster + &pod("web", "1", "", "")), &present));
-    assert_eq!(found(&small), [(Severity::Detail, "KindMissing", vec!["Node"])]);
+    assert_eq!(found(&small), [(Severity::Detail, "kind-missing", vec!["Node"])]);
 }
 
 #[test]
@@ -141,14 +141,14 @@ fn absent_budgets_are_no_warning_and_forbidden_budgets_are_inconclusive() {
     assert_eq!(found(&what_if(&absent, "drain a")), []);
     assert_eq!(found(&what_if(&absent, "cordon a")), []);
     let forbidden = snapshot(&manifest, &[(Kind::PodDisruptionBudget, Coverage::Forbidden)]);
-    assert_eq!(found(&what_if(&forbidden, "drain a")), [(Inconclusive, "KindForbidden", budgets)]);
+    assert_eq!(found(&what_if(&forbidden, "drain a")), [(Inconclusive, "kind-forbidden", budgets)]);
 }
 
 #[test]
 fn missing_owner_is_a_note() {
     let manifest = node("a", "4") + &node("b", "4") + &pod("db-0", "1", OWNER, ", nodeName: a");
     let warnings = what_if(&snapshot(&manifest, &[(Kind::StatefulSet, Coverage::Absent)]), "drain a");
-    assert_eq!(found(&warnings), [(Severity::Detail, "OwnersInferred", vec!["StatefulSet"])]);
+    assert_eq!(found(&warnings), [(Severity::Detail, "owners-inferred", vec!["StatefulSet"])]);
 }
 
 #[test]
@@ -233,12 +233,13 @@ fn age_is_that_of_the_event_and_relative_to_the_snapshot() {
         let event = SchedulingEvent { pod_uid, message: NO_CPU.to_owned(), last_seen: at("02:55") };
         let scheduling_events = [(key("web"), event)].into();
         let inventory = Inventory { captured_at: at("03:00"), scheduling_events, ..inventory(&[]) };
-        epilogue(&run(loaded.clone().with_inventory(inventory)), TextFormat::Text)
+        let warnings = run(loaded.clone().with_inventory(inventory));
+        Document::build(Detail::Full, |out| write_verdicts(out, &warnings)).to_text(None)
     };
-    assert_eq!(line(uid), format!("\nCluster's message for default/web (5m00s ago, agrees): {NO_CPU}\n"));
+    assert_eq!(line(uid), format!("Cluster's message for default/web (5m00s ago, agrees): {NO_CPU}\n"));
     assert_eq!(
         line("an-earlier-pod".into()),
-        format!("\nCluster's message for default/web (unschedulable for 3h00m, agrees): {NO_CPU}\n")
+        format!("Cluster's message for default/web (unschedulable for 3h00m, agrees): {NO_CPU}\n")
     );
 }
 
@@ -246,10 +247,10 @@ fn age_is_that_of_the_event_and_relative_to_the_snapshot() {
 fn without_readable_nodes_the_answer_is_the_verdict_of_the_cluster() {
     let warnings = run(snapshot(&rejected("web", "1", "", NO_CPU), &[(Kind::Node, Coverage::Forbidden)]));
     assert_eq!(
-        preamble(&warnings, TextFormat::Text),
+        Document::build(Detail::Normal, |out| write_doubt(out, &warnings)).to_text(None),
         format!(
             "INCONCLUSIVE: Nodes forbidden. The result below may not hold in the cluster.\n\
-             Cluster's message for default/web (not compared): {NO_CPU}\n\n"
+             Cluster's message for default/web (not compared): {NO_CPU}\n"
         )
     );
 }
@@ -263,8 +264,8 @@ fn disagreement_about_one_pod_is_evidence_for_other_answers() {
         ..inventory(&[(Kind::Pod, Coverage::Present)])
     };
     let drain = |manifest: &str| what_if(&sandbox(manifest).with_inventory(present.clone()), "drain a");
-    assert_eq!(found(&drain(&running)), [(Note, "NamespacesMissing", vec!["Pod"])]);
-    assert_eq!(found(&drain(&(running + &pending))), [(Inconclusive, "KindMissing", vec!["Pod"])]);
+    assert_eq!(found(&drain(&running)), [(Note, "namespaces-missing", vec!["Pod"])]);
+    assert_eq!(found(&drain(&(running + &pending))), [(Inconclusive, "kind-missing", vec!["Pod"])]);
 }
 
 #[test]
@@ -274,9 +275,9 @@ fn skipped_objects_matter_by_their_kind() {
         let loaded = sandbox(&(node("a", "4") + &pod("web", "1", "", "")));
         run(loaded.with_inventory(Inventory { skipped_objects, ..inventory(&[]) }))
     };
-    assert_eq!(found(&warnings("Pod")), [(Inconclusive, "ObjectsSkipped", vec!["Pod"])]);
+    assert_eq!(found(&warnings("Pod")), [(Inconclusive, "objects-skipped", vec!["Pod"])]);
     assert_eq!(found(&warnings("PersistentVolume")), []);
-    assert_eq!(found(&warnings("")), [(Warning, "FilesUnreadable", vec![])]);
+    assert_eq!(found(&warnings("")), [(Warning, "files-unreadable", vec![])]);
 }
 
 #[test]
@@ -285,9 +286,9 @@ fn truncated_pod_list_and_unapplied_files_are_inconclusive() {
         |inventory| run(sandbox(&(node("a", "4") + &pod("web", "1", "", ""))).with_inventory(inventory));
     let truncated_kinds = [("Pod".into(), "pods.json".to_owned())].into();
     let truncated = Inventory { truncated_kinds, ..inventory(&[(Kind::Pod, Coverage::Present)]) };
-    assert_eq!(found(&warnings(truncated)), [(Inconclusive, "KindMissing", vec!["Pod"])]);
+    assert_eq!(found(&warnings(truncated)), [(Inconclusive, "kind-missing", vec!["Pod"])]);
     let unapplied = Inventory { unapplied_files: ["kustomization.yaml".to_owned()].into(), ..inventory(&[]) };
-    assert_eq!(found(&warnings(unapplied)), [(Inconclusive, "NotSimulated", vec![])]);
+    assert_eq!(found(&warnings(unapplied)), [(Inconclusive, "not-simulated", vec![])]);
 }
 
 #[test]
@@ -296,7 +297,7 @@ fn chosen_namespaces_are_a_note_unless_all_belong_to_the_platform() {
         let listed = Coverage::Namespaces(["default".into(), "kube-system".into(), namespace.into()].into());
         let inventory = Inventory { has_chosen_namespaces: true, ..inventory(&[(Kind::Pod, listed)]) };
         let warnings = run(sandbox(&(node("a", "4") + &pod("web", "1", "", ""))).with_inventory(inventory));
-        assert_eq!(found(&warnings), [(severity, "NamespacesMissing", vec!["Pod"])]);
+        assert_eq!(found(&warnings), [(severity, "namespaces-missing", vec!["Pod"])]);
     }
 }
 
@@ -312,7 +313,10 @@ fn omissions_and_approximations_are_reported_but_conclusive() {
         ..Inventory::default()
     };
     let warnings = run(sandbox(&(node("a", "4") + &pod("web", "1", "", ""))).with_inventory(inventory));
-    assert_eq!(found(&warnings), [(Warning, "PluginsOmitted", vec![]), (Note, "ProfileApproximate", vec![])]);
+    assert_eq!(
+        found(&warnings),
+        [(Warning, "plugins-omitted", vec![]), (Note, "profile-approximate", vec![])]
+    );
 }
 
 #[test]
@@ -322,14 +326,14 @@ fn objects_that_are_not_simulated_matter_unless_their_pods_are_in_the_snapshot()
         run(sandbox(&node("a", "4"))
             .with_inventory(Inventory { not_simulated: not_simulated.clone(), ..base }))
     };
-    assert_eq!(found(&warnings(Inventory::default())), [(Inconclusive, "NotSimulated", vec!["RayCluster"])]);
+    assert_eq!(found(&warnings(Inventory::default())), [(Inconclusive, "not-simulated", vec!["RayCluster"])]);
     assert_eq!(found(&warnings(inventory(&[]))), []);
 }
 
 #[test]
 fn snapshot_without_pods_is_no_answer_about_all_pods() {
     let warnings = run(snapshot(&node("a", "4"), &[(Kind::Pod, Coverage::Absent)]));
-    assert_eq!(found(&warnings), [(Inconclusive, "KindMissing", vec!["Pod"])]);
+    assert_eq!(found(&warnings), [(Inconclusive, "kind-missing", vec!["Pod"])]);
 }
 
 #[test]

@@ -289,7 +289,7 @@ fn pod_of_an_unknown_controller_is_never_reported_as_moved() {
         let report = what_if(&[&nodes(&["4", cpu]), &pod], "drain a");
         assert_eq!(
             (report.verdict(), effects(&report)),
-            (verdict, vec!["pg-1 replacementUnknown".to_owned()])
+            (verdict, vec!["pg-1 replacement-unknown".to_owned()])
         );
     }
 }
@@ -337,7 +337,7 @@ fn new_nodes_report_the_pending_pods_that_they_help_and_those_that_they_do_not()
     assert_eq!(text::summary(&report), "NO EFFECT: 1 pod is still pending.");
     assert_eq!(report.pods[0].cause.as_ref().unwrap().code(), "too-large");
     let report = what_if(&[&cluster, &pod("big", "2", "", "")], "add 1 like a");
-    assert_eq!(effects(&report), ["huge stillPending", "big scheduled"]);
+    assert_eq!(effects(&report), ["huge still-pending", "big scheduled"]);
     assert_eq!(report.verdict(), Verdict::Safe);
 }
 
@@ -425,7 +425,7 @@ status: {phase: Bound}
         ", volumes: [{name: d, persistentVolumeClaim: {claimName: data}}]",
     );
     let details = text::details(&what_if(&[&nodes(&["4", "4"]), storage, &db], "drain a").pods[0]);
-    assert_eq!(details[0], "Cause: Volume pv of claim data is on node a, which is cordoned.");
+    assert_eq!(details[0], "Cause: The volume of claim data (pv) is on node a, which is cordoned.");
     assert!(details[1].starts_with("What to do: The pod runs again when you uncordon a."), "{details:?}");
 }
 

@@ -36,8 +36,8 @@ impl Impact {
             Self::Downtime => "downtime",
             Self::Degraded => "degraded",
             Self::Unknown => "unknown",
-            Self::BriefDowntime => "briefDowntime",
-            Self::AlreadyDown => "alreadyDown",
+            Self::BriefDowntime => "brief-downtime",
+            Self::AlreadyDown => "already-down",
             Self::Serving => "serving",
         }
     }

@@ -6,6 +6,7 @@ mod availability;
 mod budgets;
 mod changes;
 mod comparison;
+pub mod document;
 mod drain;
 mod effect;
 mod growth;

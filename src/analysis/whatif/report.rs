@@ -55,9 +55,9 @@ impl Verdict {
             Self::Downtime => "downtime",
             Self::Degraded => "degraded",
             Self::Unknown => "unknown",
-            Self::BriefDowntime => "briefDowntime",
-            Self::NoEffect => "noEffect",
-            Self::RollsOut => "rollsOut",
+            Self::BriefDowntime => "brief-downtime",
+            Self::NoEffect => "no-effect",
+            Self::RollsOut => "rolls-out",
             Self::Safe => "safe",
         }
     }

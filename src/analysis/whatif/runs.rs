@@ -22,9 +22,9 @@ impl Chance {
     pub const fn code(self) -> &'static str {
         match self {
             Self::Order => "order",
-            Self::StopTime => "stopTime",
-            Self::StartTime => "startTime",
-            Self::ControllerDelay => "controllerDelay",
+            Self::StopTime => "stop-time",
+            Self::StartTime => "start-time",
+            Self::ControllerDelay => "controller-delay",
         }
     }
 }

@@ -11,15 +11,29 @@ use super::growth::Growth;
 use super::report::{Verdict, WhatIfReport};
 use super::runs::{Chance, Runs};
 use super::text::{MAX_NAMES, heading, pods_that};
-use crate::autoscaling::Arrival;
 use crate::explain::{counted, first_and_more, listed};
 use crate::observed::Outage;
 use crate::rollout::{Replicas, Rollout, RolloutState};
 
-/// Returns the first line of a report: the verdict in capitals and the reason for it.
+/// The width that two rows of 80 columns hold, if the first one ends before a long name.
+const MAX_FIRST_SENTENCE: usize = 140;
+
+/// Returns the first line of a report: the verdict in capitals and the reasons for it.
+///
+/// Its first sentence has the worst reason, with as many names and further reasons as two rows hold.
 pub fn summary(report: &WhatIfReport) -> String {
+    let first_sentence_fits =
+        |line: &String| line.split(". ").next().is_some_and(|it| it.len() <= MAX_FIRST_SENTENCE);
+
+    let wordings = [(MAX_NAMES, "; "), (MAX_NAMES, ". "), (1, ". ")];
+    let mut lines = wordings.into_iter().map(|(max_names, separator)| worded(report, max_names, separator));
+    lines.find(first_sentence_fits).unwrap_or_else(|| worded(report, 1, ". "))
+}
+
+/// Returns the summary with at most `max_names` workloads in a reason, and a `separator` between the reasons.
+fn worded(report: &WhatIfReport, max_names: usize, separator: &str) -> String {
     let verdict = report.simulated_verdict();
-    let mut reasons = [component_clauses(report), workload_clauses(&report.workloads)].concat();
+    let mut reasons = [component_clauses(report), workload_clauses(&report.workloads, max_names)].concat();
     if let Some(rollouts) = rollout_clause(&report.rollouts, verdict) {
         reasons.insert(if verdict == Verdict::Stalls { 0 } else { reasons.len() }, rollouts);
     }
@@ -38,7 +52,7 @@ pub fn summary(report: &WhatIfReport) -> String {
             None => reasons.push(format!("the upgrade replaces {share}")),
         }
     }
-    sentences.insert(0, reasons.join("; "));
+    sentences.insert(0, reasons.join(separator));
     sentences.retain(|sentence| !sentence.is_empty());
     if sentences.is_empty() {
         let is_empty_drain = report.drain.as_ref().is_some_and(|drain| drain.n_evictions == 0);
@@ -69,9 +83,11 @@ fn waiting_sentence(Growth { waiting, .. }: &Growth) -> Option<String> {
     let workloads: Vec<String> = waiting.keys().map(|it| format!("{it} in {}", it.key.namespace)).collect();
     let pools: Vec<String> = BTreeSet::from_iter(waiting.values()).iter().map(ToString::to_string).collect();
     let (workloads, pools) = (listed(&workloads, MAX_NAMES), listed(&pools, MAX_NAMES));
-    let arrival = Arrival::CanCome.label();
-    (!waiting.is_empty())
-        .then(|| format!("Pods of {workloads} wait for a new node from {pools}, which {arrival}"))
+    (!waiting.is_empty()).then(|| {
+        format!(
+            "Pods of {workloads} wait for a new node from {pools}, which can come if the cloud has capacity"
+        )
+    })
 }
 
 /// Returns `VERDICT: reason.`, and states how many runs have the verdict unless all do.
@@ -117,7 +133,7 @@ fn component_clauses(report: &WhatIfReport) -> Vec<String> {
 }
 
 /// Returns one clause for each way in which workloads do not simply keep serving, worst first.
-fn workload_clauses(workloads: &[Availability]) -> Vec<String> {
+fn workload_clauses(workloads: &[Availability], max_names: usize) -> Vec<String> {
     let (mut clauses, mut last_subject) = (Vec::<String>::new(), Vec::new());
     let mut add = |matches: fn(&Availability) -> bool, predicate: fn(&[&Availability]) -> String| {
         let group: Vec<&Availability> = workloads.iter().filter(|it| matches(it)).collect();
@@ -128,7 +144,7 @@ fn workload_clauses(workloads: &[Availability]) -> Vec<String> {
         let names: Vec<String> = group.iter().map(name).collect();
         match clauses.last_mut().filter(|_| names == last_subject) {
             Some(last) => last.push_str(&format!(", and {}", predicate(&group))),
-            None => clauses.push(format!("{} {}", listed(&names, MAX_NAMES), predicate(&group))),
+            None => clauses.push(format!("{} {}", listed(&names, max_names), predicate(&group))),
         }
         last_subject = names;
     };

@@ -1,5 +1,6 @@
 //! The sentences of a what-if report, for the command line and the console. They are not sanitized.
 
+use std::collections::BTreeMap;
 use std::fmt::Display;
 
 use schedscope_api::NamespacedName;
@@ -315,13 +316,19 @@ pub fn note_message(note: &DrainNote, pods: &[NamespacedName]) -> String {
     }
 }
 
-/// Returns, for each workload that needs a node and gets none, the best answer of any pool.
-pub fn refusals(growth: &Growth) -> Vec<String> {
-    growth
-        .refused
-        .iter()
-        .map(|(it, answer)| format!("A new node for {it} in {}: {answer}.", it.key.namespace))
-        .collect()
+/// Returns the best answer of any pool for the workloads that need a node and get none, in at most `limit` sentences.
+pub(super) fn refusals(growth: &Growth, limit: usize) -> Vec<String> {
+    let mut workloads: BTreeMap<String, Vec<String>> = BTreeMap::new();
+    for (workload, answer) in &growth.refused {
+        workloads
+            .entry(answer.to_string())
+            .or_default()
+            .push(format!("{workload} in {}", workload.key.namespace));
+    }
+
+    let sentence =
+        |(answer, workloads): (String, Vec<String>)| format!("For {}, {answer}.", names(&workloads));
+    workloads.into_iter().take(limit).map(sentence).collect()
 }
 
 /// Returns the state of a component of the control plane.

@@ -5,7 +5,6 @@ use std::sync::Arc;
 use clap::Args;
 use schedscope_analysis::Analysis as _;
 use schedscope_analysis::capacity::{CapacityQuery, CapacityReport};
-use schedscope_analysis::explain::report::TextFormat;
 use schedscope_api::objects::Pod;
 use schedscope_sandbox::job::JobHandle;
 use schedscope_tui::commands::parse_duration;
@@ -15,10 +14,9 @@ use crate::cli::exit_code;
 use crate::cli::flags::SubjectArgs;
 use crate::cli::output::provenance::Provenance;
 use crate::cli::output::rejections::policy_document;
-use crate::cli::output::report::{print_details, print_json, print_not_evaluated, print_text};
-use crate::cli::output::visible_lines;
+use crate::cli::output::report::{Printer, print_json, print_not_evaluated};
 use crate::cli::program::Program;
-use crate::cli::sources::analysis_target::{AnalysisArgs, AnalysisTarget, TextOrJson};
+use crate::cli::sources::analysis_target::{AnalysisArgs, AnalysisTarget, TextFormat, TextOrJson};
 use crate::cli::sources::subject::{PodDenied, ResolvedPod};
 
 /// The schema identifier of the JSON output.
@@ -61,7 +59,7 @@ pub(super) fn run(args: &CapacityArgs, program: &Program) -> anyhow::Result<u8> 
         Err(error) => {
             let PodDenied { key, denial, .. } = error.downcast()?;
             let report = CapacityReport { denial: Some(*denial), ..CapacityReport::new(key, args.preempt) };
-            return print_report(&report, &target.provenance, args.output);
+            return print_report(&report, &target.provenance, args);
         }
     };
     let pod: Arc<Pod> = target.cluster.scheduler().objects().pods.get(&key).cloned().unwrap_or_default();
@@ -76,15 +74,15 @@ pub(super) fn run(args: &CapacityArgs, program: &Program) -> anyhow::Result<u8> 
     let query = CapacityQuery { pod, may_preempt: args.preempt, max_replicas: args.max };
     let job = JobHandle::with_time_limit(Some(args.timeout));
     let report = query.run(&sandbox, &job)?;
-    print_details(&report.warnings, args.target.input.verbose);
-    print_report(&report, &target.provenance, args.output)
+    print_report(&report, &target.provenance, args)
 }
 
 /// Prints the report and returns the exit code.
-fn print_report(report: &CapacityReport, provenance: &Provenance, output: TextOrJson) -> anyhow::Result<u8> {
-    match output {
+fn print_report(report: &CapacityReport, provenance: &Provenance, args: &CapacityArgs) -> anyhow::Result<u8> {
+    match args.output {
         TextOrJson::Text => {
-            print_text(&visible_lines(&report.text()), &report.warnings, provenance, TextFormat::Text)?
+            Printer::new(&report.warnings, provenance, TextFormat::Text, args.target.input.verbose)
+                .print(|out| report.write(out))?;
         }
         TextOrJson::Json => print_json(&Report::new(report), &report.warnings, provenance)?,
     }

@@ -10,7 +10,8 @@ use anyhow::{Context as _, bail};
 use clap::Args;
 use schedscope_analysis::Analysis as _;
 use schedscope_analysis::assumed::{Answer, Aspect, Outcome, Warnings, cluster_warnings};
-use schedscope_analysis::explain::report::TextFormat;
+use schedscope_analysis::document::{Column, Detail, Document, Table};
+use schedscope_analysis::explain::counted;
 use schedscope_analysis::whatif::reconfigured_replay::replay_with_config;
 use schedscope_analysis::whatif::recorded::recorded_summary;
 use schedscope_analysis::whatif::{RunSummary, Simulation, Totals};
@@ -32,11 +33,10 @@ use crate::cli::configuration::profiles::{ClusterSchedulers, ConfigSelection, Pr
 use crate::cli::configuration::recorded_release;
 use crate::cli::exit_code;
 use crate::cli::flags::{GateArgs, InputArgs, RecordArgs};
+use crate::cli::output::print_notice;
 use crate::cli::output::provenance::{ConfigurationSource, Provenance};
-use crate::cli::output::report::{print_details, print_json, print_text};
-use crate::cli::output::tables::{markdown, percent, table};
-use crate::cli::output::totals::{largest_free_text, totals_document, waits};
-use crate::cli::output::{print_notice, visible};
+use crate::cli::output::report::{Printer, print_json};
+use crate::cli::output::totals::{largest_free_text, percent, totals_document, waits};
 use crate::cli::program::Program;
 use crate::cli::sources::analysis_target::{AnalysisArgs, AnalysisTarget, ReportFormat};
 use crate::cli::sources::recording_source::RecordingSource;
@@ -115,14 +115,11 @@ pub(super) fn run(args: &CompareArgs, program: &Program) -> anyhow::Result<u8> {
     for result in &results {
         warnings.merge(result.warnings.clone());
     }
-    print_details(&warnings, args.target.input.verbose);
-    let print = |format| {
-        print_text(&render(&results, format, args.target.input.verbose), &warnings, &provenance, format)
-    };
-    match args.output {
-        ReportFormat::Text => print(TextFormat::Text)?,
-        ReportFormat::Markdown => print(TextFormat::Markdown)?,
-        ReportFormat::Json => print_json(&document(&results), &warnings, &provenance)?,
+
+    match args.output.text() {
+        Some(format) => Printer::new(&warnings, &provenance, format, args.target.input.verbose)
+            .print(|out| write(out, &results))?,
+        None => print_json(&document(&results), &warnings, &provenance)?,
     }
     Ok(exit_code::from_answer(true, &warnings))
 }
@@ -321,34 +318,32 @@ impl<'a> PlacementTable<'a> {
     }
 }
 
-fn render_placements(results: &[ConfigResult], format: TextFormat, is_verbose: bool) -> String {
+fn write_placements(out: &mut Document, results: &[ConfigResult]) {
     let PlacementTable { n_pods, different } = PlacementTable::new(results);
-    let noun = if n_pods == 1 { "pod" } else { "pods" };
-    let mut text = format!("\n{} of {n_pods} {noun} placed differently", different.len());
+    let share = format!("{} of {}", different.len(), counted(n_pods, "pod"));
+
+    out.gap();
     if different.is_empty() {
-        return text + ".\n";
+        return out.paragraph(format!("{share} placed differently."));
     }
-    text.push_str(". Ties between nodes can contribute to this.\n\n");
-    let n_listed = if is_verbose { different.len() } else { MAX_LISTED_PODS };
-    let name = |result: &ConfigResult| match format {
-        TextFormat::Text => visible(&result.name),
-        TextFormat::Markdown => markdown(&result.name),
-    };
-    let names: Vec<String> = results.iter().map(name).collect();
-    let header: Vec<&str> = once("POD").chain(names.iter().map(String::as_str)).collect();
+    out.paragraph(format!("{share} placed differently. Ties between nodes can contribute to this."));
+
+    let n_listed = if out.includes(Detail::Full) { different.len() } else { MAX_LISTED_PODS };
+    let columns = once(Column::name("POD")).chain(results.iter().map(|result| Column::word(&result.name)));
     let rows = different.iter().take(n_listed).map(|(pod, nodes)| {
-        once(pod.to_string()).chain(nodes.iter().map(|node| node.unwrap_or("<none>").to_owned())).collect()
+        once(pod.to_string()).chain(nodes.iter().map(|node| node.unwrap_or("<none>").to_owned()))
     });
-    text.push_str(&table(format, &header, &rows.collect::<Vec<Vec<String>>>(), header.len()));
+    out.gap();
+    out.table(Table::new(columns, rows));
+
     if different.len() > n_listed {
-        text.push_str(&format!("\n{} more not shown (-v lists them).\n", different.len() - n_listed));
+        out.gap();
+        out.paragraph(format!("{} more not shown (-v lists them).", different.len() - n_listed));
     }
-    text
 }
 
-fn render(results: &[ConfigResult], format: TextFormat, is_verbose: bool) -> String {
+fn write(out: &mut Document, results: &[ConfigResult]) {
     let mut header = vec![
-        "CONFIGURATION",
         "PLACED",
         "PENDING",
         "PREEMPTED",
@@ -365,7 +360,7 @@ fn render(results: &[ConfigResult], format: TextFormat, is_verbose: bool) -> Str
     ];
     let has_other_schedulers = results.iter().any(|result| result.totals.not_evaluated > 0);
     if has_other_schedulers {
-        header.insert(3, "NOT EVALUATED");
+        header.insert(2, "NOT EVALUATED");
     }
     let rows: Vec<Vec<String>> = results
         .iter()
@@ -393,11 +388,14 @@ fn render(results: &[ConfigResult], format: TextFormat, is_verbose: bool) -> Str
             row
         })
         .collect();
-    let mut text = table(format, &header, &rows, 1);
+
+    out.table(Table::new(
+        once(Column::name("CONFIGURATION")).chain(header.into_iter().map(Column::number)),
+        rows,
+    ));
     if results.len() > 1 {
-        text.push_str(&render_placements(results, format, is_verbose));
+        write_placements(out, results);
     }
-    text
 }
 
 fn document(results: &[ConfigResult]) -> Value {

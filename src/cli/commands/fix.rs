@@ -1,6 +1,5 @@
 //! `schedscope fix`: finds changes that make a Pending workload run, and verifies their commands by simulation.
 
-use std::collections::BTreeMap;
 use std::num::NonZeroUsize;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -9,11 +8,9 @@ use clap::Args;
 use schedscope_analysis::Analysis as _;
 use schedscope_analysis::autoscaling::PoolReport;
 use schedscope_analysis::causes::{Cause, ClusterState, MissingPods};
-use schedscope_analysis::explain::report::{Summary, TextFormat};
-use schedscope_analysis::fix::{
-    Advice, Change, Consequence, Fix, FixAction, FixLine, FixQuery, FixReport, NextStep, Risk,
-    cluster_report_lines, fix_lines, instruction, next_step_lines, report_footer, report_header,
-};
+use schedscope_analysis::explain::report::Summary;
+use schedscope_analysis::fix::document::{write, write_missing_pods};
+use schedscope_analysis::fix::{Advice, Change, Fix, FixAction, FixQuery, FixReport, NextStep, instruction};
 use schedscope_analysis::rollout::{roll_out, working_copy};
 use schedscope_api::shell::ConnectionFlags;
 use schedscope_sandbox::Sandbox;
@@ -24,10 +21,10 @@ use serde_json::{Value, json};
 
 use crate::cli::exit_code;
 use crate::cli::flags::SubjectArgs;
-use crate::cli::output::report::{print_details, print_json, print_text, warnings_without_pods};
-use crate::cli::output::{print_notice, visible};
+use crate::cli::output::print_notice;
+use crate::cli::output::report::{Printer, print_json, warnings_without_pods};
 use crate::cli::program::Program;
-use crate::cli::sources::analysis_target::{AnalysisArgs, AnalysisTarget, TextOrJson};
+use crate::cli::sources::analysis_target::{AnalysisArgs, AnalysisTarget, TextFormat, TextOrJson};
 use crate::cli::sources::subject::Subject;
 
 /// The schema identifier of the JSON output.
@@ -36,7 +33,7 @@ const SCHEMA: &str = "schedscope.dev/fix/v2";
 /// Arguments of `schedscope fix`.
 #[derive(Clone, Debug, Args)]
 #[command(
-    after_help = "Without -f, --rec or --sample, the current kubeconfig context is read. See docs/fix.md for how fixes are verified and ranked. The cluster is not modified: every fix is simulated in a copy.\n\n\
+    after_help = "Without -f, --rec or --sample, the current kubeconfig context is read. See docs/fix.md for how fixes are verified and ranked. -v shows every fix in full, with its change for the manifest. The cluster is not modified: every fix is simulated in a copy.\n\n\
                   Exit codes: 0 a fix was found, or none is needed; 1 no safe fix was found; 2 invalid input; 3 inconclusive: the input is incomplete, or something relevant is not simulated."
 )]
 pub struct FixArgs {
@@ -77,22 +74,19 @@ pub(super) fn run(args: &FixArgs, program: &Program) -> anyhow::Result<u8> {
         &args.target,
     ))? {
         Subject::Pod(pod) => pod,
-        Subject::Missing(missing) => return print_missing_pods(*missing, target, args.output),
+        Subject::Missing(missing) => return print_missing_pods(*missing, target, args),
     };
     let query = FixQuery { pod: pod.key, is_hypothetical: pod.is_hypothetical, max_fixes: args.max.get() };
     let report = query.run(&target.cluster.to_sandbox(), &JobHandle::with_time_limit(Some(args.timeout)))?;
     match args.output {
-        TextOrJson::Text => print_text(
-            &text(&report, &target.kubectl),
-            &report.warnings,
-            &target.provenance,
-            TextFormat::Text,
-        )?,
+        TextOrJson::Text => {
+            Printer::new(&report.warnings, &target.provenance, TextFormat::Text, args.target.input.verbose)
+                .print_on_one_screen(|out| write(out, &report, &target.kubectl))?
+        }
         TextOrJson::Json => {
             print_json(&document(&report, &target.kubectl), &report.warnings, &target.provenance)?
         }
     }
-    print_details(&report.warnings, args.target.input.verbose);
     Ok(exit_code::from_answer(
         report.cause().is_none() || report.awaits_node() || !report.fixes.is_empty(),
         &report.warnings,
@@ -109,34 +103,27 @@ fn after_release(base: &Sandbox, path: &Path, timeout: Duration) -> anyhow::Resu
 }
 
 /// Prints the cause and the next step for a workload whose pods are not created, and returns the exit code.
-fn print_missing_pods(
-    missing: MissingPods,
-    target: &AnalysisTarget,
-    output: TextOrJson,
-) -> anyhow::Result<u8> {
+fn print_missing_pods(missing: MissingPods, target: &AnalysisTarget, args: &FixArgs) -> anyhow::Result<u8> {
     let sandbox = target.cluster.to_sandbox_without_controllers();
     let warnings = warnings_without_pods(&sandbox);
     let workload = missing.workload.clone();
     let next_steps = [NextStep::of(&Cause::Outside(missing.cause.clone()), &workload.key)];
-    let Summary { headline, cause, reports, .. } =
-        Summary::of_missing_pods(ClusterState::of(&sandbox), missing);
-    match output {
+    let summary = Summary::of_missing_pods(ClusterState::of(&sandbox), missing);
+
+    match args.output {
         TextOrJson::Text => {
-            let mut lines = vec![visible(&headline)];
-            lines.extend(next_step_lines(&next_steps, &target.kubectl).iter().map(|line| visible(line)));
-            lines.extend(cluster_report_lines(&reports).iter().map(|line| visible(line)));
-            let text = lines.join("\n") + "\n";
-            print_text(&text, &warnings, &target.provenance, TextFormat::Text)?;
+            Printer::new(&warnings, &target.provenance, TextFormat::Text, args.target.input.verbose)
+                .print_on_one_screen(|out| write_missing_pods(out, &summary, &next_steps, &target.kubectl))?
         }
         TextOrJson::Json => {
             let document = json!({
                 "schema": SCHEMA,
                 "pod": workload.key.to_string(),
                 "workload": workload.to_string(),
-                "outcome": "noSafeFix",
-                "cause": cause,
+                "outcome": "no-safe-fix",
+                "cause": summary.cause,
                 "pools": [],
-                "reports": reports,
+                "reports": summary.reports,
                 "fixes": [],
                 "nextSteps": next_steps_document(&next_steps, &target.kubectl),
                 "advice": [],
@@ -149,60 +136,13 @@ fn print_missing_pods(
     Ok(exit_code::from_answer(false, &warnings))
 }
 
-/// Formats the report as text. Each line is escaped separately, so that a line break in a name cannot forge a
-/// line with a command.
-fn text(report: &FixReport, kubectl: &ConnectionFlags) -> String {
-    let mut lines: Vec<String> = report_header(report).iter().map(|line| visible(line)).collect();
-    let mut steps: Vec<String> =
-        next_step_lines(&report.next_steps, kubectl).iter().map(|it| visible(it)).collect();
-    // What keeps a pool from growing is the root cause, and a fix that needs no node works around it.
-    let is_workaround = |fix: &Fix| {
-        !report.diagnosis.pools.is_empty()
-            && !fix.consequences.iter().any(|it| matches!(it, Consequence::NeedsNode { .. }))
-    };
-    if report.fixes.iter().all(|fix| fix.risk == Risk::High || is_workaround(fix)) {
-        lines.append(&mut steps);
-    }
-    let mut first_fix_with: BTreeMap<String, usize> = BTreeMap::new();
-    for (index, fix) in report.fixes.iter().enumerate() {
-        lines.extend([
-            String::new(),
-            visible(&format!("{}. {}    risk: {}", index + 1, fix.title(), fix.risk)),
-        ]);
-        lines.extend(fix_lines(fix, kubectl).into_iter().map(|line| match line {
-            FixLine::Text(text) | FixLine::Consequence(text) => {
-                let first = *first_fix_with.entry(text.clone()).or_insert(index);
-                match text.split_once(", ").filter(|_| first < index && is_about_owner(fix, &text)) {
-                    Some((start, _)) => format!("   {} (see fix {}).", visible(start), first + 1),
-                    None => format!("   {}", visible(&text)),
-                }
-            }
-            // Commands contain only printable characters, and escaping would change their arguments.
-            FixLine::Command(command) => format!("     {command}"),
-            FixLine::Yaml(yaml) => format!("   | {}", visible(&yaml)),
-        }));
-    }
-    lines.extend((!steps.is_empty()).then(String::new).into_iter().chain(steps));
-    lines.extend(report_footer(report).iter().map(|line| visible(line)));
-    lines.join("\n") + "\n"
-}
-
-/// Whether a line is about who owns the workload. Unlike the effects of a fix, that need not be repeated in full.
-fn is_about_owner(fix: &Fix, line: &str) -> bool {
-    let mut remarks = fix
-        .consequences
-        .iter()
-        .filter(|it| matches!(it, Consequence::UnknownOwner(_) | Consequence::Managed(_)));
-    remarks.any(|it| it.to_string() == line)
-}
-
 fn document(report: &FixReport, kubectl: &ConnectionFlags) -> Value {
     let outcome = match (report.needs_fix(), report.fixes.is_empty()) {
         (None, _) => "unknown",
         (Some(false), _) if report.awaits_node() => "wait",
         (Some(false), _) => "scheduled",
         (Some(true), false) => "fixable",
-        (Some(true), true) => "noSafeFix",
+        (Some(true), true) => "no-safe-fix",
     };
     let rejected =
         report.rejected.iter().map(|it| json!({"title": it.title(), "reason": it.objection.to_string()}));

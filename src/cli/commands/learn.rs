@@ -5,12 +5,12 @@ use std::sync::Arc;
 
 use anyhow::{Context as _, bail};
 use clap::Args;
+use schedscope_api::text::clean;
 use schedscope_input::ConfinedReader;
 use schedscope_recording::files::{self, BaseDirectory};
 use schedscope_session::spawn_sandbox;
 use schedscope_tui::lesson_check::check;
 use schedscope_tui::lessons::{Course, Lesson, LessonError, Progress, ProgressStore, bundled};
-use schedscope_tui::widgets::text::clean;
 
 use crate::cli::flags::ConsoleArgs;
 use crate::cli::output::print;

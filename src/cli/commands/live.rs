@@ -8,6 +8,7 @@ use std::sync::Arc;
 use anyhow::Context as _;
 use clap::Args;
 use schedscope_api::label::Format;
+use schedscope_api::text::clean;
 use schedscope_cluster::absence::GiveWay;
 use schedscope_cluster::exec_auth::Terminal;
 use schedscope_cluster::heartbeat::Heartbeat;
@@ -18,7 +19,6 @@ use schedscope_cluster::read_only::ReadOnly;
 use schedscope_session::flight::FlightRecorder;
 use schedscope_session::live::{Headless, HeadlessEvent, LiveSetup, WriteAccess, spawn};
 use schedscope_tui::input::{best_match_sentence, live_incompleteness};
-use schedscope_tui::widgets::text::clean;
 use serde_json::json;
 
 use crate::cli::configuration::config_file;

@@ -2,43 +2,30 @@
 
 use anyhow::{Context as _, bail};
 use clap::{Args, ValueEnum};
+use schedscope_analysis::Analysis as _;
 use schedscope_analysis::autoscaling::PoolReport;
-use schedscope_analysis::explain::first_and_more;
-use schedscope_analysis::explain::report::TextFormat;
+use schedscope_analysis::document::Tone;
+use schedscope_analysis::pending::document::{workload_table, write_faults, write_workloads};
 use schedscope_analysis::pending::{PendingGroup, PendingQuery, PendingReport, Reason};
-use schedscope_analysis::{Analysis as _, assumed};
 use schedscope_api::shell::{ConnectionFlags, ShellCommand};
-use schedscope_api::summary::counted;
-use schedscope_api::time::format_age;
 use schedscope_api::{Duration, Selector, Str, Time};
 use schedscope_cluster::exec_auth::Terminal;
 use schedscope_cluster::list::ClusterPoller;
 use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::job::JobHandle;
 use schedscope_scheduler::config::view::yaml_documents;
-use schedscope_tui::widgets::text::prefix;
 use serde_json::{Value, json};
 
 use crate::cli::exit_code;
 use crate::cli::output::provenance::Provenance;
-use crate::cli::output::{
-    end_report, json_text, print, print_after_report, print_notice, report, tables, try_print, visible,
-    visible_lines,
-};
+use crate::cli::output::report::{self, Printer};
+use crate::cli::output::{end_report, json_text, print, print_notice, try_print, visible};
 use crate::cli::program::Program;
-use crate::cli::sources::analysis_target::{self, AnalysisArgs, AnalysisTarget, OFFLINE_SOURCES};
+use crate::cli::sources::analysis_target::{self, AnalysisArgs, AnalysisTarget, OFFLINE_SOURCES, TextFormat};
 use crate::cli::sources::{connection, dump, setup};
 
 /// The version of the JSON format, as described in docs/pending.schema.json.
 const SCHEMA: &str = "schedscope.dev/pending/v1";
-/// Maximum number of pods or nodes that a cell of the wide table names.
-const MAX_NAMES: usize = 2;
-/// Maximum number of rows for pods that simply fit. More would bury the rows with a fault.
-const MAX_FITTING_ROWS: usize = 3;
-/// Maximum number of pools for one workload, except in the wide table.
-const MAX_POOLS: usize = 3;
-/// Maximum width of a cause, except in the wide table.
-const MAX_CAUSE_WIDTH: usize = 130;
 
 /// Arguments of `schedscope pending`.
 #[derive(Clone, Debug, Args)]
@@ -59,7 +46,7 @@ pub struct PendingArgs {
     /// Output format
     #[arg(short = 'o', long, value_enum, default_value_t = PendingFormat::Table)]
     pub output: PendingFormat,
-    /// Print only the rows of the table to standard output
+    /// Print only rows to standard output, one per workload and cause
     #[arg(long)]
     pub no_headers: bool,
     /// Keep reading the live cluster, and print the table again whenever it changes
@@ -73,9 +60,9 @@ pub struct PendingArgs {
 /// The output format of `schedscope pending`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum PendingFormat {
-    /// One row per workload and cause.
+    /// One row per fault, with its workloads.
     Table,
-    /// The table, with the cause's code and the names of pods and nodes.
+    /// One row per workload and cause, with its code and the names of pods and nodes.
     Wide,
     /// Each pod as pod/NAME.
     Name,
@@ -188,12 +175,13 @@ fn render(
     args: &PendingArgs,
     kubectl: &ConnectionFlags,
 ) -> anyhow::Result<String> {
+    let is_verbose = args.target.input.verbose;
     let document = || report::json_document(&document(report), &report.warnings, provenance);
     match args.output {
         PendingFormat::Json => return json_text(&document()?),
         PendingFormat::Yaml => return Ok(yaml_documents([document()?])?),
         PendingFormat::Name => {
-            report::print_context(&report.warnings, provenance);
+            report::print_context(&report.warnings, provenance, is_verbose);
             let pods = report.groups.iter().flat_map(|group| &group.pods);
             return Ok(pods.map(|pod| format!("pod/{}\n", visible(&pod.key.name))).collect());
         }
@@ -201,108 +189,24 @@ fn render(
     }
     let is_wide = args.output == PendingFormat::Wide;
     if args.no_headers {
-        report::print_context(&report.warnings, provenance);
-        return Ok(tables::without_headers(&table(&report.groups, is_wide)).to_owned());
+        report::print_context(&report.warnings, provenance, is_verbose);
+        return Ok(workload_table(report, is_wide).rows_as_text());
     }
-    let warnings =
-        if report.groups.is_empty() { &report.warnings.without_version() } else { &report.warnings };
-    let mut text = visible_lines(&assumed::preamble(warnings, TextFormat::Text));
-    print_after_report(&assumed::caveats(warnings, TextFormat::Text));
-    report::print_details(warnings, args.target.input.verbose);
-    let messages =
-        if text.is_empty() { assumed::disagreements(warnings, TextFormat::Text) } else { String::new() };
-    let source = visible_lines(&messages) + &report::source_line(provenance, TextFormat::Text);
+
     let Some(worst) = report.groups.first() else {
         let namespace = args.target.namespace.iter().map(|it| format!(" in namespace {it}"));
         let selector = args.selector.iter().map(|it| format!(" with labels {it}"));
-        return Ok(format!(
-            "{text}No Pending pods{}.\n{source}",
-            visible(&namespace.chain(selector).collect::<String>())
-        ));
-    };
-    text += &if is_wide { table(&report.groups, true) } else { folded_table(report) };
-    text += &pools_table(&report.groups, is_wide);
-    text += &source;
-    if let Some(command) = next_command(report, worst, sandbox, &args.target, kubectl) {
-        text += &format!("Next: {}\n", visible(&command));
-    }
-    Ok(text)
-}
+        let answer = format!("No Pending pods{}.", namespace.chain(selector).collect::<String>());
 
-/// Returns the table, in which one sentence replaces the rows of the pods that simply fit if there are many.
-fn folded_table(report: &PendingReport) -> String {
-    let (fitting, others): (Vec<&PendingGroup>, Vec<&PendingGroup>) =
-        report.groups.iter().partition(|group| group.reason.simply_fits());
-    if fitting.len() <= MAX_FITTING_ROWS {
-        return table(&report.groups, false);
-    }
-    let pods = counted(fitting.iter().map(|group| group.count).sum(), "pod");
-    let workloads = counted(fitting.len(), "workload");
-    let sentence = format!("{pods} of {workloads} fit, and are not scheduled yet (-o wide lists them).\n");
-    if others.is_empty() { sentence } else { table(others, false) + "\n" + &sentence }
-}
-
-fn table<'a>(groups: impl IntoIterator<Item = &'a PendingGroup>, is_wide: bool) -> String {
-    let wide = if is_wide { &["CODE", "NAMES", "NODES"][..] } else { &[] };
-    let header = [&["NAMESPACE", "WORKLOAD", "PENDING", "AGE"][..], wide, &["CAUSE"]].concat();
-    let names = |names: Vec<&Str>| {
-        if names.is_empty() { "<none>".to_owned() } else { first_and_more(names.iter(), MAX_NAMES) }
+        let printer =
+            Printer::new(&report.warnings.without_version(), provenance, TextFormat::Text, is_verbose);
+        return Ok(printer.render(|out| out.answer(&answer, Tone::Success)));
     };
-    let row = |group: &PendingGroup| {
-        let mut cells = vec![
-            group.workload.key.namespace.to_string(),
-            group.workload.to_string(),
-            format!("{} of {}", group.count, group.total),
-            group.age.map_or_else(|| "-".to_owned(), format_age),
-        ];
-        if is_wide {
-            let mut nodes: Vec<&Str> = group.pods.iter().filter_map(|pod| pod.node.as_ref()).collect();
-            nodes.sort();
-            nodes.dedup();
-            let pods = group.pods.iter().map(|pod| &pod.key.name).collect();
-            cells.extend([group.reason.code().to_owned(), names(pods), names(nodes)]);
-        }
-        cells.push(if is_wide { group.sentence() } else { shortened(&group.clause()) });
-        cells
-    };
-    let rows: Vec<Vec<String>> = groups.into_iter().map(row).collect();
-    tables::table(TextFormat::Text, &header, &rows, header.len())
-}
 
-/// Returns the answers of the autoscaled pools, after an empty line, or nothing if there are none.
-fn pools_table(groups: &[PendingGroup], is_wide: bool) -> String {
-    let mut rows = Vec::new();
-    for PendingGroup { workload, pools, .. } in groups {
-        let row = |pool, answer| vec![workload.key.namespace.to_string(), workload.to_string(), pool, answer];
-        let (shown, rest) =
-            pools.split_at(if is_wide || pools.len() <= MAX_POOLS { pools.len() } else { MAX_POOLS - 1 });
-        rows.extend(
-            shown
-                .iter()
-                .map(|it| row(it.pool.to_string(), format!("{}: {}", it.arrival.label(), it.clause()))),
-        );
-        if !rest.is_empty() {
-            rows.push(row(counted(rest.len(), "other pool"), "no better (-o wide lists them)".to_owned()));
-        }
-    }
-    if rows.is_empty() {
-        return String::new();
-    }
-    let header = ["NAMESPACE", "WORKLOAD", "POOL", "A NEW NODE"];
-    format!("\n{}", tables::table(TextFormat::Text, &header, &rows, header.len()))
-}
-
-/// Cuts a long cause at the end of a clause, or else of a word.
-fn shortened(cause: &str) -> String {
-    let start = prefix(cause, MAX_CAUSE_WIDTH);
-    if start.len() == cause.len() {
-        return cause.to_owned();
-    }
-    let end_before = |separators: &[&str]| {
-        separators.iter().filter_map(|it| start.rfind(it)).max().filter(|end| *end > start.len() / 2)
-    };
-    let end = end_before(&[", ", "; ", ": ", ". "]).or_else(|| end_before(&[" "]));
-    format!("{} …", &start[..end.unwrap_or(start.len())])
+    let write = if is_wide { write_workloads } else { write_faults };
+    let printer = Printer::new(&report.warnings, provenance, TextFormat::Text, is_verbose)
+        .with_next(next_command(report, worst, sandbox, &args.target, kubectl));
+    Ok(printer.render(|out| write(out, report)))
 }
 
 /// Returns the command that shows more about a group, or `None` if a name cannot be printed safely.

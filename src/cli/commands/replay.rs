@@ -6,7 +6,6 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context as _, bail};
 use clap::Args;
 use schedscope_analysis::explain::counted;
-use schedscope_analysis::explain::report::TextFormat;
 use schedscope_analysis::whatif::reconfigured_replay::replay_with_config;
 use schedscope_api::{KubernetesVersion, SelectedVersion, Str};
 use schedscope_debugger::recorded::RecordedSession;
@@ -19,8 +18,7 @@ use serde::Serialize;
 use crate::cli::configuration::recorded_release;
 use crate::cli::flags::{ConsoleArgs, GateArgs, OutputFormat};
 use crate::cli::output::provenance::Provenance;
-use crate::cli::output::report::source_line;
-use crate::cli::output::{json_text, print, print_notice};
+use crate::cli::output::{json_text, print, print_notice, visible};
 use crate::cli::program::Program;
 use crate::cli::sources::recording_source::RecordingSource;
 use crate::cli::{console, exit_code};
@@ -162,7 +160,7 @@ fn verify(args: &ReplayArgs, recorded: &RecordingSource, program: &Program) -> a
     match args.output {
         OutputFormat::Table if code == exit_code::INVALID_INPUT => {}
         OutputFormat::Table => {
-            let source = provenance.map(|it| source_line(&it, TextFormat::Text)).unwrap_or_default();
+            let source = provenance.map(|it| format!("\n{}\n", visible(&it.to_string()))).unwrap_or_default();
             print(&format!("{}\n{source}", line(&report, result)))?;
         }
         OutputFormat::Json => {

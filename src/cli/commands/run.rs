@@ -3,7 +3,7 @@
 use clap::Args;
 use schedscope_analysis::assumed::{Answer, Aspect};
 use schedscope_analysis::causes::{ClusterState, unknown_cause};
-use schedscope_analysis::explain::report::TextFormat;
+use schedscope_analysis::document::{Column, Table};
 use schedscope_api::Duration;
 use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::run::{PodState, RunSummary, run_with_cycle_time};
@@ -12,9 +12,10 @@ use serde::Serialize;
 
 use crate::cli::exit_code;
 use crate::cli::flags::{InputArgs, OutputFormat, RecordArgs, ScenarioArgs};
-use crate::cli::output::report::{print_context, print_details, print_json, print_text};
-use crate::cli::output::{print, print_notice, rejections, tables, visible};
+use crate::cli::output::report::{Printer, print_context, print_json};
+use crate::cli::output::{print, print_notice, rejections, visible};
 use crate::cli::program::Program;
+use crate::cli::sources::analysis_target::TextFormat;
 use crate::cli::sources::scenario;
 use crate::cli::sources::setup::{self, Recording, RunMode};
 
@@ -69,7 +70,6 @@ pub(super) fn run(args: &RunArgs, program: &Program) -> anyhow::Result<u8> {
     // The expectations of a scenario are about the simulation itself, and admission precedes scheduling.
     answer.aspects.extend((scenario.is_some() || !summary.rejected.is_empty()).then_some(Aspect::Certain));
     let warnings = answer.warnings();
-    print_details(&warnings, args.input.verbose);
     let cluster = ClusterState::of(&setup.sandbox);
     for result in summary.pods.iter_mut().filter(|result| result.state.is_pending()) {
         let pod = cluster.objects().pods.get(&result.pod).filter(|pod| pod.spec.scheduling_gates.is_empty());
@@ -79,17 +79,22 @@ pub(super) fn run(args: &RunArgs, program: &Program) -> anyhow::Result<u8> {
     }
     match args.output {
         OutputFormat::Table if args.no_headers => {
-            print_context(&warnings, &setup.provenance);
-            print(tables::without_headers(&table(&summary)))?;
+            print_context(&warnings, &setup.provenance, args.input.verbose);
+            print(&table(&summary).rows_as_text())?;
         }
         OutputFormat::Table => {
-            let text = format!("{}\n{}\n", table(&summary), summary_line(&summary));
-            print_text(&text, &warnings, &setup.provenance, TextFormat::Text)?;
+            Printer::new(&warnings, &setup.provenance, TextFormat::Text, args.input.verbose).print(
+                |out| {
+                    out.table(table(&summary));
+                    out.gap();
+                    out.paragraph(summary_line(&summary));
+                },
+            )?;
         }
         OutputFormat::Json => print_json(&document(&summary), &warnings, &setup.provenance)?,
     }
     if let Some(scenario) = setup.sandbox.scenario() {
-        let (report, n_failed) = scenario::report(&scenario.plan().name, scenario, TextFormat::Text);
+        let (report, n_failed) = scenario::report(&scenario.plan().name, scenario);
         // A program that reads standard output expects only the JSON or the rows.
         if args.output == OutputFormat::Table && !args.no_headers {
             print(&format!("\n{report}"))?;
@@ -102,11 +107,11 @@ pub(super) fn run(args: &RunArgs, program: &Program) -> anyhow::Result<u8> {
     Ok(exit_code::from_answer(!has_pending, &warnings))
 }
 
-fn table(summary: &RunSummary) -> String {
+fn table(summary: &RunSummary) -> Table {
     let rejected = summary.rejected.iter().map(|rejection| {
         let workload = &rejection.workload;
         let name = if &*workload.kind == "Pod" { workload.key.to_string() } else { workload.to_string() };
-        vec![name, "-".to_owned(), "rejected".to_owned(), rejections::message(rejection)]
+        vec![name, "-".to_owned(), "rejected".to_owned(), rejection.message()]
     });
     let rows: Vec<Vec<String>> = summary
         .pods
@@ -123,7 +128,11 @@ fn table(summary: &RunSummary) -> String {
         })
         .chain(rejected)
         .collect();
-    tables::table(TextFormat::Text, &["POD", "NODE", "STATE", "MESSAGE"], &rows, 4)
+
+    Table::new(
+        [Column::name("POD"), Column::word("NODE"), Column::word("STATE"), Column::sentences("MESSAGE")],
+        rows,
+    )
 }
 
 /// Formats the summary line: bound, pending and evicted pods, scheduling cycles and simulated time.

@@ -10,13 +10,11 @@ use std::io::BufRead;
 use anyhow::{Context as _, anyhow, bail};
 use clap::Args;
 use clap::builder::{PossibleValuesParser, TypedValueParser as _};
-use schedscope_analysis::assumed::{cluster_warnings, render};
-use schedscope_analysis::explain::report::TextFormat;
 use schedscope_api::control_plane::OPENSHIFT_NAMESPACE;
 use schedscope_api::inventory::{Approximation, Inventory};
 use schedscope_api::manifest::{FoundConfiguration, Loaded, Source};
 use schedscope_api::workloads::ControllerObject;
-use schedscope_api::{Object, ObjectStore, SelectedVersion, Str};
+use schedscope_api::{Object, SelectedVersion, Str};
 use schedscope_recording::{BranchReader, Open, ReplayError};
 use schedscope_scheduler::config::v1::DEFAULT_SCHEDULER_NAME;
 use schedscope_scheduler::config::{
@@ -25,7 +23,7 @@ use schedscope_scheduler::config::{
 };
 
 use crate::cli::output::provenance::ConfigurationSource;
-use crate::cli::output::{print_notice, print_warnings};
+use crate::cli::output::{print_input_warnings, print_notice};
 use crate::cli::program::Program;
 
 /// Maximum number of configurations in an input that are read.
@@ -200,7 +198,7 @@ impl ResolvedConfig {
     /// Prints the notes, and what `inventory` records as approximated or omitted.
     pub fn print(&self, inventory: &Inventory) {
         self.notes.iter().map(String::as_str).for_each(print_notice);
-        print_warnings(&render(&cluster_warnings(&ObjectStore::default(), inventory), TextFormat::Text));
+        print_input_warnings(inventory);
     }
 }
 

@@ -9,9 +9,9 @@ use std::io::Write;
 use std::sync::Arc;
 
 use anyhow::Context as _;
+use schedscope_api::text::clean;
 use schedscope_tui::log_lines::LogRing;
 use schedscope_tui::settings::SettingsSource as _;
-use schedscope_tui::widgets::text::clean;
 use schedscope_tui::{TuiError, TuiOptions};
 use tracing_subscriber::layer::SubscriberExt as _;
 use tracing_subscriber::util::SubscriberInitExt as _;

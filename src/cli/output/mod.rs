@@ -5,21 +5,32 @@ pub(crate) mod provenance;
 pub(crate) mod queued_output;
 pub(crate) mod rejections;
 pub(crate) mod report;
-pub(crate) mod tables;
 pub(crate) mod totals;
-pub(crate) mod writer;
 
-use std::io::{IsTerminal as _, Write as _, stdout};
+use std::io::{IsTerminal as _, Write as _, stderr, stdout};
+use std::os::fd::AsFd;
 use std::sync::{Mutex, PoisonError};
 
 use anyhow::Context as _;
-use schedscope_api::Duration;
+use schedscope_analysis::assumed;
+use schedscope_analysis::document::{Detail, Document};
 use schedscope_api::hidden::is_hidden;
+use schedscope_api::inventory::Inventory;
 use schedscope_api::summary::LoadSummary;
-use schedscope_tui::widgets::text::clean;
+use schedscope_api::text::clean;
+use schedscope_api::{Duration, ObjectStore};
 use serde::Serialize;
 
 use crate::cli::output::queued_output::Output;
+
+/// The least width to which text is wrapped.
+const MIN_COLUMNS: usize = 20;
+
+/// Returns the width of the terminal to which a stream is connected. Text for a file or a pipe is not wrapped.
+pub(crate) fn columns_of(stream: impl AsFd) -> Option<usize> {
+    let (terminal_size::Width(columns), _) = terminal_size::terminal_size_of(stream)?;
+    Some(usize::from(columns).max(MIN_COLUMNS))
+}
 
 /// Writes to standard output. A closed pipe is not an error.
 pub(crate) fn print(text: &str) -> anyhow::Result<()> {
@@ -42,8 +53,16 @@ pub(crate) fn print_notice(text: &str) {
 }
 
 /// Prints the lines of rendered warnings to standard error, sanitized and ignoring write errors.
-pub(crate) fn print_warnings(lines: &str) {
+fn print_warnings(lines: &str) {
     Output::Stderr.write(visible_lines(lines));
+}
+
+/// Prints the warnings that do not depend on the objects of the input, for a command whose output has no warnings.
+pub(crate) fn print_input_warnings(inventory: &Inventory) {
+    let warnings = assumed::cluster_warnings(&ObjectStore::default(), inventory);
+
+    let caveats = Document::build(Detail::Full, |out| assumed::write_caveats(out, &warnings));
+    print_warnings(&caveats.to_text(columns_of(stderr())));
 }
 
 /// The text for standard error that waits for the end of a report, so that a terminal shows the answer first.
@@ -52,6 +71,11 @@ static AFTER_REPORT: Mutex<String> = Mutex::new(String::new());
 /// Like [`print_warnings`], at the next [`end_report`].
 pub(crate) fn print_after_report(lines: &str) {
     AFTER_REPORT.lock().unwrap_or_else(PoisonError::into_inner).push_str(lines);
+}
+
+/// Returns the number of rows that the waiting text takes on a small screen.
+pub(crate) fn n_rows_after_report() -> usize {
+    Document::from_lines(&AFTER_REPORT.lock().unwrap_or_else(PoisonError::into_inner)).n_screen_rows()
 }
 
 /// Prints what has waited for the end of a report. Every command ends with this, also if it fails.

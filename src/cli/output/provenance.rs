@@ -17,7 +17,7 @@ pub(crate) struct Provenance {
 
 /// Where a cluster was read from.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-#[serde(tag = "kind", content = "name", rename_all = "camelCase")]
+#[serde(tag = "kind", content = "name", rename_all = "kebab-case")]
 pub(crate) enum ClusterSource {
     /// The API server of this kubeconfig context.
     Context(String),
@@ -32,7 +32,7 @@ pub(crate) enum ClusterSource {
 
 /// Where a scheduler configuration comes from.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-#[serde(tag = "kind", content = "name", rename_all = "camelCase")]
+#[serde(tag = "kind", content = "name", rename_all = "kebab-case")]
 pub(crate) enum ConfigurationSource {
     /// kube-scheduler's default.
     Default,
@@ -57,6 +57,11 @@ pub(crate) struct VersionDocument {
 }
 
 impl Provenance {
+    /// Formats the source and the version, without the scheduler's configuration.
+    pub fn of_cluster(&self) -> String {
+        format!("Source: {}; Kubernetes {}", self.source, self.kubernetes)
+    }
+
     /// Describes a recording that is replayed with its own configuration.
     pub const fn recorded(name: String, has_only_observed: bool, kubernetes: SelectedVersion) -> Self {
         Self {
@@ -87,7 +92,7 @@ impl ClusterSource {
 
 impl fmt::Display for Provenance {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "Source: {}; Kubernetes {}; {}", self.source, self.kubernetes, self.scheduler_configuration)
+        write!(f, "{}; {}", self.of_cluster(), self.scheduler_configuration)
     }
 }
 

@@ -1,75 +1,149 @@
 //! Prints the report of an analysis together with its warnings and its provenance.
 
+use std::io::{stderr, stdout};
 use std::sync::Arc;
 
 use schedscope_analysis::assumed::{self, Answer, Aspect, Outcome, Warnings, WarningsDocument};
-use schedscope_analysis::explain::report::{TextFormat, escape_markdown};
+use schedscope_analysis::document::{Detail, Document, Paragraph, Tone};
+use schedscope_api::SelectedVersion;
 use schedscope_api::inventory::Inventory;
 use schedscope_api::objects::Pod;
-use schedscope_api::{ObjectStore, SelectedVersion};
 use schedscope_sandbox::Sandbox;
 use serde::Serialize;
 use serde_json::{Value, json};
 
 use crate::cli::exit_code;
-use crate::cli::output::provenance::{ClusterSource, Provenance};
-use crate::cli::output::{json_text, print, print_after_report, print_warnings, visible, visible_lines};
-use crate::cli::sources::analysis_target::TextOrJson;
+use crate::cli::output::provenance::{ClusterSource, ConfigurationSource, Provenance};
+use crate::cli::output::{
+    columns_of, json_text, n_rows_after_report, print, print_after_report, print_input_warnings,
+};
+use crate::cli::sources::analysis_target::{TextFormat, TextOrJson};
 
-/// Prints a report that is already sanitized. If it is inconclusive, a line that states so comes first.
+/// The rows of a screen that are left for the load summary and the shell's next prompt.
+const ROWS_AROUND_REPORT: usize = 2;
+
+/// Prints a report, followed by the cluster's verdicts, its provenance, the next commands and its caveats.
 ///
-/// As plain text, the caveats follow on standard error. A Markdown document is read elsewhere, so it contains them.
-pub(crate) fn print_text(
-    report: &str,
-    warnings: &Warnings,
-    provenance: &Provenance,
+/// As plain text, the caveats go to standard error. A Markdown document is read elsewhere, so it contains them.
+pub(crate) struct Printer<'a> {
+    warnings: Warnings,
+    provenance: &'a Provenance,
     format: TextFormat,
-) -> anyhow::Result<()> {
-    let warnings = &warnings.without_quoted(report);
-    print_parts(&assumed::preamble(warnings, format), report, warnings, provenance, format)
+    detail: Detail,
+    has_verdict: bool,
+    next_commands: Vec<String>,
 }
 
-/// Like [`print_text`], for a report whose first line states if it is inconclusive.
-pub(crate) fn print_verdict(
-    report: &str,
-    warnings: &Warnings,
-    provenance: &Provenance,
-    format: TextFormat,
-) -> anyhow::Result<()> {
-    print_parts("", report, warnings, provenance, format)
+/// A report with what surrounds it.
+struct Page {
+    report: Document,
+    caveats: Document,
 }
 
-fn print_parts(
-    preamble: &str,
-    report: &str,
-    warnings: &Warnings,
-    provenance: &Provenance,
-    format: TextFormat,
-) -> anyhow::Result<()> {
-    let mut after =
-        if preamble.is_empty() { assumed::disagreements(warnings, format) } else { String::new() };
-    after.push_str(&assumed::epilogue(warnings, format));
-    let caveats = assumed::caveats(&for_source(warnings, provenance), format);
-    if format == TextFormat::Text {
-        print_after_report(&caveats);
-    } else if !caveats.is_empty() {
-        after.push_str(&format!("\n{}\n", caveats.trim_end()));
+impl<'a> Printer<'a> {
+    pub fn new(
+        warnings: &Warnings,
+        provenance: &'a Provenance,
+        format: TextFormat,
+        is_verbose: bool,
+    ) -> Self {
+        Self {
+            warnings: for_source(warnings, provenance),
+            provenance,
+            format,
+            detail: Detail::from_verbose(is_verbose),
+            has_verdict: false,
+            next_commands: Vec::new(),
+        }
     }
-    print(
-        &[&visible_lines(preamble), report, &visible_lines(&after), &source_line(provenance, format)]
-            .concat(),
-    )
+
+    /// Declares that the first word of the report states if it is inconclusive. Otherwise a line before it does.
+    pub fn with_verdict(self) -> Self {
+        Self { has_verdict: true, ..self }
+    }
+
+    /// Adds a command to run next, if there is one.
+    pub fn with_next(mut self, command: Option<String>) -> Self {
+        self.next_commands.extend(command);
+        self
+    }
+
+    /// Prints the report that `write` adds to a document.
+    pub fn print(&self, write: impl Fn(&mut Document)) -> anyhow::Result<()> {
+        print(&self.render(write))
+    }
+
+    /// Like [`Self::print`], but with the least detail if the default takes more than a small screen.
+    pub fn print_on_one_screen(&self, write: impl Fn(&mut Document)) -> anyhow::Result<()> {
+        let mut page = self.page(self.detail, &write);
+
+        if self.detail == Detail::Normal && self.format == TextFormat::Text && !page.fits_screen() {
+            let least = self.page(Detail::Least, |out| {
+                write(out);
+                out.hint("-v shows more.");
+            });
+            if least.n_rows() < page.n_rows() {
+                page = least;
+            }
+        }
+        print(&self.finish(page))
+    }
+
+    /// Returns the text for standard output. That for standard error waits for the end of the report.
+    pub fn render(&self, write: impl Fn(&mut Document)) -> String {
+        self.finish(self.page(self.detail, write))
+    }
+
+    fn page(&self, detail: Detail, write: impl Fn(&mut Document)) -> Page {
+        let mut report = Document::new(detail);
+        if self.has_verdict {
+            write(&mut report);
+            assumed::write_verdicts(&mut report, &self.warnings);
+        } else {
+            assumed::write_qualified(&mut report, Document::build(detail, write), &self.warnings);
+        }
+
+        write_source(&mut report, self.provenance);
+        for command in &self.next_commands {
+            report.command_line("Next", 0, command.clone());
+        }
+
+        Page { report, caveats: Document::build(detail, |out| assumed::write_caveats(out, &self.warnings)) }
+    }
+
+    fn finish(&self, Page { mut report, caveats }: Page) -> String {
+        match self.format {
+            TextFormat::Text => {
+                print_after_report(&caveats.to_text(columns_of(stderr())));
+                report.to_text(columns_of(stdout()))
+            }
+            TextFormat::Markdown => {
+                report.append(caveats);
+                report.to_markdown()
+            }
+        }
+    }
+}
+
+impl Page {
+    fn n_rows(&self) -> usize {
+        self.report.n_screen_rows() + self.caveats.n_screen_rows()
+    }
+
+    fn fits_screen(&self) -> bool {
+        self.n_rows() + n_rows_after_report() + ROWS_AROUND_REPORT <= Document::SCREEN_ROWS
+    }
 }
 
 /// Prints the warnings and the provenance to standard error, for output that other programs read line by line.
-pub(crate) fn print_context(warnings: &Warnings, provenance: &Provenance) {
-    let (warnings, format) = (&for_source(warnings, provenance), TextFormat::Text);
-    let context = [
-        assumed::caveats(warnings, format),
-        assumed::preamble(warnings, format),
-        visible(&provenance.to_string()) + "\n",
-    ];
-    print_after_report(&context.concat());
+pub(crate) fn print_context(warnings: &Warnings, provenance: &Provenance, is_verbose: bool) {
+    let warnings = &for_source(warnings, provenance);
+
+    let mut context = Document::new(Detail::from_verbose(is_verbose));
+    assumed::write_caveats(&mut context, warnings);
+    assumed::write_doubt(&mut context, warnings);
+    write_source(&mut context, provenance);
+    print_after_report(&context.to_text(columns_of(stderr())));
 }
 
 /// Returns the warnings with the remedies that apply to the source of the cluster.
@@ -77,27 +151,21 @@ fn for_source(warnings: &Warnings, provenance: &Provenance) -> Warnings {
     warnings.clone().with_observed_input(matches!(provenance.source, ClusterSource::ObservedRecording(_)))
 }
 
-/// Prints the minor notes and what a simulation took for granted to standard error, if `is_verbose`.
-pub(crate) fn print_details(warnings: &Warnings, is_verbose: bool) {
-    if is_verbose {
-        print_after_report(&assumed::details(warnings));
-    }
-}
+/// Adds the paragraph that names the provenance of a report.
+fn write_source(out: &mut Document, provenance: &Provenance) {
+    let is_default = matches!(provenance.scheduler_configuration, ConfigurationSource::Default);
+    let text = if is_default && !out.includes(Detail::Normal) {
+        provenance.of_cluster()
+    } else {
+        provenance.to_string()
+    };
 
-/// Returns the sanitized paragraph that ends a report and names its provenance.
-pub(crate) fn source_line(provenance: &Provenance, format: TextFormat) -> String {
-    let line = visible(&provenance.to_string());
-    match format {
-        TextFormat::Text => format!("\n{line}\n"),
-        TextFormat::Markdown => format!("\n{}\n", escape_markdown(&line)),
-    }
+    out.add(Paragraph::new(text).with_tone(Tone::Muted));
 }
 
 /// Prints the warning about an unsupported version, for a command whose output has no warnings.
 pub(crate) fn print_version_warning(version: SelectedVersion) {
-    let inventory = Inventory { version: Some(version), ..Inventory::default() };
-    let warnings = assumed::cluster_warnings(&ObjectStore::default(), &inventory);
-    print_warnings(&assumed::render(&warnings, TextFormat::Text));
+    print_input_warnings(&Inventory { version: Some(version), ..Inventory::default() });
 }
 
 /// Prints a report as JSON, with the keys of its warnings and its provenance.
@@ -116,7 +184,7 @@ pub(crate) fn json_document(
     provenance: &Provenance,
 ) -> anyhow::Result<Value> {
     #[derive(Serialize)]
-    struct Document<'a> {
+    struct Json<'a> {
         #[serde(flatten)]
         report: Value,
         #[serde(flatten)]
@@ -126,7 +194,7 @@ pub(crate) fn json_document(
     }
     let warnings = &for_source(warnings, provenance);
     let report = serde_json::to_value(report)?;
-    Ok(serde_json::to_value(Document { report, provenance, warnings: assumed::document(warnings) })?)
+    Ok(serde_json::to_value(Json { report, provenance, warnings: assumed::json(warnings) })?)
 }
 
 /// Returns the warnings of an answer that does not depend on scheduling, such as a rejection by admission.
@@ -145,16 +213,10 @@ pub(crate) fn print_not_evaluated(
     let key = pod.key().to_string();
     let warnings = Answer::for_pod(sandbox, pod, Outcome::Counted).warnings();
     match output {
-        TextOrJson::Text => {
-            print_text(
-                &visible_lines(&format!("Pod {key} is not evaluated.\n")),
-                &warnings,
-                provenance,
-                TextFormat::Text,
-            )?;
-        }
+        TextOrJson::Text => Printer::new(&warnings, provenance, TextFormat::Text, false)
+            .print(|out| out.answer(format!("Pod {key} is not evaluated."), Tone::Doubtful))?,
         TextOrJson::Json => print_json(
-            &json!({"schema": schema, "pod": key, "outcome": "notEvaluated"}),
+            &json!({"schema": schema, "pod": key, "outcome": "not-evaluated"}),
             &warnings,
             provenance,
         )?,

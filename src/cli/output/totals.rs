@@ -1,15 +1,14 @@
 //! Formats the totals of a simulation for `whatif` and `compare`.
 
-use schedscope_analysis::explain::report::TextFormat;
+use schedscope_analysis::document::{Column, Table};
 use schedscope_analysis::whatif::Totals;
 use schedscope_api::time::human_duration;
 use serde_json::{Value, json};
 
 use crate::cli::output::milliseconds;
-use crate::cli::output::tables::{percent, table};
 
 /// Formats the totals without and with a change as a table.
-pub(crate) fn before_and_after([before, after]: &[Totals; 2], format: TextFormat) -> String {
+pub(crate) fn before_and_after([before, after]: &[Totals; 2]) -> Table {
     let mut rows: Vec<Vec<String>> = rows(before)
         .into_iter()
         .zip(rows(after))
@@ -19,7 +18,13 @@ pub(crate) fn before_and_after([before, after]: &[Totals; 2], format: TextFormat
         let [before, after] = [before, after].map(|totals| totals.not_evaluated.to_string());
         rows.insert(2, vec!["pods not evaluated".to_owned(), before, after]);
     }
-    table(format, &["", "BEFORE", "AFTER"], &rows, 1)
+
+    Table::new([Column::name(""), Column::number("BEFORE"), Column::number("AFTER")], rows)
+}
+
+/// Formats thousandths as a percentage.
+pub(crate) fn percent(thousandths: u64) -> String {
+    format!("{}.{}%", thousandths / 10, thousandths % 10)
 }
 
 /// Returns the metrics of an outcome as pairs of label and formatted value.

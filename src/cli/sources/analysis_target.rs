@@ -143,6 +143,24 @@ pub enum ReportFormat {
     Markdown,
 }
 
+impl ReportFormat {
+    /// Returns the format of the text, or `None` for JSON.
+    pub(crate) const fn text(self) -> Option<TextFormat> {
+        match self {
+            Self::Text => Some(TextFormat::Text),
+            Self::Markdown => Some(TextFormat::Markdown),
+            Self::Json => None,
+        }
+    }
+}
+
+/// The format of a report that people read.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum TextFormat {
+    Text,
+    Markdown,
+}
+
 /// The output format of a command that does not support Markdown.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum TextOrJson {

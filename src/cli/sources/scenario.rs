@@ -2,8 +2,8 @@
 
 use std::path::Path;
 
-use schedscope_analysis::explain::report::TextFormat;
 use schedscope_analysis::whatif::recorded::recorded_arrivals;
+use schedscope_api::text::clean;
 use schedscope_api::time::human_duration;
 use schedscope_api::{Duration, Object, Str};
 use schedscope_debugger::recorded::bundled as bundled_recordings;
@@ -13,7 +13,6 @@ use schedscope_sandbox::edit::parse::ReadError;
 use schedscope_sandbox::scenario::Scenario;
 use schedscope_sandbox::scenario::bundled::{self, BUNDLED};
 use schedscope_sandbox::scenario::file::{ExternalSources, ScenarioFile, read};
-use schedscope_tui::widgets::text::clean;
 
 use crate::cli::configuration::config_request::{ConfigRequest, ConfigText};
 use crate::cli::flags::{InputArgs, RecordArgs};
@@ -118,14 +117,13 @@ pub(crate) fn build(
 
 /// Formats the result of a scenario, including unmet expectations and failed steps. Also returns the number
 /// of unmet expectations.
-pub(crate) fn report(name: &Str, scenario: &Scenario, format: TextFormat) -> (String, usize) {
+pub(crate) fn report(name: &Str, scenario: &Scenario) -> (String, usize) {
     let mut text = String::new();
-    let bullet = if format == TextFormat::Markdown { "- " } else { "  " };
     for (arrivals, n) in scenario.arrival_counts() {
-        text.push_str(&format!("{bullet}{}: arrived {n} times\n", clean(arrivals)));
+        text.push_str(&format!("  {}: arrived {n} times\n", clean(arrivals)));
     }
     for entry in scenario.log().filter(|entry| entry.is_error) {
-        text.push_str(&format!("{bullet}at {}: {}\n", human_duration(entry.at), clean(&entry.text)));
+        text.push_str(&format!("  at {}: {}\n", human_duration(entry.at), clean(&entry.text)));
     }
     let (n, n_failed) = (scenario.results().len(), scenario.n_failed());
     let verdict = match (n, n_failed) {

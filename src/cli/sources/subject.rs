@@ -21,7 +21,7 @@ use schedscope_sandbox::store::denial::Denial;
 use schedscope_sandbox::store::{ApiError, ObjectRef};
 use schedscope_sandbox::variation::Variation;
 
-use crate::cli::output::{print_notice, rejections};
+use crate::cli::output::print_notice;
 
 /// Maximum number of candidates that an error lists.
 const MAX_LISTED: usize = 5;
@@ -134,7 +134,7 @@ pub(crate) fn from_name(cluster: &mut Target, text: &str, flag: Option<&str>) ->
     if let Some(rejection) =
         sandbox.api().rejections().of_workload(&ObjectRef::new(workload.kind_name(), workload.key()))
     {
-        print_notice(&rejections::line(rejection));
+        print_notice(&rejection.to_string());
     }
     let pods = sandbox.workloads().pods(&workload);
     let active: Vec<&Arc<Pod>> = pods.iter().filter(|pod| !pod.is_terminating()).collect();

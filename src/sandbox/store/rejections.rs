@@ -5,6 +5,7 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
+use schedscope_api::summary::counted;
 use schedscope_api::watch::WatchEvent;
 use schedscope_api::{Kind, NamespacedName, Object, Str};
 
@@ -46,7 +47,25 @@ pub struct Rejection {
     pub error: ApiError,
 }
 
+/// Formats one line, such as `Deployment shop/web: 2 pods not created: exceeded quota: ...`.
+impl fmt::Display for Rejection {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}: {}", self.workload, self.message())
+    }
+}
+
 impl Rejection {
+    /// Returns what is missing and why.
+    pub fn message(&self) -> String {
+        let kind = self.missing_kind();
+        if *self.workload.kind == *kind.as_str() && self.object == self.workload {
+            return self.error.to_string();
+        }
+
+        let noun = if kind == Kind::Pod { "pod" } else { "claim" };
+        format!("{} not created: {}", counted(self.count, noun), self.error.cause())
+    }
+
     /// Returns the rejection of a pod or claim that has no controller.
     pub(crate) fn of_manifest(kind: Kind, key: NamespacedName, error: ApiError) -> Self {
         let object = ObjectRef::new(kind.as_str(), key);

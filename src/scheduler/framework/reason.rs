@@ -13,7 +13,7 @@ use super::resource::names as resources;
 use crate::config::plugin_names as plugins;
 
 macro_rules! reason_codes {
-    ($($code:ident: $meaning:literal,)+) => {
+    ($($code:ident = $name:literal: $meaning:literal,)+) => {
         /// The closed list of reasons. The names are published in JSON output, and never change.
         #[derive(Clone, Copy, Debug, PartialEq, Eq)]
         pub enum ReasonCode {
@@ -27,7 +27,7 @@ macro_rules! reason_codes {
             /// Returns the published name.
             pub const fn as_str(self) -> &'static str {
                 match self {
-                    $(Self::$code => stringify!($code),)+
+                    $(Self::$code => $name,)+
                 }
             }
 
@@ -42,53 +42,53 @@ macro_rules! reason_codes {
 }
 
 reason_codes! {
-    InsufficientCpu: "the node has insufficient free cpu",
-    InsufficientMemory: "the node has insufficient free memory",
-    InsufficientEphemeralStorage: "the node has insufficient free ephemeral storage",
-    TooManyPods: "the node has reached its pod limit",
-    InsufficientExtendedResource: "the node has insufficient extended resources or huge pages",
-    ResourcesOther: "any other NodeResourcesFit reason",
-    UntoleratedTaint: "the node has a taint that the pod does not tolerate",
-    NodeCordoned: "the node is cordoned",
-    WrongNodeName: "the pod's nodeName is a different node",
-    HostPortTaken: "a requested host port is in use on the node",
-    AddedAffinityMismatch: "the node does not match the profile's node affinity",
-    AffinityConflict: "the pod's node affinity terms conflict",
-    NodeAffinityMismatch: "the node does not match the pod's node selector or required node affinity",
-    SpreadLabelMissing: "the node has no label for a topology key of the pod's spread constraints",
-    SpreadSkew: "the pod would make the skew of a spread constraint too large",
-    SpreadOther: "any other PodTopologySpread reason",
-    ExistingPodsAntiAffinity: "a pod in the node's domain has anti-affinity to this one",
-    PodAntiAffinity: "the pod has anti-affinity to a pod in the node's domain",
-    PodAffinity: "no pod in the node's domain matches the pod's affinity",
-    InterPodAffinityOther: "any other InterPodAffinity reason",
-    VolumeNodeConflict: "a bound volume cannot be used on the node",
-    NoVolumeToBind: "no volume can be bound or provisioned for a claim on the node",
-    NotEnoughStorage: "the node has insufficient storage capacity",
-    VolumeMissing: "a claim is bound to a volume that does not exist",
-    ClaimUnboundImmediate: "a claim that binds immediately is not bound yet",
-    VolumeClaimMissing: "a claim of the pod does not exist",
-    VolumeBindingOther: "any other VolumeBinding reason",
-    ReadWriteOncePodInUse: "a ReadWriteOncePod claim is in use by another pod",
-    DiskConflict: "a disk is in use on the node by another pod",
-    VolumeRestrictionsOther: "any other VolumeRestrictions reason",
-    VolumeZoneConflict: "a bound volume is in another zone",
-    VolumeZoneOther: "any other VolumeZone reason",
-    TooManyVolumes: "the node has reached a driver's volume limit",
-    VolumeLimitsOther: "any other NodeVolumeLimits reason",
-    DevicesUnavailable: "the node has no free devices for the pod's claims",
-    DeviceClassMissing: "a requested DeviceClass does not exist",
-    InsufficientNodeAllocatableDevices: "the node has insufficient resources once devices are counted",
-    ResourceClaimNotReady: "a claim cannot be used in its current state",
-    DevicesOther: "any other DynamicResources reason",
-    FeaturesMissing: "the node does not declare a feature that the pod needs",
-    SchedulingGate: "the pod has scheduling gates",
-    GangQuorum: "the pod's group has too few members",
-    GangOther: "the pod is blocked by its group",
-    PreemptionUnderWay: "preemption for the pod is in progress",
-    Extender: "an extender rejected or omitted the node",
-    ExcludedByPreFilter: "a PreFilter plugin excluded the node",
-    Custom: "an out-of-tree plugin rejected the node",
+    InsufficientCpu = "insufficient-cpu": "the node has insufficient free cpu",
+    InsufficientMemory = "insufficient-memory": "the node has insufficient free memory",
+    InsufficientEphemeralStorage = "insufficient-ephemeral-storage": "the node has insufficient free ephemeral storage",
+    TooManyPods = "too-many-pods": "the node has reached its pod limit",
+    InsufficientExtendedResource = "insufficient-extended-resource": "the node has insufficient extended resources or huge pages",
+    ResourcesOther = "resources-other": "any other NodeResourcesFit reason",
+    UntoleratedTaint = "untolerated-taint": "the node has a taint that the pod does not tolerate",
+    NodeCordoned = "node-cordoned": "the node is cordoned",
+    WrongNodeName = "wrong-node-name": "the pod's nodeName is a different node",
+    HostPortTaken = "host-port-taken": "a requested host port is in use on the node",
+    AddedAffinityMismatch = "added-affinity-mismatch": "the node does not match the profile's node affinity",
+    AffinityConflict = "affinity-conflict": "the pod's node affinity terms conflict",
+    NodeAffinityMismatch = "node-affinity-mismatch": "the node does not match the pod's node selector or required node affinity",
+    SpreadLabelMissing = "spread-label-missing": "the node has no label for a topology key of the pod's spread constraints",
+    SpreadSkew = "spread-skew": "the pod would make the skew of a spread constraint too large",
+    SpreadOther = "spread-other": "any other PodTopologySpread reason",
+    ExistingPodsAntiAffinity = "existing-pods-anti-affinity": "a pod in the node's domain has anti-affinity to this one",
+    PodAntiAffinity = "pod-anti-affinity": "the pod has anti-affinity to a pod in the node's domain",
+    PodAffinity = "pod-affinity": "no pod in the node's domain matches the pod's affinity",
+    InterPodAffinityOther = "inter-pod-affinity-other": "any other InterPodAffinity reason",
+    VolumeNodeConflict = "volume-node-conflict": "a bound volume cannot be used on the node",
+    NoVolumeToBind = "no-volume-to-bind": "no volume can be bound or provisioned for a claim on the node",
+    NotEnoughStorage = "not-enough-storage": "the node has insufficient storage capacity",
+    VolumeMissing = "volume-missing": "a claim is bound to a volume that does not exist",
+    ClaimUnboundImmediate = "claim-unbound-immediate": "a claim that binds immediately is not bound yet",
+    VolumeClaimMissing = "volume-claim-missing": "a claim of the pod does not exist",
+    VolumeBindingOther = "volume-binding-other": "any other VolumeBinding reason",
+    ReadWriteOncePodInUse = "read-write-once-pod-in-use": "a ReadWriteOncePod claim is in use by another pod",
+    DiskConflict = "disk-conflict": "a disk is in use on the node by another pod",
+    VolumeRestrictionsOther = "volume-restrictions-other": "any other VolumeRestrictions reason",
+    VolumeZoneConflict = "volume-zone-conflict": "a bound volume is in another zone",
+    VolumeZoneOther = "volume-zone-other": "any other VolumeZone reason",
+    TooManyVolumes = "too-many-volumes": "the node has reached a driver's volume limit",
+    VolumeLimitsOther = "volume-limits-other": "any other NodeVolumeLimits reason",
+    DevicesUnavailable = "devices-unavailable": "the node has no free devices for the pod's claims",
+    DeviceClassMissing = "device-class-missing": "a requested DeviceClass does not exist",
+    InsufficientNodeAllocatableDevices = "insufficient-node-allocatable-devices": "the node has insufficient resources once devices are counted",
+    ResourceClaimNotReady = "resource-claim-not-ready": "a claim cannot be used in its current state",
+    DevicesOther = "devices-other": "any other DynamicResources reason",
+    FeaturesMissing = "features-missing": "the node does not declare a feature that the pod needs",
+    SchedulingGate = "scheduling-gate": "the pod has scheduling gates",
+    GangQuorum = "gang-quorum": "the pod's group has too few members",
+    GangOther = "gang-other": "the pod is blocked by its group",
+    PreemptionUnderWay = "preemption-under-way": "preemption for the pod is in progress",
+    Extender = "extender": "an extender rejected or omitted the node",
+    ExcludedByPreFilter = "excluded-by-pre-filter": "a PreFilter plugin excluded the node",
+    Custom = "custom": "an out-of-tree plugin rejected the node",
 }
 
 impl ReasonCode {
@@ -111,7 +111,7 @@ impl ReasonCode {
             plugins::SCHEDULING_GATES => Self::SchedulingGate,
             plugins::GANG_SCHEDULING => Self::GangOther,
             plugins::DEFAULT_PREEMPTION => Self::PreemptionUnderWay,
-            _ if plugin == Self::Extender.as_str() => Self::Extender,
+            "Extender" => Self::Extender,
             _ => Self::Custom,
         }
     }

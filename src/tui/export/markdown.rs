@@ -7,9 +7,10 @@ use std::collections::BTreeMap;
 use std::io::{self, BufRead, Write};
 use std::sync::Arc;
 
+use schedscope_analysis::document::{Block, Column, Detail, Document, Paragraph, Table};
 use schedscope_analysis::explain;
 use schedscope_api::time::human_duration;
-use schedscope_api::{Duration, Str, Time};
+use schedscope_api::{Str, Time};
 use schedscope_scheduler::framework::Status;
 use schedscope_scheduler::framework::runtime::{PluginVerdict, Registry};
 use schedscope_scheduler::trace::{
@@ -20,10 +21,9 @@ use schedscope_session::{RunState, Speed};
 
 use super::{ExportError, Range, outcome_text, play_range};
 use crate::export::playback::{Mark, Outline, PlaybackPoint};
-use crate::widgets::text::clean;
 
-const OBSERVING: &str = "The scheduler only observes from here on: every cycle is a prediction, and nothing was written. \
-                         `schedscope explain POD --rec FILE` shows what the cluster did.";
+const OBSERVING: &str =
+    "The scheduler only observes from here on: every cycle is a prediction, and nothing was written.";
 const OPERATING: &str = "The scheduler applies its decisions from here on.";
 
 /// Options for the Markdown export.
@@ -88,33 +88,40 @@ struct Report<'a> {
     in_progress: Option<InProgressCycle>,
     /// The number of the last cycle seen, before or within the range.
     seen: u64,
-    summary: Vec<(u64, Time, String, String)>,
+    /// The number, the time, the pod and the outcome of each cycle.
+    summary: Vec<[String; 4]>,
 }
 
 impl Report<'_> {
+    /// Writes one part of the report.
+    fn write(&mut self, part: &Document) -> io::Result<()> {
+        if part.blocks().is_empty() {
+            return Ok(());
+        }
+        writeln!(self.out, "{}", part.to_markdown())
+    }
+
     fn header(&mut self, outline: &Outline) -> io::Result<()> {
         let header = &outline.header;
-        let range = &self.options.range;
-        writeln!(self.out, "# {}\n", escape(&header.source))?;
-        writeln!(
-            self.out,
+        let Range { from, to } = &self.options.range;
+
+        let mut out = Document::new(Detail::Full);
+        out.heading_at(1, header.source.to_string());
+        out.paragraph(format!(
             "Recorded by schedscope {}, based on the scheduler of Kubernetes {} with the recorded configuration. \
-             Started at {}, seed {}. \
-             From {} to {}.\n",
-            escape(&header.app),
-            escape(&header.kubernetes),
+             Started at {}, seed {}. From {from} to {to}.",
+            header.app,
+            header.kubernetes,
             header.start.to_rfc3339(),
             header.seed,
-            escape(&range.from.to_string()),
-            escape(&range.to.to_string()),
-        )?;
+        ));
         if header.redacted {
-            writeln!(self.out, "Names are pseudonyms.\n")?;
+            out.paragraph("Names are pseudonyms.");
         }
         if let Some(cut) = &outline.cut {
-            writeln!(self.out, "The recording is incomplete: {}.\n", escape(cut))?;
+            out.paragraph(format!("The recording is incomplete: {cut}."));
         }
-        Ok(())
+        self.write(&out)
     }
 
     fn playback_point(&mut self, point: &PlaybackPoint<'_>, is_first: bool) -> io::Result<()> {
@@ -135,217 +142,207 @@ impl Report<'_> {
                 self.end_attempt()?;
             }
         }
+
+        let mut out = Document::new(Detail::Full);
         for mark in &point.marks {
-            let at = human_duration(point.elapsed());
-            match mark {
-                Mark::Marker(name) => writeln!(self.out, "> **Marker {}** at {at}\n", escape(name))?,
-                Mark::Note(text) => writeln!(self.out, "> {}\n", escape(text))?,
-            }
+            let (label, text) = match mark {
+                Mark::Marker(name) => ("Marker", format!("{name} at {}", human_duration(point.elapsed()))),
+                Mark::Note(text) => ("Note", text.to_string()),
+            };
+            out.push(Block::Aside { label, paragraph: Paragraph::new(text) });
         }
-        Ok(())
+        self.write(&out)
     }
 
     fn end_attempt(&mut self) -> io::Result<()> {
         let Some(InProgressCycle { trace, outcome, events, is_predicted }) = self.in_progress.take() else {
             return Ok(());
         };
-        if std::mem::replace(&mut self.was_predicted, is_predicted) != is_predicted {
-            writeln!(self.out, "{}\n", if is_predicted { OBSERVING } else { OPERATING })?;
-        }
-        self.seen = trace.number;
         let pod = trace.pod_key().to_string();
-        let outcome_text = outcome_text(&outcome, is_predicted);
-        self.summary.push((trace.number, trace.started, pod.clone(), outcome_text.clone()));
-        writeln!(self.out, "## Cycle {}: {}, {}\n", trace.number, escape(&pod), escape(&outcome_text))?;
-        self.attempt(&trace, &outcome)?;
-        if let Some(filter) = &trace.filter {
-            self.filter(&trace, filter)?;
+        let result = outcome_text(&outcome, is_predicted);
+        let at = human_duration(trace.started - self.start);
+
+        let mut out = Document::new(Detail::Full);
+        match (std::mem::replace(&mut self.was_predicted, is_predicted), is_predicted) {
+            (false, true) => {
+                out.paragraph(OBSERVING);
+                out.command_line(
+                    "To see what the cluster did",
+                    0,
+                    "schedscope explain POD --rec FILE".to_owned(),
+                );
+            }
+            (true, false) => out.paragraph(OPERATING),
+            _ => {}
         }
-        if let Some(post_filter) = &trace.post_filter {
-            self.post_filter(post_filter)?;
-        }
-        if let Some(score) = &trace.score {
-            let host = trace.selected_node();
-            self.score(score, host)?;
-        }
-        for phase in
-            [Phase::PreFilter, Phase::PreScore, Phase::Reserve, Phase::Permit, Phase::PreBind, Phase::Bind]
-        {
-            self.verdicts(phase, trace.verdicts(phase))?;
-        }
+        out.heading_at(2, format!("Cycle {}: {pod}, {result}", trace.number));
+        write_attempt(&mut out, &trace, &at, &outcome);
+        write_phases(&mut out, &trace, self.options.nodes_max);
+
         // The Events of a prediction were never written.
-        for event in events.iter().filter(|_| !is_predicted) {
-            writeln!(
-                self.out,
-                "- Event {} {} at {}: {}",
-                event.type_,
-                event.reason,
-                human_duration(event.at - self.start),
-                escape(&event.note)
-            )?;
-        }
-        writeln!(self.out)
-    }
-
-    fn attempt(&mut self, trace: &CycleTrace, outcome: &CycleOutcome) -> io::Result<()> {
-        writeln!(
-            self.out,
-            "At {} ({}), attempt {}, priority {}, profile {}; popped from {} after {}.\n",
-            human_duration(trace.started - self.start),
-            trace.started.to_rfc3339_nanos(),
-            trace.attempt,
-            trace.pod_info.pod.priority(),
-            escape(&trace.profile),
-            trace.popped_from.as_str(),
-            human_duration(trace.queued_for),
-        )?;
-        match outcome {
-            CycleOutcome::Unschedulable { message, .. } | CycleOutcome::Error { message } => {
-                writeln!(self.out, "{}\n", escape(message))?;
-            }
-            CycleOutcome::Skipped { reason } => writeln!(self.out, "{}\n", escape(reason))?,
-            _ => {
-                if let Some(text) = explain::selection(trace) {
-                    writeln!(self.out, "{}.\n", escape(&capitalized(&text)))?;
-                }
+        if !is_predicted {
+            for event in &events {
+                let at = human_duration(event.at - self.start);
+                out.item(1, format!("Event {} {} at {at}: {}", event.type_, event.reason, event.note));
             }
         }
-        Ok(())
-    }
 
-    fn filter(&mut self, trace: &CycleTrace, filter: &FilterTrace) -> io::Result<()> {
-        writeln!(
-            self.out,
-            "### Filter: {} of {}\n",
-            filter.n_feasible(),
-            explain::counted(filter.verdicts.len(), "node")
-        )?;
-        let plugins: Vec<&str> =
-            filter.plugins.iter().copied().filter(|plugin| !filter.skipped.contains(plugin)).collect();
-        if !filter.skipped.is_empty() {
-            let skipped: Vec<&str> =
-                filter.plugins.iter().copied().filter(|plugin| filter.skipped.contains(plugin)).collect();
-            writeln!(self.out, "Skipped: {}.\n", explain::listed(&skipped, usize::MAX))?;
-        }
-        let mut header = vec!["Node".to_owned()];
-        header.extend(plugins.iter().map(|plugin| escape(plugin)));
-        header.push("Verdict".to_owned());
-        self.table_header(&header)?;
-        for (names, verdict, by_extender) in rows(trace, filter, self.options.nodes_max) {
-            let at = rejecting_plugin(verdict)
-                .and_then(|plugin| plugins.iter().position(|other| *other == plugin));
-            let mut cells = vec![names];
-            cells.extend((0..plugins.len()).map(|position| {
-                let cell = match (verdict, at) {
-                    (NodeVerdict::Excluded | NodeVerdict::NotEvaluated, _) => "",
-                    (_, Some(at)) if position > at => "",
-                    (_, Some(at)) if position == at => "✗",
-                    _ => "✓",
-                };
-                cell.to_owned()
-            }));
-            let mut text = verdict_text(verdict);
-            if let Some(status) = by_extender {
-                text.push_str(&format!("; extender: {}", status.message()));
-            }
-            cells.push(escape(&text));
-            self.row(&cells)?;
-        }
-        writeln!(self.out)
-    }
-
-    fn post_filter(&mut self, trace: &PostFilterTrace) -> io::Result<()> {
-        writeln!(self.out, "### PostFilter\n")?;
-        self.verdicts(Phase::PostFilter, &trace.verdicts)?;
-        let Some(evidence) = &trace.evidence else { return writeln!(self.out) };
-        writeln!(self.out, "\n{}.\n", escape(&capitalized(&explain::preemption(evidence))))?;
-        if evidence.candidates.is_empty() {
-            return Ok(());
-        }
-        self.table_header(&["Candidate".to_owned(), "Victims".to_owned()])?;
-        let max = self.options.nodes_max;
-        for candidate in evidence.candidates.iter().take(max) {
-            let is_chosen = evidence.is_selected(candidate);
-            self.row(&[name(&candidate.node_name, is_chosen), escape(&explain::victims(candidate))])?;
-        }
-        if let Some(rest) = evidence.candidates.len().checked_sub(max).filter(|rest| *rest > 0) {
-            self.row(&[format!("{rest} more"), String::new()])?;
-        }
-        writeln!(self.out)
-    }
-
-    fn score(&mut self, score: &ScoreTrace, host: Option<&Str>) -> io::Result<()> {
-        writeln!(self.out, "### Score: {}\n", explain::counted(score.nodes.len(), "node"))?;
-        let mut header = vec!["Node".to_owned()];
-        header.extend(
-            score.scores.plugins.iter().map(|plugin| format!("{} ×{}", escape(plugin.plugin), plugin.weight)),
-        );
-        header.push("Total".to_owned());
-        self.table_header(&header)?;
-        let total = |at: usize| score.scores.totals.get(at).copied().unwrap_or_default();
-        let mut order: Vec<usize> = (0..score.nodes.len()).collect();
-        let is_chosen = |at: usize| host.is_some() && score.nodes.get(at) == host;
-        order.sort_by_key(|at| (!is_chosen(*at), std::cmp::Reverse(total(*at)), *at));
-        for at in order.iter().copied().take(self.options.nodes_max) {
-            let mut cells =
-                vec![score.nodes.get(at).map(|node| name(node, is_chosen(at))).unwrap_or_default()];
-            cells.extend(
-                score.scores.plugins.iter().map(|plugin| plugin.weighted(at).unwrap_or_default().to_string()),
-            );
-            cells.push(total(at).to_string());
-            self.row(&cells)?;
-        }
-        let rest = order.get(self.options.nodes_max..).unwrap_or_default();
-        if let Some(best) = rest.iter().map(|at| total(*at)).max() {
-            let mut cells = vec![format!("{} more", rest.len())];
-            cells.resize(header.len() - 1, String::new());
-            cells.push(format!("at most {best}"));
-            self.row(&cells)?;
-        }
-        writeln!(self.out)?;
-        if !score.skipped.is_empty() {
-            let skipped: Vec<&str> = score.skipped.iter().copied().collect();
-            writeln!(self.out, "Skipped: {}.\n", explain::listed(&skipped, usize::MAX))?;
-        }
-        Ok(())
-    }
-
-    /// Writes the results at an extension point that are neither Success nor Skip.
-    fn verdicts(&mut self, phase: Phase, verdicts: &[PluginVerdict]) -> io::Result<()> {
-        let failures =
-            verdicts.iter().filter(|verdict| !verdict.status.is_success() && !verdict.status.is_skip());
-        for PluginVerdict { plugin, status, .. } in failures {
-            writeln!(
-                self.out,
-                "- {phase}: {plugin} returned {}: {}",
-                status.code().as_str(),
-                escape(&status.message())
-            )?;
-        }
-        Ok(())
+        self.seen = trace.number;
+        self.summary.push([trace.number.to_string(), at, pod, result]);
+        self.write(&out)
     }
 
     fn finish(mut self) -> io::Result<()> {
         self.end_attempt()?;
-        writeln!(self.out, "## Summary: {}\n", explain::counted(self.summary.len(), "cycle"))?;
-        if self.summary.is_empty() {
-            return Ok(());
+
+        let mut out = Document::new(Detail::Full);
+        out.heading_at(2, format!("Summary: {}", explain::counted(self.summary.len(), "cycle")));
+        if !self.summary.is_empty() {
+            out.table(Table::new(["Cycle", "At", "Pod", "Outcome"].map(Column::word), self.summary));
         }
-        self.table_header(&["Cycle", "At", "Pod", "Outcome"].map(str::to_owned))?;
-        for (number, at, pod, outcome) in std::mem::take(&mut self.summary) {
-            let at: Duration = at - self.start;
-            self.row(&[number.to_string(), human_duration(at), escape(&pod), escape(&outcome)])?;
+        self.out.write_all(out.to_markdown().as_bytes())
+    }
+}
+
+fn write_attempt(out: &mut Document, trace: &CycleTrace, at: &str, outcome: &CycleOutcome) {
+    out.paragraph(format!(
+        "At {at} ({}), attempt {}, priority {}, profile {}; popped from {} after {}.",
+        trace.started.to_rfc3339_nanos(),
+        trace.attempt,
+        trace.pod_info.pod.priority(),
+        trace.profile,
+        trace.popped_from.as_str(),
+        human_duration(trace.queued_for),
+    ));
+
+    match outcome {
+        CycleOutcome::Unschedulable { message, .. } | CycleOutcome::Error { message } => {
+            out.paragraph(message)
         }
-        Ok(())
+        CycleOutcome::Skipped { reason } => out.paragraph(reason.to_string()),
+        _ => {
+            if let Some(text) = explain::selection(trace) {
+                out.paragraph(format!("{}.", capitalized(&text)));
+            }
+        }
+    }
+}
+
+fn write_phases(out: &mut Document, trace: &CycleTrace, nodes_max: usize) {
+    if let Some(filter) = &trace.filter {
+        write_filter(out, trace, filter, nodes_max);
+    }
+    if let Some(post_filter) = &trace.post_filter {
+        write_post_filter(out, post_filter, nodes_max);
+    }
+    if let Some(score) = &trace.score {
+        write_score(out, score, trace.selected_node(), nodes_max);
     }
 
-    fn table_header(&mut self, cells: &[String]) -> io::Result<()> {
-        self.row(cells)?;
-        self.row(&vec!["---".to_owned(); cells.len()])
+    for phase in
+        [Phase::PreFilter, Phase::PreScore, Phase::Reserve, Phase::Permit, Phase::PreBind, Phase::Bind]
+    {
+        write_verdicts(out, phase, trace.verdicts(phase));
+    }
+}
+
+fn write_filter(out: &mut Document, trace: &CycleTrace, filter: &FilterTrace, nodes_max: usize) {
+    out.heading(format!(
+        "Filter: {} of {}",
+        filter.n_feasible(),
+        explain::counted(filter.verdicts.len(), "node")
+    ));
+    let (skipped, plugins): (Vec<&str>, Vec<&str>) =
+        filter.plugins.iter().partition(|plugin| filter.skipped.contains(*plugin));
+    write_skipped(out, &skipped);
+
+    let rows = filter_rows(trace, filter, nodes_max);
+    let selected = rows.iter().position(|row| trace.selected_node().is_some_and(|node| row.nodes == [node]));
+    let cells = |FilterRow { nodes, verdict, by_extender }: &FilterRow<'_>| {
+        let rejecting =
+            rejecting_plugin(verdict).and_then(|plugin| plugins.iter().position(|it| *it == plugin));
+        let sign = |position| match (verdict, rejecting) {
+            (NodeVerdict::Excluded | NodeVerdict::NotEvaluated, _) => "",
+            (_, Some(rejecting)) if position > rejecting => "",
+            (_, Some(rejecting)) if position == rejecting => "✗",
+            _ => "✓",
+        };
+        let extender = by_extender.map(|status| format!("; extender: {}", status.message()));
+
+        let mut cells = vec![explain::first_and_more(nodes.iter(), 3)];
+        cells.extend((0..plugins.len()).map(|position| sign(position).to_owned()));
+        cells.push(verdict_text(verdict) + &extender.unwrap_or_default());
+        cells
+    };
+
+    let titles = ["Node"].iter().chain(&plugins).chain(&["Verdict"]);
+    out.table(Table::new(titles.map(|it| Column::word(*it)), rows.iter().map(cells)).with_selected(selected));
+}
+
+fn write_post_filter(out: &mut Document, trace: &PostFilterTrace, nodes_max: usize) {
+    out.heading("PostFilter");
+    write_verdicts(out, Phase::PostFilter, &trace.verdicts);
+
+    let Some(evidence) = &trace.evidence else { return };
+    out.paragraph(format!("{}.", capitalized(&explain::preemption(evidence))));
+    if evidence.candidates.is_empty() {
+        return;
     }
 
-    fn row(&mut self, cells: &[String]) -> io::Result<()> {
-        writeln!(self.out, "| {} |", cells.join(" | "))
+    let (shown, others) = evidence.candidates.split_at(nodes_max.min(evidence.candidates.len()));
+    let mut rows: Vec<_> = shown.iter().map(|it| [it.node_name.to_string(), explain::victims(it)]).collect();
+    if !others.is_empty() {
+        rows.push([format!("{} more", others.len()), String::new()]);
+    }
+
+    let selected = shown.iter().position(|candidate| evidence.is_selected(candidate));
+    out.table(Table::new(["Candidate", "Victims"].map(Column::word), rows).with_selected(selected));
+}
+
+fn write_score(out: &mut Document, score: &ScoreTrace, host: Option<&Str>, nodes_max: usize) {
+    let plugins = &score.scores.plugins;
+    let total = |at: usize| score.scores.totals.get(at).copied().unwrap_or_default();
+    let is_selected = |at: usize| Some(&score.nodes[at]) == host;
+
+    let mut order: Vec<usize> = (0..score.nodes.len()).collect();
+    order.sort_by_key(|at| (!is_selected(*at), std::cmp::Reverse(total(*at)), *at));
+    let (shown, others) = order.split_at(nodes_max.min(order.len()));
+
+    let mut rows = Vec::new();
+    for &at in shown {
+        let mut cells = vec![score.nodes[at].to_string()];
+        cells.extend(plugins.iter().map(|plugin| plugin.weighted(at).unwrap_or_default().to_string()));
+        cells.push(total(at).to_string());
+        rows.push(cells);
+    }
+    if let Some(best) = others.iter().map(|at| total(*at)).max() {
+        let mut cells = vec![format!("{} more", others.len())];
+        cells.resize(plugins.len() + 1, String::new());
+        cells.push(format!("at most {best}"));
+        rows.push(cells);
+    }
+
+    let mut columns = vec![Column::name("Node")];
+    columns.extend(plugins.iter().map(|it| Column::word(format!("{} ×{}", it.plugin, it.weight))));
+    columns.push(Column::word("Total"));
+    out.heading(format!("Score: {}", explain::counted(score.nodes.len(), "node")));
+    out.table(Table::new(columns, rows).with_selected(shown.iter().position(|at| is_selected(*at))));
+
+    write_skipped(out, &score.skipped.iter().copied().collect::<Vec<_>>());
+}
+
+fn write_skipped(out: &mut Document, plugins: &[&str]) {
+    if !plugins.is_empty() {
+        out.paragraph(format!("Skipped: {}.", explain::listed(plugins, usize::MAX)));
+    }
+}
+
+/// Adds the results at an extension point that are neither Success nor Skip.
+fn write_verdicts(out: &mut Document, phase: Phase, verdicts: &[PluginVerdict]) {
+    let failures =
+        verdicts.iter().filter(|verdict| !verdict.status.is_success() && !verdict.status.is_skip());
+    for PluginVerdict { plugin, status, .. } in failures {
+        out.item(1, format!("{phase}: {plugin} returned {}: {}", status.code().as_str(), status.message()));
     }
 }
 
@@ -358,51 +355,30 @@ fn in_progress(trace: &Arc<CycleTrace>, view: &View) -> InProgressCycle {
     InProgressCycle { is_predicted, trace: Arc::clone(trace), outcome, events: events.cloned().collect() }
 }
 
-/// Returns the rows of the Filter table: one per node, or one per verdict if there are more than `max` nodes.
-fn rows<'a>(
-    trace: &'a CycleTrace,
-    filter: &'a FilterTrace,
-    max: usize,
-) -> Vec<(String, &'a NodeVerdict, Option<&'a Status>)> {
-    let nodes = trace.nodes().iter().map(|node| node.name());
-    let all =
-        nodes.zip(&filter.verdicts).map(|(node, verdict)| (node, verdict, filter.by_extenders.get(&**node)));
-    let host = trace.selected_node();
-    if filter.verdicts.len() <= max {
-        return all
-            .map(|(node, verdict, status)| (name(node, host == Some(node)), verdict, status))
-            .collect();
-    }
-    let mut groups: Vec<(Vec<&Str>, &NodeVerdict, Option<&Status>)> = Vec::new();
-    let mut indexes: BTreeMap<(String, Option<String>), usize> = BTreeMap::new();
-    for (node, verdict, status) in all {
-        let plugin = rejecting_plugin(verdict).unwrap_or_default();
-        let key = (format!("{plugin} {}", verdict_text(verdict)), status.map(Status::message));
-        let index = *indexes.entry(key).or_insert(groups.len());
-        match groups.get_mut(index) {
-            Some((nodes, _, _)) => nodes.push(node),
-            None => groups.push((vec![node], verdict, status)),
-        }
-    }
-    groups
-        .into_iter()
-        .map(|(nodes, verdict, status)| {
-            let mut names: Vec<String> = Vec::new();
-            let chosen = nodes.iter().find(|node| host == Some(**node));
-            names.extend(chosen.map(|node| name(node, true)));
-            let others = nodes.iter().filter(|node| host != Some(**node));
-            names.extend(others.take(3 - names.len()).map(|node| name(node, false)));
-            let rest = nodes.len() - names.len();
-            let names = names.join(", ");
-            let names = if rest > 0 { format!("{names} and {rest} more") } else { names };
-            (names, verdict, status)
-        })
-        .collect()
+/// The nodes that share a row of the Filter table.
+struct FilterRow<'a> {
+    nodes: Vec<&'a Str>,
+    verdict: &'a NodeVerdict,
+    by_extender: Option<&'a Status>,
 }
 
-/// Formats a node name, in bold if the node was selected.
-fn name(node: &str, is_chosen: bool) -> String {
-    if is_chosen { format!("**{}**", escape(node)) } else { escape(node) }
+/// Returns one row per node. With more than `max` nodes, all but the selected one share a row per verdict.
+fn filter_rows<'a>(trace: &'a CycleTrace, filter: &'a FilterTrace, max: usize) -> Vec<FilterRow<'a>> {
+    let mut rows: Vec<FilterRow<'a>> = Vec::new();
+    let mut indexes = BTreeMap::new();
+
+    for (node, verdict) in trace.nodes().iter().map(|node| node.name()).zip(&filter.verdicts) {
+        let by_extender = filter.by_extenders.get(&**node);
+        let has_own_row = filter.verdicts.len() <= max || trace.selected_node() == Some(node);
+
+        let key = (rejecting_plugin(verdict), verdict_text(verdict), by_extender.map(Status::message));
+        let index = if has_own_row { rows.len() } else { *indexes.entry(key).or_insert(rows.len()) };
+        match rows.get_mut(index) {
+            Some(row) => row.nodes.push(node),
+            None => rows.push(FilterRow { nodes: vec![node], verdict, by_extender }),
+        }
+    }
+    rows
 }
 
 fn verdict_text(verdict: &NodeVerdict) -> String {
@@ -422,18 +398,6 @@ fn capitalized(text: &str) -> String {
         Some(first) => first.to_uppercase().chain(chars).collect(),
         None => text.to_owned(),
     }
-}
-
-/// Escapes text so that Markdown renders it literally, including in tables.
-fn escape(text: &str) -> String {
-    let mut out = String::with_capacity(text.len());
-    for c in clean(text).chars() {
-        if matches!(c, '\\' | '`' | '*' | '_' | '<' | '>' | '[' | ']' | '|' | '~' | '&' | '#' | '$') {
-            out.push('\\');
-        }
-        out.push(c);
-    }
-    out
 }
 
 fn rejecting_plugin(verdict: &NodeVerdict) -> Option<&str> {

@@ -11,7 +11,9 @@ use schedscope_cluster::preflight::{OwnLease, PreflightCheck};
 use schedscope_cluster::view::LiveView;
 use schedscope_session::{Command, LiveCommand};
 
-use super::{Overlay, OverlayCx, OverlayOutcome, below, dialog, put_hints, put_prompt, put_wrapped};
+use super::{
+    Contents, Overlay, OverlayCx, OverlayOutcome, below, dialog, put_hints, put_prompt, put_wrapped,
+};
 use crate::action::{Action, Context};
 use crate::chrome::time_of_day;
 use crate::theme::Role;
@@ -21,6 +23,8 @@ use crate::widgets::text;
 const CONTEXTS: &[Context] = &[Context::TextInput];
 const WIDTH: u16 = 74;
 const LABEL: u16 = 9;
+const TITLE: &str = "arm?";
+const EFFECTS: &str = "Once armed, schedscope binds pods in this cluster, evicts pods by preemption, and updates volumes and claims.";
 
 /// The arming dialog.
 pub struct Arm {
@@ -38,6 +42,15 @@ impl Arm {
 
     fn expected_text(live: &LiveView) -> &str {
         if live.target.context.is_empty() { "arm" } else { &live.target.context }
+    }
+
+    fn instruction(&self, live: &LiveView) -> (String, Role) {
+        let expected_text = Self::expected_text(live);
+        if self.is_mismatch {
+            (format!("Input does not match {expected_text}: not armed."), Role::Warning)
+        } else {
+            (format!("Type {expected_text} to arm. Once armed, :disarm stops all writes."), Role::Text)
+        }
     }
 
     fn lines(&self, live: &LiveView) -> Vec<(&'static str, String, Role)> {
@@ -139,17 +152,28 @@ impl Overlay for Arm {
         OverlayOutcome::Changed
     }
 
+    fn contents(&mut self, cx: &OverlayCx<'_>) -> Contents {
+        Contents::new(TITLE, |out| {
+            let Some(live) = &cx.view.live else { return };
+
+            out.paragraph(EFFECTS);
+            for (label, value, _) in self.lines(live) {
+                out.paragraph(format!("{label:width$}{value}", width = usize::from(LABEL)));
+            }
+            out.paragraph(self.instruction(live).0);
+        })
+    }
+
     fn render(&mut self, screen: Rect, buf: &mut Buffer, cx: &OverlayCx<'_>) {
         let Some(live) = &cx.view.live else { return };
         let width = WIDTH.min(screen.width.saturating_sub(4));
         let inside = usize::from(width.saturating_sub(LABEL)).max(1);
         let lines = self.lines(live);
         let n_lines: usize = lines.iter().map(|(_, value, _)| text::wrap(value, inside).len()).sum();
-        let question = "Once armed, schedscope binds pods in this cluster, evicts pods by preemption, and updates volumes and claims.";
-        let n_question = text::wrap(question, usize::from(width)).len();
+        let n_question = text::wrap(EFFECTS, usize::from(width)).len();
         let height = text::length(n_lines + n_question + 6);
-        let mut area = dialog(screen, (width + 2, height), 30, &Line::from("arm?"), buf, cx);
-        let n = put_wrapped(area, buf, question, 0, Role::Danger, cx);
+        let mut area = dialog(screen, (width + 2, height), 30, &Line::from(TITLE), buf, cx);
+        let n = put_wrapped(area, buf, EFFECTS, 0, Role::Danger, cx);
         area = below(area, n + 1);
         for (label, value, role) in lines {
             let style = cx.theme.style(Role::Label);
@@ -166,14 +190,8 @@ impl Overlay for Arm {
         if area.is_empty() {
             return;
         }
-        let expected_text = Self::expected_text(live);
-        let instruction = match self.is_mismatch {
-            false => {
-                (format!("Type {expected_text} to arm. Once armed, :disarm stops all writes."), Role::Text)
-            }
-            true => (format!("Input does not match {expected_text}: not armed."), Role::Warning),
-        };
-        let n = put_wrapped(area, buf, &instruction.0, 0, instruction.1, cx);
+        let (instruction, role) = self.instruction(live);
+        let n = put_wrapped(area, buf, &instruction, 0, role, cx);
         area = below(area, n);
         if area.is_empty() {
             return;

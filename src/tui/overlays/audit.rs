@@ -4,11 +4,11 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::{Layout, Rect};
 use ratatui::text::Line;
 
-use schedscope_analysis::audit::{AuditReport, Exposure, Harm, text as sentences};
+use schedscope_analysis::audit::{AuditReport, Exposure, Harm, document, text as sentences};
 use schedscope_session::{AnalysisCommand, Command, SessionView};
 
 use super::what_if::{CONTEXTS, MIN_MAP_ROWS, WIDTH, map_height, put_map, verdict_role};
-use super::{Overlay, OverlayCx, OverlayOutcome, put_hints, put_table, put_wrapped, result_dialog};
+use super::{Contents, Overlay, OverlayCx, OverlayOutcome, put_hints, put_table, put_wrapped, result_dialog};
 use crate::action::{Action, Context};
 use crate::panes::Cx;
 use crate::panes::map::{NodeMap, finished_audit};
@@ -64,7 +64,7 @@ fn rows(report: &AuditReport) -> Vec<Row<'_>> {
 fn notes(report: &AuditReport) -> String {
     let kept = report.removal.kept.split_first().map(|((node, blocker), others)| match others.len() {
         0 => format!("{node}: {blocker}"),
-        n => format!("{node}: {blocker} schedscope audit lists {n} more."),
+        n => format!("{node}: {blocker} The report lists {n} more."),
     });
     Vec::from_iter(kept.as_deref().into_iter().chain(sentences::notes(report))).join(" ")
 }
@@ -83,12 +83,20 @@ impl Overlay for AuditOverlay {
         let rows = cx.with_pane_cx(|cx| self.table.arrange(rows, cx));
         match (action, self.table.selected(&rows)) {
             (Action::Close, _) => OverlayOutcome::Session(Command::Analyze(AnalysisCommand::DiscardWhatIf)),
+            (Action::ShowReport, _) => OverlayOutcome::ShowContents,
             (Action::Accept, Some(Row(_, exposure))) => OverlayOutcome::SendCommand(Command::Analyze(
                 AnalysisCommand::WhatIf(exposure.disruptions[0].change()),
             )),
             _ if self.table.handle(action, &rows) => OverlayOutcome::Changed,
             _ => OverlayOutcome::Ignored,
         }
+    }
+
+    fn contents(&mut self, cx: &OverlayCx<'_>) -> Contents {
+        let Some(report) = finished_audit(cx.view) else { return Contents::from_lines("audit", "") };
+
+        // The console has no command line that loads its state again.
+        Contents::of_analysis("audit", &report.warnings, true, |out| document::write(out, report, &|_| None))
     }
 
     fn render(&mut self, screen: Rect, buf: &mut Buffer, cx: &OverlayCx<'_>) {
@@ -114,7 +122,7 @@ impl Overlay for AuditOverlay {
             Layout::vertical([n_headline, left - n_map, n_detail, n_map, n_notes, 1]).areas(inner);
         put_wrapped(top, buf, &headline, 0, verdict_role(report.verdict()), cx);
         put_table(table, buf, &mut self.table, (&COLUMNS, &rows), "No findings.", cx);
-        let mut actions = vec![(Action::Close, "close")];
+        let mut actions = vec![(Action::ShowReport, "report"), (Action::Close, "close")];
         if let Some(Row(rank, Exposure { problem, .. })) = self.table.selected(&rows) {
             let advice = sentences::advice(problem).unwrap_or_default();
             let body =

@@ -10,7 +10,7 @@ use schedscope_api::time::human_duration;
 use schedscope_debugger::branches::BranchView;
 use schedscope_session::{AnalysisCommand, Command, NavigateCommand};
 
-use super::{Overlay, OverlayCx, OverlayOutcome, dialog, put_hints, put_wrapped, visible_rows};
+use super::{Contents, Overlay, OverlayCx, OverlayOutcome, dialog, put_hints, put_wrapped, visible_rows};
 use crate::action::{Action, Context};
 use crate::theme::Role;
 use crate::widgets::cursor::Cursor;
@@ -19,6 +19,7 @@ use crate::widgets::text;
 const CONTEXTS: &[Context] = &[Context::Overlay, Context::List];
 const WIDTH: u16 = 100;
 const DEPTH_MAX: usize = 12;
+const IF_EMPTY: &str = "There is only one branch. To create another, go back and make a change (a node, a pod, :weight, :config); the first is preserved.";
 
 /// The branch tree overlay.
 #[derive(Default)]
@@ -79,19 +80,31 @@ impl Overlay for BranchesOverlay {
         }
     }
 
+    fn contents(&mut self, cx: &OverlayCx<'_>) -> Contents {
+        Contents::new(title(cx), |out| {
+            if cx.view.branches.is_empty() {
+                out.paragraph(IF_EMPTY);
+            }
+            for (depth, branch) in rows(&cx.view.branches) {
+                let label = label(branch, branch.number == cx.view.position.branch);
+                let line = format!("{} {label}{}  {}", branch.number, origin(branch), totals(branch));
+                out.item(depth.min(DEPTH_MAX), line);
+            }
+        })
+    }
+
     fn render(&mut self, screen: Rect, buf: &mut Buffer, cx: &OverlayCx<'_>) {
         let rows = rows(&cx.view.branches);
         let current = cx.view.position.branch;
         self.sync(&rows, current);
         let width = WIDTH.min(screen.width.saturating_sub(6));
         let n_lines = text::length(rows.len()).max(3);
-        let title = Line::from(format!("branches {} {}", cx.glyphs.dot, rows.len().max(1)));
+        let title = Line::from(title(cx));
         let inner = dialog(screen, (width + 2, n_lines.saturating_add(2)), 30, &title, buf, cx);
         let Some(height) = inner.height.checked_sub(2) else { return };
         let body = Rect { height, ..inner };
         if rows.is_empty() {
-            let why = "There is only one branch. To create another, go back and make a change (a node, a pod, :weight, :config); the first is preserved.";
-            put_wrapped(body, buf, why, 0, Role::Muted, cx);
+            put_wrapped(body, buf, IF_EMPTY, 0, Role::Muted, cx);
         }
         for (area, (depth, branch)) in visible_rows(body, buf, &mut self.cursor, &rows, cx) {
             put_branch(area, buf, *depth, branch, branch.number == current, cx);
@@ -102,6 +115,27 @@ impl Overlay for BranchesOverlay {
     }
 }
 
+fn title(cx: &OverlayCx<'_>) -> String {
+    format!("branches {} {}", cx.glyphs.dot, cx.view.branches.len().max(1))
+}
+
+fn label(branch: &BranchView, is_current: bool) -> String {
+    if is_current { format!("{} (here)", branch.change) } else { branch.change.clone() }
+}
+
+/// Returns where a branch leaves its parent, with a leading separator, or nothing for the first branch.
+fn origin(branch: &BranchView) -> String {
+    if branch.parent.is_none() {
+        return String::new();
+    }
+    format!("  at step {}, {}", branch.from, human_duration(branch.from_elapsed))
+}
+
+fn totals(branch: &BranchView) -> String {
+    let (bound, failed) = branch.totals;
+    format!("{}, {bound} bound, {failed} failed", counted(branch.n_ops, "step"))
+}
+
 fn put_branch(
     area: Rect,
     buf: &mut Buffer,
@@ -110,9 +144,7 @@ fn put_branch(
     is_current: bool,
     cx: &OverlayCx<'_>,
 ) {
-    let (bound, failed) = branch.totals;
-    let ops = counted(branch.n_ops, "step");
-    let end = format!("{ops}, {bound} bound, {failed} failed");
+    let end = totals(branch);
     let end_width = u16::try_from(text::width(&end)).unwrap_or(0).min(area.width / 2);
     let available = |x: u16| area.right().saturating_sub(x + end_width + 2);
     let indent = "  ".repeat(depth.min(DEPTH_MAX).saturating_sub(1));
@@ -125,13 +157,10 @@ fn put_branch(
     let role = if is_current { Role::Accent } else { Role::Number };
     let number = format!("{} ", branch.number);
     let x = cx.put(buf, x, area.y, available(x), &number, role);
-    let label = if is_current { format!("{} (here)", branch.change) } else { branch.change.clone() };
+    let label = label(branch, is_current);
     let role = if is_current { Role::Strong } else { Role::Text };
-    let mut x = cx.put(buf, x, area.y, available(x), &label, role);
-    if branch.parent.is_some() {
-        let left = format!("  at step {}, {}", branch.from, human_duration(branch.from_elapsed));
-        x = cx.put(buf, x, area.y, available(x), &left, Role::Muted);
-    }
+    let x = cx.put(buf, x, area.y, available(x), &label, role);
+    let x = cx.put(buf, x, area.y, available(x), &origin(branch), Role::Muted);
     let start = area.right().saturating_sub(end_width).max(x);
     cx.put(buf, start, area.y, area.right().saturating_sub(start), &end, Role::Muted);
 }

@@ -8,7 +8,7 @@ use schedscope_api::summary::counted;
 use schedscope_debugger::breakpoints::{DebugCommand, DebugView};
 use schedscope_session::Command;
 
-use super::{Overlay, OverlayCx, OverlayOutcome, dialog, put_hints, put_wrapped};
+use super::{Contents, Overlay, OverlayCx, OverlayOutcome, dialog, put_hints, put_wrapped};
 use crate::action::{Action, Context};
 use crate::theme::Role;
 use crate::widgets::cursor::Cursor;
@@ -18,6 +18,7 @@ const CONTEXTS: &[Context] = &[Context::Overlay, Context::List];
 const WIDTH: u16 = 96;
 /// Rows per entry: the condition and its last hit.
 const LINES: u16 = 2;
+const IF_EMPTY: &str = "No breakpoints are set. Enter :break CONDITION, such as :break node == a-1 && code == Unschedulable, or :break alone for the selected item.";
 
 /// The breakpoint list overlay.
 #[derive(Default)]
@@ -32,6 +33,10 @@ struct BreakpointRow<'v> {
     hits: String,
     expression: &'v str,
     detail: String,
+}
+
+fn title(n_entries: usize, cx: &OverlayCx<'_>) -> String {
+    format!("breakpoints and watches {} {n_entries}", cx.glyphs.dot)
 }
 
 fn hits_text(n: impl TryInto<usize>) -> String {
@@ -95,18 +100,31 @@ impl Overlay for BreakpointsOverlay {
         }
     }
 
+    fn contents(&mut self, cx: &OverlayCx<'_>) -> Contents {
+        let entries = entries(&cx.view.debug);
+
+        Contents::new(title(entries.len(), cx), |out| {
+            if entries.is_empty() {
+                out.paragraph(IF_EMPTY);
+            }
+            for BreakpointRow { number, state, expression, hits, detail, .. } in &entries {
+                out.paragraph(format!("{number} {state}  {expression}  {hits}").trim_end());
+                out.item(1, detail);
+            }
+        })
+    }
+
     fn render(&mut self, screen: Rect, buf: &mut Buffer, cx: &OverlayCx<'_>) {
         let entries = entries(&cx.view.debug);
         self.cursor.sync(entries.len(), |index| entries.get(index).map_or(0, |entry| entry.number));
         let width = WIDTH.min(screen.width.saturating_sub(6));
         let n_lines = text::length(entries.len()).saturating_mul(LINES).max(3);
-        let title = Line::from(format!("breakpoints and watches {} {}", cx.glyphs.dot, entries.len()));
+        let title = Line::from(title(entries.len(), cx));
         let inner = dialog(screen, (width + 2, n_lines.saturating_add(2)), 30, &title, buf, cx);
         let Some(body_height) = inner.height.checked_sub(2) else { return };
         let body = Rect { height: body_height, ..inner };
         if entries.is_empty() {
-            let why = "No breakpoints are set. Enter :break CONDITION, such as :break node == a-1 && code == Unschedulable, or :break alone for the selected item.";
-            put_wrapped(body, buf, why, 0, Role::Muted, cx);
+            put_wrapped(body, buf, IF_EMPTY, 0, Role::Muted, cx);
         }
         self.cursor.set_height(usize::from(body.height / LINES));
         let visible = entries.iter().enumerate().skip(self.cursor.offset());

@@ -9,7 +9,7 @@ use schedscope_api::summary::counted;
 use schedscope_debugger::branches::BranchComparison;
 use schedscope_recording::comparison::{DifferenceCause, NodeResult, PodDifference, ScoreShift};
 
-use super::{Overlay, OverlayCx, OverlayOutcome, dialog, put_hints, put_table, put_wrapped};
+use super::{Contents, Overlay, OverlayCx, OverlayOutcome, dialog, put_hints, put_table, put_wrapped};
 use crate::action::{Action, Context};
 use crate::panes::Cx;
 use crate::theme::Role;
@@ -112,6 +112,10 @@ fn names(comparison: &BranchComparison) -> [String; 2] {
     comparison.branches.map(|branch| format!("branch {branch}"))
 }
 
+fn title([first, second]: &[String; 2]) -> String {
+    format!("{first} (first) and {second} (second)")
+}
+
 impl Overlay for CompareOverlay {
     fn contexts(&self) -> &'static [Context] {
         CONTEXTS
@@ -129,13 +133,32 @@ impl Overlay for CompareOverlay {
         OverlayOutcome::Ignored
     }
 
+    fn contents(&mut self, cx: &OverlayCx<'_>) -> Contents {
+        let Some((_, comparison)) = &cx.view.comparison else { return Contents::from_lines("compare", "") };
+        let names = names(comparison);
+
+        Contents::new(title(&names), |out| {
+            out.paragraph(summary(comparison));
+            for difference in &comparison.difference.pods {
+                let row = cx.with_pane_cx(|cx| difference.row(cx));
+                let cells: Vec<String> = row.cells.iter().map(|cell| cell.line.to_string()).collect();
+                if let [pod, first, second, attempt, cause] = &cells[..] {
+                    out.paragraph(format!(
+                        "{pod}: first {first}, second {second}, attempt {attempt}: {cause}"
+                    ));
+                }
+                out.items(1, explanation(difference, &names));
+            }
+        })
+    }
+
     fn render(&mut self, screen: Rect, buf: &mut Buffer, cx: &OverlayCx<'_>) {
         let Some((_, comparison)) = &cx.view.comparison else { return };
         let rows = cx.with_pane_cx(|cx| self.table.arrange(&comparison.difference.pods, cx));
         let names = names(comparison);
         let width = screen.width.saturating_sub(6);
         let n_rows = text::length(comparison.difference.pods.len()).max(1);
-        let title = Line::from(format!("{} (first) and {} (second)", names[0], names[1]));
+        let title = Line::from(title(&names));
         let height =
             if comparison.difference.pods.is_empty() { 4 } else { n_rows.saturating_add(REASONS + 6) };
         let size = (width + 2, height);

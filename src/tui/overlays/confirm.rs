@@ -4,9 +4,10 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::text::Line;
 
+use schedscope_analysis::document::Document;
 use schedscope_session::Command;
 
-use super::{Overlay, OverlayCx, OverlayOutcome, below, dialog, put_hints, put_wrapped};
+use super::{Contents, Overlay, OverlayCx, OverlayOutcome, below, dialog, put_hints, put_wrapped};
 use crate::action::{Action, Context};
 use crate::theme::Role;
 use crate::widgets::text;
@@ -39,6 +40,13 @@ impl Overlay for Confirm {
             Action::Decline => OverlayOutcome::Close,
             _ => OverlayOutcome::Ignored,
         }
+    }
+
+    fn contents(&mut self, _cx: &OverlayCx<'_>) -> Contents {
+        Contents::new("confirm", |out| {
+            out.paragraph(&self.question);
+            out.append(Document::from_lines(&self.detail));
+        })
     }
 
     fn render(&mut self, screen: Rect, buf: &mut Buffer, cx: &OverlayCx<'_>) {

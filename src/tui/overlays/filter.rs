@@ -6,7 +6,7 @@
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
-use super::{Overlay, OverlayCx, OverlayOutcome, clear, put_hints};
+use super::{Contents, Overlay, OverlayCx, OverlayOutcome, clear, put_hints};
 use crate::action::{Action, Context};
 use crate::panes::find::{FilterError, Find};
 use crate::theme::Role;
@@ -64,6 +64,11 @@ impl Overlay for Filter {
     fn insert(&mut self, text: &str, _cx: &OverlayCx<'_>) -> OverlayOutcome {
         self.editor.insert(text);
         self.outcome()
+    }
+
+    fn contents(&mut self, cx: &OverlayCx<'_>) -> Contents {
+        let error = self.find.error(cx.pane.has_labels()).map(|error| error.to_string());
+        Contents::from_lines(format!("find in {}", cx.pane.as_str()), &error.unwrap_or_default())
     }
 
     fn render(&mut self, screen: Rect, buf: &mut Buffer, cx: &OverlayCx<'_>) {

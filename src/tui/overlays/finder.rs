@@ -20,7 +20,7 @@ use schedscope_analysis::explain::glossary::{TermKind, first_phase};
 use schedscope_api::Str;
 use schedscope_scheduler::pod_names::{PodName, PodNames};
 
-use super::{Overlay, OverlayCx, OverlayOutcome, below, boxed};
+use super::{Contents, Overlay, OverlayCx, OverlayOutcome, below, boxed};
 use crate::action::{Action, Context};
 use crate::commands;
 use crate::panes::Subject;
@@ -333,6 +333,10 @@ impl Overlay for Finder {
         self.editor.insert(text);
         self.selected_row = 0;
         OverlayOutcome::Changed
+    }
+
+    fn contents(&mut self, _cx: &OverlayCx<'_>) -> Contents {
+        Contents::from_lines("find", "Opens the pod, node, object or plugin whose name matches best.")
     }
 
     fn render(&mut self, screen: Rect, buf: &mut Buffer, cx: &OverlayCx<'_>) {

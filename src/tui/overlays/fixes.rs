@@ -5,14 +5,16 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::text::Line;
 
-use schedscope_analysis::fix::{
-    Fix, FixLine, FixReport, fix_lines, next_step_lines, report_footer, report_header,
-};
+use schedscope_analysis::document::{Detail, Document};
+use schedscope_analysis::fix::{Fix, FixReport, document};
 use schedscope_api::shell::ConnectionFlags;
 use schedscope_api::summary::counted;
 use schedscope_session::{AnalysisCommand, AnalysisResult, Command, SessionView};
 
-use super::{Overlay, OverlayCx, OverlayOutcome, put_hints, put_table, put_wrapped, result_dialog};
+use super::{
+    Contents, Overlay, OverlayCx, OverlayOutcome, document_lines, put_hints, put_lines, put_table,
+    put_wrapped, result_dialog,
+};
 use crate::action::{Action, Context};
 use crate::panes::Cx;
 use crate::theme::Role;
@@ -24,7 +26,7 @@ const CONTEXTS: &[Context] = &[Context::Overlay, Context::List];
 const WIDTH: u16 = 120;
 const COLUMNS: [Column; 2] = [Column::left("RISK"), Column::message("FIX", 20)];
 /// Maximum number of rows for the cause above the list.
-const HEADER_ROWS: u16 = 3;
+const HEADER_ROWS: u16 = 4;
 const SCROLL_ROWS: usize = 4;
 
 /// The fix list overlay.
@@ -66,6 +68,7 @@ impl Overlay for FixesOverlay {
         let rows = cx.with_pane_cx(|cx| self.table.arrange(report.fixes.iter().enumerate(), cx));
         match (action, self.table.selected(&rows).map(Item::key)) {
             (Action::Close, _) => OverlayOutcome::Close,
+            (Action::ShowReport, _) => OverlayOutcome::ShowContents,
             (Action::CopyCommands, Some(index)) => copied(report, index, &connection(cx.view)),
             (Action::Accept, Some(index)) => {
                 OverlayOutcome::Session(Command::Analyze(AnalysisCommand::TryFix(index)))
@@ -90,19 +93,24 @@ impl Overlay for FixesOverlay {
         report(view).is_none()
     }
 
+    fn contents(&mut self, cx: &OverlayCx<'_>) -> Contents {
+        report(cx.view).map_or_else(|| Contents::from_lines("fixes", ""), |report| contents(report, cx.view))
+    }
+
     fn render(&mut self, screen: Rect, buf: &mut Buffer, cx: &OverlayCx<'_>) {
         let Some(report) = report(cx.view) else { return };
         let rows = cx.with_pane_cx(|cx| self.table.arrange(report.fixes.iter().enumerate(), cx));
         let width = WIDTH.min(screen.width.saturating_sub(6));
         let connection = connection(cx.view);
-        let pages: Vec<_> = report.fixes.iter().map(|fix| details(fix, report, &connection, width)).collect();
-        let summary = text::clean(&report_header(report).join(" ")).into_owned();
+        let pages: Vec<_> =
+            report.fixes.iter().map(|fix| details(fix, report, &connection, width, cx)).collect();
+        let summary = text::clean(&document::headline(report)).into_owned();
         let n_header = text::length(text::wrap(&summary, usize::from(width)).len()).min(HEADER_ROWS);
         // The longest fix sets the height, so that the dialog does not move with the selection.
         let n_details = text::length(pages.iter().map(Vec::len).max().unwrap_or(0));
         let n_fixes = text::length(cx.with_pane_cx(|cx| table::height(&COLUMNS, &rows, width + 2, cx)));
         let size = (width + 2, n_fixes.saturating_add(n_details).saturating_add(n_header + 3));
-        let title = Line::from(format!("fixes for {}", text::clean(&report.pod.to_string())));
+        let title = Line::from(text::clean(&title(report)).into_owned());
         let inner = result_dialog(screen, size, 30, &title, &report.warnings, buf, cx);
         let Some(available) = inner.height.checked_sub(n_header + 2) else { return };
         put_wrapped(Rect { height: n_header, ..inner }, buf, &summary, 0, Role::Text, cx);
@@ -117,11 +125,15 @@ impl Overlay for FixesOverlay {
             .map_or(&[][..], Vec::as_slice);
         let n_visible = usize::from(available - list.height);
         self.offset = self.offset.min(page.len().saturating_sub(n_visible));
-        for ((line, role), y) in page.iter().skip(self.offset).take(n_visible).zip(list.bottom() + 1..) {
-            cx.put(buf, inner.x, y, inner.width, line, *role);
-        }
-        let mut hints =
-            vec![(Action::Accept, "apply here"), (Action::CopyCommands, "copy"), (Action::Close, "close")];
+        let area = Rect { y: list.bottom() + 1, height: available - list.height, ..inner };
+        put_lines(area, buf, page, self.offset, cx);
+
+        let mut hints = vec![
+            (Action::Accept, "apply here"),
+            (Action::CopyCommands, "copy"),
+            (Action::ShowReport, "report"),
+            (Action::Close, "close"),
+        ];
         let n_below = page.len().saturating_sub(self.offset + n_visible);
         let more = format!("{} {}", cx.glyphs.ellipsis, counted(n_below, "more line"));
         hints.extend((n_below > 0).then_some((Action::PageDown, more.as_str())));
@@ -134,29 +146,28 @@ pub(crate) fn connection(view: &SessionView) -> ConnectionFlags {
     view.live.as_ref().map(|live| live.operator.kubectl.clone()).unwrap_or_default()
 }
 
-/// Returns the wrapped lines that describe a fix. Each kind of line has a prefix as well as a style.
-fn details(fix: &Fix, report: &FixReport, connection: &ConnectionFlags, width: u16) -> Vec<(String, Role)> {
-    let lines = fix_lines(fix, connection).into_iter().map(|line| match line {
-        FixLine::Text(text) => ("", text, Role::Text),
-        FixLine::Consequence(text) => ("! ", text, Role::Warning),
-        FixLine::Command(command) => ("$ ", command, Role::Accent),
-        FixLine::Yaml(yaml) => ("| ", yaml, Role::Muted),
-    });
-    let steps = next_step_lines(&report.next_steps, connection);
-    let gap = (!steps.is_empty()).then(String::new);
-    let footer = gap.into_iter().chain(steps).chain(report_footer(report)).map(|line| ("", line, Role::Text));
-    let mut wrapped = Vec::new();
-    for (prefix, line, role) in lines.chain(footer) {
-        // A line break in a name must not start a line that looks like a command.
-        let line = text::clean(&line);
-        let body = line.trim_start();
-        let mut lead = format!("{prefix}{}", " ".repeat(line.len() - body.len()));
-        for part in text::wrap(body, usize::from(width).saturating_sub(lead.len()).max(1)) {
-            wrapped.push((format!("{lead}{part}"), role));
-            lead = " ".repeat(lead.len());
-        }
-    }
-    wrapped
+/// Returns the report of `schedscope fix -v`.
+pub(crate) fn contents(report: &FixReport, view: &SessionView) -> Contents {
+    let connection = connection(view);
+    Contents::of_analysis(title(report), &report.warnings, false, |out| {
+        document::write(out, report, &connection)
+    })
+}
+
+fn title(report: &FixReport) -> String {
+    format!("fixes for {}", report.pod)
+}
+
+/// Returns the lines that describe a fix.
+fn details(
+    fix: &Fix,
+    report: &FixReport,
+    connection: &ConnectionFlags,
+    width: u16,
+    cx: &OverlayCx<'_>,
+) -> Vec<Line<'static>> {
+    let page = Document::build(Detail::Full, |out| document::write_selected(out, fix, report, connection));
+    document_lines(&page, width, cx)
 }
 
 fn copied(report: &FixReport, index: usize, connection: &ConnectionFlags) -> OverlayOutcome {

@@ -11,7 +11,7 @@ use schedscope_analysis::explain::glossary;
 use schedscope_debugger::breakpoints::expr::Field;
 use schedscope_scheduler::view::View;
 
-use super::{Overlay, OverlayCx, OverlayOutcome, below, dialog, put_prompt};
+use super::{Contents, Overlay, OverlayCx, OverlayOutcome, below, dialog, put_prompt};
 use crate::action::{Action, Context};
 use crate::commands::command_names;
 use crate::keymap::{Binding, Target};
@@ -345,6 +345,10 @@ impl Overlay for Help {
         self.filter.insert(text);
         self.offset = 0;
         OverlayOutcome::Changed
+    }
+
+    fn contents(&mut self, _cx: &OverlayCx<'_>) -> Contents {
+        Contents::from_lines("help", "Type help to list the commands.")
     }
 
     fn render(&mut self, screen: Rect, buf: &mut Buffer, cx: &OverlayCx<'_>) {

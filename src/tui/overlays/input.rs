@@ -4,7 +4,9 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::text::Line;
 
-use super::{Overlay, OverlayCx, OverlayOutcome, below, dialog, put_hints, put_prompt, put_wrapped};
+use super::{
+    Contents, Overlay, OverlayCx, OverlayOutcome, below, dialog, put_hints, put_prompt, put_wrapped,
+};
 use crate::action::{Action, Context};
 use crate::theme::Role;
 use crate::widgets::line_editor::LineEditor;
@@ -47,6 +49,10 @@ impl Overlay for Input {
     fn insert(&mut self, text: &str, _cx: &OverlayCx<'_>) -> OverlayOutcome {
         self.editor.insert(text);
         OverlayOutcome::Changed
+    }
+
+    fn contents(&mut self, _cx: &OverlayCx<'_>) -> Contents {
+        Contents::from_lines(self.title, format!("{}\n{}", self.editor.text(), self.help).trim_start())
     }
 
     fn render(&mut self, screen: Rect, buf: &mut Buffer, cx: &OverlayCx<'_>) {

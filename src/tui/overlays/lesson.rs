@@ -4,7 +4,9 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::text::Line;
 
-use super::{Overlay, OverlayCx, OverlayOutcome, boxed, moved, put_hints};
+use schedscope_analysis::document::{Column, Table};
+
+use super::{Contents, Overlay, OverlayCx, OverlayOutcome, boxed, moved, put_hints};
 use crate::action::{Action, Context};
 use crate::theme::Role;
 use crate::widgets::text;
@@ -23,6 +25,12 @@ pub struct ListedLesson {
     pub done: Option<(usize, usize)>,
 }
 
+impl ListedLesson {
+    fn score(&self) -> String {
+        self.done.map(|(correct, total)| format!("{correct}/{total}")).unwrap_or_default()
+    }
+}
+
 /// The lesson list overlay.
 pub struct LessonList {
     lessons: Vec<ListedLesson>,
@@ -34,6 +42,11 @@ impl LessonList {
     /// Creates the list with the lesson at index `at` selected.
     pub const fn new(lessons: Vec<ListedLesson>, at: usize) -> Self {
         Self { lessons, at, height: 1 }
+    }
+
+    fn title(&self, cx: &OverlayCx<'_>) -> String {
+        let n_done = self.lessons.iter().filter(|lesson| lesson.done.is_some()).count();
+        format!("lessons {} {n_done} of {} completed", cx.glyphs.dot, self.lessons.len())
     }
 }
 
@@ -57,12 +70,21 @@ impl Overlay for LessonList {
         }
     }
 
+    fn contents(&mut self, cx: &OverlayCx<'_>) -> Contents {
+        let row = |(position, lesson): (usize, &ListedLesson)| {
+            [(position + 1).to_string(), lesson.score(), lesson.title.clone(), lesson.topic.clone()]
+        };
+        let columns = ["#", "CORRECT", "TITLE", "TOPIC"].map(Column::word);
+
+        Contents::new(self.title(cx), |out| {
+            out.table(Table::new(columns, self.lessons.iter().enumerate().map(row)))
+        })
+    }
+
     fn render(&mut self, screen: Rect, buf: &mut Buffer, cx: &OverlayCx<'_>) {
         let width = WIDTH.min(screen.width.saturating_sub(6));
         let height = text::length(self.lessons.len() + 3);
-        let n_done = self.lessons.iter().filter(|lesson| lesson.done.is_some()).count();
-        let title =
-            Line::from(format!("lessons {} {n_done} of {} completed", cx.glyphs.dot, self.lessons.len()));
+        let title = Line::from(self.title(cx));
         let inner = boxed(screen, (width + 2, height), 30, &title, buf, cx);
         let Some(available) = inner.height.checked_sub(3) else { return };
         let area =
@@ -76,9 +98,7 @@ impl Overlay for LessonList {
         cx.put(buf, area.x, inner.y, area.width, &row("#", "CORRECT", "TITLE", "TOPIC"), Role::Muted);
         let offset = (self.at + 1).saturating_sub(self.height);
         for ((i, lesson), line) in self.lessons.iter().enumerate().skip(offset).zip(area.rows()) {
-            let correct =
-                lesson.done.map(|(correct, total)| format!("{correct}/{total}")).unwrap_or_default();
-            let row = row(&(i + 1).to_string(), &correct, &lesson.title, &lesson.topic);
+            let row = row(&(i + 1).to_string(), &lesson.score(), &lesson.title, &lesson.topic);
             cx.put(buf, line.x, line.y, line.width, &row, Role::Text);
             if i == self.at {
                 buf.set_style(line, cx.theme.style(Role::Selection));

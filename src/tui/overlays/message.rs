@@ -1,24 +1,19 @@
-//! A dialog for messages too long for the footer, such as an error with its location or the reason a session
-//! ended.
+//! A dialog for messages too long for the footer, such as an error with its location, the reason a session
+//! ended, or a report in full.
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::text::Line;
 
-use schedscope_analysis::assumed::Warnings;
-
-use super::{Overlay, OverlayCx, OverlayOutcome, moved, put_wrapped, result_dialog};
+use super::{Contents, Overlay, OverlayCx, OverlayOutcome, document_lines, moved, put_lines, result_dialog};
 use crate::action::{Action, Context};
-use crate::theme::Role;
-use crate::widgets::text;
+use crate::widgets::{frame, text};
 
 const WIDTH: u16 = 90;
 
-/// A scrollable message.
+/// A scrollable message, whose warnings stay in view below it.
 pub struct Message {
-    title: String,
-    body: String,
-    warnings: Warnings,
+    contents: Contents,
     offset: usize,
     height: usize,
     n_lines: usize,
@@ -26,13 +21,8 @@ pub struct Message {
 
 impl Message {
     /// Creates a message dialog.
-    pub fn new(title: String, body: String) -> Self {
-        Self::with_warnings(title, body, Warnings::default())
-    }
-
-    /// Creates a dialog for the result of an analysis, whose warnings stay in view below the message.
-    pub(crate) const fn with_warnings(title: String, body: String, warnings: Warnings) -> Self {
-        Self { title, body, warnings, offset: 0, height: 1, n_lines: 0 }
+    pub const fn new(contents: Contents) -> Self {
+        Self { contents, offset: 0, height: 1, n_lines: 0 }
     }
 }
 
@@ -54,15 +44,25 @@ impl Overlay for Message {
     }
 
     fn is_message(&self, title: &str) -> bool {
-        self.title == title
+        self.contents.title == title
+    }
+
+    fn contents(&mut self, _cx: &OverlayCx<'_>) -> Contents {
+        self.contents.clone()
     }
 
     fn render(&mut self, screen: Rect, buf: &mut Buffer, cx: &OverlayCx<'_>) {
         let width = WIDTH.min(screen.width.saturating_sub(6));
-        let n_lines = text::wrap(&self.body, usize::from(width)).len();
-        let size = (width + 2, text::length(n_lines));
-        let area = result_dialog(screen, size, 38, &Line::from(self.title.clone()), &self.warnings, buf, cx);
+        let lines = document_lines(&self.contents.body, width, cx);
+
+        let title = Line::from(text::clean(&self.contents.title).into_owned());
+        let size = (width + 2, text::length(lines.len()));
+        let area = result_dialog(screen, size, 38, &title, &self.contents.warnings, buf, cx);
         self.height = usize::from(area.height).max(1);
-        self.n_lines = put_wrapped(area, buf, &self.body, self.offset, Role::Text, cx);
+        self.n_lines = lines.len();
+
+        put_lines(area, buf, &lines, self.offset, cx);
+        let with_padding = Rect { width: area.width + 1, ..area }.intersection(buf.area);
+        cx.with_pane_cx(|cx| frame::scrollbar(with_padding, buf, self.offset, lines.len(), cx));
     }
 }

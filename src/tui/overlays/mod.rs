@@ -9,7 +9,8 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::text::{Line, Span};
 
-use schedscope_analysis::assumed::Warnings;
+use schedscope_analysis::assumed::{self, Warnings};
+use schedscope_analysis::document::{Detail, Document};
 use schedscope_session::{Command, SessionView};
 
 use crate::action::{Action, Context};
@@ -26,7 +27,7 @@ use crate::widgets::glyphs::Glyphs;
 use crate::widgets::grid::Column;
 use crate::widgets::line_editor::LineEditor;
 use crate::widgets::table::{Item, Rows, Table};
-use crate::widgets::text;
+use crate::widgets::{document, text};
 
 pub mod arm;
 pub(crate) mod audit;
@@ -128,6 +129,65 @@ pub enum OverlayOutcome {
     Pane(Action),
     /// Copy the first string, show the second as a notice, and keep the overlay open.
     Copy(String, String),
+    /// Show the overlay's [`Overlay::contents`] above it.
+    ShowContents,
+}
+
+/// All that an overlay says, without its layout and its keys.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Contents {
+    /// The title, which is not sanitized.
+    pub title: String,
+    /// The text.
+    pub body: Document,
+    /// Why the text may not hold in the cluster.
+    pub warnings: Warnings,
+}
+
+impl Contents {
+    fn new(title: impl Into<String>, write: impl FnOnce(&mut Document)) -> Self {
+        Self {
+            title: title.into(),
+            body: Document::build(Detail::Full, write),
+            warnings: Warnings::default(),
+        }
+    }
+
+    /// Creates contents with one paragraph for each line of a text.
+    pub(crate) fn from_lines(title: impl Into<String>, text: &str) -> Self {
+        Self { title: title.into(), body: Document::from_lines(text), warnings: Warnings::default() }
+    }
+
+    /// Creates the full report of an analysis, with what the command line prints around it by default. If the report
+    /// `has_verdict`, its first word states if it is inconclusive.
+    pub(crate) fn of_analysis(
+        title: impl Into<String>,
+        warnings: &Warnings,
+        has_verdict: bool,
+        write: impl FnOnce(&mut Document),
+    ) -> Self {
+        let report = Document::build(Detail::Full, write);
+
+        let mut body = Document::new(Detail::Normal);
+        if has_verdict {
+            body.append(report);
+            assumed::write_verdicts(&mut body, warnings);
+        } else {
+            assumed::write_qualified(&mut body, report, warnings);
+        }
+
+        Self { title: title.into(), body, warnings: warnings.clone() }
+    }
+
+    /// Returns the title, the body and the warnings as sanitized text.
+    pub(crate) fn to_text(&self) -> String {
+        let mut document = Document::new(Detail::Normal);
+        document.paragraph(&self.title);
+        document.append(self.body.clone());
+        assumed::write_caveats(&mut document, &self.warnings);
+
+        document.to_text(None)
+    }
 }
 
 /// A component drawn above the panes.
@@ -174,6 +234,9 @@ pub trait Overlay {
     fn docked_height(&self, _screen: Rect, _view: &SessionView) -> u16 {
         0
     }
+
+    /// Returns all that the overlay says. Plain mode prints this instead of drawing the overlay.
+    fn contents(&mut self, cx: &OverlayCx<'_>) -> Contents;
 
     /// Draws the overlay on the screen.
     fn render(&mut self, screen: Rect, buf: &mut Buffer, cx: &OverlayCx<'_>);
@@ -285,6 +348,18 @@ fn put_wrapped(
         cx.put(buf, area.x, y, area.width, &format!("{line}{mark}"), role);
     }
     lines.len()
+}
+
+/// Returns the lines of a document in a dialog.
+fn document_lines(body: &Document, width: u16, cx: &OverlayCx<'_>) -> Vec<Line<'static>> {
+    cx.with_pane_cx(|cx| document::lines(body, usize::from(width), cx))
+}
+
+/// Draws lines, starting at the one with the index `offset`.
+fn put_lines(area: Rect, buf: &mut Buffer, lines: &[Line<'_>], offset: usize, cx: &OverlayCx<'_>) {
+    for (line, y) in lines.iter().skip(offset).zip(area.y..area.bottom()) {
+        text::put_line(buf, area.x, y, area.width, line, cx.glyphs);
+    }
 }
 
 /// Returns the first key bound to an action in `contexts`, for hints.

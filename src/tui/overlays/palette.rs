@@ -4,7 +4,7 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::text::{Line, Span};
 
-use super::{Overlay, OverlayCx, OverlayOutcome, below, boxed, key};
+use super::{Contents, Overlay, OverlayCx, OverlayOutcome, below, boxed, key};
 use crate::action::{Action, Context};
 use crate::commands::{
     Candidate, CommandCx, CommandInfo, ConsoleFeatures, MAX_COMPLETIONS, complete, is_partial_name,
@@ -214,6 +214,10 @@ impl Overlay for Palette {
         self.history_offset = 0;
         self.selected_row = None;
         OverlayOutcome::Changed
+    }
+
+    fn contents(&mut self, _cx: &OverlayCx<'_>) -> Contents {
+        Contents::from_lines("command", self.editor.text())
     }
 
     fn render(&mut self, screen: Rect, buf: &mut Buffer, cx: &OverlayCx<'_>) {

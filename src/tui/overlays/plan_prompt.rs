@@ -17,7 +17,7 @@ use schedscope_scheduler::plan::{Change, Plan};
 use schedscope_scheduler::trace::CycleOutcome;
 use schedscope_session::{LiveCommand, RunState, SessionView};
 
-use super::{Overlay, OverlayCx, OverlayOutcome, clear, put_hints};
+use super::{Contents, Overlay, OverlayCx, OverlayOutcome, clear, put_hints};
 use crate::action::{Action, Context};
 use crate::theme::Role;
 use crate::widgets::{frame, text};
@@ -128,9 +128,26 @@ pub fn summary(plan: &Plan) -> String {
     }
 }
 
+fn title(cx: &OverlayCx<'_>) -> String {
+    let Some(Proposal { plan, since, .. }) = proposal(cx.view) else {
+        return "waiting for the next plan".to_owned();
+    };
+
+    let age = human_duration(Duration::from_secs(cx.view.now.saturating_since(*since).as_secs()));
+    format!("{}? {} waiting {age}", summary(plan), cx.glyphs.dot)
+}
+
 /// Returns the lines of a plan, wrapped for `screen`.
 fn lines(plan: &Plan, view: &SessionView, screen: Rect) -> Vec<(String, Role)> {
     let width = usize::from(screen.width.saturating_sub(CHROME_WIDTH)).max(1);
+    let wrap =
+        |(line, role): (String, Role)| text::wrap(&line, width).into_iter().map(move |part| (part, role));
+
+    sentences(plan, view).into_iter().flat_map(wrap).collect()
+}
+
+/// Returns the changes of a plan, why the scheduler has chosen them, and what follows.
+fn sentences(plan: &Plan, view: &SessionView) -> Vec<(String, Role)> {
     let role = |change: &Change| match change {
         Change::Evict { controller: None, .. } | Change::Evict { violates_budget: true, .. } => Role::Danger,
         Change::Evict { .. } => Role::Warning,
@@ -150,9 +167,7 @@ fn lines(plan: &Plan, view: &SessionView, screen: Rect) -> Vec<(String, Role)> {
     } else if matches!(plan.changes.last(), Some(Change::Evict { .. })) {
         lines.push(("The binding is a separate plan, once the victims are gone.".to_owned(), Role::Muted));
     }
-    let wrap =
-        |(line, role): (String, Role)| text::wrap(&line, width).into_iter().map(move |part| (part, role));
-    lines.into_iter().flat_map(wrap).collect()
+    lines
 }
 
 impl Overlay for PlanPrompt {
@@ -210,21 +225,29 @@ impl Overlay for PlanPrompt {
         text::length(n_lines).saturating_add(CHROME_HEIGHT).min(screen.height / 2)
     }
 
-    fn render(&mut self, screen: Rect, buf: &mut Buffer, cx: &OverlayCx<'_>) {
-        let proposal = proposal(cx.view);
-        let title = match proposal {
-            Some(Proposal { plan, since, .. }) => {
-                let age = human_duration(Duration::from_secs(cx.view.now.saturating_since(*since).as_secs()));
-                format!("{}? {} waiting {age}", summary(plan), cx.glyphs.dot)
-            }
-            None => "waiting for the next plan".to_owned(),
+    fn contents(&mut self, cx: &OverlayCx<'_>) -> Contents {
+        let title = title(cx);
+        let Some(proposal) = proposal(cx.view) else {
+            self.displayed = None;
+            return Contents::from_lines(title, "");
         };
 
+        // Text has no pages, so all of the plan is shown.
+        self.display(proposal, cx.now).next_page = None;
+        Contents::new(title, |out| {
+            for (sentence, _) in sentences(&proposal.plan, cx.view) {
+                out.paragraph(sentence);
+            }
+        })
+    }
+
+    fn render(&mut self, screen: Rect, buf: &mut Buffer, cx: &OverlayCx<'_>) {
+        let proposal = proposal(cx.view);
         let screen = screen.intersection(buf.area);
         let height = self.docked_height(screen, cx.view);
         let area = Rect { y: screen.bottom() - height, height, ..screen };
         clear(area, buf, cx);
-        let title = Line::styled(title, cx.theme.style(Role::TitleFocused));
+        let title = Line::styled(title(cx), cx.theme.style(Role::TitleFocused));
         let inner = frame::frame(area, buf, &title, cx.theme.style(Role::ArmedBorder), cx.glyphs);
         if inner.is_empty() {
             self.displayed = None;

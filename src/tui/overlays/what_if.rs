@@ -4,14 +4,16 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::{Layout, Rect};
 use ratatui::text::Line;
 
+use schedscope_analysis::document::Detail;
 use schedscope_analysis::whatif::{
-    DrainNote, PodEffect, PodOutcome, Totals, Verdict, WhatIfReport, text as sentences,
+    PodEffect, PodOutcome, Totals, Verdict, WhatIfReport, document, text as sentences,
 };
 use schedscope_api::NamespacedName;
 use schedscope_session::{AnalysisCommand, Command, SessionView, WhatIfStatus, WhatIfView};
 
+use super::fixes::connection;
 use super::{
-    Overlay, OverlayCx, OverlayOutcome, availability, dialog, put_hints, put_table, put_wrapped,
+    Contents, Overlay, OverlayCx, OverlayOutcome, availability, dialog, put_hints, put_table, put_wrapped,
     result_dialog,
 };
 use crate::action::{Action, Context};
@@ -20,7 +22,7 @@ use crate::panes::{Content, Cx, Pane as _};
 use crate::theme::Role;
 use crate::widgets::grid::{self, Column, cell};
 use crate::widgets::table::{Item, Table};
-use crate::widgets::text;
+use crate::widgets::{self, text};
 
 pub(super) const CONTEXTS: &[Context] = &[Context::Overlay, Context::List];
 pub(super) const WIDTH: u16 = 150;
@@ -159,7 +161,8 @@ impl WhatIfOverlay {
     ) {
         let rows = cx.with_pane_cx(|cx| self.table.arrange(rows(report), cx));
         let width = WIDTH.min(screen.width.saturating_sub(4));
-        let (headline, totals) = (headline(report), changed_totals(report));
+        let headline = headline(report);
+        let totals = changed_totals(report).unwrap_or_default();
         let message = self
             .table
             .selected(&rows)
@@ -177,7 +180,7 @@ impl WhatIfOverlay {
                 .into_iter()
                 .fold(1, u16::saturating_add),
         );
-        let inner = result_dialog(screen, size, 20, &title(view), &report.warnings, buf, cx);
+        let inner = result_dialog(screen, size, 20, &Line::from(title(view)), &report.warnings, buf, cx);
         if inner.height < 3 {
             return;
         }
@@ -185,7 +188,11 @@ impl WhatIfOverlay {
         put_hints(
             hints,
             buf,
-            &[(Action::Accept, "go to that branch"), (Action::Close, "close")],
+            &[
+                (Action::Accept, "go to that branch"),
+                (Action::ShowReport, "report"),
+                (Action::Close, "close"),
+            ],
             CONTEXTS,
             cx,
         );
@@ -196,7 +203,7 @@ impl WhatIfOverlay {
             left -= n;
             n
         };
-        let n_headline = take(n_headline.min(inner.height.saturating_sub(3).max(1)), 0);
+        let n_headline = take(n_headline.min((inner.height / 3).max(1)), 0);
         let mut n_pods = take(n_rows.min(3), 0);
         let n_message = take(n_message, 0);
         let n_workloads = take(n_workloads, availability::MIN_HEIGHT);
@@ -224,17 +231,12 @@ impl WhatIfOverlay {
 }
 
 pub(super) const fn verdict_role(verdict: Verdict) -> Role {
-    match verdict {
-        Verdict::Safe | Verdict::RollsOut => Role::StatusSuccess,
-        Verdict::Degraded | Verdict::Unknown | Verdict::BriefDowntime | Verdict::NoEffect => Role::Warning,
-        Verdict::Blocked | Verdict::Unsafe | Verdict::Stalls | Verdict::Downtime => Role::StatusError,
-    }
+    widgets::document::role(document::tone(verdict))
 }
 
-/// Returns the rows for a map and a line above it. Plain mode, whose screen is taller than wide, has none.
+/// Returns the rows for a map and a line above it.
 pub(super) fn map_height(map: &NodeMap, screen: Rect, width: u16, cx: &OverlayCx<'_>) -> u16 {
     match cx.with_pane_cx(|cx| map.content(width, cx)) {
-        _ if screen.width <= screen.height => 0,
         Content::Lines(lines) | Content::Shrinking { lines, .. } => {
             lines.saturating_add(1).min(screen.height / 2)
         }
@@ -251,24 +253,20 @@ pub(super) fn put_map(area: Rect, buf: &mut Buffer, map: &mut NodeMap, cx: &Over
     }
 }
 
-/// Returns a sentence with the totals that the change affects, or nothing.
-fn changed_totals(report: &WhatIfReport) -> String {
+/// Returns a sentence with the totals that the change affects, if there are any.
+fn changed_totals(report: &WhatIfReport) -> Option<String> {
     let [before, after] = report.totals.each_ref().map(numbers);
     let changed = before.into_iter().zip(after).filter(|(old, new)| old != new);
     let changed: Vec<String> =
         changed.map(|((name, old), (_, new))| format!("{name} {old} to {new}")).collect();
-    if changed.is_empty() { String::new() } else { format!("Totals: {}.", changed.join(", ")) }
+    (!changed.is_empty()).then(|| format!("Totals: {}.", changed.join(", ")))
 }
 
-/// Returns the verdict, followed by the budgets that preemption violates, what autoscalers do not do, and the flags that a drain requires.
+/// Returns the verdict, followed by its notes and the flags that a drain requires.
 fn headline(report: &WhatIfReport) -> String {
     let mut parts = vec![sentences::summary(report)];
-    parts.extend(report.violated_budgets.iter().map(sentences::violation_message));
-    parts.extend(report.missed_requeue.iter().map(ToString::to_string));
-    parts.extend(sentences::refusals(&report.growth).into_iter().next());
-    let mut notes = report.drain.iter().flat_map(|drain| drain.notes.keys());
-    let kept = notes.find(|it| matches!(it, DrainNote::Kept(..)) && !it.is_routine());
-    parts.extend(kept.map(|note| sentences::note_message(note, &[])));
+    parts.extend(document::notes(report, Detail::Least));
+
     let flags: Vec<&str> =
         report.drain.iter().flat_map(|drain| &drain.flags).map(|flag| flag.as_str()).collect();
     if !flags.is_empty() && report.upgrade().is_none() {
@@ -293,6 +291,7 @@ impl Overlay for WhatIfOverlay {
             (Action::Accept, WhatIfStatus::Finished(_)) => {
                 OverlayOutcome::Session(Command::Analyze(AnalysisCommand::ApplyWhatIf))
             }
+            (Action::ShowReport, WhatIfStatus::Finished(_)) => OverlayOutcome::ShowContents,
             (_, WhatIfStatus::Finished(report)) => {
                 let rows = cx.with_pane_cx(|cx| self.table.arrange(rows(report), cx));
                 if self.table.handle(action, &rows) {
@@ -305,38 +304,57 @@ impl Overlay for WhatIfOverlay {
         }
     }
 
+    fn contents(&mut self, cx: &OverlayCx<'_>) -> Contents {
+        let Some(view) = &cx.view.what_if else { return Contents::from_lines("what if", "") };
+
+        match &view.status {
+            WhatIfStatus::Finished(report) => {
+                Contents::of_analysis(title(view), &report.warnings, true, |out| {
+                    document::write(out, report, &connection(cx.view));
+                    out.gap();
+                    if let Some(totals) = changed_totals(report) {
+                        out.paragraph(totals);
+                    }
+                })
+            }
+            _ => Contents::from_lines(title(view), &status_message(view)),
+        }
+    }
+
     fn render(&mut self, screen: Rect, buf: &mut Buffer, cx: &OverlayCx<'_>) {
         let Some(view) = &cx.view.what_if else { return };
         match &view.status {
             WhatIfStatus::Finished(report) => self.render_report(screen, buf, view, report, cx),
             WhatIfStatus::Audited(_) => {}
-            WhatIfStatus::Running(percent) if view.text == WhatIfView::AUDIT => {
-                let body = format!("Simulating the failure and the drain of every node: {percent}%.");
-                put_message(screen, buf, view, &body, "cancel", cx);
-            }
-            WhatIfStatus::Running(attempts) => {
-                let body = format!("Simulating on two copies of the cluster: attempt {attempts}.");
-                put_message(screen, buf, view, &body, "cancel", cx);
-            }
-            WhatIfStatus::Failed(error) => put_message(screen, buf, view, error, "close", cx),
+            WhatIfStatus::Running(_) => put_message(screen, buf, view, "cancel", cx),
+            WhatIfStatus::Failed(_) => put_message(screen, buf, view, "close", cx),
         }
     }
 }
 
-fn title(view: &WhatIfView) -> Line<'static> {
-    Line::from(format!("what if: {}", text::clean(&view.text)))
+fn title(view: &WhatIfView) -> String {
+    format!("what if: {}", text::clean(&view.text))
 }
 
-fn put_message(
-    screen: Rect,
-    buf: &mut Buffer,
-    view: &WhatIfView,
-    body: &str,
-    close: &str,
-    cx: &OverlayCx<'_>,
-) {
-    let inner = dialog(screen, (62, 5), 30, &title(view), buf, cx);
-    put_wrapped(Rect { height: inner.height.saturating_sub(1), ..inner }, buf, body, 0, Role::Text, cx);
+/// Returns the progress or the error of a what-if that has no report.
+fn status_message(view: &WhatIfView) -> String {
+    match &view.status {
+        WhatIfStatus::Running(percent) if view.text == WhatIfView::AUDIT => {
+            format!("Simulating the failure and the drain of every node: {percent}%.")
+        }
+        WhatIfStatus::Running(attempts) => {
+            format!("Simulating on two copies of the cluster: attempt {attempts}.")
+        }
+        WhatIfStatus::Failed(error) => error.clone(),
+        WhatIfStatus::Finished(_) | WhatIfStatus::Audited(_) => String::new(),
+    }
+}
+
+fn put_message(screen: Rect, buf: &mut Buffer, view: &WhatIfView, close: &str, cx: &OverlayCx<'_>) {
+    let inner = dialog(screen, (62, 5), 30, &Line::from(title(view)), buf, cx);
+    let body = Rect { height: inner.height.saturating_sub(1), ..inner };
+    put_wrapped(body, buf, &status_message(view), 0, Role::Text, cx);
+
     let hints = Rect { y: inner.bottom().saturating_sub(1), height: inner.height.min(1), ..inner };
     put_hints(hints, buf, &[(Action::Close, close)], CONTEXTS, cx);
 }

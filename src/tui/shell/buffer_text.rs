@@ -32,15 +32,3 @@ fn line(row: &[Cell]) -> String {
     }
     line.trim_end().to_owned()
 }
-
-/// Extracts the contents of a box drawn on an otherwise empty screen. The title becomes the first line.
-pub(super) fn without_frame(lines: &[String]) -> Vec<String> {
-    // These are the ASCII frame characters; Unicode frames were already blanked.
-    let is_frame = |c: char| c.is_whitespace() || "+-|".contains(c);
-    let mut framed = lines.iter().filter(|line| !line.chars().all(is_frame));
-    let Some(first) = framed.next() else { return Vec::new() };
-    let mut contents = vec![first.trim_matches(is_frame).to_owned()];
-    contents.extend(framed.map(|line| line.trim().trim_matches('|').trim().to_owned()));
-    contents.retain(|line| !line.is_empty());
-    contents
-}

@@ -5,18 +5,16 @@ use std::time::Duration;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
-use schedscope_analysis::fix::{next_step_lines, report_footer, report_header};
-use schedscope_api::hidden::one_line;
 use schedscope_session::{AnalysisResult, NoticeLevel, SessionView};
 
 use super::model::new_notice;
 use crate::action::{Action, Context};
 use crate::overlays::audit::AuditOverlay;
 use crate::overlays::compare::CompareOverlay;
-use crate::overlays::fixes::{FixesOverlay, connection};
+use crate::overlays::fixes::{self, FixesOverlay};
 use crate::overlays::message::Message;
 use crate::overlays::what_if::WhatIfOverlay;
-use crate::overlays::{Overlay, OverlayCx};
+use crate::overlays::{Contents, Overlay, OverlayCx};
 use crate::panes::map::finished_audit;
 
 /// The input that an overlay expects.
@@ -81,8 +79,8 @@ impl OverlayStack {
         self.push(Box::new(overlay));
     }
 
-    pub(super) fn open_message(&mut self, title: impl Into<String>, body: String) {
-        self.open(Message::new(title.into(), body));
+    pub(super) fn open_message(&mut self, title: impl Into<String>, body: &str) {
+        self.open(Message::new(Contents::from_lines(title, body)));
     }
 
     pub(super) fn close(&mut self) {
@@ -121,34 +119,34 @@ impl OverlayStack {
             && notice.level == NoticeLevel::Error
             && notice.text.trim_end().contains('\n')
         {
-            self.open_message("command failed", notice.text.clone());
+            self.open_message("command failed", &notice.text);
         }
         self.0.retain(|overlay| !overlay.is_obsolete(new));
         if let (None, Some(failure)) = (&old.failure, &new.failure) {
             let body = format!("{failure}\n\nThe session cannot continue. The screen shows its last state.");
-            self.open_message("the session has ended", body);
+            self.open_message("the session has ended", &body);
         }
     }
 
     fn open_analysis(&mut self, result: &AnalysisResult, view: &SessionView) {
-        let (title, body, warnings) = match result {
+        let contents = match result {
             AnalysisResult::Fix(report) if !report.fixes.is_empty() => {
                 return self.open(FixesOverlay::default());
             }
-            AnalysisResult::Fix(report) => {
-                // The notice is enough, unless the result may be wrong.
-                if report.cause().is_none() && report.warnings.headline().is_none() {
-                    return;
-                }
-                let steps = next_step_lines(&report.next_steps, &connection(view));
-                let lines = [report_header(report), steps, report_footer(report)].concat();
-                let body: Vec<String> = lines.iter().map(|line| one_line(line)).collect();
-                (format!("fixes for {}", report.pod), body.join("\n"), &report.warnings)
+            // The notice is enough, unless the result may be wrong or has a finding.
+            AnalysisResult::Fix(report)
+                if report.cause().is_none()
+                    && report.diagnosis.findings.is_empty()
+                    && report.warnings.headline().is_none() =>
+            {
+                return;
             }
+            AnalysisResult::Fix(report) => fixes::contents(report, view),
             AnalysisResult::Capacity(report) => {
-                (format!("capacity for {}", report.pod), report.text(), &report.warnings)
+                let title = format!("capacity for {}", report.pod);
+                Contents::of_analysis(title, &report.warnings, false, |out| report.write(out))
             }
         };
-        self.open(Message::with_warnings(title, body, warnings.clone()));
+        self.open(Message::new(contents));
     }
 }

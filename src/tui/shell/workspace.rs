@@ -22,6 +22,9 @@ use crate::panes::{CellKind, Cx, Pane, PaneId, Subject, pending};
 use crate::resource_list::ResourceList;
 use crate::widgets::text::clean;
 
+/// Maximum number of blank rows in a pane that has more rows than fit.
+const MAX_BLANK_ROWS: usize = 4;
+
 pub(super) struct Workspace {
     pub(super) arrangement: Arrangement,
     pub(super) selected: Option<Subject>,
@@ -412,6 +415,12 @@ impl Workspace {
         let body = pane.accessible_text().unwrap_or_else(|| buffer_text::lines(&buf));
         pane.set_filter(self.filters[id.index()].as_deref());
         lines.extend(body.iter().take(usize::from(area.height)).map(|line| clean(line).into_owned()));
-        (lines, body.len() >= usize::from(area.height))
+
+        // A pane may put a footnote in its last row, so only rows with text show that it is full.
+        let n_filled = body.iter().filter(|line| !line.is_empty()).count();
+        (
+            lines,
+            body.len() > usize::from(area.height) || n_filled + MAX_BLANK_ROWS >= usize::from(area.height),
+        )
     }
 }

@@ -143,12 +143,15 @@ fn pages_of_a_pending_pod_start_with_its_root_cause() {
     let simulator = sandbox(&manifest);
     let diagnoser = SandboxBackend::new(simulator.clone()).view(0).diagnoser;
     let cause = "nodeSelector zone=esat matches no node (did you mean \"east\"?).";
-    for subject in [Subject::Pod(key("web")), Subject::Evaluation(key("web"), None)] {
+    let headline = format!("Pod default/web is Pending: {cause}");
+    for (subject, expected) in
+        [(Subject::Pod(key("web")), cause), (Subject::Evaluation(key("web"), None), &headline)]
+    {
         let mut screen = details(&simulator, subject, 100, 20);
         screen.view.diagnoser.clone_from(&diagnoser);
         let text = screen.text();
         // The border comes first.
         let first_line = text.lines().nth(1).map(|line| line.trim_matches(['│', '┃', ' ']));
-        assert_eq!(first_line, Some(cause), "{text}");
+        assert_eq!(first_line, Some(expected), "{text}");
     }
 }

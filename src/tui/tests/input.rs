@@ -133,7 +133,7 @@ fn an_inconclusive_result_is_titled_so_and_followed_by_its_warnings() {
             let title = format!("{title} (inconclusive)");
             let mut lines = screen.lines().skip_while(|line| !line.contains(&title)).skip(1);
             assert!(
-                lines.position(|line| line.contains("│ Warning: ")).is_some_and(|row| row > 0),
+                lines.position(|line| line.contains("│ Warning: The ")).is_some_and(|row| row > 0),
                 "{screen}"
             );
         }

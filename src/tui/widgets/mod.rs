@@ -2,6 +2,7 @@
 
 pub mod bar;
 pub mod cursor;
+pub(crate) mod document;
 pub mod frame;
 pub mod glyphs;
 pub mod grid;

@@ -113,7 +113,7 @@ impl Texts {
     fn commands(&self, cluster: &[Value]) -> BTreeSet<String> {
         let dir = dir(cluster);
         let gates = "--feature-gates=GenericWorkload=true,GangScheduling=true";
-        let args = ["fix", self.get("pod"), "-f=cluster.json", "--max=20", gates];
+        let args = ["fix", self.get("pod"), "-f=cluster.json", "--max=20", "-v", gates];
         let report = dir.json_of(&args);
         let fixes = report["fixes"].as_array().unwrap();
         let lines: Vec<&str> =

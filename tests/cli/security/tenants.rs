@@ -52,7 +52,7 @@ fn configuration_of_a_tenant_is_mentioned_and_not_used() {
     assert_eq!(report["verdict"], "degraded");
     assert_eq!(report["schedulerConfiguration"], json!({"kind": "default"}));
     let note =
-        report["warnings"].as_array().unwrap().iter().find(|it| it["code"] == "SchedulerUntrusted").unwrap();
+        report["warnings"].as_array().unwrap().iter().find(|it| it["code"] == "scheduler-untrusted").unwrap();
     assert!(note["message"].as_str().unwrap().contains("ConfigMap tenant/notes"), "{note}");
 }
 
@@ -74,7 +74,7 @@ fn flags_of_a_tenants_pod_in_a_dump_do_not_affect_an_upgrade() {
                               "schedulers": [{"pod": format!("{namespace}/scheduler"), "flags": flags}]});
         let dir = TestDir::with(&[("dump.json", &format!("{metadata}\n{}", cluster("default-scheduler")))]);
         let done = dir.run(&["whatif", "version", "1.37", "-f", "dump.json", "-o", "json"]);
-        assert_eq!(done.stdout.contains("SettingUnused"), is_used, "{done:?}");
+        assert_eq!(done.stdout.contains("setting-unused"), is_used, "{done:?}");
         assert_eq!(done.stdout.contains("GenericWorkload"), is_used, "{done:?}");
         assert_eq!(done.stdout.contains("Pod tenant/scheduler"), !is_used, "{done:?}");
     }

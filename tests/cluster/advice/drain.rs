@@ -38,7 +38,7 @@ fn tally<'a>(pods: impl IntoIterator<Item = (&'a str, &'a str)>) -> Outcomes {
 fn predicted(report: &Value) -> Outcomes {
     let pods = report["pods"].as_array().into_iter().flatten();
     let pods = pods.map(|pod| (text(&pod["workload"]).rsplit('/').next().unwrap(), text(&pod["outcome"])));
-    tally(pods.filter(|(_, outcome)| !["stillPending", "removed"].contains(outcome)))
+    tally(pods.filter(|(_, outcome)| !["still-pending", "removed"].contains(outcome)))
 }
 
 /// Returns whether kubectl's output shows an attempt to evict the pod.
@@ -112,7 +112,7 @@ fn drain(testbed: &Testbed, before: &State, command: &str, expected: &Outcomes) 
     } else if serving().any(|it| after.n_ready(it) < before.n_ready(it)) {
         "degraded"
     } else if serving().any(is_replaced_at_once) {
-        "briefDowntime"
+        "brief-downtime"
     } else {
         "safe"
     })
@@ -154,7 +154,7 @@ fn check(testbed: &Testbed, namespace: &str, case: &Case) -> Result<()> {
         "the text does not start with the verdict"
     );
     ensure!(
-        printed.code == i32::from(!["safe", "briefDowntime"].contains(&verdict)),
+        printed.code == i32::from(!["safe", "brief-downtime"].contains(&verdict)),
         "the exit code is {}",
         printed.code
     );

@@ -223,8 +223,8 @@ fn queue(view: &View, location: &PodLocation<'_>) -> Option<QueueReport> {
         PodLocation::Active(..) => "activeQ",
         PodLocation::Backoff(_) => "backoffQ",
         PodLocation::Unschedulable(_) => "unschedulablePods",
-        PodLocation::InCycle(_) | PodLocation::InGroup(_) => "inFlight",
-        PodLocation::Waiting(_) => "waitingAtPermit",
+        PodLocation::InCycle(_) | PodLocation::InGroup(_) => "in-flight",
+        PodLocation::Waiting(_) => "waiting-at-permit",
         PodLocation::Binding(_) => "binding",
         PodLocation::Assigned(..) => return None,
     };
@@ -360,7 +360,7 @@ fn nodes(evaluation: &PodEvaluation) -> Vec<NodeReport> {
             }
             Some(NodeVerdict::Excluded) => ("excluded", by_pre_filter.clone()),
             None if trace.filter.is_none() && by_pre_filter.is_some() => ("refused", by_pre_filter.clone()),
-            Some(NodeVerdict::NotEvaluated) | None => ("notEvaluated", None),
+            Some(NodeVerdict::NotEvaluated) | None => ("not-evaluated", None),
         };
         NodeReport {
             node: node.node.to_string(),
@@ -388,7 +388,7 @@ fn preemption_report(trace: &CycleTrace, scheduler: &Scheduler) -> Option<Preemp
         let sentence =
             "Preemption is disabled in this profile (DefaultPreemption is not a PostFilter plugin)."
                 .to_owned();
-        return Some(empty("notInProfile", sentence, String::new()));
+        return Some(empty("not-in-profile", sentence, String::new()));
     }
     let post_filter = trace.post_filter.as_ref();
     let verdict = post_filter.and_then(|post_filter| {
@@ -398,11 +398,11 @@ fn preemption_report(trace: &CycleTrace, scheduler: &Scheduler) -> Option<Preemp
         let sentence = "Preemption did not run: an earlier PostFilter plugin ended the cycle.".to_owned();
         let message =
             post_filter.iter().flat_map(|post_filter| &post_filter.verdicts).map(|v| v.status.message());
-        return Some(empty("notEligible", sentence, message.collect::<Vec<_>>().join(" ")));
+        return Some(empty("not-eligible", sentence, message.collect::<Vec<_>>().join(" ")));
     };
     let message = verdict.status.message();
     let Some(evidence) = post_filter.and_then(|post_filter| post_filter.evidence.as_ref()) else {
-        let outcome = if verdict.status.is_error() { "failed" } else { "notEligible" };
+        let outcome = if verdict.status.is_error() { "failed" } else { "not-eligible" };
         return Some(empty(outcome, format!("Preemption does not help: {message}"), message));
     };
     let selected = evidence.selected_candidate();
@@ -421,7 +421,7 @@ fn preemption_report(trace: &CycleTrace, scheduler: &Scheduler) -> Option<Preemp
     }
     no_help.sort_by(|a, b| b.nodes.cmp(&a.nodes).then_with(|| a.reason.cmp(&b.reason)));
     Some(PreemptionReport {
-        outcome: if evidence.selected.is_some() { "wouldPreempt" } else { "noCandidates" },
+        outcome: if evidence.selected.is_some() { "would-preempt" } else { "no-candidates" },
         sentence: sentence_case(&preemption(evidence)),
         message,
         node: evidence.selected.as_ref().map(ToString::to_string),

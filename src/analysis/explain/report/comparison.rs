@@ -34,10 +34,10 @@ pub(super) fn choice(trace: &CycleTrace) -> Option<ChoiceReport> {
     Some(ChoiceReport {
         node: chosen.host.to_string(),
         by: match chosen.reason {
-            SelectionReason::OnlyFeasible => "onlyFeasible",
+            SelectionReason::OnlyFeasible => "only-feasible",
             SelectionReason::Nominated => "nominated",
-            SelectionReason::BatchHint => "batchHint",
-            SelectionReason::HighestTotal => "highestTotal",
+            SelectionReason::BatchHint => "batch-hint",
+            SelectionReason::HighestTotal => "highest-total",
             SelectionReason::Tie => "tie",
             SelectionReason::Operator => "operator",
         },
@@ -107,7 +107,7 @@ pub(super) fn compare_with_node(
         Some(NodeOutcome::Tie { .. }) => "tie",
         Some(NodeOutcome::Behind(_)) => "behind",
         Some(NodeOutcome::Rejected { .. }) => "refused",
-        Some(NodeOutcome::NotConsidered(_)) | None => "notScored",
+        Some(NodeOutcome::NotConsidered(_)) | None => "not-scored",
     };
     // For an infeasible node, the rejections and their reasons are listed separately.
     let mut lines = outcome.filter(|_| is_feasible).as_ref().map(NodeOutcome::lines).unwrap_or_default();

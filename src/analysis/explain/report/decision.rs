@@ -56,7 +56,7 @@ pub(super) fn explain_decision(
         }
         (CycleOutcome::Waiting { node }, _) if !is_bound => {
             let headline = format!("Pod {key} was assigned to {node} {when}, and waited at Permit");
-            ("waitingAtPermit", PodStatus::WaitingAtPermit, headline)
+            ("waiting-at-permit", PodStatus::WaitingAtPermit, headline)
         }
         (_, Some(node)) if is_bound => {
             ("bound", PodStatus::Placed, format!("Pod {key} was bound to {node} {when}"))

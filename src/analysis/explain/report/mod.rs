@@ -1,21 +1,24 @@
 //! The explanation report for a pod: why it is pending or why it is on its node, with text, numbers and
 //! reason codes.
 //!
-//! One model ([`Explanation`]) is built from the scheduler and rendered as text, Markdown or JSON. The JSON
+//! One model ([`Explanation`]) is built from the scheduler and written as a document or as JSON. The JSON
 //! has a versioned schema (`docs/explain.schema.json`), and its reason codes are the closed list in
 //! `framework::ReasonCode`. Messages of kube-scheduler (`FitError.Error`, plugin reasons) appear verbatim.
 
 mod build;
 mod comparison;
 mod decision;
+mod document;
 mod history;
 mod model;
-mod render;
 mod summary;
 
 pub use build::{EXTENDERS_NOTE, explain, reasons};
 pub use decision::RecordedCycle;
+pub use document::{
+    N_EVENTS, write_evidence, write_explanation, write_funnel, write_headline, write_history, write_summary,
+};
+pub(crate) use document::{write_cluster_reports, write_pools};
 pub use history::{FoundPod, HistoryError, HistoryQuery, HistoryReport, explain_workload};
 pub use model::*;
-pub use render::{TextFormat, escape_markdown, render, render_comparison, render_history, render_summary};
 pub use summary::{CauseReport, FunnelReport, Summary};

@@ -10,7 +10,7 @@ pub const SCHEMA: &str = "schedscope.dev/explain/v1";
 
 /// The scheduling status of a pod.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
-#[serde(rename_all = "camelCase")]
+#[serde(rename_all = "kebab-case")]
 pub enum PodStatus {
     /// The pod is on a node or is being bound to one.
     Placed,
@@ -467,7 +467,7 @@ pub struct NodeReport {
 #[derive(Clone, Debug, Default, PartialEq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct PreemptionReport {
-    /// `wouldPreempt`, `noCandidates`, `notEligible`, `notInProfile` or `failed`.
+    /// `would-preempt`, `noCandidates`, `notEligible`, `notInProfile` or `failed`.
     pub outcome: &'static str,
     /// A one-sentence summary.
     pub sentence: String,

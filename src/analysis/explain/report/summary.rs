@@ -5,10 +5,11 @@ use std::sync::Arc;
 use schedscope_api::objects::Pod;
 use serde::Serialize;
 
-use crate::autoscaling::{PoolAnswer, PoolReport};
+use crate::assumed;
+use crate::autoscaling::{PoolAnswer, PoolReport, leading_answer};
 use crate::causes::{
-    Cause, ClusterState, Diagnosis, FunnelRow, MissingPods, Obstacle, Outcome, WorkloadName, as_clause,
-    diagnose, tiny_memory_request,
+    Cause, ClusterState, Diagnosis, FunnelRow, MissingPods, NoPreemption, Obstacle, Outcome, WorkloadName,
+    as_clause, diagnose, tiny_memory_request,
 };
 use crate::explain::{counted, first_and_more};
 use crate::observed::{ClusterReport, workload_reports};
@@ -40,6 +41,9 @@ pub struct Summary {
     /// Whether each autoscaled pool adds a node, best first.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub pools: Vec<PoolReport>,
+    /// Whether the headline has the first of `pools` instead of `cause`.
+    #[serde(skip)]
+    pub is_led_by_pool: bool,
     /// What the cluster's own components report about a stuck pod or workload.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub reports: Vec<ClusterReport>,
@@ -118,9 +122,32 @@ impl From<&FunnelRow> for FunnelReport {
 impl Summary {
     /// Words the headline for a pod that does not exist in the cluster.
     pub fn make_hypothetical(&mut self, pod: &Pod) {
-        if let Some(cause) = &self.cause {
-            self.headline =
-                sentence(format!("Pod {} would be Pending: {}", pod.key(), as_clause(&cause.message)));
+        if let Some(reason) = self.reason() {
+            self.headline = sentence(format!("Pod {} would be Pending: {reason}", pod.key()));
+        }
+    }
+
+    /// Returns whether no node fits, and the funnel shows why.
+    pub const fn has_funnel(&self) -> bool {
+        !self.is_placed && self.feasible == 0 && !self.funnel.is_empty()
+    }
+
+    /// Returns what the summary claims about its pod, which decides the warnings that apply.
+    pub fn outcome_of(&self, pod: &Pod) -> assumed::Outcome {
+        if pod.is_assigned() {
+            assumed::Outcome::Unchanged
+        } else if self.is_placed {
+            assumed::Outcome::Scheduled
+        } else {
+            assumed::Outcome::Unschedulable
+        }
+    }
+
+    /// Returns the clause with which the headline explains a Pending pod.
+    fn reason(&self) -> Option<String> {
+        match self.pools.first() {
+            Some(pool) if self.is_led_by_pool => Some(pool.message.clone()),
+            _ => self.cause.as_ref().map(|cause| as_clause(&cause.message)),
         }
     }
 
@@ -128,8 +155,12 @@ impl Summary {
     pub fn new(pod: &Pod, diagnosis: &Diagnosis) -> Self {
         let key = pod.key();
         let clause = as_clause(&diagnosis.outcome.to_string());
+        let leading = diagnosis.cause().and_then(|cause| leading_answer(cause, &diagnosis.pools));
+
         let headline = match &diagnosis.outcome {
-            Outcome::Blocked(cause) => cause.headline(&key),
+            Outcome::Blocked(cause) => {
+                format!("Pod {key} is {}: {}", cause.pod_state(), leading.map_or(clause, ToString::to_string))
+            }
             Outcome::Fits { node, n_feasible } => {
                 let nodes = counted(diagnosis.funnel.n_nodes, "node");
                 format!("Pod {key} would be placed on {node} (it fits on {n_feasible} of {nodes})")
@@ -142,18 +173,22 @@ impl Summary {
             Outcome::Bound { .. } => format!("Pod {key} is {clause}"),
             Outcome::Finished => format!("Pod {key} has finished"),
         };
-        let preemption = diagnosis.preemption.as_ref().map(|it| format!("{it}."));
+
+        // Nobody expects a pod without a raised priority to preempt others.
+        let is_expected = |it: &&NoPreemption| matches!(it, NoPreemption::NoLowerPriority { priority: ..=0 });
+        let preemption = diagnosis.preemption.iter().filter(|it| !is_expected(it)).map(|it| format!("{it}."));
+
         Self {
             headline: sentence(headline),
             cause: diagnosis.cause().map(CauseReport::from),
             further: diagnosis.further.iter().map(CauseReport::from).collect(),
             elsewhere: diagnosis.elsewhere.iter().map(CauseReport::from).collect(),
             remarks: preemption
-                .into_iter()
                 .chain(diagnosis.findings.iter().map(|it| format!("{it}.")))
                 .chain(tiny_memory_request(pod).map(|it| format!("{it}.")))
                 .collect(),
             pools: diagnosis.pools.iter().map(PoolReport::from).collect(),
+            is_led_by_pool: leading.is_some(),
             reports: diagnosis.reports.clone(),
             feasible: diagnosis.funnel.n_feasible,
             funnel: diagnosis.funnel.rows.iter().map(FunnelReport::from).collect(),
@@ -195,7 +230,8 @@ impl Summary {
             (false, _) => "stay Pending",
         };
         let cause = CauseReport::from(&displacement.cause);
-        let clause = as_clause(&cause.message);
+        let leading = leading_answer(&displacement.cause, pools);
+        let clause = leading.map_or_else(|| as_clause(&cause.message), ToString::to_string);
         let headline = format!("{subject} {predicate} once the other Pending pods are scheduled: {clause}");
 
         let mut remarks = std::mem::take(&mut self.remarks);
@@ -209,6 +245,7 @@ impl Summary {
             cause: Some(CauseReport { message: reason.to_string(), ..cause }),
             remarks,
             pools: pools.iter().map(PoolReport::from).collect(),
+            is_led_by_pool: leading.is_some(),
             funnel: displacement.funnel.rows.iter().map(FunnelReport::from).collect(),
             ..Self::default()
         };
@@ -239,11 +276,11 @@ impl Summary {
                 (has_other_cause, self.is_placed) = (true, false);
             }
         }
-        let Some(cause) = &self.cause else { return };
+        let Some(clause) = self.reason() else { return };
         let verb = if pending.len() == 1 { "is" } else { "are" };
         let which = if has_other_cause { format!(". Pod {}", pod.metadata.name) } else { String::new() };
-        let (n, all, clause) = (pending.len(), counted(pods.len(), "pod"), as_clause(&cause.message));
-        self.headline = sentence(format!("{n} of {all} of {workload} {verb} Pending{which}: {clause}"));
+        let share = format!("{} of {}", pending.len(), counted(pods.len(), "pod"));
+        self.headline = sentence(format!("{share} of {workload} {verb} Pending{which}: {clause}"));
     }
 
     /// Adds the pods of the workload that are not created. They become the answer if the existing pod is placed.
@@ -275,6 +312,6 @@ fn has_same_constraints(a: &Pod, b: &Pod) -> bool {
 }
 
 /// Adds a final period unless a quoted message has supplied one.
-pub(super) fn sentence(text: String) -> String {
+pub(crate) fn sentence(text: String) -> String {
     if text.ends_with('.') { text } else { text + "." }
 }

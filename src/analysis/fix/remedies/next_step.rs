@@ -178,7 +178,7 @@ fn row(cause: &Cause, pod: &NamespacedName) -> NextStep {
         Cause::Cordoned { nodes } => choice(
             Administrator,
             describe_first(&nodes.names),
-            &[("addNodes", "add nodes")],
+            &[("add-nodes", "add nodes")],
             "finish the maintenance for which the nodes were cordoned",
         ),
         Cause::ResourceNotAdvertised { resource, nearest, zero_on, is_elsewhere } => NextStep {
@@ -229,8 +229,8 @@ fn row(cause: &Cause, pod: &NamespacedName) -> NextStep {
             Owner,
             pods_in(&pod.namespace),
             &[
-                ("addNodes", &format!("provide one value of {topology_key} for each pod")),
-                ("preferAntiAffinity", "make the anti-affinity a preference"),
+                ("add-nodes", &format!("provide one value of {topology_key} for each pod")),
+                ("prefer-anti-affinity", "make the anti-affinity a preference"),
             ],
             &match other_workloads(holders).as_slice() {
                 [] => "run no more replicas than the rule allows".to_owned(),
@@ -241,7 +241,7 @@ fn row(cause: &Cause, pod: &NamespacedName) -> NextStep {
             [] => choice(
                 Owner,
                 pods_in(&pod.namespace),
-                &[("addNodes", "add nodes")],
+                &[("add-nodes", "add nodes")],
                 "replace the workload's running pods, whose anti-affinity applies until then",
             ),
             others => step(
@@ -269,15 +269,15 @@ fn row(cause: &Cause, pod: &NamespacedName) -> NextStep {
         Cause::Spread(skew) => choice(
             Owner,
             pods_in(&pod.namespace),
-            &[("scheduleAnyway", "relax the spread constraint")],
+            &[("schedule-anyway", "relax the spread constraint")],
             &format!("provide a node that the pod can use for each value of {}", skew.topology_key),
         ),
         Cause::OldRevision { .. } => choice(
             Owner,
             pods_in(&pod.namespace),
             &[
-                ("noSurge", "let the rollout remove an old pod before it creates a new one"),
-                ("addNodes", "add nodes for both revisions"),
+                ("no-surge", "let the rollout remove an old pod before it creates a new one"),
+                ("add-nodes", "add nodes for both revisions"),
             ],
             "undo the rollout",
         ),
@@ -302,7 +302,7 @@ fn row(cause: &Cause, pod: &NamespacedName) -> NextStep {
         Cause::AttachLimit { driver, .. } => choice(
             Administrator,
             get("volumeattachments"),
-            &[("addNodes", "add nodes")],
+            &[("add-nodes", "add nodes")],
             &format!("use a machine type to which {driver} can attach more volumes"),
         ),
         Cause::Devices { claim, problem } => devices(claim, problem),
@@ -485,7 +485,7 @@ fn affinity(selector: &str, targets: &AffinityTargets) -> NextStep {
         AffinityTargets::Blocked { .. } => choice(
             Owner,
             all_pods(),
-            &[("preferAffinity", "make the affinity a preference")],
+            &[("prefer-affinity", "make the affinity a preference")],
             &format!("run a pod that matches {selector} where this pod fits"),
         ),
     }

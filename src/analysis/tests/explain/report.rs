@@ -2,7 +2,8 @@
 
 use schedscope_analysis::AnalysisError;
 use schedscope_analysis::causes::ClusterState;
-use schedscope_analysis::explain::report::{PodStatus, TextFormat, explain, render};
+use schedscope_analysis::document::{Detail, Document};
+use schedscope_analysis::explain::report::{PodStatus, explain, write_explanation};
 use schedscope_api::Str;
 use schedscope_sandbox::testkit::sandboxes::{node, pod, sandbox};
 
@@ -22,7 +23,7 @@ fn pending_pod_report_lists_reasons_and_nodes_one_change_away() {
     assert_eq!(explanation.attempt.as_ref().unwrap().message, message);
     let counted: Vec<(&str, usize)> =
         explanation.reasons.iter().map(|reason| (reason.code, reason.nodes)).collect();
-    assert_eq!(counted, [("InsufficientCpu", 2), ("UntoleratedTaint", 1)]);
+    assert_eq!(counted, [("insufficient-cpu", 2), ("untolerated-taint", 1)]);
     let away: Vec<(&str, &str)> = explanation
         .one_change_away
         .iter()
@@ -39,7 +40,7 @@ fn pending_pod_report_lists_reasons_and_nodes_one_change_away() {
     let short = &explanation.one_change_away[1].shortfalls[0];
     assert_eq!((short.requested, short.free, short.allocatable, short.short), (3000, 2000, 2000, 1000));
     assert_eq!(explanation.queue.as_ref().unwrap().place, "unschedulablePods");
-    let text = render(&explanation, TextFormat::Text);
+    let text = Document::build(Detail::Full, |out| write_explanation(out, &explanation)).to_text(None);
     let cause =
         "Pod default/web is Pending: Insufficient cpu: requests 3, the largest eligible node has 2.\n";
     assert!(text.starts_with(cause), "{text}");
@@ -86,7 +87,7 @@ fn preemption_report_lists_victims() {
     let sandbox = sandbox(&manifest);
     let explanation = explain(ClusterState::of(&sandbox), &key("high"), None).unwrap();
     let preemption = explanation.preemption.unwrap();
-    assert_eq!(preemption.outcome, "wouldPreempt");
+    assert_eq!(preemption.outcome, "would-preempt");
     assert_eq!(preemption.node.as_deref(), Some("a"));
     assert_eq!(preemption.victims[0].pod, "default/low");
     // Explaining does not evict the victim.

@@ -91,13 +91,13 @@ impl Change {
     /// Returns the stable name in JSON output.
     pub const fn code(self) -> &'static str {
         match self {
-            Self::BecomesPending => "becomesPending",
-            Self::NeedsPreemption => "needsPreemption",
-            Self::OtherVictims => "otherVictims",
-            Self::BecomesSchedulable => "becomesSchedulable",
-            Self::AvoidsPreemption => "avoidsPreemption",
+            Self::BecomesPending => "becomes-pending",
+            Self::NeedsPreemption => "needs-preemption",
+            Self::OtherVictims => "other-victims",
+            Self::BecomesSchedulable => "becomes-schedulable",
+            Self::AvoidsPreemption => "avoids-preemption",
             Self::Moves => "moves",
-            Self::MayMove => "mayMove",
+            Self::MayMove => "may-move",
             Self::Message => "message",
         }
     }

@@ -11,8 +11,8 @@ use schedscope_analysis::Analysis as _;
 use schedscope_analysis::assumed::{Answer, Aspect, Outcome};
 use schedscope_analysis::causes::{ClusterState, MissingPods, diagnose, missing_pods};
 use schedscope_analysis::explain::report::{
-    EXTENDERS_NOTE, Explanation, HistoryQuery, HistoryReport, PodStatus, SCHEMA, Summary, TextFormat,
-    explain, render, render_comparison, render_history, render_summary,
+    EXTENDERS_NOTE, Explanation, HistoryQuery, HistoryReport, N_EVENTS, PodStatus, SCHEMA, Summary, explain,
+    write_explanation, write_history, write_summary,
 };
 use schedscope_analysis::pending::{PendingQuery, PendingReport, Reason};
 use schedscope_api::objects::Pod;
@@ -24,10 +24,11 @@ use schedscope_sandbox::job::JobHandle;
 use crate::cli::exit_code;
 use crate::cli::flags::SubjectArgs;
 use crate::cli::flags::go_flags::parse_duration;
+use crate::cli::output::print_notice;
 use crate::cli::output::provenance::Provenance;
-use crate::cli::output::{print, print_notice, report, visible_lines};
+use crate::cli::output::report::{self, Printer};
 use crate::cli::program::Program;
-use crate::cli::sources::analysis_target::{AnalysisArgs, AnalysisTarget, ReportFormat};
+use crate::cli::sources::analysis_target::{AnalysisArgs, AnalysisTarget, ReportFormat, TextFormat};
 use crate::cli::sources::subject::{ResolvedPod, Subject};
 
 const NOTHING_TO_COMPARE: &str =
@@ -39,7 +40,7 @@ const ALONE_NOTE: &str =
 #[derive(Clone, Debug, Args)]
 #[command(after_help = "Without -f, --rec or --sample, the current kubeconfig context is read. \
                   With --rec FILE, the pod's real decision and eviction are explained, even if it was deleted later, and a workload's events are listed. \
-                  -v adds the queue, every plugin's results and the scores. \
+                  -v adds the scheduler's message, the queue, every plugin's results and the scores. \
                   See docs/explain.md for the causes and the JSON format.\n\n\
                   Exit codes: 0 the pod is scheduled or schedulable; 1 it is not; 2 invalid input; 3 inconclusive: the input is incomplete, something relevant is not simulated, or a decision is not reproduced.")]
 pub struct ExplainArgs {
@@ -64,11 +65,7 @@ pub struct ExplainArgs {
 pub(super) fn run(args: &ExplainArgs, program: &Program) -> anyhow::Result<u8> {
     let name = args.subject.name()?;
     let against = args.against.as_deref().map(node_name);
-    let format = match args.output {
-        ReportFormat::Text => Some(TextFormat::Text),
-        ReportFormat::Markdown => Some(TextFormat::Markdown),
-        ReportFormat::Json => None,
-    };
+    let format = args.output.text();
     let mut recording = args.target.recording()?;
     let is_as_recorded = !args.target.run && !args.target.input.gates.is_set();
     if let (Some((location, recording)), Some(name)) =
@@ -104,7 +101,7 @@ pub(super) fn run(args: &ExplainArgs, program: &Program) -> anyhow::Result<u8> {
         Subject::Pod(resolved) => resolved,
         Subject::Missing(missing) => {
             ensure!(against.is_none(), NOTHING_TO_COMPARE);
-            return print_missing_pods(*missing, target, format);
+            return print_missing_pods(*missing, target, args);
         }
     };
     let against = against.map(|node| target.node(node)).transpose()?;
@@ -135,13 +132,7 @@ pub(super) fn run(args: &ExplainArgs, program: &Program) -> anyhow::Result<u8> {
         explanation.notes.push(ALONE_NOTE.to_owned());
     }
 
-    let outcome = if pod.is_assigned() {
-        Outcome::Unchanged
-    } else if explanation.diagnosis.is_placed && !is_displaced {
-        Outcome::Scheduled
-    } else {
-        Outcome::Unschedulable
-    };
+    let outcome = if is_displaced { Outcome::Unschedulable } else { explanation.diagnosis.outcome_of(pod) };
     let is_pod_named = name.as_deref().is_some_and(|text| text.rsplit('/').next() == Some(&*key.name));
     let mut answer = Answer::for_pod(&sandbox, Arc::clone(pod), outcome);
     if name.is_some() && !is_pod_named && explanation.diagnosis.is_placed && !is_displaced {
@@ -177,33 +168,26 @@ pub(super) fn run(args: &ExplainArgs, program: &Program) -> anyhow::Result<u8> {
             explanation.diagnosis.add_missing_pods(cluster, missing);
         }
     }
-    report::print_details(&warnings, is_verbose);
     let code = exit_code::from_answer(explanation.diagnosis.is_placed, &warnings);
     let Some(format) = format else {
         report::print_json(&explanation, &warnings, &target.provenance)?;
         return Ok(code);
     };
-    let text = if is_verbose {
-        render(&explanation, format)
-    } else {
-        let summary = &mut explanation.diagnosis;
-        if cluster.scheduler.has_extenders() && !pod.is_assigned() {
-            summary.remarks.push(EXTENDERS_NOTE.to_owned());
-        }
-        if is_displaced && against.is_some() {
-            summary.remarks.push(ALONE_NOTE.to_owned());
-        }
-        // The cluster's own message is printed with the warnings.
-        summary.message.take_if(|own| warnings.verdicts().iter().any(|it| it.recorded.message == *own));
-        let comparison = explanation.against.as_ref().map(|against| render_comparison(against, format));
-        render_summary(summary, format) + &comparison.unwrap_or_default()
-    };
-    report::print_text(&visible_lines(&text), &warnings, &target.provenance, format)?;
+
+    // The details of a verbose report have these among their notes.
+    let summary = &mut explanation.diagnosis;
+    if !is_verbose && cluster.scheduler.has_extenders() && !pod.is_assigned() {
+        summary.remarks.push(EXTENDERS_NOTE.to_owned());
+    }
+    if !is_verbose && is_displaced && against.is_some() {
+        summary.remarks.push(ALONE_NOTE.to_owned());
+    }
+
     let cause = explanation.diagnosis.cause.as_ref();
-    print_next(
-        cause.and_then(|cause| next_command(args, &target.kubectl, pod, cause.code, is_hypothetical)),
-        format,
-    )?;
+    let next = cause.and_then(|cause| next_command(args, &target.kubectl, pod, cause.code, is_hypothetical));
+    Printer::new(&warnings, &target.provenance, format, is_verbose)
+        .with_next(next)
+        .print_on_one_screen(|out| write_explanation(out, &explanation))?;
     Ok(code)
 }
 
@@ -225,14 +209,16 @@ fn print_history(
         report::print_json(&explanation, &warnings, provenance)?;
         return Ok(code);
     };
-    let text = render_history(&explanation, format, args.target.input.verbose);
-    report::print_text(&visible_lines(&text), &warnings, provenance, format)?;
-    let cause = explanation.diagnosis.cause.map(|cause| cause.code).or(is_inconclusive.then_some(""));
+
+    let cause =
+        explanation.diagnosis.cause.as_ref().map(|cause| cause.code).or(is_inconclusive.then_some(""));
     let fix = pending
         .zip(cause)
         .and_then(|(pod, cause)| next_command(args, &ConnectionFlags::default(), &pod, cause, false));
-    print_next(fix, format)?;
-    print_next(related.and_then(|(pod, at)| explain_command(&args.target, &pod, at)), format)?;
+    Printer::new(&warnings, provenance, format, args.target.input.verbose)
+        .with_next(fix)
+        .with_next(related.and_then(|(pod, at)| explain_command(&args.target, &pod, at)))
+        .print(|out| write_history(out, &explanation, N_EVENTS))?;
     Ok(code)
 }
 
@@ -249,21 +235,18 @@ fn explain_command(args: &AnalysisArgs, pod: &NamespacedName, at: Time) -> Optio
 fn print_missing_pods(
     missing: MissingPods,
     target: &AnalysisTarget,
-    format: Option<TextFormat>,
+    args: &ExplainArgs,
 ) -> anyhow::Result<u8> {
     let sandbox = target.cluster.to_sandbox_without_controllers();
     let warnings = report::warnings_without_pods(&sandbox);
     let key = missing.workload.key.clone();
     let next = admission_command(missing.cause.code(), &key.namespace);
     let diagnosis = Summary::of_missing_pods(ClusterState::of(&sandbox), missing);
-    if let Some(format) = format {
-        report::print_text(
-            &visible_lines(&render_summary(&diagnosis, format)),
-            &warnings,
-            &target.provenance,
-            format,
-        )?;
-        print_next(next.and_then(|command| command.line(&target.kubectl).ok()), format)?;
+
+    if let Some(format) = args.output.text() {
+        Printer::new(&warnings, &target.provenance, format, args.target.input.verbose)
+            .with_next(next.and_then(|command| command.line(&target.kubectl).ok()))
+            .print_on_one_screen(|out| write_summary(out, &diagnosis))?;
     } else {
         let explanation = Explanation {
             schema: SCHEMA,
@@ -280,15 +263,6 @@ fn print_missing_pods(
         report::print_json(&explanation, &warnings, &target.provenance)?;
     }
     Ok(exit_code::from_answer(false, &warnings))
-}
-
-fn print_next(command: Option<String>, format: TextFormat) -> anyhow::Result<()> {
-    let Some(command) = command else { return Ok(()) };
-    print(&visible_lines(&match format {
-        TextFormat::Text => format!("Next: {command}\n"),
-        TextFormat::Markdown if command.contains('`') => format!("\nNext: {command}\n"),
-        TextFormat::Markdown => format!("\nNext: `{command}`\n"),
-    }))
 }
 
 /// Returns the command that shows what prevents new pods, if that is the cause with this code.

@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use anyhow::Context as _;
 use clap::Args;
 use schedscope_api::Str;
+use schedscope_api::text::clean;
 use schedscope_api::time::human_duration;
 use schedscope_recording::comparison::{
     Decision, NodeLoad, NodeResult, NodeScoreSummary, PodDifference, PodFinalState, RunDifference, Waits,
@@ -12,7 +13,6 @@ use schedscope_recording::comparison::{
 };
 use schedscope_scheduler::config::Release;
 use schedscope_scheduler::trace::SelectionReason;
-use schedscope_tui::widgets::text::clean;
 use serde::Serialize;
 use serde_json::{Value, json};
 
@@ -242,9 +242,9 @@ fn reason_document(reason: &Decision) -> Value {
         NodeResult::Rejected { plugin, reason } => {
             json!({"result": "rejected", "plugin": plugin, "reason": reason})
         }
-        NodeResult::NotEvaluated => json!({"result": "notEvaluated"}),
+        NodeResult::NotEvaluated => json!({"result": "not-evaluated"}),
         NodeResult::Excluded => json!({"result": "excluded"}),
-        NodeResult::NodeAbsent => json!({"result": "nodeAbsent"}),
+        NodeResult::NodeAbsent => json!({"result": "node-absent"}),
     };
     json!({
         "attempt": reason.cycle,

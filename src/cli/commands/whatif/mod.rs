@@ -10,8 +10,8 @@ use std::path::Path;
 use anyhow::{Context as _, bail};
 use clap::Args;
 use schedscope_analysis::Analysis as _;
-use schedscope_analysis::explain::report::TextFormat;
-use schedscope_analysis::whatif::WhatIfQuery;
+use schedscope_analysis::document::Detail;
+use schedscope_analysis::whatif::{WhatIfQuery, document};
 use schedscope_sandbox::edit::DrainMode;
 use schedscope_sandbox::edit::parse::{FORMS, ParsedChanges, parse_command};
 use schedscope_sandbox::job::JobHandle;
@@ -19,7 +19,8 @@ use schedscope_sandbox::job::JobHandle;
 use crate::cli::commands::whatif::kubectl_flags::KubectlFlags;
 use crate::cli::exit_code;
 use crate::cli::output::print_notice;
-use crate::cli::output::report::{print_details, print_json, print_verdict};
+use crate::cli::output::report::{Printer, print_json};
+use crate::cli::output::totals::before_and_after;
 use crate::cli::program::Program;
 use crate::cli::sources::analysis_target::{AnalysisArgs, AnalysisTarget, ReportFormat};
 
@@ -88,15 +89,18 @@ pub(super) fn run(args: &WhatIfArgs, program: &Program) -> anyhow::Result<u8> {
 
     let target = AnalysisTarget::load(&args.target, program)?;
     let report = WhatIfQuery { edits }.run(target.cluster.fork(), &JobHandle::default())?;
-    print_details(&report.warnings, args.target.input.verbose);
-    let print = |format| {
-        let text = report::render(&report, format, args.target.input.verbose, &target.kubectl);
-        print_verdict(&text, &report.warnings, &target.provenance, format)
-    };
-    match args.output {
-        ReportFormat::Text => print(TextFormat::Text)?,
-        ReportFormat::Markdown => print(TextFormat::Markdown)?,
-        ReportFormat::Json => {
+
+    match args.output.text() {
+        Some(format) => Printer::new(&report.warnings, &target.provenance, format, args.target.input.verbose)
+            .with_verdict()
+            .print_on_one_screen(|out| {
+                document::write(out, &report, &target.kubectl);
+                if out.includes(Detail::Full) {
+                    out.gap();
+                    out.table(before_and_after(&report.totals));
+                }
+            })?,
+        None => {
             print_json(&report::document(&report, &target.kubectl), &report.warnings, &target.provenance)?
         }
     }

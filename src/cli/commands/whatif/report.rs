@@ -1,12 +1,7 @@
-//! Formats a what-if report as plain text, Markdown or JSON.
-
-use std::collections::BTreeSet;
+//! Formats a what-if report as JSON.
 
 use schedscope_analysis::autoscaling::{Arrival, PoolAnswer, PoolReason, PoolReport};
-use schedscope_analysis::explain::report::TextFormat;
-use schedscope_analysis::whatif::{
-    Availability, DrainReport, Growth, PodEffect, PodOutcome, WhatIfReport, text,
-};
+use schedscope_analysis::whatif::{Availability, DrainReport, Growth, PodEffect, WhatIfReport, text};
 use schedscope_api::NamespacedName;
 use schedscope_api::autoscaling::GroupId;
 use schedscope_api::shell::ConnectionFlags;
@@ -14,126 +9,10 @@ use serde_json::{Value, json};
 
 use crate::cli::commands::whatif::rollout_report;
 use crate::cli::output::rejections;
-use crate::cli::output::totals::{before_and_after, totals_document};
-use crate::cli::output::writer::Writer;
+use crate::cli::output::totals::totals_document;
 
 /// The schema identifier of the JSON output.
 const SCHEMA: &str = "schedscope.dev/whatif/v3";
-
-/// Formats the report. With `is_verbose`, it has all affected pods and the totals.
-pub(super) fn render(
-    report: &WhatIfReport,
-    format: TextFormat,
-    is_verbose: bool,
-    kubectl: &ConnectionFlags,
-) -> String {
-    let mut out = Writer::new(format, is_verbose);
-    out.strong(&text::summary(report));
-    if let Some(drain) = &report.drain {
-        write_blocked(&mut out, drain, report.count(PodOutcome::Blocked));
-    }
-    out.list("Control plane", &report.components.iter().map(text::component_message).collect::<Vec<_>>());
-    write_workloads(&mut out, &report.workloads);
-    if !report.rollouts.is_empty() {
-        out.block(rollout_report::render(&report.rollouts, format).trim_start_matches('\n'));
-    }
-    let rejected: Vec<String> = report.other_rejections().map(rejections::line).collect();
-    out.list("Rejected by admission", &rejected);
-    let shown: Vec<&PodEffect> =
-        report.pods.iter().filter(|effect| is_verbose || !effect.is_in_rollout).collect();
-    let mut messages = BTreeSet::new();
-    shown
-        .chunk_by(|a, b| a.outcome == b.outcome)
-        .for_each(|effects| write_effects(&mut out, effects, &mut messages));
-    let mut notes: Vec<String> = report.violated_budgets.iter().map(text::violation_message).collect();
-    notes.extend(report.missed_requeue.iter().map(ToString::to_string));
-    notes.extend(text::refusals(&report.growth));
-    let drain_notes = report
-        .drain
-        .iter()
-        .flat_map(|drain| &drain.notes)
-        .filter(|(note, _)| is_verbose || !note.is_routine());
-    notes.extend(drain_notes.map(|(note, pods)| text::note_message(note, pods)));
-    out.list("Notes", &notes);
-    // A message can contain the warnings of a manifest, so none is left out.
-    if !report.messages.is_empty() {
-        out.heading("Simulated changes");
-        report.messages.iter().for_each(|message| out.item(1, message));
-    }
-    if let Some(command) = report.drain.as_ref().and_then(DrainReport::command) {
-        out.heading("Simulated command");
-        match command.lines(kubectl) {
-            Ok(lines) => lines.iter().for_each(|line| out.command(line)),
-            Err(error) => out.item(1, &format!("Not shown: {error}")),
-        }
-    }
-    if is_verbose {
-        out.block(&before_and_after(&report.totals, format));
-    }
-    out.finish()
-}
-
-fn write_workloads(out: &mut Writer, workloads: &[Availability]) {
-    if workloads.is_empty() {
-        return;
-    }
-    let row = |it: &Availability| {
-        let names = [it.workload.key.namespace.to_string(), it.workload.to_string()];
-        names.into_iter().chain(text::availability_cells(it)).collect()
-    };
-    let rows: Vec<Vec<String>> = workloads.iter().take(out.max_listed()).map(row).collect();
-    let header = [["NAMESPACE", "WORKLOAD"].as_slice(), &text::AVAILABILITY_COLUMNS].concat();
-    out.table(&header, &rows, 3);
-    out.more(1, workloads.len() - rows.len());
-}
-
-fn write_blocked(out: &mut Writer, drain: &DrainReport, n_pods: usize) {
-    if n_pods == 0 {
-        return;
-    }
-    out.heading(&text::heading(PodOutcome::Blocked, n_pods));
-    for group in &drain.blocked {
-        out.items(&names(&group.pods));
-        out.item(2, &text::blocker_message(&group.blocker));
-        out.item(2, &format!("What to do: {}", text::blocker_advice(&group.blocker)));
-    }
-}
-
-/// Writes the pods that have one outcome. Consecutive pods with the same details share them. `messages` are those
-/// of the scheduler that are already written.
-fn write_effects(out: &mut Writer, effects: &[&PodEffect], messages: &mut BTreeSet<String>) {
-    let Some(first) = effects.first().filter(|first| first.outcome != PodOutcome::Blocked) else {
-        return;
-    };
-    out.heading(&text::heading(first.outcome, effects.len()));
-    let mut groups = effects.chunk_by(|a, b| a.message == b.message && text::details(a) == text::details(b));
-    for group in groups.by_ref().take(out.max_listed()) {
-        let lines: Vec<String> = group.iter().map(|effect| pod_line(effect)).collect();
-        let merged = lines.chunk_by(|a, b| a == b).map(|same| match same {
-            [line] => line.clone(),
-            _ => format!("{} ({} pods)", same[0], same.len()),
-        });
-        out.items(&merged.collect::<Vec<_>>());
-        let message = text::scheduler_message(group[0]).filter(|it| messages.insert(it.clone()));
-        text::details(group[0]).iter().chain(&message).for_each(|line| out.item(2, line));
-    }
-    out.more(1, groups.map(<[_]>::len).sum());
-}
-
-fn pod_line(effect: &PodEffect) -> String {
-    let pod = effect.known_name();
-    match (&effect.from, &effect.to) {
-        (Some(from), _) if effect.outcome == PodOutcome::Displaced => {
-            format!("{pod}, which fits on {from} without the change")
-        }
-        (Some(from), Some(to)) if effect.outcome != PodOutcome::ReplacementUnknown => {
-            format!("{pod}: {from} -> {to}")
-        }
-        (Some(from), _) => format!("{pod}, now on {from}"),
-        (None, Some(to)) => format!("{pod}: {to}"),
-        (None, None) => pod.to_string(),
-    }
-}
 
 fn names(keys: &[NamespacedName]) -> Vec<String> {
     keys.iter().map(ToString::to_string).collect()

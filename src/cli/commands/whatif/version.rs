@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use anyhow::Context as _;
+use schedscope_analysis::document::{Detail, Document, Tone};
 use schedscope_analysis::explain::listed;
-use schedscope_analysis::explain::report::TextFormat;
 use schedscope_analysis::whatif::version::{
     Change, Decision, Finding, PodRole, VersionQuery, VersionReport, VersionVerdict,
 };
@@ -17,8 +17,7 @@ use serde_json::{Value, json};
 use crate::cli::configuration::recorded_release;
 use crate::cli::exit_code;
 use crate::cli::output::provenance::{Provenance, VersionDocument};
-use crate::cli::output::report::{print_details, print_json, print_text};
-use crate::cli::output::writer::Writer;
+use crate::cli::output::report::{Printer, print_json};
 use crate::cli::program::Program;
 use crate::cli::sources::analysis_target::{AnalysisArgs, AnalysisTarget, ReportFormat};
 use crate::cli::sources::recording_source::RecordingSource;
@@ -40,14 +39,11 @@ pub(super) fn run(
         Some(file) => for_recording(file, target, args, program)?,
         None => for_cluster(target, args, program)?,
     };
-    print_details(&report.warnings, args.input.verbose);
-    let print = |format| {
-        print_text(&render(&report, format, args.input.verbose), &report.warnings, &provenance, format)
-    };
-    match output {
-        ReportFormat::Text => print(TextFormat::Text)?,
-        ReportFormat::Markdown => print(TextFormat::Markdown)?,
-        ReportFormat::Json => print_json(&document(&report), &report.warnings, &provenance)?,
+
+    match output.text() {
+        Some(format) => Printer::new(&report.warnings, &provenance, format, args.input.verbose)
+            .print_on_one_screen(|out| write(out, &report))?,
+        None => print_json(&document(&report), &report.warnings, &provenance)?,
     }
     Ok(exit_code::from_answer(report.verdict() == VersionVerdict::Safe, &report.warnings))
 }
@@ -123,36 +119,40 @@ fn summary(report: &VersionReport) -> String {
     }
 }
 
-/// Formats the report. Changes that may move no pod are only counted, unless it `is_verbose`.
-fn render(report: &VersionReport, format: TextFormat, is_verbose: bool) -> String {
-    let mut out = Writer::new(format, is_verbose);
-    out.strong(&summary(report));
-    out.paragraph(&format!("Compared Kubernetes {} with {}.", report.current, report.target));
-    let rejected: Vec<String> =
-        report.rejected.iter().map(|it| format!("{}: {}", it.source, it.message)).collect();
-    out.list("Rejected settings", &rejected);
+/// Adds the report to a document.
+fn write(out: &mut Document, report: &VersionReport) {
+    out.answer(summary(report), Tone::Strong);
+    out.paragraph(format!("Compared Kubernetes {} with {}.", report.current, report.target));
+    out.list("Rejected settings:", report.rejected.iter().map(|it| format!("{}: {}", it.source, it.message)));
+
     for findings in report.findings.chunk_by(|a, b| a.change == b.change) {
-        let Some(change) = findings.first().map(|finding| finding.change) else { continue };
-        out.heading(&format!("{} ({})", heading(change), findings.len()));
-        let mut by_causes: BTreeMap<&[Difference], Vec<&Finding>> = BTreeMap::new();
-        findings.iter().for_each(|finding| by_causes.entry(&finding.causes).or_default().push(finding));
-        for (causes, findings) in by_causes {
-            if change > Change::Moves && !is_verbose {
-                out.item(
-                    1,
-                    &format!("{}: {} (-v lists them)", cause_text(causes), counted(findings.len(), "pod")),
-                );
-                continue;
-            }
-            out.item(1, &format!("{}:", cause_text(causes)));
-            out.items_at(2, &findings.into_iter().map(pod_line).collect::<Vec<_>>());
+        write_findings(out, findings[0].change, findings);
+    }
+
+    let causes = causes(report).into_keys();
+    out.list("Causes:", causes.map(|cause| format!("{}: {}", name(cause), description(cause))));
+    out.list("Notes:", notes(report));
+}
+
+/// Adds the pods with one change, by cause. Those that may not move are only counted, unless the document is full.
+fn write_findings(out: &mut Document, change: Change, findings: &[Finding]) {
+    let mut by_causes: BTreeMap<&[Difference], Vec<&Finding>> = BTreeMap::new();
+    for finding in findings {
+        by_causes.entry(&finding.causes).or_default().push(finding);
+    }
+
+    out.heading(format!("{} ({}):", heading(change), findings.len()));
+    for (causes, findings) in by_causes {
+        if change > Change::Moves && !out.includes(Detail::Full) {
+            out.item(
+                1,
+                format!("{}: {} (-v lists them)", cause_text(causes), counted(findings.len(), "pod")),
+            );
+        } else {
+            out.item(1, format!("{}:", cause_text(causes)));
+            out.items(2, findings.into_iter().map(pod_line));
         }
     }
-    let causes: Vec<String> =
-        causes(report).keys().map(|cause| format!("{}: {}", name(*cause), description(*cause))).collect();
-    out.list("Causes", &causes);
-    out.list("Notes", &notes(report));
-    out.finish()
 }
 
 fn notes(report: &VersionReport) -> Vec<String> {
@@ -277,7 +277,7 @@ fn document(report: &VersionReport) -> Value {
         })
     });
     let causes = causes(report).into_iter().map(|(cause, n_pods)| {
-        let kind = if matches!(cause, Difference::Gate(..)) { "featureGate" } else { "behavior" };
+        let kind = if matches!(cause, Difference::Gate(..)) { "feature-gate" } else { "behavior" };
         json!({"name": name(cause), "kind": kind, "description": description(cause), "pods": n_pods})
     });
     let rejected = report.rejected.iter().map(|it| json!({"source": it.source, "message": it.message}));

@@ -69,13 +69,20 @@ pub(super) fn evaluation(page: &mut Page, pod: &NamespacedName, node: Option<&St
         }
     };
     let object = cx.view.scheduler.pods.get(pod);
-    if let Some(pod) = object.filter(|_| node.is_none()) {
-        input::cause_in_queue(page, pod, cx);
+    let has_chart = match (object, node) {
+        (Some(pod), None) => input::explanation(page, pod, cx),
+        _ => None,
+    };
+    if has_chart.is_some() {
+        page.gap();
     }
+    // The report has the warnings and the cluster's verdict.
+    let unexplained = if has_chart.is_some() { None } else { object };
+
     page.title(title);
     let inspected = inspection(&query, cx);
     staleness_notice(page, inspected, cx);
-    if let Some(pod) = object {
+    if let Some(pod) = unexplained {
         input::warnings(page, pod, cx);
     }
     // Filter plugins do not report scheduling gates or victims that are still terminating.
@@ -95,22 +102,19 @@ pub(super) fn evaluation(page: &mut Page, pod: &NamespacedName, node: Option<&St
                 );
             }
             match node {
-                None => all_nodes(page, evaluation, cx),
+                None => all_nodes(page, evaluation, has_chart == Some(true)),
                 Some(node) => pair(page, evaluation, node, cx),
             }
         }
         Some(InspectResult::Unavailable(why)) => page.text(why.clone(), Role::Muted),
         Some(InspectResult::Object(_) | InspectResult::Calls(_)) | None => {}
     }
-    if let Some(pod) = object.filter(|_| node.is_none()) {
-        input::pools(page, pod, cx);
-    }
-    if let Some(pod) = object {
+    if let Some(pod) = unexplained {
         input::agreeing_verdict(page, pod, cx);
     }
 }
 
-fn all_nodes(page: &mut Page, evaluation: &PodEvaluation, cx: &Cx<'_>) {
+fn all_nodes(page: &mut Page, evaluation: &PodEvaluation, has_chart: bool) {
     for verdict in evaluation
         .pre_filter
         .iter()
@@ -125,7 +129,9 @@ fn all_nodes(page: &mut Page, evaluation: &PodEvaluation, cx: &Cx<'_>) {
     }
     let role = if evaluation.n_feasible > 0 { Role::StatusSuccess } else { Role::StatusUnschedulable };
     page.text(explain::evaluation_headline(evaluation), role);
-    rejections(page, evaluation, cx);
+    if !has_chart {
+        rejections(page, evaluation);
+    }
     let away = explain::one_change_away(evaluation);
     if !away.is_empty() {
         page.heading(format!("one change away {}", away.len()));
@@ -156,13 +162,8 @@ fn all_nodes(page: &mut Page, evaluation: &PodEvaluation, cx: &Cx<'_>) {
     }
 }
 
-/// Adds the same chart as the pod's own page, in which each rejected node is counted once.
-fn rejections(page: &mut Page, evaluation: &PodEvaluation, cx: &Cx<'_>) {
-    let pod =
-        cx.view.scheduler.pods.get(&evaluation.trace.pod_key()).filter(|pod| !input::is_cycle_shown(pod, cx));
-    if pod.and_then(|pod| input::summary(pod, cx)).is_some_and(|summary| input::funnel(page, &summary)) {
-        return;
-    }
+/// Adds a chart of the reasons for which nodes are rejected.
+fn rejections(page: &mut Page, evaluation: &PodEvaluation) {
     for reason in explain::report::reasons(&evaluation.trace) {
         let description = format!("{} ({})", reason.reason, reason.plugin);
         page.count(reason.nodes, evaluation.nodes.len(), description, Role::Text);

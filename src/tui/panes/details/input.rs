@@ -2,12 +2,10 @@
 
 use std::sync::Arc;
 
-use schedscope_analysis::assumed::{Agreement, Severity, Subject, Warning};
-use schedscope_analysis::autoscaling::{POOLS_HEADING, PoolReport};
-use schedscope_analysis::causes::{Diagnosis, as_clause};
-use schedscope_analysis::explain::counted;
-use schedscope_analysis::explain::report::Summary;
-use schedscope_analysis::observed::REPORTS_HEADING;
+use schedscope_analysis::assumed::{self, Agreement, Severity, Subject, Warning};
+use schedscope_analysis::causes::Diagnosis;
+use schedscope_analysis::document::{Detail, Document};
+use schedscope_analysis::explain::report::{Summary, write_evidence, write_funnel, write_headline};
 use schedscope_analysis::pending::Reason;
 use schedscope_api::Kind;
 use schedscope_api::objects::Pod;
@@ -20,29 +18,43 @@ use crate::{input, unwatched};
 /// Adds the root cause of a Pending pod. Returns whether there is one.
 pub(super) fn cause(page: &mut Page, pod: &Pod, cx: &Cx<'_>) -> bool {
     let Some(diagnosis) = diagnosis(pod, cx) else { return false };
-    let cause = match (displacement(pod, cx), diagnosis.cause()) {
-        (Some(reason), _) => reason.to_string(),
-        (None, Some(cause)) => cause.to_string(),
-        (None, None) => return false,
+    let Some(cause) = displacement(pod, cx).map(|reason| reason.to_string()).or_else(|| diagnosis.reason())
+    else {
+        return false;
     };
 
     page.text(format!("{cause}."), Role::StatusUnschedulable);
     true
 }
 
-/// Like [`cause`], after finding out whether other Pending pods take the room. That is too slow for every selection.
-pub(super) fn cause_in_queue(page: &mut Page, pod: &Pod, cx: &Cx<'_>) {
-    if diagnosis(pod, cx).is_some_and(|it| it.expects_node())
-        && let Some(diagnoser) = &cx.view.diagnoser
-        && let Err(error) = diagnoser.find_displacements()
-    {
+/// Adds the report of `schedscope explain`, which is too slow for every selection. Returns whether it includes a
+/// chart, or `None` if there is no such report.
+pub(super) fn explanation(page: &mut Page, pod: &Arc<Pod>, cx: &Cx<'_>) -> Option<bool> {
+    diagnosis(pod, cx)?;
+    let (summary, warnings) = cx.view.diagnoser.as_ref()?.explain(pod).unwrap_or_else(|error| {
         page.text(format!("The other Pending pods are not simulated: {error}."), Role::Warning);
-    }
+        None
+    })?;
 
-    cause(page, pod, cx);
-    if displacement(pod, cx).is_some() {
-        page.text("The results below are for a cycle before theirs.", Role::Muted);
+    let has_chart = summary.has_funnel() && !is_cycle_shown(pod, cx);
+    let report = Document::build(Detail::Normal, |out| {
+        write_headline(out, &summary);
+        write_evidence(out, &summary);
+        if has_chart {
+            write_funnel(out, &summary);
+        }
+    });
+    page.report(|out| {
+        assumed::write_qualified(out, report, &warnings);
+        assumed::write_caveats(out, &warnings);
+    });
+    if let Some(gap) = unwatched::supplement_gap(cx.view) {
+        page.text(gap, Role::Muted);
     }
+    if displacement(pod, cx).is_some() {
+        page.text("The results below are for a cycle before those of the other Pending pods.", Role::Muted);
+    }
+    Some(has_chart)
 }
 
 /// Returns the reason for a pod whose room other Pending pods are known to take.
@@ -57,69 +69,29 @@ fn displacement(pod: &Pod, cx: &Cx<'_>) -> Option<Arc<Reason>> {
 /// before the simulation has attempted it, so no cycle shows this. Returns whether it includes a chart.
 pub(super) fn evidence(page: &mut Page, pod: &Pod, cx: &Cx<'_>) -> bool {
     let Some(summary) = summary(pod, cx) else { return false };
-    for (label, causes) in [("Then", &summary.further), ("Also", &summary.elsewhere)] {
-        for cause in causes {
-            page.text(format!("{label}: {}.", as_clause(&cause.message)), Role::Text);
-        }
-    }
-    for remark in &summary.remarks {
-        page.text(remark.clone(), Role::Text);
-    }
+    page.report(|out| write_evidence(out, &summary));
     if let Some(gap) = unwatched::supplement_gap(cx.view) {
         page.text(gap, Role::Muted);
     }
-    pools(page, pod, cx);
-    if !summary.reports.is_empty() {
-        page.text(REPORTS_HEADING.to_owned(), Role::Muted);
-    }
-    for report in &summary.reports {
-        page.text(report.to_string(), Role::Text);
-    }
-    let has_chart = !is_cycle_shown(pod, cx) && funnel(page, &summary);
+
+    let has_chart = !is_cycle_shown(pod, cx) && page.report(|out| write_funnel(out, &summary));
     if has_chart {
         page.heading("status");
     }
     has_chart
 }
 
-/// Adds whether each autoscaled pool adds a node for a Pending pod.
-pub(super) fn pools(page: &mut Page, pod: &Pod, cx: &Cx<'_>) {
-    let Some(diagnosis) = diagnosis(pod, cx).filter(|it| !it.pools.is_empty()) else { return };
-    page.text(POOLS_HEADING.to_owned(), Role::Muted);
-    for answer in &diagnosis.pools {
-        page.text(PoolReport::from(answer).to_string(), Role::Text);
-    }
-}
-
 /// Returns the root cause with its evidence, for a Pending pod of a real cluster.
-pub(super) fn summary(pod: &Pod, cx: &Cx<'_>) -> Option<Summary> {
+fn summary(pod: &Pod, cx: &Cx<'_>) -> Option<Summary> {
     let diagnosis =
         diagnosis(pod, cx).filter(|it| it.cause().is_some() && cx.view.input.inventory.is_snapshot);
     diagnosis.map(|it| Summary::new(pod, &it))
 }
 
-/// Returns whether the pod's cycle is on the screen, which counts the rejections differently from [`funnel`].
-pub(super) fn is_cycle_shown(pod: &Pod, cx: &Cx<'_>) -> bool {
+/// Returns whether the pod's cycle is on the screen, which counts the rejections differently from the funnel.
+fn is_cycle_shown(pod: &Pod, cx: &Cx<'_>) -> bool {
     cx.shown.contains(&PaneId::Cycle)
         && cx.view.scheduler.cycle.as_ref().is_some_and(|it| it.uid() == pod.uid())
-}
-
-/// Adds the chart of why no node fits, in which each node is counted once. Returns whether there is one.
-pub(super) fn funnel(page: &mut Page, summary: &Summary) -> bool {
-    if summary.feasible > 0 || summary.funnel.is_empty() {
-        return false;
-    }
-    let total = summary.funnel.iter().map(|row| row.nodes).sum();
-    page.heading(counted(total, "node"));
-    for row in &summary.funnel {
-        let role = if row.set_aside { Role::Muted } else { Role::Text };
-        let text = format!("{} ({})", row.reason, row.plugin);
-        page.count(row.nodes, total, text, role);
-    }
-    if let Some(note) = summary.funnel_note {
-        page.text(note.to_owned(), Role::Muted);
-    }
-    true
 }
 
 pub(super) fn diagnosis(pod: &Pod, cx: &Cx<'_>) -> Option<Arc<Diagnosis>> {

@@ -372,7 +372,9 @@ impl Pane for DetailsPane {
     }
 
     fn accessible_text(&self) -> Option<Vec<String>> {
-        self.search.matching_text(&self.rendered.get()?.lines)
+        let lines = &self.rendered.get()?.lines;
+        let all = || lines.iter().map(ToString::to_string).collect();
+        Some(self.search.matching_text(lines).unwrap_or_else(all))
     }
 
     fn set_filter(&mut self, filter: Option<&str>) {

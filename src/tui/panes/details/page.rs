@@ -1,14 +1,15 @@
-//! A page builder: titles, paragraphs, labeled values and bars, wrapped to a given width.
+//! Lays out a page of the details pane: the properties of an object, and the documents of the reports about it.
 
 use ratatui::style::Style;
 use ratatui::text::{Line, Span};
 
+use schedscope_analysis::document::{Detail, Document};
 use schedscope_analysis::explain::{ResourceUse, amount};
 use schedscope_api::hidden::one_line;
 
 use crate::panes::{Cx, Subject};
 use crate::theme::Role;
-use crate::widgets::{bar, text};
+use crate::widgets::{bar, document, text};
 
 /// Minimum and maximum width of the label column.
 const LABEL_MIN: usize = 8;
@@ -36,6 +37,8 @@ enum Block {
     Count(usize, usize, String, Role),
     /// A line of code, which keeps its indentation when wrapped.
     Code(String),
+    /// A report, or a part of one.
+    Report(Document),
 }
 
 /// A page under construction.
@@ -86,9 +89,14 @@ impl Page {
         }
     }
 
+    /// Adds a blank line.
+    pub(super) fn gap(&mut self) {
+        self.blocks.push(Block::Text(String::new(), Role::Text));
+    }
+
     /// Adds a section heading, preceded by a blank line.
     pub(super) fn heading(&mut self, heading: impl Into<String>) {
-        self.blocks.push(Block::Text(String::new(), Role::Text));
+        self.gap();
         self.blocks.push(Block::Heading(heading.into()));
     }
 
@@ -117,6 +125,15 @@ impl Page {
 
     pub(super) fn code(&mut self, text: &str) {
         self.blocks.extend(text.lines().map(|line| Block::Code(line.to_owned())));
+    }
+
+    /// Adds what `write` adds to a document, as the command line prints it by default.
+    pub(super) fn report<T>(&mut self, write: impl FnOnce(&mut Document) -> T) -> T {
+        let mut document = Document::new(Detail::Normal);
+        let result = write(&mut document);
+
+        self.blocks.push(Block::Report(document));
+        result
     }
 
     /// Renders the page at `width` columns.
@@ -166,8 +183,16 @@ impl PageDrawer<'_> {
             Block::Heading(heading) => lines.push(self.span(heading, Role::Heading).into()),
             Block::Item(label, value, role) => self.item(label, value, *role, lines),
             Block::Use(used) => self.used(used, lines),
-            Block::Count(n, total, description, role) => self.count((*n, *total), description, *role, lines),
+            Block::Count(n, total, description, role) => {
+                lines.extend(document::share_lines((*n, *total), description, *role, self.width, self.cx))
+            }
             Block::Code(line) => self.code(line, lines),
+            Block::Report(report) => {
+                if report.starts_section() && !lines.is_empty() {
+                    lines.push(Line::default());
+                }
+                lines.extend(document::lines(report, self.width, self.cx));
+            }
         }
     }
 
@@ -214,36 +239,6 @@ impl PageDrawer<'_> {
         };
         spans.push(Span::styled(amounts, style));
         lines.push(Line::from(spans));
-    }
-
-    fn count(
-        &self,
-        (n, total): (usize, usize),
-        description: &str,
-        role: Role,
-        lines: &mut Vec<Line<'static>>,
-    ) {
-        const BAR: u16 = 10;
-        let number = format!(" {n:>width$} ", width = total.to_string().len());
-        let beside = self.width.saturating_sub(usize::from(BAR) + number.len());
-        let has_bar = beside >= VALUE_MIN;
-        let number_width = number.len() + if has_bar { usize::from(BAR) } else { 0 };
-        for (i, part) in
-            text::wrap(description, self.width.saturating_sub(number_width)).into_iter().enumerate()
-        {
-            let mut spans = Vec::new();
-            if i == 0 {
-                if has_bar {
-                    let amount = |n: usize| i64::try_from(n).unwrap_or(i64::MAX);
-                    spans.extend(bar::spans(BAR, amount(n), amount(total), Role::BarUsed, self.cx));
-                }
-                spans.push(Span::styled(number.clone(), self.style(Role::Number)));
-            } else {
-                spans.push(Span::raw(" ".repeat(number_width)));
-            }
-            spans.push(self.span(&part, role));
-            lines.push(Line::from(spans));
-        }
     }
 
     fn code(&self, line: &str, lines: &mut Vec<Line<'static>>) {

@@ -55,7 +55,7 @@ pub(super) fn certainty_report(reconstruction: &Reconstruction) -> CertaintyRepo
             ("sampled", Some(size), format!("possible, but not verifiable: {verdict}"))
         }
         Certainty::NotReproduced => {
-            ("notReproduced", None, format!("not reproduced. On the most likely state, {verdict}"))
+            ("not-reproduced", None, format!("not reproduced. On the most likely state, {verdict}"))
         }
     };
     CertaintyReport { level, nodes, message }

@@ -39,7 +39,7 @@ pub(super) fn explain_eviction(
                     listed(&names, MAX_NAMED)
                 )
             };
-            let certainty = CertaintyReport { level: "notReproduced", nodes: None, message };
+            let certainty = CertaintyReport { level: "not-reproduced", nodes: None, message };
             (names, certainty, format!("{evicted} by preemption."), Vec::new())
         }
     };

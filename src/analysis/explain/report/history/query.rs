@@ -52,7 +52,7 @@ pub struct HistoryQuery {
 /// What happened to a pod or a workload.
 #[derive(Clone, Debug, Default)]
 pub struct HistoryReport {
-    /// The report. [`render_history`](crate::explain::report::render_history) renders it.
+    /// The report. [`write_history`](crate::explain::report::write_history) words it.
     pub explanation: Explanation,
     /// The warnings about incomplete input.
     pub warnings: Warnings,

@@ -10,8 +10,8 @@ use super::query::{HistoryError, HistoryQuery, HistoryReport, gap_remark, select
 use crate::assumed::cluster_warnings;
 use crate::causes::WorkloadName;
 use crate::explain::counted;
+use crate::explain::report::document::N_EVENTS;
 use crate::explain::report::model::{EventReport, Explanation, PodStatus, SCHEMA};
-use crate::explain::report::render::N_EVENTS;
 use crate::explain::report::summary::Summary;
 
 /// The kinds that own ReplicaSets, each with the label whose value they append to their name.

@@ -1,0 +1,104 @@
+//! Words an audit as a document: the verdict, the findings by rank, and the nodes that can be removed.
+
+use std::collections::BTreeMap;
+
+use schedscope_api::shell::ShellCommand;
+
+use super::disruption::DisruptionKind;
+use super::problem::Harm;
+use super::removal::RemovalPlan;
+use super::report::{AuditReport, Exposure};
+use super::text;
+use crate::document::{Column, Detail, Document, Table};
+use crate::explain::listed;
+use crate::whatif::document::tone;
+
+/// Maximum number of workloads per finding, unless the document is full.
+const MAX_WORKLOADS: usize = 5;
+
+/// Returns the line that runs a schedscope command for the audited cluster, or `None` if there is none.
+pub type CommandLine<'a> = &'a dyn Fn(ShellCommand) -> Option<String>;
+
+/// Adds the report.
+pub fn write(out: &mut Document, report: &AuditReport, line: CommandLine<'_>) {
+    out.answer(text::summary(report), tone(report.verdict()));
+    if !report.findings.is_empty() {
+        write_counts(out, report);
+    }
+
+    let limit = if out.includes(Detail::Full) { usize::MAX } else { MAX_WORKLOADS };
+    for (finding, rank) in report.findings.iter().zip(1..) {
+        out.heading(format!("{rank}. {}:", text::title(finding)));
+
+        let (shown, others) = finding.exposures.split_at(finding.exposures.len().min(limit));
+        write_exposures(out, shown);
+        out.more(1, others.len());
+
+        if let Some(line) = line(finding.example().disruptions[0].command()) {
+            out.command_line("Details", 2, line);
+        }
+    }
+
+    write_removal(out, &report.removal, line);
+    out.list("Notes:", text::notes(report).into_iter().map(str::to_owned));
+}
+
+/// Adds how many checks of each kind have each worst result.
+fn write_counts(out: &mut Document, report: &AuditReport) {
+    let occurs = |harm: &Harm| report.checks.iter().any(|check| check.harm() == Some(*harm));
+    let results: Vec<Option<Harm>> = Harm::ALL.into_iter().filter(occurs).map(Some).chain([None]).collect();
+
+    let kinds = DisruptionKind::ALL.into_iter().filter(|kind| report.checks_of(*kind).next().is_some());
+    let row = |kind| {
+        let count = move |harm: &Option<Harm>| report.checks_of(kind).filter(|it| it.harm() == *harm).count();
+        [text::noun(kind).to_owned()]
+            .into_iter()
+            .chain(results.iter().map(move |harm| count(harm).to_string()))
+    };
+
+    let counts = results.iter().map(|harm| Column::number(harm.map_or("passed", Harm::code).to_uppercase()));
+    out.gap();
+    out.table(Table::new([Column::name("CHECK")].into_iter().chain(counts), kinds.map(row)));
+}
+
+/// Consecutive workloads share an explanation or advice that is the same for them.
+fn write_exposures(out: &mut Document, exposures: &[Exposure]) {
+    for alike in exposures.chunk_by(|a, b| text::advice(&a.problem) == text::advice(&b.problem)) {
+        for same in alike.chunk_by(|a, b| text::explanation(&a.problem) == text::explanation(&b.problem)) {
+            for it in same {
+                out.item(1, format!("{}: {}", text::subject(&it.problem), text::occasions(it)));
+            }
+            out.item(2, text::explanation(&same[0].problem));
+        }
+
+        if let Some(advice) = text::advice(&alike[0].problem) {
+            out.item(2, format!("What to do: {advice}"));
+        }
+    }
+}
+
+fn write_removal(out: &mut Document, plan: &RemovalPlan, line: CommandLine<'_>) {
+    let limit = out.max_listed();
+    out.heading(text::removable(plan) + ":");
+
+    if let Some(command) = plan.command() {
+        out.item(1, format!("Drain, in this order, and then delete: {}", listed(&plan.order, limit)));
+        out.item(
+            1,
+            "This uses up spare capacity, so the remaining cluster may not survive the loss of a node.",
+        );
+        out.items(1, plan.kept.iter().map(|(node, blocker)| format!("{node}: {blocker}")));
+        if let Some(line) = line(command) {
+            out.command_line("Details", 2, line);
+        }
+    }
+
+    if !plan.order.is_empty() && !plan.pins.is_empty() {
+        out.heading("The other nodes:");
+    }
+    let mut groups: BTreeMap<_, Vec<&str>> = BTreeMap::new();
+    for (node, pin) in &plan.pins {
+        groups.entry((pin.code(), text::pin_message(pin))).or_default().push(node);
+    }
+    out.items(1, groups.iter().map(|((_, message), nodes)| format!("{}: {message}", listed(nodes, limit))));
+}

@@ -1,0 +1,248 @@
+//! Words a report on fixes as a document.
+//!
+//! By default it has the cause, the best fix with its commands, and one line for each other fix.
+
+use schedscope_api::shell::ConnectionFlags;
+use schedscope_api::workloads::WorkloadKind;
+
+use super::change::Risk;
+use super::consequence::{Consequence, Objection};
+use super::remedies::NextStep;
+use super::report::{Fix, FixAction, FixReport, Snippet};
+use super::step::Step;
+use super::text::instruction;
+use crate::causes::{Cause, Outcome, OutsideCause};
+use crate::document::{Block, Detail, Document, Paragraph, Tone};
+use crate::explain::report::{Summary, write_cluster_reports, write_headline, write_pools};
+use crate::observed::Finding;
+
+/// The indentation of a fix below its number.
+const INDENT: usize = 3;
+/// Maximum number of rejected changes in a full document.
+const MAX_REJECTED: usize = 5;
+
+/// How the commands that recreate an object behave, and how to continue if they stop.
+const RECREATION: &str = "The commands stop before the deletion if the server refuses the new object. If only a \
+                          ResourceQuota refuses it, because the old one still counts, continue from kubectl \
+                          replace. If the creation fails after the deletion, run kubectl create -f on the .new.yaml \
+                          file.";
+
+/// Adds the report, with commands for the cluster that `connection` selects.
+pub fn write(out: &mut Document, report: &FixReport, connection: &ConnectionFlags) {
+    let tone = if report.cause().is_some() { Tone::Pending } else { Tone::Strong };
+    out.answer(headline(report), tone);
+    write_evidence(out, report);
+
+    let is_step_best =
+        !report.next_steps.is_empty() && report.fixes.iter().all(|fix| is_last_resort(fix, report));
+    if is_step_best {
+        write_next_steps(out, &report.next_steps, connection);
+    }
+
+    let n_detailed = match out.detail() {
+        Detail::Full => usize::MAX,
+        Detail::Least if is_step_best => 0,
+        Detail::Least | Detail::Normal => 1,
+    };
+    write_fixes(out, &report.fixes, n_detailed, connection);
+
+    if !is_step_best && out.includes(Detail::Normal) {
+        write_next_steps(out, &report.next_steps, connection);
+    }
+    write_background(out, report);
+}
+
+/// Adds the report for a workload whose pods are not created.
+pub fn write_missing_pods(
+    out: &mut Document,
+    summary: &Summary,
+    steps: &[NextStep],
+    connection: &ConnectionFlags,
+) {
+    write_headline(out, summary);
+    write_next_steps(out, steps, connection);
+    write_cluster_reports(out, &summary.reports, &[]);
+}
+
+/// Adds one fix without its title, followed by everything but the headline that is about no particular fix.
+pub fn write_selected(out: &mut Document, fix: &Fix, report: &FixReport, connection: &ConnectionFlags) {
+    write_fix(out, fix, 0, connection);
+
+    out.gap();
+    write_evidence(out, report);
+    write_next_steps(out, &report.next_steps, connection);
+    write_background(out, report);
+}
+
+/// Returns the cause, or that no fix is needed. The text is not sanitized.
+pub fn headline(report: &FixReport) -> String {
+    let pod = &report.pod;
+    let state = match &report.diagnosis.outcome {
+        Outcome::Blocked(
+            cause @ Cause::Outside(OutsideCause::NotCreated(_) | OutsideCause::ControllerInactive { .. }),
+        ) => return format!("{} lacks pods. {cause}.", report.workload),
+        Outcome::Blocked(_) => return report.summary.headline.clone(),
+        Outcome::Fits { node, .. } | Outcome::Bound { node } | Outcome::Preempts { node, .. } => {
+            format!("pod {pod} can be scheduled on {node} without changes")
+        }
+        Outcome::Finished => format!("pod {pod} has finished"),
+    };
+
+    if report.needs_fix().is_none() {
+        format!("No fix can be verified: in the simulation, {state}.")
+    } else {
+        format!("No fix is needed: {state}.")
+    }
+}
+
+fn write_evidence(out: &mut Document, report: &FixReport) {
+    if report.cause().is_some() && report.queried != report.pod {
+        let FixReport { workload, queried, .. } = report;
+        out.item(
+            1,
+            format!("In the simulation, this pod of {workload} stays Pending, and {queried} does not."),
+        );
+    }
+    write_pools(out, &report.summary);
+
+    // Each fix names the object to change.
+    let is_news = |it: &&Finding| report.fixes.is_empty() || !matches!(it, Finding::Generated(..));
+    for finding in report.diagnosis.findings.iter().filter(is_news) {
+        out.item(1, format!("{finding}."));
+    }
+}
+
+/// What keeps a pool from growing is the root cause, and a fix that needs no node only works around it.
+fn is_last_resort(fix: &Fix, report: &FixReport) -> bool {
+    let needs_node = fix.consequences.iter().any(|it| matches!(it, Consequence::NeedsNode { .. }));
+    fix.risk == Risk::High || !report.diagnosis.pools.is_empty() && !needs_node
+}
+
+/// Adds the numbered fixes. Only the first `n_detailed` have more than their title.
+fn write_fixes(out: &mut Document, fixes: &[Fix], n_detailed: usize, connection: &ConnectionFlags) {
+    for (position, fix) in fixes.iter().enumerate() {
+        if position <= n_detailed {
+            out.gap();
+        }
+        out.answer(format!("{}. {}    risk: {}", position + 1, fix.title(), fix.risk), Tone::Strong);
+        if position < n_detailed {
+            write_fix(out, fix, INDENT, connection);
+        }
+    }
+
+    if fixes.len() > n_detailed {
+        out.hint("-v shows each fix in full, with its commands and side effects.");
+    }
+}
+
+/// Adds the result, the consequences and the steps of a fix. What a command costs precedes it at every level of detail.
+fn write_fix(out: &mut Document, fix: &Fix, indent: usize, connection: &ConnectionFlags) {
+    let line = |text: String| Paragraph::new(text).indented(indent);
+
+    out.add(line(format!("Result: {}", fix.result)));
+    for consequence in &fix.consequences {
+        out.add(line(consequence.to_string()).with_tone(Tone::Warning));
+    }
+    for note in &fix.notes {
+        out.add(line(note.to_string()));
+    }
+    if let Some(reason) = deletion_reason(&fix.steps) {
+        out.add(line(reason.to_owned()));
+    }
+
+    // A partial fix is not a fix, so one argument that cannot be printed withholds all commands.
+    let commands = fix.commands(connection);
+    match &commands {
+        Ok(_) => write_actions(out, fix, indent, connection),
+        Err(error) => out.add(line(format!("No command: {error}"))),
+    }
+
+    let is_manual = commands.is_err() || fix.steps.iter().any(|it| matches!(it, Step::EditManually { .. }));
+    for snippet in &fix.snippets {
+        if is_manual || snippet.may_be_unapplied || out.includes(Detail::Full) {
+            write_snippet(out, snippet, indent);
+        }
+    }
+}
+
+fn write_actions(out: &mut Document, fix: &Fix, indent: usize, connection: &ConnectionFlags) {
+    if fix.steps.iter().any(Step::recreates) {
+        out.add(Paragraph::new(RECREATION).indented(indent));
+    }
+
+    for action in fix.actions() {
+        match action {
+            FixAction::Run(command) => out.command("", indent + 2, &command, connection),
+            FixAction::Manual(step) => {
+                if let Some(text) = instruction(step) {
+                    out.add(Paragraph::new(format!("Manual step: {text}")).indented(indent));
+                }
+            }
+        }
+    }
+}
+
+fn write_snippet(out: &mut Document, snippet: &Snippet, indent: usize) {
+    let place = if snippet.is_pod_spec { "the pod spec" } else { "the manifest" };
+    out.add(
+        Paragraph::new(format!("In {place} of {} (changed fields only):", snippet.object)).indented(indent),
+    );
+
+    out.push(Block::Code { indent, lines: snippet.to_string().lines().map(str::to_owned).collect() });
+}
+
+/// Returns why the steps delete Pending pods, if they do.
+fn deletion_reason(steps: &[Step]) -> Option<&'static str> {
+    steps.iter().find_map(|step| match step {
+        Step::DeletePod(_, WorkloadKind::StatefulSet) => {
+            Some("Deletes the Pending pods, because a StatefulSet does not replace them.")
+        }
+        Step::DeletePod(..) => {
+            Some("Deletes the Pending pods, because their controller does not update them.")
+        }
+        _ => None,
+    })
+}
+
+fn write_next_steps(out: &mut Document, steps: &[NextStep], connection: &ConnectionFlags) {
+    if !steps.is_empty() {
+        out.heading("What to do (not verified):");
+    }
+
+    let limit = if out.includes(Detail::Normal) { usize::MAX } else { 1 };
+    for step in steps.iter().take(limit) {
+        out.item(1, format!("{}: {}", step.actor, step.action));
+        out.command("Details", 4, &step.command, connection);
+    }
+}
+
+/// Adds the cluster's reports, the advice, and what was tried if nothing holds.
+fn write_background(out: &mut Document, report: &FixReport) {
+    let has_action = !report.fixes.is_empty() || !report.next_steps.is_empty();
+    if out.includes(Detail::Normal) || report.fixes.is_empty() {
+        write_cluster_reports(out, &report.summary.reports, &report.summary.pools);
+    }
+    if out.includes(Detail::Normal) || !has_action {
+        out.list("Advice (not verified):", report.advice.iter().map(ToString::to_string));
+    }
+    if report.fixes.is_empty() && (out.includes(Detail::Normal) || !has_action) {
+        write_rejected(out, report);
+    }
+
+    if let Some(reason) = report.stopped_early {
+        out.gap();
+        out.paragraph(format!("The search ended early: {reason}."));
+    }
+}
+
+fn write_rejected(out: &mut Document, report: &FixReport) {
+    let cause = report.diagnosis.outcome.to_string();
+    let lines = report.rejected.iter().take(MAX_REJECTED).map(|rejected| match &rejected.objection {
+        Objection::StillPending(it) if it.to_string() == cause => {
+            format!("{}: the cause remains.", rejected.title())
+        }
+        objection => format!("{}: {objection}.", rejected.title()),
+    });
+
+    out.list("Tried without success:", lines);
+}

@@ -1,0 +1,181 @@
+//! Words a what-if report as a document: the verdict, and then what is affected, worst first.
+
+use std::collections::BTreeSet;
+
+use schedscope_api::shell::ConnectionFlags;
+
+use super::availability::{Availability, Impact};
+use super::drain::DrainReport;
+use super::effect::{PodEffect, PodOutcome};
+use super::report::{Verdict, WhatIfReport};
+use super::text;
+use crate::document::{Column, Detail, Document, Table, Tone};
+use crate::explain::first_and_more;
+use crate::observed::{ComponentState, Outage};
+use crate::rollout;
+
+/// Maximum number of different causes for one outcome, in a report that would not fit a screen.
+const LEAST_CAUSES: usize = 1;
+
+/// Adds the report, with the command for the cluster that `connection` selects.
+pub fn write(out: &mut Document, report: &WhatIfReport, connection: &ConnectionFlags) {
+    out.answer(text::summary(report), tone(report.verdict()));
+
+    if let Some(drain) = &report.drain {
+        write_blocked(out, drain, report.count(PodOutcome::Blocked));
+    }
+
+    // The verdict names the components that the changes take down.
+    let is_shown = |it: &&ComponentState| {
+        out.includes(Detail::Normal)
+            || it.outage.as_ref().is_some_and(|it| !matches!(it, Outage::LosesInstances))
+    };
+    let components: Vec<String> =
+        report.components.iter().filter(is_shown).map(text::component_message).collect();
+    out.list("Control plane:", components);
+
+    write_workloads(out, &report.workloads);
+    rollout::text::write(out, &report.rollouts);
+    out.list("Rejected by admission:", report.other_rejections().map(ToString::to_string));
+    write_pods(out, &report.pods);
+
+    // Each note is a cost or a limit of the answer, so none is left out.
+    let notes = notes(report, out.detail());
+    if !notes.is_empty() {
+        out.heading("Notes:");
+    }
+    for note in notes {
+        out.item(1, note);
+    }
+
+    out.gap();
+    // A message can contain the warnings of a manifest, so none is left out.
+    if !report.messages.is_empty() {
+        out.paragraph(format!("Simulated changes: {}", report.messages.join("; ")));
+    }
+    if let Some(command) = report.drain.as_ref().and_then(DrainReport::command) {
+        out.command("Simulated command", 0, &command, connection);
+    }
+}
+
+/// Returns the tone in which a verdict is written.
+pub const fn tone(verdict: Verdict) -> Tone {
+    match verdict {
+        Verdict::Safe | Verdict::RollsOut => Tone::Success,
+        Verdict::Degraded | Verdict::Unknown | Verdict::BriefDowntime | Verdict::NoEffect => Tone::Doubtful,
+        Verdict::Blocked | Verdict::Unsafe | Verdict::Stalls | Verdict::Downtime => Tone::Failure,
+    }
+}
+
+/// Returns the sentences that qualify the verdict, and are about no single pod or workload. They are not sanitized.
+pub fn notes(report: &WhatIfReport, detail: Detail) -> Vec<String> {
+    let mut notes: Vec<String> = report.violated_budgets.iter().map(text::violation_message).collect();
+    notes.extend(report.missed_requeue.iter().map(ToString::to_string));
+    notes.extend(text::refusals(&report.growth, Document::new(detail).max_listed()));
+
+    let of_drain = report.drain.iter().flat_map(|drain| &drain.notes);
+    let of_drain = of_drain.filter(|(note, _)| detail == Detail::Full || !note.is_routine());
+    notes.extend(of_drain.map(|(note, pods)| text::note_message(note, pods)));
+    notes
+}
+
+fn write_blocked(out: &mut Document, drain: &DrainReport, n_pods: usize) {
+    if n_pods == 0 {
+        return;
+    }
+
+    out.heading(text::heading(PodOutcome::Blocked, n_pods) + ":");
+    let (shown, others) = drain.blocked.split_at(drain.blocked.len().min(out.max_listed()));
+    for group in shown {
+        out.item(1, first_and_more(group.pods.iter(), out.max_listed()));
+        out.item(2, text::blocker_message(&group.blocker));
+        out.item(2, format!("What to do: {}", text::blocker_advice(&group.blocker)));
+    }
+    out.more(1, others.iter().map(|group| group.pods.len()).sum());
+}
+
+fn write_workloads(out: &mut Document, workloads: &[Availability]) {
+    let is_shown = |it: &&Availability| it.impact() != Impact::Serving || out.includes(Detail::Normal);
+    let workloads: Vec<&Availability> = workloads.iter().filter(is_shown).collect();
+
+    // The verdict says what happens to the first workloads.
+    let n_redundant = if out.includes(Detail::Normal) { 0 } else { text::MAX_NAMES };
+    if workloads.len() <= n_redundant {
+        return;
+    }
+
+    let [impact, numbers @ ..] = text::AVAILABILITY_COLUMNS;
+    let words = [Column::name("NAMESPACE"), Column::name("WORKLOAD"), Column::word(impact)];
+    let row = |it: &&Availability| {
+        let names = [it.workload.key.namespace.to_string(), it.workload.to_string()];
+        names.into_iter().chain(text::availability_cells(it))
+    };
+
+    let (shown, others) = workloads.split_at(workloads.len().min(out.max_listed()));
+    out.gap();
+    out.table(Table::new(words.into_iter().chain(numbers.map(Column::number)), shown.iter().map(row)));
+    out.more(1, others.len());
+}
+
+fn write_pods(out: &mut Document, pods: &[PodEffect]) {
+    let is_shown = |effect: &&PodEffect| {
+        let least = match effect.outcome {
+            _ if effect.is_in_rollout => Detail::Full,
+            // The verdict counts these, and nothing is wrong with them.
+            PodOutcome::Moved
+            | PodOutcome::Replaced
+            | PodOutcome::Scheduled
+            | PodOutcome::Added
+            | PodOutcome::Removed => Detail::Normal,
+            _ => Detail::Least,
+        };
+        effect.outcome != PodOutcome::Blocked && out.includes(least)
+    };
+    let shown: Vec<&PodEffect> = pods.iter().filter(is_shown).collect();
+
+    let mut messages = BTreeSet::new();
+    for effects in shown.chunk_by(|a, b| a.outcome == b.outcome) {
+        write_outcome(out, effects, &mut messages);
+    }
+}
+
+/// Adds the pods that have one outcome. Consecutive pods with the same details share them. `messages` are those of
+/// the scheduler that are already written.
+fn write_outcome(out: &mut Document, effects: &[&PodEffect], messages: &mut BTreeSet<String>) {
+    out.heading(text::heading(effects[0].outcome, effects.len()) + ":");
+
+    let limit = if out.includes(Detail::Normal) { out.max_listed() } else { LEAST_CAUSES };
+    let mut groups = effects.chunk_by(|a, b| a.message == b.message && text::details(a) == text::details(b));
+    for group in groups.by_ref().take(limit) {
+        let lines: Vec<String> = group.iter().map(|effect| pod_line(effect)).collect();
+        let merged = lines.chunk_by(|a, b| a == b).map(|same| match same {
+            [line] => line.clone(),
+            _ => format!("{} ({} pods)", same[0], same.len()),
+        });
+        out.items(1, merged);
+
+        let details = text::details(group[0]);
+        let needs_message = details.is_empty() || out.includes(Detail::Full);
+        let message =
+            text::scheduler_message(group[0]).filter(|it| needs_message && messages.insert(it.clone()));
+        for line in details.into_iter().chain(message) {
+            out.item(2, line);
+        }
+    }
+    out.more(1, groups.map(<[_]>::len).sum());
+}
+
+fn pod_line(effect: &PodEffect) -> String {
+    let pod = effect.known_name();
+    match (&effect.from, &effect.to) {
+        (Some(from), _) if effect.outcome == PodOutcome::Displaced => {
+            format!("{pod}, which fits on {from} without the change")
+        }
+        (Some(from), Some(to)) if effect.outcome != PodOutcome::ReplacementUnknown => {
+            format!("{pod}: {from} -> {to}")
+        }
+        (Some(from), _) => format!("{pod}, now on {from}"),
+        (None, Some(to)) => format!("{pod}: {to}"),
+        (None, None) => pod.to_string(),
+    }
+}

@@ -1,0 +1,141 @@
+//! Sanitizes, measures and wraps text for a terminal.
+//!
+//! Text from a cluster or a file may contain escape sequences, bidirectional controls and invisible characters.
+//! [`clean`] renders all of them as escapes. The other functions measure in columns and never split a grapheme cluster.
+
+use std::borrow::Cow;
+use std::fmt::Write as _;
+
+use unicode_segmentation::UnicodeSegmentation as _;
+use unicode_width::UnicodeWidthStr as _;
+
+use crate::hidden::is_hidden;
+
+/// Maximum number of combining marks on one character.
+const MAX_MARKS: usize = 3;
+
+/// Returns the text with every control, bidirectional and invisible character escaped, such as `\n`, `\x1b`
+/// or `\u{202e}`.
+pub fn clean(text: &str) -> Cow<'_, str> {
+    if is_narrow(text) {
+        return Cow::Borrowed(text);
+    }
+    let mut out = String::with_capacity(text.len());
+    for grapheme in text.graphemes(true) {
+        let stands_alone = grapheme.width() == 0;
+        for (position, c) in grapheme.chars().enumerate() {
+            if stands_alone || is_hidden(c) || position > MAX_MARKS {
+                escape(c, &mut out);
+            } else {
+                out.push(c);
+            }
+        }
+    }
+    Cow::Owned(out)
+}
+
+/// Returns whether the text is printable ASCII, as nearly all drawn text is.
+pub fn is_plain(text: &str) -> bool {
+    text.bytes().all(|byte| matches!(byte, 0x20..=0x7e))
+}
+
+/// The console's glyphs other than ASCII, lines and blocks.
+const NARROW_GLYPHS: [char; 18] =
+    ['·', '…', '×', '✓', '✗', '⊘', '⊖', '◔', '▸', '▾', '▶', '→', '★', '≈', '‖', '‹', '›', '❯'];
+
+/// Returns the width of the text if each character is a one-column grapheme: printable ASCII or one of the
+/// console's glyphs. Such text requires no sanitizing and no Unicode tables.
+pub fn narrow_width(text: &str) -> Option<usize> {
+    if is_plain(text) {
+        return Some(text.len());
+    }
+    let is_narrow = |c| matches!(c, ' '..='~' | '─'..='▟') || NARROW_GLYPHS.contains(&c);
+    text.chars().try_fold(0, |n, c| is_narrow(c).then_some(n + 1))
+}
+
+/// Returns whether the text has a [`narrow_width`].
+pub fn is_narrow(text: &str) -> bool {
+    narrow_width(text).is_some()
+}
+
+fn escape(c: char, out: &mut String) {
+    match c {
+        '\n' => out.push_str("\\n"),
+        '\r' => out.push_str("\\r"),
+        '\t' => out.push_str("\\t"),
+        // Writing to a String cannot fail.
+        c if u32::from(c) < 0x100 => drop(write!(out, "\\x{:02x}", u32::from(c))),
+        c => drop(write!(out, "\\u{{{:x}}}", u32::from(c))),
+    }
+}
+
+/// Returns the display width of sanitized text.
+pub fn width(text: &str) -> usize {
+    narrow_width(text).unwrap_or_else(|| text.width())
+}
+
+/// Returns the longest prefix that fits in `columns` columns.
+pub fn prefix(text: &str, columns: usize) -> &str {
+    if is_plain(text) {
+        return text.get(..columns).unwrap_or(text);
+    }
+    if is_narrow(text) {
+        return text.char_indices().nth(columns).map_or(text, |(at, _)| &text[..at]);
+    }
+    let mut used = 0;
+    for (at, grapheme) in text.grapheme_indices(true) {
+        used += grapheme.width();
+        if used > columns {
+            return &text[..at];
+        }
+    }
+    text
+}
+
+/// Wraps text into sanitized lines of at most `columns` columns, at whitespace if possible. Existing newlines
+/// are kept.
+pub fn wrap(text: &str, columns: usize) -> Vec<String> {
+    let columns = columns.max(1);
+    let mut lines = Vec::new();
+    for paragraph in text.split('\n') {
+        let paragraph = clean(paragraph.strip_suffix('\r').unwrap_or(paragraph));
+        let mut line = String::new();
+        let mut used = 0;
+        for word in words(&paragraph) {
+            let word_width = width(word);
+            if used + word_width <= columns {
+                line.push_str(word);
+                used += word_width;
+                continue;
+            }
+            if used > 0 {
+                lines.push(std::mem::take(&mut line).trim_end().to_owned());
+                used = 0;
+            }
+            let mut rest = if word.trim().is_empty() { "" } else { word };
+            while width(rest) > columns {
+                let head = prefix(rest, columns);
+                // A character wider than the whole line goes on a line of its own.
+                let head = if head.is_empty() { rest.graphemes(true).next().unwrap_or(rest) } else { head };
+                lines.push(head.to_owned());
+                rest = &rest[head.len()..];
+            }
+            line.push_str(rest);
+            used += width(rest);
+        }
+        lines.push(line.trim_end().to_owned());
+    }
+    lines
+}
+
+/// Splits text into alternating runs of whitespace and non-whitespace.
+fn words(text: &str) -> impl Iterator<Item = &str> {
+    let mut rest = text;
+    std::iter::from_fn(move || {
+        let is_blank = rest.chars().next()?.is_whitespace();
+        let end = rest.find(|c: char| c.is_whitespace() != is_blank).unwrap_or(rest.len());
+        let (word, after) = rest.split_at(end);
+        rest = after;
+        Some(word)
+    })
+}
