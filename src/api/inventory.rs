@@ -135,6 +135,13 @@ pub struct UnreadyContainer {
     pub exit_code: Option<i32>,
 }
 
+impl UnreadyContainer {
+    /// Returns false if the container runtime has failed to start the container, which then has no log.
+    pub fn has_log(&self) -> bool {
+        !matches!(&*self.reason, "RunContainerError" | "StartError")
+    }
+}
+
 /// What `kubectl get pods` derives from the states of a pod's containers.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]

@@ -88,7 +88,10 @@ fn device_plugin_that_advertises_nothing_is_named() {
 #[test]
 fn scheduler_that_has_rejected_the_pod_is_not_suspected_to_be_missing() {
     let fixed = output("volcano-no-pod-slot/cluster.yaml", &["fix", "default/high-dgqtrv8m6j-pm4n5"]);
-    assert!(fixed.contains("The scheduler volcano runs") && !fixed.contains("installed"), "{fixed}");
+    assert!(
+        fixed.contains("rejected by the scheduler \"volcano\"") && !fixed.contains("installed"),
+        "{fixed}"
+    );
     assert_eq!(fixed.matches("pod number exceeded").count(), 1, "{fixed}");
 }
 

@@ -458,7 +458,11 @@ fn a_next_step_omits_what_the_pod_cannot_use_and_what_was_tried_in_vain() {
         pod["spec"]["containers"][0]["image"] = pod["metadata"]["name"].clone();
     });
     let report = fixes("deploy/monitor-a -n storage", &cluster);
-    assert_eq!(strings(&report["nextSteps"], "message"), ["Move or remove deploy/monitor-a-probe."]);
+    let messages = strings(&report["nextSteps"], "message");
+    assert!(
+        matches!(&messages[..], [it] if it.starts_with("Move or remove deploy/monitor-a-probe,")),
+        "{report}"
+    );
 }
 
 #[test]
@@ -488,4 +492,57 @@ fn a_stateful_set_needs_only_a_new_pod_for_a_corrected_template_or_a_deleted_cla
     let no_claim = edited_named(&cluster, "PersistentVolumeClaim", "data-queue-2", |it| drop(it.take()));
     let report = fixes("data/queue-2", &no_claim);
     assert!(strings(&report["nextSteps"], "message")[0].starts_with("Delete the pod queue-2"), "{report}");
+}
+
+#[test]
+fn a_default_class_is_advised_only_if_it_creates_volumes() {
+    let cluster = dump("default-class-would-not-help");
+    let report = fixes("files/metrics-0", &cluster);
+    assert!(strings(&report["nextSteps"], "message")[0].contains("Create a PersistentVolume"), "{report}");
+
+    let provisioned =
+        edited(&cluster, "StorageClass", |class| class["provisioner"] = json!("example.com/disks"));
+    let report = fixes("files/metrics-0", &provisioned);
+    assert!(strings(&report["nextSteps"], "message")[0].contains("is-default-class"), "{report}");
+}
+
+#[test]
+fn missing_storage_capacity_is_traced_to_the_driver_that_runs_nowhere() {
+    let text = run("fix shop/db-0", &dump("csi-driver-on-no-node")).stdout;
+
+    assert!(text.contains("is not registered on any node"), "{text}");
+    assert!(text.contains("or what ds/hypervisor-csi-node selects"), "{text}");
+    assert!(!text.contains("Add storage"), "{text}");
+}
+
+#[test]
+fn a_daemon_set_with_an_injected_selector_is_exempted_or_restricted() {
+    let report = fixes("team/agent-hxqdw", &dump("daemonset-selector-injected"));
+
+    assert_eq!(kinds(&report), ["restrict-nodes"]);
+    assert!(strings(&report["nextSteps"], "message")[0].contains("exempt the DaemonSet"), "{report}");
+    assert!(advice(&report).is_empty(), "{report}");
+}
+
+#[test]
+fn no_template_of_cluster_autoscaler_has_a_selected_hostname() {
+    let report = fixes("deploy/web -n shop", &dump("hostname-selector-blocks-scale-up"));
+
+    assert_eq!(strings(&report["pools"], "reason"), ["selects-by-name"]);
+    assert!(strings(&report["nextSteps"], "message")[0].contains("kubernetes.io/hostname"), "{report}");
+}
+
+#[test]
+fn without_evidence_or_a_fix_the_report_has_only_a_command() {
+    let cluster = "apiVersion: v1\nkind: Node\nmetadata: {name: n1}\n\
+        status: {allocatable: {pods: 9, cpu: 1}}\n---\n\
+        apiVersion: v1\nkind: Pod\nmetadata: {name: p}\n\
+        spec: {containers: [{name: c, image: i, resources: {requests: {cpu: 9}}}]}";
+
+    let steps = &fixes("p", cluster)["nextSteps"];
+    assert_eq!(strings(steps, "command"), ["kubectl describe node n1"]);
+    assert!(steps[0]["message"].is_null(), "{steps}");
+
+    let text = run("fix p", cluster).stdout;
+    assert!(text.contains("Details: kubectl describe node n1") && !text.contains("What to do"), "{text}");
 }

@@ -100,7 +100,7 @@ pub enum PoolReason {
     NoTemplate,
     /// The pod's priority is below cluster-autoscaler's default cutoff.
     Expendable,
-    /// The pod selects nodes by name, which Karpenter refuses.
+    /// The pod selects nodes by name. Karpenter refuses that, and no template of cluster-autoscaler matches it.
     SelectsByName,
     /// Karpenter takes a node without this label to suit the pod, and the scheduler does not.
     Misread(Str),
@@ -271,7 +271,12 @@ impl PoolAnswer {
                 "no node is known to belong to the pool, so its template is not known".to_owned()
             }
             PoolReason::Expendable => "by default, no node is added for a priority below -10".to_owned(),
-            PoolReason::SelectsByName => "it ignores a pod that selects nodes by name".to_owned(),
+            PoolReason::SelectsByName if autoscaler == Autoscaler::Karpenter => {
+                "it ignores a pod that selects nodes by name".to_owned()
+            }
+            PoolReason::SelectsByName => {
+                "the pod selects a node name or kubernetes.io/hostname, which no simulated node has".to_owned()
+            }
             PoolReason::Misread(key) => {
                 format!(
                     "it misreads the pod's combined requirements on {key}, and may add a node that is of no use"

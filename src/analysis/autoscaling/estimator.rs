@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use schedscope_api::autoscaling::labels::{CAPACITY_TYPE, INSTANCE_TYPE, ZONE, canonical};
 use schedscope_api::autoscaling::{Autoscaler, Fault, GroupId};
-use schedscope_api::node_selector::{NodeRequirement, RequiredNodeAffinity, SelectorSource};
+use schedscope_api::node_selector::{NodeRequirement, RequiredNodeAffinity, SelectorSource, required_terms};
 use schedscope_api::objects::{Labels, Node, NodeSelectorRequirement, Pod, ResourceList};
 use schedscope_api::{Duration, Quantity, Str};
 use schedscope_sandbox::controllers::pod_replacement::is_controlled_by;
@@ -139,6 +139,10 @@ impl<'a> Estimator<'a> {
 
     /// cluster-autoscaler takes any node of a group as its template, so all kinds of members have to agree.
     fn copy_member(&self, pool: &Pool, pod: &Arc<Pod>, terms: &[Term]) -> Result<Node, Refusal> {
+        if requires_node_name(pod) {
+            return Err((CannotCome, PoolReason::SelectsByName));
+        }
+
         let has_healthy = pool.members.iter().any(|node| !is_down(node));
         let mut kinds = BTreeMap::new();
         for node in pool.members.iter().filter(|node| !(has_healthy && is_down(node))) {
@@ -444,6 +448,18 @@ fn node_of(pool: &Pool, labels: Labels) -> Node {
     node.metadata.name = pool.group.name().clone();
     node.metadata.labels = labels;
     node
+}
+
+/// Returns whether a pod accepts only nodes with certain names. No template of cluster-autoscaler has such a name, even
+/// if all real nodes of the group have the same `kubernetes.io/hostname`.
+fn requires_node_name(pod: &Pod) -> bool {
+    let names_node = |it: &NodeRequirement| {
+        it.declared.operator == "In" && (it.source == SelectorSource::Field || it.declared.key == HOSTNAME)
+    };
+    let terms: BTreeSet<Option<usize>> =
+        NodeRequirement::of_pod(pod).filter(names_node).map(|it| it.term).collect();
+
+    terms.contains(&None) || !terms.is_empty() && terms.len() == required_terms(pod).len()
 }
 
 fn check_taints(pod: &Pod, node: &Node) -> Result<(), Refusal> {

@@ -51,8 +51,9 @@ pub(crate) fn is_about_nodes(pod: &Pod, cause: &Cause) -> bool {
 pub(crate) fn leading_answer<'a>(cause: &Cause, answers: &'a [PoolAnswer]) -> Option<&'a PoolAnswer> {
     let best = answers.first().filter(|best| best.is_informative())?;
     let lacks_room = matches!(cause, Cause::Full(_) | Cause::Fragmented(_) | Cause::PodLimit { .. });
+    let is_for_other_pods = best.reason.is_mismatch() || best.reason == PoolReason::SelectsByName;
 
-    (lacks_room || !best.reason.is_mismatch() && !cause.ends_with_termination()).then_some(best)
+    (lacks_room || !is_for_other_pods && !cause.ends_with_termination()).then_some(best)
 }
 
 /// Returns the answer of each pool for an unschedulable pod, best first.

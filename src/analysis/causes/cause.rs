@@ -853,6 +853,8 @@ pub enum ClaimProblem {
         requested: Option<Quantity>,
         /// The largest volume that the driver reports it can create.
         largest: Option<Quantity>,
+        /// The class's driver, if the input has CSINodes and none of them lists it.
+        unregistered_driver: Option<Str>,
     },
     /// The claim is ReadWriteOncePod and this pod uses it.
     InUse(NamespacedName),

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use schedscope_api::node_selector::{NodeRequirement, required_terms};
 use schedscope_api::objects::{Node, NodeSelectorRequirement, Pod};
+use schedscope_api::workloads::{Workload, WorkloadSpec};
 use schedscope_api::{NamespacedName, Str};
 use schedscope_scheduler::plugins::names::NODE_AFFINITY;
 
@@ -127,14 +128,25 @@ pub(super) fn author(cluster: ClusterState<'_>, pod: &Pod, mismatch: &SelectorMi
     if let Some(annotation) = SELECTOR_ANNOTATIONS.into_iter().find(sets_key) {
         return SelectorAuthor::Namespace(annotation);
     }
-    // Any other template may have been edited since the pod was created.
-    let is_immutable = kind == "Job" || pod.metadata.labels.contains_key("pod-template-hash");
+
     let controller = declared.filter(|it| it.kind_name() == kind && *it.metadata.name == *name);
-    if is_immutable && controller.is_some_and(|it| !it.template().spec.containers.is_empty()) {
+    if controller.is_some_and(|it| has_template_of(it, pod)) {
         SelectorAuthor::Admission
     } else {
         SelectorAuthor::User
     }
+}
+
+/// Returns whether a Pending pod was created from the template that its controller has now.
+fn has_template_of(controller: &Workload, pod: &Pod) -> bool {
+    let is_current = match &controller.spec {
+        WorkloadSpec::Job(_) => true,
+        // A rolling update replaces an unavailable pod at once.
+        WorkloadSpec::DaemonSet(spec) => spec.update_strategy.type_ != "OnDelete",
+        _ => pod.metadata.labels.contains_key("pod-template-hash"),
+    };
+
+    is_current && !controller.template().spec.containers.is_empty()
 }
 
 fn is_satisfied(requirement: &NodeRequirement, node: &Compared<'_>) -> bool {

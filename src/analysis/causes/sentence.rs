@@ -360,7 +360,12 @@ pub(super) fn claim_problem(problem: &ClaimProblem) -> String {
         ClaimProblem::ClassTopology(class) => {
             format!("uses StorageClass {class}, whose allowedTopologies include no eligible node")
         }
-        ClaimProblem::Capacity { class, requested, largest } => format!(
+        ClaimProblem::Capacity { unregistered_driver: Some(driver), .. } => {
+            format!(
+                "needs the CSI driver {driver}, which is not registered on any node and so reports no capacity"
+            )
+        }
+        ClaimProblem::Capacity { class, requested, largest, .. } => format!(
             "requests {}, but the driver of StorageClass {class} reports {}",
             requested.unwrap_or_default(),
             largest.map_or_else(|| "no capacity".to_owned(), |largest| format!("at most {largest}"))

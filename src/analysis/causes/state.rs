@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use schedscope_api::inventory::{Inventory, PodAutoscaler};
-use schedscope_api::objects::Pod;
-use schedscope_api::workloads::{Workload, WorkloadKind};
+use schedscope_api::objects::{PersistentVolumeClaim, Pod};
+use schedscope_api::workloads::{Workload, WorkloadKind, WorkloadSpec};
 use schedscope_api::{NamespacedName, ObjectStore, Str, Time};
 use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::workloads::{Owner, WorkloadOrigin, Workloads};
@@ -116,6 +116,21 @@ impl<'a> ClusterState<'a> {
             _ => None,
         });
         if is_top { known.next_back() } else { known.next() }
+    }
+
+    /// Returns the template from which the StatefulSet of a pod would create one of its claims now.
+    pub(crate) fn claim_template<'p>(
+        self,
+        pod: &'p Pod,
+        claim: &NamespacedName,
+    ) -> Option<&'p PersistentVolumeClaim>
+    where
+        'a: 'p,
+    {
+        let WorkloadSpec::StatefulSet(set) = &self.declared_workload(pod, false)?.spec else { return None };
+        let mut templates = set.volume_claim_templates.iter();
+
+        templates.find(|it| *claim.name == format!("{}-{}", it.metadata.name, pod.metadata.name))
     }
 
     /// Returns the HorizontalPodAutoscaler that sets the replicas of a workload.

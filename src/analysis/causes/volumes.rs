@@ -132,7 +132,9 @@ pub(super) fn not_bindable(assessment: &Assessment<'_>, node: &Node) -> Option<C
             ClaimOutcome::Unmatched(NotProvisioned::WrongTopology) => ClaimProblem::ClassTopology(class),
             ClaimOutcome::Unmatched(NotProvisioned::NoCapacity) => {
                 let largest = explanation.capacities.iter().filter_map(|it| it.limit).max();
-                ClaimProblem::Capacity { class, requested: claim.request(), largest }
+                let unregistered_driver =
+                    provisioner_of(objects, claim).filter(|it| is_driver_missing(objects, it));
+                ClaimProblem::Capacity { class, requested: claim.request(), largest, unregistered_driver }
             }
             _ => return None,
         };

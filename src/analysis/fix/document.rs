@@ -7,7 +7,7 @@ use schedscope_api::workloads::WorkloadKind;
 
 use super::change::Risk;
 use super::consequence::{Consequence, Objection};
-use super::remedies::NextStep;
+use super::next_steps::NextStep;
 use super::report::{Fix, FixAction, FixReport, Snippet};
 use super::step::Step;
 use super::text::instruction;
@@ -34,7 +34,7 @@ pub fn write(out: &mut Document, report: &FixReport, connection: &ConnectionFlag
     write_evidence(out, report);
 
     let is_step_best =
-        !report.next_steps.is_empty() && report.fixes.iter().all(|fix| is_last_resort(fix, report));
+        has_instruction(&report.next_steps) && report.fixes.iter().all(|fix| is_last_resort(fix, report));
     if is_step_best {
         write_next_steps(out, &report.next_steps, connection);
     }
@@ -50,6 +50,7 @@ pub fn write(out: &mut Document, report: &FixReport, connection: &ConnectionFlag
         write_next_steps(out, &report.next_steps, connection);
     }
     write_background(out, report);
+    write_last_command(out, &report.next_steps, connection);
 }
 
 /// Adds the report for a workload whose pods are not created.
@@ -62,6 +63,7 @@ pub fn write_missing_pods(
     write_headline(out, summary);
     write_next_steps(out, steps, connection);
     write_cluster_reports(out, &summary.reports, &[]);
+    write_last_command(out, steps, connection);
 }
 
 /// Adds one fix without its title, followed by everything but the headline that is about no particular fix.
@@ -204,21 +206,36 @@ fn deletion_reason(steps: &[Step]) -> Option<&'static str> {
     })
 }
 
+fn has_instruction(steps: &[NextStep]) -> bool {
+    steps.iter().any(|step| step.action.is_some())
+}
+
 fn write_next_steps(out: &mut Document, steps: &[NextStep], connection: &ConnectionFlags) {
-    if !steps.is_empty() {
+    if has_instruction(steps) {
         out.heading("What to do (not verified):");
     }
 
     let limit = if out.includes(Detail::Normal) { usize::MAX } else { 1 };
     for step in steps.iter().take(limit) {
-        out.item(1, format!("{}: {}", step.actor, step.action));
-        out.command("Details", 4, &step.command, connection);
+        if let Some(instruction) = &step.action {
+            out.item(1, instruction.to_string());
+            out.command("Details", 4, &step.command, connection);
+        }
+    }
+}
+
+/// Adds the command that shows more, if that is all that follows from the input.
+fn write_last_command(out: &mut Document, steps: &[NextStep], connection: &ConnectionFlags) {
+    if let [NextStep { action: None, command, .. }] = steps {
+        out.gap();
+        out.paragraph("The input shows no fix that can be verified.");
+        out.command("Details", 0, command, connection);
     }
 }
 
 /// Adds the cluster's reports, the advice, and what was tried if nothing holds.
 fn write_background(out: &mut Document, report: &FixReport) {
-    let has_action = !report.fixes.is_empty() || !report.next_steps.is_empty();
+    let has_action = !report.fixes.is_empty() || has_instruction(&report.next_steps);
     if out.includes(Detail::Normal) || report.fixes.is_empty() {
         write_cluster_reports(out, &report.summary.reports, &report.summary.pools);
     }

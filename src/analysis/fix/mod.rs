@@ -3,11 +3,13 @@
 //! kube-scheduler has no equivalent. `remedies` proposes [`Change`]s for the pod's diagnosis. `plan` turns them
 //! into [`Step`]s against the object that the user owns. A step yields both its kubectl command and its edit of a
 //! sandbox from the same patch document, so `trial` verifies what is printed. `search` combines and ranks.
+//! `next_steps` has what no simulation can verify.
 
 mod change;
 mod consequence;
 pub mod document;
 mod merge_patch;
+pub mod next_steps;
 mod ownership;
 mod plan;
 mod pool_edit;
@@ -22,7 +24,7 @@ mod trial;
 pub use change::{Change, Risk, SpreadEdit, TemplateEdit, UpdateStrategy};
 pub use consequence::{Consequence, Manager, Objection};
 pub use pool_edit::PoolEdit;
-pub use remedies::{Actor, Advice, NextStep};
+pub use remedies::Advice;
 pub use report::{Fix, FixAction, FixQuery, FixReport, FixResult, RejectedFix, Snippet};
 pub use step::Step;
 pub use text::instruction;

@@ -9,7 +9,8 @@ use schedscope_sandbox::edit::Edit;
 
 use super::change::{Change, Risk};
 use super::consequence::{Consequence, Objection};
-use super::remedies::{Advice, NextStep};
+use super::next_steps::NextStep;
+use super::remedies::Advice;
 use super::step::Step;
 use crate::analysis::StopReason;
 use crate::assumed::{Checked, Warnings};
@@ -183,7 +184,7 @@ pub struct FixReport {
     pub summary: Summary,
     /// The verified fixes, best first.
     pub fixes: Vec<Fix>,
-    /// What to do about each cause, unless a fix makes that redundant.
+    /// What else follows from the evidence. Without that or a fix, one step has only a command.
     pub next_steps: Vec<NextStep>,
     /// What else may help. It is not verified.
     pub advice: Vec<Advice>,

@@ -12,7 +12,7 @@ use super::change::{Change, Risk, SpreadEdit, TemplateEdit};
 use super::consequence::{Consequence, Objection};
 use super::ownership::Ownership;
 use super::plan::{Plan, plan};
-use super::remedies::{self, Advice, NextStep, Proposal, Remedies, Situation};
+use super::remedies::{self, Advice, Proposal, Remedies, Situation};
 use super::report::{Fix, FixQuery, FixReport, RejectedFix};
 use super::trial::{Baseline, Blocked, Success, Verdict};
 use crate::analysis::{Analysis, AnalysisError, StopReason};
@@ -83,7 +83,7 @@ impl Analysis for FixQuery {
             fixes: Vec::new(),
             rejected: Vec::new(),
         };
-        let (mut next_steps, mut advice) = search.start(&diagnosis, siblings.len());
+        let remedies = search.start(&diagnosis, siblings.len());
         let stopped_early = match search.run(job) {
             Err(AnalysisError::Canceled(_)) => Some(StopReason::Canceled),
             Err(AnalysisError::TooManyObjects(_)) => Some(StopReason::ObjectLimit),
@@ -92,9 +92,9 @@ impl Analysis for FixQuery {
         };
         let Search { mut fixes, rejected, .. } = search;
         fixes.truncate(self.max_fixes);
-        next_steps.retain(|step| fixes.is_empty() || !step.is_fallback);
-        let useless: Vec<&str> = rejected.iter().filter_map(|it| useless_change(it, &diagnosis)).collect();
-        next_steps.iter_mut().for_each(|step| step.rule_out(&useless));
+
+        let next_steps = remedies.steps_to_report(!fixes.is_empty());
+        let mut advice = remedies.advice;
         advice.extend(rejected.iter().find_map(harmful_preemption));
         let mut warnings = if diagnosis.cause().is_none() || loaded.is_assigned() {
             let outcome = if loaded.is_assigned() { Outcome::Unchanged } else { Outcome::Scheduled };
@@ -143,7 +143,7 @@ impl Analysis for FixQuery {
 fn advice_only(base: &Sandbox, Stuck { pod, diagnosis }: Stuck) -> FixReport {
     let owner = Ownership::of(base, &pod, false);
     let template = owner.template();
-    let Remedies { advice, next_steps, .. } = remedies::propose(&Situation {
+    let remedies = remedies::propose(&Situation {
         cluster: ClusterState::of(base),
         pod: &pod,
         diagnosis: &diagnosis,
@@ -158,8 +158,8 @@ fn advice_only(base: &Sandbox, Stuck { pod, diagnosis }: Stuck) -> FixReport {
         summary: Summary::new(&pod, &diagnosis),
         diagnosis,
         fixes: Vec::new(),
-        next_steps,
-        advice,
+        next_steps: remedies.steps_to_report(false),
+        advice: remedies.advice,
         rejected: Vec::new(),
         stopped_early: None,
         warnings: Answer::for_feasibility(base, Arc::clone(&pod), outcome).warnings(),
@@ -210,19 +210,21 @@ struct Search<'a> {
 }
 
 impl Search<'_> {
-    /// Queues the proposals for the pod's cause. Returns the next steps and the advice for it.
-    fn start(&mut self, diagnosis: &Diagnosis, n_pending: usize) -> (Vec<NextStep>, Vec<Advice>) {
+    /// Queues the proposals for the pod's cause, and returns the other remedies for it.
+    fn start(&mut self, diagnosis: &Diagnosis, n_pending: usize) -> Remedies {
         let Baseline { cluster, owner, .. } = self.baseline;
-        let Some(cause) = diagnosis.cause() else { return (Vec::new(), Vec::new()) };
-        let Remedies { mut proposals, advice, next_steps } =
-            self.propose(cluster, owner.pod, diagnosis, n_pending);
+        let Some(cause) = diagnosis.cause() else { return Remedies::default() };
+
+        let mut remedies = self.propose(cluster, owner.pod, diagnosis, n_pending);
+        let mut proposals = std::mem::take(&mut remedies.proposals);
         // The template may have been corrected already.
         if self.baseline.rollout(cluster).is_some_and(|it| it.pending.iter().any(|pods| !pods.is_updated)) {
             let changes = vec![Change::ReplacePendingPods];
             proposals.insert(0, Proposal { changes, min_risk: Risk::Low, notes: Vec::new() });
         }
+
         self.extend(&[], proposals, &(cause.clone(), n_pending, diagnosis.pools.clone()));
-        (next_steps, advice)
+        remedies
     }
 
     fn propose(
@@ -423,18 +425,6 @@ const fn affects_only_rollout(change: &Change) -> bool {
             | Change::ReplacePendingPods
             | Change::Template(TemplateEdit::Spread { edit: SpreadEdit::PerRevision, .. })
     )
-}
-
-/// Returns the code of a single change that was simulated, and did harm or left the pod as blocked as before.
-fn useless_change(rejected: &RejectedFix, diagnosis: &Diagnosis) -> Option<&'static str> {
-    let [change] = rejected.changes.as_slice() else { return None };
-    let is_useless = match &rejected.objection {
-        // Reaching a cause that was known to come next is progress.
-        Objection::StillPending(cause) => diagnosis.further.iter().all(|next| next.code() != cause.code()),
-        Objection::Budget(_) | Objection::Degrades(_) | Objection::InSomeRuns(_) => true,
-        _ => false,
-    };
-    is_useless.then(|| change.code())
 }
 
 /// Returns the advice for a priority class that was rejected because of its victim.

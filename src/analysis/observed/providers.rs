@@ -140,7 +140,8 @@ fn blames_provider(cause: &Cause) -> bool {
         Cause::Outside(OutsideCause::VolumeMount { error, .. }) => {
             *error == Some(StartupError::DriverMissing)
         }
-        Cause::Outside(OutsideCause::VolumeAttach { .. }) => false,
+        Cause::Outside(OutsideCause::VolumeAttach { .. })
+        | Cause::Claim { problem: ClaimProblem::Capacity { unregistered_driver: None, .. }, .. } => false,
         _ => true,
     }
 }
@@ -168,6 +169,10 @@ impl Need {
             | Cause::Outside(OutsideCause::Provisioning { provisioner: Some(provisioner), .. }) => {
                 Some(Self::Volume(provisioner.clone()))
             }
+            Cause::Claim {
+                problem: ClaimProblem::Capacity { unregistered_driver, largest: None, .. },
+                ..
+            } => unregistered_driver.clone().map(Self::Mount).or_else(|| driver().map(Self::Volume)),
             Cause::Outside(OutsideCause::VolumeAttach { .. }) => driver().map(Self::Volume),
             Cause::Outside(OutsideCause::VolumeMount { .. }) => driver().map(Self::Mount),
             _ => None,

@@ -4,7 +4,8 @@ use schedscope_analysis::Analysis as _;
 use schedscope_analysis::causes::{ClusterState, diagnose};
 use schedscope_analysis::document::{Detail, Document};
 use schedscope_analysis::explain::report::{Summary, write_summary};
-use schedscope_analysis::fix::{Actor, FixQuery, NextStep, document};
+use schedscope_analysis::fix::next_steps::{Actor, Instruction};
+use schedscope_analysis::fix::{FixQuery, document};
 use schedscope_api::NamespacedName;
 use schedscope_api::manifest::{Source, load};
 use schedscope_api::shell::ConnectionFlags;
@@ -125,8 +126,13 @@ fn waiting_container_of_a_running_pod_is_reported() {
     assert!(reports.iter().any(|it| it.contains("CrashLoopBackOff: back-off 5m0s")), "{reports:?}");
 }
 
-fn next_step(objects: &[Value]) -> NextStep {
-    FixQuery::new(key()).run(&cluster(objects), &JobHandle::default()).unwrap().next_steps.remove(0)
+/// Returns the first instruction, if one follows from the input.
+fn instruction(objects: &[Value]) -> Option<Instruction> {
+    FixQuery::new(key()).run(&cluster(objects), &JobHandle::default()).unwrap().next_steps.remove(0).action
+}
+
+fn next_step(objects: &[Value]) -> Instruction {
+    instruction(objects).unwrap()
 }
 
 #[test]
@@ -147,13 +153,15 @@ fn next_step_follows_the_error_and_does_not_guess_an_unknown_one() {
         (&pulling, "Failed", "write /usr/lib/rt.jar: no space left on device", "Free disk space"),
         (&pulling, "Failed", "401 Unauthorized", "imagePullSecrets"),
         (&creating, "FailedCreatePodSandBox", "failed to assign an IP address", "free IP addresses"),
-        (&creating, "FailedCreatePodSandBox", "error creating overlay mount", "Read the error"),
         (&creating, "FailedMount", "you might need a /sbin/mount.<type> helper program", "Install the tools"),
         (&unstarted, "Failed", "context deadline exceeded", "it has no log"),
     ] {
-        let action = next_step(&[pod.clone(), event("kubelet", reason, message)]).action;
+        let action = next_step(&[pod.clone(), event("kubelet", reason, message)]).text;
         assert!(action.contains(expected), "{message}: {action}");
     }
+
+    let unknown = event("kubelet", "FailedCreatePodSandBox", "error creating overlay mount");
+    assert_eq!(instruction(&[creating, unknown]), None);
 }
 
 #[test]
@@ -252,10 +260,10 @@ fn volumes(claims: &[&str]) -> Value {
 #[test]
 fn claim_in_another_namespace_or_listed_twice_decides_the_next_step() {
     let claim = object("v1", "PersistentVolumeClaim", "data", &json!({"metadata": {"namespace": "blog"}}));
-    assert!(next_step(&[pod(&volumes(&["data"])), claim]).action.contains("run the workload in blog"));
+    assert!(next_step(&[pod(&volumes(&["data"])), claim]).text.contains("run the workload in blog"));
     for (claims, is_twice) in [(["data", "data"], true), (["data", "logs"], false)] {
         let step = next_step(&[merged(bound_pod("Pending"), &volumes(&claims))]);
-        assert_eq!(step.action.contains("Keep one volume for data"), is_twice, "{step:?}");
+        assert_eq!(step.text.contains("Keep one volume for data"), is_twice, "{step:?}");
     }
 }
 
@@ -267,11 +275,11 @@ fn provisioner_that_reports_an_error_is_not_suspected_to_be_down() {
     let claim =
         object("v1", "PersistentVolumeClaim", "data", &json!({"spec": spec, "status": {"phase": "Pending"}}));
     let about = json!({"involvedObject": {"kind": "PersistentVolumeClaim", "name": "data", "uid": "data"}});
-    for (message, action) in
-        [("unsupported access mode", "with ReadWriteOnce"), ("out of disks", "Resolve the error")]
-    {
+    let after = |message| {
         let failure = merged(event("disk", "ProvisioningFailed", message), &about);
-        let step = next_step(&[pod(&volumes(&["data"])), class.clone(), claim.clone(), failure]);
-        assert!(step.action.contains(action), "{step:?}");
-    }
+        instruction(&[pod(&volumes(&["data"])), class.clone(), claim.clone(), failure])
+    };
+
+    assert!(after("unsupported access mode").unwrap().text.contains("with ReadWriteOnce"));
+    assert_eq!(after("out of disks"), None);
 }

@@ -7,10 +7,11 @@ use std::time::Duration;
 use clap::Args;
 use schedscope_analysis::Analysis as _;
 use schedscope_analysis::autoscaling::PoolReport;
-use schedscope_analysis::causes::{Cause, ClusterState, MissingPods};
+use schedscope_analysis::causes::{ClusterState, MissingPods};
 use schedscope_analysis::explain::report::Summary;
 use schedscope_analysis::fix::document::{write, write_missing_pods};
-use schedscope_analysis::fix::{Advice, Change, Fix, FixAction, FixQuery, FixReport, NextStep, instruction};
+use schedscope_analysis::fix::next_steps::{self, NextStep};
+use schedscope_analysis::fix::{Advice, Change, Fix, FixAction, FixQuery, FixReport, instruction};
 use schedscope_analysis::rollout::{roll_out, working_copy};
 use schedscope_api::shell::ConnectionFlags;
 use schedscope_sandbox::Sandbox;
@@ -107,7 +108,7 @@ fn print_missing_pods(missing: MissingPods, target: &AnalysisTarget, args: &FixA
     let sandbox = target.cluster.to_sandbox_without_controllers();
     let warnings = warnings_without_pods(&sandbox);
     let workload = missing.workload.clone();
-    let next_steps = [NextStep::of(&Cause::Outside(missing.cause.clone()), &workload.key)];
+    let next_steps = [next_steps::for_missing_pods(ClusterState::of(&sandbox), &missing)];
     let summary = Summary::of_missing_pods(ClusterState::of(&sandbox), missing);
 
     match args.output {
@@ -167,8 +168,8 @@ fn next_steps_document(steps: &[NextStep], kubectl: &ConnectionFlags) -> Value {
         let command = step.command.line(kubectl);
         json!({
             "code": step.code,
-            "actor": step.actor.code(),
-            "message": step.action,
+            "actor": step.action.as_ref().map(|it| it.actor.code()),
+            "message": step.action.as_ref().map(|it| &it.text),
             "command": command.as_ref().ok(),
             "commandOmitted": command.as_ref().err().map(ToString::to_string),
         })

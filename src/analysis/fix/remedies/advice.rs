@@ -85,8 +85,8 @@ pub enum Advice {
     PreemptionVictim(WorkloadName),
     /// The DaemonSet may support Windows.
     WindowsNodes,
-    /// Nodes of this instance type would lack the DaemonSet's pod.
-    NodesWithoutDaemon(Str),
+    /// Some nodes would lack the DaemonSet's pod: those of this instance type, if one is given.
+    NodesWithoutDaemon(Option<Str>),
     /// The pod needs a node with a new value of this topology key.
     NewDomain(Str),
     /// This workload may or may not be left over.
@@ -245,9 +245,10 @@ impl fmt::Display for Advice {
                 victim.key.namespace
             ),
             Self::WindowsNodes => "This applies unless the DaemonSet's images also support Windows.",
-            Self::NodesWithoutDaemon(instance_type) => {
+            Self::NodesWithoutDaemon(Some(instance_type)) => {
                 &format!("All {instance_type} nodes then run without this DaemonSet.")
             }
+            Self::NodesWithoutDaemon(None) => "The other nodes then run without this DaemonSet.",
             Self::NewDomain(key) => &format!("To keep the rule, add a node with a new value of {key}."),
             Self::Leftover(workload) => &format!(
                 "Do this only if {workload}, which runs the same images, is left over and serves nothing. Then also \
@@ -287,6 +288,6 @@ fn round_up(resource: &str, amount: i64) -> i64 {
     }
 }
 
-pub(super) fn workloads(names: &[WorkloadName]) -> String {
+fn workloads(names: &[WorkloadName]) -> String {
     listed(&names.iter().map(ToString::to_string).collect::<Vec<_>>(), MAX_NAMES)
 }

@@ -67,7 +67,7 @@ pub(super) fn avoid_unsuitable_node(cx: &Context<'_>, out: &mut Remedies) -> boo
 pub(super) fn avoid_instance_type(cx: &Context<'_>, out: &mut Remedies) {
     let Some(small) = own_node(cx).and_then(|node| node.label(labels::INSTANCE_TYPE)) else { return };
     if cx.nodes().any(|node| node.label(labels::INSTANCE_TYPE) != Some(small)) {
-        let note = Advice::NodesWithoutDaemon(Str::from(small));
+        let note = Advice::NodesWithoutDaemon(Some(Str::from(small)));
         out.add(Proposal::edit(Risk::High, avoid(labels::INSTANCE_TYPE, small)).with_notes([note]));
     }
 }

@@ -8,9 +8,7 @@ mod capacity;
 mod context;
 mod daemon_sets;
 mod evictions;
-mod finding_steps;
 mod labels;
-mod next_step;
 mod outside;
 mod placement;
 mod policy;
@@ -27,10 +25,10 @@ mod volumes;
 
 pub use advice::Advice;
 pub(super) use context::Situation;
-pub use next_step::{Actor, NextStep};
 pub(super) use policy::SYSTEM_PRIORITY;
 pub(super) use proposal::{Proposal, Remedies};
 
+use super::next_steps::{self, Evidence};
 use crate::causes::Cause;
 use context::Context;
 
@@ -39,41 +37,37 @@ pub(super) fn propose(situation: &Situation<'_>) -> Remedies {
     let mut remedies = Remedies::default();
     let diagnosis = situation.diagnosis;
     let Some(root) = diagnosis.cause() else { return remedies };
+
+    let key = situation.pod.key();
+    let evidence = Evidence::of_pod(situation.cluster, &key, situation.pod, diagnosis);
     if let Some(best) = diagnosis.pools.first() {
-        remedies.add_next_step(pools::next_step(situation, best));
+        remedies.next_steps.push(next_steps::for_pool(evidence, best));
         if best.is_promising() {
             return remedies;
         }
     }
+    remedies.next_steps.extend(next_steps::for_workload(evidence, root));
+
     let cx = Context::new(situation);
     pools::propose(&cx, &mut remedies);
-    for step in diagnosis.findings.iter().filter_map(|it| finding_steps::for_finding(cx.pod, it)) {
-        remedies.add_next_step(NextStep { code: root.code(), ..step });
-    }
     if !daemon_sets::avoid_unsuitable_node(&cx, &mut remedies) {
-        for cause in std::iter::once(root).chain(&diagnosis.elsewhere) {
+        let causes = std::iter::once(root).chain(&diagnosis.elsewhere);
+        for cause in causes.flat_map(|it| std::iter::successors(Some(it), |it| it.blocker())) {
+            remedies.next_steps.push(next_steps::for_cause(evidence, cause));
             add(&cx, cause, &mut remedies);
         }
     }
-    // Without a fix, the user meets the next cause right after the first. An unhealthy node's other causes may pass with it.
-    if let Some(next) = diagnosis.further.first().filter(|_| root.may_be_in_template()) {
-        remedies.add_next_step(NextStep { is_fallback: true, ..finding_steps::for_cause(&cx, next) });
+
+    // The other causes on an unhealthy node may pass with its repair.
+    if root.may_be_in_template() {
+        remedies.further_step = diagnosis.further.first().map(|next| next_steps::for_cause(evidence, next));
     }
-    // General advice, such as to add capacity, does not apply to a pool that is meant to do that.
-    if pools::has_own_pool(&cx)
-        && let Some(own) = remedies.next_steps.first().map(|step| step.code)
-    {
-        remedies.next_steps.retain(|step| !step.is_fallback || step.code == own);
-    }
-    let is_forbidden = |it: &mut Proposal| !it.changes.iter().all(|change| policy::permits(&cx, change));
-    let forbidden = remedies.proposals.extract_if(.., is_forbidden).flat_map(|it| it.changes);
-    let codes: Vec<&str> = forbidden.map(|change| change.code()).collect();
-    remedies.next_steps.iter_mut().for_each(|step| step.rule_out(&codes));
+
+    remedies.proposals.retain(|it| it.changes.iter().all(|change| policy::permits(&cx, change)));
     remedies
 }
 
 fn add(cx: &Context<'_>, cause: &Cause, out: &mut Remedies) {
-    out.add_next_step(finding_steps::for_cause(cx, cause));
     match cause {
         Cause::NodeSelector(mismatch) => selectors::mismatch(cx, mismatch, out),
         Cause::NodeCondition { taint, .. } => taints::explain(cx, taint, out),
@@ -124,8 +118,5 @@ fn add(cx: &Context<'_>, cause: &Cause, out: &mut Remedies) {
         | Cause::AwaitsTermination { .. }
         | Cause::Preempting { .. }
         | Cause::Plugin { .. } => {}
-    }
-    if let Some(blocker) = cause.blocker() {
-        add(cx, blocker, out);
     }
 }

@@ -1,19 +1,16 @@
-//! Remedies for a pod that depends on an autoscaler: to wait, or to change what keeps a pool from adding a node.
+//! Remedies for a pod that depends on an autoscaler: changes of what keeps a pool from adding a node.
 
 use std::sync::Arc;
 
 use schedscope_api::Quantity;
-use schedscope_api::autoscaling::{Autoscaler, Fault, NodeGroup, STATUS_CONFIG_MAP};
+use schedscope_api::autoscaling::{Autoscaler, Fault, NodeGroup};
 use schedscope_api::objects::{Node, Pod, ResourceList, Taint};
 use schedscope_api::quantity::Format;
-use schedscope_api::shell::ShellCommand;
 use schedscope_sandbox::job::JobHandle;
 use schedscope_scheduler::framework::resource::is_extended_resource_name;
 
 use super::advice::Advice;
-use super::context::{Context, Situation};
-use super::next_step::Actor::{Administrator, Controller, Owner};
-use super::next_step::{NextStep, describe, get, step};
+use super::context::Context;
 use super::proposal::{Proposal, Remedies};
 use super::{labels, taints};
 use crate::autoscaling::{
@@ -21,12 +18,10 @@ use crate::autoscaling::{
 };
 use crate::causes::Cause;
 use crate::fix::change::{Change, Risk, TemplateEdit};
-use crate::fix::pool_edit::{NODE_POOLS, PoolEdit, PoolSetting};
+use crate::fix::pool_edit::{PoolEdit, PoolSetting};
 
 /// Maximum number of pools for which changes are proposed.
 const MAX_POOLS: usize = 4;
-const JOIN_FAILURE: &str = "The instance has not joined the cluster. Check its role's access to the cluster, its route to the API server, \
-    its image and its user data.";
 
 /// Returns whether an autoscaler may manage a node, and so would remove a copy of it or replace it without its changes.
 pub(super) fn is_managed(cx: &Context<'_>, node: &Node) -> bool {
@@ -150,132 +145,4 @@ fn tolerate(cx: &Context<'_>, taint: &Taint) -> Proposal {
     } else {
         Proposal::edit(Risk::High, edit).with_notes([Advice::ReservedNodes(taint.key.clone())])
     }
-}
-
-/// Returns what to do about the best answer of any pool.
-pub(super) fn next_step(situation: &Situation<'_>, answer: &PoolAnswer) -> NextStep {
-    let (pool, autoscaler) = (&answer.pool, answer.pool.autoscaler);
-    let events = describe("pod", &situation.pod.key());
-    let is_empty =
-        !pool.name.is_empty() && situation.diagnosis.pool_nodes.get(pool).is_some_and(Vec::is_empty);
-    let details = match autoscaler {
-        Autoscaler::Karpenter if pool.name.is_empty() => get(NODE_POOLS),
-        Autoscaler::Karpenter => ShellCommand::kubectl("describe").arg(NODE_POOLS).name(&pool.name),
-        Autoscaler::ClusterAutoscaler => get("configmaps")
-            .switch("-A")
-            .flag("--field-selector", &format!("metadata.name={STATUS_CONFIG_MAP}"))
-            .flag("-o", "yaml"),
-    };
-    let fallback =
-        |action: String| NextStep { is_fallback: true, ..step(Administrator, details.clone(), action) };
-    let found = match &answer.reason {
-        PoolReason::Requested(_) => step(
-            Controller,
-            events,
-            format!("{autoscaler} is adding a node. No change is needed unless it fails to join."),
-        ),
-        PoolReason::Fits => step(
-            Controller,
-            events,
-            format!("{autoscaler} can add a node. If it does not, the pod's Events show why."),
-        ),
-        PoolReason::Overdue(_)
-        | PoolReason::AutoscalerDown
-        | PoolReason::Stale(_)
-        | PoolReason::Fault(Fault::NoStatus) => {
-            step(Administrator, details, format!("Check that {autoscaler} runs, and read its log."))
-        }
-        PoolReason::Stuck(claim, condition) => {
-            let action = match condition.type_.as_str() {
-                "Launched" => "Resolve the cloud's error, such as a missing permission or quota.",
-                "Registered" => JOIN_FAILURE,
-                _ => {
-                    "Repair the component that the condition names, such as the owner of a startup taint or a device plugin. Karpenter waits for this node indefinitely."
-                }
-            };
-            step(
-                Administrator,
-                ShellCommand::kubectl("describe").arg("nodeclaims.karpenter.sh").name(claim),
-                action,
-            )
-        }
-        PoolReason::Fault(Fault::NodesFail(_)) => step(Administrator, details, JOIN_FAILURE),
-        PoolReason::NominationRejected(node, _) => step(
-            Administrator,
-            ShellCommand::kubectl("describe").object("node", node),
-            format!(
-                "Remove what keeps the pod off {node}. Karpenter adds no node while it expects the pod there."
-            ),
-        ),
-        PoolReason::Fault(Fault::Backoff { .. }) => step(
-            Administrator,
-            details,
-            "Resolve the cloud's error, such as an exceeded quota or a full subnet. If it lacks instances, add a group with another type or zone. The autoscaler retries by itself.",
-        ),
-        PoolReason::Fault(Fault::NoInstanceTypes) => step(
-            Administrator,
-            details,
-            format!(
-                "Look for requirements of {pool} that exclude each other, and allow more instance types or zones."
-            ),
-        ),
-        PoolReason::Fault(Fault::Unhealthy) => {
-            step(Administrator, get("nodes"), "Find out why these nodes are not ready, and repair them.")
-        }
-        PoolReason::Refused(text) if is_empty && text.starts_with("NotTriggerScaleUp") => step(
-            Administrator,
-            events,
-            "The autoscaler knows an empty group only from the cloud's template. If a real node would suit the pod, declare its labels and resources there, such as with the tags k8s.io/cluster-autoscaler/node-template/ on AWS.",
-        ),
-        PoolReason::Refused(text) if text.contains("resources") => step(
-            Administrator,
-            events,
-            format!(
-                "Allow more or larger instance types in {pool}, or lower the requests. Karpenter adds the DaemonSets, and may estimate less memory than a real node has."
-            ),
-        ),
-        PoolReason::Refused(_) => step(
-            Administrator,
-            events,
-            format!(
-                "Change the pool or the pod as the Event of {autoscaler} indicates. If the cloud lacks capacity or quota, allow more instance types or zones."
-            ),
-        ),
-        PoolReason::Fault(Fault::NotInInput | Fault::Invalid(_))
-        | PoolReason::NoExample
-        | PoolReason::NoTemplate
-        | PoolReason::Devices
-        | PoolReason::NotSimulated
-        | PoolReason::ZoneFailed => step(
-            Administrator,
-            events,
-            format!("Before any change, check in the pod's Events whether {autoscaler} adds a node."),
-        ),
-        PoolReason::Expendable => {
-            step(Owner, events, "If the pod should cause a scale-up, give it a priority of at least -10.")
-        }
-        PoolReason::SelectsByName | PoolReason::Misread(_) => {
-            step(Owner, events, "Select nodes only by labels that a NodePool offers.")
-        }
-        PoolReason::TooSmall { resource, .. } => step(
-            Administrator,
-            details,
-            format!("To keep the request, provide a pool whose instance types have more {resource}."),
-        ),
-        PoolReason::Limit { .. } | PoolReason::MaxSize(_) | PoolReason::Fault(Fault::Static) => {
-            fallback(format!("Allow {pool} more nodes."))
-        }
-        PoolReason::Fault(Fault::NotReady(_)) => {
-            fallback(format!("Correct what the conditions of {pool} report."))
-        }
-        PoolReason::Fault(Fault::Deleted)
-        | PoolReason::Label(_)
-        | PoolReason::Taint(_)
-        | PoolReason::Rejected(_)
-        | PoolReason::TypeExcluded(..)
-        | PoolReason::MinValues(..) => {
-            fallback("Change or create a pool so that its nodes meet the pod's requirements.".to_owned())
-        }
-    };
-    NextStep { code: answer.reason.code(), ..found }
 }

@@ -1,8 +1,8 @@
 //! Candidate fixes before verification.
 
 use super::advice::Advice;
-use super::next_step::NextStep;
 use crate::fix::change::{Change, Risk, TemplateEdit};
+use crate::fix::next_steps::{self, NextStep};
 
 /// The candidate fixes for a pod, and the advice that accompanies them.
 #[derive(Debug, Default)]
@@ -13,6 +13,8 @@ pub(crate) struct Remedies {
     pub advice: Vec<Advice>,
     /// The next step for each cause.
     pub next_steps: Vec<NextStep>,
+    /// The step for what blocks the pod once its root cause is removed.
+    pub further_step: Option<NextStep>,
 }
 
 /// Changes that are applied together.
@@ -48,10 +50,14 @@ impl Remedies {
         }
     }
 
-    pub(super) fn add_next_step(&mut self, step: NextStep) {
-        if self.next_steps.iter().all(|it| it.action != step.action) {
-            self.next_steps.push(step);
+    /// Returns the steps to report. A verified fix also resolves the further cause.
+    pub fn steps_to_report(&self, has_fix: bool) -> Vec<NextStep> {
+        let mut steps = self.next_steps.clone();
+        if !has_fix {
+            steps.extend(self.further_step.clone());
         }
+
+        next_steps::select(steps, has_fix)
     }
 
     pub(super) fn advise(&mut self, advice: Advice) {

@@ -44,13 +44,22 @@ pub(super) fn mismatch(cx: &Context<'_>, mismatch: &SelectorMismatch, out: &mut 
             }
         }
         let label = if requirement.operator == "In" { format!("{key}={value}") } else { key.to_string() };
-        if cx.diagnosis.pools.is_empty() {
-            out.advise(Advice::NodeWithLabel { label, is_fact: labels::is_fact(&key) });
+        let is_fact = labels::is_fact(&key);
+        if cx.diagnosis.pools.is_empty() && !cx.is_daemon() && (is_fact || mismatch.together_with.is_empty())
+        {
+            out.advise(Advice::NodeWithLabel { label, is_fact });
         }
     }
+
     if !is_editable {
+        // With the requirement in its template, the controller creates pods only where they can run.
+        if cx.is_daemon() && !mismatch.together_with.is_empty() {
+            let edit = TemplateEdit::RestrictNodes(requirement.clone());
+            out.add(Proposal::edit(Risk::High, edit).with_notes([Advice::NodesWithoutDaemon(None)]));
+        }
         return;
     }
+
     let relaxation = match mismatch.source {
         SelectorSource::NodeSelector => TemplateEdit::RemoveNodeSelector(key),
         _ => TemplateEdit::PreferNodeAffinity(requirement.clone()),

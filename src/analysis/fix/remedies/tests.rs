@@ -172,7 +172,14 @@ fn only_a_gate_without_an_owner_is_removed() {
     for gate in ["kueue.x-k8s.io/admission", "example.com/quota"] {
         let found = gated(gate);
         assert_eq!(changes(&found), []);
-        assert!(found.next_steps[0].action.starts_with(&format!("Do not remove the scheduling gate {gate}")));
+        assert!(
+            found.next_steps[0]
+                .action
+                .as_ref()
+                .unwrap()
+                .text
+                .starts_with(&format!("Do not remove the scheduling gate {gate}"))
+        );
     }
     assert_eq!(changes(&gated("hold")), [edit(Risk::High, TemplateEdit::RemoveGate("hold".into()))]);
 }

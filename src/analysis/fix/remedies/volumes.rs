@@ -1,7 +1,6 @@
 //! Remedies for volumes and their claims.
 
 use schedscope_api::objects::{NO_PROVISIONER, PersistentVolumeClaim};
-use schedscope_api::workloads::WorkloadSpec;
 use schedscope_api::{Duration, NamespacedName, Str};
 
 use super::advice::Advice;
@@ -36,18 +35,8 @@ pub(super) fn topology(
     }
 }
 
-/// Returns the template from which the pod's StatefulSet would create one of its claims now.
-pub(super) fn template_of<'a>(cx: &Context<'a>, key: &NamespacedName) -> Option<&'a PersistentVolumeClaim> {
-    let WorkloadSpec::StatefulSet(set) = &cx.cluster.declared_workload(cx.pod, false)?.spec else {
-        return None;
-    };
-    set.volume_claim_templates
-        .iter()
-        .find(|it| *key.name == format!("{}-{}", it.metadata.name, cx.pod.metadata.name))
-}
-
 fn with_template<'a>(cx: &Context<'a>, key: &NamespacedName) -> Option<[&'a PersistentVolumeClaim; 2]> {
-    Some([cx.objects().persistent_volume_claims.get(key)?, template_of(cx, key)?])
+    Some([cx.objects().persistent_volume_claims.get(key)?, cx.cluster.claim_template(cx.pod, key)?])
 }
 
 /// Returns whether a volume was provisioned for this very pod, which has not run, and another would follow the pod.

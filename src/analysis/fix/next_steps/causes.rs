@@ -1,0 +1,101 @@
+//! Selects the evidence in a cause from which an instruction follows.
+//!
+//! A cause that is only a shortage or a conflict of rules has none. What resolves it can be simulated, so it is either
+//! a verified fix or a change that was tried without success.
+
+use super::evidence::Evidence;
+use super::next_step::{Instruction, NextStep};
+use super::{claims, commands, control_plane, kubelet, nodes, other_pods};
+use crate::causes::outside::unready_condition;
+use crate::causes::{Cause, OutsideCause};
+
+/// Returns the step that follows from a cause alone, without findings.
+pub(super) fn step(evidence: Evidence<'_>, cause: &Cause) -> NextStep {
+    NextStep {
+        code: cause.code(),
+        action: instruction(evidence, cause),
+        command: commands::for_cause(cause, evidence.key),
+    }
+}
+
+fn instruction(evidence: Evidence<'_>, cause: &Cause) -> Option<Instruction> {
+    match cause {
+        Cause::NoNodes => {
+            Some(Instruction::administrator("Add a node, or check why the kubelets do not register."))
+        }
+        Cause::NodeSelector(mismatch) => nodes::for_selector(evidence, mismatch),
+        Cause::NodeCondition { condition: Some(condition), .. } => Some(nodes::for_condition(condition)),
+        Cause::NodeCondition { taint, .. } | Cause::Taint { taint, .. } => nodes::for_taint(taint),
+        Cause::ResourceNotAdvertised { resource, is_elsewhere: true, .. } => Some(Instruction::owner(
+            format!("Select the nodes that have {resource}, or provide it on the selected ones."),
+        )),
+        Cause::ResourceNotAdvertised { resource, nearest, zero_on, .. }
+            if nearest.is_none() || !zero_on.is_empty() =>
+        {
+            Some(nodes::for_missing_resource(evidence, resource, zero_on))
+        }
+        Cause::PodLimit { limit, .. } => Some(nodes::for_pod_limit(*limit)),
+        Cause::TopologyLabelMissing { topology_key, nearest: None, .. } => {
+            Some(nodes::for_missing_label(topology_key))
+        }
+
+        Cause::HostPort { holders, .. } => other_pods::for_host_port(holders),
+        Cause::AntiAffinity { holders, .. } => other_pods::for_anti_affinity(holders),
+        Cause::ExistingAntiAffinity { holders, .. } => Some(other_pods::for_existing_anti_affinity(holders)),
+        Cause::PodAffinity { selector, targets, .. } => other_pods::for_affinity(selector, targets),
+        Cause::Gang { group, min_count, n_members } => other_pods::for_gang(group, *min_count, *n_members),
+
+        Cause::VolumeConflict { volumes } => Some(claims::for_conflict(volumes)),
+        Cause::Claim { claim, problem } => claims::for_claim(evidence, claim, problem),
+        Cause::Devices { problem, .. } => claims::for_devices(problem),
+
+        Cause::Preempting { node, .. } => Some(Instruction::wait(format!(
+            "The pod is scheduled when the preempted pods on {node} have terminated."
+        ))),
+        Cause::AwaitsTermination { stuck: None, .. } => Some(Instruction::wait(
+            "The pod fits by the end of the grace period, unless another pod takes the room first.",
+        )),
+        Cause::AwaitsTermination { stuck: Some((other, cause)), .. } => {
+            outside(evidence.of_other(other), cause)
+        }
+        Cause::Outside(cause) => outside(evidence, cause),
+        _ => None,
+    }
+}
+
+fn outside(evidence: Evidence<'_>, cause: &OutsideCause) -> Option<Instruction> {
+    match cause {
+        OutsideCause::Gated { gates } => Some(control_plane::for_gates(gates)),
+        OutsideCause::NotCreated(failure) => control_plane::for_rejection(&failure.message),
+        OutsideCause::UpdateFailed { .. } => Some(Instruction::owner(
+            "If the StatefulSet's Event shows a change that an existing pod does not allow, delete the affected pods \
+             one at a time, and the StatefulSet recreates them.",
+        )),
+
+        OutsideCause::Provisioning { provisioner: Some(driver), is_driver_missing: true, .. } => {
+            Some(claims::install_driver(driver))
+        }
+        OutsideCause::Provisioning { claim, .. } => claims::for_provisioning(evidence, claim),
+        OutsideCause::VolumeInUse(in_use) => claims::for_volume_in_use(in_use),
+
+        OutsideCause::VolumeAttach { node, error } | OutsideCause::VolumeMount { node, error } => {
+            kubelet::for_volume(node, error.as_ref()?)
+        }
+        OutsideCause::Image { container, .. } => kubelet::for_image(container),
+        OutsideCause::Configuration { error, .. } => kubelet::for_configuration(error.as_ref()?),
+        OutsideCause::PodSandbox { node, error } => kubelet::for_pod_sandbox(evidence, node, error.as_ref()?),
+        OutsideCause::InitContainer(container) => Some(kubelet::for_init_container(container)),
+        OutsideCause::Starting { node, .. } => Some(kubelet::for_starting(evidence, node)),
+        OutsideCause::Terminating { node, block } => Some(kubelet::for_termination(node, block)),
+
+        OutsideCause::NodeNotReady { condition, .. } => Some(nodes::for_condition(condition)),
+        OutsideCause::NotReady { node, is_node_ready: false } => {
+            unready_condition(evidence.cluster.objects(), node).map(nodes::for_condition)
+        }
+        OutsideCause::NodeMissing { node, .. } => Some(Instruction::owner(format!(
+            "If {node} is gone for good, delete the pod. If its manifest sets nodeName, remove that first."
+        ))),
+
+        _ => control_plane::for_inaction(cause, evidence.key),
+    }
+}

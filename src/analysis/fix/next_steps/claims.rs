@@ -1,0 +1,238 @@
+//! What follows from the state of a pod's PersistentVolumeClaims and ResourceClaims.
+
+use schedscope_api::objects::NO_PROVISIONER;
+use schedscope_api::{NamespacedName, Str};
+
+use super::evidence::Evidence;
+use super::next_step::Instruction;
+use super::nodes;
+use crate::causes::{ClaimProblem, DeviceProblem, HolderRole, VolumeInUse, VolumeLocation, VolumeMismatch};
+use crate::explain::listed;
+
+/// Maximum number of claims that are named.
+const MAX_NAMES: usize = 3;
+/// The phrases with which a provisioner refuses an access mode.
+const ACCESS_MODE_PHRASES: [&str; 4] = ["access mode", "accessmode", "multi_node", "volume capabilit"];
+
+pub(super) fn for_claim(
+    evidence: Evidence<'_>,
+    key: &NamespacedName,
+    problem: &ClaimProblem,
+) -> Option<Instruction> {
+    let claim = &key.name;
+
+    Some(match problem {
+        ClaimProblem::Missing { nearest } => for_missing_claim(evidence, key, nearest.is_some()),
+        ClaimProblem::SelectedNode(node) => Instruction::owner(format!(
+            "The claim {claim} is being provisioned for the node {node}. Remove its annotation \
+             volume.kubernetes.io/selected-node, so that the scheduler can choose another node."
+        )),
+        ClaimProblem::Terminating => Instruction::owner(format!(
+            "The claim {claim} is removed when no pod uses it. Back up its data, let the deletion finish, and \
+             create the claim again. A StatefulSet does that when its Pending pod is deleted."
+        )),
+        ClaimProblem::InUse(pod) => Instruction::owner(format!(
+            "Only one pod at a time can use the claim {claim}. Wait until {pod} has finished, or give each pod its \
+             own claim."
+        )),
+        ClaimProblem::VolumeMissing(volume) => Instruction::administrator(format!(
+            "Recreate the PersistentVolume {volume} if its disk still exists. Otherwise restore the claim {claim} \
+             from a backup."
+        )),
+        ClaimProblem::ClassMissing { nearest: Some(_), .. } => return None,
+        ClaimProblem::ClassMissing { class, .. } => Instruction::administrator(format!(
+            "To keep the claim as it is, create the StorageClass {class} and install its provisioner."
+        )),
+        ClaimProblem::NoClass { existing, is_opted_out } => {
+            for_no_class(evidence, claim, existing, *is_opted_out)
+        }
+        ClaimProblem::NotProvisioned { provisioner, is_driver_missing: true, .. }
+        | ClaimProblem::Capacity { unregistered_driver: Some(provisioner), .. } => {
+            install_driver(provisioner)
+        }
+        ClaimProblem::NotProvisioned { .. } => return for_provisioning(evidence, key),
+        ClaimProblem::NoVolume { closest: Some((volume, mismatch)), .. } => {
+            for_volume(claim, volume, mismatch)
+        }
+        ClaimProblem::NoVolume { closest: None, .. } => Instruction::administrator(format!(
+            "Create a PersistentVolume with the class, size and access modes of the claim {claim}, on a node that \
+             can run the pod."
+        )),
+        ClaimProblem::ClassTopology(class) => Instruction::administrator(format!(
+            "Add a node within the allowedTopologies of the StorageClass {class}, or use a class that covers the \
+             existing nodes."
+        )),
+        ClaimProblem::Capacity { class, largest, .. } => {
+            let smaller = largest.filter(|it| !it.is_zero());
+            Instruction::administrator(match smaller {
+                Some(largest) => format!(
+                    "Add storage to the StorageClass {class}, or recreate the claim {claim} with a request of at \
+                     most {largest}."
+                ),
+                None => format!(
+                    "Check that the storage of the StorageClass {class} is set up and has free space, and that its \
+                     driver publishes CSIStorageCapacity objects."
+                ),
+            })
+        }
+    })
+}
+
+fn for_missing_claim(evidence: Evidence<'_>, key: &NamespacedName, has_similar_name: bool) -> Instruction {
+    let claim = &key.name;
+    let is_from_template =
+        evidence.pod.is_some_and(|pod| evidence.cluster.claim_template(pod, key).is_some());
+
+    Instruction::owner(if is_from_template {
+        format!(
+            "Delete the pod {}, and its StatefulSet creates it with a new, empty claim. To keep the data of a \
+             retained volume, create the claim for that volume instead.",
+            evidence.key.name
+        )
+    } else if has_similar_name {
+        format!("If the name {claim} is right, create that PersistentVolumeClaim.")
+    } else {
+        format!("Create the PersistentVolumeClaim {claim} in the pod's namespace.")
+    })
+}
+
+/// A default class helps only if it creates volumes.
+fn for_no_class(evidence: Evidence<'_>, claim: &str, classes: &[Str], is_opted_out: bool) -> Instruction {
+    let provisions = |name: &&Str| {
+        let class =
+            evidence.cluster.objects().storage_classes.get(&NamespacedName::cluster(Str::clone(name)));
+        class.is_some_and(|class| &*class.provisioner != NO_PROVISIONER)
+    };
+
+    Instruction::administrator(match classes.iter().find(provisions) {
+        None => format!(
+            "No StorageClass creates volumes. Create a PersistentVolume that matches the claim {claim}, or install a \
+             provisioner with a default class."
+        ),
+        Some(_) if is_opted_out => format!(
+            "The empty storageClassName of the claim {claim} turns off provisioning. If that is intended, create a \
+             PersistentVolume without a class for it."
+        ),
+        Some(class) => format!(
+            "To provision all claims that omit storageClassName, annotate the StorageClass {class} with \
+             storageclass.kubernetes.io/is-default-class=true."
+        ),
+    })
+}
+
+/// Returns the error with which the provisioner of a claim has failed, in lower case. Such a provisioner runs.
+pub(super) fn provisioning_error(evidence: Evidence<'_>) -> Option<String> {
+    let report = evidence.reports.iter().find(|it| it.reason == "ProvisioningFailed")?;
+    Some(report.message.to_lowercase())
+}
+
+/// Returns what to do about a claim for which its provisioner has created no volume.
+pub(super) fn for_provisioning(evidence: Evidence<'_>, key: &NamespacedName) -> Option<Instruction> {
+    let Some(error) = provisioning_error(evidence) else {
+        return Some(Instruction::administrator(
+            "The provisioner has reported nothing about the claim. Check that it runs and has its permissions.",
+        ));
+    };
+
+    let modes = &evidence.cluster.objects().persistent_volume_claims.get(key)?.spec.access_modes;
+    let mode = modes.iter().find(|mode| *mode != "ReadWriteOnce")?;
+    let is_refused = ACCESS_MODE_PHRASES.iter().any(|phrase| error.contains(phrase));
+
+    is_refused.then(|| {
+        Instruction::owner(format!(
+            "Recreate the claim {} with ReadWriteOnce, or with a StorageClass that supports {mode}.",
+            key.name
+        ))
+    })
+}
+
+pub(super) fn install_driver(driver: &str) -> Instruction {
+    Instruction::administrator(format!("Install the CSI driver {driver}."))
+}
+
+/// Returns what to do about the one attribute in which the closest volume does not match a claim.
+fn for_volume(claim: &str, volume: &str, mismatch: &VolumeMismatch) -> Instruction {
+    let recreate = |setting: &str| format!("recreate the claim {claim} with {setting}");
+
+    let change = match mismatch {
+        VolumeMismatch::Bound(_) => {
+            return Instruction::administrator(format!(
+                "Create another PersistentVolume like {volume} with storage of its own: each serves one claim."
+            ));
+        }
+        VolumeMismatch::Released(_) => {
+            "remove its spec.claimRef, which gives the pod the data of its former claim".to_owned()
+        }
+        VolumeMismatch::NodeAffinity => {
+            "let the pod run on the node in its nodeAffinity, or recreate it for the right node".to_owned()
+        }
+        VolumeMismatch::Selector => format!("give it the labels that the claim {claim} selects"),
+        VolumeMismatch::AccessMode(mode) => {
+            format!("add {mode} to it if its storage supports that, or {}", recreate("its access mode"))
+        }
+        VolumeMismatch::TooSmall { capacity, .. } => recreate(&format!("a request of at most {capacity}")),
+        VolumeMismatch::VolumeMode(mode) => recreate(&format!("volumeMode: {mode}")),
+        VolumeMismatch::Class(class) => recreate(&format!("storageClassName: {class:?}")),
+    };
+
+    Instruction::administrator(format!(
+        "To use the PersistentVolume {volume}, {change}. Otherwise create a volume that matches the claim."
+    ))
+}
+
+pub(super) fn for_conflict(volumes: &[VolumeLocation]) -> Instruction {
+    let claims: Vec<Str> = volumes.iter().map(|it| it.claim.name.clone()).collect();
+
+    Instruction::owner(format!(
+        "Move the data of the claims {} to one place, for example with a snapshot. A StorageClass with \
+         volumeBindingMode: WaitForFirstConsumer prevents this for new claims.",
+        listed(&claims, MAX_NAMES)
+    ))
+}
+
+pub(super) fn for_volume_in_use(in_use: &VolumeInUse) -> Option<Instruction> {
+    let node = &in_use.node;
+
+    Some(match in_use.holder_is {
+        _ if in_use.is_node_lost => nodes::restore(node),
+        _ if in_use.holder.is_none() => Instruction::administrator(format!(
+            "Read the logs of the CSI driver's controller and of the kubelet on {node}, which have not released the \
+             volume."
+        )),
+        HolderRole::Terminating => {
+            Instruction::wait("The volume is detached when the terminating pod has stopped.")
+        }
+        HolderRole::Replica => Instruction::owner(
+            "A ReadWriteOnce volume is attached to one node at a time. Run one replica, give each its own claim with \
+             a StatefulSet, or use a ReadWriteMany volume.",
+        ),
+        HolderRole::OldRevision | HolderRole::Other => return None,
+    })
+}
+
+pub(super) fn for_devices(problem: &DeviceProblem) -> Option<Instruction> {
+    Some(match problem {
+        DeviceProblem::ClaimMissing => Instruction::owner("Create the ResourceClaim in the pod's namespace."),
+        DeviceProblem::TemplateMissing(name) => {
+            Instruction::owner(format!("Create the ResourceClaimTemplate {name} in the pod's namespace."))
+        }
+        DeviceProblem::ClassMissing(class) => Instruction::administrator(format!(
+            "Install the DRA driver that provides the DeviceClass {class}, or correct the class name."
+        )),
+        DeviceProblem::NoMatch { selector: Some(selector), .. } => Instruction::owner(format!(
+            "Compare the selector {selector} with the attributes of the published devices, and correct it."
+        )),
+        DeviceProblem::NoMatch { class, selector: None } => Instruction::administrator(format!(
+            "Check that the DRA driver for {class} runs on the nodes with the devices, and publishes ResourceSlices."
+        )),
+        DeviceProblem::Tainted(taint) => Instruction::administrator(match &taint.rule {
+            Some(rule) => format!(
+                "Delete the DeviceTaintRule {rule} if the devices can be used again, or recreate the claim with a \
+                 toleration."
+            ),
+            None => "Check why the DRA driver taints the devices, or recreate the claim with a toleration."
+                .to_owned(),
+        }),
+        DeviceProblem::Exhausted { .. } => return None,
+    })
+}

@@ -1,0 +1,141 @@
+//! The read-only command that shows more about a cause.
+
+use schedscope_api::NamespacedName;
+use schedscope_api::shell::ShellCommand;
+
+use crate::causes::{
+    AffinityTargets, Cause, ClaimProblem, DeviceProblem, NodeSet, OutsideCause, TerminationBlock,
+};
+
+pub(super) fn get(kinds: &str) -> ShellCommand {
+    ShellCommand::kubectl("get").arg(kinds)
+}
+
+pub(super) fn describe(kind: &str, key: &NamespacedName) -> ShellCommand {
+    ShellCommand::kubectl("describe").object(kind, &key.name).namespace(&key.namespace)
+}
+
+pub(super) fn describe_node(name: &str) -> ShellCommand {
+    ShellCommand::kubectl("describe").object("node", name)
+}
+
+pub(super) fn logs(pod: &NamespacedName) -> ShellCommand {
+    ShellCommand::kubectl("logs").name(&pod.name).namespace(&pod.namespace)
+}
+
+pub(super) fn node_labels() -> ShellCommand {
+    get("nodes").switch("--show-labels")
+}
+
+fn describe_first(nodes: &NodeSet) -> ShellCommand {
+    nodes.names.first().map_or_else(|| get("nodes"), |name| describe_node(name))
+}
+
+/// Returns the command for the cause of a pod. If the pods are not created, `subject` is their workload.
+pub(super) fn for_cause(cause: &Cause, subject: &NamespacedName) -> ShellCommand {
+    let pods = || get("pods").namespace(&subject.namespace).flag("-o", "wide");
+    let all_pods = || get("pods").switch("-A").flag("-o", "wide");
+
+    match cause {
+        Cause::NoNodes | Cause::NodesUnknown => get("nodes"),
+        Cause::NotInInput { kind, key } if kind.is_namespaced() => describe(kind.resource(), key),
+        Cause::NotInInput { kind, key } => {
+            ShellCommand::kubectl("describe").object(kind.resource(), &key.name)
+        }
+        Cause::NodeSelector(_)
+        | Cause::TopologyLabelMissing { .. }
+        | Cause::ResourceNotAdvertised { is_elsewhere: true, .. } => node_labels(),
+        Cause::NodeCondition { nodes, .. }
+        | Cause::Taint { nodes, .. }
+        | Cause::Cordoned { nodes }
+        | Cause::PodLimit { nodes, .. } => describe_first(nodes),
+        Cause::ResourceNotAdvertised { resource, .. } if resource.contains('/') => {
+            get("daemonsets").switch("-A")
+        }
+        Cause::ResourceNotAdvertised { .. } => ShellCommand::kubectl("describe").arg("nodes"),
+        Cause::TooLarge(oversize) => describe_node(&oversize.node),
+        Cause::Fragmented(shortage) | Cause::Full(shortage) => describe_node(&shortage.node),
+        Cause::Preempting { node, .. } => describe_node(node),
+        Cause::HostPort { holders, .. }
+        | Cause::AntiAffinity { holders, .. }
+        | Cause::ExistingAntiAffinity { holders, .. } => {
+            let is_local = holders.iter().all(|it| it.workload.key.namespace == subject.namespace);
+            if is_local { pods() } else { all_pods() }
+        }
+        Cause::PodAffinity { targets: AffinityTargets::Pending(other), .. } => describe("pod", other),
+        Cause::PodAffinity { .. } => all_pods().switch("--show-labels"),
+        Cause::Spread(_) | Cause::OldRevision { .. } => pods(),
+        Cause::VolumeTopology { volume, .. } => {
+            ShellCommand::kubectl("describe").object("persistentvolume", &volume.volume)
+        }
+        Cause::VolumeConflict { .. } => get("persistentvolumeclaims").namespace(&subject.namespace),
+        Cause::Claim { claim, problem } => for_claim(claim, problem),
+        Cause::AttachLimit { .. } => get("volumeattachments"),
+        Cause::Devices { claim, problem } => for_devices(claim, problem),
+        Cause::Gang { group, .. } => get("podgroups").namespace(&group.namespace),
+        Cause::AwaitsTermination { stuck: Some((other, cause)), .. } => for_outside(cause, other),
+        Cause::AwaitsTermination { pods, stuck: None } => describe("pod", pods.first().unwrap_or(subject)),
+        Cause::Plugin { .. } => describe("pod", subject),
+        Cause::Outside(cause) => for_outside(cause, subject),
+    }
+}
+
+fn for_claim(claim: &NamespacedName, problem: &ClaimProblem) -> ShellCommand {
+    match problem {
+        ClaimProblem::Missing { .. } => get("persistentvolumeclaims").namespace(&claim.namespace),
+        ClaimProblem::ClassMissing { .. } | ClaimProblem::NoClass { .. } | ClaimProblem::ClassTopology(_) => {
+            get("storageclasses")
+        }
+        ClaimProblem::VolumeMissing(_) | ClaimProblem::NoVolume { .. } => get("persistentvolumes"),
+        ClaimProblem::Capacity { unregistered_driver: Some(_), .. } => get("csinodes"),
+        ClaimProblem::Capacity { .. } => get("csistoragecapacities").switch("-A"),
+        ClaimProblem::Terminating
+        | ClaimProblem::SelectedNode(_)
+        | ClaimProblem::InUse(_)
+        | ClaimProblem::NotProvisioned { .. } => describe("persistentvolumeclaim", claim),
+    }
+}
+
+fn for_devices(claim: &NamespacedName, problem: &DeviceProblem) -> ShellCommand {
+    match problem {
+        DeviceProblem::ClaimMissing | DeviceProblem::TemplateMissing(_) => {
+            get("resourceclaims,resourceclaimtemplates").namespace(&claim.namespace)
+        }
+        DeviceProblem::ClassMissing(_) => get("deviceclasses"),
+        DeviceProblem::NoMatch { .. } | DeviceProblem::Tainted(_) => get("resourceslices").flag("-o", "yaml"),
+        DeviceProblem::Exhausted { .. } => get("resourceclaims").switch("-A"),
+    }
+}
+
+fn for_outside(cause: &OutsideCause, subject: &NamespacedName) -> ShellCommand {
+    let events = |selector| get("events").namespace(&subject.namespace).flag("--field-selector", selector);
+    let describe_all = |kinds| ShellCommand::kubectl("describe").arg(kinds).namespace(&subject.namespace);
+
+    match cause {
+        OutsideCause::SchedulerDown { pod: Some(scheduler), .. } => describe("pod", scheduler),
+        OutsideCause::SchedulerMissing { nearest: None, .. }
+        | OutsideCause::OtherScheduler { message: None, .. }
+        | OutsideCause::SchedulerDown { .. } => get("leases").switch("-A"),
+        OutsideCause::SchedulerPaused { .. }
+        | OutsideCause::NotRetried { .. }
+        | OutsideCause::ControllerInactive { .. } => get("leases").namespace("kube-system"),
+        OutsideCause::Terminating { node, block: TerminationBlock::NodeUnreachable }
+        | OutsideCause::NodeNotReady { node, .. }
+        | OutsideCause::NotReady { node, is_node_ready: false } => describe_node(node),
+        OutsideCause::NodeMissing { .. } => get("nodes"),
+        OutsideCause::Provisioning { is_driver_missing: true, .. } => get("csinodes"),
+        OutsideCause::Provisioning { claim, .. } => describe("persistentvolumeclaim", claim),
+        OutsideCause::VolumeInUse(_) => get("volumeattachments"),
+        OutsideCause::InitContainer(container) if container.has_log() => {
+            logs(subject).flag("--container", &container.name)
+        }
+        OutsideCause::UpdateFailed { .. } => events("involvedObject.kind=StatefulSet"),
+        OutsideCause::ReplicasMissing => events("type=Warning"),
+        OutsideCause::NotCreated(_) => match cause.code() {
+            "quota" => describe_all("resourcequotas"),
+            "limit-range" => describe_all("limitranges"),
+            _ => events("reason=FailedCreate"),
+        },
+        _ => describe("pod", subject),
+    }
+}

@@ -1,0 +1,54 @@
+//! What to do where no simulation can verify a change.
+//!
+//! An instruction needs evidence in the input: an error, a condition, a missing object, the one attribute that does
+//! not match, or a finding. Without any, a step has only the command that shows more.
+
+mod causes;
+mod claims;
+mod commands;
+mod control_plane;
+mod evidence;
+mod findings;
+mod kubelet;
+mod next_step;
+mod nodes;
+mod other_pods;
+mod pools;
+
+pub(super) use evidence::Evidence;
+pub use next_step::{Actor, Instruction, NextStep};
+pub(super) use pools::for_pool;
+
+use crate::causes::{Cause, ClusterState, MissingPods};
+
+/// Returns the step for one of the causes of a pod.
+pub(super) fn for_cause(evidence: Evidence<'_>, cause: &Cause) -> NextStep {
+    findings::for_cause(evidence, cause).unwrap_or_else(|| causes::step(evidence, cause))
+}
+
+/// Returns the steps for the findings about the workload of a pod whose root cause is `root`.
+pub(super) fn for_workload(evidence: Evidence<'_>, root: &Cause) -> Vec<NextStep> {
+    evidence.findings.iter().filter_map(|it| findings::for_workload(evidence, root, it)).collect()
+}
+
+/// Returns the step for a workload whose pods are not created.
+pub fn for_missing_pods(cluster: ClusterState<'_>, missing: &MissingPods) -> NextStep {
+    let evidence = Evidence { cluster, key: &missing.workload.key, pod: None, findings: &[], reports: &[] };
+    for_cause(evidence, &Cause::Outside(missing.cause.clone()))
+}
+
+/// Returns the steps that a report shows: each instruction once or, if there is neither one nor a fix, the first
+/// command.
+pub(super) fn select(steps: Vec<NextStep>, has_fix: bool) -> Vec<NextStep> {
+    if steps.iter().all(|step| step.action.is_none()) {
+        return steps.into_iter().take(usize::from(!has_fix)).collect();
+    }
+
+    let mut selected: Vec<NextStep> = Vec::new();
+    for step in steps {
+        if step.action.is_some() && selected.iter().all(|it| it.action != step.action) {
+            selected.push(step);
+        }
+    }
+    selected
+}
