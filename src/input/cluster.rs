@@ -17,6 +17,7 @@ use super::content::{self, HEAD_SIZE};
 use super::error::{InputError, SkipReason};
 use super::layout::{Layout, Role, kind_of_manifest};
 use super::log_likeness::LogLikeness;
+use super::pasted;
 use super::progress::StartProgress;
 use super::quoted_null;
 use super::released::ReleasedSources;
@@ -192,6 +193,12 @@ impl Decoding {
         match self.loader.add(&file.source, &options) {
             FileOutcome::Invalid if file.is_named && content::is_helm_template(&file.source.text) => {
                 Err(SkipReason::HelmTemplate)
+            }
+            FileOutcome::Invalid | FileOutcome::NotManifest
+                if file.is_named
+                    && let Some(reason) = pasted::recognize(&file.path, &file.source.text) =>
+            {
+                Err(reason)
             }
             FileOutcome::Objects { .. } => Ok(true),
             FileOutcome::SchedulerConfiguration if file.is_named => Err(SkipReason::SchedulerConfiguration),

@@ -6,6 +6,10 @@ use std::path::PathBuf;
 use schedscope_api::transcript::RequestError;
 use schedscope_recording::ReadError;
 
+/// What to do about text that only describes objects.
+const SAVE_OBJECTS: &str = "Save the objects with: kubectl get -o yaml";
+const DUMP: &str = ". Save the whole cluster with: schedscope dump -o cluster.tar.gz";
+
 /// An error reading the input.
 #[derive(Debug, thiserror::Error)]
 pub enum InputError {
@@ -21,7 +25,7 @@ pub enum InputError {
         error: io::Error,
     },
     /// A file that was named by itself, or any damaged file with `--strict`, cannot be loaded.
-    #[error("{name}: {reason}")]
+    #[error("{name}: {reason}{}", if reason.is_about_cluster() { DUMP } else { "" })]
     Unusable {
         /// The name of the file.
         name: String,
@@ -83,10 +87,20 @@ pub enum SkipReason {
     Recording,
     #[error("a scheduler configuration, not a manifest. Pass it with --config")]
     SchedulerConfiguration,
-    #[error("the output of kubectl describe, not a manifest. Save the objects with: kubectl get -o yaml")]
+    #[error("the output of kubectl describe, not a manifest. {SAVE_OBJECTS}")]
     Description,
-    #[error("a table, not a manifest. Save the objects with: kubectl get -o yaml")]
+    #[error("a table, not a manifest. {SAVE_OBJECTS}")]
     Table,
+    #[error("a log, not a manifest. {SAVE_OBJECTS}")]
+    Log,
+    #[error(
+        "a scheduler's message, not a manifest. The cause depends on the pod and the nodes. {SAVE_OBJECTS}"
+    )]
+    SchedulerMessage,
+    #[error(
+        "the values of a Helm chart, not a manifest. Render the chart with: helm template CHART -f VALUES"
+    )]
+    HelmValues,
     #[error("an unrendered Helm template. Render the chart with: helm template CHART")]
     HelmTemplate,
     #[error("a kustomization, which is not applied. Render it with: kubectl kustomize DIRECTORY")]
@@ -114,6 +128,11 @@ pub enum SkipReason {
 }
 
 impl SkipReason {
+    /// Returns whether the file is text about a cluster, which a dump of that cluster would replace.
+    const fn is_about_cluster(&self) -> bool {
+        matches!(self, Self::Description | Self::Table | Self::Log | Self::SchedulerMessage)
+    }
+
     /// Returns whether objects may have been lost.
     pub(super) const fn is_damage(&self) -> bool {
         matches!(self, Self::TooDeep | Self::Damaged(_) | Self::MayBeLog)

@@ -11,6 +11,7 @@ mod content;
 mod error;
 mod layout;
 mod log_likeness;
+mod pasted;
 mod progress;
 mod quoted_null;
 mod released;

@@ -17,6 +17,7 @@ use super::content::{self, Format, HEAD_SIZE};
 use super::error::{InputError, SkipReason};
 use super::layout::kind_of_manifest;
 use super::log_likeness::LogLikeness;
+use super::pasted;
 use super::progress::{Progress, StartProgress};
 use super::report::SkippedFile;
 use super::streams::{ExpansionBudget, Gunzip, LimitExceeded, QuotaReader, ReadQuota, TarStream};
@@ -433,6 +434,16 @@ impl Walker<'_> {
                 text
             }
         };
+
+        // The filter takes the log of any Kubernetes component for that of kubectl, and may have removed everything.
+        if at.is_named
+            && text.trim().is_empty()
+            && findings.errors.is_empty()
+            && let Some(reason) = pasted::recognize(&at.path, &String::from_utf8_lossy(head))
+        {
+            return Err(Failure::Skip(reason));
+        }
+
         let source = Source { name: at.name.clone(), text };
         self.files.texts.push(TextFile {
             source,

@@ -129,3 +129,60 @@ fn input_without_objects_lists_the_first_skipped_files() {
          skipped 1 more file (-v lists them)\n"
     );
 }
+
+#[test]
+fn pasted_text_is_named_and_answered_with_the_command_to_run() {
+    let rejection =
+        "0/2 nodes are available: 2 node(s) didn't match pod anti-affinity rules. preemption: not eligible";
+    let dump = "schedscope dump -o cluster.tar.gz";
+
+    for (text, what, command) in [
+        (
+            format!("Warning  FailedScheduling  16s  default-scheduler  {rejection}"),
+            "a scheduler's message",
+            dump,
+        ),
+        (rejection.to_owned(), "a scheduler's message", dump),
+        (
+            format!("LAST SEEN   TYPE      REASON\n16s   Warning   FailedScheduling   {rejection}"),
+            "a table",
+            dump,
+        ),
+        ("$ kubectl get pods\nNAME READY STATUS\nweb 0/1 Pending".to_owned(), "a table", dump),
+        (
+            format!("I0301 12:00:00.1 1 scheduler.go:9] \"Unable to schedule pod\" err=\"{rejection}\""),
+            "a log",
+            dump,
+        ),
+        (r#"{"level":"ERROR","message":"could not schedule pod"}"#.to_owned(), "a log", dump),
+        (
+            "QoS Class:  Burstable\nNode-Selectors:  disk=ssd".to_owned(),
+            "the output of kubectl describe",
+            dump,
+        ),
+        (
+            "Events:\n  Type  Reason\n  Warning  FailedMount  x: y: z".to_owned(),
+            "the output of kubectl describe",
+            dump,
+        ),
+        (
+            "kind: Deployment\nreplicaCount: 2\nimage:\n  tag: v1".to_owned(),
+            "the values of a Helm chart",
+            "helm template",
+        ),
+    ] {
+        let done = TestDir::with(&[("pasted.txt", &text)]).run(&["pending", "-f", "pasted.txt"]);
+
+        assert_eq!(done.code, 2, "{done:?}");
+        assert!(done.stderr.contains(&format!("pasted.txt: {what}, not a manifest")), "{text}: {done:?}");
+        assert!(done.stderr.contains(command), "{done:?}");
+    }
+}
+
+#[test]
+fn a_broken_manifest_that_quotes_a_message_keeps_its_syntax_error() {
+    let text = "apiVersion: v1\nkind: Pod\nstatus:\n  message: 0/2 nodes are available: 2 Insufficient cpu";
+    let done = TestDir::with(&[("pod.yaml", text)]).run(&["pending", "-f", "pod.yaml"]);
+
+    assert!(done.stderr.contains("mapping values are not allowed"), "{done:?}");
+}
