@@ -203,6 +203,13 @@ pub enum AnalysisCommand {
     Compare(usize, usize),
     /// Finds changes that make a pod schedulable.
     Fix(FixQuery),
+    /// Searches for fixes for a Pending pod of a workload, or finds out why its pods are not created.
+    FixWorkload {
+        /// The kind, in any of kubectl's spellings.
+        kind: String,
+        /// The name. An empty namespace stands for the only one that has such a workload.
+        key: NamespacedName,
+    },
     /// Counts how many more copies of a pod fit.
     Capacity {
         /// The pod to copy.

@@ -44,6 +44,12 @@ pub enum CommandError {
     ReadCluster(Box<dyn std::error::Error + Send + Sync>),
     #[error("pod {0} not found")]
     PodNotFound(NamespacedName),
+    #[error("{0} not found")]
+    WorkloadNotFound(String),
+    #[error("{0} exists in several namespaces: specify one, as in deploy NAMESPACE/NAME")]
+    AmbiguousWorkload(String),
+    #[error("{0} has no pods, and lacks none")]
+    WorkloadWithoutPods(String),
     #[error("no fixes yet: run :fix first")]
     NoFixes,
     #[error("there is no fix {}", index + 1)]

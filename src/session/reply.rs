@@ -355,6 +355,9 @@ fn awaits_termination(report: &FixReport) -> bool {
 fn analysis_text(result: &AnalysisResult) -> String {
     let report = match result {
         AnalysisResult::Capacity(report) => return report.headline(),
+        AnalysisResult::MissingPods(report) => {
+            return format!("the pods of {} are not created", report.workload);
+        }
         AnalysisResult::Fix(report) => report,
     };
     let pod = &report.pod;
@@ -362,11 +365,12 @@ fn analysis_text(result: &AnalysisResult) -> String {
         [] if report.cause().is_none() => document::headline(report),
         [] if report.awaits_node() => format!("{pod} only has to wait for a new node"),
         [] if awaits_termination(report) => format!("{pod} has to wait for other pods to terminate"),
+        [] if report.only_waits() => format!("{pod} only has to wait"),
         [] => format!("no safe fix for {pod} was found"),
         [only] => format!("1 fix for {pod}: {} (:fix apply 1 applies it)", only.title()),
         fixes @ [first, ..] => {
             let (n, title) = (fixes.len(), first.title());
-            format!("{n} fixes for {pod}, the safest: {title} (:fix apply 1 applies it)")
+            format!("{n} fixes for {pod}, the best: {title} (:fix apply 1 applies it)")
         }
     }
 }

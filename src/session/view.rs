@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use schedscope_analysis::audit::AuditReport;
 use schedscope_analysis::capacity::CapacityReport;
-use schedscope_analysis::fix::FixReport;
+use schedscope_analysis::fix::{FixReport, MissingPodsReport};
 use schedscope_analysis::pending::age_in_snapshot;
 use schedscope_analysis::whatif::WhatIfReport;
 use schedscope_api::objects::Pod;
@@ -241,6 +241,8 @@ pub struct ReplayView {
 pub enum AnalysisResult {
     /// The fixes that were found, if any.
     Fix(Box<FixReport>),
+    /// Why the pods of a workload are not created.
+    MissingPods(Box<MissingPodsReport>),
     /// The number of copies that fit.
     Capacity(Box<CapacityReport>),
 }

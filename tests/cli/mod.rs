@@ -8,6 +8,7 @@ mod config;
 mod dump;
 mod explain;
 mod export;
+mod findings;
 mod help;
 mod history;
 mod input;

@@ -16,13 +16,13 @@ macro_rules! fix {
 }
 
 /// Returns a dump in `tests/data/advice`.
-fn dump(case: &str) -> String {
+pub(super) fn dump(case: &str) -> String {
     std::fs::read_to_string(format!("{}/tests/data/advice/{case}/cluster.yaml", env!("CARGO_MANIFEST_DIR")))
         .unwrap()
 }
 
 /// Returns a dump in which `edit` has changed the objects of one kind, or has removed them with `take`.
-fn edited(cluster: &str, kind: &str, edit: impl Fn(&mut Value)) -> String {
+pub(super) fn edited(cluster: &str, kind: &str, edit: impl Fn(&mut Value)) -> String {
     let documents: Vec<Value> = serde_saphyr::from_multiple(cluster).unwrap();
     let items = |it: Value| it["items"].as_array().cloned().unwrap_or_else(|| vec![it]);
     let mut objects: Vec<Value> = documents.into_iter().flat_map(items).collect();
@@ -30,22 +30,22 @@ fn edited(cluster: &str, kind: &str, edit: impl Fn(&mut Value)) -> String {
     objects.iter().filter(|it| !it.is_null()).map(Value::to_string).collect::<Vec<_>>().join("\n---\n")
 }
 
-fn run(command: &str, cluster: &str) -> RunOutput {
+pub(super) fn run(command: &str, cluster: &str) -> RunOutput {
     let args: Vec<&str> = command.split(' ').chain(["-f", "cluster.yaml"]).collect();
     TestDir::with(&[("cluster.yaml", cluster)]).run(&args)
 }
 
-fn fixes(subject: &str, cluster: &str) -> Value {
+pub(super) fn fixes(subject: &str, cluster: &str) -> Value {
     let done = run(&format!("fix {subject} -o json"), cluster);
     serde_json::from_str(&done.stdout).unwrap_or_else(|_| panic!("{done:?}"))
 }
 
-fn strings<'a>(list: &'a Value, field: &str) -> Vec<&'a str> {
+pub(super) fn strings<'a>(list: &'a Value, field: &str) -> Vec<&'a str> {
     list.as_array().unwrap().iter().map(|item| item[field].as_str().unwrap()).collect()
 }
 
 /// Returns the kinds of change of each fix, joined by `+`.
-fn kinds(report: &Value) -> Vec<String> {
+pub(super) fn kinds(report: &Value) -> Vec<String> {
     report["fixes"].as_array().unwrap().iter().map(|fix| strings(&fix["changes"], "kind").join("+")).collect()
 }
 
@@ -252,8 +252,8 @@ fn a_fix_has_no_needless_part_and_the_downtime_of_a_critical_pod_is_a_high_risk(
 fn a_node_that_cannot_attach_the_volume_is_no_fix_and_an_evicted_workload_states_its_downtime() {
     let cluster = dump("fix-moves-pod-from-its-volume");
     let report = fixes("ci/build-1-compile-pod", &cluster);
-    assert_eq!(kinds(&report), ["evict", "set-request"]);
-    assert!(strings(&report["fixes"][0]["consequences"], "message")[0].contains("downtime: deploy/web"));
+    assert_eq!(kinds(&report), ["set-request", "evict"]);
+    assert!(strings(&report["fixes"][1]["consequences"], "message")[0].contains("downtime: deploy/web"));
     let shared = fixes("ci/build-1-compile-pod", &cluster.replace("ReadWriteOnce", "ReadWriteMany"));
     assert_eq!(kinds(&shared)[0], "prefer-affinity");
 }

@@ -210,6 +210,16 @@ impl RecordedVerdict {
         Comparison { agreement, is_confirmed, unmatched }
     }
 
+    /// Returns whether the message says that nodes do not match the pod's node selector or node affinity.
+    pub(crate) fn blames_node_selection(&self) -> bool {
+        self.reasons().into_iter().any(|reason| meaning(reason) == "node affinity")
+    }
+
+    /// Returns the resources of which the message says that nodes have too little.
+    pub(crate) fn insufficient_resources(&self) -> Vec<&str> {
+        self.reasons().into_iter().filter_map(|reason| reason.strip_prefix(INSUFFICIENT)).collect()
+    }
+
     /// Returns the reasons of the message without their node counts.
     fn reasons(&self) -> Vec<&str> {
         let mut rest = filter_result(&self.message);

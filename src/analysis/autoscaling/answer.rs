@@ -52,12 +52,19 @@ pub struct LabelConflict {
 pub enum PoolReason {
     /// The pod fits on a node that the pool may add.
     Fits,
-    /// It does, but has been unschedulable for this long.
+    /// It does, but the autoscaler has not acted on it for this long.
     Overdue(Duration),
     /// The pool grows, with this NodeClaim if it is Karpenter's.
     Requested(Option<Str>),
     /// This NodeClaim has failed to reach a condition, or is late.
     Stuck(Str, Box<Condition>),
+    /// The instances that cluster-autoscaler has requested are late, or do not join the cluster.
+    NotRegistered {
+        /// For how long no node has joined during the current scale-up, if that is longer than usual.
+        waited: Option<Duration>,
+        /// The number of instances that the autoscaler itself has given up on.
+        n_lost: u32,
+    },
     /// Karpenter expects the pod on this node, which the scheduler rejects with this message.
     NominationRejected(Str, String),
     /// The autoscaler has reported this in an Event, and nothing else explains it.
@@ -124,6 +131,7 @@ impl PoolReason {
             Self::Overdue(_) => "overdue",
             Self::Requested(_) => "requested",
             Self::Stuck(..) => "nodeclaim-stuck",
+            Self::NotRegistered { .. } => "not-registered",
             Self::NominationRejected(..) => "nomination-rejected",
             Self::Refused(_) => "refused",
             Self::AutoscalerDown => "autoscaler-down",
@@ -182,7 +190,10 @@ impl PoolAnswer {
     /// Sorts the best answer first, and then the pools that are closest to taking the pod.
     pub(super) fn rank(&self) -> (Arrival, u8) {
         let distance = match self.reason {
-            PoolReason::NominationRejected(..) | PoolReason::Stuck(..) => 0,
+            PoolReason::NominationRejected(..)
+            | PoolReason::Stuck(..)
+            | PoolReason::NotRegistered { .. }
+            | PoolReason::Overdue(_) => 0,
             PoolReason::TooSmall { .. } | PoolReason::Rejected(_) => 2,
             PoolReason::Refused(_) => 3,
             PoolReason::Taint(_) | PoolReason::ZoneFailed => 4,
@@ -219,7 +230,14 @@ impl PoolAnswer {
                 format!("the pool's nodes differ, and for some of them {}", certain.clause())
             }
             PoolReason::Fits => "the pod fits on a node that the pool may add".to_owned(),
-            PoolReason::Overdue(age) => format!("the pod would fit, but has waited for {}", format_age(*age)),
+            PoolReason::Overdue(age) => {
+                format!("it has not acted for {} on a pod that would fit", format_age(*age))
+            }
+            PoolReason::NotRegistered { waited, n_lost } => {
+                let lost = (*n_lost > 0).then(|| format!("{} failed to register", counted(*n_lost as usize, "instance")));
+                let late = waited.map(|it| format!("no node has joined in {} of scaling up", format_age(it)));
+                lost.into_iter().chain(late).collect::<Vec<_>>().join(", and ")
+            }
             PoolReason::Requested(_) => "it is scaling up".to_owned(),
             PoolReason::Stuck(claim, condition) => {
                 let verb = if is_certain { "is" } else { "is late, and may be" };
@@ -371,11 +389,11 @@ impl Display for PoolAnswer {
                 write!(f, "{autoscaler} is adding a node{to_pool} with NodeClaim {claim}")
             }
             (Arrival::IsComing, _) => write!(f, "{autoscaler} is adding a node{to_pool}"),
-            (Arrival::CanCome, PoolReason::Fits) => {
+            (Arrival::CanCome, _) => {
                 write!(f, "{autoscaler} can add a node{to_pool} if the cloud has capacity")
             }
-            (Arrival::CanCome, _) => {
-                write!(f, "{autoscaler} has not added a node{to_pool}: {}", self.clause())
+            (Arrival::Unknown, PoolReason::Overdue(_)) => {
+                write!(f, "{autoscaler} is not adding a node{to_pool}: {}", self.clause())
             }
             (Arrival::Unknown, _) => {
                 write!(f, "{autoscaler} might not add a node{to_pool}, because {}", self.clause())

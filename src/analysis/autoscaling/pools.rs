@@ -7,7 +7,7 @@ use std::sync::Arc;
 use schedscope_api::autoscaling::labels::{MACHINE_ANNOTATIONS, karpenter_pool_of, pool_of};
 use schedscope_api::autoscaling::{Autoscaler, Fault, GroupId, NAMESPACES, NodeGroup, short_name};
 use schedscope_api::inventory::{Coverage, Inventory};
-use schedscope_api::objects::{Node, ResourceList};
+use schedscope_api::objects::{Node, Pod, ResourceList};
 use schedscope_api::reported::ObjectId;
 use schedscope_api::{Duration, ObjectStore, Quantity, Str, Time};
 use schedscope_sandbox::store::node_state::{is_down, is_serving};
@@ -180,6 +180,11 @@ fn has_events(inventory: &Inventory, autoscaler: Autoscaler) -> bool {
 
 /// Returns `None` if the autoscaler has no pod, as when the cloud provider runs it.
 fn has_ready_pod(objects: &ObjectStore, autoscaler: Autoscaler) -> Option<bool> {
+    autoscaler_pods(objects, autoscaler).iter().map(|pod| is_serving(objects, pod)).max()
+}
+
+/// Returns the pods that run an autoscaler.
+pub(crate) fn autoscaler_pods(objects: &ObjectStore, autoscaler: Autoscaler) -> Vec<Arc<Pod>> {
     let namespaces = NAMESPACES.map(Str::from);
     let pods = namespaces.iter().flat_map(|namespace| objects.pods_in(namespace));
     // Only the suffixes of a Deployment's pod may follow, or it is something like an operator or an exporter.
@@ -192,7 +197,7 @@ fn has_ready_pod(objects: &ObjectStore, autoscaler: Autoscaler) -> Option<bool> 
             _ => false,
         }
     });
-    own.map(|pod| is_serving(objects, pod)).max()
+    own.cloned().collect()
 }
 
 /// Assigns nodes to groups. Karpenter labels its nodes. cluster-autoscaler does not, so the names have to show it.

@@ -3,12 +3,12 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use schedscope_api::Str;
 use schedscope_api::autoscaling::labels::karpenter_pool_of;
 use schedscope_api::autoscaling::{Autoscaler, Fault, GroupId, NodeClaim, short_name};
 use schedscope_api::inventory::{Coverage, Inventory};
 use schedscope_api::objects::Pod;
 use schedscope_api::reported::{ObjectId, Observation};
-use schedscope_api::{Duration, Str};
 use schedscope_sandbox::controllers::pod_replacement::is_controlled_by;
 use schedscope_scheduler::plugins::helper::taints::untolerated;
 
@@ -18,9 +18,8 @@ use super::estimator::Estimator;
 use super::pools::{PROVISION_TIMEOUT, Pool, age, amount};
 use super::requirements::{conflict_with, terms_of};
 use crate::causes::{Cause, ClaimProblem, ClusterState};
+use crate::observed::NODE_START;
 
-/// Most nodes are ready well within this time. Bare metal and Windows nodes may not be.
-const USUAL_PROVISION_TIME: Duration = Duration::from_secs(5 * 60);
 /// The reasons of the Events with which an autoscaler promises a node.
 const PROMISES: [&str; 2] = ["Nominated", "TriggeredScaleUp"];
 /// The reasons of the Events with which it reports that none comes.
@@ -34,7 +33,7 @@ pub(crate) fn is_about_nodes(pod: &Pod, cause: &Cause) -> bool {
         _ if is_controlled_by(pod, "DaemonSet") => false,
         Cause::Claim { problem, .. } => matches!(problem, ClaimProblem::ClassTopology(_)),
         Cause::Gang { .. }
-        | Cause::NodesUnknown
+        | Cause::NodesUnknown { .. }
         | Cause::NotInInput { .. }
         | Cause::Outside(_)
         | Cause::Plugin { .. }
@@ -75,6 +74,14 @@ pub(crate) fn doubted(cluster: ClusterState<'_>, pod: &Pod, answer: PoolAnswer) 
     let inventory = cluster.inventory;
     let mut claims = inventory.autoscaling.claims.values().filter_map(|claim| progress(inventory, claim));
     let stuck = claims.find(|it| it.pool == answer.pool && it.arrival != IsComing).map(|it| it.reason);
+    let stuck = stuck.or_else(|| {
+        let group = inventory.autoscaling.groups.get(&answer.pool)?;
+        let is_suspect = group.status.is_growing || group.status.n_long_unregistered > 0;
+        let pools = if is_suspect { Pool::all(cluster) } else { Vec::new() };
+        let state = registration(inventory, pools.iter().find(|it| it.group.id() == answer.pool)?)?;
+        (state.arrival != IsComing).then_some(state.reason)
+    });
+
     let pending = cluster.objects().pods.unassigned_in(&pod.metadata.namespace);
     let siblings = pending
         .filter(|it| it.metadata.controller().is_some_and(|owner| pod.metadata.controller() == Some(owner)));
@@ -143,9 +150,13 @@ impl Reports<'_> {
         if !suits || self.inventory.pending_pod(self.pod).is_none() {
             return answer;
         }
-        if pool.group.status.is_growing && !pool.members.is_empty() {
-            return PoolAnswer { arrival: IsComing, reason: PoolReason::Requested(None), ..answer };
+        if let Some(state) = registration(self.inventory, pool)
+            && !pool.members.is_empty()
+            && (pool.group.status.is_growing || answer.arrival == CanCome)
+        {
+            return state;
         }
+
         let (terms, needed) =
             (terms_of(self.estimator.cluster.objects(), self.pod), self.estimator.requests(self.pod, &[]));
         let claims = self.inventory.autoscaling.claims.values().filter(|claim| {
@@ -168,7 +179,7 @@ impl Reports<'_> {
             None if answer.arrival == CanCome
                 && let Some(reason) = overdue(self.inventory, self.pod) =>
             {
-                PoolAnswer { reason, ..answer }
+                PoolAnswer { arrival: Unknown, reason, ..answer }
             }
             None => answer,
         }
@@ -196,8 +207,13 @@ impl Reports<'_> {
                 growing.insert(GroupId { autoscaler, name: name.unwrap_or_default().into() });
             }
         }
-        let coming = |pool| PoolAnswer { pool, arrival: IsComing, reason: PoolReason::Requested(None) };
-        growing.into_iter().map(coming).collect()
+
+        let state_of = |id: GroupId| {
+            let pool = self.estimator.pools.iter().find(|it| it.group.id() == id);
+            let coming = PoolAnswer { pool: id, arrival: IsComing, reason: PoolReason::Requested(None) };
+            pool.and_then(|pool| registration(self.inventory, pool)).unwrap_or(coming)
+        };
+        growing.into_iter().map(state_of).collect()
     }
 
     /// Follows `Pod should schedule on: nodeclaim/NAME, node/NAME`, in which either part may be missing.
@@ -278,6 +294,27 @@ fn node_pool(name: Option<&str>) -> GroupId {
     GroupId { autoscaler: Autoscaler::Karpenter, name: name.unwrap_or_default().into() }
 }
 
+/// Returns whether the nodes that cluster-autoscaler has requested for a group are coming, late or lost, or `None` if
+/// it waits for none.
+fn registration(inventory: &Inventory, pool: &Pool) -> Option<PoolAnswer> {
+    let status = &pool.group.status;
+
+    // A busy group keeps scaling up, and may lose an instance, while its other nodes join.
+    let last_join = pool.members.iter().filter_map(|node| node.metadata.creation_timestamp).max();
+    let has_recent_join = last_join.is_some() && age(inventory, last_join) <= PROVISION_TIMEOUT;
+    let n_lost = if has_recent_join { 0 } else { status.n_long_unregistered };
+    let waited = status.growing_since.map(|since| age(inventory, last_join.max(Some(since))));
+    let waited = waited.filter(|it| *it > NODE_START);
+
+    let (arrival, reason) = match waited {
+        Some(time) if time > PROVISION_TIMEOUT => (CannotCome, PoolReason::NotRegistered { waited, n_lost }),
+        _ if waited.is_some() || n_lost > 0 => (Unknown, PoolReason::NotRegistered { waited, n_lost }),
+        _ if status.is_growing => (IsComing, PoolReason::Requested(None)),
+        _ => return None,
+    };
+    Some(PoolAnswer { pool: pool.group.id(), arrival, reason })
+}
+
 /// Returns whether the node of a claim is coming or stuck, or `None` if it is in service or being removed.
 fn progress(inventory: &Inventory, claim: &NodeClaim) -> Option<PoolAnswer> {
     let awaited = claim.awaited_condition().filter(|_| claim.metadata.deletion_timestamp.is_none())?;
@@ -294,7 +331,7 @@ fn progress(inventory: &Inventory, claim: &NodeClaim) -> Option<PoolAnswer> {
     let age = age(inventory, claim.metadata.creation_timestamp);
     let arrival = if has_failed || is_repeated || age > PROVISION_TIMEOUT {
         CannotCome
-    } else if age > USUAL_PROVISION_TIME {
+    } else if age > NODE_START {
         Unknown
     } else {
         return Some(PoolAnswer { pool, arrival: IsComing, reason: PoolReason::Requested(Some(name)) });

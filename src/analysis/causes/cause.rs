@@ -15,6 +15,7 @@ use super::sentence::{
     MAX_NAMES, Wording, affinity, as_clause, claim_problem, device_problem, did_you_mean, keys, old_revision,
     place, spread, there, unit, workloads,
 };
+use super::setting::Setting;
 use super::taints::known_taint;
 use crate::explain::{counted, listed};
 
@@ -24,7 +25,10 @@ pub enum Cause {
     /// The cluster has no nodes.
     NoNodes,
     /// The input has no nodes, but the cluster may have some.
-    NodesUnknown,
+    NodesUnknown {
+        /// The pod's settings for which the cluster's scheduler has rejected nodes.
+        blamed: Vec<Setting>,
+    },
     /// An object that the pod needs is not in the input, but the cluster may have it.
     NotInInput {
         /// The object's kind.
@@ -273,7 +277,7 @@ impl Cause {
     pub fn code(&self) -> &'static str {
         match self {
             Self::NoNodes => "no-nodes",
-            Self::NodesUnknown => "nodes-unknown",
+            Self::NodesUnknown { .. } => "nodes-unknown",
             Self::NotInInput { .. } => "not-in-input",
             Self::NodeSelector(_) => "node-selector",
             Self::NodeCondition { .. } => "node-condition",
@@ -369,7 +373,7 @@ impl Cause {
 
     /// Whether the input lacks what would show the cause.
     pub(crate) const fn is_unknown(&self) -> bool {
-        matches!(self, Self::NodesUnknown | Self::NotInInput { .. })
+        matches!(self, Self::NodesUnknown { .. } | Self::NotInInput { .. })
     }
 
     /// Returns what a pod with this cause is, such as `Pending`.
@@ -390,7 +394,16 @@ impl Cause {
     pub(super) fn sentence(&self, wording: Wording) -> String {
         match self {
             Self::NoNodes => "The cluster has no nodes".to_owned(),
-            Self::NodesUnknown => "The cause is unknown, because the input has no nodes".to_owned(),
+            Self::NodesUnknown { blamed } if blamed.is_empty() => {
+                "The cause is unknown, because the input has no nodes".to_owned()
+            }
+            Self::NodesUnknown { blamed } => {
+                let settings: Vec<String> = blamed.iter().map(ToString::to_string).collect();
+                format!(
+                    "The cluster's scheduler rejects nodes for {}; the input has no nodes to compare",
+                    settings.join(" and ")
+                )
+            }
             Self::NotInInput { kind, key } => format!("{kind} {} is not in the input", key.name),
             Self::NodeSelector(mismatch) => wording.selector(mismatch),
             Self::NodeCondition { nodes, taint, condition } => {

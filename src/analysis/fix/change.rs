@@ -1,6 +1,6 @@
 //! The changes that a fix consists of.
 
-use schedscope_api::objects::{NodeSelectorRequirement, Taint, Toleration};
+use schedscope_api::objects::{Labels, NodeSelectorRequirement, Taint, Toleration};
 use schedscope_api::{NamespacedName, Quantity, Str};
 
 use super::pool_edit::PoolEdit;
@@ -67,6 +67,13 @@ pub enum Change {
     },
     /// Evicts a pod through the Eviction API, which respects PodDisruptionBudgets.
     Evict(NamespacedName),
+    /// Returns the pod's Deployment to the template of an earlier revision.
+    RollBack {
+        /// The number of the revision.
+        revision: i64,
+        /// The name of its ReplicaSet.
+        replica_set: Str,
+    },
     /// Replaces the Pending pods of an old revision, which their controller does not replace by itself.
     ReplacePendingPods,
 }
@@ -88,6 +95,7 @@ impl Change {
             Self::Pool(edit) => edit.code(),
             Self::ScaleDown { .. } => "scale-down",
             Self::Evict(_) => "evict",
+            Self::RollBack { .. } => "roll-back",
             Self::ReplacePendingPods => "replace-pending-pods",
         }
     }
@@ -105,6 +113,7 @@ impl Change {
             | Self::Uncordon(_)
             | Self::LabelNode { .. }
             | Self::RemoveTaint { .. }
+            | Self::RollBack { .. }
             | Self::ReplacePendingPods => Risk::Low,
             Self::Strategy(UpdateStrategy::Recreate) | Self::ScaleDown { .. } | Self::Evict(_) => {
                 Risk::Medium
@@ -164,6 +173,13 @@ pub enum TemplateEdit {
     PreferAntiAffinity(Str),
     /// Turns the required affinity terms with this topology key into preferences.
     PreferAffinity(Str),
+    /// Adds a required pod affinity to the node of another pod in the same namespace.
+    JoinPod {
+        /// The other pod's name.
+        pod: Str,
+        /// The labels that select it.
+        labels: Labels,
+    },
     /// Makes the required affinity terms with this topology key cover a namespace.
     AffinityNamespace {
         /// The topology key.
@@ -221,6 +237,7 @@ impl TemplateEdit {
             Self::SetPriorityClass(_) => ("set-priority-class", Risk::Low),
             Self::PreferAntiAffinity(_) => ("prefer-anti-affinity", Risk::Medium),
             Self::PreferAffinity(_) => ("prefer-affinity", Risk::Medium),
+            Self::JoinPod { .. } => ("join-pod", Risk::Low),
             Self::AffinityNamespace { .. } => ("affinity-namespace", Risk::Low),
             Self::CorrectTopologyKey { .. } => ("correct-topology-key", Risk::Low),
             Self::Spread { edit, .. } => match edit {

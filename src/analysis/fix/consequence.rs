@@ -22,6 +22,8 @@ pub enum Consequence {
         /// Whether its pods have a system priority class, as those of the cluster's DNS do.
         is_critical: bool,
     },
+    /// The rest of the release is given up together with the setting that blocks its pods.
+    RevertsRelease,
     /// The pods run without this extended resource.
     LacksDevice(Str),
     /// The pod gets an empty volume in place of this PersistentVolume, which is retained.
@@ -96,6 +98,7 @@ impl Consequence {
         match self {
             Self::Restarts(_) => "restarts",
             Self::Downtime { .. } => "downtime",
+            Self::RevertsRelease => "reverts-release",
             Self::LacksDevice(_) => "lacks-device",
             Self::AbandonsVolume(_) => "abandons-volume",
             Self::Inconclusive(_) => "inconclusive",
@@ -130,6 +133,7 @@ impl Consequence {
             Self::Restarts(_)
             | Self::NeedsNode { .. }
             | Self::AwaitsRetry(_)
+            | Self::RevertsRelease
             | Self::KeepsOldPods
             | Self::NotReady(_)
             | Self::Recreates(_)

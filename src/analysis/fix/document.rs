@@ -7,13 +7,14 @@ use schedscope_api::workloads::WorkloadKind;
 
 use super::change::Risk;
 use super::consequence::{Consequence, Objection};
+use super::missing_pods::MissingPodsReport;
 use super::next_steps::NextStep;
 use super::report::{Fix, FixAction, FixReport, Snippet};
 use super::step::Step;
 use super::text::instruction;
 use crate::causes::{Cause, Outcome, OutsideCause};
 use crate::document::{Block, Detail, Document, Paragraph, Tone};
-use crate::explain::report::{Summary, write_cluster_reports, write_headline, write_pools};
+use crate::explain::report::{write_cluster_reports, write_headline, write_pools};
 use crate::observed::Finding;
 
 /// The indentation of a fix below its number.
@@ -54,13 +55,15 @@ pub fn write(out: &mut Document, report: &FixReport, connection: &ConnectionFlag
 }
 
 /// Adds the report for a workload whose pods are not created.
-pub fn write_missing_pods(
-    out: &mut Document,
-    summary: &Summary,
-    steps: &[NextStep],
-    connection: &ConnectionFlags,
-) {
+pub fn write_missing_pods(out: &mut Document, report: &MissingPodsReport, connection: &ConnectionFlags) {
+    let summary = &report.summary;
+    let steps = std::slice::from_ref(&report.next_step);
+
     write_headline(out, summary);
+    for remark in &summary.remarks {
+        out.item(1, remark);
+    }
+
     write_next_steps(out, steps, connection);
     write_cluster_reports(out, &summary.reports, &[]);
     write_last_command(out, steps, connection);

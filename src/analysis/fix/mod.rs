@@ -9,6 +9,7 @@ mod change;
 mod consequence;
 pub mod document;
 mod merge_patch;
+mod missing_pods;
 pub mod next_steps;
 mod ownership;
 mod plan;
@@ -23,6 +24,7 @@ mod trial;
 
 pub use change::{Change, Risk, SpreadEdit, TemplateEdit, UpdateStrategy};
 pub use consequence::{Consequence, Manager, Objection};
+pub use missing_pods::MissingPodsReport;
 pub use pool_edit::PoolEdit;
 pub use remedies::Advice;
 pub use report::{Fix, FixAction, FixQuery, FixReport, FixResult, RejectedFix, Snippet};

@@ -105,6 +105,7 @@ impl Planner<'_> {
             Change::Template(_) | Change::Strategy(_) | Change::ReplacePendingPods => return Ok(()),
             Change::ClaimClass { claim, class } => return self.set_class(claim, class),
             Change::RecreateClaim(claim) => return self.recreate_claim(claim),
+            Change::RollBack { revision, replica_set } => return self.roll_back(*revision, replica_set),
             Change::Pool(edit) => Step::EditPool(edit.clone()),
             Change::Uncordon(node) => Step::Uncordon(node.clone()),
             Change::LabelNode { node, key, value } => {
@@ -145,6 +146,25 @@ impl Planner<'_> {
             }
         };
         self.plan.steps.push(step);
+        Ok(())
+    }
+
+    fn roll_back(&mut self, revision: i64, replica_set: &Str) -> Result<(), Objection> {
+        // An operator would revert the rollback.
+        let Some(it) = self.owner.workload.filter(|_| matches!(self.owner.access, Access::Workload)) else {
+            return Err(self.unsupported());
+        };
+
+        // kubectl refuses to roll back a paused Deployment.
+        self.replace_pending_pods(it.workload);
+        self.plan.steps.push(Step::Undo {
+            deployment: it.workload.key(),
+            revision,
+            replica_set: replica_set.clone(),
+        });
+
+        self.plan.consequences.push(Consequence::RevertsRelease);
+        self.plan.consequences.extend(self.owner.manager().map(Consequence::Managed));
         Ok(())
     }
 
@@ -307,7 +327,11 @@ impl Planner<'_> {
         self.add_patch("Job", patch_of(job, document, PatchMode::Recreate));
         self.note_inference(it);
         self.plan.consequences.push(Consequence::Recreates(named("Job", &job.key())));
-        if job.status.succeeded > 0 || self.owner.pods(self.cluster).len() > self.pending.len() {
+
+        // The pod to fix has not started, even if it has a node.
+        let mut others =
+            self.owner.pods(self.cluster).into_iter().filter(|pod| pod.uid() != self.owner.pod.uid());
+        if job.status.succeeded > 0 || others.any(|pod| !self.pending.contains(&pod)) {
             self.plan.consequences.push(Consequence::LosesProgress);
         }
         Ok(())

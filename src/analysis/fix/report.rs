@@ -17,6 +17,7 @@ use crate::assumed::{Checked, Warnings};
 use crate::autoscaling::PoolAnswer;
 use crate::causes::{Cause, Diagnosis, WorkloadName};
 use crate::explain::report::Summary;
+use crate::observed::Finding;
 
 /// Searches for fixes for a Pending pod and its workload. Progress is the number of simulations. A canceled search
 /// returns the fixes verified until then.
@@ -207,8 +208,13 @@ impl FixReport {
         self.diagnosis.pools.first().is_some_and(PoolAnswer::is_promising)
     }
 
+    /// Returns whether the pod awaits a node, or its cause ends by itself and has not lasted longer than is normal.
+    pub fn only_waits(&self) -> bool {
+        self.awaits_node() || self.diagnosis.findings.iter().any(Finding::is_normal_wait)
+    }
+
     /// Returns whether the pod needs a fix in the cluster, or `None` if that is unknown.
     pub fn needs_fix(&self) -> Option<bool> {
-        Checked::new(self.cause().is_some() && !self.awaits_node(), &self.warnings).verdict()
+        Checked::new(self.cause().is_some() && !self.only_waits(), &self.warnings).verdict()
     }
 }

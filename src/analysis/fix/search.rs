@@ -20,7 +20,7 @@ use crate::assumed::{Action, Answer, Aspect, Outcome};
 use crate::autoscaling::{PoolAnswer, shortage};
 use crate::causes::{self, Cause, ClusterState, Diagnosis, OutsideCause, diagnose, missing_pods};
 use crate::explain::report::Summary;
-use crate::observed::{Stuck, workload_reports};
+use crate::observed::{Stuck, workload_findings, workload_reports};
 use crate::rollout::{roll_out, working_copy};
 
 /// Maximum number of proposals that one fix combines.
@@ -64,6 +64,7 @@ impl Analysis for FixQuery {
             if let Some(missing) = missing.find(|it| it.workload == owner.top) {
                 let cause = Cause::Outside(missing.cause);
                 diagnosis.reports = workload_reports(ClusterState::of(base), &missing.workload, &cause);
+                diagnosis.findings = workload_findings(ClusterState::of(base), &missing.workload, &cause);
                 diagnosis.outcome = causes::Outcome::Blocked(cause);
             }
         }
@@ -172,6 +173,8 @@ struct Rank {
     is_inconclusive: bool,
     /// A rollout that its old revision blocks is blocked again next time, unless the way it rolls out changes.
     is_workaround: bool,
+    /// No risk to the workload itself justifies the downtime of another.
+    stops_other_workload: bool,
     risk: Risk,
     /// Fewer replicas give up the Pending pods instead of running them.
     scales_down: bool,
@@ -259,7 +262,11 @@ impl Search<'_> {
         for change in parts.iter().flat_map(|(_, part)| &part.changes) {
             self.combine(&mut changes, change.clone());
         }
-        if changes.is_empty() || self.tried.contains(&changes) {
+
+        // A rollback replaces the whole template, and with it what the other changes are for.
+        let is_combined_rollback =
+            changes.len() > 1 && changes.iter().any(|it| matches!(it, Change::RollBack { .. }));
+        if changes.is_empty() || is_combined_rollback || self.tried.contains(&changes) {
             return;
         }
         self.tried.push(changes.clone());
@@ -267,6 +274,7 @@ impl Search<'_> {
         let rank = Rank {
             is_inconclusive: false,
             is_workaround: self.is_rollout_blocked && !changes.iter().all(affects_only_rollout),
+            stops_other_workload: false,
             risk: risks.fold(Risk::Low, Risk::max),
             scales_down: changes.iter().any(|change| matches!(change, Change::ScaleDown { .. })),
             adds_nodes: changes
@@ -363,6 +371,11 @@ impl Search<'_> {
             distinct(success.consequences.into_iter().chain(plan.consequences).chain(doubt));
         consequences.sort_by_key(|consequence| Reverse(consequence.risk()));
         let risk = consequences.iter().map(Consequence::risk).fold(rank.risk, Risk::max);
+        let own = ClusterState::of(self.baseline.cluster).replica_owner(self.baseline.owner.pod);
+        let stops_other_workload = consequences
+            .iter()
+            .any(|it| matches!(it, Consequence::Downtime { workload, .. } if *workload != own));
+
         let notes = distinct(parts.into_iter().flat_map(|(_, part)| part.notes));
         let (steps, snippets) = (plan.steps, plan.snippets);
         let fix = Fix {
@@ -377,7 +390,7 @@ impl Search<'_> {
             new_nodes: success.new_nodes,
         };
         let is_workaround = rank.is_workaround || self.is_rollout_blocked && risk == Risk::High;
-        self.accept(Rank { is_inconclusive, is_workaround, risk, ..rank }, fix);
+        self.accept(Rank { is_inconclusive, is_workaround, stops_other_workload, risk, ..rank }, fix);
     }
 
     /// Extends a candidate that has made progress. Returns why it is not a fix by itself.

@@ -28,6 +28,15 @@ pub enum Step {
     },
     /// Resumes a paused Deployment.
     Resume(NamespacedName),
+    /// Returns a Deployment to an earlier revision.
+    Undo {
+        /// The Deployment.
+        deployment: NamespacedName,
+        /// The number of the revision.
+        revision: i64,
+        /// The name of its ReplicaSet.
+        replica_set: Str,
+    },
     /// Deletes a Pending pod, because its controller of this kind does not replace it.
     DeletePod(NamespacedName, WorkloadKind),
     /// Deletes a Job that has only Pending pods.
@@ -109,6 +118,11 @@ impl Step {
                 let resume = ShellCommand::kubectl("rollout").arg("resume");
                 resume.object("deployment", &key.name).namespace(&key.namespace)
             }
+            Self::Undo { deployment, revision, .. } => ShellCommand::kubectl("rollout")
+                .arg("undo")
+                .object("deployment", &deployment.name)
+                .namespace(&deployment.namespace)
+                .flag("--to-revision", &revision.to_string()),
             Self::DeletePod(pod, _) => on("delete", "pod", pod),
             Self::DeleteJob(job) => Backup::new("Job", job).save_and_delete(),
             Self::DeleteClaim(claim) => {
@@ -164,6 +178,9 @@ impl Step {
         vec![match self {
             Self::Patch { is_simulated: false, .. } | Self::EditPool(_) => return Vec::new(),
             Self::Patch { patch, .. } => Edit::Patch(Box::new(patch.clone())),
+            Self::Undo { deployment, replica_set, .. } => {
+                Edit::UndoRollout { deployment: deployment.clone(), replica_set: replica_set.clone() }
+            }
             Self::Resume(key) => Edit::Patch(Box::new(Patch {
                 target: PatchTarget::Workload(WorkloadKind::Deployment),
                 key: key.clone(),

@@ -1,10 +1,11 @@
 //! Applies a [`TemplateEdit`] to a pod spec.
 
 use schedscope_api::objects::{
-    NodeSelectorRequirement, NodeSelectorTerm, PodAffinity, PodAffinityTerm, PodSpec,
+    LabelSelector, NodeSelectorRequirement, NodeSelectorTerm, PodAffinity, PodAffinityTerm, PodSpec,
     PreferredSchedulingTerm, ResourceRequirements, WeightedPodAffinityTerm,
 };
 use schedscope_api::{Quantity, Str};
+use schedscope_sandbox::edit::cluster::HOSTNAME;
 
 use super::change::{SpreadEdit, TemplateEdit};
 
@@ -72,6 +73,20 @@ pub(super) fn apply(spec: &mut PodSpec, edit: &TemplateEdit, revision_label: &st
         }
         TemplateEdit::PreferAffinity(key) => {
             spec.affinity.iter_mut().flat_map(|it| &mut it.pod_affinity).for_each(|it| prefer(it, key));
+        }
+        TemplateEdit::JoinPod { labels, .. } => {
+            let term = PodAffinityTerm {
+                label_selector: Some(LabelSelector {
+                    match_labels: labels.clone(),
+                    ..LabelSelector::default()
+                }),
+                topology_key: HOSTNAME.to_owned(),
+                ..PodAffinityTerm::default()
+            };
+            add(
+                &mut spec.affinity.get_or_insert_default().pod_affinity.get_or_insert_default().required,
+                term,
+            );
         }
         TemplateEdit::AffinityNamespace { topology_key, namespace } => {
             let affinity = spec.affinity.as_mut().and_then(|it| it.pod_affinity.as_mut());

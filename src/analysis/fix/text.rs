@@ -72,6 +72,7 @@ impl Display for Change {
             Self::RecreateClaim(claim) => {
                 write!(f, "delete the unused claim {} and its pod, to recreate both", claim.name)
             }
+            Self::RollBack { revision, .. } => write!(f, "roll back to revision {revision}"),
             Self::Evict(pod) => write!(f, "evict {pod}"),
             Self::ReplacePendingPods => {
                 f.write_str("replace the Pending pods, which have an outdated template")
@@ -107,6 +108,7 @@ impl Display for TemplateEdit {
             Self::SetPriorityClass(name) => write!(f, "set priorityClassName to {name}"),
             Self::PreferAntiAffinity(key) => write!(f, "make the pod anti-affinity on {key} a preference"),
             Self::PreferAffinity(key) => write!(f, "make the pod affinity on {key} a preference"),
+            Self::JoinPod { pod, .. } => write!(f, "run on the node of {pod}, with a pod affinity"),
             Self::AffinityNamespace { namespace, .. } => {
                 write!(f, "add the namespace {namespace} to the pod affinity")
             }
@@ -185,6 +187,9 @@ impl Display for Consequence {
                     f,
                     "Causes downtime: {workload} loses its {pods} before a replacement starts{length}.{critical}"
                 )
+            }
+            Self::RevertsRelease => {
+                f.write_str("Reverts every change that the release made to the pod template.")
             }
             Self::LacksDevice(resource) => write!(
                 f,

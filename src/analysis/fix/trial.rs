@@ -144,7 +144,9 @@ impl Baseline<'_> {
         // The strategy of an inferred Deployment is a guess, so it must not be what schedules the Pending pods.
         if let Some(it) = self.owner.workload
             && self.owner.pending_pods(&run.sandbox).is_empty()
-            && self.rollout(&run.sandbox).is_some_and(|it| it.state == RolloutState::Stalled(Stall::Other))
+            && self.rollout(&run.sandbox).is_some_and(|it| {
+                matches!(it.state, RolloutState::Stalled(Stall::Other | Stall::UnreadyNodes(_)))
+            })
         {
             run.change(|copy| copy.continue_rollout_of(it.workload));
             run.settle(Duration::ZERO, job)?;
@@ -285,9 +287,12 @@ impl Baseline<'_> {
         let interrupted = || report.workloads.iter().filter(|it| it.ready.drops_to_zero() && it.required > 0);
         consequences.extend(interrupted().filter_map(|it| Some(downtime(it, turnover.get(&it.workload)?))));
         let own_name = ClusterState::of(self.cluster).replica_owner(self.owner.pod);
-        let own = turnover.remove(&own_name).unwrap_or_default();
-        // The bound pod of a stuck rollout has already started, as far as the simulation is concerned.
-        let n_restarted = own.stopped.len().min(own.n_started + usize::from(self.owner.pod.is_assigned()));
+        let mut own = turnover.remove(&own_name).unwrap_or_default();
+        // The pod to fix may have a node, but does not run. If it stays, it starts in place of a stopped pod.
+        let n_stopped = own.stopped.len();
+        own.stopped.retain(|pod| pod.uid() != self.owner.pod.uid());
+        let is_started = self.owner.pod.is_assigned() && own.stopped.len() == n_stopped;
+        let n_restarted = own.stopped.len().min(own.n_started + usize::from(is_started));
         if n_restarted > 0 && interrupted().all(|it| it.workload != own_name) {
             consequences.push(Consequence::Restarts(n_restarted));
         }

@@ -9,12 +9,15 @@ use schedscope_api::objects::Pod;
 use schedscope_api::url::mask_urls;
 use schedscope_api::{NamespacedName, Str};
 
+use super::chain::{Chain, Cycle};
+use super::comparisons::{NodePlatform, VolumeHolder};
 use super::pods_ahead;
-use super::providers::{self, Need, Provider, is_ready};
+use super::providers::{Need, Provider, is_ready};
 use super::stateful_sets::outdated_pod;
+use super::waits::Wait;
 use crate::causes::{
     Cause, ClaimProblem, ClusterState, Diagnosis, OutsideCause, Oversize, SelectorAuthor, SelectorSource,
-    Shortage, WorkloadName,
+    Setting, Shortage, WorkloadName, as_clause, outside,
 };
 use crate::explain::selectors::{describe, describe_toleration};
 use crate::explain::{listed, request_text};
@@ -25,6 +28,16 @@ use crate::explain::{listed, request_text};
 pub enum Finding {
     /// The state of what should provide the network, a volume or a resource, or remove a taint.
     Provider(Need, Provider),
+    /// The providers at the end of the chain wait for each other.
+    Cycle(Cycle),
+    /// The cause is a wait that ends by itself, or should have ended.
+    Wait(Wait),
+    /// The pod waits for this deleted pod, which does not go away.
+    StuckTerminating(NamespacedName, OutsideCause),
+    /// The pod needs the node of another pod, which has its volume.
+    VolumeHolder(VolumeHolder),
+    /// The image has no variant for the pod's node.
+    NodePlatform(NodePlatform),
     /// The pod has an old revision of its workload's template, and keeps it until it is deleted.
     OldRevision {
         /// Whether the update strategy is `OnDelete`. Otherwise a StatefulSet's rolling update waits for the pod.
@@ -50,47 +63,36 @@ pub enum Finding {
     MessageOmitted,
 }
 
-/// The part of a pod's spec that a cause is about.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Setting {
-    /// What is set, such as `memory request`.
-    pub name: String,
-    /// The value, or `None` if it is not set.
-    pub value: Option<String>,
-}
-
-impl Setting {
-    fn of(pod: &Pod, cause: &Cause) -> Option<Self> {
-        let container = |name: &Str| {
-            pod.spec.containers.iter().chain(&pod.spec.init_containers).find(|it| it.name == *name)
-        };
-        let (name, value) = match cause {
-            Cause::TooLarge(Oversize { resource, requester, .. })
-            | Cause::Full(Shortage { resource, requester, .. })
-            | Cause::Fragmented(Shortage { resource, requester, .. }) => {
-                let resources = &container(&requester.name)?.resources;
-                let request = resources.requests.get(resource).or(resources.limits.get(resource));
-                (format!("{resource} request"), request.map(|it| request_text(resource, *it)))
-            }
-            // The cause itself names any other author.
-            Cause::NodeSelector(it) if it.author == SelectorAuthor::User => {
-                let key = &it.requirement.key;
-                let entry = NodeRequirement::of_pod(pod).find(|entry| entry.declared.key == *key);
-                let field =
-                    if it.source == SelectorSource::NodeSelector { "nodeSelector" } else { "node affinity" };
-                (field.to_owned(), entry.map(|entry| describe(&entry.declared)))
-            }
-            Cause::Taint { taint, .. } => {
-                let toleration = pod.spec.tolerations.iter().find(|it| it.key == taint.key);
-                ("toleration".to_owned(), toleration.map(describe_toleration))
-            }
-            Cause::Outside(OutsideCause::Image { container: failing, .. }) => {
-                ("image".to_owned(), Some(mask_urls(&container(&failing.name)?.image).into_owned()))
-            }
-            _ => return None,
-        };
-        Some(Self { name, value })
-    }
+/// Returns the part of a pod's spec that a cause is about.
+fn setting_of(pod: &Pod, cause: &Cause) -> Option<Setting> {
+    let container =
+        |name: &Str| pod.spec.containers.iter().chain(&pod.spec.init_containers).find(|it| it.name == *name);
+    let (name, value) = match cause {
+        Cause::TooLarge(Oversize { resource, requester, .. })
+        | Cause::Full(Shortage { resource, requester, .. })
+        | Cause::Fragmented(Shortage { resource, requester, .. }) => {
+            let resources = &container(&requester.name)?.resources;
+            let request = resources.requests.get(resource).or(resources.limits.get(resource));
+            (format!("{resource} request"), request.map(|it| request_text(resource, *it)))
+        }
+        // The cause itself names any other author.
+        Cause::NodeSelector(it) if it.author == SelectorAuthor::User => {
+            let key = &it.requirement.key;
+            let entry = NodeRequirement::of_pod(pod).find(|entry| entry.declared.key == *key);
+            let field =
+                if it.source == SelectorSource::NodeSelector { "nodeSelector" } else { "node affinity" };
+            (field.to_owned(), entry.map(|entry| describe(&entry.declared)))
+        }
+        Cause::Taint { taint, .. } => {
+            let toleration = pod.spec.tolerations.iter().find(|it| it.key == taint.key);
+            ("toleration".to_owned(), toleration.map(describe_toleration))
+        }
+        Cause::Outside(OutsideCause::Image { container: failing, .. }) => {
+            ("image".to_owned(), Some(mask_urls(&container(&failing.name)?.image).into_owned()))
+        }
+        _ => return None,
+    };
+    Some(Setting { name, value })
 }
 
 /// Returns what the other objects of a real cluster show about a diagnosed pod.
@@ -102,11 +104,22 @@ pub(crate) fn findings(cluster: ClusterState<'_>, pod: &Pod, diagnosis: &Diagnos
     let Some(cause) = innermost.filter(|_| cluster.inventory.is_snapshot) else {
         return found;
     };
-    let provider =
-        providers::find(cluster, pod, cause, &diagnosis.nodes).map(|(need, it)| Finding::Provider(need, it));
-    found.extend(
-        provider.or_else(|| difference(cluster, pod, cause)).or_else(|| runs_elsewhere(cluster, pod, cause)),
-    );
+
+    let chain = Chain::follow(cluster, cluster.workload_of(pod), Some(pod), cause, &diagnosis.nodes);
+    let has_fault = chain.cycle.is_some()
+        || chain.links.iter().any(|(_, provider)| provider.has_failed())
+        || diagnosis.reports.iter().any(|report| report.reason == "ProvisioningFailed");
+    if !has_fault {
+        found.extend(Wait::find(cluster, pod, cause, &diagnosis.reports).map(Finding::Wait));
+    }
+
+    let providers = of_chain(chain);
+    if providers.is_empty() {
+        found.extend(comparison(cluster, pod, cause));
+    }
+    found.extend(providers);
+
+    found.extend(stuck_terminating(cluster, cause));
     found.extend(claim_reference(cluster, pod, cause));
     found.extend(generator(cluster, pod, cause));
     found.extend(autoscaler(cluster, pod, cause));
@@ -116,14 +129,52 @@ pub(crate) fn findings(cluster: ClusterState<'_>, pod: &Pod, diagnosis: &Diagnos
     found
 }
 
+/// Returns what the other objects show about a workload whose pods are not created.
+pub(crate) fn workload_findings(
+    cluster: ClusterState<'_>,
+    workload: &WorkloadName,
+    cause: &Cause,
+) -> Vec<Finding> {
+    of_chain(Chain::follow(cluster, workload.clone(), None, cause, &[]))
+}
+
+fn of_chain(chain: Chain) -> Vec<Finding> {
+    let links = chain.links.into_iter().map(|(need, provider)| Finding::Provider(need, provider));
+    links.chain(chain.cycle.map(Finding::Cycle)).collect()
+}
+
+/// Returns the most telling difference between the pod and another object.
+fn comparison(cluster: ClusterState<'_>, pod: &Pod, cause: &Cause) -> Option<Finding> {
+    VolumeHolder::find(cluster, pod, cause)
+        .map(Finding::VolumeHolder)
+        .or_else(|| NodePlatform::find(cluster, pod, cause).map(Finding::NodePlatform))
+        .or_else(|| runs_elsewhere(cluster, pod, cause))
+        .or_else(|| difference(cluster, pod, cause))
+}
+
+/// Returns a victim or a holder of a volume whose termination has outlasted its grace period.
+fn stuck_terminating(cluster: ClusterState<'_>, cause: &Cause) -> Option<Finding> {
+    let awaited = match cause {
+        Cause::Preempting { victims, .. } => victims.as_slice(),
+        Cause::Claim { problem: ClaimProblem::InUse(holder), .. } => std::slice::from_ref(holder),
+        Cause::Outside(OutsideCause::VolumeInUse(it)) if !it.is_node_lost => it.holder.as_slice(),
+        _ => &[],
+    };
+
+    awaited.iter().find_map(|key| match outside::find(cluster, cluster.objects().pods.get(key)?)? {
+        cause @ OutsideCause::Terminating { .. } => Some(Finding::StuckTerminating(key.clone(), cause)),
+        _ => None,
+    })
+}
+
 fn room_taken(cluster: ClusterState<'_>, pod: &Pod, diagnosis: &Diagnosis) -> Option<Finding> {
     let Cause::Cordoned { .. } = diagnosis.cause()? else { return None };
     pods_ahead::taking_room(cluster, pod, &diagnosis.nodes).map(Finding::RoomTaken)
 }
 
 fn difference(cluster: ClusterState<'_>, pod: &Pod, cause: &Cause) -> Option<Finding> {
-    let own = Setting::of(pod, cause)?;
-    let differing = |other: &Pod| Setting::of(other, cause).filter(|it| *it != own);
+    let own = setting_of(pod, cause)?;
+    let differing = |other: &Pod| setting_of(other, cause).filter(|it| *it != own);
     // An operator may use the template of its custom resource in any way.
     if let Some(workload) = cluster.declared_workload(pod, true).filter(|it| it.custom.is_none())
         && let Some(setting) = differing(&Pod { spec: workload.template().spec.clone(), ..Pod::default() })
@@ -202,12 +253,10 @@ fn autoscaler(cluster: ClusterState<'_>, pod: &Pod, cause: &Cause) -> Option<Fin
     .then_some(Finding::Scaled(workload, autoscaler))
 }
 
-impl Display for Setting {
-    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
-        match &self.value {
-            Some(value) => write!(f, "the {} {value}", self.name),
-            None => write!(f, "no such {}", self.name),
-        }
+impl Finding {
+    /// Returns whether the finding is that the pod only has to wait.
+    pub(crate) fn is_normal_wait(&self) -> bool {
+        matches!(self, Self::Wait(wait) if !wait.is_overdue())
     }
 }
 
@@ -215,6 +264,13 @@ impl Display for Finding {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
         match self {
             Self::Provider(need, provider) => provider.describe(need, f),
+            Self::Cycle(cycle) => cycle.fmt(f),
+            Self::Wait(wait) => wait.fmt(f),
+            Self::StuckTerminating(pod, cause) => {
+                write!(f, "Pod {pod} is stuck Terminating: {}", as_clause(&cause.to_string()))
+            }
+            Self::VolumeHolder(holder) => holder.fmt(f),
+            Self::NodePlatform(platform) => platform.fmt(f),
             Self::OldRevision { is_on_delete: true } => f.write_str(
                 "The pod has an old revision: with the update strategy OnDelete, its controller updates pods only when they \
                  are deleted. Delete the pod, or change the strategy to RollingUpdate",

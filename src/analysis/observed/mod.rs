@@ -1,20 +1,32 @@
 //! What the input shows about an object, before anything is simulated.
 
+mod chain;
+mod comparisons;
 pub(crate) mod control_plane;
 mod findings;
 mod pods_ahead;
 mod providers;
 mod reports;
+mod revisions;
 mod stateful_sets;
 mod stuck;
+mod vendors;
+mod waits;
+mod webhooks;
 
+pub use chain::Cycle;
+pub use comparisons::{NodePlatform, VolumeHolder};
 pub use control_plane::{ComponentState, Outage};
-pub(crate) use findings::findings;
-pub use findings::{Finding, Setting};
-pub(crate) use providers::has_sign_of_device;
+pub use findings::Finding;
+pub(crate) use findings::{findings, workload_findings};
 pub use providers::{Exclusion, Need, Provider};
 pub use reports::ClusterReport;
 pub(crate) use reports::{pod_reports, workload_reports};
+pub(crate) use revisions::EarlierRevision;
 pub(crate) use stateful_sets::blocks_stateful_set;
 pub(crate) use stuck::{Stuck, is_stuck_terminating};
 pub use stuck::{delays_replacement, is_stuck_running};
+pub(crate) use vendors::has_sign_of_device;
+pub(crate) use waits::NODE_START;
+pub use waits::{Process, Wait};
+pub use webhooks::SilentWebhook;

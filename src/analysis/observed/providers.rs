@@ -1,6 +1,6 @@
 //! Finds the pod that should provide the network, driver or resource that a pod lacks, or remove the taint that blocks it.
 //!
-//! No API field links the two, so pods are recognized by their names. Any tenant can choose a name, which is why a
+//! No API field links the two, except for a webhook and a pod affinity, so pods are recognized by their names. Any tenant can choose a name, which is why a
 //! match is only probable, and leads only to read-only commands.
 
 use std::fmt::{self, Display, Formatter};
@@ -12,24 +12,25 @@ use schedscope_api::objects::{
     Node, NodeCondition, NodeSelectorRequirement, ObjectMeta, Pod, PodSpec, Taint,
 };
 use schedscope_api::startup::StartupError;
+use schedscope_api::webhooks::unreachable_webhook;
 use schedscope_api::workloads::{Workload, WorkloadKind};
 use schedscope_api::{NamespacedName, Str};
 use schedscope_sandbox::workloads::{WorkloadOrigin, WorkloadRef};
 use schedscope_scheduler::plugins::helper::taints::untolerated;
 
+use super::vendors::{stem_of, suggests_device, vendor_of};
+use super::webhooks::SilentWebhook;
 use crate::assumed::dependencies::claim_keys;
 use crate::causes::outside::provisioner::{csi_driver, is_csi_driver};
-use crate::causes::outside::unready_condition;
+use crate::causes::outside::{CreateFailure, missing_pods, top_controller, unready_condition};
 use crate::causes::{
-    Cause, ClaimProblem, ClusterState, Outcome, OutsideCause, TaintClass, WorkloadName, as_clause,
-    daemon_node, diagnose_causes, known_taint,
+    AffinityTargets, Cause, ClaimProblem, ClusterState, Outcome, OutsideCause, TaintClass, WorkloadName,
+    as_clause, daemon_node, diagnose_causes, known_taint,
 };
 use crate::explain::selectors::describe;
 
 /// Maximum number of nodes on which the pod of a provider is looked for.
 const MAX_NODES: usize = 50;
-/// The parts of a domain that identify no vendor or driver.
-const SHARED_WORDS: [&str; 6] = ["csi", "driver", "example", "k8s", "kubernetes", "x-k8s"];
 /// Network plugins, as their DaemonSets or containers are named.
 const NETWORK_PLUGINS: &[&str] = &[
     "antrea",
@@ -71,6 +72,10 @@ pub enum Need {
     Mount(Str),
     /// This extended resource.
     Resource(Str),
+    /// The answer of this admission webhook.
+    Webhook(Box<SilentWebhook>),
+    /// A node for this pod, which its pod affinity selects.
+    Neighbor(NamespacedName),
 }
 
 /// The state of what should meet a [`Need`].
@@ -78,6 +83,8 @@ pub enum Need {
 pub enum Provider {
     /// Nothing in the input is named like it.
     Absent,
+    /// The webhook has been removed, or made optional, since it failed.
+    Unneeded,
     /// The node calls a network plugin that has no pod, while another has one.
     Replaced {
         /// The `type` in the node's CNI configuration.
@@ -87,6 +94,8 @@ pub enum Provider {
     },
     /// Its workload has no pod, or none for the node.
     WithoutPod(WorkloadName, Option<Exclusion>),
+    /// The API server rejects the pods of its workload.
+    NotCreated(WorkloadName, CreateFailure),
     /// Its pod is Pending for this cause.
     Pending(NamespacedName, Box<Cause>),
     /// Its pod has started and is not ready. The status is that of `kubectl get pods`, if the input shows it.
@@ -104,17 +113,19 @@ pub enum Exclusion {
     Requirement(Str, NodeSelectorRequirement),
 }
 
-/// Returns the provider on which the cause of a pod depends, if its state says something. `nodes` are those of the cause.
+/// Returns the provider on which a cause depends, if its state says something. `nodes` are those of the cause, and
+/// `pod` is `None` if the cause is that it is not created.
 pub(super) fn find(
     cluster: ClusterState<'_>,
-    pod: &Pod,
+    pod: Option<&Pod>,
     cause: &Cause,
     nodes: &[Str],
 ) -> Option<(Need, Provider)> {
     let need = Need::of(cluster, pod, cause)?;
-    let names = match cause {
-        _ if pod.is_assigned() => std::slice::from_ref(&pod.spec.node_name),
-        Cause::Taint { nodes, .. } | Cause::NodeCondition { nodes, .. } => &nodes.names,
+
+    let names = match (pod, cause) {
+        (Some(pod), _) if pod.is_assigned() => std::slice::from_ref(&pod.spec.node_name),
+        (_, Cause::Taint { nodes, .. } | Cause::NodeCondition { nodes, .. }) => &nodes.names,
         _ => nodes,
     };
     let mut nodes: Vec<&Arc<Node>> = Vec::new();
@@ -125,8 +136,10 @@ pub(super) fn find(
         nodes.extend(names.iter().filter_map(|name| cluster.objects().node(name)));
     }
     nodes.truncate(MAX_NODES);
+
     let provider = Search { cluster, need: &need, nodes }.provider(pod, cause)?;
-    let is_broken = matches!(provider, Provider::Pending(..) | Provider::Unready(..));
+    let is_broken =
+        matches!(provider, Provider::NotCreated(..) | Provider::Pending(..) | Provider::Unready(..));
     (is_broken || blames_provider(cause)).then_some((need, provider))
 }
 
@@ -148,9 +161,16 @@ fn blames_provider(cause: &Cause) -> bool {
 
 impl Need {
     /// Returns what a pod with this cause waits for, if another pod provides that.
-    pub(crate) fn of(cluster: ClusterState<'_>, pod: &Pod, cause: &Cause) -> Option<Self> {
-        let driver = || claim_keys(pod).find_map(|claim| csi_driver(cluster.objects(), &claim));
+    pub(crate) fn of(cluster: ClusterState<'_>, pod: Option<&Pod>, cause: &Cause) -> Option<Self> {
+        let driver = || claim_keys(pod?).find_map(|claim| csi_driver(cluster.objects(), &claim));
+
         match cause {
+            Cause::Outside(OutsideCause::NotCreated(failure)) => {
+                SilentWebhook::of_rejection(cluster, &failure.message).map(|it| Self::Webhook(Box::new(it)))
+            }
+            Cause::PodAffinity { targets: AffinityTargets::Pending(other), .. } => {
+                Some(Self::Neighbor(other.clone()))
+            }
             Cause::NodeCondition { condition: Some(condition), .. }
             | Cause::Outside(OutsideCause::NodeNotReady { condition, .. }) => {
                 lacks_network(condition).then_some(Self::Network)
@@ -179,7 +199,15 @@ impl Need {
         }
     }
 
-    /// Returns whether a pod or a workload is named like the provider.
+    /// Returns whether the pods of a workload are, or are named like, the provider.
+    pub(crate) fn is_met_by_workload(&self, workload: &Workload) -> bool {
+        let template = workload.template();
+        let metadata = ObjectMeta { labels: template.metadata.labels.clone(), ..workload.metadata.clone() };
+
+        self.is_met_by(&metadata, &template.spec)
+    }
+
+    /// Returns whether a pod is, or is named like, the provider.
     pub(crate) fn is_met_by(&self, metadata: &ObjectMeta, spec: &PodSpec) -> bool {
         let has_any = |words: &[&str]| words.iter().any(|word| is_named(metadata, spec, word));
         let is_of = |vendor: &str| has_any(&[vendor]) || metadata.namespace.contains(vendor);
@@ -187,6 +215,8 @@ impl Need {
         match self {
             Self::Network => (has_any(NETWORK_PLUGINS) || has_any(&["cni"])) && !has_any(NO_NETWORK_PLUGINS),
             Self::Volume(driver) | Self::Mount(driver) => is_driver(driver),
+            Self::Webhook(webhook) => webhook.is_served_by(metadata),
+            Self::Neighbor(pod) => metadata.key() == *pod,
             Self::Taint(key) | Self::Resource(key) => match (taint_owner(key), key.split_once('/')) {
                 (Some(words), _) => has_any(words),
                 (None, Some((domain, _))) if domain.contains("csi") => is_driver(domain),
@@ -200,7 +230,28 @@ impl Need {
         match self {
             Self::Network | Self::Mount(_) | Self::Resource(_) => true,
             Self::Taint(key) => taint_owner(key).is_none(),
-            Self::Volume(_) => false,
+            Self::Volume(_) | Self::Webhook(_) | Self::Neighbor(_) => false,
+        }
+    }
+
+    /// Whether the API links the need to its provider. Otherwise a name suggests the provider.
+    fn is_linked(&self) -> bool {
+        match self {
+            Self::Webhook(webhook) => webhook.has_service(),
+            Self::Neighbor(_) => true,
+            _ => false,
+        }
+    }
+
+    /// Returns what is needed, as the object of a sentence.
+    pub(super) fn object(&self) -> String {
+        match self {
+            Self::Network => "the pod network".to_owned(),
+            Self::Taint(key) => format!("the removal of the taint {key}"),
+            Self::Volume(_) | Self::Mount(_) => "a volume".to_owned(),
+            Self::Resource(name) => name.to_string(),
+            Self::Webhook(_) => "the webhook's answer".to_owned(),
+            Self::Neighbor(_) => "a running pod".to_owned(),
         }
     }
 }
@@ -223,37 +274,6 @@ fn taint_owner(key: &str) -> Option<&'static [&'static str]> {
     TAINT_OWNERS.iter().find(|(known, _)| *known == key).map(|(_, words)| *words)
 }
 
-/// Returns `nvidia` for `nvidia.com/gpu`.
-fn vendor_of(key: &str) -> Option<&str> {
-    key.split_once('/')?.0.rsplit('.').nth(1).filter(|it| !SHARED_WORDS.contains(it))
-}
-
-/// Returns `ebs` for `ebs.csi.aws.com`, and `nfs` for `k8s-sigs.io/nfs-subdir-external-provisioner`.
-fn stem_of(driver: &str) -> Option<&str> {
-    driver.rsplit('/').next()?.split(['.', '-']).find(|it| !SHARED_WORDS.contains(it))
-}
-
-/// Returns whether a name has the vendor or the kind of a device as a word.
-fn mentions_device(name: &str, resource: &str) -> bool {
-    let words = [vendor_of(resource), resource.rsplit('/').next(), Some("accelerator")];
-    name.split(['-', '.', '/', '_']).any(|word| words.contains(&Some(word)))
-}
-
-fn suggests_device(node: &Node, resource: &str) -> bool {
-    let labels = node.metadata.labels.iter().flat_map(|(key, value)| [key, value]);
-    let mut names = labels.chain(node.spec.taints.iter().map(|taint| &taint.key));
-    node.status.allocatable.contains_key(resource) || names.any(|name| mentions_device(name, resource))
-}
-
-/// Returns whether a node or a DaemonSet is named, labeled or tainted after an extended resource or its vendor.
-pub(crate) fn has_sign_of_device(cluster: ClusterState<'_>, resource: &str) -> bool {
-    let is_named =
-        |it: &ObjectMeta| [&it.name, &it.namespace].iter().any(|name| mentions_device(name, resource));
-    workloads(cluster)
-        .any(|it| it.workload.kind() == WorkloadKind::DaemonSet && is_named(&it.workload.metadata))
-        || cluster.objects().nodes.values().any(|node| suggests_device(node, resource))
-}
-
 fn workloads(cluster: ClusterState<'_>) -> impl Iterator<Item = WorkloadRef<'_>> {
     cluster.workloads.iter()
 }
@@ -271,16 +291,31 @@ struct Search<'a> {
 }
 
 impl<'a> Search<'a> {
-    fn provider(&self, subject: &Pod, cause: &Cause) -> Option<Provider> {
+    fn provider(&self, subject: Option<&Pod>, cause: &Cause) -> Option<Provider> {
+        if matches!(self.need, Need::Webhook(webhook) if !webhook.is_required) {
+            return Some(Provider::Unneeded);
+        }
+
         let pods = self.pods();
         let role = if self.need.is_per_node() { &["plugin"][..] } else { &["controller", "provisioner"] };
         let has_role = |pod: &Pod| role.iter().any(|word| pod.metadata.name.contains(word));
-        let others = pods.iter().filter(|pod| pod.uid() != subject.uid());
-        let Some(pod) = others
-            .min_by_key(|pod| (!self.need.is_per_node() && !has_role(pod), is_ready(pod), !has_role(pod)))
-        else {
-            return if pods.is_empty() { self.without_pod() } else { None };
-        };
+        if pods.is_empty() {
+            return self.without_pod();
+        }
+
+        // A pod can only be its own provider if it waits for a node, and the cause is certainly a provider's fault.
+        let may_wait_for_itself = blames_provider(cause) && subject.is_some_and(|it| !it.is_assigned());
+        let is_subject = |pod: &Pod| subject.is_some_and(|it| it.uid() == pod.uid());
+        let candidates = pods.iter().filter(|pod| may_wait_for_itself || !is_subject(pod));
+        let pod = candidates.min_by_key(|pod| {
+            let is_unlikely = match self.need {
+                // One ready pod is enough to answer.
+                Need::Webhook(_) => !is_ready(pod),
+                _ => !self.need.is_per_node() && !has_role(pod),
+            };
+            (is_subject(pod), is_unlikely, is_ready(pod), !has_role(pod))
+        })?;
+
         if let Cause::Outside(OutsideCause::PodSandbox {
             error: Some(StartupError::NetworkPlugin { name, .. }),
             ..
@@ -339,8 +374,7 @@ impl<'a> Search<'a> {
             &[WorkloadKind::DaemonSet, WorkloadKind::Deployment, WorkloadKind::StatefulSet]
         };
         let named = workloads(self.cluster).filter(|WorkloadRef { workload, .. }| {
-            kinds.contains(&workload.kind())
-                && self.need.is_met_by(&workload.metadata, &workload.template().spec)
+            kinds.contains(&workload.kind()) && self.need.is_met_by_workload(workload)
         });
         // A variant for another platform has a longer name, such as `calico-node-windows`.
         if let Some(WorkloadRef { workload, origin, .. }) =
@@ -349,17 +383,35 @@ impl<'a> Search<'a> {
             let node = self.nodes.first().filter(|_| origin != WorkloadOrigin::Inferred);
             let exclusion = node.and_then(|node| exclusion(workload, node));
             let name = WorkloadName { kind: workload.kind_name().into(), key: workload.key() };
+            if let Some(failure) = rejection_of(self.cluster, workload) {
+                return Some(Provider::NotCreated(name, failure));
+            }
             return (has_all_pods || exclusion.is_some()).then_some(Provider::WithoutPod(name, exclusion));
         }
-        let may_be_built_in = match self.need {
+        let may_be_unseen = match self.need {
             Need::Network => objects.nodes.values().any(|it| unready_condition(objects, it.name()).is_none()),
             // The controller of a CSI driver may be part of a managed control plane, and CSINodes show the rest.
             Need::Volume(driver) => is_csi_driver(driver) || driver.starts_with("kubernetes.io/"),
             Need::Taint(key) => taint_owner(key).is_none() && vendor_of(key).is_none(),
             Need::Resource(key) => vendor_of(key).is_none(),
             Need::Mount(_) => false,
+            Need::Webhook(webhook) => {
+                !webhook.has_service() && *self.cluster.inventory.coverage("Service") != Coverage::Listed
+            }
+            Need::Neighbor(_) => true,
         };
-        (has_all_pods && !may_be_built_in).then_some(Provider::Absent)
+        (has_all_pods && !may_be_unseen).then_some(Provider::Absent)
+    }
+}
+
+/// Returns why the API server rejects the pods of a workload, if it does.
+fn rejection_of(cluster: ClusterState<'_>, workload: &Workload) -> Option<CreateFailure> {
+    let top = top_controller(cluster.sandbox, workload);
+    let missing = missing_pods(cluster.sandbox, Some(&workload.metadata.namespace));
+
+    match missing.into_iter().find(|it| it.workload == top)?.cause {
+        OutsideCause::NotCreated(failure) => Some(failure),
+        _ => None,
     }
 }
 
@@ -386,23 +438,46 @@ impl Display for Need {
             Self::Network => f.write_str("provides the pod network"),
             Self::Taint(_) => f.write_str("removes that taint"),
             Self::Volume(name) | Self::Mount(name) | Self::Resource(name) => write!(f, "provides {name}"),
+            Self::Webhook(webhook) => write!(f, "serves the webhook {}", webhook.name),
+            Self::Neighbor(_) => f.write_str("matches the pod affinity"),
         }
     }
 }
 
 impl Provider {
+    /// Returns whether the state is a fault, also on a node that is still starting.
+    pub(super) fn has_failed(&self) -> bool {
+        match self {
+            Self::Absent | Self::Replaced { .. } | Self::NotCreated(..) => true,
+            Self::WithoutPod(_, exclusion) => exclusion.is_some(),
+            Self::Pending(_, cause) => match &**cause {
+                Cause::Outside(OutsideCause::Starting { .. } | OutsideCause::NotStarted { .. }) => false,
+                Cause::Outside(OutsideCause::InitContainer(it)) => {
+                    !it.reason.is_empty() || it.exit_code.is_some()
+                }
+                _ => true,
+            },
+            Self::Unready(_, status) => status.is_some(),
+            Self::Unneeded | Self::Ready(_) => false,
+        }
+    }
+
     /// Writes the state as a sentence without a final period.
     pub(super) fn describe(&self, need: &Need, f: &mut Formatter<'_>) -> fmt::Result {
+        let role = if need.is_linked() { need.to_string() } else { format!("probably {need}") };
+
         match self {
+            Self::Unneeded => f.write_str(
+                "That webhook no longer rejects pods: it is removed, or its failurePolicy is Ignore",
+            ),
+            Self::Absent if matches!(need, Need::Webhook(_)) => write!(f, "No pod in the input {need}"),
             Self::Absent => write!(f, "No pod in the input is named like one that {need}"),
-            Self::Replaced { plugin, by } => {
-                write!(
-                    f,
-                    "The node calls the network plugin {plugin}, which has no pod in the input, although {by} runs there"
-                )
-            }
+            Self::Replaced { plugin, by } => write!(
+                f,
+                "The node calls the network plugin {plugin}, which has no pod in the input, although {by} runs there"
+            ),
             Self::WithoutPod(workload, exclusion) => {
-                write!(f, "{workload} in {} probably {need}, and has no pod", workload.key.namespace)?;
+                write!(f, "{workload} in {} {role}, and has no pod", workload.key.namespace)?;
                 match exclusion {
                     Some(Exclusion::Taint(node, taint)) => {
                         write!(f, " on {node}: it does not tolerate {taint}")
@@ -414,14 +489,19 @@ impl Provider {
                     None => Ok(()),
                 }
             }
+            Self::NotCreated(workload, failure) => {
+                write!(f, "{workload} in {} {role}, and its pods are rejected: ", workload.key.namespace)?;
+                match unreachable_webhook(&failure.message) {
+                    Some(webhook) => write!(f, "the webhook {webhook} does not answer"),
+                    None => f.write_str(failure.message.trim_end_matches('.')),
+                }
+            }
             Self::Pending(pod, cause) => {
-                write!(f, "Pod {pod} probably {need}, and is Pending: {}", as_clause(&cause.brief()))
+                write!(f, "Pod {pod} {role}, and is Pending: {}", as_clause(&cause.brief()))
             }
-            Self::Unready(pod, None) => write!(f, "Pod {pod} probably {need}, and is not ready"),
-            Self::Unready(pod, Some(status)) => {
-                write!(f, "Pod {pod} probably {need}, and is not ready ({status})")
-            }
-            Self::Ready(pod) => write!(f, "Pod {pod} probably {need}, and is ready"),
+            Self::Unready(pod, None) => write!(f, "Pod {pod} {role}, and is not ready"),
+            Self::Unready(pod, Some(status)) => write!(f, "Pod {pod} {role}, and is not ready ({status})"),
+            Self::Ready(pod) => write!(f, "Pod {pod} {role}, and is ready"),
         }
     }
 }

@@ -231,6 +231,7 @@ impl<'a> Walk<'a> {
         }
         let stated = cause.to_string();
         let is_not_created = matches!(cause, Cause::Outside(OutsideCause::NotCreated(_)));
+        let has_image_error = matches!(cause, Cause::Outside(OutsideCause::Image { container, .. }) if container.error.is_some());
         found.sort_by_key(|it| (it.relation, it.observation.channel, Reverse(it.observation.at)));
         let (mut seen, mut counts) = (BTreeSet::new(), BTreeMap::<Relation, usize>::new());
         let mut turns = Vec::new();
@@ -239,6 +240,9 @@ impl<'a> Walk<'a> {
             let text: &str = if message.is_empty() { reason } else { message.trim_end_matches('.') };
             let is_stated =
                 !message.is_empty() && stated.contains(text) || is_not_created && &**reason == "FailedCreate";
+            // The kubelet's reasons `Failed` and `BackOff` say nothing without their messages.
+            let is_stated =
+                is_stated || message.is_empty() && has_image_error && ["Failed", "BackOff"].contains(&text);
             // An Event may only wrap the message of a container.
             let is_quoted = !message.is_empty() && seen.iter().any(|it: &&str| it.ends_with(text));
             if is_stated || is_quoted || !seen.insert(text) {
@@ -253,10 +257,9 @@ impl<'a> Walk<'a> {
         turns.truncate(MAX_REPORTS);
         turns.sort_by_key(|(_, finding)| finding.relation);
         // The state of a container has the same error as its Events.
-        let is_classified = matches!(
-            cause,
-            Cause::Outside(OutsideCause::InitContainer(_) | OutsideCause::NotReady { .. })
-        ) || matches!(cause, Cause::Outside(OutsideCause::Image { container, .. }) if container.error.is_some());
+        let is_classified =
+            matches!(cause, Cause::Outside(OutsideCause::InitContainer(_) | OutsideCause::NotReady { .. }))
+                || has_image_error;
         let reports = turns.into_iter().map(|(_, Finding { object, observation, .. })| ClusterReport {
             object: object.label(),
             reporter: observation.reporter.to_string(),

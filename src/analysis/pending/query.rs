@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use schedscope_api::inventory::Inventory;
 use schedscope_api::objects::Pod;
-use schedscope_api::{Duration, NamespacedName, Selector, Str, Time};
+use schedscope_api::{Duration, Selector, Str, Time};
 use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::job::{Canceled, JobHandle};
 
@@ -18,8 +18,8 @@ use crate::analysis::{Analysis, AnalysisError};
 use crate::assumed::{self, Answer, Aspect, RecordedVerdict, Warnings};
 use crate::autoscaling::{self, Estimator};
 use crate::causes::{
-    AffinityTargets, Cause, ClusterState, MissingPods, Outcome, OutsideCause, WorkloadName, diagnose_causes,
-    missing_pods, outside,
+    Cause, ClusterState, MissingPods, Outcome, OutsideCause, WorkloadName, diagnose_causes, missing_pods,
+    outside,
 };
 use crate::observed::{Need, blocks_stateful_set, is_stuck_terminating};
 
@@ -217,7 +217,7 @@ fn reason_for(base: &Sandbox, cluster: ClusterState<'_>, pod: &Arc<Pod>) -> Opti
     }
     let verdict = RecordedVerdict::of(pod, base.inventory());
     Some(match diagnose_causes(cluster, pod).outcome {
-        Outcome::Blocked(Cause::NodesUnknown) => {
+        Outcome::Blocked(Cause::NodesUnknown { .. }) => {
             Reason::WithoutNodes(verdict.map(|it| it.message).filter(|it| !it.is_empty()))
         }
         Outcome::Blocked(cause) => Reason::Blocked(cause),
@@ -375,7 +375,7 @@ fn group(
     let symptoms = symptoms(ClusterState::of(base), &groups);
     groups.sort_by_cached_key(|it| {
         let share = it.count.saturating_mul(1_000_000) / it.total.max(1);
-        let is_symptom = it.pods.first().is_some_and(|pod| symptoms.contains(&pod.key));
+        let is_symptom = symptoms.contains(&it.workload);
         (it.reason.rank(), is_symptom, Reverse((share, it.count, it.age)), it.workload.key.clone())
     });
     groups
@@ -394,35 +394,42 @@ fn ask_pools(base: &Sandbox, groups: &mut [PendingGroup], job: &JobHandle) -> Re
     Ok(())
 }
 
-/// Returns the first pod of each group that probably waits for another workload, or for a provider in another group.
-fn symptoms(cluster: ClusterState<'_>, groups: &[PendingGroup]) -> BTreeSet<NamespacedName> {
-    let first_pod = |group: &PendingGroup| cluster.objects().pods.get(&group.pods.first()?.key);
-    let pods: Vec<&Arc<Pod>> = groups.iter().filter_map(first_pod).collect();
-    let mut providers: BTreeMap<Need, Vec<NamespacedName>> = BTreeMap::new();
+/// Returns the workloads that probably wait for another workload, or for a provider in another group.
+fn symptoms(cluster: ClusterState<'_>, groups: &[PendingGroup]) -> BTreeSet<WorkloadName> {
+    let first_pod =
+        |group: &PendingGroup| cluster.objects().pods.get(&group.pods.first()?.key).map(AsRef::as_ref);
+    let meets = |group: &PendingGroup, need: &Need| match first_pod(group) {
+        Some(pod) => need.is_met_by(&pod.metadata, &pod.spec),
+        None => {
+            let WorkloadName { kind, key } = &group.workload;
+            let namesakes = cluster.workloads.named(kind, &key.name);
+            namesakes.iter().any(|it| it.workload.key() == *key && need.is_met_by_workload(it.workload))
+        }
+    };
+
+    let mut providers: BTreeMap<Need, Vec<&WorkloadName>> = BTreeMap::new();
     let mut symptoms = BTreeSet::new();
     for group in groups {
-        let (Reason::Blocked(cause), Some(pod)) = (&*group.reason, first_pod(group)) else { continue };
-        let is_symptom = match Need::of(cluster, pod, cause) {
+        let Reason::Blocked(cause) = &*group.reason else { continue };
+        let is_symptom = match Need::of(cluster, first_pod(group), cause) {
+            Some(Need::Neighbor(_)) => true,
             Some(need) => {
                 let listed = providers.entry(need).or_insert_with_key(|need| {
-                    pods.iter()
-                        .filter(|it| need.is_met_by(&it.metadata, &it.spec))
-                        .map(|it| it.key())
-                        .collect()
+                    groups.iter().filter(|it| meets(it, need)).map(|it| &it.workload).collect()
                 });
                 !listed.is_empty()
             }
             None => matches!(
                 cause,
-                Cause::PodAffinity { targets: AffinityTargets::Pending(_), .. }
-                    | Cause::AwaitsTermination { .. }
+                Cause::AwaitsTermination { .. }
                     | Cause::Outside(OutsideCause::InitContainer(_) | OutsideCause::NotReady { .. })
             ),
         };
-        symptoms.extend(is_symptom.then(|| pod.key()));
+        symptoms.extend(is_symptom.then(|| group.workload.clone()));
     }
+
     // A provider is never the symptom of what waits for it.
-    symptoms.retain(|pod| !providers.values().any(|listed| listed.contains(pod)));
+    symptoms.retain(|workload| !providers.values().any(|listed| listed.contains(&workload)));
     symptoms
 }
 

@@ -159,7 +159,7 @@ impl Reason {
             Self::Fits { .. } | Self::Assumed(_) => "fits",
             Self::FitsAlone => "fits-alone",
             Self::Preempts(_) => "fits-by-preemption",
-            Self::WithoutNodes(_) => Cause::NodesUnknown.code(),
+            Self::WithoutNodes(_) => Cause::NodesUnknown { blamed: Vec::new() }.code(),
             Self::NotEvaluated => "not-evaluated",
         }
     }

@@ -1,6 +1,6 @@
 //! The final state of one workload's rollout.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use schedscope_api::objects::Pod;
@@ -75,6 +75,8 @@ pub enum Stall {
     OldPodPending(NamespacedName),
     /// The input reports this bound pod as not ready.
     NotReady(NamespacedName),
+    /// Its deleted pods on these nodes, which are not ready and so cannot confirm that the pods have stopped.
+    UnreadyNodes(Vec<Str>),
     /// The scheduler or the controllers are down.
     ControlPlane,
     /// The controller creates no more pods for another reason, such as a name that is in use.
@@ -195,8 +197,18 @@ fn state(sandbox: &Sandbox, progress: &RolloutProgress, replicas: Replicas) -> R
         (_, Some(hold @ Hold::Partition(_)), _) if !is_updating && !is_missing_pods => {
             return RolloutState::Held(hold);
         }
-        _ => Stall::Other,
+        _ => unready_nodes(sandbox, &progress.workload).map_or(Stall::Other, Stall::UnreadyNodes),
     })
+}
+
+/// Returns the nodes that are not ready and keep a deleted pod of a workload, if there are any.
+fn unready_nodes(sandbox: &Sandbox, workload: &Workload) -> Option<Vec<Str>> {
+    let pods = sandbox.workloads().pods(workload);
+    let nodes = pods.iter().filter(|pod| pod.is_terminating()).map(|pod| &pod.spec.node_name);
+    let unready: BTreeSet<&Str> =
+        nodes.filter(|node| unready_condition(sandbox.api().objects(), node).is_some()).collect();
+
+    (!unready.is_empty()).then(|| unready.into_iter().cloned().collect())
 }
 
 fn hold(workload: &Workload) -> Option<Hold> {

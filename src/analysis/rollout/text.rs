@@ -4,7 +4,10 @@ use schedscope_sandbox::store::Rejection;
 
 use super::status::{Hold, PendingPods, Replicas, Rollout, RolloutState, Stall};
 use crate::document::{Column, Detail, Document, Table};
-use crate::explain::counted;
+use crate::explain::{counted, first_and_more};
+
+/// Maximum number of nodes that are named.
+const MAX_NODES: usize = 5;
 
 /// Adds a table of the rollouts, followed by the reasons for those that do not simply finish.
 pub(crate) fn write(out: &mut Document, rollouts: &[Rollout]) {
@@ -67,6 +70,16 @@ pub fn reason(rollout: &Rollout) -> (Option<&'static str>, Option<String>) {
         }
         RolloutState::Stalled(Stall::NotReady(pod)) => {
             ("not-ready", format!("Pod {} has a node but is not ready, and the controller waits for it.", pod.name))
+        }
+        RolloutState::Stalled(Stall::UnreadyNodes(nodes)) => {
+            let allowance =
+                if &*rollout.workload.kind == "DaemonSet" { ", or raise maxUnavailable above their number" } else { "" };
+            let sentence = format!(
+                "The controller waits for its deleted pods on nodes that are not ready: {}. Restore or delete those \
+                 nodes{allowance}.",
+                first_and_more(nodes.iter(), MAX_NODES)
+            );
+            ("unready-nodes", sentence)
         }
         RolloutState::Stalled(Stall::Other) => (
             "other",

@@ -371,9 +371,11 @@ fn answer<'a>(report: &WhatIfReport, end: &'a Sandbox) -> Answer<'a> {
     aspects.extend((!report.rollouts.is_empty()).then_some(Aspect::Workloads));
     aspects.extend(report.edits.iter().filter_map(|edit| match edit {
         Edit::Drain { .. } | Edit::Upgrade { .. } | Edit::Evict(_) => Some(Aspect::Evictions),
-        Edit::Apply { .. } | Edit::Scale { .. } | Edit::RestartWorkload(_) | Edit::Patch(_) => {
-            Some(Aspect::Replicas)
-        }
+        Edit::Apply { .. }
+        | Edit::Scale { .. }
+        | Edit::RestartWorkload(_)
+        | Edit::UndoRollout { .. }
+        | Edit::Patch(_) => Some(Aspect::Replicas),
         _ => None,
     }));
     let mut blockers = report.drain.iter().flat_map(|drain| &drain.blocked).map(|group| &group.blocker);

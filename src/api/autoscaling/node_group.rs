@@ -168,6 +168,12 @@ pub struct NodeGroupStatus {
     pub n_registered: u32,
     /// Whether cluster-autoscaler waits for a node that it has requested.
     pub is_growing: bool,
+    /// Since when it has waited for one node or another without a pause.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub growing_since: Option<Time>,
+    /// The number of instances that have not joined the cluster within cluster-autoscaler's time limit.
+    #[serde(default)]
+    pub n_long_unregistered: u32,
     /// The total capacity of the nodes, including those that are only requested.
     pub usage: ResourceList,
     /// When a status that is rewritten periodically was written.

@@ -1,6 +1,6 @@
 //! The status that cluster-autoscaler writes to a ConfigMap: YAML since v1.30, and text before.
 
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize};
 
 use super::node_group::{Autoscaler, Fault, GroupId, NodeGroup};
 use crate::Time;
@@ -47,9 +47,10 @@ struct Health {
 }
 
 #[derive(Debug, Default, Serialize, Deserialize)]
-#[serde(default)]
+#[serde(rename_all = "camelCase", default)]
 struct NodeCounts {
     registered: Registered,
+    long_unregistered: u32,
 }
 
 #[derive(Debug, Default, Serialize, Deserialize)]
@@ -63,6 +64,8 @@ struct Registered {
 struct ScaleUp {
     status: State,
     backoff_info: BackoffInfo,
+    #[serde(deserialize_with = "lenient_time", skip_serializing_if = "Option::is_none")]
+    last_transition_time: Option<Time>,
 }
 
 #[derive(Debug, Default, Serialize, Deserialize)]
@@ -111,7 +114,14 @@ impl Status {
     fn from_text(text: &str) -> Self {
         let mut lines = text.lines();
         let mut status = Self { time: lines.next().unwrap_or_default().to_owned(), ..Self::default() };
+        // The times are on lines of their own, below the condition that they belong to.
+        let mut condition = "";
+
         for (field, value) in lines.filter_map(|line| line.trim().split_once(':')) {
+            if !field.ends_with("Time") {
+                condition = field;
+            }
+
             let words = || value.split([' ', '(', ')', ',']).filter(|word| !word.is_empty());
             let number = |name: &str| words().find_map(|word| word.strip_prefix(name)?.parse().ok());
             let state = State::deserialize(serde_json::Value::from(words().next())).unwrap_or_default();
@@ -119,10 +129,14 @@ impl Status {
             match field {
                 "Name" => status.node_groups.push(Group { name: value.trim().into(), ..Group::default() }),
                 "ScaleUp" => group.scale_up.status = state,
+                "LastTransitionTime" if condition == "ScaleUp" => {
+                    group.scale_up.last_transition_time = parse_go_time(value.trim());
+                }
                 "Health" => {
                     let health = &mut group.health;
                     health.status = state;
                     health.node_counts.registered.total = number("registered=").unwrap_or_default();
+                    health.node_counts.long_unregistered = number("longUnregistered=").unwrap_or_default();
                     health.cloud_provider_target = number("cloudProviderTarget=").unwrap_or_default();
                     health.min_size = number("minSize=").unwrap_or_default();
                     health.max_size = number("maxSize=");
@@ -161,7 +175,10 @@ impl Status {
         group.status.target_size = health.cloud_provider_target;
         group.status.n_registered = health.node_counts.registered.total;
         group.status.is_growing = scale_up.status == State::InProgress;
-        group.status.updated = self.updated();
+        group.status.growing_since = scale_up.last_transition_time.filter(|_| group.status.is_growing);
+        group.status.n_long_unregistered = health.node_counts.long_unregistered;
+        group.status.updated = parse_go_time(&self.time);
+
         let BackoffInfo { error_code: code, error_message: message } = &scale_up.backoff_info;
         group.status.fault = if health.max_size.is_none() {
             Some(Fault::Invalid("its status has no maxSize".to_owned()))
@@ -173,12 +190,20 @@ impl Status {
         };
         group
     }
+}
 
-    /// The time is in Go's default format, such as `2023-12-20 10:52:04.5 +0000 UTC`.
-    fn updated(&self) -> Option<Time> {
-        let mut parts = self.time.split(' ');
-        let (date, time, (hours, minutes)) =
-            (parts.next()?, parts.next()?, parts.next()?.split_at_checked(3)?);
-        Time::parse_rfc3339(&format!("{date}T{time}{hours}:{minutes}"))
-    }
+/// Parses a time in Go's default format, such as `2023-12-20 10:52:04.5 +0000 UTC`.
+fn parse_go_time(text: &str) -> Option<Time> {
+    let mut parts = text.split(' ');
+    let date = parts.next()?;
+    let time = parts.next()?;
+    let (hours, minutes) = parts.next()?.split_at_checked(3)?;
+
+    Time::parse_rfc3339(&format!("{date}T{time}{hours}:{minutes}"))
+}
+
+/// The rest of a status is useful without a valid time.
+fn lenient_time<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<Time>, D::Error> {
+    let value = serde_json::Value::deserialize(deserializer)?;
+    Ok(value.as_str().and_then(Time::parse_rfc3339))
 }

@@ -7,11 +7,12 @@ use std::time::Duration;
 use clap::Args;
 use schedscope_analysis::Analysis as _;
 use schedscope_analysis::autoscaling::PoolReport;
-use schedscope_analysis::causes::{ClusterState, MissingPods};
-use schedscope_analysis::explain::report::Summary;
+use schedscope_analysis::causes::MissingPods;
 use schedscope_analysis::fix::document::{write, write_missing_pods};
-use schedscope_analysis::fix::next_steps::{self, NextStep};
-use schedscope_analysis::fix::{Advice, Change, Fix, FixAction, FixQuery, FixReport, instruction};
+use schedscope_analysis::fix::next_steps::NextStep;
+use schedscope_analysis::fix::{
+    Advice, Change, Fix, FixAction, FixQuery, FixReport, MissingPodsReport, instruction,
+};
 use schedscope_analysis::rollout::{roll_out, working_copy};
 use schedscope_api::shell::ConnectionFlags;
 use schedscope_sandbox::Sandbox;
@@ -23,7 +24,7 @@ use serde_json::{Value, json};
 use crate::cli::exit_code;
 use crate::cli::flags::SubjectArgs;
 use crate::cli::output::print_notice;
-use crate::cli::output::report::{Printer, print_json, warnings_without_pods};
+use crate::cli::output::report::{Printer, print_json};
 use crate::cli::program::Program;
 use crate::cli::sources::analysis_target::{AnalysisArgs, AnalysisTarget, TextFormat, TextOrJson};
 use crate::cli::sources::subject::Subject;
@@ -69,11 +70,7 @@ pub(super) fn run(args: &FixArgs, program: &Program) -> anyhow::Result<u8> {
             "the fixes are for the cluster after the release; make them in its manifest before you apply it",
         );
     }
-    let pod = match Subject::of(target.resolve_pod(
-        name.as_deref(),
-        args.subject.pod_file.as_deref(),
-        &args.target,
-    ))? {
+    let pod = match target.resolve_subject(name.as_deref(), args.subject.pod_file.as_deref(), &args.target)? {
         Subject::Pod(pod) => pod,
         Subject::Missing(missing) => return print_missing_pods(*missing, target, args),
     };
@@ -89,7 +86,7 @@ pub(super) fn run(args: &FixArgs, program: &Program) -> anyhow::Result<u8> {
         }
     }
     Ok(exit_code::from_answer(
-        report.cause().is_none() || report.awaits_node() || !report.fixes.is_empty(),
+        report.cause().is_none() || report.only_waits() || !report.fixes.is_empty(),
         &report.warnings,
     ))
 }
@@ -105,16 +102,13 @@ fn after_release(base: &Sandbox, path: &Path, timeout: Duration) -> anyhow::Resu
 
 /// Prints the cause and the next step for a workload whose pods are not created, and returns the exit code.
 fn print_missing_pods(missing: MissingPods, target: &AnalysisTarget, args: &FixArgs) -> anyhow::Result<u8> {
-    let sandbox = target.cluster.to_sandbox_without_controllers();
-    let warnings = warnings_without_pods(&sandbox);
-    let workload = missing.workload.clone();
-    let next_steps = [next_steps::for_missing_pods(ClusterState::of(&sandbox), &missing)];
-    let summary = Summary::of_missing_pods(ClusterState::of(&sandbox), missing);
+    let report = MissingPodsReport::new(&target.cluster.to_sandbox_without_controllers(), missing);
+    let MissingPodsReport { workload, summary, next_step, warnings } = &report;
 
     match args.output {
         TextOrJson::Text => {
-            Printer::new(&warnings, &target.provenance, TextFormat::Text, args.target.input.verbose)
-                .print_on_one_screen(|out| write_missing_pods(out, &summary, &next_steps, &target.kubectl))?
+            Printer::new(warnings, &target.provenance, TextFormat::Text, args.target.input.verbose)
+                .print_on_one_screen(|out| write_missing_pods(out, &report, &target.kubectl))?
         }
         TextOrJson::Json => {
             let document = json!({
@@ -126,21 +120,21 @@ fn print_missing_pods(missing: MissingPods, target: &AnalysisTarget, args: &FixA
                 "pools": [],
                 "reports": summary.reports,
                 "fixes": [],
-                "nextSteps": next_steps_document(&next_steps, &target.kubectl),
+                "nextSteps": next_steps_document(std::slice::from_ref(next_step), &target.kubectl),
                 "advice": [],
                 "rejected": [],
                 "endedEarly": null,
             });
-            print_json(&document, &warnings, &target.provenance)?;
+            print_json(&document, warnings, &target.provenance)?;
         }
     }
-    Ok(exit_code::from_answer(false, &warnings))
+    Ok(exit_code::from_answer(false, warnings))
 }
 
 fn document(report: &FixReport, kubectl: &ConnectionFlags) -> Value {
     let outcome = match (report.needs_fix(), report.fixes.is_empty()) {
         (None, _) => "unknown",
-        (Some(false), _) if report.awaits_node() => "wait",
+        (Some(false), _) if report.only_waits() => "wait",
         (Some(false), _) => "scheduled",
         (Some(true), false) => "fixable",
         (Some(true), true) => "no-safe-fix",

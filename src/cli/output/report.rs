@@ -3,7 +3,7 @@
 use std::io::{stderr, stdout};
 use std::sync::Arc;
 
-use schedscope_analysis::assumed::{self, Answer, Aspect, Outcome, Warnings, WarningsDocument};
+use schedscope_analysis::assumed::{self, Answer, Outcome, Warnings, WarningsDocument};
 use schedscope_analysis::document::{Detail, Document, Paragraph, Tone};
 use schedscope_api::SelectedVersion;
 use schedscope_api::inventory::Inventory;
@@ -195,11 +195,6 @@ pub(crate) fn json_document(
     let warnings = &for_source(warnings, provenance);
     let report = serde_json::to_value(report)?;
     Ok(serde_json::to_value(Json { report, provenance, warnings: assumed::json(warnings) })?)
-}
-
-/// Returns the warnings of an answer that does not depend on scheduling, such as a rejection by admission.
-pub(crate) fn warnings_without_pods(sandbox: &Sandbox) -> Warnings {
-    Answer { sandbox, pods: Vec::new(), aspects: vec![Aspect::Certain] }.warnings()
 }
 
 /// Prints the answer for a pod whose scheduler has no profile, and returns the exit code.

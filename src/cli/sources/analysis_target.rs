@@ -25,7 +25,7 @@ use crate::cli::output::provenance::{ClusterSource, Provenance};
 use crate::cli::program::Program;
 use crate::cli::sources::recorded_state::RecordedPosition;
 use crate::cli::sources::setup::{self, RunMode, SandboxInputs, Setup};
-use crate::cli::sources::subject::{self, ResolvedPod};
+use crate::cli::sources::subject::{self, ResolvedPod, Subject};
 use crate::cli::sources::{connection, dump};
 
 /// The flags that select something other than the cluster of the kubeconfig.
@@ -257,6 +257,22 @@ impl AnalysisTarget {
             (None, Some(path)) => subject::from_file(self.cluster.fork(), path),
             (None, None) => bail!("specify a pod or a workload, or a manifest with --pod"),
         }
+    }
+
+    /// Like [`Self::resolve_pod`], but leaves the cluster as it is for a workload whose pods are not created.
+    pub fn resolve_subject(
+        &mut self,
+        name: Option<&str>,
+        file: Option<&Path>,
+        args: &AnalysisArgs,
+    ) -> anyhow::Result<Subject> {
+        let loaded = self.cluster.clone();
+        let subject = Subject::of(self.resolve_pod(name, file, args))?;
+
+        if matches!(subject, Subject::Missing(_)) {
+            self.cluster = loaded;
+        }
+        Ok(subject)
     }
 
     /// Resolves a node name from the command line.

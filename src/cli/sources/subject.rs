@@ -296,7 +296,10 @@ fn create_pod(
         }
         created => created.with_context(|| format!("creating a pod of {label}"))?,
     };
-    print_notice(&format!("{label}: using the new pod {key} from its template"));
+
+    if missing.is_none() {
+        print_notice(&format!("{label}: using the new pod {key} from its template"));
+    }
     Ok(ResolvedPod { key, is_hypothetical: true, missing: missing.map(Box::new) })
 }
 

@@ -147,6 +147,9 @@ fn dispatch(sandbox: &mut Sandbox, edit: &Edit) -> Result<EditOutcome, EditError
         Edit::SelectNode(pod, node) => send(scheduler::select_node(sandbox.scheduler(), pod, node), sandbox),
         Edit::Reject(pod) => send(scheduler::reject(sandbox.scheduler(), pod), sandbox),
         Edit::Activate(pod) => send(scheduler::activate(sandbox.scheduler(), pod), sandbox),
+        Edit::UndoRollout { deployment, replica_set } => {
+            workloads::undo(&mut controllers.workload_context(api, now)?, deployment, replica_set)
+        }
         Edit::Patch(patch) => super::apply_patch::apply(controllers, api, patch, now),
         Edit::Evict(key) => {
             let pod = api.pod(key)?;

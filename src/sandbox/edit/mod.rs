@@ -162,6 +162,13 @@ pub enum Edit {
     SelectNode(NamespacedName, Str),
     /// Moves a pending pod to activeQ from wherever it is in the queue.
     Activate(NamespacedName),
+    /// `kubectl rollout undo`.
+    UndoRollout {
+        /// The Deployment.
+        deployment: NamespacedName,
+        /// The name of the ReplicaSet of the revision to return to.
+        replica_set: Str,
+    },
     /// `kubectl patch`.
     Patch(Box<patch::Patch>),
     /// Evicts a pod if its PodDisruptionBudget allows it. The pod's controller replaces it.
@@ -275,6 +282,7 @@ impl Edit {
             Self::SelectNode(pod, node) => ("pick", format!("{node} for {pod}")),
             Self::Reject(pod) => ("reject", pod.to_string()),
             Self::Activate(pod) => ("activate", pod.to_string()),
+            Self::UndoRollout { deployment, .. } => ("roll back", object("Deployment", deployment)),
             Self::Patch(patch) => ("patch", object(patch.target.as_str(), &patch.key)),
             Self::Evict(pod) => ("evict", format!("pod {pod}")),
             Self::Join(like) => ("add", format!("1 like {}", like.name())),

@@ -31,9 +31,11 @@ enum Purpose {
 
 impl Purpose {
     const fn of(command: &Command) -> Option<Self> {
-        use AnalysisCommand::{ApplyWhatIf, Capacity, Fix, TryFix, WhatIf};
+        use AnalysisCommand::{ApplyWhatIf, Capacity, Fix, FixWorkload, TryFix, WhatIf};
         match command {
-            Command::Analyze(Fix(_) | Capacity { .. } | WhatIf(_)) => Some(Self::Question),
+            Command::Analyze(Fix(_) | FixWorkload { .. } | Capacity { .. } | WhatIf(_)) => {
+                Some(Self::Question)
+            }
             Command::Navigate(NavigateCommand::Fork) | Command::Editor(EditorCommand::Open(..)) => {
                 Some(Self::Fork)
             }

@@ -4,8 +4,9 @@ use std::sync::Arc;
 
 use schedscope_analysis::Analysis as _;
 use schedscope_analysis::capacity::CapacityQuery;
-use schedscope_analysis::causes::{ClusterState, WorkloadName};
-use schedscope_analysis::fix::{Fix, FixQuery};
+use schedscope_analysis::causes::{ClusterState, WorkloadName, missing_pods, top_controller};
+use schedscope_analysis::fix::{Fix, FixQuery, MissingPodsReport};
+use schedscope_api::objects::Pod;
 use schedscope_api::{Duration, NamespacedName};
 use schedscope_debugger::branches::BranchComparison;
 use schedscope_debugger::{Debugger, Operation, Step, Target};
@@ -40,6 +41,48 @@ impl Analyses {
             return Err(CommandError::Canceled);
         }
         Ok(Reply::Analyzed(store(&mut self.result, AnalysisResult::Fix(Box::new(report)))))
+    }
+
+    pub(crate) fn fix_workload(
+        &mut self,
+        target: &Target,
+        kind: &str,
+        key: &NamespacedName,
+        job: &JobHandle,
+    ) -> Result<Reply, CommandError> {
+        let sandbox = target.to_sandbox_without_controllers();
+        let label = || format!("{kind}/{}", key.name);
+
+        let mut namesakes = sandbox.workloads().named(kind, &key.name);
+        namesakes.retain(|it| key.namespace.is_empty() || it.workload.metadata.namespace == key.namespace);
+        let workload = match namesakes[..] {
+            [] => return Err(CommandError::WorkloadNotFound(label())),
+            [only] => only.workload,
+            _ => return Err(CommandError::AmbiguousWorkload(label())),
+        };
+
+        // Among equals, the newest pod has the newest template.
+        let pods = sandbox.workloads().pods(workload);
+        let urgency = |pod: &&Arc<Pod>| {
+            (
+                !pod.is_terminating(),
+                !pod.is_assigned(),
+                pod.status.phase == "Pending",
+                pod.metadata.creation_timestamp,
+            )
+        };
+        if let Some(pod) = pods.iter().max_by_key(urgency) {
+            return self.find_fixes(target, FixQuery::new(pod.key()), job);
+        }
+
+        let top = top_controller(&sandbox, workload);
+        let missing =
+            missing_pods(&sandbox, Some(&top.key.namespace)).into_iter().find(|it| it.workload == top);
+        let report = MissingPodsReport::new(
+            &sandbox,
+            missing.ok_or_else(|| CommandError::WorkloadWithoutPods(label()))?,
+        );
+        Ok(Reply::Analyzed(store(&mut self.result, AnalysisResult::MissingPods(Box::new(report)))))
     }
 
     pub fn capacity(

@@ -431,6 +431,10 @@ impl SandboxBackend {
                 let target = self.target().as_reported();
                 return self.analyses.find_fixes(&target, query, &self.job);
             }
+            AnalysisCommand::FixWorkload { kind, key } => {
+                let target = self.target().as_reported();
+                return self.analyses.fix_workload(&target, &kind, &key, &self.job);
+            }
             AnalysisCommand::Capacity { pod, may_preempt } => {
                 let target = self.target().as_reported();
                 return self.analyses.capacity(&target, pod, may_preempt, &self.job);
@@ -628,6 +632,9 @@ fn job_label(command: &Command) -> Option<String> {
     Some(match command {
         Command::Navigate(command) => return navigation::job_label(command),
         Command::Analyze(AnalysisCommand::Fix(query)) => format!("searching for fixes for {}", query.pod),
+        Command::Analyze(AnalysisCommand::FixWorkload { key, .. }) => {
+            format!("searching for fixes for {}", key.name)
+        }
         Command::Analyze(AnalysisCommand::Capacity { pod, .. }) => {
             format!("computing the capacity for {pod}")
         }

@@ -44,8 +44,16 @@ pub(super) fn fix(call: &Invocation<'_>) -> ParseResult {
         let index = number.parse::<usize>().ok().and_then(|number| number.checked_sub(1));
         return session(AnalysisCommand::TryFix(index.ok_or(CommandLineError::InvalidFixNumber)?));
     }
+    if let Some((kind, key)) = workload(call) {
+        return fix_workload(kind, key);
+    }
+
     let (pod, None) = pod_and_node(call)? else { return Err(call.usage()) };
     session(AnalysisCommand::Fix(FixQuery::new(pod)))
+}
+
+fn fix_workload(kind: WorkloadKind, key: NamespacedName) -> ParseResult {
+    session(AnalysisCommand::FixWorkload { kind: kind.as_str().to_lowercase(), key })
 }
 
 pub(super) fn capacity(call: &Invocation<'_>) -> ParseResult {
@@ -66,9 +74,15 @@ pub(super) fn explain(call: &Invocation<'_>) -> ParseResult {
         return Ok(ParsedCommand::Open(node.clone()));
     }
     let has_history = predicted::has_real_history(call.view);
-    if let Some((kind, key)) = workload(call).filter(|_| has_history) {
-        return Ok(ParsedCommand::Open(Subject::WorkloadHistory(kind, key)));
+    match workload(call) {
+        Some((kind, key)) if has_history => {
+            return Ok(ParsedCommand::Open(Subject::WorkloadHistory(kind, key)));
+        }
+        // The report on fixes starts with the cause, and does not need the workload to have a pod.
+        Some((kind, key)) if !call.args.is_empty() => return fix_workload(kind, key),
+        _ => {}
     }
+
     let (mut pod, node) = pod_and_node(call)?;
     if let [word] = call.args
         && !call.view.scheduler.pods.contains_key(&pod)
@@ -80,7 +94,7 @@ pub(super) fn explain(call: &Invocation<'_>) -> ParseResult {
         && has_history
         && !call.view.scheduler.pods.contains_key(&pod)
     {
-        pod = key_in_history(name);
+        pod = key_in_any_namespace(name);
     }
     let node = if call.args.is_empty() { call.selected.and_then(Subject::node).cloned() } else { node };
     Ok(ParsedCommand::Open(Subject::Evaluation(pod, node)))
@@ -96,11 +110,11 @@ fn workload(call: &Invocation<'_>) -> Option<(WorkloadKind, NamespacedName)> {
     let (kind, name) = kind_and_name(call.args)?;
     // A namespace may have the name of a kind.
     let is_pod = call.view.scheduler.pods.contains_key(&NamespacedName::new(kind, name));
-    Some((workload_kind(kind).filter(|_| !is_pod)?, key_in_history(name)))
+    Some((workload_kind(kind).filter(|_| !is_pod)?, key_in_any_namespace(name)))
 }
 
-/// Parses `[NAMESPACE/]NAME`, and leaves it to the history to find a missing namespace.
-fn key_in_history(name: &str) -> NamespacedName {
+/// Parses `[NAMESPACE/]NAME`, and leaves it to the session to find a missing namespace.
+fn key_in_any_namespace(name: &str) -> NamespacedName {
     if name.contains('/') { namespaced_name(name) } else { NamespacedName::cluster(name) }
 }
 

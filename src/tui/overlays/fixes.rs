@@ -6,7 +6,7 @@ use ratatui::layout::Rect;
 use ratatui::text::Line;
 
 use schedscope_analysis::document::{Detail, Document};
-use schedscope_analysis::fix::{Fix, FixReport, document};
+use schedscope_analysis::fix::{Fix, FixReport, MissingPodsReport, document};
 use schedscope_api::shell::ConnectionFlags;
 use schedscope_api::summary::counted;
 use schedscope_session::{AnalysisCommand, AnalysisResult, Command, SessionView};
@@ -54,7 +54,7 @@ impl Item for (usize, &Fix) {
 fn report(view: &SessionView) -> Option<&FixReport> {
     match view.analysis.as_ref().map(|(_, result)| result.as_ref()) {
         Some(AnalysisResult::Fix(report)) => Some(report),
-        Some(AnalysisResult::Capacity(_)) | None => None,
+        Some(AnalysisResult::MissingPods(_) | AnalysisResult::Capacity(_)) | None => None,
     }
 }
 
@@ -151,6 +151,14 @@ pub(crate) fn contents(report: &FixReport, view: &SessionView) -> Contents {
     let connection = connection(view);
     Contents::of_analysis(title(report), &report.warnings, false, |out| {
         document::write(out, report, &connection)
+    })
+}
+
+/// Returns the report of `schedscope fix -v` for a workload whose pods are not created.
+pub(crate) fn contents_for_workload(report: &MissingPodsReport, view: &SessionView) -> Contents {
+    let connection = connection(view);
+    Contents::of_analysis(format!("fixes for {}", report.workload), &report.warnings, false, |out| {
+        document::write_missing_pods(out, report, &connection)
     })
 }
 

@@ -17,6 +17,7 @@ use schedscope_api::objects::Labels;
 use schedscope_api::shell::ShellCommand;
 use schedscope_api::time::format_age;
 use schedscope_api::{Duration, Kind, NamespacedName, Time};
+use schedscope_sandbox::edit::parse::workload_kind;
 use schedscope_session::{ForkView, NoticeLevel, RunState, SessionView, Speed};
 
 use super::find::Find;
@@ -349,6 +350,11 @@ impl Pane for PendingPane {
             (Action::Edit, Some(_), _) => Outcome::Request(Request::Command("edit workload".to_owned())),
             (Action::Edit, None, Some(Some((workload, _)))) => {
                 Outcome::Request(Request::Command(format!("edit {} {}", workload.kind, workload.key)))
+            }
+            (Action::Open | Action::Explain | Action::Fix, None, Some(Some((workload, _))))
+                if workload_kind(&workload.kind).is_some() =>
+            {
+                Outcome::Request(Request::Command(format!("fix {} {}", workload.kind, workload.key)))
             }
             // The shell would apply these to another pod.
             (

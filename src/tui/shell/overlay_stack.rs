@@ -142,6 +142,7 @@ impl OverlayStack {
                 return;
             }
             AnalysisResult::Fix(report) => fixes::contents(report, view),
+            AnalysisResult::MissingPods(report) => fixes::contents_for_workload(report, view),
             AnalysisResult::Capacity(report) => {
                 let title = format!("capacity for {}", report.pod);
                 Contents::of_analysis(title, &report.warnings, false, |out| report.write(out))

@@ -129,7 +129,7 @@ fn check(testbed: &Testbed, namespace: &str, case: &Case) -> Result<()> {
     let (command, flags) = (text(&report["drain"]["command"]), texts(&report["drain"]["flags"]));
     let is_drain = |part: &str| part.starts_with("kubectl drain ");
     ensure!(command.rsplit(" && ").next().is_some_and(is_drain), "the report has no command");
-    let unwrapped = printed.stdout.replace(" &&\n  ", " && ");
+    let unwrapped = printed.stdout.split_whitespace().collect::<Vec<_>>().join(" ");
     ensure!(unwrapped.contains(command), "the text output does not have `{command}`");
     ensure!(flags == case.flags, "the flags are {flags:?}, not {:?}", case.flags);
     for flag in flags {
@@ -150,7 +150,7 @@ fn check(testbed: &Testbed, namespace: &str, case: &Case) -> Result<()> {
     }
     ensure!(report["verdict"] == verdict, "the verdict is {}, but the drain is {verdict}", report["verdict"]);
     ensure!(
-        printed.stdout.replace(' ', "").starts_with(&verdict.to_uppercase()),
+        printed.stdout.starts_with(&verdict.replace('-', " ").to_uppercase()),
         "the text does not start with the verdict"
     );
     ensure!(

@@ -303,6 +303,18 @@ rollout-daemonset-surge:
   cause: old-revision
   available: 2
 
+rollout-raises-request:
+  given:
+  - {create: node/n1}
+  - {create: deploy/web, spec: {replicas: 2}, requests: {cpu: 500m}}
+  - {create: deploy/cache, requests: {cpu: "2"}}
+  when:
+  - run: kubectl set resources deploy/web --requests cpu=3 -n $NS
+  workload: deploy/web
+  stuck: {ready: 2, pending: 1, message: Insufficient cpu}
+  cause: full
+  available: 2
+
 rollout-quota:
   given:
   - {create: node/n1}

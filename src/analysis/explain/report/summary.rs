@@ -12,7 +12,7 @@ use crate::causes::{
     as_clause, diagnose, tiny_memory_request,
 };
 use crate::explain::{counted, first_and_more};
-use crate::observed::{ClusterReport, workload_reports};
+use crate::observed::{ClusterReport, workload_findings, workload_reports};
 use crate::pending::{PendingReport, Reason};
 
 const REGROUPED: &str =
@@ -298,9 +298,12 @@ impl Summary {
         let MissingPods { workload, count, cause, .. } = missing;
         let cause = Cause::Outside(cause);
         let reports = workload_reports(cluster, &workload, &cause);
+        let remarks =
+            workload_findings(cluster, &workload, &cause).iter().map(|it| format!("{it}.")).collect();
+
         let cause = CauseReport::from(&cause);
         let headline = sentence(format!("{workload} lacks {}. {}", counted(count, "pod"), cause.message));
-        Self { headline, cause: Some(cause), reports, ..Self::default() }
+        Self { headline, cause: Some(cause), remarks, reports, ..Self::default() }
     }
 }
 

@@ -85,7 +85,7 @@ fn outside(evidence: Evidence<'_>, cause: &OutsideCause) -> Option<Instruction> 
         OutsideCause::Configuration { error, .. } => kubelet::for_configuration(error.as_ref()?),
         OutsideCause::PodSandbox { node, error } => kubelet::for_pod_sandbox(evidence, node, error.as_ref()?),
         OutsideCause::InitContainer(container) => Some(kubelet::for_init_container(container)),
-        OutsideCause::Starting { node, .. } => Some(kubelet::for_starting(evidence, node)),
+        OutsideCause::Starting { node, .. } => kubelet::for_starting(evidence, node),
         OutsideCause::Terminating { node, block } => Some(kubelet::for_termination(node, block)),
 
         OutsideCause::NodeNotReady { condition, .. } => Some(nodes::for_condition(condition)),

@@ -13,6 +13,18 @@ use crate::explain::listed;
 const MAX_NAMES: usize = 3;
 /// The phrases with which a provisioner refuses an access mode.
 const ACCESS_MODE_PHRASES: [&str; 4] = ["access mode", "accessmode", "multi_node", "volume capabilit"];
+/// Other phrases in the errors of provisioners, and what to do about them. The first match applies.
+const PROVISIONING_ERRORS: [(&[&str], &str); 3] = [
+    (
+        &["quota", "no space", "not enough", "insufficient", "resourceexhausted"],
+        "Add space or quota to the storage, or recreate the claim with a smaller request.",
+    ),
+    (
+        &["unauthorized", "not authorized", "denied", "forbidden", "credential", "unauthenticated"],
+        "Give the provisioner the credentials and the permissions that its error names, such as an IAM role.",
+    ),
+    (&["parameter"], "Recreate the StorageClass with parameters that its provisioner accepts."),
+];
 
 pub(super) fn for_claim(
     evidence: Evidence<'_>,
@@ -134,16 +146,20 @@ pub(super) fn for_provisioning(evidence: Evidence<'_>, key: &NamespacedName) -> 
         ));
     };
 
-    let modes = &evidence.cluster.objects().persistent_volume_claims.get(key)?.spec.access_modes;
-    let mode = modes.iter().find(|mode| *mode != "ReadWriteOnce")?;
-    let is_refused = ACCESS_MODE_PHRASES.iter().any(|phrase| error.contains(phrase));
+    let has_any = |phrases: &[&str]| phrases.iter().any(|phrase| error.contains(phrase));
 
-    is_refused.then(|| {
-        Instruction::owner(format!(
+    let modes = &evidence.cluster.objects().persistent_volume_claims.get(key)?.spec.access_modes;
+    if let Some(mode) = modes.iter().find(|mode| *mode != "ReadWriteOnce")
+        && has_any(&ACCESS_MODE_PHRASES)
+    {
+        return Some(Instruction::owner(format!(
             "Recreate the claim {} with ReadWriteOnce, or with a StorageClass that supports {mode}.",
             key.name
-        ))
-    })
+        )));
+    }
+
+    let (_, text) = PROVISIONING_ERRORS.iter().find(|(phrases, _)| has_any(phrases))?;
+    Some(Instruction::administrator(*text))
 }
 
 pub(super) fn install_driver(driver: &str) -> Instruction {

@@ -37,7 +37,7 @@ pub(super) fn for_cause(cause: &Cause, subject: &NamespacedName) -> ShellCommand
     let all_pods = || get("pods").switch("-A").flag("-o", "wide");
 
     match cause {
-        Cause::NoNodes | Cause::NodesUnknown => get("nodes"),
+        Cause::NoNodes | Cause::NodesUnknown { .. } => get("nodes"),
         Cause::NotInInput { kind, key } if kind.is_namespaced() => describe(kind.resource(), key),
         Cause::NotInInput { kind, key } => {
             ShellCommand::kubectl("describe").object(kind.resource(), &key.name)

@@ -1,21 +1,53 @@
 //! What follows from the findings of a diagnosis. They look further than the cause, so they take precedence over it.
 
 use schedscope_api::NamespacedName;
+use schedscope_api::objects::Pod;
 use schedscope_api::shell::ShellCommand;
 
 use super::commands::{describe, get, logs};
 use super::evidence::Evidence;
 use super::next_step::{Instruction, NextStep};
-use super::{causes, claims};
-use crate::causes::Cause;
-use crate::observed::{Exclusion, Finding, Need, Provider, has_sign_of_device};
+use super::{causes, claims, cycles};
+use crate::causes::{Cause, OutsideCause};
+use crate::observed::{
+    EarlierRevision, Exclusion, Finding, Need, NodePlatform, Provider, has_sign_of_device,
+};
 
 /// Returns the step for a cause, if a finding shows where that cause comes from.
 pub(super) fn for_cause(evidence: Evidence<'_>, cause: &Cause) -> Option<NextStep> {
-    let need = evidence.pod.and_then(|pod| Need::of(evidence.cluster, pod, cause));
+    let need = Need::of(evidence.cluster, evidence.pod, cause);
+    let cycle = evidence
+        .findings
+        .iter()
+        .find_map(|it| if let Finding::Cycle(cycle) = it { Some(cycle) } else { None });
+    if let Some(cycle) = cycle
+        && need.is_some()
+    {
+        let (action, command) = cycles::break_cycle(cycle)?;
+        return Some(NextStep { code: cause.code(), action: Some(action), command });
+    }
 
-    let (action, command) = evidence.findings.iter().find_map(|finding| match finding {
-        Finding::Provider(of, provider) if need.as_ref() == Some(of) => for_provider(evidence, of, provider),
+    let mut findings = evidence.findings.iter().enumerate();
+    let (action, command) = findings.find_map(|(position, finding)| match finding {
+        Finding::Provider(of, provider) if need.as_ref() == Some(of) => {
+            for_provider(Evidence { findings: &evidence.findings[position + 1..], ..evidence }, of, provider)
+        }
+        Finding::StuckTerminating(pod, stuck) => {
+            let step = causes::step(evidence.of_other(pod), &Cause::Outside(stuck.clone()));
+            Some((step.action?, step.command))
+        }
+        Finding::NodePlatform(NodePlatform { platform, alternative, .. }) => {
+            let text = match alternative {
+                Some(label) => format!("Set the nodeSelector {label}, or build the image for {platform}."),
+                None => format!("Build the image for {platform}. The cluster has no node of another platform."),
+            };
+            Some((Instruction::owner(text), describe("pod", evidence.key)))
+        }
+        // A pod with a controller gets this as a verified fix.
+        Finding::VolumeHolder(holder) if evidence.pod?.metadata.controller().is_none() => {
+            let text = format!("Recreate the pod with a required pod affinity to {} on its node.", holder.pod.name);
+            Some((Instruction::owner(text), describe("pod", &holder.pod)))
+        }
         Finding::ClaimElsewhere(namespace) if matches!(cause, Cause::Claim { .. }) => {
             let text = format!(
                 "If that claim was meant, run the workload in {namespace}. A new claim in the pod's namespace starts \
@@ -39,13 +71,37 @@ pub(super) fn for_workload(evidence: Evidence<'_>, root: &Cause, finding: &Findi
 
     let (text, command) = match finding {
         // For a pod without a node, the simulation shows whether the new template helps.
-        Finding::OldRevision { .. } if evidence.pod?.is_assigned() => (
-            format!(
-                "If the template is already corrected, delete the pod {name}. The StatefulSet then recreates it from \
+        Finding::OldRevision { .. } | Finding::DiffersFromTemplate(..)
+            if is_kept_by_stateful_set(evidence.pod?) =>
+        {
+            (
+                format!(
+                    "If the template is already corrected, delete the pod {name}. The StatefulSet then recreates it from \
                  the template."
-            ),
-            get("controllerrevisions").namespace(namespace),
-        ),
+                ),
+                get("controllerrevisions").namespace(namespace),
+            )
+        }
+        // A Deployment whose ReplicaSets are in the input gets this as a verified fix.
+        Finding::DiffersFromSibling(sibling, _)
+            if EarlierRevision::find(evidence.cluster, evidence.pod?, root).is_none() =>
+        {
+            let workload = evidence.cluster.replica_owner(evidence.pod?);
+            let other = evidence.cluster.objects().pods.get(sibling)?;
+            if !has_earlier_revision(other, evidence.pod?) {
+                return None;
+            }
+
+            let then = if &*workload.kind == "StatefulSet" { ", and then delete this pod" } else { "" };
+            let history = ShellCommand::kubectl("rollout").arg("history");
+            (
+                format!(
+                    "Find the revision of {} in the history, and return to it with kubectl rollout undo --to-revision{then}.",
+                    sibling.name
+                ),
+                history.object(&workload.kind, &workload.key.name).namespace(namespace),
+            )
+        }
         Finding::Scaled(_, autoscaler) => (
             format!(
                 "To run fewer replicas, change the limits or the metrics of {}, which reverts kubectl scale.",
@@ -62,7 +118,23 @@ pub(super) fn for_workload(evidence: Evidence<'_>, root: &Cause, finding: &Findi
     Some(NextStep { code: root.code(), action: Some(Instruction::owner(text)), command })
 }
 
-/// Returns the instruction and the command for the state of a provider, or `None` if the cause itself says more.
+/// Returns whether a pod has a node and belongs to a StatefulSet, which does not replace it while it is not ready.
+fn is_kept_by_stateful_set(pod: &Pod) -> bool {
+    pod.is_assigned() && pod.metadata.controller().is_some_and(|owner| owner.kind == "StatefulSet")
+}
+
+/// Returns whether `other` is older than `pod`, and has another revision of a Deployment, StatefulSet or DaemonSet.
+fn has_earlier_revision(other: &Pod, pod: &Pod) -> bool {
+    let revision = |pod: &Pod| {
+        let mut labels = ["pod-template-hash", "controller-revision-hash"].into_iter();
+        labels.find_map(|key| pod.metadata.labels.get(key)).cloned()
+    };
+
+    revision(other) != revision(pod) && other.metadata.creation_timestamp < pod.metadata.creation_timestamp
+}
+
+/// Returns the instruction and the command for the state of a provider, or `None` if the cause itself says more. The
+/// findings of `evidence` are those after the provider's, which continue its chain.
 fn for_provider(
     evidence: Evidence<'_>,
     need: &Need,
@@ -74,6 +146,11 @@ fn for_provider(
         _ if matches!(need, Need::Resource(it) if !has_sign_of_device(evidence.cluster, it)) => return None,
         Provider::Ready(_) if claims::provisioning_error(evidence).is_some() => return None,
 
+        Provider::Unneeded => {
+            let text =
+                "The controller tries again within 17 minutes. A restart of the workload makes it try now.";
+            return Some((Instruction::wait(text), get("events").namespace(&evidence.key.namespace)));
+        }
         Provider::Absent => (installation(need)?, get("daemonsets,deployments").switch("-A")),
         Provider::Replaced { plugin, by } => (
             format!(
@@ -94,10 +171,10 @@ fn for_provider(
             };
             (text, describe(&workload.kind, &workload.key))
         }
-        Provider::Pending(pod, cause) => {
-            let NextStep { action, command, .. } = causes::step(evidence.of_other(pod), cause);
-            let how = action.map(|it| format!(" {}", it.text)).unwrap_or_default();
-            (format!("Fix {pod} first.{how}"), command)
+        Provider::Pending(pod, cause) => return Some(for_blocked(evidence, pod, cause)),
+        Provider::NotCreated(workload, failure) => {
+            let cause = Cause::Outside(OutsideCause::NotCreated(failure.clone()));
+            return Some(for_blocked(evidence, &workload.key, &cause));
         }
         Provider::Unready(pod, _) => {
             (format!("Fix {pod} first: read its log, with --previous if it restarts."), all_logs(pod))
@@ -106,6 +183,26 @@ fn for_provider(
     };
 
     Some((Instruction::administrator(text), command))
+}
+
+/// Returns the instruction and the command at the end of the chain that starts with a provider that cannot start.
+fn for_blocked(
+    evidence: Evidence<'_>,
+    provider: &NamespacedName,
+    cause: &Cause,
+) -> (Instruction, ShellCommand) {
+    let n_links = evidence.findings.iter().take_while(|it| matches!(it, Finding::Provider(..))).count();
+    let own = Evidence { findings: &evidence.findings[..n_links], ..evidence.of_other(provider) };
+
+    if let Some(NextStep { action: Some(action), command, .. }) =
+        for_cause(own, cause.blocker().unwrap_or(cause))
+    {
+        return (action, command);
+    }
+
+    let NextStep { action, command, .. } = causes::step(own, cause);
+    let how = action.map_or_else(|| "Run schedscope fix for it.".to_owned(), |it| it.text);
+    (Instruction::administrator(format!("Fix {provider} first. {how}")), command)
 }
 
 /// Returns what can keep a provider that is ready from meeting a need.
@@ -119,6 +216,8 @@ const fn check_of(need: &Need) -> &'static str {
         Need::Volume(_) => "check its permissions and the parameters of the StorageClass",
         Need::Mount(_) => "check that it registers in the directory that the kubelet uses",
         Need::Resource(_) => "check that the node has the device, its driver and a container runtime for it",
+        Need::Webhook(_) => "check its certificate, and that the API server can reach its port",
+        Need::Neighbor(_) => "check its labels",
     }
 }
 
@@ -132,7 +231,13 @@ fn installation(need: &Need) -> Option<String> {
         Need::Volume(name) => {
             format!("Install the provisioner {name}, or use a StorageClass whose provisioner runs.")
         }
+        Need::Webhook(webhook) => {
+            format!(
+                "If the webhook was uninstalled, remove {}. Otherwise deploy it again.",
+                cycles::configuration(webhook)
+            )
+        }
         // The cause has the same instruction.
-        Need::Resource(_) | Need::Mount(_) => return None,
+        Need::Resource(_) | Need::Mount(_) | Need::Neighbor(_) => return None,
     })
 }

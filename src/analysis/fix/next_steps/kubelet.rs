@@ -10,8 +10,8 @@ use super::evidence::Evidence;
 use super::next_step::Instruction;
 use super::nodes;
 use crate::causes::TerminationBlock;
-use crate::causes::outside::is_overdue;
 use crate::explain::counted;
+use crate::observed::Finding;
 
 pub(super) fn for_image(container: &UnreadyContainer) -> Option<Instruction> {
     Some(match (&container.error, &*container.reason) {
@@ -122,15 +122,16 @@ pub(super) fn for_init_container(container: &UnreadyContainer) -> Instruction {
     })
 }
 
-pub(super) fn for_starting(evidence: Evidence<'_>, node: &str) -> Instruction {
-    if evidence.pod.is_some_and(|pod| is_overdue(evidence.cluster, pod)) {
+/// Returns what to do about a pod that shows no error, and has not started in the normal time.
+pub(super) fn for_starting(evidence: Evidence<'_>, node: &str) -> Option<Instruction> {
+    let is_overdue =
+        evidence.findings.iter().any(|it| matches!(it, Finding::Wait(wait) if wait.is_overdue()));
+
+    is_overdue.then(|| {
         Instruction::administrator(format!(
-            "The pod should have started by now, unless its Events show that an image is still being pulled. Check \
-             that the kubelet and the container runtime on {node} respond, and read their logs."
+            "Check that the kubelet and the container runtime on {node} respond, and read their logs."
         ))
-    } else {
-        Instruction::wait("The kubelet is starting the pod.")
-    }
+    })
 }
 
 pub(super) fn for_termination(node: &str, block: &TerminationBlock) -> Instruction {

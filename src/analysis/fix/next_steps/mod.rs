@@ -7,6 +7,7 @@ mod causes;
 mod claims;
 mod commands;
 mod control_plane;
+mod cycles;
 mod evidence;
 mod findings;
 mod kubelet;
@@ -20,6 +21,7 @@ pub use next_step::{Actor, Instruction, NextStep};
 pub(super) use pools::for_pool;
 
 use crate::causes::{Cause, ClusterState, MissingPods};
+use crate::observed::{Finding, workload_findings};
 
 /// Returns the step for one of the causes of a pod.
 pub(super) fn for_cause(evidence: Evidence<'_>, cause: &Cause) -> NextStep {
@@ -32,9 +34,23 @@ pub(super) fn for_workload(evidence: Evidence<'_>, root: &Cause) -> Vec<NextStep
 }
 
 /// Returns the step for a workload whose pods are not created.
-pub fn for_missing_pods(cluster: ClusterState<'_>, missing: &MissingPods) -> NextStep {
-    let evidence = Evidence { cluster, key: &missing.workload.key, pod: None, findings: &[], reports: &[] };
-    for_cause(evidence, &Cause::Outside(missing.cause.clone()))
+pub(super) fn for_missing_pods(cluster: ClusterState<'_>, missing: &MissingPods) -> NextStep {
+    let cause = Cause::Outside(missing.cause.clone());
+    let findings = workload_findings(cluster, &missing.workload, &cause);
+
+    for_cause(
+        Evidence { cluster, key: &missing.workload.key, pod: None, findings: &findings, reports: &[] },
+        &cause,
+    )
+}
+
+/// Returns the step for a pod whose root cause is a wait of normal length, if it is.
+pub(super) fn for_wait(evidence: Evidence<'_>, root: &Cause) -> Option<NextStep> {
+    evidence.findings.iter().any(Finding::is_normal_wait).then(|| NextStep {
+        code: root.code(),
+        action: Some(Instruction::wait("No change is needed unless it takes longer.")),
+        command: commands::for_cause(root, evidence.key),
+    })
 }
 
 /// Returns the steps that a report shows: each instruction once or, if there is neither one nor a fix, the first

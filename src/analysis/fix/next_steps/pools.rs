@@ -5,12 +5,14 @@
 use schedscope_api::autoscaling::{Autoscaler, Fault, GroupId, STATUS_CONFIG_MAP};
 use schedscope_api::shell::ShellCommand;
 
-use super::commands::{describe, describe_node, get};
+use super::commands::{describe, describe_node, get, logs};
 use super::evidence::Evidence;
 use super::next_step::{Instruction, NextStep};
-use crate::autoscaling::{PoolAnswer, PoolReason};
+use crate::autoscaling::{PoolAnswer, PoolReason, autoscaler_pods};
 use crate::fix::pool_edit::NODE_POOLS;
 
+/// The labels with which charts name the pods of an application.
+const NAME_LABELS: [&str; 3] = ["app.kubernetes.io/name", "app", "k8s-app"];
 const JOIN_FAILURE: &str = "The instance has not joined the cluster. Check its boot log, its image, its user data, its \
                             role's access to the cluster and its route to the API server.";
 
@@ -43,6 +45,7 @@ fn instruction(evidence: Evidence<'_>, answer: &PoolAnswer) -> Option<Instructio
                  plugin. Karpenter waits for this node indefinitely."
             }
         }),
+        PoolReason::NotRegistered { .. } => Instruction::administrator(JOIN_FAILURE),
         PoolReason::NominationRejected(node, _) => Instruction::administrator(format!(
             "Remove what keeps the pod off {node}. Karpenter adds no node while it expects the pod there."
         )),
@@ -121,6 +124,12 @@ fn command(evidence: Evidence<'_>, answer: &PoolAnswer) -> ShellCommand {
         }
         PoolReason::NominationRejected(node, _) => describe_node(node),
         PoolReason::Fault(Fault::Unhealthy) => get("nodes"),
+        PoolReason::Overdue(_)
+        | PoolReason::AutoscalerDown
+        | PoolReason::Stale(_)
+        | PoolReason::Fault(Fault::NoStatus) => {
+            autoscaler_log(evidence, answer.pool.autoscaler).unwrap_or_else(|| describe_pool(&answer.pool))
+        }
         PoolReason::Requested(_)
         | PoolReason::Fits
         | PoolReason::Refused(_)
@@ -130,6 +139,24 @@ fn command(evidence: Evidence<'_>, answer: &PoolAnswer) -> ShellCommand {
         _ if !answer.is_informative() => describe("pod", evidence.key),
         _ => describe_pool(&answer.pool),
     }
+}
+
+/// Returns the command for the log of an autoscaler, or for its pod if that has not started.
+fn autoscaler_log(evidence: Evidence<'_>, autoscaler: Autoscaler) -> Option<ShellCommand> {
+    let pods = autoscaler_pods(evidence.cluster.objects(), autoscaler);
+    let Some(pod) = pods.iter().find(|it| it.status.phase == "Running") else {
+        return Some(describe("pod", &pods.first()?.key()));
+    };
+
+    // Only the leader logs its decisions, and any replica may be that.
+    let label = NAME_LABELS.iter().find_map(|key| pod.metadata.labels.get_key_value(*key));
+    Some(match label {
+        Some((key, value)) if pods.len() > 1 => ShellCommand::kubectl("logs")
+            .flag("-l", &format!("{key}={value}"))
+            .namespace(&pod.metadata.namespace)
+            .flag("--tail", "200"),
+        _ => logs(&pod.key()),
+    })
 }
 
 fn describe_pool(pool: &GroupId) -> ShellCommand {

@@ -16,6 +16,7 @@ mod pools;
 mod proposal;
 mod requests;
 mod resources;
+mod rollback;
 mod selectors;
 mod sidecars;
 mod taints;
@@ -40,6 +41,10 @@ pub(super) fn propose(situation: &Situation<'_>) -> Remedies {
 
     let key = situation.pod.key();
     let evidence = Evidence::of_pod(situation.cluster, &key, situation.pod, diagnosis);
+    if let Some(step) = next_steps::for_wait(evidence, root) {
+        remedies.next_steps.push(step);
+        return remedies;
+    }
     if let Some(best) = diagnosis.pools.first() {
         remedies.next_steps.push(next_steps::for_pool(evidence, best));
         if best.is_promising() {
@@ -57,9 +62,10 @@ pub(super) fn propose(situation: &Situation<'_>) -> Remedies {
             add(&cx, cause, &mut remedies);
         }
     }
+    rollback::propose(&cx, root, &mut remedies);
 
-    // The other causes on an unhealthy node may pass with its repair.
-    if root.may_be_in_template() {
+    // The other causes on an unhealthy node may pass with its repair. Alone, their step would seem to be the answer.
+    if root.may_be_in_template() && remedies.next_steps.iter().any(|step| step.action.is_some()) {
         remedies.further_step = diagnosis.further.first().map(|next| next_steps::for_cause(evidence, next));
     }
 
@@ -109,7 +115,7 @@ fn add(cx: &Context<'_>, cause: &Cause, out: &mut Remedies) {
         Cause::Outside(cause) => outside::cause(cx, cause, out),
         // No change that can be simulated resolves these.
         Cause::NoNodes
-        | Cause::NodesUnknown
+        | Cause::NodesUnknown { .. }
         | Cause::NotInInput { .. }
         | Cause::ResourceNotAdvertised { .. }
         | Cause::VolumeConflict { .. }

@@ -1,10 +1,17 @@
 //! Remedies for causes other than the scheduler's filters.
 
+use schedscope_api::objects::{Labels, Pod};
+use schedscope_api::workloads::Workload;
+
 use super::advice::Advice;
 use super::context::Context;
 use super::proposal::{Proposal, Remedies};
+use super::taints;
 use crate::causes::{Gate, HolderRole, OutsideCause, VolumeInUse};
 use crate::fix::change::{Change, Risk, TemplateEdit, UpdateStrategy};
+use crate::observed::Finding;
+
+const STATEFUL_POD_NAME: &str = "statefulset.kubernetes.io/pod-name";
 
 pub(super) fn cause(cx: &Context<'_>, cause: &OutsideCause, out: &mut Remedies) {
     let is_deployment = &*cx.workload.kind == "Deployment";
@@ -24,6 +31,7 @@ pub(super) fn cause(cx: &Context<'_>, cause: &OutsideCause, out: &mut Remedies) 
         }) if is_deployment => {
             out.add(Proposal::new(Risk::Medium, [Change::Strategy(UpdateStrategy::Recreate)]));
         }
+        OutsideCause::VolumeInUse(_) => join_holder(cx, out),
         OutsideCause::NotCreated(_) if is_deployment && cause.code() == "quota" => {
             out.add(Proposal::new(
                 Risk::Low,
@@ -33,6 +41,39 @@ pub(super) fn cause(cx: &Context<'_>, cause: &OutsideCause, out: &mut Remedies) 
         // No change that can be simulated resolves the others. They have a next step.
         _ => {}
     }
+}
+
+/// Moves the pod to the node of the pod that has its volume. That costs less than to move the pod that runs.
+fn join_holder(cx: &Context<'_>, out: &mut Remedies) {
+    let mut findings = cx.diagnosis.findings.iter();
+    let Some(holder) =
+        findings.find_map(|it| if let Finding::VolumeHolder(it) = it { Some(it) } else { None })
+    else {
+        return;
+    };
+    let Some(pod) = cx.objects().pods.get(&holder.pod) else { return };
+
+    let labels = lasting_labels(cx, pod);
+    if labels.is_empty() {
+        return;
+    }
+
+    let affinity = TemplateEdit::JoinPod { pod: pod.metadata.name.clone(), labels };
+    let tolerations =
+        holder.taints.iter().map(|taint| TemplateEdit::AddToleration(taints::toleration(taint)));
+    out.add(Proposal::new(Risk::Low, std::iter::once(affinity).chain(tolerations).map(Change::Template)));
+}
+
+/// Returns labels that identify a pod, and that its replacement also has.
+fn lasting_labels(cx: &Context<'_>, pod: &Pod) -> Labels {
+    if let Some((key, name)) = pod.metadata.labels.get_key_value(STATEFUL_POD_NAME) {
+        return Labels::from_iter([(key.clone(), name.clone())]);
+    }
+
+    let selector = cx.cluster.declared_workload(pod, true).and_then(Workload::label_selector);
+    let mut labels = selector.map_or(&pod.metadata.labels, |it| &it.match_labels).clone();
+    labels.retain(|key, _| !key.ends_with("-hash"));
+    labels
 }
 
 fn gated(gates: &[Gate], out: &mut Remedies) {

@@ -8,9 +8,10 @@ use schedscope_scheduler::framework::resource::names::{CPU, EPHEMERAL_STORAGE, H
 
 use super::context::{Context, is_owned_by};
 use super::{labels, pools, sidecars};
+use crate::causes::Setting;
 use crate::causes::{Cause, GateOwner, OutsideCause, TaintClass, is_virtual_node, known_taint};
 use crate::fix::change::{Change, TemplateEdit};
-use crate::observed::{Finding, Setting};
+use crate::observed::Finding;
 use crate::whatif::has_host_data;
 
 /// A request is never lowered below its value divided by this, unless its unit is wrong.
@@ -48,6 +49,7 @@ pub(super) fn permits(cx: &Context<'_>, change: &Change) -> bool {
         | Change::CreatePriorityClass { .. }
         | Change::ClaimClass { .. }
         | Change::RecreateClaim(_)
+        | Change::RollBack { .. }
         | Change::ReplacePendingPods => true,
     }
 }
@@ -85,6 +87,7 @@ fn permits_edit(cx: &Context<'_>, edit: &TemplateEdit) -> bool {
         | TemplateEdit::SetPriorityClass(_)
         | TemplateEdit::PreferAntiAffinity(_)
         | TemplateEdit::PreferAffinity(_)
+        | TemplateEdit::JoinPod { .. }
         | TemplateEdit::AffinityNamespace { .. }
         | TemplateEdit::CorrectTopologyKey { .. }
         | TemplateEdit::Spread { .. }

@@ -14,6 +14,7 @@ use schedscope_analysis::explain::report::{
     EXTENDERS_NOTE, Explanation, HistoryQuery, HistoryReport, N_EVENTS, PodStatus, SCHEMA, Summary, explain,
     write_explanation, write_history, write_summary,
 };
+use schedscope_analysis::fix::MissingPodsReport;
 use schedscope_analysis::pending::{PendingQuery, PendingReport, Reason};
 use schedscope_api::objects::Pod;
 use schedscope_api::shell::{ConnectionFlags, ShellCommand};
@@ -93,17 +94,14 @@ pub(super) fn run(args: &ExplainArgs, program: &Program) -> anyhow::Result<u8> {
     let target = AnalysisTarget::load_with(&args.target, recording.as_mut(), program)?;
     // Resolving a workload may create a pod for it.
     let loaded = target.cluster.sandbox().cloned();
-    let ResolvedPod { key, is_hypothetical, .. } = match Subject::of(target.resolve_pod(
-        name.as_deref(),
-        args.subject.pod_file.as_deref(),
-        &args.target,
-    ))? {
-        Subject::Pod(resolved) => resolved,
-        Subject::Missing(missing) => {
-            ensure!(against.is_none(), NOTHING_TO_COMPARE);
-            return print_missing_pods(*missing, target, args);
-        }
-    };
+    let ResolvedPod { key, is_hypothetical, .. } =
+        match target.resolve_subject(name.as_deref(), args.subject.pod_file.as_deref(), &args.target)? {
+            Subject::Pod(resolved) => resolved,
+            Subject::Missing(missing) => {
+                ensure!(against.is_none(), NOTHING_TO_COMPARE);
+                return print_missing_pods(*missing, target, args);
+            }
+        };
     let against = against.map(|node| target.node(node)).transpose()?;
     let sandbox = target.cluster.to_sandbox_without_controllers();
     // A replay has no workloads, but its fork infers them.
@@ -237,20 +235,17 @@ fn print_missing_pods(
     target: &AnalysisTarget,
     args: &ExplainArgs,
 ) -> anyhow::Result<u8> {
-    let sandbox = target.cluster.to_sandbox_without_controllers();
-    let warnings = report::warnings_without_pods(&sandbox);
-    let key = missing.workload.key.clone();
-    let next = admission_command(missing.cause.code(), &key.namespace);
-    let diagnosis = Summary::of_missing_pods(ClusterState::of(&sandbox), missing);
+    let MissingPodsReport { workload, summary: diagnosis, next_step, warnings } =
+        MissingPodsReport::new(&target.cluster.to_sandbox_without_controllers(), missing);
 
     if let Some(format) = args.output.text() {
         Printer::new(&warnings, &target.provenance, format, args.target.input.verbose)
-            .with_next(next.and_then(|command| command.line(&target.kubectl).ok()))
+            .with_next(next_step.command.line(&target.kubectl).ok())
             .print_on_one_screen(|out| write_summary(out, &diagnosis))?;
     } else {
         let explanation = Explanation {
             schema: SCHEMA,
-            pod: key.to_string(),
+            pod: workload.key.to_string(),
             status: PodStatus::Pending,
             headline: diagnosis.headline.clone(),
             diagnosis,
@@ -265,22 +260,16 @@ fn print_missing_pods(
     Ok(exit_code::from_answer(false, &warnings))
 }
 
-/// Returns the command that shows what prevents new pods, if that is the cause with this code.
-fn admission_command(code: &str, namespace: &str) -> Option<ShellCommand> {
-    let command = match code {
-        "quota" => ShellCommand::kubectl("describe").arg("resourcequota"),
-        "limit-range" => ShellCommand::kubectl("describe").arg("limitrange"),
-        "create-failed" => {
-            ShellCommand::kubectl("get").arg("events").flag("--field-selector", "reason=FailedCreate")
-        }
-        "controller-inactive" | "replicas-missing" => {
-            let lease = ShellCommand::kubectl("describe").arg("lease/kube-controller-manager");
-            return Some(lease.namespace("kube-system"));
-        }
-        _ => return None,
-    };
-    Some(command.namespace(namespace))
-}
+/// The causes of a bound pod whose details are in its Events, and for which no fix can be simulated.
+const DESCRIBED_BY_KUBECTL: [&str; 7] = [
+    "bound-node-missing",
+    "bound-node-not-ready",
+    "not-started",
+    "pod-sandbox",
+    "starting",
+    "volume-attach-failed",
+    "volume-mount-failed",
+];
 
 /// Returns the command to run next for a blocked pod, or `None` if a name cannot be quoted for a shell.
 fn next_command(
@@ -294,15 +283,13 @@ fn next_command(
     let own_name = format!("pod/{}", pod.metadata.name);
     let fix = ShellCommand::new("schedscope").arg("fix");
     let name = args.subject.name().ok()?;
-    let fix = match (&args.subject.pod_file, name.as_deref(), admission_command(code, namespace)) {
-        (Some(file), ..) => fix.flag("--pod", file.to_str()?),
-        (.., Some(command)) => return command.line(kubectl).ok(),
-        _ if pod.is_assigned()
-            && !matches!(code, "volume-in-use" | "terminating" | "not-ready" | "update-failed") =>
-        {
+
+    let fix = match (&args.subject.pod_file, name.as_deref()) {
+        (Some(file), _) => fix.flag("--pod", file.to_str()?),
+        _ if pod.is_assigned() && DESCRIBED_BY_KUBECTL.contains(&code) => {
             return ShellCommand::kubectl("describe").arg(&own_name).namespace(namespace).line(kubectl).ok();
         }
-        (_, Some(workload), _) if is_hypothetical => fix.arg(workload),
+        (_, Some(workload)) if is_hypothetical => fix.arg(workload),
         _ => fix.arg(&own_name),
     };
     args.target.command_line(fix.namespace(namespace), kubectl, false)

@@ -37,7 +37,7 @@ use crate::controllers::event_log::EventMessage;
 use crate::controllers::timers::Timer;
 use crate::store::{ApiError, Rejection};
 pub(crate) use operations::{
-    delete, orphan, remove, resource_of, restart, scale, simulate, simulate_all, unstructured_template,
+    delete, orphan, remove, resource_of, restart, scale, simulate, simulate_all, undo, unstructured_template,
     update,
 };
 use store::{Managed, WorkloadKey, controller_key};

@@ -300,6 +300,29 @@ pub(crate) fn restart(cx: &mut ControllerContext<'_>, key: &WorkloadKey) -> Resu
     Ok(EditOutcome::WorkloadUpdated(label, "restarted"))
 }
 
+/// Gives a Deployment the template of one of its ReplicaSets, like `kubectl rollout undo`.
+pub(crate) fn undo(
+    cx: &mut ControllerContext<'_>,
+    deployment: &NamespacedName,
+    replica_set: &Str,
+) -> Result<EditOutcome, EditError> {
+    let key = &(WorkloadKind::Deployment, deployment.clone());
+    let set = get(
+        cx,
+        &(WorkloadKind::ReplicaSet, NamespacedName::new(deployment.namespace.clone(), replica_set.clone())),
+    )?;
+
+    let mut workload = get(cx, key)?;
+    workload.template_mut().clone_from(set.template());
+    workload.template_mut().metadata.labels.remove(TEMPLATE_HASH);
+    workload.template_digest = set.template_digest;
+
+    let label = workload.label();
+    simulate(cx, key);
+    update(cx, key, workload);
+    Ok(EditOutcome::WorkloadUpdated(label, "rolled back"))
+}
+
 /// Adds a ReplicaSet or Job that `owner` controls.
 pub(super) fn add_owned(
     cx: &mut ControllerContext<'_>,
