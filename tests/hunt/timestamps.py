@@ -4,12 +4,13 @@ import re
 
 CYCLE = re.compile(r"  cycle (\S+) ")
 FAILURE = re.compile(r" +event Warning FailedScheduling (\S+): ")
+CREATION = re.compile(r"    move (\S+) to Active by (?:Unschedulable|Unscheduled)?PodAdd")
 # The clock can advance only at these lines: a command, a stop of the clock, and a scheduling cycle.
 GROUP = re.compile(r"> |  at \+|  cycle ")
 
 
 def is_timestamp_tie(case, lines, difference):
-    """Returns whether the schedulers pop different pods that have equal priority and last failed at the same time.
+    """Returns whether the schedulers pop different pods that have equal priority and equal timestamps.
 
     `lines` are the lines of the oracle's answer.
     """
@@ -17,20 +18,31 @@ def is_timestamp_tie(case, lines, difference):
     if not all(cycles):
         return False
     first, second = (cycle[1] for cycle in cycles)
-    failures = last_failures(lines[: difference.position])
-    failed_together = first != second and first in failures and failures[first] == failures.get(second)
-    return failed_together and priority(case, first) == priority(case, second)
+    before = lines[: difference.position]
+    failures, creations = last_groups(FAILURE, before), last_groups(CREATION, before)
+
+    # The clock advances before each object of a step, but not from the last one to the end of its cycle.
+    times = {pod: group for pod, group in creations.items() if pod in last_applied_in_cycles(case)} | failures
+    is_tied = first != second and first in times and times[first] == times.get(second)
+    has_failure = first in failures or second in failures
+    return is_tied and has_failure and priority(case, first) == priority(case, second)
 
 
-def last_failures(lines):
-    """Returns the number of the group of lines in which each pod last failed."""
-    failures, group = {}, 0
+def last_groups(pattern, lines):
+    """Returns the number of the group of lines in which a pattern last matched each pod."""
+    groups, group = {}, 0
     for line in lines:
         if GROUP.match(line):
             group += 1
-        elif failure := FAILURE.match(line):
-            failures[failure[1]] = group
-    return failures
+        elif match := pattern.match(line):
+            groups[match[1]] = group
+    return groups
+
+
+def last_applied_in_cycles(case):
+    """Returns the pods that are the last object of a step that runs during a cycle."""
+    last = [step["objects"][-1] for step in case.script if step["command"].startswith("during") and step.get("objects")]
+    return {f"{item['metadata']['namespace']}/{item['metadata']['name']}" for item in last if item["kind"] == "Pod"}
 
 
 def priority(case, pod):
