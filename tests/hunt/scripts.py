@@ -49,6 +49,7 @@ class Script:
             cluster.devices.has_extended_resource = False
         self.has_test_plugins = random.chance(0.35)
         self.steps = []
+        self.deleted_uids = set()
         self.configure()
         self.unassigned = [pod for _ in range(random.randint(2, 4)) for pod in self.new_pods()]
         self.case = cluster.case(RUN, self.unassigned)
@@ -92,6 +93,8 @@ class Script:
         return self.random.pick("during prefilter ", "during postfilter ") if self.random.chance(0.15) else ""
 
     def apply(self, objects):
+        # Applying a deleted pod would create it again, and an API server never reuses a UID.
+        objects = [item for item in objects if item["metadata"].get("uid") not in self.deleted_uids]
         if objects:
             self.steps.append({"command": f"{self.moment()}apply", "objects": copy.deepcopy(objects)})
 
@@ -153,7 +156,9 @@ class Script:
     def delete_pod(self):
         random, pod = self.random, self.any_pod()
         self.command(f"{self.moment()}{random.pick('delete', 'delete', 'terminate')} {key_of(pod)}")
-        if "uid" not in pod["metadata"] and random.chance(0.15):
+        if "uid" in pod["metadata"]:
+            self.deleted_uids.add(pod["metadata"]["uid"])
+        elif random.chance(0.15):
             self.apply([pod])
 
     def bind_externally(self):
