@@ -516,5 +516,5 @@ fn pools_give_the_same_answers_live_and_in_dumps_and_a_printed_patch_applies() {
     assert_eq!(reasons("-f later.json"), ["no-instance-types", "backoff"]);
     let mut terminal = console::open(&cluster, &[]);
     terminal.send(":explain shop/checkout\r").wait_text("every plugin, each node");
-    terminal.wait_text("NodePool general: cannot come: Karpenter reports");
+    terminal.wait_text("Karpenter cannot add a node to NodePool general, because it reports");
 }

@@ -179,7 +179,9 @@ fn deployments_that_a_quota_holds_back_have_their_replicas_events_and_cause() {
     let mut live = open(&cluster, &[]);
     live.resize(240, 100);
     live.wait_text("2 pods are Pending; 6 are not created.");
-    live.send("/Insufficient\r\r").wait_text("The cluster reports:").wait_text("trigger scale-up");
+    live.send("/cluster-autoscaler\r\r")
+        .wait_text("On the existing nodes: Insufficient")
+        .wait_text("NotTriggerScaleUp: see ");
     // kubectl prints READY/DESIRED.
     let deployments =
         || get(&cluster, "deploy").iter().map(|row| row[..2].join(" ").replace('/', " ")).collect();

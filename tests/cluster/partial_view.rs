@@ -97,7 +97,8 @@ fn pods_of_one_namespace_are_evaluated_on_the_nodes_and_arming_is_refused() {
         &[
             "Warning: partial view: namespace default only; forbidden: ",
             "0 predicted, 1 in activeQ, 0 in backoffQ, 0 unschedulable, 0 waiting, 1 node.",
-            "agrees): 0/1 nodes are available: 1 Insufficient cpu.",
+            "Insufficient cpu: requests 8, node n0 has 4.",
+            "The cluster's scheduler agrees",
             "cannot arm on a partial view: pods are visible only in namespace default",
         ],
     );

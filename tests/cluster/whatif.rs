@@ -140,5 +140,5 @@ fn whatif_in_a_live_console_reads_leases_and_webhooks() {
         }),
     );
     assert_answer("whatif drain a\n", "pods.example.com");
-    assert_answer("fork\nwhatif drain a\n", "UNSAFE: kube-scheduler is down; webhook pods.example.com");
+    assert_answer("fork\nwhatif drain a\n", "UNSAFE: kube-scheduler is down. webhook pods.example.com");
 }

@@ -79,12 +79,19 @@ impl Answer {
             return true;
         }
 
-        // A table cuts a cause short, and sums up the pods that fit.
-        let obstacles = self.causes().filter(|cause| cause["code"] != "fits");
-        obstacles.filter_map(|cause| cause["message"].as_str()).all(|message| {
-            let start: String = message.chars().take(20).collect();
-            console.to_lowercase().contains(&start.to_lowercase())
-        })
+        // A table cuts a cause short, sums up the pods that fit, and leads with why an autoscaler adds no node.
+        let has_start_of = |message: &Value| {
+            let start = message.as_str().map(|it| it.chars().take(20).collect::<String>().to_lowercase());
+            start.is_some_and(|start| console.to_lowercase().contains(&start))
+        };
+        let is_shown = |it: &Value| {
+            let cause = &it["cause"];
+            cause["message"].is_null()
+                || cause["code"] == "fits"
+                || has_start_of(&cause["message"])
+                || has_start_of(&it["pools"][0]["message"])
+        };
+        items(&self.report["groups"]).chain([&self.report, &self.report["diagnosis"]]).all(is_shown)
     }
 
     /// Like [`Self::is_in`], unless the console says what it lacks.
