@@ -97,10 +97,12 @@ pub fn prefix(text: &str, columns: usize) -> &str {
 pub fn wrap(text: &str, columns: usize) -> Vec<String> {
     let columns = columns.max(1);
     let mut lines = Vec::new();
+
     for paragraph in text.split('\n') {
         let paragraph = clean(paragraph.strip_suffix('\r').unwrap_or(paragraph));
         let mut line = String::new();
         let mut used = 0;
+
         for word in words(&paragraph) {
             let word_width = width(word);
             if used + word_width <= columns {
@@ -108,10 +110,12 @@ pub fn wrap(text: &str, columns: usize) -> Vec<String> {
                 used += word_width;
                 continue;
             }
+
             if used > 0 {
                 lines.push(std::mem::take(&mut line).trim_end().to_owned());
                 used = 0;
             }
+
             let mut rest = if word.trim().is_empty() { "" } else { word };
             while width(rest) > columns {
                 let head = prefix(rest, columns);
@@ -123,6 +127,7 @@ pub fn wrap(text: &str, columns: usize) -> Vec<String> {
             line.push_str(rest);
             used += width(rest);
         }
+
         lines.push(line.trim_end().to_owned());
     }
     lines

@@ -278,3 +278,14 @@ fn pods_that_require_each_other_are_a_cycle() {
         "{text}"
     );
 }
+
+#[test]
+fn a_recording_does_not_take_a_provider_without_pods_for_absent() {
+    let dir = TestDir::with(&[("cluster.yaml", &dump("webhook-blocks-network-plugin"))]);
+    let [file, recording] =
+        ["cluster.yaml", "session.rec"].map(|it| dir.path().join(it).display().to_string());
+    crate::support::answer::console(&["-f", &file, "--record", &recording], &[]);
+
+    let text = dir.run(&["fix", "mesh/server-0", "--rec", &recording]).stdout;
+    assert!(text.contains("The workloads were not read") && !text.contains("Install a network"), "{text}");
+}

@@ -1,4 +1,4 @@
-//! Follows a cause one step further, by comparing the objects of the input. No component emits an Event for these.
+//! Follows a cause further, by comparing the objects of the input. No component emits an Event for these.
 
 use std::collections::BTreeSet;
 use std::fmt::{self, Display, Formatter};

@@ -83,6 +83,8 @@ pub enum Need {
 pub enum Provider {
     /// Nothing in the input is named like it.
     Absent,
+    /// No pod is named like it, and the source has not read the workloads, one of which may lack its pods.
+    WorkloadsUnread,
     /// The webhook has been removed, or made optional, since it failed.
     Unneeded,
     /// The node calls a network plugin that has no pod, while another has one.
@@ -400,7 +402,15 @@ impl<'a> Search<'a> {
             }
             Need::Neighbor(_) => true,
         };
-        (has_all_pods && !may_be_unseen).then_some(Provider::Absent)
+        if !has_all_pods || may_be_unseen {
+            return None;
+        }
+
+        let is_unread = |kind: &WorkloadKind| {
+            let coverage = self.cluster.inventory.coverage(kind.as_str());
+            matches!(coverage, Coverage::NotRead | Coverage::Forbidden | Coverage::Unavailable)
+        };
+        Some(if kinds.iter().any(is_unread) { Provider::WorkloadsUnread } else { Provider::Absent })
     }
 }
 
@@ -448,7 +458,7 @@ impl Provider {
     /// Returns whether the state is a fault, also on a node that is still starting.
     pub(super) fn has_failed(&self) -> bool {
         match self {
-            Self::Absent | Self::Replaced { .. } | Self::NotCreated(..) => true,
+            Self::Absent | Self::WorkloadsUnread | Self::Replaced { .. } | Self::NotCreated(..) => true,
             Self::WithoutPod(_, exclusion) => exclusion.is_some(),
             Self::Pending(_, cause) => match &**cause {
                 Cause::Outside(OutsideCause::Starting { .. } | OutsideCause::NotStarted { .. }) => false,
@@ -469,6 +479,10 @@ impl Provider {
         match self {
             Self::Unneeded => f.write_str(
                 "That webhook no longer rejects pods: it is removed, or its failurePolicy is Ignore",
+            ),
+            Self::WorkloadsUnread => write!(
+                f,
+                "No pod in the input {role}. The workloads were not read, so one may exist whose pods are not created"
             ),
             Self::Absent if matches!(need, Need::Webhook(_)) => write!(f, "No pod in the input {need}"),
             Self::Absent => write!(f, "No pod in the input is named like one that {need}"),

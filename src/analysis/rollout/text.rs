@@ -58,6 +58,7 @@ pub fn reason(rollout: &Rollout) -> (Option<&'static str>, Option<String>) {
             ("no-eligible-node", "No node matches its node selector, node affinity and tolerations.".to_owned())
         }
         RolloutState::Finished | RolloutState::Unknown => return (None, None),
+
         RolloutState::Stalled(Stall::Pending) => return (Some("pending"), None),
         RolloutState::Stalled(Stall::ControlPlane) => return (Some("control-plane"), None),
         RolloutState::Stalled(Stall::Rejected) => return (Some("rejected"), None),
@@ -86,6 +87,7 @@ pub fn reason(rollout: &Rollout) -> (Option<&'static str>, Option<String>) {
             "The controller does not create or replace the remaining pods. Check whether other pods have their names."
                 .to_owned(),
         ),
+
         RolloutState::Held(Hold::Paused) => ("paused", "The rollout is paused.".to_owned()),
         RolloutState::Held(Hold::Suspended) => ("suspended", "The Job is suspended.".to_owned()),
         RolloutState::Held(Hold::OnDelete) => {
@@ -95,12 +97,14 @@ pub fn reason(rollout: &Rollout) -> (Option<&'static str>, Option<String>) {
             ("partition", format!("The pods below partition {partition} keep the old template."))
         }
     };
+
     (Some(code), Some(sentence))
 }
 
 /// Returns why a rollout does not simply finish. Only the full detail has the messages of the scheduler.
 pub fn reasons(rollout: &Rollout, detail: Detail) -> Vec<String> {
     let mut lines: Vec<String> = reason(rollout).1.into_iter().collect();
+
     if !rollout.waiting_for_volumes.is_empty() {
         let advice = match &rollout.lost_volume_node {
             Some(node) => format!(
@@ -114,6 +118,7 @@ pub fn reasons(rollout: &Rollout, detail: Detail) -> Vec<String> {
             counted(rollout.waiting_for_volumes.len(), "pod")
         ));
     }
+
     for PendingPods { pods, is_updated, diagnosis } in &rollout.pending {
         let count = counted(pods.len(), if *is_updated { "pod" } else { "old pod" });
         let verb = if pods.len() == 1 { "stays" } else { "stay" };
@@ -122,6 +127,7 @@ pub fn reasons(rollout: &Rollout, detail: Detail) -> Vec<String> {
             lines.extend(diagnosis.message.iter().map(|message| format!("kube-scheduler: {message}")));
         }
     }
+
     lines.extend(rollout.rejection.iter().map(Rejection::message));
     lines.extend(rollout.exceeded_deadline.map(|deadline| {
         let cause =

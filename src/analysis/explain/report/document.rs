@@ -415,7 +415,9 @@ fn write_comparison(out: &mut Document, against: &NodeComparisonReport) {
         }
     }
 
-    if let (Some(other), [_, ..]) = (&against.compared_with, against.points.as_slice()) {
+    if let Some(other) = &against.compared_with
+        && !against.points.is_empty()
+    {
         if let Some([first, second]) = against.totals {
             out.item(1, format!("Totals: {other} {first}, {} {second}.", against.node));
         }

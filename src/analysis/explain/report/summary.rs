@@ -174,7 +174,7 @@ impl Summary {
             Outcome::Finished => format!("Pod {key} has finished"),
         };
 
-        // Nobody expects a pod without a raised priority to preempt others.
+        // A pod without a raised priority is not expected to preempt others.
         let is_expected = |it: &&NoPreemption| matches!(it, NoPreemption::NoLowerPriority { priority: ..=0 });
         let preemption = diagnosis.preemption.iter().filter(|it| !is_expected(it)).map(|it| format!("{it}."));
 

@@ -65,12 +65,13 @@ pub(super) fn for_gates(gates: &[Gate]) -> Instruction {
 
 /// Returns what to do if `cause` is that a scheduler or a controller does not act on `pod`.
 pub(super) fn for_inaction(cause: &OutsideCause, pod: &NamespacedName) -> Option<Instruction> {
-    Some(Instruction::administrator(match cause {
+    let text = match cause {
         OutsideCause::Held { .. } => format!(
             "Check with that operator: scheduling the pod may evict others. To release it, enter \
              \":confirm release {pod}\" in the console of the armed scheduler, or remove the pod's PodScheduled \
              condition."
         ),
+
         OutsideCause::SchedulerDown { pod: Some(scheduler), .. } => {
             format!("Get the scheduler running: read the logs of {scheduler}, with --previous if it restarts.")
         }
@@ -85,6 +86,7 @@ pub(super) fn for_inaction(cause: &OutsideCause, pod: &NamespacedName) -> Option
              Lease. An unattended console gives way by itself, after two minutes by default."
                 .to_owned()
         }
+
         OutsideCause::Unexplained { name, .. } => format!(
             "The scheduler {name} is running. Search its logs for the pod. If it no longer attempts the pod, restart \
              it, which rebuilds its queue."
@@ -92,9 +94,12 @@ pub(super) fn for_inaction(cause: &OutsideCause, pod: &NamespacedName) -> Option
         OutsideCause::NotRetried { .. } => {
             "Recreate the pod, or restart the scheduler, which should retry every pod within five minutes.".to_owned()
         }
+
         OutsideCause::ControllerInactive { .. } => {
             "Check that kube-controller-manager is running and holds its Lease, and read its logs.".to_owned()
         }
         _ => return None,
-    }))
+    };
+
+    Some(Instruction::administrator(text))
 }

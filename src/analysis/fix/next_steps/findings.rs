@@ -147,10 +147,13 @@ fn for_provider(
         Provider::Ready(_) if claims::provisioning_error(evidence).is_some() => return None,
 
         Provider::Unneeded => {
-            let text =
-                "The controller tries again within 17 minutes. A restart of the workload makes it try now.";
+            let text = "The controller creates the pods at its next attempt, after a backoff.";
             return Some((Instruction::wait(text), get("events").namespace(&evidence.key.namespace)));
         }
+        Provider::WorkloadsUnread => (
+            format!("Look for a workload that {need} and lacks its pods. If there is none, install one."),
+            get("daemonsets,deployments").switch("-A"),
+        ),
         Provider::Absent => (installation(need)?, get("daemonsets,deployments").switch("-A")),
         Provider::Replaced { plugin, by } => (
             format!(

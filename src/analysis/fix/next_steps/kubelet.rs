@@ -90,12 +90,14 @@ pub(super) fn for_pod_sandbox(
         StartupError::NoAddress => {
             let pods = evidence.cluster.objects().pods.on_node(node).into_iter();
             let n_users = pods.filter(|it| !it.spec.host_network && it.status.phase == "Running").count();
+
             format!(
                 "Check the network plugin's free IP addresses for {node}, where the input has {} with one. If its \
                  range has many more, release the leaked ones. Enlarge it only if pods use it up.",
                 counted(n_users, "pod")
             )
         }
+
         StartupError::NoNetworkPlugin => {
             format!("Check that the network plugin is installed and that its pod on {node} is ready.")
         }

@@ -38,7 +38,7 @@ pub(super) fn cause(cx: &Context<'_>, cause: &OutsideCause, out: &mut Remedies) 
                 [Change::Strategy(UpdateStrategy::NoSurge { max_unavailable: 1 })],
             ));
         }
-        // No change that can be simulated resolves the others. They have a next step.
+        // No change that can be simulated resolves the others.
         _ => {}
     }
 }
