@@ -1,11 +1,12 @@
 //! Sanitizes, measures and wraps text for a terminal.
 //!
 //! Text from a cluster or a file may contain escape sequences, bidirectional controls and invisible characters.
-//! [`clean`] renders all of them as escapes. The other functions measure in columns and never split a grapheme cluster.
+//! [`clean`] renders all of them as escapes. The other functions measure in columns.
 
 use std::borrow::Cow;
 use std::fmt::Write as _;
 
+use textwrap::{WordSeparator, WordSplitter};
 use unicode_segmentation::UnicodeSegmentation as _;
 use unicode_width::UnicodeWidthStr as _;
 
@@ -92,55 +93,18 @@ pub fn prefix(text: &str, columns: usize) -> &str {
     text
 }
 
-/// Wraps text into sanitized lines of at most `columns` columns, at whitespace if possible. Existing newlines
+/// Wraps text into sanitized lines of at most `columns` columns, at spaces if possible. Existing newlines
 /// are kept.
 pub fn wrap(text: &str, columns: usize) -> Vec<String> {
-    let columns = columns.max(1);
-    let mut lines = Vec::new();
+    // Names of objects contain hyphens, and must stay whole to be copied.
+    let options = textwrap::Options::new(columns.max(1))
+        .word_separator(WordSeparator::AsciiSpace)
+        .word_splitter(WordSplitter::NoHyphenation);
 
+    let mut lines = Vec::new();
     for paragraph in text.split('\n') {
         let paragraph = clean(paragraph.strip_suffix('\r').unwrap_or(paragraph));
-        let mut line = String::new();
-        let mut used = 0;
-
-        for word in words(&paragraph) {
-            let word_width = width(word);
-            if used + word_width <= columns {
-                line.push_str(word);
-                used += word_width;
-                continue;
-            }
-
-            if used > 0 {
-                lines.push(std::mem::take(&mut line).trim_end().to_owned());
-                used = 0;
-            }
-
-            let mut rest = if word.trim().is_empty() { "" } else { word };
-            while width(rest) > columns {
-                let head = prefix(rest, columns);
-                // A character wider than the whole line goes on a line of its own.
-                let head = if head.is_empty() { rest.graphemes(true).next().unwrap_or(rest) } else { head };
-                lines.push(head.to_owned());
-                rest = &rest[head.len()..];
-            }
-            line.push_str(rest);
-            used += width(rest);
-        }
-
-        lines.push(line.trim_end().to_owned());
+        lines.extend(textwrap::wrap(&paragraph, &options).into_iter().map(Cow::into_owned));
     }
     lines
-}
-
-/// Splits text into alternating runs of whitespace and non-whitespace.
-fn words(text: &str) -> impl Iterator<Item = &str> {
-    let mut rest = text;
-    std::iter::from_fn(move || {
-        let is_blank = rest.chars().next()?.is_whitespace();
-        let end = rest.find(|c: char| c.is_whitespace() != is_blank).unwrap_or(rest.len());
-        let (word, after) = rest.split_at(end);
-        rest = after;
-        Some(word)
-    })
 }

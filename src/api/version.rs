@@ -51,7 +51,8 @@ impl fmt::Display for KubernetesVersion {
 }
 
 /// Where the version of a cluster comes from, in descending order of trust.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, strum::IntoStaticStr, strum::VariantNames)]
+#[strum(serialize_all = "kebab-case")]
 pub enum VersionSource {
     /// The user specified it.
     Flag,
@@ -67,14 +68,8 @@ pub enum VersionSource {
 
 impl VersionSource {
     /// Returns the stable name in JSON output.
-    pub const fn code(self) -> &'static str {
-        match self {
-            Self::Flag => "flag",
-            Self::Server => "server",
-            Self::Recording => "recording",
-            Self::Kubelets => "kubelets",
-            Self::Default => "default",
-        }
+    pub fn code(self) -> &'static str {
+        self.into()
     }
 }
 

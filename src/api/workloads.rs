@@ -18,9 +18,10 @@ use super::template_digest::TemplateDigest;
 use super::{NamespacedName, Selector, Time};
 
 /// A workload kind. Owners sort before the kinds that they own.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, strum::IntoStaticStr)]
 pub enum WorkloadKind {
     /// Any other kind with a replica count and a pod template. See [`Workload::custom`].
+    #[strum(serialize = "Workload")]
     Custom,
     /// Creates Jobs on a schedule.
     CronJob,
@@ -42,16 +43,8 @@ impl WorkloadKind {
         &[Self::CronJob, Self::Job, Self::Deployment, Self::ReplicaSet, Self::StatefulSet, Self::DaemonSet];
 
     /// Returns the `kind` name used in manifests.
-    pub const fn as_str(self) -> &'static str {
-        match self {
-            Self::Custom => "Workload",
-            Self::CronJob => "CronJob",
-            Self::Job => "Job",
-            Self::Deployment => "Deployment",
-            Self::ReplicaSet => "ReplicaSet",
-            Self::StatefulSet => "StatefulSet",
-            Self::DaemonSet => "DaemonSet",
-        }
+    pub fn as_str(self) -> &'static str {
+        self.into()
     }
 
     /// Returns the API group and version, which are empty for `Custom`.
@@ -549,7 +542,7 @@ impl ControllerObjectKind {
     }
 
     /// Returns the `kind` name used in manifests.
-    pub const fn as_str(self) -> &'static str {
+    pub fn as_str(self) -> &'static str {
         match self {
             Self::Workload(kind) => kind.as_str(),
             Self::NodeGroup => "NodeGroup",

@@ -53,7 +53,8 @@ pub enum Report {
 }
 
 /// The state of an informer.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, strum::IntoStaticStr)]
+#[strum(serialize_all = "kebab-case")]
 pub enum InformerState {
     /// No report has been received yet.
     Starting,
@@ -84,15 +85,8 @@ impl InformerState {
     }
 
     /// Returns the state as one word.
-    pub const fn as_str(&self) -> &'static str {
-        match self {
-            Self::Starting => "starting",
-            Self::Listing => "listing",
-            Self::Synced => "synced",
-            Self::Lagging { .. } => "lagging",
-            Self::Forbidden { .. } => "forbidden",
-            Self::Absent => "absent",
-        }
+    pub fn as_str(&self) -> &'static str {
+        self.into()
     }
 }
 

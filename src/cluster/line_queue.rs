@@ -8,7 +8,8 @@ use std::time::Duration;
 
 use schedscope_api::summary::counted;
 
-use crate::metrics::registry::{Family, Kind, Stability, write_header, write_sample};
+use crate::metrics::exposition::render;
+use crate::metrics::family::{Family, Kind, Stability};
 
 /// The size of the waiting lines at which further lines are dropped.
 const QUEUED_BYTES_MAX: usize = 4 << 20;
@@ -38,17 +39,14 @@ impl DroppedLines {
 
 /// Renders the metric of dropped lines. Each count comes with the value of its label.
 pub fn metrics(outputs: &[(&str, DroppedLines)]) -> String {
-    let (name, help) =
-        ("schedscope_dropped_lines_total", "Number of lines that could not be written, by output.");
-    let family = Family { name, kind: Kind::Counter, stability: Stability::Alpha, labels: &["output"], help };
-    let mut text = String::new();
-    write_header(&mut text, &family);
-    for (output, dropped) in outputs {
-        #[expect(clippy::cast_precision_loss, reason = "a sample is a float")]
-        let number = dropped.get() as f64;
-        write_sample(&mut text, name, &[("output", *output)], number);
-    }
-    text
+    let family = Family {
+        name: "schedscope_dropped_lines_total",
+        kind: Kind::Counter,
+        stability: Stability::Alpha,
+        labels: &["output"],
+        help: "Number of lines that could not be written, by output.",
+    };
+    render(&family, outputs.iter().map(|(output, dropped)| ([output], dropped.get() as f64)))
 }
 
 /// The lines that were dropped since the output was last written completely.

@@ -58,7 +58,8 @@ pub struct Mutation {
 }
 
 /// The outcome of a write.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, strum::IntoStaticStr)]
+#[strum(serialize_all = "kebab-case")]
 pub enum Outcome {
     /// The write succeeded.
     Done,
@@ -76,15 +77,8 @@ pub enum Outcome {
 
 impl Outcome {
     /// Returns the outcome as one word.
-    pub const fn as_str(&self) -> &'static str {
-        match self {
-            Self::Done => "done",
-            Self::Sent => "sent",
-            Self::Failed(_) => "failed",
-            Self::Withheld => "withheld",
-            Self::Declined => "declined",
-            Self::Unknown => "unknown",
-        }
+    pub fn as_str(&self) -> &'static str {
+        self.into()
     }
 }
 

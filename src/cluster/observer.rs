@@ -14,7 +14,8 @@ pub use schedscope_observation::Decision;
 const MAX_COMPARISONS: usize = 1_000;
 
 /// The classification of a prediction against the cluster's decision.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, strum::IntoStaticStr)]
+#[strum(serialize_all = "kebab-case")]
 pub enum Agreement {
     /// The decisions are equal.
     Same,
@@ -37,15 +38,8 @@ impl Agreement {
         [Self::Same, Self::Tie, Self::Timing, Self::Sampling, Self::Untried, Self::Different];
 
     /// Returns the classification as one word.
-    pub const fn as_str(self) -> &'static str {
-        match self {
-            Self::Same => "same",
-            Self::Tie => "tie",
-            Self::Timing => "timing",
-            Self::Sampling => "sampling",
-            Self::Untried => "untried",
-            Self::Different => "different",
-        }
+    pub fn as_str(self) -> &'static str {
+        self.into()
     }
 }
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::registry::Family;
+use crate::family::Family;
 
 /// The label value that replaces one that is not allowed.
 const UNEXPECTED: &str = "unexpected";

@@ -37,7 +37,8 @@ pub struct PodResult {
 }
 
 /// The scheduling state of a pod at the end of a run.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, strum::IntoStaticStr)]
+#[strum(serialize_all = "kebab-case")]
 pub enum PodState {
     /// Bound to a node.
     Bound,
@@ -48,19 +49,14 @@ pub enum PodState {
     /// Deleted during the run.
     Gone,
     /// No profile matches the pod's `schedulerName`.
+    #[strum(serialize = "not evaluated")]
     NotEvaluated,
 }
 
 impl PodState {
     /// Returns the lowercase name of the state.
-    pub const fn as_str(self) -> &'static str {
-        match self {
-            Self::Bound => "bound",
-            Self::Pending => "pending",
-            Self::Gated => "gated",
-            Self::Gone => "gone",
-            Self::NotEvaluated => "not evaluated",
-        }
+    pub fn as_str(self) -> &'static str {
+        self.into()
     }
 
     /// Whether the scheduler found no node for the pod, or has not tried it because it is gated.

@@ -109,7 +109,8 @@ impl Ranking {
 }
 
 /// Why a stored ranking cannot provide a hint.
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, strum::IntoStaticStr)]
+#[strum(serialize_all = "snake_case")]
 enum FlushReason {
     PodSkipped,
     PodNominated,
@@ -118,24 +119,15 @@ enum FlushReason {
     NodeMissing,
     NodeNotFull,
     FilterError,
+    #[strum(serialize = "prescore_error")]
     PreScoreError,
     RescoreError,
 }
 
 impl FlushReason {
     /// Returns the value of the `reason` label in the metric of flushed batches.
-    const fn label(self) -> &'static str {
-        match self {
-            Self::PodSkipped => "pod_skipped",
-            Self::PodNominated => "pod_nominated",
-            Self::PodIncompatible => "pod_incompatible",
-            Self::Expired => "expired",
-            Self::NodeMissing => "node_missing",
-            Self::NodeNotFull => "node_not_full",
-            Self::FilterError => "filter_error",
-            Self::PreScoreError => "prescore_error",
-            Self::RescoreError => "rescore_error",
-        }
+    fn label(self) -> &'static str {
+        self.into()
     }
 }
 

@@ -8,7 +8,8 @@ use std::fmt;
 
 /// A scope in which keys can be bound. Lookup searches the contexts of the focused element first, then
 /// [`Stepper`](Self::Stepper), then [`Global`](Self::Global).
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, strum::IntoStaticStr)]
+#[strum(serialize_all = "kebab-case")]
 pub enum Context {
     /// Everywhere, except during text input or while an overlay is open.
     Global,
@@ -75,28 +76,8 @@ impl Context {
     ];
 
     /// Returns the name of the context's table in a keymap file.
-    pub const fn as_str(self) -> &'static str {
-        match self {
-            Self::Global => "global",
-            Self::Stepper => "stepper",
-            Self::List => "list",
-            Self::Queues => "queues",
-            Self::Cycle => "cycle",
-            Self::Matrix => "matrix",
-            Self::Waiting => "waiting",
-            Self::Nodes => "nodes",
-            Self::Details => "details",
-            Self::Log => "log",
-            Self::Timeline => "timeline",
-            Self::Inspector => "inspector",
-            Self::Pending => "pending",
-            Self::Agreement => "agreement",
-            Self::Search => "search",
-            Self::PlanPrompt => "plan-prompt",
-            Self::Overlay => "overlay",
-            Self::Confirm => "confirm",
-            Self::TextInput => "text-input",
-        }
+    pub fn as_str(self) -> &'static str {
+        self.into()
     }
 
     /// Returns the context with the given name.

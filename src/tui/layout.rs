@@ -24,7 +24,8 @@ const RESULT: u16 = 9;
 const WIDE_FROM: u16 = 170;
 
 /// A named selection of panes that are shown together.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, strum::IntoStaticStr)]
+#[strum(serialize_all = "kebab-case")]
 pub enum Preset {
     /// As many panes as fit.
     #[default]
@@ -38,11 +39,8 @@ impl Preset {
     pub const ALL: [Self; 2] = [Self::Operate, Self::Teach];
 
     /// Returns the preset's name.
-    pub const fn as_str(self) -> &'static str {
-        match self {
-            Self::Operate => "operate",
-            Self::Teach => "teach",
-        }
+    pub fn as_str(self) -> &'static str {
+        self.into()
     }
 
     /// Returns a one-line description.

@@ -42,7 +42,8 @@ pub(super) struct PodSource {
 }
 
 /// A fact about the cluster that a simulated result requires.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, strum::IntoStaticStr)]
+#[strum(serialize_all = "kebab-case")]
 pub(super) enum Assumption {
     /// The scheduler with this name runs.
     SchedulerRuns(Str),
@@ -147,21 +148,8 @@ impl fmt::Display for PodSource {
 
 impl Assumption {
     /// Returns the stable name in JSON output.
-    pub(super) const fn code(&self) -> &'static str {
-        match self {
-            Self::SchedulerRuns(_) => "scheduler-runs",
-            Self::ControllerActs(_) => "controller-acts",
-            Self::AdmittedUnchanged(_) => "admitted-unchanged",
-            Self::WebhookAnswers(_) => "webhook-answers",
-            Self::WebhookFails(_) => "webhook-fails",
-            Self::KubeletRuns(_) => "kubelet-runs",
-            Self::BindingSucceeds(_) => "binding-succeeds",
-            Self::BecomesReady(_) => "becomes-ready",
-            Self::DriverRuns(_) => "driver-runs",
-            Self::PodsComplete => "pods-complete",
-            Self::NoOperatorReactsToCordon(..) => "no-operator-reacts-to-cordon",
-            Self::NoNodeAdded(_) => "no-node-added",
-        }
+    pub(super) fn code(&self) -> &'static str {
+        self.into()
     }
 
     /// Returns the name of the object that the assumption is about.

@@ -230,7 +230,7 @@ fn failed_create(cluster: ClusterState<'_>, source: &PodSource) -> Option<Observ
     let own: Vec<Arc<Pod>> = source.pods(cluster.objects()).cloned().collect();
     let cause = events.iter().find_map(|event| reported_rejection(event, &own))?;
     // Quotas are simulated, so their rejections are part of the result.
-    (cause.code() != "quota").then(|| Observation::FailedCreate(source.clone()))
+    (!cause.is_quota()).then(|| Observation::FailedCreate(source.clone()))
 }
 
 fn never_ready(cluster: ClusterState<'_>, source: &PodSource) -> Option<Observation> {

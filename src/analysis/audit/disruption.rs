@@ -7,7 +7,8 @@ use schedscope_api::{ObjectStore, Str};
 use schedscope_sandbox::edit::{DrainMode, Edit, NodeSelection};
 
 /// What happens to a node or a zone.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, strum::IntoStaticStr, strum::VariantNames)]
+#[strum(serialize_all = "kebab-case")]
 pub enum DisruptionKind {
     /// One node becomes unreachable.
     NodeFailure,
@@ -22,12 +23,8 @@ impl DisruptionKind {
     pub const ALL: [Self; 3] = [Self::NodeFailure, Self::Drain, Self::ZoneOutage];
 
     /// Returns the stable name in JSON output.
-    pub const fn code(self) -> &'static str {
-        match self {
-            Self::NodeFailure => "node-failure",
-            Self::Drain => "drain",
-            Self::ZoneOutage => "zone-outage",
-        }
+    pub fn code(self) -> &'static str {
+        self.into()
     }
 }
 

@@ -9,7 +9,8 @@ use crate::observed::ComponentState;
 use crate::whatif::{Blocker, Impact, PodEffect, PodOutcome, Setback, WhatIfReport};
 
 /// What a disruption does to a workload. The variants are ordered like the verdicts, worst first.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, strum::IntoStaticStr, strum::VariantNames)]
+#[strum(serialize_all = "kebab-case")]
 pub enum Harm {
     /// One of its pods blocks the drain.
     Blocked,
@@ -31,20 +32,14 @@ impl Harm {
         [Self::Blocked, Self::Down, Self::Disrupted, Self::Downtime, Self::Degraded, Self::Unknown];
 
     /// Returns the stable name in JSON output.
-    pub const fn code(self) -> &'static str {
-        match self {
-            Self::Blocked => "blocked",
-            Self::Down => "down",
-            Self::Disrupted => "disrupted",
-            Self::Downtime => "downtime",
-            Self::Degraded => "degraded",
-            Self::Unknown => "unknown",
-        }
+    pub fn code(self) -> &'static str {
+        self.into()
     }
 }
 
 /// Why a disruption does harm.
-#[derive(Clone, Debug, PartialEq)]
+#[derive(Clone, Debug, PartialEq, strum::IntoStaticStr, strum::VariantNames)]
+#[strum(serialize_all = "kebab-case")]
 pub enum Weakness {
     /// The drain cannot remove a pod.
     Blocker(Blocker),
@@ -79,18 +74,9 @@ impl Weakness {
     pub fn code(&self) -> &'static str {
         match self {
             Self::Blocker(blocker) => blocker.code(),
-            Self::ControlPlane(_) => "control-plane",
-            Self::SingleReplica => "single-replica",
-            Self::Colocated(_) => "colocated",
-            Self::NotReplaced => "not-replaced",
             Self::Unschedulable(cause) => cause.as_deref().map_or("unschedulable", Cause::code),
-            Self::NewNode(_) => "new-node",
             Self::Setback(setback) => setback.code(),
-            Self::Rejected(_) => "rejected",
-            Self::Preempted => "preempted",
-            Self::Returns => "returns",
-            Self::NotSimulated => "not-simulated",
-            Self::Inconclusive(_) => "inconclusive",
+            _ => self.into(),
         }
     }
 

@@ -24,13 +24,15 @@ use crate::observed::ComponentState;
 use crate::whatif::{PodOutcome, Sampling, Verdict, autoscaler_annotations, has_host_data};
 
 /// Why a node is not among those that can be removed.
-#[derive(Clone, Debug, PartialEq)]
+#[derive(Clone, Debug, PartialEq, strum::IntoStaticStr, strum::VariantNames)]
+#[strum(serialize_all = "kebab-case")]
 pub enum Pin {
     /// It runs a component of the control plane.
     ControlPlane,
     /// It holds the data of this PersistentVolume.
     LocalVolume(Str),
     /// This pod may have data in a hostPath volume.
+    #[strum(serialize = "hostpath")]
     HostData(NamespacedName),
     /// The node or one of its pods has this annotation against scale-down, as `KEY=VALUE`.
     Annotation(String),
@@ -46,17 +48,8 @@ pub enum Pin {
 
 impl Pin {
     /// Returns the stable name in JSON output.
-    pub const fn code(&self) -> &'static str {
-        match self {
-            Self::ControlPlane => "control-plane",
-            Self::LocalVolume(_) => "local-volume",
-            Self::HostData(_) => "hostpath",
-            Self::Annotation(_) => "annotation",
-            Self::Drain(_) => "drain",
-            Self::Needed(_) => "needed",
-            Self::NotVerified => "not-verified",
-            Self::NotTried => "not-tried",
-        }
+    pub fn code(&self) -> &'static str {
+        self.into()
     }
 }
 

@@ -12,7 +12,8 @@ use serde::Serialize;
 use crate::explain::{counted, selectors};
 
 /// Whether a pool adds a node that can run a pod. The best comes first.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, strum::IntoStaticStr, strum::VariantNames)]
+#[strum(serialize_all = "kebab-case")]
 pub enum Arrival {
     /// The autoscaler has requested the node.
     IsComing,
@@ -26,13 +27,8 @@ pub enum Arrival {
 
 impl Arrival {
     /// Returns the stable name in JSON output.
-    pub const fn code(self) -> &'static str {
-        match self {
-            Self::IsComing => "is-coming",
-            Self::CanCome => "can-come",
-            Self::Unknown => "unknown",
-            Self::CannotCome => "cannot-come",
-        }
+    pub fn code(self) -> &'static str {
+        self.into()
     }
 }
 
@@ -48,7 +44,8 @@ pub struct LabelConflict {
 }
 
 /// The reason for an [`Arrival`].
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, strum::IntoStaticStr, strum::VariantNames)]
+#[strum(serialize_all = "kebab-case")]
 pub enum PoolReason {
     /// The pod fits on a node that the pool may add.
     Fits,
@@ -57,6 +54,7 @@ pub enum PoolReason {
     /// The pool grows, with this NodeClaim if it is Karpenter's.
     Requested(Option<Str>),
     /// This NodeClaim has failed to reach a condition, or is late.
+    #[strum(serialize = "nodeclaim-stuck")]
     Stuck(Str, Box<Condition>),
     /// The instances that cluster-autoscaler has requested are late, or do not join the cluster.
     NotRegistered {
@@ -72,6 +70,7 @@ pub enum PoolReason {
     /// The autoscaler has pods, and none is ready.
     AutoscalerDown,
     /// The status of cluster-autoscaler is this old.
+    #[strum(serialize = "stale-status")]
     Stale(Duration),
     /// The pool has a fault.
     Fault(Fault),
@@ -125,17 +124,8 @@ pub enum PoolReason {
 
 impl PoolReason {
     /// Returns the stable name in JSON output.
-    pub const fn code(&self) -> &'static str {
+    pub fn code(&self) -> &'static str {
         match self {
-            Self::Fits => "fits",
-            Self::Overdue(_) => "overdue",
-            Self::Requested(_) => "requested",
-            Self::Stuck(..) => "nodeclaim-stuck",
-            Self::NotRegistered { .. } => "not-registered",
-            Self::NominationRejected(..) => "nomination-rejected",
-            Self::Refused(_) => "refused",
-            Self::AutoscalerDown => "autoscaler-down",
-            Self::Stale(_) => "stale-status",
             Self::Fault(Fault::NotInInput) => "not-in-input",
             Self::Fault(Fault::Invalid(_)) => "invalid",
             Self::Fault(Fault::NoStatus) => "no-status",
@@ -146,22 +136,7 @@ impl PoolReason {
             Self::Fault(Fault::Static) => "static",
             Self::Fault(Fault::Unhealthy) => "unhealthy",
             Self::Fault(Fault::Backoff { .. }) => "backoff",
-            Self::MaxSize(_) => "max-size",
-            Self::Limit { .. } => "limit",
-            Self::TooSmall { .. } => "too-small",
-            Self::TypeExcluded(..) => "type-excluded",
-            Self::MinValues(..) => "min-values",
-            Self::Rejected(_) => "rejected",
-            Self::NoExample => "no-example",
-            Self::NoTemplate => "no-template",
-            Self::Expendable => "expendable",
-            Self::SelectsByName => "selects-by-name",
-            Self::Misread(_) => "misread",
-            Self::Devices => "devices",
-            Self::ZoneFailed => "zone-failed",
-            Self::NotSimulated => "not-simulated",
-            Self::Taint(_) => "taint",
-            Self::Label(_) => "label",
+            _ => self.into(),
         }
     }
 

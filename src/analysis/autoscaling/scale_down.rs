@@ -19,7 +19,8 @@ const SAFE_TO_EVICT: &str = "cluster-autoscaler.kubernetes.io/safe-to-evict";
 const SAFE_VOLUMES: &str = "cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes";
 
 /// What keeps an autoscaler from removing a node. `Display` gives full sentences, which are not sanitized.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, strum::IntoStaticStr, strum::VariantNames)]
+#[strum(serialize_all = "kebab-case", prefix = "autoscaler-")]
 pub enum ScaleDownBlocker {
     /// Karpenter's last Event on the node has this reason and message.
     Reported(Str, String),
@@ -41,17 +42,8 @@ pub enum ScaleDownBlocker {
 
 impl ScaleDownBlocker {
     /// Returns the stable name in JSON output.
-    pub const fn code(&self) -> &'static str {
-        match self {
-            Self::Reported(..) => "autoscaler-reported",
-            Self::Policy(..) => "autoscaler-policy",
-            Self::Preference(_) => "autoscaler-preference",
-            Self::MinSize(_) => "autoscaler-min-size",
-            Self::BarePod(_) => "autoscaler-bare-pod",
-            Self::SystemPod(_) => "autoscaler-system-pod",
-            Self::LocalStorage(_) => "autoscaler-local-storage",
-            Self::Utilization => "autoscaler-utilization",
-        }
+    pub fn code(&self) -> &'static str {
+        self.into()
     }
 
     /// Returns the first blocker of each kind for a node, apart from annotations, budgets and a lack of room.

@@ -20,7 +20,8 @@ use super::taints::known_taint;
 use crate::explain::{counted, listed};
 
 /// Why a pod is Pending. `Display` gives one sentence without a final period, which is not sanitized.
-#[derive(Clone, Debug, PartialEq)]
+#[derive(Clone, Debug, PartialEq, strum::IntoStaticStr, strum::VariantNames)]
+#[strum(serialize_all = "kebab-case")]
 pub enum Cause {
     /// The cluster has no nodes.
     NoNodes,
@@ -276,27 +277,6 @@ impl Cause {
     /// Returns the code, which never changes once it is published.
     pub fn code(&self) -> &'static str {
         match self {
-            Self::NoNodes => "no-nodes",
-            Self::NodesUnknown { .. } => "nodes-unknown",
-            Self::NotInInput { .. } => "not-in-input",
-            Self::NodeSelector(_) => "node-selector",
-            Self::NodeCondition { .. } => "node-condition",
-            Self::Cordoned { .. } => "cordoned",
-            Self::Taint { .. } => "taint",
-            Self::ResourceNotAdvertised { .. } => "resource-not-advertised",
-            Self::TooLarge(_) => "too-large",
-            Self::Fragmented(_) => "fragmented",
-            Self::Full(_) => "full",
-            Self::PodLimit { .. } => "pod-limit",
-            Self::HostPort { .. } => "host-port",
-            Self::AntiAffinity { .. } => "anti-affinity",
-            Self::ExistingAntiAffinity { .. } => "existing-anti-affinity",
-            Self::PodAffinity { .. } => "pod-affinity",
-            Self::TopologyLabelMissing { .. } => "topology-label-missing",
-            Self::Spread(_) => "spread",
-            Self::OldRevision { .. } => "old-revision",
-            Self::VolumeTopology { .. } => "volume-topology",
-            Self::VolumeConflict { .. } => "volume-conflict",
             Self::Claim { problem: ClaimProblem::Missing { .. }, .. } => "claim-missing",
             Self::Claim { problem: ClaimProblem::Terminating, .. } => "claim-terminating",
             Self::Claim { problem: ClaimProblem::VolumeMissing(_), .. } => "volume-missing",
@@ -308,7 +288,6 @@ impl Cause {
             Self::Claim { problem: ClaimProblem::ClassTopology(_), .. } => "storage-class-topology",
             Self::Claim { problem: ClaimProblem::Capacity { .. }, .. } => "storage-capacity",
             Self::Claim { problem: ClaimProblem::InUse(_), .. } => "claim-in-use",
-            Self::AttachLimit { .. } => "attach-limit",
             Self::Devices {
                 problem: DeviceProblem::ClaimMissing | DeviceProblem::TemplateMissing(_),
                 ..
@@ -317,11 +296,8 @@ impl Cause {
             Self::Devices { problem: DeviceProblem::NoMatch { .. }, .. } => "no-matching-device",
             Self::Devices { problem: DeviceProblem::Exhausted { .. }, .. } => "devices-exhausted",
             Self::Devices { problem: DeviceProblem::Tainted(_), .. } => "devices-tainted",
-            Self::Gang { .. } => "gang",
-            Self::Preempting { .. } => "preempting",
-            Self::AwaitsTermination { .. } => "awaits-termination",
-            Self::Plugin { .. } => "plugin",
             Self::Outside(cause) => cause.code(),
+            _ => self.into(),
         }
     }
 

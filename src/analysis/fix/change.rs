@@ -7,7 +7,8 @@ use super::pool_edit::PoolEdit;
 use crate::causes::WorkloadName;
 
 /// One change to the cluster. It states the intent; the commands depend on the pod's owner.
-#[derive(Clone, Debug, PartialEq)]
+#[derive(Clone, Debug, PartialEq, strum::IntoStaticStr, strum::VariantNames)]
+#[strum(serialize_all = "kebab-case")]
 pub enum Change {
     /// Edits the pod template of the pod's top controller, or the pod if it has none.
     Template(TemplateEdit),
@@ -39,6 +40,7 @@ pub enum Change {
         value: i32,
     },
     /// Sets the StorageClass of a claim that is not bound.
+    #[strum(serialize = "set-storage-class")]
     ClaimClass {
         /// The claim.
         claim: NamespacedName,
@@ -80,23 +82,13 @@ pub enum Change {
 
 impl Change {
     /// Returns the kind of the change, as in JSON output.
-    pub const fn code(&self) -> &'static str {
+    pub fn code(&self) -> &'static str {
         match self {
             Self::Template(edit) => edit.code(),
             Self::Strategy(UpdateStrategy::NoSurge { .. }) => "no-surge",
             Self::Strategy(UpdateStrategy::Recreate) => "recreate-strategy",
-            Self::Uncordon(_) => "uncordon",
-            Self::LabelNode { .. } => "label-node",
-            Self::RemoveTaint { .. } => "remove-taint",
-            Self::CreatePriorityClass { .. } => "create-priority-class",
-            Self::ClaimClass { .. } => "set-storage-class",
-            Self::RecreateClaim(_) => "recreate-claim",
-            Self::AddNodes { .. } => "add-nodes",
             Self::Pool(edit) => edit.code(),
-            Self::ScaleDown { .. } => "scale-down",
-            Self::Evict(_) => "evict",
-            Self::RollBack { .. } => "roll-back",
-            Self::ReplacePendingPods => "replace-pending-pods",
+            _ => self.into(),
         }
     }
 
@@ -282,7 +274,8 @@ pub enum UpdateStrategy {
 }
 
 /// How likely a fix is to cause harm.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, strum::Display, strum::VariantNames)]
+#[strum(serialize_all = "kebab-case")]
 pub enum Risk {
     /// Restores what was intended or adds capacity. Running pods are at most replaced by a rolling update.
     Low,

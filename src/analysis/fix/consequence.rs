@@ -7,7 +7,8 @@ use super::change::Risk;
 use crate::causes::{Cause, WorkloadName};
 
 /// Something to know before a fix is applied. `Display` gives full sentences, which are not sanitized.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, strum::IntoStaticStr, strum::VariantNames)]
+#[strum(serialize_all = "kebab-case")]
 pub enum Consequence {
     /// This many running pods of the workload are replaced by a rolling update.
     Restarts(usize),
@@ -94,37 +95,8 @@ pub enum Consequence {
 
 impl Consequence {
     /// Returns the kind of the consequence, as in JSON output.
-    pub const fn code(&self) -> &'static str {
-        match self {
-            Self::Restarts(_) => "restarts",
-            Self::Downtime { .. } => "downtime",
-            Self::RevertsRelease => "reverts-release",
-            Self::LacksDevice(_) => "lacks-device",
-            Self::AbandonsVolume(_) => "abandons-volume",
-            Self::Inconclusive(_) => "inconclusive",
-            Self::Stops(_) => "stops",
-            Self::RunsElsewhere(_) => "runs-elsewhere",
-            Self::SharesDomain(_) => "shares-domain",
-            Self::FewerReplicas(_) => "fewer-replicas",
-            Self::MoreUnavailable(_) => "more-unavailable",
-            Self::KeepsOldPods => "keeps-old-pods",
-            Self::NotReady(_) => "not-ready",
-            Self::Displaces(_) => "displaces",
-            Self::Degrades { .. } => "degrades",
-            Self::LosesData(_) => "loses-data",
-            Self::Recreates(_) => "recreates",
-            Self::LosesProgress => "loses-progress",
-            Self::SkipsRuns(_) => "skips-runs",
-            Self::NeedsNode { .. } => "needs-node",
-            Self::AwaitsRetry(_) => "awaits-retry",
-            Self::Resumes => "resumes",
-            Self::LowersPartition(_) => "lowers-partition",
-            Self::InferredTemplate(_) => "inferred-template",
-            Self::OverwritesAffinity(_) => "overwrites-affinity",
-            Self::UnknownOwner(_) => "unknown-owner",
-            Self::Managed(_) => "managed",
-            Self::DependsOnChance { .. } => "depends-on-chance",
-        }
+    pub fn code(&self) -> &'static str {
+        self.into()
     }
 
     /// Returns the lowest risk of a fix with this consequence.

@@ -7,7 +7,7 @@ use schedscope_api::backup::Backup;
 use schedscope_api::objects::{NodeSelectorRequirement, Toleration};
 use schedscope_api::time::format_age;
 
-use super::change::{Change, Risk, SpreadEdit, TemplateEdit, UpdateStrategy};
+use super::change::{Change, SpreadEdit, TemplateEdit, UpdateStrategy};
 use super::consequence::{Consequence, Manager, Objection};
 use super::report::{FixResult, Snippet};
 use super::step::Step;
@@ -127,16 +127,6 @@ impl Display for TemplateEdit {
             Self::SetSchedulerName(name) => write!(f, "set schedulerName to {name}"),
             Self::RemoveGate(name) => write!(f, "remove the scheduling gate {name}"),
         }
-    }
-}
-
-impl Display for Risk {
-    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            Self::Low => "low",
-            Self::Medium => "medium",
-            Self::High => "high",
-        })
     }
 }
 

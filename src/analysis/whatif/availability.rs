@@ -10,7 +10,8 @@ const MAX_BRIEF_DOWNTIME: Duration = Duration::from_secs(60);
 const MIN_QUORUM_MEMBERS: usize = 3;
 
 /// What a change does to a workload. The variants are ordered by severity, worst first.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, strum::IntoStaticStr, strum::VariantNames)]
+#[strum(serialize_all = "kebab-case")]
 pub enum Impact {
     /// It has no ready pod until someone acts.
     Down,
@@ -30,16 +31,8 @@ pub enum Impact {
 
 impl Impact {
     /// Returns the stable name in JSON output.
-    pub const fn code(self) -> &'static str {
-        match self {
-            Self::Down => "down",
-            Self::Downtime => "downtime",
-            Self::Degraded => "degraded",
-            Self::Unknown => "unknown",
-            Self::BriefDowntime => "brief-downtime",
-            Self::AlreadyDown => "already-down",
-            Self::Serving => "serving",
-        }
+    pub fn code(self) -> &'static str {
+        self.into()
     }
 }
 

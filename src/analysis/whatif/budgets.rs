@@ -26,7 +26,8 @@ pub struct BudgetViolation {
 }
 
 /// Why `kubectl drain` does not finish with a pod.
-#[derive(Clone, Debug, PartialEq)]
+#[derive(Clone, Debug, PartialEq, strum::IntoStaticStr, strum::VariantNames)]
+#[strum(serialize_all = "kebab-case")]
 pub enum Blocker {
     /// The pod's budget refuses the eviction.
     Budget(BudgetRefusal),
@@ -71,7 +72,7 @@ pub enum BudgetShortage {
 
 impl Blocker {
     /// Returns the stable name in JSON output.
-    pub const fn code(&self) -> &'static str {
+    pub fn code(&self) -> &'static str {
         match self {
             Self::Budget(refusal) => match refusal.shortage {
                 BudgetShortage::AllowsNone => "budget-allows-none",
@@ -80,9 +81,7 @@ impl Blocker {
                 BudgetShortage::PodUnhealthy => "pod-unhealthy",
                 BudgetShortage::NotComputed => "budget-not-computed",
             },
-            Self::MultipleBudgets(_) => "multiple-budgets",
-            Self::NodeUnreachable { .. } => "node-unreachable",
-            Self::Finalizers(_) => "finalizers",
+            _ => self.into(),
         }
     }
 

@@ -76,13 +76,16 @@ impl DrainFlag {
 }
 
 /// A side effect or an assumption of a drain. It does not change the verdict.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, strum::IntoStaticStr, strum::VariantNames)]
+#[strum(serialize_all = "kebab-case")]
 pub enum DrainNote {
     /// The pods are on nodes that come after the one where the drain is blocked.
     NotReached,
     /// The pods lose the data in their emptyDir volumes.
+    #[strum(serialize = "emptydir")]
     EmptyDir,
     /// The pods move to other nodes, and the data in their hostPath volumes does not.
+    #[strum(serialize = "hostpath")]
     HostPath,
     /// The pods belong to Jobs, so their work is interrupted.
     JobInterrupted,
@@ -97,12 +100,15 @@ pub enum DrainNote {
     /// The pods' budget has no status, so one was computed.
     BudgetWithoutStatus(NamespacedName),
     /// An annotation of the pods, as `KEY=VALUE`, keeps an autoscaler from evicting them.
+    #[strum(serialize = "autoscaler-pod-annotation")]
     PodAnnotation(String),
     /// An annotation of a node, as `KEY=VALUE`, keeps an autoscaler from removing it.
+    #[strum(serialize = "autoscaler-node-annotation")]
     NodeAnnotation(Str, String),
     /// Something else keeps an autoscaler from removing this node.
     Kept(Str, ScaleDownBlocker),
     /// The pods belong to DaemonSets and stay.
+    #[strum(serialize = "daemonset")]
     DaemonSet,
     /// The pods are mirror pods and stay.
     Mirror,
@@ -121,22 +127,10 @@ impl DrainNote {
     }
 
     /// Returns the stable name in JSON output.
-    pub const fn code(&self) -> &'static str {
+    pub fn code(&self) -> &'static str {
         match self {
-            Self::NotReached => "not-reached",
-            Self::EmptyDir => "emptydir",
-            Self::HostPath => "hostpath",
-            Self::JobInterrupted => "job-interrupted",
-            Self::NotReady => "not-ready",
-            Self::GracePeriod(_) => "grace-period",
-            Self::Terminating => "terminating",
-            Self::Finalizers => "finalizers",
-            Self::BudgetWithoutStatus(_) => "budget-without-status",
-            Self::PodAnnotation(_) => "autoscaler-pod-annotation",
-            Self::NodeAnnotation(..) => "autoscaler-node-annotation",
             Self::Kept(_, blocker) => blocker.code(),
-            Self::DaemonSet => "daemonset",
-            Self::Mirror => "mirror",
+            _ => self.into(),
         }
     }
 }

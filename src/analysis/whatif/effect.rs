@@ -5,7 +5,8 @@ use schedscope_api::{NamespacedName, Str};
 use crate::causes::{Cause, WorkloadName};
 
 /// What happens to a pod because of a change. The variants are ordered by severity, worst first.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, strum::IntoStaticStr, strum::VariantNames)]
+#[strum(serialize_all = "kebab-case")]
 pub enum PodOutcome {
     /// A drain cannot remove the pod from its node.
     Blocked,
@@ -43,30 +44,14 @@ pub enum PodOutcome {
 
 impl PodOutcome {
     /// Returns the stable name in JSON output.
-    pub const fn code(self) -> &'static str {
-        match self {
-            Self::Blocked => "blocked",
-            Self::Pending => "pending",
-            Self::Rejected => "rejected",
-            Self::Lost => "lost",
-            Self::NotReady => "not-ready",
-            Self::Preempted => "preempted",
-            Self::Returns => "returns",
-            Self::ReplacementUnknown => "replacement-unknown",
-            Self::NotEvaluated => "not-evaluated",
-            Self::Displaced => "displaced",
-            Self::StillPending => "still-pending",
-            Self::Moved => "moved",
-            Self::Replaced => "replaced",
-            Self::Scheduled => "scheduled",
-            Self::Added => "added",
-            Self::Removed => "removed",
-        }
+    pub fn code(self) -> &'static str {
+        self.into()
     }
 }
 
 /// Why a pod is not running again, if no [`Cause`] or rejection states that.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, strum::IntoStaticStr, strum::VariantNames)]
+#[strum(serialize_all = "kebab-case")]
 pub enum Setback {
     /// The pod selects only nodes that the changes make unavailable.
     NoSelectedNode,
@@ -96,21 +81,8 @@ pub enum Setback {
 
 impl Setback {
     /// Returns the stable name in JSON output.
-    pub const fn code(self) -> &'static str {
-        match self {
-            Self::NoSelectedNode => "no-selected-node",
-            Self::NoNodeWithResource => "no-node-with-resource",
-            Self::NoNode => "no-node",
-            Self::NoControllers => "no-controllers",
-            Self::NoScheduler => "no-scheduler",
-            Self::ScheduledFirst => "scheduled-first",
-            Self::NotEvicted => "not-evicted",
-            Self::DeletionUnconfirmed => "deletion-unconfirmed",
-            Self::LowerOrdinals => "lower-ordinals",
-            Self::VolumeAttached => "volume-attached",
-            Self::Crashes => "crashes",
-            Self::NodeUnreachable => "node-unreachable",
-        }
+    pub fn code(self) -> &'static str {
+        self.into()
     }
 }
 

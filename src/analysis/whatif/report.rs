@@ -21,7 +21,8 @@ use crate::observed::{ComponentState, Outage};
 use crate::rollout::{Rollout, RolloutState};
 
 /// The answer to a what-if query. The variants are ordered by severity, worst first.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, strum::IntoStaticStr, strum::VariantNames)]
+#[strum(serialize_all = "kebab-case")]
 pub enum Verdict {
     /// A drain never finishes.
     Blocked,
@@ -47,19 +48,8 @@ pub enum Verdict {
 
 impl Verdict {
     /// Returns the stable name in JSON output.
-    pub const fn code(self) -> &'static str {
-        match self {
-            Self::Blocked => "blocked",
-            Self::Unsafe => "unsafe",
-            Self::Stalls => "stalls",
-            Self::Downtime => "downtime",
-            Self::Degraded => "degraded",
-            Self::Unknown => "unknown",
-            Self::BriefDowntime => "brief-downtime",
-            Self::NoEffect => "no-effect",
-            Self::RollsOut => "rolls-out",
-            Self::Safe => "safe",
-        }
+    pub fn code(self) -> &'static str {
+        self.into()
     }
 
     /// Returns the words with which a report starts.

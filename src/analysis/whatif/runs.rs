@@ -5,7 +5,8 @@ use schedscope_sandbox::variation::Variation;
 use super::report::Verdict;
 
 /// What decides between the verdicts of different runs.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, strum::IntoStaticStr, strum::VariantNames)]
+#[strum(serialize_all = "kebab-case")]
 pub enum Chance {
     /// The order of evictions and new pods, or the scheduler's ties.
     Order,
@@ -19,13 +20,8 @@ pub enum Chance {
 
 impl Chance {
     /// Returns the stable name in JSON output.
-    pub const fn code(self) -> &'static str {
-        match self {
-            Self::Order => "order",
-            Self::StopTime => "stop-time",
-            Self::StartTime => "start-time",
-            Self::ControllerDelay => "controller-delay",
-        }
+    pub fn code(self) -> &'static str {
+        self.into()
     }
 }
 

@@ -9,8 +9,22 @@ use crate::objects::{Condition, Node, NodeSelectorRequirement, ObjectMeta, Resou
 use crate::{Str, Time};
 
 /// A program that adds and removes nodes.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(
+    Clone,
+    Copy,
+    Debug,
+    Default,
+    PartialEq,
+    Eq,
+    PartialOrd,
+    Ord,
+    Serialize,
+    Deserialize,
+    strum::IntoStaticStr,
+    strum::VariantNames,
+)]
 #[serde(rename_all = "camelCase")]
+#[strum(serialize_all = "kebab-case")]
 pub enum Autoscaler {
     /// It chooses an instance type for each node, within the rules of a NodePool.
     Karpenter,
@@ -24,11 +38,8 @@ impl Autoscaler {
     pub const ALL: [Self; 2] = [Self::Karpenter, Self::ClusterAutoscaler];
 
     /// Returns the name of its Deployment and of the source of its Events, which is also its name in JSON output.
-    pub const fn code(self) -> &'static str {
-        match self {
-            Self::Karpenter => "karpenter",
-            Self::ClusterAutoscaler => "cluster-autoscaler",
-        }
+    pub fn code(self) -> &'static str {
+        self.into()
     }
 
     /// Returns the autoscaler that reports Events under this name.

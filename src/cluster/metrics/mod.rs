@@ -6,4 +6,4 @@
 pub mod scrape;
 pub mod work_queue;
 
-pub use schedscope_metrics::{families, filter, meter, plugin_latency, registry};
+pub use schedscope_metrics::{exposition, families, family, filter, meter, plugin_latency, registry};

@@ -9,8 +9,9 @@ use schedscope_scheduler::framework::RequestOptions;
 use schedscope_scheduler::framework::pod_resources::pod_requests;
 use schedscope_scheduler::gauges::Gauges;
 
+use super::exposition::render;
 use super::families::{FAMILIES, Metric};
-use super::registry::{Registry, write_header, write_sample};
+use super::registry::Registry;
 
 /// Clock ticks per second in `/proc`, as Linux reports them to user space.
 const TICKS_PER_SECOND: f64 = 100.0;
@@ -129,15 +130,7 @@ pub fn resources_text(pods: &[Arc<Pod>], options: RequestOptions) -> String {
                 lines.insert(key, number);
             }
         }
-        if lines.is_empty() {
-            continue;
-        }
-        write_header(&mut text, family);
-        for (values, number) in lines {
-            let values = values.iter().map(String::as_str);
-            let labels: Vec<(&str, &str)> = family.labels.iter().copied().zip(values).collect();
-            write_sample(&mut text, family.name, &labels, number);
-        }
+        text += &render(family, lines);
     }
     text
 }

@@ -35,7 +35,7 @@ pub enum PatchTarget {
 
 impl PatchTarget {
     /// Returns the `kind` name used in manifests.
-    pub const fn as_str(self) -> &'static str {
+    pub fn as_str(self) -> &'static str {
         match self {
             Self::Workload(kind) => kind.as_str(),
             Self::Pod => "Pod",

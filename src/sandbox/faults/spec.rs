@@ -82,7 +82,8 @@ pub enum Behavior {
 }
 
 /// The error of a call that is made to fail.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, strum::IntoStaticStr)]
+#[strum(serialize_all = "lowercase")]
 pub enum InjectedError {
     /// 500 Internal Server Error.
     Internal,
@@ -201,13 +202,8 @@ impl InjectedError {
         all.into_iter().find(|error| error.as_str() == name)
     }
 
-    const fn as_str(self) -> &'static str {
-        match self {
-            Self::Internal => "internal",
-            Self::Conflict => "conflict",
-            Self::NotFound => "notfound",
-            Self::Forbidden => "forbidden",
-        }
+    fn as_str(self) -> &'static str {
+        self.into()
     }
 
     /// Returns the API server's response for an object of a resource such as `pods`.

@@ -18,7 +18,8 @@ use schedscope_api::Rng;
 use crate::store::object_limit::{ObjectLimit, TooManyObjects};
 
 /// A type of workload in a generated cluster.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, strum::IntoStaticStr)]
+#[strum(serialize_all = "kebab-case")]
 pub enum WorkloadType {
     /// Web services: many replicas, spread over the zones.
     Web,
@@ -44,17 +45,8 @@ impl WorkloadType {
         [Self::Web, Self::Api, Self::Batch, Self::Db, Self::Cache, Self::Gpu, Self::Devices, Self::System];
 
     /// Returns the name used on the command line.
-    pub const fn as_str(self) -> &'static str {
-        match self {
-            Self::Web => "web",
-            Self::Api => "api",
-            Self::Batch => "batch",
-            Self::Db => "db",
-            Self::Cache => "cache",
-            Self::Gpu => "gpu",
-            Self::Devices => "devices",
-            Self::System => "system",
-        }
+    pub fn as_str(self) -> &'static str {
+        self.into()
     }
 }
 

@@ -4,7 +4,8 @@ use schedscope_api::Rng;
 
 use super::{GenerateOptions, WorkloadType, pick};
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, strum::IntoStaticStr)]
+#[strum(serialize_all = "kebab-case")]
 pub(super) enum Pool {
     General,
     /// High-memory nodes for databases and caches.
@@ -14,12 +15,8 @@ pub(super) enum Pool {
 }
 
 impl Pool {
-    pub const fn as_str(self) -> &'static str {
-        match self {
-            Self::General => "general",
-            Self::Memory => "memory",
-            Self::Gpu => "gpu",
-        }
+    pub fn as_str(self) -> &'static str {
+        self.into()
     }
 }
 

@@ -39,7 +39,8 @@ use crate::variation::Variation;
 const MAX_TERMINAL_PODS: usize = 12_500;
 
 /// The result of an `apply`.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, strum::IntoStaticStr)]
+#[strum(serialize_all = "kebab-case")]
 pub enum Applied {
     /// The object was created.
     Created,
@@ -55,14 +56,8 @@ pub enum Applied {
 
 impl Applied {
     /// Returns the word that kubectl prints.
-    pub const fn as_str(self) -> &'static str {
-        match self {
-            Self::Created => "created",
-            Self::Configured => "configured",
-            Self::Replaced => "replaced",
-            Self::Unchanged => "unchanged",
-            Self::Ended => "ended",
-        }
+    pub fn as_str(self) -> &'static str {
+        self.into()
     }
 }
 

@@ -123,7 +123,7 @@ impl Place {
     }
 
     /// Returns the name of the configuration field that enables the plugin.
-    pub const fn field_name(&self) -> &'static str {
+    pub fn field_name(&self) -> &'static str {
         if self.is_multi_point { "multiPoint" } else { self.point.field_name() }
     }
 }

@@ -37,7 +37,8 @@ pub struct PluginSet {
 
 named_enum! {
     /// The extension points at which plugins are configured, in execution order, with those for pod groups last.
-    #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+    #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, strum::IntoStaticStr)]
+    #[strum(serialize_all = "camelCase")]
     #[expect(missing_docs, reason = "the names are those of the Scheduling Framework")]
     pub enum ExtensionPoint {
         PreEnqueue,
@@ -60,24 +61,8 @@ named_enum! {
 
 impl ExtensionPoint {
     /// Returns the extension point's field name in a configuration.
-    pub const fn field_name(self) -> &'static str {
-        match self {
-            Self::PreEnqueue => "preEnqueue",
-            Self::QueueSort => "queueSort",
-            Self::PreFilter => "preFilter",
-            Self::Filter => "filter",
-            Self::PostFilter => "postFilter",
-            Self::PreScore => "preScore",
-            Self::Score => "score",
-            Self::Reserve => "reserve",
-            Self::Permit => "permit",
-            Self::PreBind => "preBind",
-            Self::Bind => "bind",
-            Self::PostBind => "postBind",
-            Self::PlacementGenerate => "placementGenerate",
-            Self::PlacementScore => "placementScore",
-            Self::PodGroupPostFilter => "podGroupPostFilter",
-        }
+    pub fn field_name(self) -> &'static str {
+        self.into()
     }
 
     /// Returns whether the release of `gates` has the extension point.

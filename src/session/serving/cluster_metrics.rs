@@ -16,8 +16,9 @@ use schedscope_api::{NamespacedName, Time};
 use schedscope_cluster::clock::now;
 use schedscope_cluster::engine::Engine;
 use schedscope_cluster::informers::InformerState;
+use schedscope_cluster::metrics::exposition::render;
+use schedscope_cluster::metrics::family::{Family, Kind, Stability};
 use schedscope_cluster::metrics::filter::MetricFilter;
-use schedscope_cluster::metrics::registry::{Family, Kind, Stability, write_header, write_sample};
 use schedscope_cluster::observer::Agreement;
 use schedscope_sandbox::ClusterSnapshot;
 use schedscope_sandbox::job::JobHandle;
@@ -209,9 +210,5 @@ fn write<'a>(
         let values = filter.restrict(family, &values).unwrap_or(values);
         series.entry(values).and_modify(|it| *it = merge(*it, number)).or_insert(number);
     }
-    write_header(text, family);
-    for (values, number) in series {
-        let labels: Vec<(&str, &str)> = family.labels.iter().copied().zip(values).collect();
-        write_sample(text, family.name, &labels, number);
-    }
+    text.push_str(&render(family, series));
 }

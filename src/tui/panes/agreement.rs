@@ -26,11 +26,13 @@ use crate::widgets::grid::{Column, Row, cell, duration, spans};
 use crate::widgets::table::{Item, Rows, Table};
 use crate::widgets::{frame, text};
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, strum::IntoStaticStr)]
+#[strum(serialize_all = "kebab-case")]
 enum Mode {
     Compared,
     Differing,
     Open,
+    #[strum(serialize = "writes")]
     Mutations,
 }
 
@@ -42,13 +44,8 @@ impl Mode {
         Self::ALL[(at + 1) % Self::ALL.len()]
     }
 
-    const fn as_str(self) -> &'static str {
-        match self {
-            Self::Compared => "compared",
-            Self::Differing => "differing",
-            Self::Open => "open",
-            Self::Mutations => "writes",
-        }
+    fn as_str(self) -> &'static str {
+        self.into()
     }
 
     const fn empty_message(self) -> &'static str {

@@ -39,7 +39,8 @@ enum Kind {
 }
 
 /// Which lines are shown.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, strum::IntoStaticStr)]
+#[strum(serialize_all = "kebab-case")]
 enum Mode {
     /// Events, moves and the program's lines.
     #[default]
@@ -53,14 +54,8 @@ enum Mode {
 impl Mode {
     const ALL: [Self; 5] = [Self::All, Self::Events, Self::Moves, Self::Attempts, Self::Program];
 
-    const fn as_str(self) -> &'static str {
-        match self {
-            Self::All => "all",
-            Self::Events => "events",
-            Self::Moves => "moves",
-            Self::Attempts => "attempts",
-            Self::Program => "program",
-        }
+    fn as_str(self) -> &'static str {
+        self.into()
     }
 
     const fn shows(self, kind: Kind) -> bool {

@@ -48,7 +48,8 @@ pub mod timeline;
 pub mod waiting;
 
 /// Identifies a pane. The order is that of the pane numbers and of tab navigation.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, strum::IntoStaticStr)]
+#[strum(serialize_all = "kebab-case")]
 pub enum PaneId {
     /// The Pending pods by workload and cause.
     Pending,
@@ -106,22 +107,8 @@ impl PaneId {
     }
 
     /// Returns the pane's name.
-    pub const fn as_str(self) -> &'static str {
-        match self {
-            Self::Queues => "queues",
-            Self::Cycle => "cycle",
-            Self::Matrix => "matrix",
-            Self::Waiting => "waiting",
-            Self::Nodes => "nodes",
-            Self::Details => "details",
-            Self::Log => "log",
-            Self::Timeline => "timeline",
-            Self::Inspector => "inspector",
-            Self::Pending => "pending",
-            Self::Resources => "resources",
-            Self::Agreement => "agreement",
-            Self::Informers => "informers",
-        }
+    pub fn as_str(self) -> &'static str {
+        self.into()
     }
 
     /// Returns the pane's purpose for the help.

@@ -1,9 +1,13 @@
 //! A single-line text editor.
 //!
 //! The cursor moves by grapheme clusters. Pasted newlines become spaces, so a paste never submits the line.
+//!
+//! A word is a whole argument of a command, such as `cpu=500m`. The word requests of `tui-input` are not used, because
+//! they stop at punctuation.
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
+use tui_input::{Input, InputRequest};
 use unicode_segmentation::UnicodeSegmentation;
 
 use super::glyphs::Glyphs;
@@ -12,33 +16,28 @@ use crate::action::Action;
 use crate::theme::{Role, Theme};
 
 /// A line of text with a cursor.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct LineEditor {
-    text: String,
-    /// A byte offset, always on a character boundary.
-    cursor: usize,
-}
+#[derive(Clone, Debug, Default)]
+pub struct LineEditor(Input);
 
 impl LineEditor {
     /// Creates an editor with the cursor at the end of `text`.
     pub fn new(text: impl Into<String>) -> Self {
-        let text = text.into();
-        Self { cursor: text.len(), text }
+        Self(Input::new(text.into()))
     }
 
     /// Returns the text.
     pub fn text(&self) -> &str {
-        &self.text
+        self.0.value()
     }
 
     /// Returns whether the text is empty.
     pub fn is_empty(&self) -> bool {
-        self.text.is_empty()
+        self.text().is_empty()
     }
 
     /// Returns whether the cursor is at the end.
     pub fn is_at_end(&self) -> bool {
-        self.cursor == self.text.len()
+        self.after_cursor().is_empty()
     }
 
     /// Replaces the text and moves the cursor to the end.
@@ -48,31 +47,35 @@ impl LineEditor {
 
     /// Inserts text at the cursor.
     pub fn insert(&mut self, text: &str) {
-        let one_line: String = text
-            .trim_end_matches(['\n', '\r'])
-            .chars()
-            .map(|c| if c.is_control() { ' ' } else { c })
-            .collect();
-        self.text.insert_str(self.cursor, &one_line);
-        self.cursor += one_line.len();
+        let one_line = text.trim_end_matches(['\n', '\r']).replace(char::is_control, " ");
+
+        // Inserting a long paste one character at a time would take quadratic time.
+        let cursor = self.0.cursor() + one_line.chars().count();
+        let value = [self.before_cursor(), &one_line, self.after_cursor()].concat();
+        self.0 = Input::new(value).with_cursor(cursor);
     }
 
     /// Handles an editing action. Returns false for any other action.
     pub fn handle(&mut self, action: Action) -> bool {
-        match action {
-            Action::CursorLeft => self.cursor = self.before(),
-            Action::CursorRight => self.cursor = self.after(),
-            Action::CursorWordLeft => self.cursor = self.word_start(),
-            Action::CursorWordRight => self.cursor = self.word_end(),
-            Action::CursorStart => self.cursor = 0,
-            Action::CursorEnd => self.cursor = self.text.len(),
-            Action::DeleteBackward => self.delete(self.before(), self.cursor),
-            Action::DeleteForward => self.delete(self.cursor, self.after()),
-            Action::DeleteWord => self.delete(self.word_start(), self.cursor),
-            Action::DeleteToStart => self.delete(0, self.cursor),
-            Action::DeleteToEnd => self.delete(self.cursor, self.text.len()),
+        let request = match action {
+            Action::CursorLeft => InputRequest::GoToPrevChar,
+            Action::CursorRight => InputRequest::GoToNextChar,
+            Action::CursorWordLeft => InputRequest::SetCursor(self.before_word().chars().count()),
+            Action::CursorWordRight => InputRequest::SetCursor(self.word_end()),
+            Action::CursorStart => InputRequest::GoToStart,
+            Action::CursorEnd => InputRequest::GoToEnd,
+            Action::DeleteBackward => InputRequest::DeletePrevChar,
+            Action::DeleteForward => InputRequest::DeleteNextChar,
+            Action::DeleteToStart => InputRequest::DeleteFromStart,
+            Action::DeleteToEnd => InputRequest::DeleteTillEnd,
+            Action::DeleteWord => {
+                self.delete_word();
+                return true;
+            }
             _ => return false,
-        }
+        };
+
+        self.0.handle(request);
         true
     }
 
@@ -82,52 +85,46 @@ impl LineEditor {
         if area.is_empty() {
             return;
         }
-        let style = theme.style(Role::Input);
-        let before = text::clean(&self.text[..self.cursor]).into_owned();
-        let at = &self.text[self.cursor..self.after()];
-        let at = if at.is_empty() { " ".to_owned() } else { text::clean(at).into_owned() };
-        let rest = text::clean(&self.text[self.after()..]).into_owned();
+
+        let mut graphemes = self.after_cursor().graphemes(true);
+        let before = text::clean(self.before_cursor());
+        let under_cursor = text::clean(graphemes.next().unwrap_or(" "));
+        let after = graphemes.as_str();
+
+        // The widths are those of the sanitized text, so the scroll position of `Input` does not apply.
         let available = usize::from(area.width);
-        let mut start = before.as_str();
-        // Scroll off the text far to the left of the cursor.
-        while text::width(start) + text::width(&at) > available {
-            match start.graphemes(true).next() {
-                Some(first) => start = &start[first.len()..],
-                None => break,
-            }
-        }
-        let (x, _) = buf.set_stringn(area.x, area.y, start, available, style);
-        let room_at = usize::from(area.right().saturating_sub(x));
-        let (x, _) = buf.set_stringn(x, area.y, &at, room_at, theme.style(Role::Cursor));
-        text::put(buf, x, area.y, area.right().saturating_sub(x), &rest, style, glyphs);
+        let visible = text::suffix(&before, available.saturating_sub(text::width(&under_cursor)));
+
+        let style = theme.style(Role::Input);
+        let (x, _) = buf.set_stringn(area.x, area.y, visible, available, style);
+        let remaining = usize::from(area.right().saturating_sub(x));
+        let (x, _) = buf.set_stringn(x, area.y, &under_cursor, remaining, theme.style(Role::Cursor));
+        text::put(buf, x, area.y, area.right().saturating_sub(x), after, style, glyphs);
     }
 
-    fn delete(&mut self, from: usize, to: usize) {
-        self.text.replace_range(from..to, "");
-        self.cursor = from;
+    fn before_cursor(&self) -> &str {
+        let text = self.text();
+        text.char_indices().nth(self.0.cursor()).map_or(text, |(at, _)| &text[..at])
     }
 
-    fn before(&self) -> usize {
-        self.text[..self.cursor].grapheme_indices(true).next_back().map_or(0, |(at, _)| at)
+    fn after_cursor(&self) -> &str {
+        &self.text()[self.before_cursor().len()..]
     }
 
-    fn after(&self) -> usize {
-        let rest = &self.text[self.cursor..];
-        self.cursor + rest.graphemes(true).next().map_or(0, str::len)
+    /// Returns the text up to the start of the word before the cursor.
+    fn before_word(&self) -> &str {
+        self.before_cursor().trim_end().trim_end_matches(|c: char| !c.is_whitespace())
     }
 
-    /// Returns the start of the word before the cursor. Words are separated by whitespace.
-    fn word_start(&self) -> usize {
-        let head = self.text[..self.cursor].trim_end();
-        head.rfind(char::is_whitespace)
-            .map_or(0, |at| at + head[at..].chars().next().map_or(1, char::len_utf8))
-    }
-
+    /// Returns the position, in characters, at which the word after the cursor ends.
     fn word_end(&self) -> usize {
-        let rest = &self.text[self.cursor..];
-        let blanks = rest.len() - rest.trim_start().len();
-        let word = &rest[blanks..];
-        self.cursor + blanks + word.find(char::is_whitespace).unwrap_or(word.len())
+        let rest = self.after_cursor().trim_start().trim_start_matches(|c: char| !c.is_whitespace());
+        self.text().chars().count() - rest.chars().count()
+    }
+
+    fn delete_word(&mut self) {
+        let kept = self.before_word();
+        self.0 = Input::new([kept, self.after_cursor()].concat()).with_cursor(kept.chars().count());
     }
 }
 
@@ -141,7 +138,7 @@ mod tests {
         for action in actions {
             assert!(editor.handle(*action));
         }
-        (editor.text, editor.cursor)
+        (editor.text().to_owned(), editor.before_cursor().len())
     }
 
     #[test]

@@ -74,7 +74,7 @@ pub(crate) fn truncate_middle<'t>(text: &'t str, columns: usize, glyphs: &Glyphs
 }
 
 /// Returns the longest suffix that fits in `columns` columns.
-fn suffix(text: &str, columns: usize) -> &str {
+pub(super) fn suffix(text: &str, columns: usize) -> &str {
     if is_plain(text) {
         return &text[text.len().saturating_sub(columns)..];
     }

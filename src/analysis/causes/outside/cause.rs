@@ -11,7 +11,8 @@ pub(crate) const MAX_SILENCE: Duration = Duration::from_secs(120);
 pub(crate) const PERIODIC_RETRY: Duration = Duration::from_secs(330);
 
 /// Why a pod is Pending, or is not created, if the scheduler's filters are not the cause.
-#[derive(Clone, Debug, PartialEq)]
+#[derive(Clone, Debug, PartialEq, strum::IntoStaticStr, strum::VariantNames)]
+#[strum(serialize_all = "kebab-case")]
 pub enum OutsideCause {
     /// The pod has scheduling gates.
     Gated {
@@ -70,6 +71,7 @@ pub enum OutsideCause {
         waited: Duration,
     },
     /// The scheduler has selected a node, and binds the pod once a volume is provisioned there.
+    #[strum(serialize = "volume-provisioning")]
     Provisioning {
         /// The unbound claim.
         claim: NamespacedName,
@@ -83,6 +85,7 @@ pub enum OutsideCause {
     /// A volume that only one node can attach is in use on another node.
     VolumeInUse(VolumeInUse),
     /// A volume cannot be attached to the pod's node.
+    #[strum(serialize = "volume-attach-failed")]
     VolumeAttach {
         /// The pod's node.
         node: Str,
@@ -90,6 +93,7 @@ pub enum OutsideCause {
         error: Option<StartupError>,
     },
     /// A volume cannot be mounted.
+    #[strum(serialize = "volume-mount-failed")]
     VolumeMount {
         /// The pod's node.
         node: Str,
@@ -97,6 +101,7 @@ pub enum OutsideCause {
         error: Option<StartupError>,
     },
     /// An image cannot be pulled.
+    #[strum(serialize = "image-pull")]
     Image {
         /// The container, with the error from its state or from an Event.
         container: UnreadyContainer,
@@ -104,6 +109,7 @@ pub enum OutsideCause {
         image: Str,
     },
     /// A container cannot be created, usually because a ConfigMap or Secret is missing.
+    #[strum(serialize = "container-config")]
     Configuration {
         /// The container, or `None` if a volume refers to the missing object.
         container: Option<Str>,
@@ -120,6 +126,7 @@ pub enum OutsideCause {
     /// An init container fails or is still running.
     InitContainer(UnreadyContainer),
     /// The pod is bound to a node that is not ready.
+    #[strum(serialize = "bound-node-not-ready")]
     NodeNotReady {
         /// The pod's node.
         node: Str,
@@ -127,6 +134,7 @@ pub enum OutsideCause {
         condition: NodeCondition,
     },
     /// The pod is bound to a node that is not in the cluster.
+    #[strum(serialize = "bound-node-missing")]
     NodeMissing {
         /// The pod's node.
         node: Str,
@@ -262,6 +270,31 @@ pub struct CreateFailure {
     pub is_predicted: bool,
 }
 
+impl CreateFailure {
+    /// Returns which admission plugin the message comes from.
+    pub(crate) fn kind(&self) -> CreateFailureKind {
+        let has_any = |phrases: [&str; 2]| phrases.iter().any(|phrase| self.message.contains(phrase));
+
+        if has_any(["exceeded quota", "failed quota"]) {
+            CreateFailureKind::Quota
+        } else if has_any([" usage per ", " limit to request ratio per "]) {
+            CreateFailureKind::LimitRange
+        } else {
+            CreateFailureKind::Other
+        }
+    }
+}
+
+/// What has rejected the creation of a pod. It converts into the code of the cause.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, strum::IntoStaticStr)]
+#[strum(serialize_all = "kebab-case")]
+pub(crate) enum CreateFailureKind {
+    Quota,
+    LimitRange,
+    #[strum(serialize = "create-failed")]
+    Other,
+}
+
 impl OutsideCause {
     /// Every value of [`Self::code`].
     pub const CODES: &[&str] = &[
@@ -295,44 +328,16 @@ impl OutsideCause {
         "replicas-missing",
     ];
 
+    /// Returns whether a ResourceQuota prevents the creation of the pod.
+    pub(crate) fn is_quota(&self) -> bool {
+        matches!(self, Self::NotCreated(failure) if failure.kind() == CreateFailureKind::Quota)
+    }
+
     /// Returns the stable code of the cause.
     pub fn code(&self) -> &'static str {
         match self {
-            Self::Gated { .. } => "gated",
-            Self::Held { .. } => "held",
-            Self::SchedulerMissing { .. } => "scheduler-missing",
-            Self::OtherScheduler { .. } => "other-scheduler",
-            Self::SchedulerDown { .. } => "scheduler-down",
-            Self::SchedulerPaused { .. } => "scheduler-paused",
-            Self::Unexplained { .. } => "unexplained",
-            Self::NotRetried { .. } => "not-retried",
-            Self::ControllerInactive { .. } => "controller-inactive",
-            Self::Terminating { .. } => "terminating",
-            Self::NotReady { .. } => "not-ready",
-            Self::UpdateFailed { .. } => "update-failed",
-            Self::ReplicasMissing => "replicas-missing",
-            Self::Provisioning { .. } => "volume-provisioning",
-            Self::VolumeInUse(_) => "volume-in-use",
-            Self::VolumeAttach { .. } => "volume-attach-failed",
-            Self::VolumeMount { .. } => "volume-mount-failed",
-            Self::Image { .. } => "image-pull",
-            Self::Configuration { .. } => "container-config",
-            Self::PodSandbox { .. } => "pod-sandbox",
-            Self::InitContainer(_) => "init-container",
-            Self::NodeNotReady { .. } => "bound-node-not-ready",
-            Self::NodeMissing { .. } => "bound-node-missing",
-            Self::Starting { .. } => "starting",
-            Self::NotStarted { .. } => "not-started",
-            Self::NotCreated(CreateFailure { message, .. }) => {
-                let has = |phrases: [&str; 2]| phrases.iter().any(|phrase| message.contains(phrase));
-                if has(["exceeded quota", "failed quota"]) {
-                    "quota"
-                } else if has([" usage per ", " limit to request ratio per "]) {
-                    "limit-range"
-                } else {
-                    "create-failed"
-                }
-            }
+            Self::NotCreated(failure) => failure.kind().into(),
+            _ => self.into(),
         }
     }
 }

@@ -16,6 +16,7 @@ use schedscope_api::objects::Pod;
 
 use super::state::ClusterState;
 
+pub(crate) use cause::CreateFailureKind;
 pub(crate) use cause::MAX_SILENCE;
 pub use cause::{
     CreateFailure, Gate, GateOwner, HolderRole, KnownGate, OutsideCause, TerminationBlock, VolumeInUse,

@@ -4,7 +4,8 @@ use schedscope_api::NamespacedName;
 use schedscope_api::shell::ShellCommand;
 
 use crate::causes::{
-    AffinityTargets, Cause, ClaimProblem, DeviceProblem, NodeSet, OutsideCause, TerminationBlock,
+    AffinityTargets, Cause, ClaimProblem, CreateFailureKind, DeviceProblem, NodeSet, OutsideCause,
+    TerminationBlock,
 };
 
 pub(super) fn get(kinds: &str) -> ShellCommand {
@@ -131,10 +132,10 @@ fn for_outside(cause: &OutsideCause, subject: &NamespacedName) -> ShellCommand {
         }
         OutsideCause::UpdateFailed { .. } => events("involvedObject.kind=StatefulSet"),
         OutsideCause::ReplicasMissing => events("type=Warning"),
-        OutsideCause::NotCreated(_) => match cause.code() {
-            "quota" => describe_all("resourcequotas"),
-            "limit-range" => describe_all("limitranges"),
-            _ => events("reason=FailedCreate"),
+        OutsideCause::NotCreated(failure) => match failure.kind() {
+            CreateFailureKind::Quota => describe_all("resourcequotas"),
+            CreateFailureKind::LimitRange => describe_all("limitranges"),
+            CreateFailureKind::Other => events("reason=FailedCreate"),
         },
         _ => describe("pod", subject),
     }

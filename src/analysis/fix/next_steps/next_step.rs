@@ -25,7 +25,8 @@ pub struct Instruction {
 }
 
 /// Who must act on a cause.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, strum::IntoStaticStr, strum::VariantNames)]
+#[strum(serialize_all = "kebab-case")]
 pub enum Actor {
     /// The owner of the workload.
     Owner,
@@ -62,11 +63,7 @@ impl fmt::Display for Instruction {
 
 impl Actor {
     /// Returns the stable code that identifies the actor in JSON output.
-    pub const fn code(self) -> &'static str {
-        match self {
-            Self::Owner => "owner",
-            Self::Administrator => "administrator",
-            Self::Controller => "controller",
-        }
+    pub fn code(self) -> &'static str {
+        self.into()
     }
 }

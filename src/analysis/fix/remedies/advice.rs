@@ -13,7 +13,8 @@ use crate::explain::listed;
 const MAX_NAMES: usize = 3;
 
 /// A recommendation that is not verified by simulation. `Display` gives full sentences, which are not sanitized.
-#[derive(Clone, Debug, PartialEq)]
+#[derive(Clone, Debug, PartialEq, strum::IntoStaticStr, strum::VariantNames)]
+#[strum(serialize_all = "kebab-case")]
 pub enum Advice {
     /// A well-known taint must stay until its owner removes it.
     Taint {
@@ -59,6 +60,7 @@ pub enum Advice {
         daemon_overhead: i64,
     },
     /// The largest request is that of an injected container.
+    #[strum(serialize = "injected-container")]
     Injected {
         /// The container.
         container: Str,
@@ -110,40 +112,8 @@ pub enum Advice {
 
 impl Advice {
     /// Returns the stable code that identifies the kind of advice in JSON output.
-    pub const fn code(&self) -> &'static str {
-        match self {
-            Self::Taint { .. } => "taint",
-            Self::NoWorkers => "no-workers",
-            Self::ReservedNodes(_) => "reserved-nodes",
-            Self::SpotNodes => "spot-nodes",
-            Self::LimitCapsCost => "limit-caps-cost",
-            Self::NodesDrift => "nodes-drift",
-            Self::SharedPool => "shared-pool",
-            Self::ConfirmUncordon => "confirm-uncordon",
-            Self::OpensControlPlane => "opens-control-plane",
-            Self::ConfirmLabel(_) => "confirm-label",
-            Self::SimilarName(_) => "similar-name",
-            Self::NodeWithLabel { .. } => "node-with-label",
-            Self::LargerNode { .. } => "larger-node",
-            Self::Injected { .. } => "injected-container",
-            Self::Overhead(_) => "overhead",
-            Self::RequestFromLimit(_) => "request-from-limit",
-            Self::LowerMemoryLimit => "lower-memory-limit",
-            Self::LowerMemoryRequest => "lower-memory-request",
-            Self::Preempts(_) => "preempts",
-            Self::LabelAttracts(_) => "label-attracts",
-            Self::VirtualNode(_) => "virtual-node",
-            Self::PreemptionVictim(_) => "preemption-victim",
-            Self::WindowsNodes => "windows-nodes",
-            Self::NodesWithoutDaemon(_) => "nodes-without-daemon",
-            Self::NewDomain(_) => "new-domain",
-            Self::Leftover(_) => "leftover",
-            Self::Quorum => "quorum",
-            Self::ZonalVolume { .. } => "zonal-volume",
-            Self::LocalVolume(_) => "local-volume",
-            Self::OtherClass(_) => "other-class",
-            Self::SchedulerFeatures(_) => "scheduler-features",
-        }
+    pub fn code(&self) -> &'static str {
+        self.into()
     }
 }
 

@@ -32,7 +32,7 @@ pub(super) fn cause(cx: &Context<'_>, cause: &OutsideCause, out: &mut Remedies) 
             out.add(Proposal::new(Risk::Medium, [Change::Strategy(UpdateStrategy::Recreate)]));
         }
         OutsideCause::VolumeInUse(_) => join_holder(cx, out),
-        OutsideCause::NotCreated(_) if is_deployment && cause.code() == "quota" => {
+        OutsideCause::NotCreated(_) if is_deployment && cause.is_quota() => {
             out.add(Proposal::new(
                 Risk::Low,
                 [Change::Strategy(UpdateStrategy::NoSurge { max_unavailable: 1 })],

@@ -22,7 +22,8 @@ pub enum Decision {
 }
 
 /// How the decisions of two releases differ. The variants are ordered by severity, worst first.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, strum::IntoStaticStr, strum::VariantNames)]
+#[strum(serialize_all = "kebab-case")]
 pub enum Change {
     /// The pod gets a node only with the current release.
     BecomesPending,
@@ -89,17 +90,8 @@ impl Change {
     }
 
     /// Returns the stable name in JSON output.
-    pub const fn code(self) -> &'static str {
-        match self {
-            Self::BecomesPending => "becomes-pending",
-            Self::NeedsPreemption => "needs-preemption",
-            Self::OtherVictims => "other-victims",
-            Self::BecomesSchedulable => "becomes-schedulable",
-            Self::AvoidsPreemption => "avoids-preemption",
-            Self::Moves => "moves",
-            Self::MayMove => "may-move",
-            Self::Message => "message",
-        }
+    pub fn code(self) -> &'static str {
+        self.into()
     }
 
     /// Returns whether a pod is worse off.

@@ -10,7 +10,8 @@ use super::decision::{Change, Decision};
 use crate::assumed::{Checked, Warnings};
 
 /// The answer to whether an upgrade is safe for scheduling.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, strum::IntoStaticStr, strum::VariantNames)]
+#[strum(serialize_all = "kebab-case")]
 pub enum VersionVerdict {
     /// The target's kube-scheduler does not start with the configuration or the feature gates.
     Rejected,
@@ -24,18 +25,14 @@ pub enum VersionVerdict {
 
 impl VersionVerdict {
     /// Returns the stable name in JSON output.
-    pub const fn code(self) -> &'static str {
-        match self {
-            Self::Rejected => "rejected",
-            Self::Unsafe => "unsafe",
-            Self::Unknown => "unknown",
-            Self::Safe => "safe",
-        }
+    pub fn code(self) -> &'static str {
+        self.into()
     }
 }
 
 /// The situation in which a pod is compared.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, strum::IntoStaticStr, strum::VariantNames)]
+#[strum(serialize_all = "kebab-case")]
 pub enum PodRole {
     /// The pod is Pending, and both releases evaluate it on the same cluster state.
     Pending,
@@ -47,12 +44,8 @@ pub enum PodRole {
 
 impl PodRole {
     /// Returns the stable name in JSON output.
-    pub const fn code(self) -> &'static str {
-        match self {
-            Self::Pending => "pending",
-            Self::Recreated => "recreated",
-            Self::Indirect => "indirect",
-        }
+    pub fn code(self) -> &'static str {
+        self.into()
     }
 }
 

@@ -5,7 +5,8 @@ use std::fmt;
 use schedscope_api::Duration;
 
 /// A simulated controller that can be enabled or disabled.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, strum::IntoStaticStr)]
+#[strum(serialize_all = "kebab-case")]
 pub enum ControllerKind {
     /// Pod lifecycle and image pulls.
     Kubelets,
@@ -25,14 +26,8 @@ impl ControllerKind {
         &[Self::Kubelets, Self::Nodes, Self::Workloads, Self::Budgets, Self::Autoscaler];
 
     /// Returns the name used on the command line.
-    pub const fn as_str(self) -> &'static str {
-        match self {
-            Self::Kubelets => "kubelets",
-            Self::Nodes => "nodes",
-            Self::Workloads => "workloads",
-            Self::Budgets => "budgets",
-            Self::Autoscaler => "autoscaler",
-        }
+    pub fn as_str(self) -> &'static str {
+        self.into()
     }
 
     fn names() -> String {

@@ -13,7 +13,8 @@ use schedscope_api::go_text::quoted;
 use super::{Behavior, Behaviors, Release};
 
 /// The maturity stage of a feature.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, strum::IntoStaticStr)]
+#[strum(serialize_all = "UPPERCASE")]
 pub enum Stage {
     /// May change or be removed.
     Alpha,
@@ -27,13 +28,8 @@ pub enum Stage {
 
 impl Stage {
     /// Returns the stage as written in kube-scheduler's help, except for `GA`, which has no marker there.
-    pub const fn as_str(self) -> &'static str {
-        match self {
-            Self::Alpha => "ALPHA",
-            Self::Beta => "BETA",
-            Self::Ga => "GA",
-            Self::Deprecated => "DEPRECATED",
-        }
+    pub fn as_str(self) -> &'static str {
+        self.into()
     }
 }
 

@@ -5,7 +5,10 @@
 mod diff;
 mod yaml;
 
+use std::borrow::Cow;
+
 use serde_json::Value;
+use textwrap::{WordSeparator, WordSplitter};
 
 use super::expansion::EffectivePlugins;
 use super::plugins::{ExtensionPoint, PluginRef};
@@ -216,20 +219,11 @@ impl Rows {
     }
 }
 
-/// Wraps text into lines of at most `width` characters. A longer word gets its own line.
-fn wrapped(text: &str, width: usize) -> Vec<String> {
-    let mut lines = vec![String::new()];
-    for word in text.split(' ') {
-        let Some(line) = lines.last_mut() else { break };
-        let length = line.chars().count();
-        if length > 0 && length + 1 + word.chars().count() > width {
-            lines.push(word.to_owned());
-        } else {
-            if length > 0 {
-                line.push(' ');
-            }
-            line.push_str(word);
-        }
-    }
-    lines
+/// Wraps text into lines of at most `width` columns. A longer word gets its own line.
+fn wrapped(text: &str, width: usize) -> Vec<Cow<'_, str>> {
+    let options = textwrap::Options::new(width)
+        .word_separator(WordSeparator::AsciiSpace)
+        .word_splitter(WordSplitter::NoHyphenation)
+        .break_words(false);
+    textwrap::wrap(text, options)
 }

@@ -102,7 +102,8 @@ pub struct ExtenderTls {
 }
 
 /// The kind of call to an extender.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, strum::IntoStaticStr)]
+#[strum(serialize_all = "kebab-case")]
 pub enum ExtenderVerb {
     /// Filter the nodes.
     Filter,
@@ -116,13 +117,8 @@ pub enum ExtenderVerb {
 
 impl ExtenderVerb {
     /// Returns the name of the kind of call. The verb in the URL comes from the configuration instead.
-    pub const fn as_str(self) -> &'static str {
-        match self {
-            Self::Filter => "filter",
-            Self::Prioritize => "prioritize",
-            Self::Preempt => "preempt",
-            Self::Bind => "bind",
-        }
+    pub fn as_str(self) -> &'static str {
+        self.into()
     }
 }
 

@@ -44,7 +44,8 @@ const N_HEAD: u16 = 2;
 const SHARED_HEIGHT_MIN: u16 = N_HEAD + 2;
 
 /// Which form of a score is shown.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, strum::IntoStaticStr)]
+#[strum(serialize_all = "kebab-case")]
 enum Points {
     /// The normalized score times the plugin's weight. These add up to the total.
     #[default]
@@ -65,12 +66,8 @@ impl Points {
         }
     }
 
-    const fn as_str(self) -> &'static str {
-        match self {
-            Self::Weighted => "weighted",
-            Self::Normalized => "normalized",
-            Self::Raw => "raw",
-        }
+    fn as_str(self) -> &'static str {
+        self.into()
     }
 }
 
