@@ -401,7 +401,7 @@ mod tests {
         assert_eq!(wrap("abcdefgh", 3), ["abc", "def", "gh"]);
         assert_eq!(wrap("4000m (2800m asked for).", 12), ["4000m (2800m", "asked for)."]);
         assert_eq!(wrap("a\n\nb\x1b", 9), ["a", "", "b\\x1b"]);
-        assert_eq!(wrap("世界", 1), ["世", "界", ""]);
+        assert_eq!(wrap("世界", 1), ["世", "界"]);
     }
 
     #[test]
