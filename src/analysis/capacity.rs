@@ -19,12 +19,12 @@ use schedscope_scheduler::framework::Reason;
 use schedscope_scheduler::full_evaluation::{PodEvaluation, Rejection};
 
 use crate::analysis::{Analysis, AnalysisError, StopReason, require_profile};
-use crate::assumed::{Action, Answer, Aspect, Outcome, Warnings};
 use crate::causes::{ClusterState, unknown_cause};
 use crate::document::{Column, Document, Table, Tone};
 use crate::explain::counted;
 use crate::explain::{FilterSummary, failure_message, first_and_more};
 use crate::rollout::working_copy;
+use crate::warnings::{Action, Answer, Aspect, StatedOutcome, Warnings};
 
 /// Maximum number of nodes listed in the text report.
 const N_NODES: usize = 20;
@@ -262,8 +262,8 @@ fn warnings(
     rejected: Option<Arc<Pod>>,
 ) -> Warnings {
     let subject = match rejected {
-        Some(copy) if report.n == 0 => (copy, Outcome::Unschedulable),
-        _ => (pod, Outcome::Counted),
+        Some(copy) if report.n == 0 => (copy, StatedOutcome::Unschedulable),
+        _ => (pod, StatedOutcome::Counted),
     };
     let mut aspects = vec![Aspect::Replicas];
     aspects.extend((report.n == 0 && report.denial.is_some()).then_some(Aspect::Certain));

@@ -3,6 +3,13 @@
 //! The output of `std::hash` is not stable across versions, so recordings use this digest instead. Every
 //! input is length-prefixed or of fixed size, so that the boundary between adjacent fields is unambiguous.
 
+/// Returns the 64-bit FNV-1a hash of a text. Unlike [`Digest::str`], it does not include the length.
+pub fn fnv1a(text: &str) -> u64 {
+    let mut digest = Digest::new();
+    digest.bytes(text.as_bytes());
+    digest.0
+}
+
 /// An incremental FNV-1a hasher.
 #[derive(Clone, Copy, Debug)]
 pub struct Digest(u64);

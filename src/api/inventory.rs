@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::autoscaling::Autoscaling;
 use crate::control_plane::Component;
-use crate::objects::{ObjectMeta, Pod};
+use crate::objects::{ObjectMeta, Pod, PodReadiness};
 use crate::reported::Reported;
 use crate::startup::StartupError;
 use crate::webhooks::PodWebhook;
@@ -443,5 +443,7 @@ pub fn is_watched_kind(name: &str) -> bool {
 ///
 /// Such a pod has a start time, which a kubelet never sets without the condition `Ready`.
 pub fn is_bound_by_sandbox(pod: &Pod) -> bool {
-    pod.status.phase == "Pending" && pod.status.start_time.is_some() && pod.condition("Ready").is_none()
+    pod.status.phase == "Pending"
+        && pod.status.start_time.is_some()
+        && pod.readiness() == PodReadiness::Unreported
 }

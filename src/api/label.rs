@@ -2,6 +2,11 @@
 //!
 //! The rules are those of "Labels and Selectors" and "Object Names and IDs" in the Kubernetes documentation.
 
+/// The well-known label with a node's host name, which is the topology key of a single node.
+pub const HOSTNAME: &str = "kubernetes.io/hostname";
+/// The well-known label with a node's zone.
+pub const ZONE: &str = "topology.kubernetes.io/zone";
+
 const NAME_RULE: &str = "must consist of alphanumeric characters, '-', '_' or '.', and must start and end with an \
                          alphanumeric character (e.g. 'MyName',  or 'my.name',  or '123-abc', regex used for \
                          validation is '([A-Za-z0-9][-A-Za-z0-9_.]*)?[A-Za-z0-9]')";
@@ -24,7 +29,7 @@ const EMPTY: &str = "must be non-empty";
 
 /// A name format: a length limit and a syntax check.
 #[derive(Clone, Copy, Debug)]
-pub struct Format {
+pub struct NameFormat {
     /// Maximum length in bytes.
     max_length: usize,
     /// The unit of `max_length` as it appears in the error message.
@@ -33,7 +38,7 @@ pub struct Format {
     check: fn(&str) -> &'static [&'static str],
 }
 
-impl Format {
+impl NameFormat {
     /// An RFC 1123 label, such as the name of a namespace.
     pub const DNS_1123_LABEL: Self = Self {
         max_length: 63,
@@ -94,7 +99,7 @@ pub fn key_errors(key: &str) -> Vec<String> {
         return vec![format!("a valid label key {NAME_RULE} {shape}")];
     }
     // Parts are paired from the right, so a key without a slash has only a name.
-    let parts = key.rsplit('/').zip([("name", Format::KEY_NAME), ("prefix", Format::KEY_PREFIX)]);
+    let parts = key.rsplit('/').zip([("name", NameFormat::KEY_NAME), ("prefix", NameFormat::KEY_PREFIX)]);
     parts.fold(Vec::new(), |later, (text, (part, format))| {
         format.errors(text).map(|error| format!("{part} part {error}")).chain(later).collect()
     })
@@ -102,17 +107,17 @@ pub fn key_errors(key: &str) -> Vec<String> {
 
 /// Returns the validation errors of a label value; empty if it is valid.
 pub fn value_errors(value: &str) -> Vec<String> {
-    Format::LABEL_VALUE.errors(value).collect()
+    NameFormat::LABEL_VALUE.errors(value).collect()
 }
 
 /// Returns the validation errors of an object name, for kinds that require a DNS subdomain.
 pub fn name_errors(name: &str) -> Vec<String> {
-    Format::DNS_1123_SUBDOMAIN.errors(name).collect()
+    NameFormat::DNS_1123_SUBDOMAIN.errors(name).collect()
 }
 
 /// Returns the validation errors of a namespace name.
 pub fn namespace_errors(name: &str) -> Vec<String> {
-    Format::DNS_1123_LABEL.errors(name).collect()
+    NameFormat::DNS_1123_LABEL.errors(name).collect()
 }
 
 fn is_dns_label(text: &str) -> bool {

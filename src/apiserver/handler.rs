@@ -16,7 +16,7 @@ use crate::body::{self, ApiResponse, ApiResult, json_response, response};
 use crate::discovery;
 use crate::field_manager::manager_of;
 use crate::filter::Filter;
-use crate::publish::Writer;
+use crate::publish::SessionWriter;
 use crate::read::{self, Representation};
 use crate::route::{Query, Route, Target, parse};
 use crate::status::{StatusDetails, error_response, method_not_allowed, unknown_resource};
@@ -27,7 +27,7 @@ use crate::write::{WriteHandler, scale_of};
 #[derive(Debug)]
 pub(super) struct HandlerState {
     pub(super) cache: Arc<WatchCache>,
-    pub(super) writer: Writer,
+    pub(super) writer: SessionWriter,
     pub(super) token: String,
 }
 

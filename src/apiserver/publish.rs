@@ -90,15 +90,15 @@ impl Ticket {
 
 /// A handle that sends client writes to a session.
 #[derive(Clone)]
-pub struct Writer(Arc<dyn Fn(Ticket) -> bool + Send + Sync>);
+pub struct SessionWriter(Arc<dyn Fn(Ticket) -> bool + Send + Sync>);
 
-impl fmt::Debug for Writer {
+impl fmt::Debug for SessionWriter {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("Writer")
     }
 }
 
-impl Writer {
+impl SessionWriter {
     /// Creates a writer that passes tickets to `submit`, which returns `false` if the session has ended.
     pub fn new(submit: impl Fn(Ticket) -> bool + Send + Sync + 'static) -> Self {
         Self(Arc::new(submit))

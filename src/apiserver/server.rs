@@ -15,7 +15,7 @@ use schedscope_https::listener::{self, Limits};
 
 use crate::credentials;
 use crate::handler::{HandlerState, handle};
-use crate::publish::Writer;
+use crate::publish::SessionWriter;
 use crate::watch_cache::WatchCache;
 
 /// Maximum number of concurrent requests per HTTP/2 connection. client-go runs all of its watches on one connection.
@@ -112,7 +112,7 @@ impl BoundListener {
     }
 
     /// Starts serving the objects in `cache`.
-    pub fn serve(self, cache: Arc<WatchCache>, writer: Writer) -> Server {
+    pub fn serve(self, cache: Arc<WatchCache>, writer: SessionWriter) -> Server {
         let url = self.url();
         let Self { listener, runtime, tls, cert, token, .. } = self;
         let kubeconfig = credentials::kubeconfig(&url, &cert, &token);

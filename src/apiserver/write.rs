@@ -20,7 +20,7 @@ use crate::body::{ApiResponse, ApiResult, json_response, media_type, raw_json, t
 use crate::events_and_leases::{self, is_ephemeral};
 use crate::field_manager::{check_apply, check_patch, is_apply};
 use crate::filter::Filter;
-use crate::publish::{Reply, Writer, Written};
+use crate::publish::{Reply, SessionWriter, Written};
 use crate::read::Representation;
 use crate::route::{Query, Target};
 use crate::status::{StatusDetails, check_version, method_not_allowed, stale_version, success};
@@ -30,7 +30,7 @@ const VERSION: &str = "/metadata/resourceVersion";
 
 pub(super) struct WriteHandler<'a> {
     pub(super) cache: &'a WatchCache,
-    pub(super) writer: &'a Writer,
+    pub(super) writer: &'a SessionWriter,
     pub(super) target: Target,
     pub(super) query: &'a Query,
     pub(super) manager: FieldManager,

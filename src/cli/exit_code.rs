@@ -1,6 +1,6 @@
 //! Exit codes, as documented in the help text.
 
-use schedscope_analysis::assumed::{Checked, Warnings};
+use schedscope_analysis::warnings::{Checked, Warnings};
 use schedscope_analysis::whatif::Verdict;
 use schedscope_recording::{ReadError, ReplayError};
 use schedscope_tui::ExitReason;

@@ -12,7 +12,7 @@ use schedscope_scheduler::config::{Preset, Release, SchedulerConfig};
 use schedscope_scheduler::framework::Framework;
 use schedscope_scheduler::framework::runtime::{Registry, build_profiles};
 
-use crate::observer::Share;
+use crate::agreement::Share;
 
 /// Number of recent bindings in which differences are counted.
 const N_RECENT: usize = 200;

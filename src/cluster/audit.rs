@@ -17,7 +17,7 @@ use schedscope_api::Time;
 use schedscope_recording::secret_file;
 
 use crate::line_queue::{DropCause, DroppedLines, LineQueue};
-use crate::mutation::{Mutation, Outcome};
+use crate::mutation::{Mutation, MutationOutcome};
 
 /// How long closing the log waits for the queued lines.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(5);
@@ -101,7 +101,7 @@ impl Audit {
         common: &AuditContext,
         now: Time,
         mutation: &Mutation,
-        outcome: &Outcome,
+        outcome: &MutationOutcome,
         confirmed_by: Option<&str>,
     ) {
         let mut line = common_fields(common, now, mutation.verb);
@@ -111,11 +111,14 @@ impl Audit {
         });
         line["body"] = mutation.body_summary.clone();
         line["outcome"] = Value::from(outcome.as_str());
-        if let Outcome::Failed(error) = outcome {
+        if let MutationOutcome::Failed(error) = outcome {
             line["error"] = Value::from(error.as_str());
         }
         line["confirmedBy"] = Value::from(confirmed_by);
-        let undo = mutation.undo.as_ref().filter(|_| matches!(outcome, Outcome::Done | Outcome::Unknown));
+        let undo = mutation
+            .undo
+            .as_ref()
+            .filter(|_| matches!(outcome, MutationOutcome::Done | MutationOutcome::Unknown));
         line["undo"] = Value::from(undo.and_then(|undo| undo.command.as_deref()));
         self.write(&line);
     }
@@ -315,11 +318,11 @@ mod tests {
         };
         let mutation = Mutation::from_effect(&bind, &ObjectStore::default(), &Default::default()).unwrap();
         let mut audit = Audit::open(&path, Rotation::default()).unwrap();
-        audit.mutation(&common, Time::from_secs(0), &mutation, &Outcome::Done, Some("ann"));
+        audit.mutation(&common, Time::from_secs(0), &mutation, &MutationOutcome::Done, Some("ann"));
         drop(audit);
         fs::set_permissions(&path, Permissions::from_mode(0o644)).unwrap();
         let mut audit = Audit::open(&path, Rotation::default()).unwrap();
-        audit.mutation(&common, Time::from_secs(1), &mutation, &Outcome::Failed("gone".into()), None);
+        audit.mutation(&common, Time::from_secs(1), &mutation, &MutationOutcome::Failed("gone".into()), None);
         audit.session(&common, Time::from_secs(2), "disarm", "ann", "done", "");
         drop(audit);
         assert_eq!(fs::metadata(&path).unwrap().permissions().mode() & 0o777, 0o600);

@@ -9,7 +9,7 @@ use schedscope_api::Time;
 use schedscope_scheduler::Scheduler;
 use schedscope_scheduler::effect::EffectKind;
 use schedscope_scheduler::input::Input;
-use schedscope_scheduler::plan::{Change, Outdated, Plan};
+use schedscope_scheduler::plan::{Outdated, Plan, PlannedChange};
 
 use crate::informers::Informers;
 
@@ -86,7 +86,7 @@ impl PausedCycle {
             result => result?,
         }
 
-        self.has_written |= plan.changes.iter().any(|change| matches!(change, Change::Write(_)));
+        self.has_written |= plan.changes.iter().any(|change| matches!(change, PlannedChange::Write(_)));
         Ok(())
     }
 }

@@ -114,7 +114,7 @@ pub enum ConnectError {
 
 /// A description of the connection, for display.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Target {
+pub struct ConnectionInfo {
     /// The kubeconfig context, or `in-cluster`.
     pub context: String,
     /// Whether `context` names a kubeconfig context.
@@ -131,7 +131,7 @@ pub struct Target {
 ///
 /// # Errors
 /// Returns an error if the kubeconfig or `--server` is invalid, or if no cluster is configured.
-pub async fn configure(connection: &Connection) -> Result<(Config, Target), ConnectError> {
+pub async fn configure(connection: &Connection) -> Result<(Config, ConnectionInfo), ConnectError> {
     let options = KubeConfigOptions {
         context: connection.context.clone(),
         cluster: connection.cluster.clone(),
@@ -169,7 +169,7 @@ async fn from_kubeconfig(
     kubeconfig: Kubeconfig,
     options: &KubeConfigOptions,
     location: &str,
-) -> Result<(Config, Target), ConnectError> {
+) -> Result<(Config, ConnectionInfo), ConnectError> {
     let context = options.context.clone().or_else(|| kubeconfig.current_context.clone()).unwrap_or_default();
     let user = options.user.clone().or_else(|| {
         let named = kubeconfig.contexts.iter().find(|named| named.name == context)?;
@@ -178,7 +178,7 @@ async fn from_kubeconfig(
     let config = Config::from_custom_kubeconfig(kubeconfig, options).await.map_err(|error| {
         ConnectError::Kubeconfig { location: location.to_owned(), error: describe_error(&error) }
     })?;
-    let target = Target {
+    let target = ConnectionInfo {
         is_from_kubeconfig: !context.is_empty(),
         context,
         user: user.unwrap_or_default(),
@@ -191,8 +191,8 @@ async fn from_kubeconfig(
 fn without_kubeconfig(
     connection: &Connection,
     kubeconfig: &(dyn std::error::Error + 'static),
-) -> Result<(Config, Target), ConnectError> {
-    let target = |context: &str, user: &str| Target {
+) -> Result<(Config, ConnectionInfo), ConnectError> {
+    let target = |context: &str, user: &str| ConnectionInfo {
         context: context.to_owned(),
         is_from_kubeconfig: false,
         user: user.to_owned(),
@@ -214,7 +214,7 @@ fn without_kubeconfig(
 fn apply_flags(
     connection: &Connection,
     config: &mut Config,
-    target: &mut Target,
+    target: &mut ConnectionInfo,
 ) -> Result<(), ConnectError> {
     if let Some(server) = &connection.server {
         config.cluster_url = parse_server(server)?;
@@ -282,7 +282,7 @@ fn apply_flags(
 ///
 /// # Errors
 /// Returns an error with an actionable message if the check fails.
-pub async fn check_connection(client: &Client, target: &Target) -> Result<(), ConnectError> {
+pub async fn check_connection(client: &Client, target: &ConnectionInfo) -> Result<(), ConnectError> {
     let error = match client.apiserver_version().await {
         Ok(_) => return Ok(()),
         // A user who may not read the version may still be allowed to list and watch.
@@ -387,7 +387,7 @@ mod tests {
             };
             let mut config = Config::new(parse_server("https://api.example:6443").ok()?);
             config.accept_invalid_certs = true;
-            apply_flags(&connection, &mut config, &mut Target::default()).ok()?;
+            apply_flags(&connection, &mut config, &mut ConnectionInfo::default()).ok()?;
             Some(config.accept_invalid_certs)
         };
         assert_eq!((is_insecure(None), is_insecure(Some("ca.crt"))), (Some(true), Some(false)));

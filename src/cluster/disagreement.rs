@@ -15,13 +15,13 @@ use std::sync::Arc;
 use schedscope_api::objects::Pod;
 use schedscope_api::summary::counted;
 use schedscope_api::{Duration, Object, Time, Uid};
-use schedscope_observation::{Attempt, Delivery, Order, State, Timeline, Verdict, Window};
+use schedscope_reconstruction::{Attempt, DecisionVerdict, Delivery, EventTimeline, Order, State, Window};
 use schedscope_scheduler::Scheduler;
 use schedscope_scheduler::framework::Framework;
 use schedscope_scheduler::input::Input;
 
+use crate::agreement::{Agreement, AgreementTracker, Case, Decision};
 use crate::alternatives::{Alternative, BestMatch, MatchFinder};
-use crate::observer::{Agreement, Case, Decision, Observer};
 
 /// Maximum time to wait for the outcome of pods that were attempted earlier.
 const EARLIER_PODS_TIMEOUT: Duration = Duration::from_secs(5);
@@ -66,7 +66,7 @@ impl PendingAnalysis {
 
 #[derive(Debug, Default)]
 pub(crate) struct Analyzer {
-    timeline: Timeline,
+    timeline: EventTimeline,
     waiting: VecDeque<PendingAnalysis>,
     matches: MatchFinder,
 }
@@ -120,7 +120,7 @@ impl Analyzer {
 
     /// Analyzes the decisions whose wait has ended, and stores the classification of disagreements in `observer`.
     /// Returns early after an expensive analysis, so that the caller can handle other work.
-    pub(crate) fn analyze_due(&mut self, now: Time, observer: &mut Observer) {
+    pub(crate) fn analyze_due(&mut self, now: Time, tracker: &mut AgreementTracker) {
         let n_nodes = self.waiting.back().map_or(0, |analysis| analysis.verifier.objects().nodes.len());
         let max_waiting = (WAITING_NODE_BUDGET / n_nodes.max(1)).clamp(WAITING_RANGE.0, WAITING_RANGE.1);
         let mut cost = 0;
@@ -135,7 +135,7 @@ impl Analyzer {
             }
             cost += evaluation.cost;
             if let Some((agreement, explanation)) = classified {
-                observer.record(analysis.case, agreement, explanation);
+                tracker.record(analysis.case, agreement, explanation);
             }
             if cost >= NODES_PER_CALL {
                 return;
@@ -147,13 +147,13 @@ impl Analyzer {
 /// The evaluation of one decision on the states that are possible for it.
 struct Evaluation<'a> {
     analysis: &'a PendingAnalysis,
-    timeline: &'a Timeline,
+    timeline: &'a EventTimeline,
     /// Number of nodes evaluated so far.
     cost: usize,
 }
 
 impl<'a> Evaluation<'a> {
-    const fn new(analysis: &'a PendingAnalysis, timeline: &'a Timeline) -> Self {
+    const fn new(analysis: &'a PendingAnalysis, timeline: &'a EventTimeline) -> Self {
         Self { analysis, timeline, cost: 0 }
     }
 
@@ -170,9 +170,9 @@ impl<'a> Evaluation<'a> {
         verifier.profiles().find(|profile| profile.profile_name == pod.spec.scheduler_name)
     }
 
-    fn verdict(&mut self, scheduler: &Scheduler, profile: &Framework) -> Verdict {
+    fn verdict(&mut self, scheduler: &Scheduler, profile: &Framework) -> DecisionVerdict {
         self.cost += scheduler.objects().nodes.len();
-        Verdict::new(scheduler, profile, &self.analysis.pod, &self.analysis.case.theirs)
+        DecisionVerdict::new(scheduler, profile, &self.analysis.pod, &self.analysis.case.theirs)
     }
 
     /// Classifies a disagreement by the first state that yields the decision, or else by the most likely state.
@@ -189,10 +189,12 @@ impl<'a> Evaluation<'a> {
             verdicts.find(|(_, it)| it.is_possible()).unwrap_or(first)
         };
         let agreement = match (&verdict, &case.ours) {
-            (Verdict::Impossible(_), _) => Agreement::Different,
-            (Verdict::Sampled { .. }, _) => Agreement::Sampling,
+            (DecisionVerdict::Impossible(_), _) => Agreement::Different,
+            (DecisionVerdict::Sampled { .. }, _) => Agreement::Sampling,
             (_, None) => Agreement::Untried,
-            (Verdict::Best(nodes), Some(Decision::Node(ours))) if nodes.contains(ours) => Agreement::Tie,
+            (DecisionVerdict::Best(nodes), Some(Decision::Node(ours))) if nodes.contains(ours) => {
+                Agreement::Tie
+            }
             (_, Some(_)) => Agreement::Timing,
         };
         let deviations = window.describe(state);

@@ -11,7 +11,7 @@ use schedscope_api::inventory::Inventory;
 use schedscope_api::objects::Pod;
 use schedscope_api::watch::WatchEvent;
 use schedscope_api::{Duration, Kind, Object, Time, Uid};
-use schedscope_observation::Delivery;
+use schedscope_reconstruction::Delivery;
 use schedscope_recording::{InputSink, MarkKind, handle_input};
 use schedscope_scheduler::effect::{ApiFailure, ApiFailureReason, Effect, EffectId, EffectKind};
 use schedscope_scheduler::framework::Framework;
@@ -21,6 +21,7 @@ use schedscope_scheduler::plan::{Outdated, Plan};
 use schedscope_scheduler::trace::CycleOutcome;
 use schedscope_scheduler::{Scheduler, SchedulerError, SchedulerOptions};
 
+use crate::agreement::{AgreementTracker, Decision};
 use crate::alternatives::{Alternative, BestMatch};
 use crate::confirmation::{Confirmations, PausedCycle, Proposal, Resolution};
 use crate::control::{Control, Leadership};
@@ -28,7 +29,6 @@ use crate::disagreement::Analyzer;
 use crate::heartbeat::Heartbeat;
 use crate::holds::Holds;
 use crate::informers::{InformerState, Informers, Report};
-use crate::observer::{Decision, Observer};
 use crate::write_gate::WriteDenied;
 
 /// Maximum number of withheld writes retained for the caller.
@@ -54,7 +54,7 @@ pub struct Engine {
     finishes_cycle: bool,
     /// Predicted binds that were not sent, by pod UID.
     predicted_binds: BTreeMap<Uid, EffectId>,
-    observer: Observer,
+    agreement: AgreementTracker,
     /// Effects from the core that have not been processed yet.
     effects: VecDeque<Effect>,
     /// Effects to execute against the cluster.
@@ -96,7 +96,7 @@ impl Engine {
             holds: Holds::default(),
             finishes_cycle: false,
             predicted_binds: BTreeMap::new(),
-            observer: Observer::default(),
+            agreement: AgreementTracker::default(),
             effects: VecDeque::new(),
             cluster_effects: VecDeque::new(),
             capture: None,
@@ -141,8 +141,8 @@ impl Engine {
     }
 
     /// Returns the predictions and their outcomes.
-    pub fn observer(&self) -> &Observer {
-        &self.observer
+    pub fn agreement(&self) -> &AgreementTracker {
+        &self.agreement
     }
 
     /// Sets the settings that systematic differences from the cluster's scheduler are tested against.
@@ -396,7 +396,7 @@ impl Engine {
 
     /// Analyzes the disagreements whose wait for subsequent watch events has ended, or as many as fit in a short time.
     pub fn analyze_disagreements(&mut self, now: Time) {
-        self.analyzer.analyze_due(now, &mut self.observer);
+        self.analyzer.analyze_due(now, &mut self.agreement);
     }
 
     /// Returns when [`Engine::analyze_disagreements`] next has work to do.
@@ -559,13 +559,13 @@ impl Engine {
         if let CycleOutcome::Unschedulable { message, .. } | CycleOutcome::Error { message } = &cycle.outcome
             && let Some(pod) = self.informers.objects().pods.get(&cycle.pod)
         {
-            self.observer.predict(pod, Decision::Unschedulable(message.as_str().into()), self.now);
+            self.agreement.predict(pod, Decision::Unschedulable(message.as_str().into()), self.now);
         }
     }
 
     /// Removes the prediction of a deleted pod, and fails its bind.
     fn forget(&mut self, uid: &Uid, now: Time) {
-        self.observer.forget(uid);
+        self.agreement.forget(uid);
         let deleted =
             ApiFailure { reason: ApiFailureReason::NotFound, message: "the pod is gone".to_owned() };
         self.complete_predicted_bind(uid, Err(deleted), now);
@@ -590,7 +590,7 @@ impl Engine {
         if let Some(old) = old.filter(|_| self.is_ours(new))
             && let Some(theirs) = Decision::between(old, new)
         {
-            let case = self.observer.observe(new, theirs, now);
+            let case = self.agreement.observe(new, theirs, now);
             self.analyzer.submit(case, old, &mut self.verifier);
         }
         if new.is_assigned() {
@@ -632,7 +632,7 @@ impl Engine {
         match (&effect.kind, effect.predicted_result()) {
             (EffectKind::Bind { pod, uid, node }, _) => {
                 if let Some(pod) = self.informers.objects().pods.get(pod) {
-                    self.observer.predict(pod, Decision::Node(node.clone()), self.now);
+                    self.agreement.predict(pod, Decision::Node(node.clone()), self.now);
                 }
                 self.predicted_binds.insert(uid.clone(), effect.id);
             }

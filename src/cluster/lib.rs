@@ -2,11 +2,12 @@
 //! armed.
 //!
 //! `connect` resolves the API server, `reflector` lists and watches each kind, `informers` converts the
-//! reports to inputs, `engine` runs the scheduler, `observer` compares its decisions with the cluster's, and
+//! reports to inputs, `engine` runs the scheduler, `agreement` compares its decisions with the cluster's, and
 //! `writer` sends the writes that `write_gate` allows. The session loop, input capture, history and forks are in
 //! `schedscope_session::live`.
 
 pub mod absence;
+pub mod agreement;
 pub mod alternatives;
 pub mod audit;
 pub mod cache_dump;
@@ -30,7 +31,6 @@ pub mod list;
 pub mod metrics;
 pub mod mutation;
 pub mod mutation_log;
-pub mod observer;
 pub mod pod_ordering;
 pub mod preflight;
 pub mod rbac;

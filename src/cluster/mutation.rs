@@ -60,7 +60,7 @@ pub struct Mutation {
 /// The outcome of a write.
 #[derive(Clone, Debug, PartialEq, Eq, strum::IntoStaticStr)]
 #[strum(serialize_all = "kebab-case")]
-pub enum Outcome {
+pub enum MutationOutcome {
     /// The write succeeded.
     Done,
     /// The write was sent without waiting for a response.
@@ -75,7 +75,7 @@ pub enum Outcome {
     Unknown,
 }
 
-impl Outcome {
+impl MutationOutcome {
     /// Returns the outcome as one word.
     pub fn as_str(&self) -> &'static str {
         self.into()
@@ -92,7 +92,7 @@ pub struct MutationRow {
     /// The write.
     pub mutation: Mutation,
     /// The outcome.
-    pub outcome: Outcome,
+    pub outcome: MutationOutcome,
 }
 
 /// A write that was attempted, for one line of a log. Displays with the command that undoes it.
@@ -100,11 +100,11 @@ pub struct MutationRow {
 pub struct WriteReport {
     summary: String,
     undo: Option<Undo>,
-    outcome: Outcome,
+    outcome: MutationOutcome,
 }
 
 impl WriteReport {
-    pub(crate) fn new(mutation: &Mutation, outcome: &Outcome) -> Self {
+    pub(crate) fn new(mutation: &Mutation, outcome: &MutationOutcome) -> Self {
         Self { summary: mutation.summary.clone(), undo: mutation.undo.clone(), outcome: outcome.clone() }
     }
 }
@@ -113,7 +113,7 @@ impl fmt::Display for WriteReport {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}: {}", self.outcome.as_str(), self.summary)?;
         match (&self.outcome, &self.undo) {
-            (Outcome::Failed(error), _) => write!(f, ": {error}"),
+            (MutationOutcome::Failed(error), _) => write!(f, ": {error}"),
             (_, Some(Undo { command: Some(command), .. })) => write!(f, "; to revert: {command}"),
             (_, Some(Undo { note, .. })) => write!(f, "; it cannot be undone: {note}"),
             (_, None) => Ok(()),

@@ -14,13 +14,13 @@ use schedscope_api::{ObjectStore, Time};
 use schedscope_scheduler::effect::{Effect, EffectId, EffectKind};
 use schedscope_scheduler::framework::extender::{Extender, ExtenderResponse};
 use schedscope_scheduler::input::Input;
-use schedscope_scheduler::plan::{Change, Plan};
+use schedscope_scheduler::plan::{Plan, PlannedChange};
 
 use crate::absence::AbsencePolicy;
 use crate::audit::{Audit, AuditContext, Rotation};
 use crate::confirmation::Resolution;
-use crate::connect::Target;
-use crate::mutation::{Mutation, MutationRow, Outcome, WriteReport};
+use crate::connect::ConnectionInfo;
+use crate::mutation::{Mutation, MutationOutcome, MutationRow, WriteReport};
 use crate::preflight::{PreflightCheck, UserIdentity};
 use crate::read_only::ReadOnly;
 
@@ -113,7 +113,7 @@ pub struct MutationLog {
 
 impl MutationLog {
     /// Creates an empty log of the writes to `target`.
-    pub fn new(settings: OperatorSettings, target: &Target) -> Self {
+    pub fn new(settings: OperatorSettings, target: &ConnectionInfo) -> Self {
         let context = AuditContext {
             context: target.context.clone(),
             server: target.server.clone(),
@@ -200,7 +200,7 @@ impl MutationLog {
             return;
         };
         if is_event {
-            self.append(mutation, Outcome::Sent, false, now);
+            self.append(mutation, MutationOutcome::Sent, false, now);
         } else {
             let evicts = matches!(effect.kind, EffectKind::DeletePod { .. })
                 && objects.pods.get(&mutation.object).is_some_and(|victim| !victim.is_terminating())
@@ -211,7 +211,8 @@ impl MutationLog {
 
     /// Returns whether the same deletion is in flight, or succeeded so recently that the watch may not show it yet.
     fn has_deleted(&self, deletion: &Mutation) -> bool {
-        let done = self.mutations.iter().filter(|row| row.outcome == Outcome::Done).map(|row| &row.mutation);
+        let done =
+            self.mutations.iter().filter(|row| row.outcome == MutationOutcome::Done).map(|row| &row.mutation);
         done.chain(self.in_flight.values().map(|write| &write.mutation)).any(|earlier| earlier == deletion)
     }
 
@@ -227,8 +228,8 @@ impl MutationLog {
             _ => return None,
         };
         let InFlight { mutation, is_confirmed, evicts } = self.in_flight.remove(id)?;
-        let outcome = error.map_or(Outcome::Done, Outcome::Failed);
-        let has_failed = outcome != Outcome::Done;
+        let outcome = error.map_or(MutationOutcome::Done, MutationOutcome::Failed);
+        let has_failed = outcome != MutationOutcome::Done;
         self.n_evicted += u64::from(evicts && !has_failed);
 
         let report = Arc::new(WriteReport::new(&mutation, &outcome));
@@ -254,7 +255,7 @@ impl MutationLog {
         if let Some(mutation) = Mutation::from_effect(&effect.kind, objects, &self.settings.kubectl)
             && let Some(audit) = &mut self.settings.audit
         {
-            audit.mutation(&self.context, now, &mutation, &Outcome::Withheld, None);
+            audit.mutation(&self.context, now, &mutation, &MutationOutcome::Withheld, None);
         }
     }
 
@@ -280,9 +281,9 @@ impl MutationLog {
         if *resolution != Resolution::Declined {
             return;
         }
-        for effect in plan.changes.iter().filter_map(Change::effect) {
+        for effect in plan.changes.iter().filter_map(PlannedChange::effect) {
             if let Some(mutation) = Mutation::from_effect(&effect, objects, &self.settings.kubectl) {
-                self.append(mutation, Outcome::Declined, true, now);
+                self.append(mutation, MutationOutcome::Declined, true, now);
             }
         }
     }
@@ -295,22 +296,24 @@ impl MutationLog {
     /// Logs all in-flight writes with an unknown outcome.
     pub fn abandon_in_flight(&mut self, now: Time) {
         for InFlight { mutation, is_confirmed, .. } in std::mem::take(&mut self.in_flight).into_values() {
-            self.publish(Arc::new(WriteReport::new(&mutation, &Outcome::Unknown)));
-            self.append(mutation, Outcome::Unknown, is_confirmed, now);
+            self.publish(Arc::new(WriteReport::new(&mutation, &MutationOutcome::Unknown)));
+            self.append(mutation, MutationOutcome::Unknown, is_confirmed, now);
         }
     }
 
-    fn append(&mut self, mutation: Mutation, outcome: Outcome, was_asked: bool, now: Time) {
+    fn append(&mut self, mutation: Mutation, outcome: MutationOutcome, was_asked: bool, now: Time) {
         let confirmed_by = was_asked.then_some(self.settings.operator.as_str());
         if let Some(audit) = &mut self.settings.audit {
             audit.mutation(&self.context, now, &mutation, &outcome, confirmed_by);
         }
         // Events and conditions have no undo and would crowd the important writes out of the list.
-        if mutation.undo.is_none() && !matches!(outcome, Outcome::Failed(_) | Outcome::Declined) {
+        if mutation.undo.is_none()
+            && !matches!(outcome, MutationOutcome::Failed(_) | MutationOutcome::Declined)
+        {
             return;
         }
         self.n_mutations += 1;
-        self.n_bound += u64::from(outcome == Outcome::Done && mutation.resource == "pods/binding");
+        self.n_bound += u64::from(outcome == MutationOutcome::Done && mutation.resource == "pods/binding");
         if self.mutations.len() == MAX_MUTATIONS {
             self.mutations.pop_front();
         }
@@ -355,7 +358,7 @@ mod tests {
 
     #[test]
     fn a_binding_by_an_extender_is_reported_with_its_pod_and_its_result() {
-        let target = Target {
+        let target = ConnectionInfo {
             context: "prod".to_owned(),
             is_from_kubeconfig: true,
             user: "ann".to_owned(),

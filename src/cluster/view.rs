@@ -6,14 +6,14 @@ use schedscope_api::{Duration, Kind, NamespacedName, Str, Time};
 use schedscope_scheduler::hold;
 
 use crate::absence::Absence;
+use crate::agreement::{Agreement, Comparison, Decision, Share};
 use crate::alternatives::BestMatch;
 use crate::confirmation::Proposal;
-use crate::connect::Target;
+use crate::connect::ConnectionInfo;
 use crate::control::Control;
 use crate::engine::Engine;
 use crate::informers::{InformerState, Informers, PartialView};
 use crate::mutation_log::OperatorView;
-use crate::observer::{Agreement, Comparison, Decision, Share};
 
 /// Maximum number of open predictions shown.
 const MAX_PREDICTIONS: usize = 200;
@@ -72,7 +72,7 @@ impl InformerRow {
 #[derive(Clone, Debug)]
 pub struct LiveView {
     /// The cluster.
-    pub target: Target,
+    pub target: ConnectionInfo,
     /// The profiles whose pods are scheduled.
     pub profiles: Vec<Str>,
     /// Whether the live scheduler writes, runs and asks first, whatever position or fork is displayed.
@@ -110,9 +110,14 @@ pub struct LiveView {
 
 impl LiveView {
     /// Creates a snapshot of the session.
-    pub fn new(engine: &Engine, target: &Target, operator: OperatorView, absence: Option<Absence>) -> Self {
-        let observer = engine.observer();
-        let open = observer.open(engine.now()).take(MAX_PREDICTIONS);
+    pub fn new(
+        engine: &Engine,
+        target: &ConnectionInfo,
+        operator: OperatorView,
+        absence: Option<Absence>,
+    ) -> Self {
+        let tracker = engine.agreement();
+        let open = tracker.open(engine.now()).take(MAX_PREDICTIONS);
         let partial = engine.informers().partial_view();
         Self {
             target: target.clone(),
@@ -124,9 +129,9 @@ impl LiveView {
             proposal: engine.proposal().cloned(),
             informers: InformerRow::all(engine.informers()),
             has_started: engine.informers().has_started(),
-            comparisons: Arc::new(observer.comparisons().rev().cloned().collect()),
-            counts: Agreement::ALL.iter().map(|agreement| (*agreement, observer.count(*agreement))).collect(),
-            rate: observer.rate().filter(|_| partial.is_none()),
+            comparisons: Arc::new(tracker.comparisons().rev().cloned().collect()),
+            counts: Agreement::ALL.iter().map(|agreement| (*agreement, tracker.count(*agreement))).collect(),
+            rate: tracker.rate().filter(|_| partial.is_none()),
             best_match: engine.best_match().filter(|_| partial.is_none()),
             partial,
             open: open.map(|(pod, decision, age)| (pod.clone(), decision.clone(), age)).collect(),

@@ -8,7 +8,9 @@
 use std::collections::BTreeMap;
 
 use schedscope_api::{Duration, NamespacedName};
-use schedscope_recording::comparison::{Decision, DifferenceCause, PodDifference, RunDifference, RunOutcome};
+use schedscope_recording::comparison::{
+    CycleDecision, DifferenceCause, PodDifference, RunDifference, RunOutcome,
+};
 use schedscope_scheduler::trace::CycleTrace;
 
 use crate::history::{BranchId, History};
@@ -176,7 +178,7 @@ fn diverged_at(history: &History<Target>, [a, b]: [BranchId; 2]) -> Option<usize
 
 /// The result of running a branch to completion.
 struct BranchRun {
-    attempts: BTreeMap<NamespacedName, Vec<Decision>>,
+    attempts: BTreeMap<NamespacedName, Vec<CycleDecision>>,
     outcome: RunOutcome,
     beyond: usize,
     bound: u64,
@@ -185,13 +187,13 @@ struct BranchRun {
 
 impl BranchRun {
     fn new(history: &History<Target>, branch: BranchId, from: usize) -> Option<Self> {
-        let mut attempts: BTreeMap<NamespacedName, Vec<Decision>> = BTreeMap::new();
+        let mut attempts: BTreeMap<NamespacedName, Vec<CycleDecision>> = BTreeMap::new();
         let (mut target, beyond) = run_branch(history, branch, from, |trace| {
             let node = trace.selection.as_ref().map(|selection| selection.host.clone());
             let earlier = attempts.entry(trace.pod_key()).or_default();
             match earlier.last_mut() {
                 Some(last) if last.cycle == trace.number => last.node = node.or_else(|| last.node.take()),
-                _ => earlier.push(Decision { cycle: trace.number, node, ..Decision::default() }),
+                _ => earlier.push(CycleDecision { cycle: trace.number, node, ..CycleDecision::default() }),
             }
             true
         })?;
@@ -200,7 +202,7 @@ impl BranchRun {
         Some(Self { attempts, outcome, beyond, bound, failed })
     }
 
-    fn attempts_of(&self, pod: &NamespacedName) -> &[Decision] {
+    fn attempts_of(&self, pod: &NamespacedName) -> &[CycleDecision] {
         self.attempts.get(pod).map_or(&[], Vec::as_slice)
     }
 }
@@ -284,7 +286,7 @@ fn trace_decisions(
     run_branch(history, branch, from, |trace| {
         let node = trace.selection.as_ref().map(|selection| selection.host.clone());
         if let Some(difference) = untraced.remove(&(trace.number, trace.pod_key(), node)) {
-            let decision = Decision::new(trace, difference.node(side), difference.node(1 - side));
+            let decision = CycleDecision::new(trace, difference.node(side), difference.node(1 - side));
             difference.decisions[side] = Some(decision);
         }
         !untraced.is_empty()

@@ -9,7 +9,7 @@ use schedscope_sandbox::Sandbox;
 use schedscope_scheduler::Scheduler;
 use schedscope_scheduler::pod_group_trace::GroupStep;
 
-use crate::breakpoints::matching::{Match, Progress, find_matches};
+use crate::breakpoints::matching::{Match, SchedulerProgress, find_matches};
 use crate::breakpoints::{Condition, Hit};
 use crate::history::{BranchId, History};
 use crate::operation::{Operation, OperationResult};
@@ -42,7 +42,7 @@ impl Position {
 
 /// The size of a forward step. At a past position, a step follows the history.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Step {
+pub enum StepSize {
     /// One phase.
     Phase,
     /// Until a pod group has been tried in a placement or has reached the next step of its cycle. One phase
@@ -210,12 +210,12 @@ impl Cursor {
     }
 
     /// Takes a step. Returns false if there is nothing to do.
-    pub fn step(&mut self, step: Step) -> bool {
+    pub fn step(&mut self, step: StepSize) -> bool {
         match step {
-            Step::Phase => self.step_phase(),
-            Step::Placement => self.step_placement(),
-            Step::Cycle => self.step_cycle(),
-            Step::Operation => self.step_operation(),
+            StepSize::Phase => self.step_phase(),
+            StepSize::Placement => self.step_placement(),
+            StepSize::Cycle => self.step_cycle(),
+            StepSize::Operation => self.step_operation(),
         }
     }
 
@@ -359,7 +359,7 @@ impl Cursor {
     pub(crate) fn reexecute_until(
         &mut self,
         from: usize,
-        mut should_stop: impl FnMut(&Progress, &Scheduler, &[WatchEvent]) -> bool,
+        mut should_stop: impl FnMut(&SchedulerProgress, &Scheduler, &[WatchEvent]) -> bool,
     ) {
         let to = self.history.position();
         self.mid_cycle = None;
@@ -374,7 +374,7 @@ impl Cursor {
                 }
                 !self.history.seek(position + 1) || is_stopped
             } else {
-                let before = Progress::of(self.target().scheduler());
+                let before = SchedulerProgress::of(self.target().scheduler());
                 !self.history.seek(position + 1)
                     || should_stop(&before, self.target().scheduler(), self.target().last_events())
             };
@@ -387,7 +387,9 @@ impl Cursor {
     /// Moves back to the phase of `found`, a match in the operations since `from`, unless it is the last one.
     pub(crate) fn back_to_match(&mut self, from: usize, found: &Match) {
         if found.phase.is_some() && !found.is_last {
-            self.reexecute_until(from, |_, scheduler, _| Progress::of(scheduler).phase == found.phase);
+            self.reexecute_until(from, |_, scheduler, _| {
+                SchedulerProgress::of(scheduler).phase == found.phase
+            });
         }
     }
 
@@ -418,7 +420,7 @@ impl Cursor {
             let mut last = None;
             for position in from..end {
                 history.job().report(current - end + position - from, current - history.start()).ok()?;
-                let before = Progress::of(copy.scheduler());
+                let before = SchedulerProgress::of(copy.scheduler());
                 let group_copy = group_stepping_copy(&copy, history.entry(position)?);
                 history.reexecute(&mut copy, branch, position)?;
                 let is_current = self.mid_cycle.is_none() && position + 1 == current;
@@ -445,7 +447,7 @@ impl Cursor {
         let mut copy = self.copy_for_next_cycle()?;
         let mut last = None;
         for n_phases in 1..n_done {
-            let before = Progress::of(copy.scheduler());
+            let before = SchedulerProgress::of(copy.scheduler());
             copy.step_phase();
             let matches = find_matches(&[condition], &before, copy.scheduler(), &[]);
             if let Some(hit) = matches.last().and_then(|found| found.hit_of(condition)) {

@@ -12,9 +12,10 @@ use schedscope_scheduler::framework::runtime::Registry;
 
 use crate::branches::{self, BranchComparison, BranchView};
 use crate::breakpoints::{
-    BreakpointChange, BreakpointError, Breakpoints, Condition, DebugCommand, DebugView, Progress, Stop,
+    BreakpointChange, BreakpointError, Breakpoints, Condition, DebugCommand, DebugView, SchedulerProgress,
+    Stop,
 };
-use crate::cursor::{Cursor, Position, Step};
+use crate::cursor::{Cursor, Position, StepSize};
 use crate::history::{BranchId, History, HistoryLimits, StoredOperation};
 use crate::live::{LIVE, LiveBranch, LiveCheckpoint, LiveUpdate};
 use crate::marks::{Mark, Marks};
@@ -41,7 +42,7 @@ pub enum StepOutcome {
 #[derive(Debug)]
 pub struct MoveStart {
     position: usize,
-    progress: Progress,
+    progress: SchedulerProgress,
 }
 
 /// Steps, rewinds and branches a sandbox, a recording or the history of a live session.
@@ -229,7 +230,7 @@ impl Debugger {
     }
 
     /// Takes a step, and stops inside it if a breakpoint is hit.
-    pub fn step(&mut self, step: Step) -> StepOutcome {
+    pub fn step(&mut self, step: StepSize) -> StepOutcome {
         let start = self.begin_move();
         if !self.cursor.step(step) {
             return StepOutcome::Idle;
@@ -242,7 +243,7 @@ impl Debugger {
     ///
     /// # Errors
     /// Returns an error if the scheduler cannot attempt the pod.
-    pub fn step_pod(&mut self, pod: &NamespacedName, step: Step) -> Result<StepOutcome, CannotStep> {
+    pub fn step_pod(&mut self, pod: &NamespacedName, step: StepSize) -> Result<StepOutcome, CannotStep> {
         // A fork completes the pending bindings, so it may have bound a pod that is in flight in the replay.
         let fork = self.target().sandbox().is_none().then(|| self.target().to_sandbox_without_controllers());
         let scheduler = fork.as_ref().map_or_else(|| self.target().scheduler(), Sandbox::scheduler);
@@ -258,7 +259,7 @@ impl Debugger {
             if self.apply_checked(Operation::Pop(pod.clone())) {
                 return Ok(StepOutcome::Stopped);
             }
-            if step != Step::Cycle || !self.target().scheduler().is_in_cycle() {
+            if step != StepSize::Cycle || !self.target().scheduler().is_in_cycle() {
                 return Ok(StepOutcome::Moved);
             }
         }
@@ -266,7 +267,7 @@ impl Debugger {
     }
 
     /// Takes a step, ignoring breakpoints. Returns false if there is nothing to do.
-    pub fn step_unchecked(&mut self, step: Step) -> bool {
+    pub fn step_unchecked(&mut self, step: StepSize) -> bool {
         self.cursor.step(step)
     }
 
@@ -507,7 +508,7 @@ impl Debugger {
         self.stop = None;
         let position = self.history().position();
         (!self.breakpoints.is_idle())
-            .then(|| MoveStart { position, progress: Progress::of(self.target().scheduler()) })
+            .then(|| MoveStart { position, progress: SchedulerProgress::of(self.target().scheduler()) })
     }
 
     /// Evaluates the breakpoints over the move since `start`. On a hit, moves back to its phase, adds a marker

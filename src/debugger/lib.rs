@@ -25,7 +25,7 @@ mod target;
 pub mod timeline;
 pub mod watch_log;
 
-pub use cursor::{Position, Step};
+pub use cursor::{Position, StepSize};
 pub use debugger::{Debugger, MoveStart, StepOutcome};
 pub use history::Machine;
 pub use operation::{Operation, OperationResult, OperationSummary};

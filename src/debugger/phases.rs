@@ -8,7 +8,7 @@ use schedscope_scheduler::Scheduler;
 use schedscope_scheduler::trace::{CycleOutcome, CycleTrace};
 
 use crate::breakpoints::Condition;
-use crate::breakpoints::matching::{Match, Progress, find_matches};
+use crate::breakpoints::matching::{Match, SchedulerProgress, find_matches};
 use crate::history::StoredOperation;
 use crate::target::Target;
 
@@ -47,11 +47,11 @@ pub(crate) fn is_cycle_over(scheduler: &Scheduler) -> bool {
 /// progress before that phase. Returns the number of phases and whether `should_stop` returned true.
 pub(crate) fn step_until(
     sandbox: &mut Sandbox,
-    mut should_stop: impl FnMut(&Progress, &Scheduler) -> bool,
+    mut should_stop: impl FnMut(&SchedulerProgress, &Scheduler) -> bool,
 ) -> (usize, bool) {
     let mut n_phases = 0;
     loop {
-        let before = Progress::of(sandbox.scheduler());
+        let before = SchedulerProgress::of(sandbox.scheduler());
         if !sandbox.step_phase() {
             return (n_phases, false);
         }
@@ -81,7 +81,7 @@ pub fn last_match(mut sandbox: Sandbox, condition: &Condition, skips_final_phase
 /// Returns true if it never did. A pod group member that is tried in several placements has several traces.
 pub(crate) fn visit_traces(sandbox: &mut Sandbox, visit: &mut impl FnMut(&CycleTrace) -> bool) -> bool {
     let (_, is_stopped) = step_until(sandbox, |before, scheduler| {
-        let has_advanced = Progress::of(scheduler).phase != before.phase;
+        let has_advanced = SchedulerProgress::of(scheduler).phase != before.phase;
         let finished = scheduler.newest_trace().filter(|trace| trace.outcome != CycleOutcome::InProgress);
         has_advanced && finished.is_some_and(|trace| !visit(trace))
     });

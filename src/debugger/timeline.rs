@@ -11,7 +11,7 @@ use std::sync::Arc;
 
 use schedscope_api::{Duration, Str, Time};
 use schedscope_recording::MarkKind;
-use schedscope_sandbox::scenario::plan::{Step, StepAction};
+use schedscope_sandbox::scenario::plan::{ScenarioStep, StepAction};
 use schedscope_scheduler::Scheduler;
 use schedscope_scheduler::input::Input;
 use schedscope_scheduler::pod_stages::PodStage;
@@ -228,7 +228,7 @@ impl Counter {
     }
 
     /// Marks the steps of a scenario that have run by `at`.
-    fn add_due_steps(&mut self, at: Point, steps: &[Step]) {
+    fn add_due_steps(&mut self, at: Point, steps: &[ScenarioStep]) {
         while let Some(step) = steps.get(self.n_steps).filter(|step| step.at <= at.elapsed) {
             self.n_steps += 1;
             match &step.action {

@@ -8,7 +8,7 @@ use schedscope_api::inventory::Inventory;
 use schedscope_api::{
     ClusterVersion, Duration, KubernetesVersion, Object, ObjectStore, SelectedVersion, Time, VersionSource,
 };
-use schedscope_scheduler::config::{FeatureGates, LoadOptions, Release, SchedulerConfig};
+use schedscope_scheduler::config::{ConfigLoadOptions, FeatureGates, Release, SchedulerConfig};
 use schedscope_scheduler::framework::extender::Extender;
 use schedscope_scheduler::framework::runtime::{Registry, build_profiles};
 use schedscope_scheduler::input::{Command, Input};
@@ -234,7 +234,7 @@ impl Header {
         let gates = self.feature_gates()?;
         let has_plugin = |name: &str| has_plugin(name) && self.left_out.iter().all(|omitted| omitted != name);
         let text = self.configuration.to_string();
-        SchedulerConfig::load(&text, LoadOptions { gates: &gates, has_plugin: &has_plugin })
+        SchedulerConfig::load(&text, ConfigLoadOptions { gates: &gates, has_plugin: &has_plugin })
             .map_err(|diagnostics| HeaderError::Configuration(diagnostics.to_string()))
     }
 

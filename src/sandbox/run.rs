@@ -11,7 +11,7 @@ use crate::preemption_loop::PreemptionCounter;
 pub use crate::preemption_loop::PreemptionLoop;
 use crate::sandbox::{Sandbox, TICK};
 use crate::scenario::Scenario;
-use crate::store::Rejection;
+use crate::store::CreateRejection;
 use crate::workloads::Owner;
 
 /// Maximum simulated time of a run with CronJobs and without a scenario. Jobs that overlap never leave it idle.
@@ -73,7 +73,7 @@ pub struct RunSummary {
     /// Preempted pods, sorted by name. Empty with simulated controllers.
     pub evicted: Vec<NamespacedName>,
     /// The pods and claims that admission rejected, and that are still missing.
-    pub rejected: Vec<Rejection>,
+    pub rejected: Vec<CreateRejection>,
     /// Number of scheduling cycles.
     pub cycles: u64,
     /// Simulated time, in milliseconds.

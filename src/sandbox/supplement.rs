@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use schedscope_api::dump::{ClusterDump, DumpMetadata, Outcome};
+use schedscope_api::dump::{ClusterDump, DumpMetadata, ListOutcome};
 use schedscope_api::inventory::{Coverage, Inventory, Unprocessed, UnprocessedWorkload, is_watched_kind};
 use schedscope_api::manifest::{FileOptions, LoadOptions, Loader, ManifestErrors, Source};
 use schedscope_api::workloads::{ControllerObject, Workload, WorkloadKind};
@@ -47,7 +47,7 @@ impl Supplement {
         let all = self.metadata.resources.iter();
         // Only a what-if depends on webhooks, and says so itself.
         all.filter(|it| it.resource.api_version != webhooks::API_VERSION)
-            .filter(|it| !matches!(it.outcome, Outcome::Listed | Outcome::NotServed))
+            .filter(|it| !matches!(it.outcome, ListOutcome::Listed | ListOutcome::NotServed))
             .map(|it| &*it.resource.resource)
     }
 

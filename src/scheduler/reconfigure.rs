@@ -10,7 +10,7 @@ use std::sync::Arc;
 use super::input::{Command, Input};
 use super::{Scheduler, SchedulerError, SchedulerOptions};
 use crate::config::v1::KubeSchedulerConfiguration;
-use crate::config::{Diagnostics, ExtensionPoint, LoadOptions, Rule, SchedulerConfig};
+use crate::config::{ConfigLoadOptions, Diagnostics, ExtensionPoint, Rule, SchedulerConfig};
 use crate::framework::runtime::{ProfileError, build_profiles};
 use schedscope_api::{Duration, Object, Str, Time};
 
@@ -118,7 +118,7 @@ impl Scheduler {
     pub fn read_configuration(&self, text: &str) -> Result<SchedulerConfig, ReconfigureError> {
         let registry = self.registry();
         let has_plugin = |name: &str| registry.contains(name);
-        let options = LoadOptions { gates: &self.options.gates, has_plugin: &has_plugin };
+        let options = ConfigLoadOptions { gates: &self.options.gates, has_plugin: &has_plugin };
         let config = SchedulerConfig::load(text, options).map_err(ReconfigureError::Configuration)?;
         if !config.extenders.is_empty() {
             return Err(ReconfigureError::Extenders);

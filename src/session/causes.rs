@@ -6,10 +6,10 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
-use schedscope_analysis::assumed::{Answer, Warnings};
 use schedscope_analysis::causes::{ClusterState, Diagnosis, diagnose};
 use schedscope_analysis::explain::report::Summary;
-use schedscope_analysis::pending::{PendingGroup, PendingQuery, PendingReport, Reason};
+use schedscope_analysis::pending::{PendingGroup, PendingQuery, PendingReason, PendingReport};
+use schedscope_analysis::warnings::{Answer, Warnings};
 use schedscope_analysis::{Analysis as _, AnalysisError};
 use schedscope_api::inventory::Inventory;
 use schedscope_api::objects::Pod;
@@ -140,7 +140,8 @@ impl Diagnoser {
         let query = PendingQuery::default().at_time_of(&sandbox);
         let report = self.budget.spend(|| query.run(&sandbox, job))?;
 
-        let is_joint = |it: &&PendingGroup| matches!(*it.reason, Reason::Displaced(_) | Reason::FitsAlone);
+        let is_joint =
+            |it: &&PendingGroup| matches!(*it.reason, PendingReason::Displaced(_) | PendingReason::FitsAlone);
         let groups = report.groups.iter().filter(is_joint).cloned().collect();
         *lock(&self.displaced) = Arc::new(PendingReport { groups, ..PendingReport::default() });
         self.has_report.store(true, Ordering::Release);
@@ -179,10 +180,10 @@ impl Diagnoser {
     /// Returns the reason for a pod that would get a node alone, but not after the Pending pods ahead of it.
     ///
     /// Finding it takes a simulation of all of them, so the result is `None` until [`Self::pending`] has run.
-    pub fn displacement(&self, pod: &NamespacedName) -> Option<Arc<Reason>> {
+    pub fn displacement(&self, pod: &NamespacedName) -> Option<Arc<PendingReason>> {
         let report = lock(&self.displaced);
         let (_, listed) = report.find(pod)?;
-        matches!(*listed.reason, Reason::Displaced(_)).then(|| Arc::clone(&listed.reason))
+        matches!(*listed.reason, PendingReason::Displaced(_)).then(|| Arc::clone(&listed.reason))
     }
 }
 

@@ -8,7 +8,7 @@ use schedscope_api::{Duration, Kind, NamespacedName};
 use schedscope_debugger::breakpoints::DebugCommand;
 use schedscope_debugger::inspect::Inspect;
 use schedscope_debugger::search::SeekTo;
-use schedscope_debugger::{Operation, Step};
+use schedscope_debugger::{Operation, StepSize};
 use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::edit::Edit;
 
@@ -17,12 +17,12 @@ use crate::sandbox::explained::HistorySubject;
 
 /// A command for a session. Each group converts into it with [`From`].
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Command {
+pub enum SessionCommand {
     /// Runs, pauses or steps the scheduler.
     Run(RunCommand),
     /// Takes a step in the cycle of one pod, whatever its position in the queues, and pauses. Forks a replay or a
     /// live cluster first.
-    StepPod(NamespacedName, Step),
+    StepPod(NamespacedName, StepSize),
     /// Moves to another position in the history, and pauses.
     Navigate(NavigateCommand),
     /// Edits the sandbox.
@@ -38,7 +38,7 @@ pub enum Command {
     /// Controls the writes to a live cluster.
     Live(LiveCommand),
     /// Replaces the sandbox and its history, and pauses.
-    LoadPreset(Preset),
+    LoadPreset(SessionPreset),
     /// Cancels the job with this number ([`SessionHandle::job`](crate::SessionHandle::job)).
     CancelJob(u64),
     /// Ends the session.
@@ -47,7 +47,7 @@ pub enum Command {
 
 macro_rules! command_from {
     ($($variant:ident($group:ty)),*) => {$(
-        impl From<$group> for Command {
+        impl From<$group> for SessionCommand {
             fn from(command: $group) -> Self {
                 Self::$variant(command)
             }
@@ -269,12 +269,12 @@ pub enum LiveCommand {
 /// Lessons use presets to start, restart and show their solutions. The operations become the session's
 /// history, so rewinding steps back through them.
 #[derive(Clone, Debug)]
-pub struct Preset {
+pub struct SessionPreset {
     initial: Arc<Mutex<Sandbox>>,
     pub(crate) operations: Arc<[Operation]>,
 }
 
-impl Preset {
+impl SessionPreset {
     /// Creates the preset that results from applying `operations` to `initial`.
     pub fn new(initial: Sandbox, operations: &[Operation]) -> Self {
         Self { initial: Arc::new(Mutex::new(initial)), operations: operations.into() }
@@ -285,10 +285,10 @@ impl Preset {
     }
 }
 
-impl PartialEq for Preset {
+impl PartialEq for SessionPreset {
     fn eq(&self, other: &Self) -> bool {
         Arc::ptr_eq(&self.initial, &other.initial) && self.operations == other.operations
     }
 }
 
-impl Eq for Preset {}
+impl Eq for SessionPreset {}

@@ -9,7 +9,7 @@ use schedscope_debugger::CannotStep;
 use schedscope_debugger::breakpoints::BreakpointError;
 use schedscope_recording::recorder::RecorderError;
 use schedscope_sandbox::edit::EditError;
-use schedscope_sandbox::edit::parse::ParseError;
+use schedscope_sandbox::edit::parse::EditParseError;
 
 use crate::flight::FlightError;
 use crate::view::NoticeLevel;
@@ -57,7 +57,7 @@ pub enum CommandError {
     #[error("usage: :whatif CHANGE, such as :whatif drain NODE")]
     EmptyWhatIf,
     #[error(transparent)]
-    InvalidWhatIf(#[from] ParseError),
+    InvalidWhatIf(#[from] EditParseError),
     #[error("cannot start the analysis thread: {0}")]
     WhatIfThread(#[source] std::io::Error),
     #[error("no what-if result: run :whatif CHANGE first")]

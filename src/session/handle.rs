@@ -11,7 +11,7 @@ use schedscope_cluster::mutation_log::WriteReports;
 use schedscope_sandbox::job::{JobHandle, JobProgress};
 
 use crate::backend::{Backend, Message, Sender};
-use crate::command::{Command, LiveCommand};
+use crate::command::{LiveCommand, SessionCommand};
 use crate::editor::Responder;
 use crate::view::SessionView;
 
@@ -20,7 +20,7 @@ const SUSPENSION_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// A handle to a session. Dropping it ends the session.
 pub struct SessionHandle {
-    commands: Box<dyn Fn(Command) -> bool + Send>,
+    commands: Box<dyn Fn(SessionCommand) -> bool + Send>,
     n_sent: AtomicU64,
     views: watch::Receiver<Arc<SessionView>>,
     job: JobHandle,
@@ -42,7 +42,7 @@ impl std::fmt::Debug for SessionHandle {
 }
 
 impl SessionHandle {
-    pub(crate) fn new<B: Backend<Command = Command, Event: Send> + 'static>(
+    pub(crate) fn new<B: Backend<Command = SessionCommand, Event: Send> + 'static>(
         sender: Sender<B>,
         views: watch::Receiver<Arc<SessionView>>,
         job: JobHandle,
@@ -50,7 +50,8 @@ impl SessionHandle {
         let (progress_sender, progress) = watch::channel(None);
         job.on_progress(move |progress| _ = progress_sender.send_replace(progress));
         let commands = Box::new(move |command| {
-            let message = if command == Command::Quit { Message::Quit } else { Message::Command(command) };
+            let message =
+                if command == SessionCommand::Quit { Message::Quit } else { Message::Command(command) };
             sender.send(message).is_ok()
         });
         Self { commands, n_sent: AtomicU64::new(0), views, job, progress, link: LiveLink::default() }
@@ -73,9 +74,9 @@ impl SessionHandle {
 
     /// Sends a command. Returns `false` if the session has ended. A cancellation bypasses the queue, so it
     /// does not wait for the running job.
-    pub fn send(&self, command: impl Into<Command>) -> bool {
+    pub fn send(&self, command: impl Into<SessionCommand>) -> bool {
         let command = command.into();
-        if let Command::CancelJob(number) = command {
+        if let SessionCommand::CancelJob(number) = command {
             self.job.cancel(number);
             return true;
         }
@@ -135,6 +136,6 @@ impl SessionHandle {
 impl Drop for SessionHandle {
     fn drop(&mut self) {
         // Clients of a served API also hold senders, so the channel does not close by itself.
-        self.send(Command::Quit);
+        self.send(SessionCommand::Quit);
     }
 }

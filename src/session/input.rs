@@ -3,8 +3,9 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use schedscope_analysis::assumed::{
-    Agreement, Answer, Aspect, ComparedVerdict, Outcome, RecordedVerdict, Warnings, cluster_warnings,
+use schedscope_analysis::warnings::{
+    Answer, Aspect, ComparedVerdict, RecordedVerdict, StatedOutcome, VerdictAgreement, Warnings,
+    cluster_warnings,
 };
 use schedscope_api::inventory::{Coverage, Inventory};
 use schedscope_api::objects::Pod;
@@ -56,12 +57,13 @@ impl InputView {
         let n_compared = MAX_EVALUATIONS / objects.nodes.len().max(1);
         let (mut pods, mut verdicts) = (Vec::new(), BTreeMap::new());
         for pod in objects.pods.values().filter(|pod| !pod.is_assigned() && !pod.is_terminal()) {
-            let mut outcome = Outcome::Counted;
+            let mut outcome = StatedOutcome::Counted;
             if let Some(recorded) = RecordedVerdict::of(pod, &inventory) {
-                let verdict = ComparedVerdict { pod: pod.key(), recorded, agreement: Agreement::NotCompared };
+                let verdict =
+                    ComparedVerdict { pod: pod.key(), recorded, agreement: VerdictAgreement::NotCompared };
                 verdicts.insert(pod.key(), (pod.uid().clone(), verdict));
                 if verdicts.len() > n_compared {
-                    outcome = Outcome::Unchanged;
+                    outcome = StatedOutcome::Unchanged;
                 }
             }
             pods.push((Arc::clone(pod), outcome));
@@ -95,6 +97,6 @@ impl InputView {
     /// Returns the number of pending pods for which the simulation disagrees with the cluster's scheduler.
     pub fn n_disagreements(&self) -> usize {
         let verdicts = self.pod_warnings.verdicts().iter();
-        verdicts.filter(|verdict| matches!(verdict.agreement, Agreement::Disagrees(_))).count()
+        verdicts.filter(|verdict| matches!(verdict.agreement, VerdictAgreement::Disagrees(_))).count()
     }
 }

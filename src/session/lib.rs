@@ -1,6 +1,6 @@
 //! Sessions, which run a scheduler on a dedicated thread, receive commands and publish views.
 //!
-//! The console and the command line use only a [`SessionHandle`]. Each [`Command`] results in a new
+//! The console and the command line use only a [`SessionHandle`]. Each [`SessionCommand`] results in a new
 //! [`SessionView`]. The session never blocks on the UI, and the UI never blocks on the scheduler.
 //!
 //! Every session thread runs the same loop over a [`Backend`]: a [`SandboxBackend`] for a sandbox or a replay,
@@ -30,8 +30,8 @@ mod view;
 pub use backend::{Backend, Notices, Refresh};
 pub use causes::Diagnoser;
 pub use command::{
-    Advance, AnalysisCommand, BackTo, Command, LiveCommand, NavigateCommand, Preset, RecordCommand, RecordTo,
-    RunCommand, Speed,
+    Advance, AnalysisCommand, BackTo, LiveCommand, NavigateCommand, RecordCommand, RecordTo, RunCommand,
+    SessionCommand, SessionPreset, Speed,
 };
 pub use cores::on_all_cores;
 pub use editor::{EditorCommand, Responder, Response};
@@ -44,7 +44,7 @@ pub use reply::{Reply, RetryResult};
 pub use sandbox::SandboxBackend;
 pub use sandbox::explained::{Explained, HistorySubject, explain_in_replay};
 pub use scan::{Scan, SpawnError};
-pub use schedscope_observation::RECONSTRUCTED_CYCLE;
+pub use schedscope_reconstruction::RECONSTRUCTED_CYCLE;
 pub use spawn::{spawn_replay, spawn_sandbox, spawn_served};
 pub use view::{
     AnalysisResult, ForkView, Notice, NoticeLevel, Numbered, RecorderView, ReplayView, RunState, SessionView,

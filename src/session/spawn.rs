@@ -4,7 +4,7 @@ use std::io;
 use std::sync::Arc;
 
 use schedscope_api::Str;
-use schedscope_apiserver::publish::Writer;
+use schedscope_apiserver::publish::SessionWriter;
 use schedscope_apiserver::watch_cache::WatchCache;
 use schedscope_debugger::Debugger;
 use schedscope_debugger::history::HistoryLimits;
@@ -53,7 +53,7 @@ pub fn spawn_served(
     cache: Arc<WatchCache>,
     speed: Option<Speed>,
     greeting: &str,
-) -> io::Result<(SessionHandle, Writer)> {
+) -> io::Result<(SessionHandle, SessionWriter)> {
     sandbox.enable_change_feed();
     let mut backend = SandboxBackend::with_latencies(sandbox);
     backend.set_load_messages(loaded);
@@ -64,7 +64,7 @@ pub fn spawn_served(
     }
     backend.notices().push(NoticeLevel::Info, greeting.to_owned());
     let (handle, sender) = spawn(backend, source, recording)?;
-    Ok((handle, Writer::new(move |ticket| sender.send(Message::Event(ticket)).is_ok())))
+    Ok((handle, SessionWriter::new(move |ticket| sender.send(Message::Event(ticket)).is_ok())))
 }
 
 /// Starts a paused replay session on a new thread. A second thread scans the recording ahead.

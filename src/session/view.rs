@@ -17,7 +17,7 @@ use schedscope_debugger::breakpoints::DebugView;
 use schedscope_debugger::inspect::Inspected;
 use schedscope_debugger::recorded::Ending;
 use schedscope_debugger::timeline::Timeline;
-use schedscope_observation::Certainty;
+use schedscope_reconstruction::Certainty;
 use schedscope_recording::Divergence;
 use schedscope_recording::recorder::RecorderStats;
 use schedscope_sandbox::controllers::RunningControllers;

@@ -32,7 +32,7 @@ mod rule;
 mod tests;
 
 pub(crate) use complete::{
-    Candidate, MAX_COMPLETIONS, command_names, complete, contains_subsequence, is_partial_name,
+    CompletionItem, MAX_COMPLETIONS, command_names, complete, contains_subsequence, is_partial_name,
 };
 pub use error::{CommandLineError, DurationError};
 pub use history::parse_duration;

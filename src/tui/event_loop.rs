@@ -13,14 +13,14 @@ use std::time::{Duration, Instant};
 use crossterm::event::Event;
 
 use schedscope_sandbox::edit::EditTarget;
-use schedscope_session::{Command, NoticeLevel, SessionHandle};
+use schedscope_session::{NoticeLevel, SessionCommand, SessionHandle};
 
 use crate::exit::{ExitReason, TuiError};
 use crate::log_lines::LogRing;
 use crate::panes::Subject;
 use crate::prepared::JobPriority;
 use crate::settings::SettingsSource;
-use crate::shell::{Effect, Shell};
+use crate::shell::{Shell, ShellEffect};
 use crate::signals::{Signal, Signals};
 use crate::terminal::Terminal;
 
@@ -157,7 +157,7 @@ impl Console {
             if let Some(reason) = self.exit_reason {
                 self.save_history();
                 // Sending fails only if the session has already ended, which is the goal here.
-                self.session.send(Command::Quit);
+                self.session.send(SessionCommand::Quit);
                 return Ok(reason);
             }
         }
@@ -285,30 +285,30 @@ impl Console {
         Ok(())
     }
 
-    fn apply_effect(&mut self, effect: Effect) -> Result<(), TuiError> {
+    fn apply_effect(&mut self, effect: ShellEffect) -> Result<(), TuiError> {
         match effect {
-            Effect::Session(command) => self.send(command),
-            Effect::LoadFile(kind, path) => match files::read_edit(kind, path) {
+            ShellEffect::Session(command) => self.send(command),
+            ShellEffect::LoadFile(kind, path) => match files::read_edit(kind, path) {
                 Ok(edit) => self.send(edit.into()),
                 Err(error) => self.shell.notify(NoticeLevel::Error, error.to_string()),
             },
-            Effect::Edit(target) => self.edit = Some(target),
-            Effect::Export(name) => match screenshot::save(&mut self.shell, name.as_deref()) {
+            ShellEffect::Edit(target) => self.edit = Some(target),
+            ShellEffect::Export(name) => match screenshot::save(&mut self.shell, name.as_deref()) {
                 Ok(path) => {
                     self.shell.notify(NoticeLevel::Info, format!("exported the screen to {}", path.display()))
                 }
                 Err(error) => self.shell.notify(NoticeLevel::Error, error.to_string()),
             },
-            Effect::Copy(text) => self.terminal.copy(&text)?,
-            Effect::Mouse(is_on) => self.terminal.set_mouse(is_on)?,
-            Effect::Redraw => self.terminal.invalidate(),
-            Effect::Suspend => self.is_suspending = true,
-            Effect::Quit => self.exit_reason = Some(ExitReason::Quit),
+            ShellEffect::Copy(text) => self.terminal.copy(&text)?,
+            ShellEffect::Mouse(is_on) => self.terminal.set_mouse(is_on)?,
+            ShellEffect::Redraw => self.terminal.invalidate(),
+            ShellEffect::Suspend => self.is_suspending = true,
+            ShellEffect::Quit => self.exit_reason = Some(ExitReason::Quit),
         }
         Ok(())
     }
 
-    fn send(&mut self, command: Command) {
+    fn send(&mut self, command: SessionCommand) {
         if !self.session.send(command) {
             self.shell.notify(NoticeLevel::Error, SESSION_ENDED);
         }

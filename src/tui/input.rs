@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use schedscope_analysis::assumed::{Evidence, Severity, Subject, Warning, Warnings};
 use schedscope_analysis::explain::{counted, listed};
+use schedscope_analysis::warnings::{GapEvidence, Severity, Warning, WarningSubject, Warnings};
 use schedscope_api::inventory::Coverage;
 use schedscope_api::shell::{ConnectionFlags, ShellCommand};
 use schedscope_api::{Kind, Str};
@@ -91,7 +91,7 @@ pub(crate) fn report(view: &SessionView) -> String {
     let summary = view.loaded.iter().map(|loaded| loaded.summary.to_string());
     let mut sections: Vec<Vec<String>> = vec![summary.collect()];
     let disagreements =
-        view.input.pod_warnings.iter().filter(|it| matches!(it.subject, Subject::Disagreement(..)));
+        view.input.pod_warnings.iter().filter(|it| matches!(it.subject, WarningSubject::Disagreement(..)));
     let mut warnings: Vec<&Warning> = disagreements.collect();
     let n_disagreements = warnings.len();
     // For a live cluster, the informers describe their kinds more precisely.
@@ -100,12 +100,15 @@ pub(crate) fn report(view: &SessionView) -> String {
         !(is_live
             && matches!(
                 it.subject,
-                Subject::Missing(_, Evidence::Forbidden | Evidence::Unavailable | Evidence::Namespaces(_))
+                WarningSubject::Missing(
+                    _,
+                    GapEvidence::Forbidden | GapEvidence::Unavailable | GapEvidence::Namespaces(_)
+                )
             ))
     }));
     let in_full = |warning: &&Warning| {
         // The remedy for a disagreement is a new dump.
-        let has_remedy = view.live.is_none() || !matches!(warning.subject, Subject::Disagreement(..));
+        let has_remedy = view.live.is_none() || !matches!(warning.subject, WarningSubject::Disagreement(..));
         [labeled(warning)].into_iter().chain(warning.remedy().filter(|_| has_remedy)).collect::<Vec<_>>()
     };
     let (disagreements, others) = warnings.split_at(n_disagreements);

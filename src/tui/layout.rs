@@ -26,7 +26,7 @@ const WIDE_FROM: u16 = 170;
 /// A named selection of panes that are shown together.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, strum::IntoStaticStr)]
 #[strum(serialize_all = "kebab-case")]
-pub enum Preset {
+pub enum LayoutPreset {
     /// As many panes as fit.
     #[default]
     Operate,
@@ -34,7 +34,7 @@ pub enum Preset {
     Teach,
 }
 
-impl Preset {
+impl LayoutPreset {
     /// All presets.
     pub const ALL: [Self; 2] = [Self::Operate, Self::Teach];
 
@@ -61,7 +61,7 @@ impl Preset {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Arrangement {
     /// The layout preset.
-    pub preset: Preset,
+    pub preset: LayoutPreset,
     /// The focused pane.
     pub focus: PaneId,
     /// Whether the focused pane fills the screen.
@@ -80,7 +80,7 @@ pub struct Arrangement {
 impl Arrangement {
     /// The initial arrangement.
     pub const START: Self = Self {
-        preset: Preset::Operate,
+        preset: LayoutPreset::Operate,
         focus: PaneId::Queues,
         is_zoomed: false,
         is_stepping: false,
@@ -114,7 +114,7 @@ impl Arrangement {
     }
 
     /// Switches to a preset.
-    pub(crate) const fn set_preset(&mut self, preset: Preset) {
+    pub(crate) const fn set_preset(&mut self, preset: LayoutPreset) {
         self.preset = preset;
         self.is_zoomed = false;
         self.is_stepping = true;
@@ -123,7 +123,7 @@ impl Arrangement {
 
 /// The properties of a session that affect the layout.
 #[derive(Clone, Copy)]
-pub struct Contents<'a> {
+pub struct SessionContents<'a> {
     /// Returns what a pane contains if its inner area has this width.
     pub of_pane: &'a dyn Fn(PaneId, u16) -> Content,
     /// Whether the result of the current cycle is a preemption, which the map shows and the matrix does not.
@@ -138,7 +138,7 @@ pub struct Contents<'a> {
 
 /// A pane's position on the screen.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Place {
+pub struct PanePosition {
     /// The pane that is shown.
     pub pane: PaneId,
     /// What the pane contains.
@@ -151,7 +151,7 @@ pub struct Place {
     pub is_last: bool,
 }
 
-impl Place {
+impl PanePosition {
     /// Returns whether the pane is only its title line.
     pub(crate) const fn is_collapsed(&self) -> bool {
         self.area.height == 1
@@ -176,14 +176,14 @@ pub enum Layout {
         /// The tab row.
         tabs: Rect,
         /// The panes on the screen. They do not overlap.
-        panes: Vec<Place>,
+        panes: Vec<PanePosition>,
         /// The line at the bottom.
         footer: Rect,
     },
 }
 
 /// Computes the layout for an area.
-pub fn layout(area: Rect, arrangement: &Arrangement, contents: &Contents<'_>) -> Layout {
+pub fn layout(area: Rect, arrangement: &Arrangement, contents: &SessionContents<'_>) -> Layout {
     if area.width < MIN_WIDTH || area.height < MIN_HEIGHT {
         return Layout::TooSmall;
     }
@@ -193,7 +193,7 @@ pub fn layout(area: Rect, arrangement: &Arrangement, contents: &Contents<'_>) ->
     let panes = match (arrangement.preset, area.width, area.height) {
         _ if arrangement.has_one_pane() => column(body, &[planner.slot(arrangement.focus, body, 1)]),
         _ if arrangement.is_overview => planner.overview(body),
-        (Preset::Operate, 120.., 30..) => planner.two_columns(body),
+        (LayoutPreset::Operate, 120.., 30..) => planner.two_columns(body),
         _ => planner.one_column(body),
     };
     Layout::Panes { status: line(area.y), tabs: line(area.y + 1), panes, footer: line(area.bottom() - 1) }
@@ -242,7 +242,7 @@ impl Slot {
 /// Selects the panes for each screen and size.
 struct Planner<'a> {
     arrangement: &'a Arrangement,
-    contents: &'a Contents<'a>,
+    contents: &'a SessionContents<'a>,
 }
 
 impl Planner<'_> {
@@ -268,7 +268,7 @@ impl Planner<'_> {
     }
 
     /// Stacks the Pending workloads, the map and the timeline. The details preview the selection if there is room.
-    fn overview(&self, body: Rect) -> Vec<Place> {
+    fn overview(&self, body: Rect) -> Vec<PanePosition> {
         use PaneId::{Details, Nodes, Pending, Timeline};
         let (pending, nodes) = (self.growing_slot(Pending, body, 2), self.growing_slot(Nodes, body, 3));
         let timeline = self.growing_slot(Timeline, body, 2);
@@ -307,12 +307,12 @@ impl Planner<'_> {
         stack()
     }
 
-    fn alone(&self, pane: PaneId, area: Rect) -> Vec<Place> {
+    fn alone(&self, pane: PaneId, area: Rect) -> Vec<PanePosition> {
         column(area, &[self.slot(pane, area, 1)])
     }
 
     /// Places panes side by side at the bottom. Returns the remaining area and their places.
-    fn strip(&self, body: Rect, panes: &[PaneId]) -> (Rect, Vec<Place>) {
+    fn strip(&self, body: Rect, panes: &[PaneId]) -> (Rect, Vec<PanePosition>) {
         let areas = match panes {
             [_, _] => <[Rect; 2]>::from(split_columns(body, 60)),
             _ => [body; 2],
@@ -328,7 +328,7 @@ impl Planner<'_> {
     }
 
     /// Places the queues and the details beside the cycle, the matrix and the map.
-    fn two_columns(&self, body: Rect) -> Vec<Place> {
+    fn two_columns(&self, body: Rect) -> Vec<PanePosition> {
         use PaneId::{Agreement, Cycle, Details, Log, Matrix, Nodes, Queues, Timeline};
         let is_large = body.width >= WIDE_FROM && body.height >= 4 * RESULT;
         let below: &[PaneId] = match (is_large, self.contents.is_replay) {
@@ -352,7 +352,7 @@ impl Planner<'_> {
     }
 
     /// Stacks the queues, the cycle, the pane with the result of its phase, and the map if it fits as well.
-    fn one_column(&self, body: Rect) -> Vec<Place> {
+    fn one_column(&self, body: Rect) -> Vec<PanePosition> {
         use PaneId::{Cycle, Matrix, Nodes, Queues};
         let Arrangement { focus, is_stepping, preset, .. } = *self.arrangement;
         let (queues, cycle) = (self.slot(Queues, body, 4), self.slot(Cycle, body, 2));
@@ -367,7 +367,7 @@ impl Planner<'_> {
         match focus {
             Queues if cycle.is_empty() || !is_stepping => {
                 // A lesson is about its cluster, so there the map is worth more than the last pods.
-                let queues = queues.at_least(if preset == Preset::Teach { USEFUL } else { 2 * RESULT });
+                let queues = queues.at_least(if preset == LayoutPreset::Teach { USEFUL } else { 2 * RESULT });
                 stack(&[queues, cycle, small(result)], &[Cycle, result.pane])
             }
             Cycle if cycle.is_empty() => stack(&[queues.at_least(2), cycle, small(map)], &[Queues]),
@@ -389,7 +389,7 @@ impl Planner<'_> {
     }
 
     /// Places the queues beside the map, above the cycle beside the matrix.
-    fn grid(&self, body: Rect) -> Vec<Place> {
+    fn grid(&self, body: Rect) -> Vec<PanePosition> {
         use PaneId::{Cycle, Matrix, Nodes, Queues};
         let (top, bottom) = split_rows(body, (body.height / 2).min(body.height - RESULT - 2).min(2 * RESULT));
         let ((queues, map), (cycle, result)) = (split_columns(top, 48), split_columns(bottom, 48));
@@ -427,7 +427,7 @@ fn fitting(area: Rect, slots: &[Slot], order: &[PaneId]) -> Vec<Slot> {
 }
 
 /// Stacks panes so that they fill an area. The last one with contents, other than a flat chart, gets the lines that none requests.
-fn column(area: Rect, slots: &[Slot]) -> Vec<Place> {
+fn column(area: Rect, slots: &[Slot]) -> Vec<PanePosition> {
     let available = lines_for(area, slots).unwrap_or(0);
     let minimums: Vec<Demand> = slots.iter().map(|slot| Demand { lines: slot.minimum, weight: 1 }).collect();
     let mut heights = share(available, &minimums);
@@ -442,14 +442,20 @@ fn column(area: Rect, slots: &[Slot]) -> Vec<Place> {
         let is_last = at + 1 == slots.len();
         let extra = if at == filler { unused } else { 0 };
         let height = 1 + lines + extra + u16::from(is_last && has_border(slots));
-        places.push(Place { pane, content, area: Rect { y, height, ..area }, is_first: at == 0, is_last });
+        places.push(PanePosition {
+            pane,
+            content,
+            area: Rect { y, height, ..area },
+            is_first: at == 0,
+            is_last,
+        });
         y += height;
     }
     places
 }
 
 /// Like `column`. A pane that is too low for its full form leaves the lines that its smaller form cannot fill.
-fn tight_column(area: Rect, slots: &[Slot]) -> Vec<Place> {
+fn tight_column(area: Rect, slots: &[Slot]) -> Vec<PanePosition> {
     let shrunk = slots.iter().zip(column(area, slots)).map(|(slot, place)| match slot.content {
         Content::Shrinking { from, small, .. } if place.inner().height < from => {
             slot.at_most(small.max(USEFUL))

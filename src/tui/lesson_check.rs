@@ -8,7 +8,7 @@ use schedscope_scheduler::framework::runtime::Registry;
 
 use crate::lessons::play::PlayedQuestion;
 use crate::lessons::{
-    Answer, Course, CourseError, Lesson, LessonError, PlayError, Played, Progress, Question, play,
+    Answer, Course, CourseError, CourseProgress, Lesson, LessonError, PlayError, Played, Question, play,
 };
 use learner::{Learner, Obstacle};
 
@@ -55,7 +55,7 @@ fn take_in_console(
     registry: &Registry,
 ) -> Result<Vec<LessonProblem>, CourseError> {
     let mut course =
-        Course::open(Arc::from([lesson.clone()]), 0, registry.clone(), Progress::default(), None)?;
+        Course::open(Arc::from([lesson.clone()]), 0, registry.clone(), CourseProgress::default(), None)?;
     let mut learner = Learner::new(&course);
     let mut found = Vec::new();
     for (i, (question, played)) in lesson.questions.iter().zip(&played.questions).enumerate() {

@@ -4,7 +4,7 @@ use std::ops::Range;
 
 use crate::action::{Action, Context};
 use crate::keymap::Keymap;
-use crate::lessons::{Block, MenuItem};
+use crate::lessons::{LessonBlock, MenuItem};
 use crate::theme::Role;
 use crate::widgets::glyphs::Glyphs;
 use crate::widgets::text;
@@ -62,33 +62,33 @@ impl Writer<'_> {
         }
     }
 
-    fn block(&mut self, block: &Block) {
+    fn block(&mut self, block: &LessonBlock) {
         let glyphs = self.glyphs;
         match block {
-            Block::Text(body) | Block::Because(body) => {
+            LessonBlock::Text(body) | LessonBlock::Because(body) => {
                 self.gap();
                 self.paragraph((Role::Text, ""), body, Role::Text);
             }
-            Block::Question(number, n, question) => {
+            LessonBlock::Question(number, n, question) => {
                 self.heading((Role::Accent, &format!("{number}/{n} ")), question, Role::Strong);
             }
-            Block::Hint(hint) => self.heading((Role::Info, "Hint: "), hint, Role::Text),
-            Block::Incorrect(answer, reason) => {
+            LessonBlock::Hint(hint) => self.heading((Role::Info, "Hint: "), hint, Role::Text),
+            LessonBlock::Incorrect(answer, reason) => {
                 let mark = (Role::StatusUnschedulable, glyphs.failure);
                 self.result(mark, &format!("Incorrect: {answer}"), reason);
             }
-            Block::Actions(actions) => {
+            LessonBlock::Actions(actions) => {
                 let how =
                     press(actions, self.keymap).unwrap_or_else(|| "Step forward or show a pane".to_owned());
                 self.paragraph((Role::Text, "  "), &format!("{how} to see why, or try again."), Role::Text);
             }
-            Block::Correct(answer, evidence) => {
+            LessonBlock::Correct(answer, evidence) => {
                 self.result((Role::StatusSuccess, glyphs.success), &format!("Correct: {answer}"), evidence);
             }
-            Block::Revealed(answer, evidence) => {
+            LessonBlock::Revealed(answer, evidence) => {
                 self.result((Role::Info, glyphs.arrow), &format!("Answer: {answer}"), evidence);
             }
-            Block::Done(n_correct, n_questions) => {
+            LessonBlock::Done(n_correct, n_questions) => {
                 let summary =
                     format!("Lesson complete: {n_correct} of {n_questions} correct the first time.");
                 self.paragraph((Role::StatusSuccess, ""), &summary, Role::StatusSuccess);
@@ -111,7 +111,7 @@ fn press(actions: &[Action], keymap: &Keymap) -> Option<String> {
 }
 
 /// Renders blocks as lines.
-pub fn lines(blocks: &[Block], width: usize, glyphs: &Glyphs, keymap: &Keymap) -> Vec<LessonLine> {
+pub fn lines(blocks: &[LessonBlock], width: usize, glyphs: &Glyphs, keymap: &Keymap) -> Vec<LessonLine> {
     let mut writer = Writer { lines: Vec::new(), width, glyphs, keymap };
     for block in blocks {
         writer.block(block);

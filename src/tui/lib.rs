@@ -17,7 +17,7 @@ use std::sync::Arc;
 use schedscope_session::SessionHandle;
 
 use crate::lessons::Course;
-use crate::shell::Effect;
+use crate::shell::ShellEffect;
 
 pub mod action;
 pub mod changes;
@@ -127,7 +127,7 @@ pub fn run_with(
     }
     if let Some(course) = course {
         for effect in shell.open_course(course) {
-            if let Effect::Session(command) = effect {
+            if let ShellEffect::Session(command) = effect {
                 // If the session has already ended, the loop reports it.
                 session.send(command);
             }

@@ -17,7 +17,7 @@ use schedscope_cluster::absence::Absence;
 use schedscope_debugger::breakpoints::DebugCommand;
 use schedscope_sandbox::edit::EditTarget;
 use schedscope_sandbox::job::JobProgress;
-use schedscope_session::{Command, LiveCommand, RunState, SessionHandle, SessionView, WhatIfStatus};
+use schedscope_session::{LiveCommand, RunState, SessionCommand, SessionHandle, SessionView, WhatIfStatus};
 
 use crate::action::{Action, Context};
 use crate::commands::command_names;
@@ -31,7 +31,7 @@ use crate::overlays::plan_prompt;
 use crate::panes::log::outcome_text;
 use crate::panes::predicted::decision_in;
 use crate::panes::{PaneId, Subject};
-use crate::shell::{Effect, ExpectedInput, Shell, pane_named};
+use crate::shell::{ExpectedInput, Shell, ShellEffect, pane_named};
 use crate::signals::{Signal, Signals, suspend};
 use crate::suggest::nearest;
 use crate::widgets::glyphs::ASCII;
@@ -162,7 +162,7 @@ impl Plain {
     /// Ends the session, and prints the writes that were in flight.
     async fn quit(mut self) -> io::Result<()> {
         // A failed send means that the session has already ended, which is the goal.
-        self.session.send(Command::Quit);
+        self.session.send(SessionCommand::Quit);
 
         while let Ok(Some(line)) = tokio::time::timeout(QUIT_TIMEOUT, self.writes.next()).await {
             print(&line)?;
@@ -242,7 +242,7 @@ impl Plain {
     }
 
     /// Passes a line to the shell. Returns `None` if plain mode handled it instead.
-    fn submit(&mut self, line: &str) -> io::Result<Option<Vec<Effect>>> {
+    fn submit(&mut self, line: &str) -> io::Result<Option<Vec<ShellEffect>>> {
         let command = line.strip_prefix(':').unwrap_or(line);
         let words: Vec<&str> = command.split_whitespace().collect();
         match (self.shell.expected_input(), words.as_slice()) {
@@ -287,7 +287,7 @@ impl Plain {
 
     /// Answers the plan that was printed. Its prompt then closes, so that a line that is typed ahead cannot answer the
     /// next plan. Any other line leaves the plan waiting, and is a command.
-    fn answer_plan(&mut self, line: &str, accept: Action) -> io::Result<Option<Vec<Effect>>> {
+    fn answer_plan(&mut self, line: &str, accept: Action) -> io::Result<Option<Vec<ShellEffect>>> {
         let action = match line.to_ascii_lowercase().as_str() {
             "y" | "yes" => Action::Accept,
             "evict" => Action::Evict,
@@ -309,18 +309,18 @@ impl Plain {
         Ok(Some(effects))
     }
 
-    async fn apply_effect(&mut self, effect: Effect) -> Result<Option<ExitReason>, TuiError> {
+    async fn apply_effect(&mut self, effect: ShellEffect) -> Result<Option<ExitReason>, TuiError> {
         match effect {
-            Effect::Session(command) => return self.send(command).await,
-            Effect::LoadFile(kind, path) => match files::read_edit(kind, path) {
+            ShellEffect::Session(command) => return self.send(command).await,
+            ShellEffect::LoadFile(kind, path) => match files::read_edit(kind, path) {
                 Ok(edit) => return self.send(edit.into()).await,
                 Err(error) => print(&error.to_string())?,
             },
-            Effect::Edit(target) => return self.edit(target).await,
-            Effect::Export(_) => print("Plain mode has no screen to export.")?,
-            Effect::Copy(text) => print(&text)?,
-            Effect::Quit => return Ok(Some(ExitReason::Quit)),
-            Effect::Mouse(_) | Effect::Redraw | Effect::Suspend => {}
+            ShellEffect::Edit(target) => return self.edit(target).await,
+            ShellEffect::Export(_) => print("Plain mode has no screen to export.")?,
+            ShellEffect::Copy(text) => print(&text)?,
+            ShellEffect::Quit => return Ok(Some(ExitReason::Quit)),
+            ShellEffect::Mouse(_) | ShellEffect::Redraw | ShellEffect::Suspend => {}
         }
         Ok(None)
     }
@@ -345,11 +345,12 @@ impl Plain {
     }
 
     /// Sends a command to the session and waits until it is complete.
-    async fn send(&mut self, command: Command) -> Result<Option<ExitReason>, TuiError> {
+    async fn send(&mut self, command: SessionCommand) -> Result<Option<ExitReason>, TuiError> {
         let number = self.session.n_sent() + 1;
         // At a prompt, the user can enter `pause` instead of waiting for a condition that never holds.
-        let awaits_pause = !self.is_interactive && matches!(command, Command::Debug(DebugCommand::RunTo(_)));
-        let awaits_check = command == Command::Live(LiveCommand::PreflightCheck);
+        let awaits_pause =
+            !self.is_interactive && matches!(command, SessionCommand::Debug(DebugCommand::RunTo(_)));
+        let awaits_check = command == SessionCommand::Live(LiveCommand::PreflightCheck);
         if !self.session.send(command) {
             print("The session has ended.")?;
             return Ok(None);
@@ -385,7 +386,7 @@ impl Plain {
                 signal = self.signals.next() => if let Some(reason) = self.handle_signal(signal).await? {
                     // During a long job, an interrupt cancels only that job.
                     match job {
-                        Some(job) => _ = self.session.send(Command::CancelJob(job.number)),
+                        Some(job) => _ = self.session.send(SessionCommand::CancelJob(job.number)),
                         None => return Ok(Some(reason)),
                     }
                 },

@@ -11,7 +11,7 @@ use thiserror::Error;
 use crate::file_error::{FileError, position};
 use crate::keymap::Keymap;
 use crate::keymap::load::{KeymapSource, built_in};
-use crate::layout::Preset as LayoutPreset;
+use crate::layout::LayoutPreset;
 use crate::suggest::nearest_or_all;
 use crate::theme::library::Themes;
 use crate::theme::{ColorDepth, Theme};

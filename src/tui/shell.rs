@@ -1,7 +1,7 @@
 //! The console's top-level state and input routing.
 //!
 //! The shell has no clock, terminal or file access. Time, keys, views and log lines are passed in, side
-//! effects are returned as [`Effect`]s, and drawing goes to a buffer. Everything that the user can see or do
+//! effects are returned as [`ShellEffect`]s, and drawing goes to a buffer. Everything that the user can see or do
 //! is therefore testable without a terminal.
 //!
 //! A key resolves to an action, which goes to the top overlay, else to the focused pane, else to the shell.
@@ -18,19 +18,20 @@ use schedscope_analysis::explain::glossary::session_entries;
 use schedscope_analysis::explain::{PodLocation, locate_pod};
 use schedscope_api::summary::counted;
 use schedscope_api::{NamespacedName, Str};
-use schedscope_debugger::Step;
+use schedscope_debugger::StepSize;
 use schedscope_debugger::inspect::{Inspect, InspectResult};
 use schedscope_sandbox::edit::{Edit, EditTarget};
 use schedscope_sandbox::job::JobProgress;
 use schedscope_session::{
-    AnalysisCommand, Command, LiveCommand, NavigateCommand, NoticeLevel, RunCommand, RunState, SessionView,
+    AnalysisCommand, LiveCommand, NavigateCommand, NoticeLevel, RunCommand, RunState, SessionCommand,
+    SessionView,
 };
 
 use crate::action::{Action, Context};
 use crate::chrome::SessionRole;
 use crate::commands::{CommandCx, ConsoleFeatures, FileKind, LessonCommand, ParsedCommand, Setting};
-use crate::keymap::{Key, Keymap, Target};
-use crate::layout::Preset;
+use crate::keymap::{Key, KeyTarget, Keymap};
+use crate::layout::LayoutPreset;
 use crate::lessons::{Course, CourseStep};
 use crate::log_lines::LogLines;
 use crate::overlays::arm::Arm;
@@ -88,9 +89,9 @@ const SETTINGS_ERRORS_TITLE: &str = "settings";
 
 /// A side effect requested by the shell.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Effect {
+pub enum ShellEffect {
     /// Send a command to the session.
-    Session(Command),
+    Session(SessionCommand),
     /// Read the file at this path and apply it to the session.
     LoadFile(FileKind, String),
     /// Open this in the user's editor, and apply the result on a new branch.
@@ -121,7 +122,7 @@ pub struct Shell {
     /// The number of the last canceled job, or 0 if there is none.
     canceled_job: u64,
     /// The effects of the input that is being handled.
-    effects: Vec<Effect>,
+    effects: Vec<ShellEffect>,
     /// Whether the inspector had the focus after the last input.
     was_in_inspector: bool,
 }
@@ -157,8 +158,8 @@ impl Shell {
     }
 
     /// Opens a course. Returns the effects that bring the session to its current question.
-    pub fn open_course(&mut self, course: Course) -> Vec<Effect> {
-        self.workspace.arrangement.set_preset(Preset::Teach);
+    pub fn open_course(&mut self, course: Course) -> Vec<ShellEffect> {
+        self.workspace.arrangement.set_preset(LayoutPreset::Teach);
         let step = course.step();
         self.lesson = Some(LessonPanel::new(course));
         self.apply_lesson_outcome(LessonOutcome::Step(Box::new(step)));
@@ -353,7 +354,7 @@ impl Shell {
     }
 
     /// Handles a key press.
-    pub fn on_key(&mut self, key: Key) -> Vec<Effect> {
+    pub fn on_key(&mut self, key: Key) -> Vec<ShellEffect> {
         self.model.dismiss_notice();
         self.screen.is_outdated |= mem::take(&mut self.model.has_welcome);
         let of_lesson = self.lesson.as_ref().and_then(LessonPanel::contexts).unwrap_or_default();
@@ -364,9 +365,9 @@ impl Shell {
             contexts.retain(|context| *context != Context::Stepper);
         }
         match (self.model.appearance.keymap.lookup(&contexts, key).cloned(), key.typed()) {
-            (Some(Target::Action(action)), _) => self.dispatch_key(action),
+            (Some(KeyTarget::Action(action)), _) => self.dispatch_key(action),
             // Overlays share the list context with the panes, but commands apply only to the panes.
-            (Some(Target::Command(line)), _) if self.overlays.is_empty() => self.execute(&line),
+            (Some(KeyTarget::Command(line)), _) if self.overlays.is_empty() => self.execute(&line),
             (None, Some(c)) if contexts.first() == Some(&Context::TextInput) => {
                 self.insert_text(c.encode_utf8(&mut [0; 4]));
             }
@@ -377,7 +378,7 @@ impl Shell {
     }
 
     /// Handles pasted text. Outside a text input, offers to apply a pasted manifest.
-    pub fn on_paste(&mut self, text: &str) -> Vec<Effect> {
+    pub fn on_paste(&mut self, text: &str) -> Vec<ShellEffect> {
         if self.overlays.expected_input() == Some(ExpectedInput::Text) {
             self.insert_text(text);
         } else if self.overlays.is_empty() && text.contains("kind") && text.contains("apiVersion") {
@@ -388,14 +389,14 @@ impl Shell {
                 format!(
                     "It has {lines}. Its objects will be created in the sandbox, or updated if they exist."
                 ),
-                Command::Edit(edit),
+                SessionCommand::Edit(edit),
             ));
         }
         self.take_effects()
     }
 
     /// Handles a mouse event at a screen position.
-    pub fn on_mouse(&mut self, input: MouseInput, x: u16, y: u16) -> Vec<Effect> {
+    pub fn on_mouse(&mut self, input: MouseInput, x: u16, y: u16) -> Vec<ShellEffect> {
         let position = Position::new(x, y);
         match (input, self.has_overlay()) {
             (MouseInput::ScrollUp, true) => {
@@ -451,13 +452,14 @@ impl Shell {
         }
     }
 
-    fn send(&mut self, command: impl Into<Command>) {
-        self.effects.push(Effect::Session(command.into()));
+    fn send(&mut self, command: impl Into<SessionCommand>) {
+        self.effects.push(ShellEffect::Session(command.into()));
     }
 
     fn inspect(&mut self, query: Option<Inspect>) {
-        self.effects
-            .extend(query.map(|query| Effect::Session(Command::Analyze(AnalysisCommand::Inspect(query)))));
+        self.effects.extend(
+            query.map(|query| ShellEffect::Session(SessionCommand::Analyze(AnalysisCommand::Inspect(query)))),
+        );
     }
 
     /// Sends the queries whose results the details of a subject show.
@@ -469,14 +471,14 @@ impl Shell {
     }
 
     /// Ends an input. The calls of a cycle are queried only for the inspector, because each step runs the cycle again.
-    pub(crate) fn take_effects(&mut self) -> Vec<Effect> {
+    pub(crate) fn take_effects(&mut self) -> Vec<ShellEffect> {
         let may_query = self.model.session_role != Some(SessionRole::Observer);
         let is_in_inspector = may_query && self.focused() == PaneId::Inspector;
         let has_changed = mem::replace(&mut self.was_in_inspector, is_in_inspector) != is_in_inspector;
         let has_calls =
             self.model.view.inspected.as_ref().is_some_and(|it| matches!(it.result, InspectResult::Calls(_)));
         // A command may lead from a live cluster to its history, which has its own query.
-        let may_move = self.effects.iter().any(|effect| matches!(effect, Effect::Session(_)));
+        let may_move = self.effects.iter().any(|effect| matches!(effect, ShellEffect::Session(_)));
         if is_in_inspector && (has_changed || may_move && !has_calls) {
             self.inspect(Some(Inspect::Calls));
         } else if has_changed {
@@ -488,7 +490,7 @@ impl Shell {
 
     fn copy(&mut self, text: String, notice: String) {
         self.notify(NoticeLevel::Info, notice);
-        self.effects.push(Effect::Copy(text));
+        self.effects.push(ShellEffect::Copy(text));
     }
 
     fn go_to_pane(&mut self, id: PaneId) {
@@ -520,7 +522,7 @@ impl Shell {
     fn dispatch(&mut self, action: Action) {
         if let Some(number) = self.job_canceled_by(action) {
             self.canceled_job = number;
-            return self.send(Command::CancelJob(number));
+            return self.send(SessionCommand::CancelJob(number));
         }
         let is_step = matches!(action, Action::StepCycle | Action::StepPhase) && self.overlays.is_empty();
         if is_step && self.workspace.arrangement.is_in_table && live::steps_cluster(&self.model.view) {
@@ -599,7 +601,7 @@ impl Shell {
     }
 
     /// Takes a step in the selected pod's cycle and shows it. If it has none, the session's notice gives the reason.
-    fn step_selected_pod(&mut self, step: Step) {
+    fn step_selected_pod(&mut self, step: StepSize) {
         let Some(pod) = self.workspace.pod.clone() else {
             return self.notify(NoticeLevel::Warning, "No pod is selected.");
         };
@@ -614,7 +616,7 @@ impl Shell {
         if has_cycle {
             self.go_to_pane(PaneId::Cycle);
         }
-        self.send(Command::StepPod(pod, step));
+        self.send(SessionCommand::StepPod(pod, step));
     }
 
     /// Calls `f` on the top overlay. Returns `None` if no overlay is open.
@@ -689,9 +691,9 @@ impl Shell {
                 self.overlays.open(Arm::new(is_forced));
                 self.send(LiveCommand::PreflightCheck);
             }
-            ParsedCommand::LoadFile(kind, path) => self.effects.push(Effect::LoadFile(kind, path)),
-            ParsedCommand::Edit(target) => self.effects.push(Effect::Edit(target)),
-            ParsedCommand::Export(path) => self.effects.push(Effect::Export(path)),
+            ParsedCommand::LoadFile(kind, path) => self.effects.push(ShellEffect::LoadFile(kind, path)),
+            ParsedCommand::Edit(target) => self.effects.push(ShellEffect::Edit(target)),
+            ParsedCommand::Export(path) => self.effects.push(ShellEffect::Export(path)),
             ParsedCommand::Open(subject) => self.open_details(subject),
             ParsedCommand::Show(id) => self.go_to_pane(id),
             ParsedCommand::Group(grouping) => {
@@ -725,8 +727,8 @@ impl Shell {
 
     fn perform(&mut self, action: Action) {
         match (action, self.workspace.arrangement.is_in_table) {
-            (Action::StepCycle, true) => return self.step_selected_pod(Step::Cycle),
-            (Action::StepPhase, true) => return self.step_selected_pod(Step::Phase),
+            (Action::StepCycle, true) => return self.step_selected_pod(StepSize::Cycle),
+            (Action::StepPhase, true) => return self.step_selected_pod(StepSize::Phase),
             (Action::StepCycle | Action::StepPhase, false) => self.workspace.arrangement.is_overview = false,
             _ => {}
         }
@@ -775,9 +777,9 @@ impl Shell {
                 self.overlays.open(self.workspace.with_overlay_cx(&self.model, Finder::new))
             }
             Action::OpenHelp => self.overlays.open(Help::default()),
-            Action::Redraw => self.effects.push(Effect::Redraw),
-            Action::Suspend => self.effects.push(Effect::Suspend),
-            Action::Quit => self.effects.push(Effect::Quit),
+            Action::Redraw => self.effects.push(ShellEffect::Redraw),
+            Action::Suspend => self.effects.push(ShellEffect::Suspend),
+            Action::Quit => self.effects.push(ShellEffect::Quit),
             _ if action.is_pane_action() && action.info().contexts != [Context::List] => {
                 let pane = self.focused().as_str();
                 self.notify(NoticeLevel::Info, format!(":{action} has no effect in the {pane} pane."));
@@ -903,7 +905,7 @@ impl Shell {
         self.notify(NoticeLevel::Info, format!("{setting} (to persist it, edit settings.toml)"));
         self.model.appearance.add_override(setting);
         if let Setting::Mouse(is_on) = setting {
-            self.effects.push(Effect::Mouse(is_on));
+            self.effects.push(ShellEffect::Mouse(is_on));
         }
     }
 
@@ -927,7 +929,7 @@ impl Shell {
                     self.notify(NoticeLevel::Warning, notice);
                 }
                 if let Some(preset) = step.preset {
-                    self.send(Command::LoadPreset(preset));
+                    self.send(SessionCommand::LoadPreset(preset));
                 }
             }
         }
@@ -958,7 +960,7 @@ impl Shell {
     }
 
     /// Executes a command line as if it had been typed after `:`.
-    pub(crate) fn run_line(&mut self, line: &str) -> Vec<Effect> {
+    pub(crate) fn run_line(&mut self, line: &str) -> Vec<ShellEffect> {
         self.submit(line);
         self.take_effects()
     }
@@ -969,13 +971,13 @@ impl Shell {
     }
 
     /// Answers the top overlay with an action.
-    pub(crate) fn answer(&mut self, action: Action) -> Vec<Effect> {
+    pub(crate) fn answer(&mut self, action: Action) -> Vec<ShellEffect> {
         self.dispatch(action);
         self.take_effects()
     }
 
     /// Replaces the top overlay's input with `text` and submits it.
-    pub(crate) fn submit_text(&mut self, text: &str) -> Vec<Effect> {
+    pub(crate) fn submit_text(&mut self, text: &str) -> Vec<ShellEffect> {
         self.dispatch(Action::CursorEnd);
         self.dispatch(Action::DeleteToStart);
         self.insert_text(text);

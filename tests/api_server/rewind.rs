@@ -4,7 +4,7 @@ use std::sync::{Arc, mpsc};
 
 use futures::FutureExt as _;
 use schedscope_api::NamespacedName;
-use schedscope_apiserver::publish::Writer;
+use schedscope_apiserver::publish::SessionWriter;
 use schedscope_apiserver::watch_cache::WatchCache;
 use schedscope_sandbox::store::field_manager::FieldManager;
 use schedscope_sandbox::store::requests::{ClientRequest, ClientVerb};
@@ -59,7 +59,7 @@ fn apply(backend: &mut SandboxBackend, manager: &str, data: &Value, is_forced: b
         manager: FieldManager { name: manager.to_owned(), subresource: String::new() },
     };
     let (sender, tickets) = mpsc::channel();
-    let writer = Writer::new(move |ticket| sender.send(ticket).is_ok());
+    let writer = SessionWriter::new(move |ticket| sender.send(ticket).is_ok());
     let mut reply = std::pin::pin!(writer.write(request, false));
     assert!(reply.as_mut().now_or_never().is_none());
     backend.handle_event(tickets.try_recv().unwrap());

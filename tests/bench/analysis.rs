@@ -22,7 +22,7 @@ use schedscope_sandbox::edit::Edit;
 use schedscope_sandbox::job::JobHandle;
 use schedscope_sandbox::store::SandboxApi;
 use schedscope_scheduler::SchedulerOptions;
-use schedscope_scheduler::config::{FeatureGates, LoadOptions, SchedulerConfig};
+use schedscope_scheduler::config::{ConfigLoadOptions, FeatureGates, SchedulerConfig};
 use schedscope_scheduler::framework::runtime::build_profiles;
 use schedscope_scheduler::plugins::registry::in_tree_registry;
 
@@ -80,7 +80,7 @@ fn cluster() -> Sandbox {
 
 fn sandbox(api: SandboxApi) -> Sandbox {
     let (registry, gates) = (in_tree_registry(), FeatureGates::default());
-    let options = LoadOptions { gates: &gates, has_plugin: &|name| registry.contains(name) };
+    let options = ConfigLoadOptions { gates: &gates, has_plugin: &|name| registry.contains(name) };
     let config = SchedulerConfig::with_defaults(options);
     let profiles = build_profiles(&config.profiles, &registry, &config.gates).unwrap();
     let options = SchedulerOptions::default().configured(&config);

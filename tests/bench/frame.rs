@@ -27,7 +27,7 @@ use schedscope_api::manifest::{Source, load};
 use schedscope_sandbox::store::SandboxApi;
 use schedscope_sandbox::{ClusterSnapshot, Sandbox};
 use schedscope_scheduler::SchedulerOptions;
-use schedscope_scheduler::config::{FeatureGates, LoadOptions, SchedulerConfig};
+use schedscope_scheduler::config::{ConfigLoadOptions, FeatureGates, SchedulerConfig};
 use schedscope_scheduler::framework::runtime::{Framework, PluginDefinition};
 use schedscope_scheduler::framework::{
     CycleState, FilterPlugin, Handle, NodeInfo, Plugin, PodInfo, ScorePlugin, Status,
@@ -134,7 +134,7 @@ fn views(scale: Scale) -> Vec<Arc<SessionView>> {
         "apiVersion: kubescheduler.config.k8s.io/v1\nkind: KubeSchedulerConfiguration\n\
          profiles: [{{plugins: {{multiPoint: {{enabled: [{enabled}]}}}}}}]"
     );
-    let options = LoadOptions { gates: &gates, has_plugin: &|name| registry.contains(name) };
+    let options = ConfigLoadOptions { gates: &gates, has_plugin: &|name| registry.contains(name) };
     let profiles = SchedulerConfig::load(&config, options).unwrap().profiles;
     let profiles: Vec<Framework> =
         profiles.iter().map(|profile| Framework::new(profile, &registry, &gates).unwrap()).collect();

@@ -20,7 +20,7 @@ use schedscope_api::{Object, Time};
 use schedscope_recording::{Compression, Header, Masking, RecordingWriter, Replayer, decisions_checksum};
 use schedscope_sandbox::testkit::sandboxes::{START, api_of, node, pod};
 use schedscope_scheduler::SchedulerOptions;
-use schedscope_scheduler::config::{FeatureGates, LoadOptions, SchedulerConfig};
+use schedscope_scheduler::config::{ConfigLoadOptions, FeatureGates, SchedulerConfig};
 use schedscope_scheduler::input::Input;
 use schedscope_scheduler::plugins::registry::in_tree_registry;
 
@@ -39,7 +39,8 @@ impl Session {
     fn start(path: &Path) -> Self {
         let (registry, gates) = (in_tree_registry(), FeatureGates::default());
         let has_plugin = |name: &str| registry.contains(name);
-        let config = SchedulerConfig::with_defaults(LoadOptions { gates: &gates, has_plugin: &has_plugin });
+        let config =
+            SchedulerConfig::with_defaults(ConfigLoadOptions { gates: &gates, has_plugin: &has_plugin });
         let header = Header::new(&config, &SchedulerOptions::default(), START, "day").unwrap().as_observed();
         let file = BufWriter::new(File::create_new(path).unwrap());
         Self {

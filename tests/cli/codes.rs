@@ -28,7 +28,7 @@ const DERIVED: &[(&str, &[&str])] = &[
     ("whatif::PodOutcome", whatif::PodOutcome::VARIANTS),
     ("whatif::Setback", whatif::Setback::VARIANTS),
     ("whatif::Verdict", whatif::Verdict::VARIANTS),
-    ("whatif::version::Change", whatif::version::Change::VARIANTS),
+    ("whatif::version::Change", whatif::version::DecisionChange::VARIANTS),
     ("whatif::version::PodRole", whatif::version::PodRole::VARIANTS),
     ("whatif::version::VersionVerdict", whatif::version::VersionVerdict::VARIANTS),
 ];

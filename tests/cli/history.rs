@@ -11,7 +11,7 @@ use schedscope_debugger::Debugger;
 use schedscope_debugger::history::HistoryLimits;
 use schedscope_debugger::recorded::RecordedSession;
 use schedscope_debugger::watch_log::{HistoryLog, RecordingLog};
-use schedscope_observation::{Certainty, ClusterHistory, PodEventKind, Preemptor};
+use schedscope_reconstruction::{Certainty, ClusterHistory, PodEventKind, Preemptor};
 use schedscope_recording::{
     Compression, Gap, Header, Masking, RecordingIndex, RecordingWriter, Replayer, decisions_checksum,
 };

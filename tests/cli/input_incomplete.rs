@@ -93,8 +93,8 @@ fn disagreement_with_the_cluster_comes_first_and_is_inconclusive() {
 fn explain_json_with_warnings_matches_the_published_schema() {
     let schema: Value = serde_json::from_str(include_str!("../../docs/explain.schema.json")).unwrap();
     let codes = &schema["properties"]["warnings"]["items"]["properties"]["code"]["enum"];
-    assert_eq!(*codes, json!(schedscope_analysis::assumed::CODES));
-    for code in schedscope_analysis::assumed::CODES {
+    assert_eq!(*codes, json!(schedscope_analysis::warnings::CODES));
+    for code in schedscope_analysis::warnings::CODES {
         assert!(include_str!("../../docs/input.md").contains(&format!("| `{code}` |")), "{code}");
     }
     let (_, report) = document(&TestDir::with(&[("dump.yaml", ONE_NAMESPACE)]), &["explain", WEB]);

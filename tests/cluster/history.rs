@@ -20,14 +20,14 @@ use schedscope_debugger::search::SeekTo;
 use schedscope_recording::{Header, Masking};
 use schedscope_sandbox::edit::Edit;
 use schedscope_scheduler::SchedulerOptions;
-use schedscope_scheduler::config::{FeatureGates, LoadOptions, SchedulerConfig};
+use schedscope_scheduler::config::{ConfigLoadOptions, FeatureGates, SchedulerConfig};
 use schedscope_scheduler::framework::runtime::build_profiles;
 use schedscope_scheduler::plugins::registry::in_tree_registry;
 use schedscope_session::flight::{AutosaveSettings, FlightRecorder, FlightSettings, RecordingFormat};
 use schedscope_session::live::{Headless, LiveSetup, SessionThread, WriteAccess, spawn};
 use schedscope_session::{
-    AnalysisCommand, BackTo, Command, ForkView, LiveCommand, NavigateCommand, RecordCommand, RecordTo,
-    RunCommand, RunState, SessionHandle, SessionView,
+    AnalysisCommand, BackTo, ForkView, LiveCommand, NavigateCommand, RecordCommand, RecordTo, RunCommand,
+    RunState, SessionCommand, SessionHandle, SessionView,
 };
 
 use super::harness::{ControlPlane, Options};
@@ -49,7 +49,8 @@ fn session_with(
     let has_plugin = |name: &str| registry.contains(name);
     let text = "apiVersion: kubescheduler.config.k8s.io/v1\nkind: KubeSchedulerConfiguration\n\
                 profiles:\n- schedulerName: ours\n";
-    let config = SchedulerConfig::load(text, LoadOptions { gates: &gates, has_plugin: &has_plugin }).unwrap();
+    let config =
+        SchedulerConfig::load(text, ConfigLoadOptions { gates: &gates, has_plugin: &has_plugin }).unwrap();
     let profiles = || {
         let profiles = build_profiles(&config.profiles, &registry, &config.gates).unwrap();
         profiles.into_values().collect::<Vec<_>>()
@@ -151,9 +152,10 @@ fn editing_a_fork_does_not_change_the_live_cluster() {
     until(&session, "the fork", |view| view.fork_view == Some(ForkView::Fork));
     let text = "apiVersion: v1\nkind: Node\nmetadata: {name: huge}\n\
                 status: {allocatable: {cpu: '128', memory: 64Gi, pods: '110'}}\n";
-    session.send(Command::Edit(Edit::Apply { source: "test".to_owned(), text: text.to_owned() }));
-    session.send(Command::Edit(Edit::Cordon("n0".into())));
-    session.send(Command::Edit(Edit::DeletePod(schedscope_api::NamespacedName::new("default", "two"))));
+    session.send(SessionCommand::Edit(Edit::Apply { source: "test".to_owned(), text: text.to_owned() }));
+    session.send(SessionCommand::Edit(Edit::Cordon("n0".into())));
+    session
+        .send(SessionCommand::Edit(Edit::DeletePod(schedscope_api::NamespacedName::new("default", "two"))));
     session.send(RunCommand::SetSpeed(schedscope_session::Speed::Max));
     session.send(RunCommand::Continue);
     let is_on_huge = |view: &SessionView| {
@@ -170,7 +172,7 @@ fn editing_a_fork_does_not_change_the_live_cluster() {
     until(&session, "the fork again", |view| view.fork_view == Some(ForkView::Fork) && is_on_huge(view));
     session.send(NavigateCommand::ToBranch(0));
     until(&session, "the live cluster", |view| view.fork_view.is_none());
-    session.send(Command::Quit);
+    session.send(SessionCommand::Quit);
     assert!(within_deadline("the session to end", move || thread.wait()));
 
     let after: Vec<Value> =
@@ -196,8 +198,8 @@ fn a_breakpoint_pauses_an_armed_scheduler_before_anything_is_bound() {
         view.live.as_ref().is_some_and(|live| live.has_started)
     });
     let condition = Condition::parse("pod == stop && point == Score").unwrap();
-    session.send(Command::Debug(DebugCommand::Break { condition, is_once: true, n_ignored: 0 }));
-    session.send(Command::Live(LiveCommand::Arm));
+    session.send(SessionCommand::Debug(DebugCommand::Break { condition, is_once: true, n_ignored: 0 }));
+    session.send(SessionCommand::Live(LiveCommand::Arm));
     session.send(RunCommand::Continue);
     cluster.create_pod("go", "ours", "1");
     let node_of = |name: &str| cluster.pod(name).unwrap()["spec"].get("nodeName").cloned();
@@ -229,7 +231,7 @@ fn a_breakpoint_pauses_an_armed_scheduler_before_anything_is_bound() {
     wait_for("both are bound", || node_of("stop").is_some() && node_of("behind").is_some());
     session.send(RecordCommand::Stop);
     until(&session, "the recording has ended", |view| view.recorder.is_none());
-    session.send(Command::Quit);
+    session.send(SessionCommand::Quit);
     assert!(within_deadline("the session to end", move || thread.wait()));
     let checked = process::Command::schedscope().args(["replay", "--check"]).arg(&path).output().unwrap();
     assert!(checked.status.success(), "{}", String::from_utf8_lossy(&checked.stderr));

@@ -7,7 +7,7 @@ use std::process::Stdio;
 
 use schedscope_api::Time;
 use schedscope_debugger::watch_log::RecordingLog;
-use schedscope_observation::{
+use schedscope_reconstruction::{
     Certainty, ClusterHistory, PodEvent, PodEventKind, PodHistory, Preemptor, Reconstruction,
 };
 use schedscope_recording::RecordingIndex;

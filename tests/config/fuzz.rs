@@ -2,7 +2,7 @@
 //! input.
 
 use schedscope_api::Rng;
-use schedscope_scheduler::config::{FeatureGates, ReadOptions, SchedulerConfig, view};
+use schedscope_scheduler::config::{ConfigReadOptions, FeatureGates, SchedulerConfig, view};
 
 use super::{catalog, packed};
 
@@ -21,7 +21,7 @@ fn corrupted_configurations_never_panic() {
         .map(|f| f.1)
         .collect();
     let (gates, catalog) = (FeatureGates::default(), catalog());
-    let options = ReadOptions { source: "damaged", gates: &gates, catalog: &catalog };
+    let options = ConfigReadOptions { source: "damaged", gates: &gates, catalog: &catalog };
     let mut rng = Rng::new(7);
     let mut below = |bound: usize| usize::try_from(rng.next_u64() % bound.max(1) as u64).unwrap();
     let mut rejected = 0;

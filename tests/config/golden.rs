@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use schedscope_scheduler::config::{
-    Diagnostics, FeatureGates, GateErrors, ReadOptions, Release, SchedulerConfig, Step, view,
+    ConfigReadOptions, Diagnostics, FeatureGates, GateErrors, LoadStage, Release, SchedulerConfig, view,
 };
 
 use super::{Files, catalog, documents, packed, unpacked};
@@ -73,7 +73,7 @@ fn load(source: &str, text: &str, release: Release, gates: &str) -> LoadResult {
         Err(errors) => return LoadResult::Gates(errors),
     };
     let catalog = catalog();
-    match SchedulerConfig::read(text, ReadOptions { source, gates: &gates, catalog: &catalog }) {
+    match SchedulerConfig::read(text, ConfigReadOptions { source, gates: &gates, catalog: &catalog }) {
         Ok(config) => LoadResult::Accepted(view::yaml(&config).expect("YAML output")),
         Err(diagnostics) => LoadResult::Rejected(diagnostics),
     }
@@ -120,11 +120,11 @@ fn rejected(ours: &LoadResult, expected: &str) -> Result<(), String> {
     }
     match step {
         // A crash of kube-scheduler is not reproduced. The configuration must be rejected.
-        Some(Step::Build) if expected.starts_with("panic: ") => Ok(()),
-        Some(Step::Validate) => same_set(texts, expected),
+        Some(LoadStage::Build) if expected.starts_with("panic: ") => Ok(()),
+        Some(LoadStage::Validate) => same_set(texts, expected),
         // Upstream reports only the first of several errors.
-        Some(Step::Build) if texts.iter().any(|text| text == expected) => Ok(()),
-        Some(Step::Read | Step::Decode) if names_the_field(&texts, expected) => Ok(()),
+        Some(LoadStage::Build) if texts.iter().any(|text| text == expected) => Ok(()),
+        Some(LoadStage::Read | LoadStage::Decode) if names_the_field(&texts, expected) => Ok(()),
         _ => Err(format!("{diagnostics}\n--- expected\n{expected}")),
     }
 }

@@ -4,7 +4,9 @@
 use std::process::Output;
 
 use schedscope_api::hidden::is_hidden;
-use schedscope_scheduler::config::{Diagnostics, FeatureGates, ReadOptions, SchedulerConfig, Step, view};
+use schedscope_scheduler::config::{
+    ConfigReadOptions, Diagnostics, FeatureGates, LoadStage, SchedulerConfig, view,
+};
 
 use super::{catalog, documents, packed};
 use crate::support::process::Command;
@@ -13,7 +15,7 @@ const HEAD: &str = "apiVersion: kubescheduler.config.k8s.io/v1\nkind: KubeSchedu
 
 fn read(body: &str) -> Result<SchedulerConfig, Diagnostics> {
     let (gates, catalog) = (FeatureGates::default(), catalog());
-    let options = ReadOptions { source: "sched.yaml", gates: &gates, catalog: &catalog };
+    let options = ConfigReadOptions { source: "sched.yaml", gates: &gates, catalog: &catalog };
     SchedulerConfig::read(&format!("{HEAD}{body}"), options)
 }
 
@@ -39,16 +41,19 @@ fn error_shows_file_line_column_and_source_line() {
 #[test]
 fn all_errors_are_reported_at_once() {
     let body = "parallelism: 0\nfoo: 1\nprofiles:\n- schedulerName: a\n  plugins: {scores: {}}\n- schedulerName: a\n";
-    let steps: Vec<(Step, String)> =
+    let steps: Vec<(LoadStage, String)> =
         rejected(body).list.into_iter().map(|diagnostic| (diagnostic.step, diagnostic.text)).collect();
-    let texts: Vec<(Step, &str)> = steps.iter().map(|(step, text)| (*step, text.as_str())).collect();
+    let texts: Vec<(LoadStage, &str)> = steps.iter().map(|(step, text)| (*step, text.as_str())).collect();
     assert_eq!(
         texts,
         [
-            (Step::Decode, "unknown field \"profiles[0].plugins.scores\", did you mean \"score\"?"),
-            (Step::Decode, "unknown field \"foo\""),
-            (Step::Validate, "parallelism: Invalid value: 0: should be an integer value greater than zero"),
-            (Step::Validate, "profiles[1].schedulerName: Duplicate value: {}"),
+            (LoadStage::Decode, "unknown field \"profiles[0].plugins.scores\", did you mean \"score\"?"),
+            (LoadStage::Decode, "unknown field \"foo\""),
+            (
+                LoadStage::Validate,
+                "parallelism: Invalid value: 0: should be an integer value greater than zero"
+            ),
+            (LoadStage::Validate, "profiles[1].schedulerName: Duplicate value: {}"),
         ]
     );
 }

@@ -4,8 +4,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use schedscope_analysis::assumed::{Answer, Checked, Outcome, Severity, Warnings};
 use schedscope_analysis::causes::ClusterState;
+use schedscope_analysis::warnings::{Answer, Checked, Severity, StatedOutcome, Warnings};
 use schedscope_api::inventory::{Coverage, Inventory};
 use schedscope_api::objects::Pod;
 use schedscope_api::{Kind, Str};
@@ -63,7 +63,7 @@ fn snapshot(scheduler: &Scheduler, kind: Kind, coverage: Coverage) -> Sandbox {
 }
 
 fn warnings(sandbox: &Sandbox, pod: &Arc<Pod>, node: Option<&Str>) -> Warnings {
-    let outcome = if node.is_some() { Outcome::Scheduled } else { Outcome::Unschedulable };
+    let outcome = if node.is_some() { StatedOutcome::Scheduled } else { StatedOutcome::Unschedulable };
     Answer::for_pod(sandbox, Arc::clone(pod), outcome).warnings()
 }
 

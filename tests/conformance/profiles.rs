@@ -7,7 +7,7 @@ use schedscope_scheduler::config::ExtensionPoint::{
     Bind, Filter, Permit, PlacementGenerate, PlacementScore, PostBind, PostFilter, PreBind, PreEnqueue,
     PreFilter, PreScore, QueueSort, Reserve, Score,
 };
-use schedscope_scheduler::config::{ExtensionPoint, FeatureGates, LoadOptions, SchedulerConfig};
+use schedscope_scheduler::config::{ConfigLoadOptions, ExtensionPoint, FeatureGates, SchedulerConfig};
 use schedscope_scheduler::framework::Framework;
 use schedscope_scheduler::framework::runtime::build_profiles;
 use schedscope_scheduler::plugins::registry::in_tree_registry;
@@ -59,7 +59,7 @@ type Effective = BTreeMap<String, BTreeMap<String, Vec<(String, i64)>>>;
 fn effective_plugins(text: &str, gates: &str) -> Result<Effective, String> {
     let gates = FeatureGates::parse(gates).map_err(|error| error.to_string())?;
     let registry = in_tree_registry();
-    let options = LoadOptions { gates: &gates, has_plugin: &|name| registry.contains(name) };
+    let options = ConfigLoadOptions { gates: &gates, has_plugin: &|name| registry.contains(name) };
     let config = SchedulerConfig::load(text, options).map_err(|error| error.to_string())?;
     let profiles = build_profiles(&config.profiles, &registry, &gates).map_err(|error| error.to_string())?;
     let of_profile = |framework| {

@@ -14,7 +14,7 @@ use schedscope_sandbox::edit::Edit;
 use schedscope_sandbox::store::SandboxApi;
 use schedscope_sandbox::testkit::sandboxes::START;
 use schedscope_scheduler::SchedulerOptions;
-use schedscope_scheduler::config::{FeatureGates, LoadOptions, SchedulerConfig};
+use schedscope_scheduler::config::{ConfigLoadOptions, FeatureGates, SchedulerConfig};
 use schedscope_scheduler::framework::runtime::build_profiles;
 use schedscope_scheduler::plugins::registry::in_tree_registry;
 use schedscope_session::{Advance, Backend, NavigateCommand, RecordCommand, RunCommand, SandboxBackend};
@@ -35,7 +35,8 @@ impl Script {
         let gates = FeatureGates::parse(gates).unwrap();
         let registry = in_tree_registry();
         let has_plugin = |name: &str| registry.contains(name);
-        let config = SchedulerConfig::with_defaults(LoadOptions { gates: &gates, has_plugin: &has_plugin });
+        let config =
+            SchedulerConfig::with_defaults(ConfigLoadOptions { gates: &gates, has_plugin: &has_plugin });
         let options = SchedulerOptions { gates, is_grouping, ..SchedulerOptions::default() };
         let header = Header::new(&config, &options, START, name).unwrap();
         let memory = MemoryWriter::default();

@@ -10,7 +10,7 @@ use schedscope_sandbox::run::run_until_idle;
 use schedscope_sandbox::store::SandboxApi;
 use schedscope_sandbox::testkit::sandboxes::START;
 use schedscope_scheduler::SchedulerOptions;
-use schedscope_scheduler::config::{FeatureGates, ReadOptions, SchedulerConfig};
+use schedscope_scheduler::config::{ConfigReadOptions, FeatureGates, SchedulerConfig};
 use schedscope_scheduler::framework::runtime::{PluginDefinition, Registry, build_profiles};
 use schedscope_scheduler::framework::{
     CycleState, FilterPlugin, Handle, NodeInfo, Plugin, PluginState, PluginStates, PodInfo, Status,
@@ -87,8 +87,11 @@ fn registry() -> Registry {
 fn configuration(registry: &Registry) -> SchedulerConfig {
     let gates = FeatureGates::default();
     let catalog = registry.catalog(&gates);
-    SchedulerConfig::read(CONFIGURATION, ReadOptions { source: "test", gates: &gates, catalog: &catalog })
-        .unwrap()
+    SchedulerConfig::read(
+        CONFIGURATION,
+        ConfigReadOptions { source: "test", gates: &gates, catalog: &catalog },
+    )
+    .unwrap()
 }
 
 fn recorded() -> Vec<u8> {

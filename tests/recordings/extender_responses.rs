@@ -14,7 +14,7 @@ use schedscope_sandbox::edit::Edit;
 use schedscope_sandbox::store::SandboxApi;
 use schedscope_sandbox::testkit::sandboxes::{START, node, pod};
 use schedscope_scheduler::SchedulerOptions;
-use schedscope_scheduler::config::{FeatureGates, LoadOptions, SchedulerConfig};
+use schedscope_scheduler::config::{ConfigLoadOptions, FeatureGates, SchedulerConfig};
 use schedscope_scheduler::framework::call_observer::Method;
 use schedscope_scheduler::framework::extender::{Extender, ExtenderCall, ExtenderResponse};
 use schedscope_scheduler::framework::runtime::build_profiles;
@@ -48,7 +48,7 @@ fn saving_recent_history_reuses_recorded_extender_responses() {
     let gates = FeatureGates::default();
     let has_plugin = |name: &str| registry.contains(name);
     let config =
-        SchedulerConfig::load(CONFIG, LoadOptions { gates: &gates, has_plugin: &has_plugin }).unwrap();
+        SchedulerConfig::load(CONFIG, ConfigLoadOptions { gates: &gates, has_plugin: &has_plugin }).unwrap();
     let options = SchedulerOptions {
         extenders: Extender::all_from_config(&config.extenders),
         ..SchedulerOptions::default()

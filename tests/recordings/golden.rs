@@ -11,7 +11,7 @@ use schedscope_sandbox::faults::FaultChange;
 use schedscope_sandbox::testkit::sandboxes::{START, api_of, apply, drain, node, pod};
 use schedscope_sandbox::{Sandbox, sample};
 use schedscope_scheduler::SchedulerOptions;
-use schedscope_scheduler::config::{FeatureGates, LoadOptions, SchedulerConfig};
+use schedscope_scheduler::config::{ConfigLoadOptions, FeatureGates, SchedulerConfig};
 use schedscope_scheduler::framework::runtime::build_profiles;
 use schedscope_scheduler::plugins::registry::in_tree_registry;
 
@@ -83,7 +83,7 @@ spec: {accessModes: [ReadWriteOnce], storageClassName: local, resources: {reques
 fn recording_with_snapshots() -> Vec<u8> {
     let (registry, gates) =
         (in_tree_registry(), FeatureGates::parse("GenericWorkload=true,GangScheduling=true").unwrap());
-    let config = SchedulerConfig::with_defaults(LoadOptions {
+    let config = SchedulerConfig::with_defaults(ConfigLoadOptions {
         gates: &gates,
         has_plugin: &|it| registry.contains(it),
     });

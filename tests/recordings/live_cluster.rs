@@ -15,7 +15,7 @@ use schedscope_sandbox::testkit::sandboxes::{START, api_of, pod};
 use schedscope_scheduler::framework::runtime::build_profiles;
 use schedscope_scheduler::plugins::registry::in_tree_registry;
 use schedscope_scheduler::{SchedulerOptions, input};
-use schedscope_session::Command;
+use schedscope_session::SessionCommand;
 use schedscope_session::flight::{AutosaveSettings, FlightRecorder, FlightSettings, RecordingFormat};
 use schedscope_session::live::history::{HistoryCommand, HistoryHandle, HistoryView};
 
@@ -125,7 +125,7 @@ impl Cluster {
     }
 
     /// Sends a command, waits until it is processed, and returns the resulting view.
-    pub fn send(&mut self, command: impl Into<Command>) -> Arc<HistoryView> {
+    pub fn send(&mut self, command: impl Into<SessionCommand>) -> Arc<HistoryView> {
         self.send_to_history(HistoryCommand::Session(command.into()))
     }
 

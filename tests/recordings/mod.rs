@@ -36,7 +36,7 @@ use schedscope_recording::{
 use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::testkit::sandboxes::START;
 use schedscope_scheduler::SchedulerOptions;
-use schedscope_scheduler::config::{FeatureGates, LoadOptions, SchedulerConfig};
+use schedscope_scheduler::config::{ConfigLoadOptions, FeatureGates, SchedulerConfig};
 use schedscope_scheduler::input::Input;
 use schedscope_scheduler::plugins::registry::in_tree_registry;
 
@@ -44,7 +44,10 @@ use schedscope_scheduler::plugins::registry::in_tree_registry;
 fn default_configuration() -> SchedulerConfig {
     let registry = in_tree_registry();
     let gates = FeatureGates::default();
-    SchedulerConfig::with_defaults(LoadOptions { gates: &gates, has_plugin: &|name| registry.contains(name) })
+    SchedulerConfig::with_defaults(ConfigLoadOptions {
+        gates: &gates,
+        has_plugin: &|name| registry.contains(name),
+    })
 }
 
 fn header_of(config: &SchedulerConfig) -> Header {

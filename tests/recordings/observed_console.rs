@@ -29,7 +29,7 @@ use schedscope_tui::export::playback::Outline;
 use schedscope_tui::keymap::Key;
 use schedscope_tui::keymap::key::Code;
 use schedscope_tui::settings::Appearance;
-use schedscope_tui::shell::{Effect, Shell};
+use schedscope_tui::shell::{Shell, ShellEffect};
 use schedscope_tui::theme::ColorDepth;
 
 use super::live_cluster::Cluster;
@@ -81,7 +81,7 @@ impl Console {
         for c in text.chars() {
             let key = if c == '\n' { Key::parse("enter").unwrap() } else { Key::plain(Code::Char(c)) };
             for effect in self.shell.on_key(key) {
-                if let Effect::Session(command) = effect {
+                if let ShellEffect::Session(command) = effect {
                     self.backend.command(command);
                     self.shell.on_view(Arc::new(self.backend.view(0)));
                 }

@@ -150,8 +150,11 @@ fn certificates_keys_and_passwords_of_extenders_are_not_in_the_header() {
     );
     let gates = schedscope_scheduler::config::FeatureGates::default();
     let catalog = schedscope_scheduler::config::PluginCatalog::default();
-    let options =
-        schedscope_scheduler::config::ReadOptions { source: "config", gates: &gates, catalog: &catalog };
+    let options = schedscope_scheduler::config::ConfigReadOptions {
+        source: "config",
+        gates: &gates,
+        catalog: &catalog,
+    };
     let config = schedscope_scheduler::config::SchedulerConfig::read(&config, options).unwrap();
     let text = super::header_of(&config).configuration.to_string();
     assert!(!text.contains(SECRET) && !text.contains("aHVudGVyMi1zM2NyM3Q"), "{text}");

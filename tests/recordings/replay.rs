@@ -8,7 +8,7 @@ use schedscope_recording::{Compression, Divergence, Record, ReplayError};
 use schedscope_sandbox::edit::Edit;
 use schedscope_sandbox::faults::FaultChange;
 use schedscope_sandbox::testkit::sandboxes::{node, pod};
-use schedscope_session::{BackTo, Backend, Command, NavigateCommand, RunCommand, SandboxBackend};
+use schedscope_session::{BackTo, Backend, NavigateCommand, RunCommand, SandboxBackend, SessionCommand};
 
 use super::session::{Session, recorded};
 use super::{checked, records, rewritten};
@@ -157,25 +157,25 @@ fn session_with_rewinds_and_branches_is_one_recording() {
     let (sandbox, recorder, memory) = recorded(&manifest, options);
     let mut backend = SandboxBackend::new(sandbox);
     for command in [
-        Command::Run(RunCommand::StepCycle),
-        Command::Run(RunCommand::StepCycle),
+        SessionCommand::Run(RunCommand::StepCycle),
+        SessionCommand::Run(RunCommand::StepCycle),
         // Rewinding and repeating the same steps records nothing.
-        Command::Navigate(NavigateCommand::Seek(SeekTo::Position(0))),
-        Command::Run(RunCommand::StepCycle),
-        Command::Navigate(NavigateCommand::Back(BackTo::Phase)),
+        SessionCommand::Navigate(NavigateCommand::Seek(SeekTo::Position(0))),
+        SessionCommand::Run(RunCommand::StepCycle),
+        SessionCommand::Navigate(NavigateCommand::Back(BackTo::Phase)),
         // Start a new branch from inside a cycle.
-        Command::Edit(Edit::Cordon("n1".into())),
-        Command::Run(RunCommand::StepCycle),
-        Command::Run(RunCommand::StepCycle),
-        Command::Navigate(NavigateCommand::Seek(SeekTo::Position(0))),
-        Command::Edit(Edit::Cordon("n2".into())),
-        Command::Run(RunCommand::StepCycle),
-        Command::Navigate(NavigateCommand::Seek(SeekTo::Position(0))),
-        Command::Edit(Edit::Label { node: "n2".into(), label: "a=b".to_owned() }),
-        Command::Navigate(NavigateCommand::Seek(SeekTo::Position(0))),
-        Command::Edit(Edit::Label { node: "n2".into(), label: "a=c".to_owned() }),
-        Command::Run(RunCommand::StepCycle),
-        Command::Navigate(NavigateCommand::Back(BackTo::Phase)),
+        SessionCommand::Edit(Edit::Cordon("n1".into())),
+        SessionCommand::Run(RunCommand::StepCycle),
+        SessionCommand::Run(RunCommand::StepCycle),
+        SessionCommand::Navigate(NavigateCommand::Seek(SeekTo::Position(0))),
+        SessionCommand::Edit(Edit::Cordon("n2".into())),
+        SessionCommand::Run(RunCommand::StepCycle),
+        SessionCommand::Navigate(NavigateCommand::Seek(SeekTo::Position(0))),
+        SessionCommand::Edit(Edit::Label { node: "n2".into(), label: "a=b".to_owned() }),
+        SessionCommand::Navigate(NavigateCommand::Seek(SeekTo::Position(0))),
+        SessionCommand::Edit(Edit::Label { node: "n2".into(), label: "a=c".to_owned() }),
+        SessionCommand::Run(RunCommand::StepCycle),
+        SessionCommand::Navigate(NavigateCommand::Back(BackTo::Phase)),
     ] {
         backend.command(command);
     }

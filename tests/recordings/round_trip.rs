@@ -11,7 +11,7 @@ use schedscope_api::{Object, Quantity, Rng, Str, Time};
 use schedscope_recording::{Compression, Header, Masking, READ_ANNOTATIONS, Record};
 use schedscope_sandbox::testkit::sandboxes::START;
 use schedscope_scheduler::SchedulerOptions;
-use schedscope_scheduler::config::{FeatureGates, PluginCatalog, ReadOptions, SchedulerConfig};
+use schedscope_scheduler::config::{ConfigReadOptions, FeatureGates, PluginCatalog, SchedulerConfig};
 use schedscope_scheduler::effect::{ApiFailure, ApiFailureReason, EffectId};
 use schedscope_scheduler::framework::extender::ExtenderResponse;
 use schedscope_scheduler::input::{Command, Input};
@@ -269,7 +269,7 @@ fn every_configuration_round_trips_through_the_header() {
         for (name, text) in files.iter().filter(|(name, _)| name.ends_with(".yaml")) {
             let gates = FeatureGates::default();
             let catalog = PluginCatalog::default();
-            let options = ReadOptions { source: name, gates: &gates, catalog: &catalog };
+            let options = ConfigReadOptions { source: name, gates: &gates, catalog: &catalog };
             let Ok(config) = SchedulerConfig::read(text, options) else { continue };
             n_configurations += 1;
             let header = header_of(&config);

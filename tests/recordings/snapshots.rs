@@ -224,7 +224,7 @@ fn seek_starts_from_the_nearest_snapshot() {
     let end = linear.position().end;
     for position in (1..=end).step_by(end / 12) {
         while linear.position().index < position {
-            linear.step_unchecked(schedscope_debugger::Step::Operation);
+            linear.step_unchecked(schedscope_debugger::StepSize::Operation);
         }
         let mut debugger = open(long_recording());
         debugger.seek(&SeekTo::Position(position));
@@ -245,7 +245,7 @@ fn seek_starts_from_the_nearest_snapshot() {
     let bytes = with_checksums(&lines);
     assert_eq!(final_digest(&bytes), final_digest(long_recording()));
     let mut debugger = open(&bytes);
-    while debugger.step_unchecked(schedscope_debugger::Step::Operation) {}
+    while debugger.step_unchecked(schedscope_debugger::StepSize::Operation) {}
     let error = debugger.divergence().unwrap().to_string();
     assert!(error.starts_with(&format!("line {} is damaged", damaged + 1)), "{error}");
 }

@@ -7,7 +7,7 @@ use schedscope_recording::comparison::{NodeResult, PodFinalState, RunDifference,
 use schedscope_recording::{CheckReport, check};
 use schedscope_sandbox::edit::Edit;
 use schedscope_sandbox::testkit::sandboxes::{apply, node, pod};
-use schedscope_scheduler::config::{FeatureGates, LoadOptions, SchedulerConfig};
+use schedscope_scheduler::config::{ConfigLoadOptions, FeatureGates, SchedulerConfig};
 use schedscope_scheduler::plugins::registry::in_tree_registry;
 
 use super::default_configuration;
@@ -32,8 +32,11 @@ profiles:
 fn configuration(text: &str) -> SchedulerConfig {
     let registry = in_tree_registry();
     let has_plugin = |name: &str| registry.contains(name);
-    SchedulerConfig::load(text, LoadOptions { gates: &FeatureGates::default(), has_plugin: &has_plugin })
-        .unwrap()
+    SchedulerConfig::load(
+        text,
+        ConfigLoadOptions { gates: &FeatureGates::default(), has_plugin: &has_plugin },
+    )
+    .unwrap()
 }
 
 fn compare_with_config(recording: &[u8], config: &SchedulerConfig) -> (RunDifference, Vec<u8>) {

@@ -20,7 +20,7 @@ use schedscope_api::{KubernetesVersion, NamespacedName};
 use schedscope_recording::files::{BaseDirectory, InputBudget, read_regular_text};
 use schedscope_recording::recorder::{Recorder, RecorderOptions};
 use schedscope_recording::{Compression, Header};
-use schedscope_scheduler::config::{LoadOptions, Release, SchedulerConfig};
+use schedscope_scheduler::config::{ConfigLoadOptions, Release, SchedulerConfig};
 use schedscope_scheduler::framework::Evaluation;
 use schedscope_scheduler::plugins::registry::in_tree_registry;
 
@@ -200,7 +200,7 @@ fn bench_recording(case: Case, config: Option<&Source>, file: &Path) -> anyhow::
         Some(source) => {
             let registry = in_tree_registry();
             let has_plugin = |name: &str| registry.contains(name);
-            SchedulerConfig::load(&source.text, LoadOptions { gates: &gates, has_plugin: &has_plugin })?
+            SchedulerConfig::load(&source.text, ConfigLoadOptions { gates: &gates, has_plugin: &has_plugin })?
         }
     };
     let header = Header::new(&configuration, &bench::options(&case), EPOCH, "bench")?;

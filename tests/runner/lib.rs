@@ -25,7 +25,7 @@ use schedscope_sandbox::store::ApiError;
 use schedscope_sandbox::store::admission::{PodLevelDefaulting, PriorityClasses, admit};
 use schedscope_scheduler::config::plugin_args::DefaultPreemptionArgs;
 use schedscope_scheduler::config::{
-    Diagnostics, FeatureGates, GateErrors, PluginCatalog, ReadOptions, Release, SchedulerConfig,
+    ConfigReadOptions, Diagnostics, FeatureGates, GateErrors, PluginCatalog, Release, SchedulerConfig,
 };
 use schedscope_scheduler::framework::extender::Extender;
 use schedscope_scheduler::framework::runtime::{ProfileError, build_profiles};
@@ -266,7 +266,7 @@ fn read_config(config: Option<&Source>, gates: &FeatureGates) -> Result<Schedule
         None => Ok(SchedulerConfig::default_for_gates(gates)),
         Some(Source { name, text }) => {
             let catalog = PluginCatalog::default();
-            Ok(SchedulerConfig::read(text, ReadOptions { source: name, gates, catalog: &catalog })?)
+            Ok(SchedulerConfig::read(text, ConfigReadOptions { source: name, gates, catalog: &catalog })?)
         }
     }
 }

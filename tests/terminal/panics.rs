@@ -18,7 +18,7 @@ use schedscope_sandbox::sample;
 use schedscope_sandbox::store::SandboxApi;
 use schedscope_sandbox::testkit::sandboxes::START;
 use schedscope_scheduler::SchedulerOptions;
-use schedscope_scheduler::config::{FeatureGates, LoadOptions, SchedulerConfig};
+use schedscope_scheduler::config::{ConfigLoadOptions, FeatureGates, SchedulerConfig};
 use schedscope_scheduler::framework::{CycleState, Framework, Handle, Plugin, PodInfo, PostBindPlugin};
 use schedscope_scheduler::plugins::registry::in_tree_registry;
 use schedscope_session::{SessionHandle, spawn_sandbox};
@@ -96,7 +96,7 @@ fn session(config: Option<&str>) -> SessionHandle {
     let mut registry = in_tree_registry();
     registry.register("Faulty", |_, _| Ok(Arc::new(FaultyPlugin))).unwrap();
     let gates = FeatureGates::default();
-    let options = LoadOptions { gates: &gates, has_plugin: &|name| registry.contains(name) };
+    let options = ConfigLoadOptions { gates: &gates, has_plugin: &|name| registry.contains(name) };
     let config = match config {
         Some(text) => SchedulerConfig::load(text, options).unwrap(),
         None => SchedulerConfig::with_defaults(options),

@@ -201,7 +201,7 @@ fn dependencies(name: &str) -> toml::Table {
 }
 
 const CRATES_WITHOUT_IO: &[&str] =
-    &["api", "cel", "scheduler", "metrics", "observation", "recording", "sandbox", "debugger", "analysis"];
+    &["api", "cel", "scheduler", "metrics", "reconstruction", "recording", "sandbox", "debugger", "analysis"];
 
 #[test]
 fn crates_without_io_do_not_depend_on_a_runtime_a_client_or_a_terminal() {

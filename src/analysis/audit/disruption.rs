@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use schedscope_api::label::ZONE;
 use schedscope_api::shell::ShellCommand;
 use schedscope_api::{ObjectStore, Str};
 use schedscope_sandbox::edit::{DrainMode, Edit, NodeSelection};
@@ -44,7 +45,7 @@ impl Disruption {
         if kind != DisruptionKind::ZoneOutage {
             return nodes.map(|node| Self { kind, target: node.name().clone() }).collect();
         }
-        let zones: BTreeSet<&str> = nodes.filter_map(|node| node.label(NodeSelection::ZONE)).collect();
+        let zones: BTreeSet<&str> = nodes.filter_map(|node| node.label(ZONE)).collect();
         zones.iter().filter(|_| zones.len() > 1).map(|zone| Self { kind, target: Str::from(*zone) }).collect()
     }
 

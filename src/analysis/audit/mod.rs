@@ -13,5 +13,5 @@ pub use disruption::{Disruption, DisruptionKind};
 pub use problem::{Harm, Problem, Weakness};
 pub use query::AuditQuery;
 pub use removal::{Pin, RemovalPlan};
-pub use report::{AuditReport, Check, Exposure, Finding};
+pub use report::{AuditFinding, AuditReport, Check, Exposure};
 pub use workers::Workers;

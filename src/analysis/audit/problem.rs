@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use schedscope_api::autoscaling::GroupId;
 
 use crate::causes::{Cause, WorkloadName};
-use crate::observed::ComponentState;
+use crate::findings::ComponentState;
 use crate::whatif::{Blocker, Impact, PodEffect, PodOutcome, Setback, WhatIfReport};
 
 /// What a disruption does to a workload. The variants are ordered like the verdicts, worst first.

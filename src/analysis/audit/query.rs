@@ -10,10 +10,10 @@ use schedscope_sandbox::job::{Canceled, JobHandle};
 use super::disruption::{Disruption, DisruptionKind};
 use super::problem::{Harm, Problem, Weakness};
 use super::removal::RemovalPlan;
-use super::report::{AuditReport, Check, Finding};
+use super::report::{AuditFinding, AuditReport, Check};
 use super::workers::{self, Workers, lock};
 use crate::analysis::{Analysis, AnalysisError, scratch_copy};
-use crate::assumed::Warnings;
+use crate::warnings::Warnings;
 use crate::whatif::{MAX_BACKLOG, Run, Sampling, Verdict, WhatIfReport, simulate};
 
 /// Simulates every [`Disruption`] from the same state. Progress is in percent.
@@ -79,7 +79,7 @@ impl Analysis for AuditQuery {
         let (checks, warnings) = self.checks(&start.sandbox, &progress)?;
         let removal = RemovalPlan::search(self, &start.sandbox, &checks, &progress)?;
         let mut report =
-            AuditReport { findings: Finding::ranked(&checks), checks, removal, has_run_first, warnings };
+            AuditReport { findings: AuditFinding::ranked(&checks), checks, removal, has_run_first, warnings };
         if report.verdict() < Verdict::Unknown {
             report.warnings.set_conclusive();
         }

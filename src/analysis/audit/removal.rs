@@ -2,13 +2,13 @@
 
 use std::collections::BTreeMap;
 
+use schedscope_api::label::HOSTNAME;
 use schedscope_api::node_selector::ParsedNodeSelector;
 use schedscope_api::objects::Node;
 use schedscope_api::shell::ShellCommand;
 use schedscope_api::{NamespacedName, ObjectStore, Str};
 use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::controllers::pod_replacement::{EvictionOutcome, eviction_outcome};
-use schedscope_sandbox::edit::cluster::HOSTNAME;
 use schedscope_sandbox::edit::{DrainMode, Edit, NodeSelection};
 use schedscope_sandbox::job::Canceled;
 
@@ -20,7 +20,7 @@ use super::workers;
 use crate::autoscaling::{Estimator, ScaleDownBlocker};
 use crate::causes::ClusterState;
 use crate::explain::resource_uses;
-use crate::observed::ComponentState;
+use crate::findings::ComponentState;
 use crate::whatif::{PodOutcome, Sampling, Verdict, autoscaler_annotations, has_host_data};
 
 /// Why a node is not among those that can be removed.

@@ -6,8 +6,8 @@ use std::collections::BTreeMap;
 use super::disruption::{Disruption, DisruptionKind};
 use super::problem::{Harm, Problem};
 use super::removal::RemovalPlan;
-use crate::assumed::Warnings;
 use crate::causes::WorkloadName;
+use crate::warnings::Warnings;
 use crate::whatif::{Runs, Verdict};
 
 /// The result of the what-if for one disruption.
@@ -52,12 +52,12 @@ pub struct Exposure {
 
 /// The workloads that suffer the same harm for the same kind of weakness.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Finding {
+pub struct AuditFinding {
     /// The workloads, first those that a single node can harm. There is at least one.
     pub exposures: Vec<Exposure>,
 }
 
-impl Finding {
+impl AuditFinding {
     /// Groups the problems of checks, and ranks the groups: by harm, a node before a zone, then by size.
     pub(super) fn ranked(checks: &[Check]) -> Vec<Self> {
         let mut groups: BTreeMap<_, BTreeMap<_, Exposure>> = BTreeMap::new();
@@ -103,7 +103,7 @@ pub struct AuditReport {
     /// One entry for each disruption, sorted by it.
     pub checks: Vec<Check>,
     /// The problems of all checks by cause, worst first.
-    pub findings: Vec<Finding>,
+    pub findings: Vec<AuditFinding>,
     /// The nodes that can be removed.
     pub removal: RemovalPlan,
     /// Whether the scheduler ran until it was idle before the checks, as it does with `--run`.

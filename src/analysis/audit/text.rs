@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use super::disruption::DisruptionKind;
 use super::problem::{Harm, Problem, Weakness};
 use super::removal::{Pin, RemovalPlan};
-use super::report::{AuditReport, Exposure, Finding};
+use super::report::{AuditFinding, AuditReport, Exposure};
 use crate::explain::{counted, listed};
 use crate::whatif::Verdict;
 use crate::whatif::text::{blocker_advice, blocker_message, component_message, setback_message};
@@ -78,7 +78,7 @@ pub fn notes(report: &AuditReport) -> Vec<&'static str> {
 }
 
 /// Returns the title of a finding, such as `Blocks a drain (budget-allows-none, 2 workloads)`.
-pub fn title(finding: &Finding) -> String {
+pub fn title(finding: &AuditFinding) -> String {
     let problem = &finding.example().problem;
     let harm = match problem.harm {
         Harm::Blocked => "Blocks a drain",

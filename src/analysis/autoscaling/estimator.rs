@@ -4,13 +4,13 @@ use std::cell::{LazyCell, OnceCell};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use schedscope_api::autoscaling::labels::{CAPACITY_TYPE, INSTANCE_TYPE, ZONE, canonical};
+use schedscope_api::autoscaling::labels::{CAPACITY_TYPE, INSTANCE_TYPE, canonical};
 use schedscope_api::autoscaling::{Autoscaler, Fault, GroupId};
+use schedscope_api::label::{HOSTNAME, ZONE};
 use schedscope_api::node_selector::{NodeRequirement, RequiredNodeAffinity, SelectorSource, required_terms};
 use schedscope_api::objects::{Labels, Node, NodeSelectorRequirement, Pod, ResourceList};
 use schedscope_api::{Duration, Quantity, Str};
 use schedscope_sandbox::controllers::pod_replacement::is_controlled_by;
-use schedscope_sandbox::edit::cluster::HOSTNAME;
 use schedscope_sandbox::healthy_copy;
 use schedscope_sandbox::store::node_state::is_down;
 use schedscope_sandbox::trial_scheduler::TrialScheduler;

@@ -4,9 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use schedscope_api::autoscaling::labels::{
-    INSTANCE_TYPE, OS, PLAIN_CATEGORIES, SIZE_LABELS, ZONE, describes_instance, implied_labels,
-    karpenter_pool_of,
+    INSTANCE_TYPE, OS, PLAIN_CATEGORIES, SIZE_LABELS, describes_instance, implied_labels, karpenter_pool_of,
 };
+use schedscope_api::label::ZONE;
 use schedscope_api::objects::{Labels, Node, Pod};
 use schedscope_api::quantity::Format;
 use schedscope_api::{Quantity, Str};

@@ -18,7 +18,7 @@ use super::estimator::Estimator;
 use super::pools::{PROVISION_TIMEOUT, Pool, age, amount};
 use super::requirements::{conflict_with, terms_of};
 use crate::causes::{Cause, ClaimProblem, ClusterState};
-use crate::observed::NODE_START;
+use crate::findings::NODE_START;
 
 /// The reasons of the Events with which an autoscaler promises a node.
 const PROMISES: [&str; 2] = ["Nominated", "TriggeredScaleUp"];

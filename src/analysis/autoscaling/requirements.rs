@@ -6,19 +6,19 @@
 use std::collections::BTreeSet;
 
 use schedscope_api::autoscaling::labels::{
-    ARCH, CAPACITY_TYPE, INSTANCE_TYPE, NODE_POOL, OS, ZONE, canonical, describes_instance,
-    is_provider_label, karpenter_pool_of,
+    ARCH, CAPACITY_TYPE, INSTANCE_TYPE, NODE_POOL, OS, canonical, describes_instance, is_provider_label,
+    karpenter_pool_of,
 };
+use schedscope_api::label::{HOSTNAME, ZONE};
 use schedscope_api::node_selector::required_terms;
 use schedscope_api::objects::{
     Labels, Node, NodeSelectorRequirement, PersistentVolumeClaim, Pod, PreferredSchedulingTerm, TaintEffect,
 };
 use schedscope_api::{NamespacedName, ObjectStore, Str};
-use schedscope_sandbox::edit::cluster::HOSTNAME;
 use schedscope_scheduler::plugins::helper::taints::any_tolerates;
 
 use super::answer::LabelConflict;
-use crate::assumed::dependencies::claim_keys;
+use crate::warnings::dependencies::claim_keys;
 
 /// Maximum number of terms for one pod, and of label sets for one term. Both multiply.
 pub(super) const MAX_ALTERNATIVES: usize = 64;

@@ -25,7 +25,7 @@ use super::unknown::unknown_cause;
 use super::{gang, labels, outside, revision, terminating, volumes};
 use crate::autoscaling::{self, Estimator, PoolAnswer};
 use crate::explain::counted;
-use crate::observed::{ClusterReport, Finding, findings, pod_reports};
+use crate::findings::{ClusterReport, Finding, findings, pod_reports};
 
 /// Maximum number of causes in each of [`Diagnosis::further`] and [`Diagnosis::elsewhere`].
 const MAX_OTHER_CAUSES: usize = 3;
@@ -34,7 +34,7 @@ const MAX_OTHER_CAUSES: usize = 3;
 #[derive(Clone, Debug, PartialEq)]
 pub struct Diagnosis {
     /// The root cause, or the pod's node.
-    pub outcome: Outcome,
+    pub outcome: DiagnosisOutcome,
     /// What blocks the pod next on `nodes`, once the root cause is removed.
     pub further: Vec<Cause>,
     /// What blocks the pod on the other intended nodes. Removing one of these may also let it run.
@@ -62,7 +62,7 @@ pub struct Diagnosis {
 /// The answer for a pod.
 #[derive(Clone, Debug, PartialEq)]
 #[allow(clippy::large_enum_variant, reason = "there is one per diagnosis, and callers match on the cause")]
-pub enum Outcome {
+pub enum DiagnosisOutcome {
     /// The pod stays Pending.
     Blocked(Cause),
     /// The next scheduling cycle finds a node.
@@ -104,7 +104,7 @@ pub enum NoPreemption {
     Nominated(Vec<NamespacedName>),
 }
 
-impl fmt::Display for Outcome {
+impl fmt::Display for DiagnosisOutcome {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Blocked(cause) => fmt::Display::fmt(cause, f),
@@ -138,7 +138,7 @@ impl Diagnosis {
     /// Returns the root cause, if the pod stays Pending.
     pub const fn cause(&self) -> Option<&Cause> {
         match &self.outcome {
-            Outcome::Blocked(cause) => Some(cause),
+            DiagnosisOutcome::Blocked(cause) => Some(cause),
             _ => None,
         }
     }
@@ -158,9 +158,9 @@ impl Diagnosis {
     /// Other Pending pods may take that room first. A [`PendingQuery`](crate::pending::PendingQuery) finds out.
     pub const fn expects_node(&self) -> bool {
         match &self.outcome {
-            Outcome::Fits { .. } | Outcome::Preempts { .. } => true,
-            Outcome::Blocked(cause) => cause.ends_with_termination(),
-            Outcome::Bound { .. } | Outcome::Finished => false,
+            DiagnosisOutcome::Fits { .. } | DiagnosisOutcome::Preempts { .. } => true,
+            DiagnosisOutcome::Blocked(cause) => cause.ends_with_termination(),
+            DiagnosisOutcome::Bound { .. } | DiagnosisOutcome::Finished => false,
         }
     }
 
@@ -171,13 +171,13 @@ impl Diagnosis {
 
     fn causes_mut(&mut self) -> impl Iterator<Item = &mut Cause> {
         let root = match &mut self.outcome {
-            Outcome::Blocked(cause) => Some(cause),
+            DiagnosisOutcome::Blocked(cause) => Some(cause),
             _ => None,
         };
         root.into_iter().chain(&mut self.further).chain(&mut self.elsewhere)
     }
 
-    fn of(outcome: Outcome) -> Self {
+    fn of(outcome: DiagnosisOutcome) -> Self {
         Self {
             outcome,
             further: Vec::new(),
@@ -196,8 +196,8 @@ impl Diagnosis {
 
     /// Makes `cause` the root cause, and returns the previous one.
     fn replace_root(&mut self, cause: Cause) -> Option<Cause> {
-        match std::mem::replace(&mut self.outcome, Outcome::Blocked(cause)) {
-            Outcome::Blocked(previous) => Some(previous),
+        match std::mem::replace(&mut self.outcome, DiagnosisOutcome::Blocked(cause)) {
+            DiagnosisOutcome::Blocked(previous) => Some(previous),
             _ => None,
         }
     }
@@ -228,7 +228,7 @@ pub fn diagnose_evaluated(
     evaluation: Option<&PodEvaluation>,
 ) -> Diagnosis {
     let mut diagnosis = without_evidence(cluster, pod, evaluation);
-    if let Outcome::Blocked(cause) = &diagnosis.outcome {
+    if let DiagnosisOutcome::Blocked(cause) = &diagnosis.outcome {
         diagnosis.reports = pod_reports(cluster, pod, cause, &diagnosis.nodes);
         if autoscaling::is_about_nodes(pod, cause) {
             let estimator = Estimator::new(cluster);
@@ -247,14 +247,14 @@ fn without_evidence(
     evaluation: Option<&PodEvaluation>,
 ) -> Diagnosis {
     if pod.is_terminal() {
-        return Diagnosis::of(Outcome::Finished);
+        return Diagnosis::of(DiagnosisOutcome::Finished);
     }
     let mut diagnosis = match evaluation {
-        _ if pod.is_assigned() => Diagnosis::of(Outcome::Bound { node: pod.spec.node_name.clone() }),
+        _ if pod.is_assigned() => Diagnosis::of(DiagnosisOutcome::Bound { node: pod.spec.node_name.clone() }),
         Some(evaluation) => by_scheduler(cluster, pod, evaluation),
         None => {
             let message = format!("no profile has the name {}", pod.spec.scheduler_name);
-            Diagnosis::of(Outcome::Blocked(Cause::Plugin { plugin: "".into(), message }))
+            Diagnosis::of(DiagnosisOutcome::Blocked(Cause::Plugin { plugin: "".into(), message }))
         }
     };
     mark_unknown(cluster, pod, &mut diagnosis);
@@ -270,7 +270,7 @@ fn without_evidence(
 /// Adds what holds a pod before or after the filters to their result.
 fn by_scheduler(cluster: ClusterState<'_>, pod: &Pod, evaluation: &PodEvaluation) -> Diagnosis {
     let mut diagnosis = by_filters(cluster, evaluation);
-    let fits = matches!(diagnosis.outcome, Outcome::Fits { .. });
+    let fits = matches!(diagnosis.outcome, DiagnosisOutcome::Fits { .. });
     if let Some(block) = gang::find(cluster, pod, fits) {
         let next = block.unplaced.and_then(|(scheduler, member)| {
             let evaluation = scheduler.evaluate_fully(&member, None)?;
@@ -281,7 +281,7 @@ fn by_scheduler(cluster: ClusterState<'_>, pod: &Pod, evaluation: &PodEvaluation
     } else if let Some(cause) =
         if fits { held_by_plugin(cluster, pod) } else { preempting(cluster, pod, evaluation) }
     {
-        diagnosis.outcome = Outcome::Blocked(cause);
+        diagnosis.outcome = DiagnosisOutcome::Blocked(cause);
         (diagnosis.further, diagnosis.elsewhere, diagnosis.preemption) = (Vec::new(), Vec::new(), None);
     }
     diagnosis
@@ -338,17 +338,17 @@ fn by_filters(cluster: ClusterState<'_>, evaluation: &PodEvaluation) -> Diagnosi
     let preempted = evidence.and_then(|it| it.selected_candidate());
     let mut diagnosis = match (&trace.outcome, preempted, &root) {
         (CycleOutcome::Tried { node }, ..) => {
-            Diagnosis::of(Outcome::Fits { node: node.clone(), n_feasible: evaluation.n_feasible })
+            Diagnosis::of(DiagnosisOutcome::Fits { node: node.clone(), n_feasible: evaluation.n_feasible })
         }
         (_, Some(candidate), _) => {
             let victims = candidate.victims.pods.iter().map(|victim| victim.pod.key()).collect();
-            Diagnosis::of(Outcome::Preempts { node: candidate.node_name.clone(), victims })
+            Diagnosis::of(DiagnosisOutcome::Preempts { node: candidate.node_name.clone(), victims })
         }
         (_, None, Some((obstacle, nodes))) => blocked(&assessment, &intent, obstacle, nodes),
-        _ if assessment.nodes.is_empty() => Diagnosis::of(Outcome::Blocked(Cause::NoNodes)),
+        _ if assessment.nodes.is_empty() => Diagnosis::of(DiagnosisOutcome::Blocked(Cause::NoNodes)),
         _ => {
             let message = message.clone().unwrap_or_default();
-            Diagnosis::of(Outcome::Blocked(Cause::Plugin { plugin: "".into(), message }))
+            Diagnosis::of(DiagnosisOutcome::Blocked(Cause::Plugin { plugin: "".into(), message }))
         }
     };
     diagnosis.funnel = Funnel::new(&assessment, &intent, root.map(|(obstacle, _)| obstacle));
@@ -413,11 +413,11 @@ fn blocked<'s>(
         elsewhere: elsewhere.collect(),
         nodes: names_of(nodes),
         preemption: no_preemption(assessment, root, nodes),
-        ..Diagnosis::of(Outcome::Blocked(cause))
+        ..Diagnosis::of(DiagnosisOutcome::Blocked(cause))
     };
     count_too_small(&mut diagnosis, &intent.nodes);
     if let Some(cause) = terminating::find(assessment) {
-        return Diagnosis { nodes: diagnosis.nodes, ..Diagnosis::of(Outcome::Blocked(cause)) };
+        return Diagnosis { nodes: diagnosis.nodes, ..Diagnosis::of(DiagnosisOutcome::Blocked(cause)) };
     }
     match revision::find(describer) {
         Some(block) if block.is_root => {

@@ -29,7 +29,7 @@ use schedscope_sandbox::taints;
 
 pub use cause::*;
 pub(crate) use diagnosis::diagnose_causes;
-pub use diagnosis::{Diagnosis, NoPreemption, Outcome, diagnose, diagnose_evaluated};
+pub use diagnosis::{Diagnosis, DiagnosisOutcome, NoPreemption, diagnose, diagnose_evaluated};
 pub use funnel::{Funnel, FunnelRow};
 pub use labels::nearest;
 pub use obstacle::Obstacle;

@@ -11,11 +11,11 @@ use schedscope_scheduler::framework::pod_resources::{RequestOptions, pod_request
 use super::cause::Cause;
 use super::setting::Setting;
 use super::state::ClusterState;
-use crate::assumed::RecordedVerdict;
-use crate::assumed::dependencies::missing_objects;
-use crate::assumed::gaps::Gaps;
 use crate::explain::request_text;
 use crate::explain::selectors::describe;
+use crate::warnings::RecordedVerdict;
+use crate::warnings::dependencies::missing_objects;
+use crate::warnings::gaps::Gaps;
 
 /// Returns what the input lacks to evaluate a pod. The simulated scheduler's message then says nothing about the cluster.
 pub fn unknown_cause(cluster: ClusterState<'_>, pod: &Pod) -> Option<Cause> {

@@ -18,7 +18,7 @@ use super::assessment::{Assessment, Nodes};
 use super::cause::{Cause, ClaimProblem, NodeSet, VolumeLocation, VolumeMismatch};
 use super::labels::nearest;
 use super::outside::provisioner::{is_driver_missing, provisioner_of};
-use crate::assumed::dependencies::claim_keys;
+use crate::warnings::dependencies::claim_keys;
 
 const DEFAULT_CLASS: &str = "storageclass.kubernetes.io/is-default-class";
 

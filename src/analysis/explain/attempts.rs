@@ -135,12 +135,12 @@ pub struct AttemptDescription {
     /// A one-line summary of the node verdicts, or empty if they are unknown.
     pub verdicts: String,
     /// Differences from the previous attempt. Empty if there is no previous attempt.
-    pub differences: Vec<Difference>,
+    pub differences: Vec<AttemptDifference>,
 }
 
 /// A difference between the node verdicts of two attempts.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Difference {
+pub struct AttemptDifference {
     /// A one-line description.
     pub text: String,
     /// Whether the nodes became feasible.
@@ -195,8 +195,8 @@ pub fn verdict(class: &VerdictClass) -> String {
 }
 
 /// Describes the differences between two attempts of a pod, node by node.
-fn differences(before: &Attempt, after: &Attempt) -> Vec<Difference> {
-    let other = |text: String| Difference { text, is_now_feasible: false };
+fn differences(before: &Attempt, after: &Attempt) -> Vec<AttemptDifference> {
+    let other = |text: String| AttemptDifference { text, is_now_feasible: false };
     let (Some(earlier), Some(later)) = (&before.verdicts, &after.verdicts) else {
         let missing = if before.verdicts.is_none() { before } else { after };
         return vec![other(match missing.outcome {
@@ -217,11 +217,11 @@ fn differences(before: &Attempt, after: &Attempt) -> Vec<Difference> {
     let mut changed: Vec<_> = changed.into_iter().collect();
     changed.sort_by_key(|((_, to), nodes)| (**to != VerdictClass::Feasible, std::cmp::Reverse(nodes.len())));
     let list = |nodes: &[&Str]| format!("{}: {}", counted(nodes.len(), "node"), listed(nodes, N_NODES_NAMED));
-    let changed = changed.into_iter().map(|((from, to), nodes)| Difference {
+    let changed = changed.into_iter().map(|((from, to), nodes)| AttemptDifference {
         text: format!("{} {} -> {}", list(&nodes), verdict(from), verdict(to)),
         is_now_feasible: *to == VerdictClass::Feasible,
     });
-    let mut lines: Vec<Difference> = changed.collect();
+    let mut lines: Vec<AttemptDifference> = changed.collect();
     if !added.is_empty() {
         // List new nodes with their verdicts, because those affect the outcome.
         let added = added.iter().map(|(node, class)| format!("{node} {}", verdict(class)));

@@ -2,7 +2,7 @@
 //! victims.
 
 use schedscope_api::time::human_duration;
-use schedscope_observation::RECONSTRUCTED_CYCLE;
+use schedscope_reconstruction::RECONSTRUCTED_CYCLE;
 use schedscope_scheduler::framework::preemption::{Candidate, Criterion, PreemptionEvidence};
 use schedscope_scheduler::trace::{
     CycleOutcome, CycleTrace, FilterTrace, NodeVerdict, Phase, SelectionReason, SelectionTrace,
@@ -15,7 +15,7 @@ const N_VICTIMS_NAMED: usize = 3;
 
 /// Whether a scheduler's decisions take effect, which determines how a binding is described.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Decision {
+pub enum DecisionMode {
     /// The binding is written.
     Applied,
     /// The scheduler only observes a cluster, so the binding is a prediction.
@@ -23,8 +23,8 @@ pub enum Decision {
 }
 
 /// Summarizes the cycle's result so far on one line.
-pub fn cycle_status_line(trace: &CycleTrace, decision: Decision) -> String {
-    let is_predicted = decision == Decision::Predicted;
+pub fn cycle_status_line(trace: &CycleTrace, decision: DecisionMode) -> String {
+    let is_predicted = decision == DecisionMode::Predicted;
     let bound = if is_predicted { "would bind" } else { "bound" };
     match &trace.outcome {
         CycleOutcome::InProgress => progress_text(trace),

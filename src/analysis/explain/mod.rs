@@ -30,16 +30,19 @@ mod rules;
 mod score_results;
 mod topology_domains;
 
-pub use schedscope_scheduler::plugins::helper::amount;
-pub(crate) use schedscope_scheduler::plugins::helper::selectors;
-use schedscope_scheduler::plugins::helper::{demands, text};
+pub use schedscope_scheduler::framework::wording::amount;
+pub(crate) use schedscope_scheduler::framework::wording::selectors;
+use schedscope_scheduler::framework::wording::text;
+use schedscope_scheduler::plugins::helper::demands;
 
 pub(crate) use amount::Scale;
 pub use attempts::{
-    AttemptDescription, Difference, EventLine, attempt_and_previous, describe_attempt, since_last_attempt,
-    triggered_by, verdict,
+    AttemptDescription, AttemptDifference, EventLine, attempt_and_previous, describe_attempt,
+    since_last_attempt, triggered_by, verdict,
 };
-pub use cycle::{Decision, cycle_status_line, leader, margins, next_phase, preemption, selection, victims};
+pub use cycle::{
+    DecisionMode, cycle_status_line, leader, margins, next_phase, preemption, selection, victims,
+};
 pub(crate) use demands::amount_of;
 pub use demands::requests;
 pub use devices::{ClaimEvaluation, DeviceEvaluation, RequestEvaluation, allocates_devices, devices};

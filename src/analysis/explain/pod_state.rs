@@ -11,7 +11,7 @@ use schedscope_scheduler::pod_group_trace::MemberVerdict;
 use schedscope_scheduler::trace::CycleOutcome;
 use schedscope_scheduler::view::{BindingRow, QueueRow, View, WaitingRow};
 
-use super::cycle::Decision;
+use super::cycle::DecisionMode;
 use super::pod_group_cycle::{group_status_line, member_verdict};
 use super::registered_events::registered_events;
 use super::text::listed;
@@ -144,11 +144,11 @@ impl PodDescription {
 }
 
 /// Describes a pod's state, or returns `None` if the scheduler does not track it.
-pub fn describe_pod(view: &View, key: &NamespacedName, decision: Decision) -> Option<PodDescription> {
+pub fn describe_pod(view: &View, key: &NamespacedName, decision: DecisionMode) -> Option<PodDescription> {
     Some(match locate_pod(view, key)? {
         PodLocation::Active(position, row) => active(view, position, row),
         PodLocation::Backoff(row) => backoff(view, row),
-        PodLocation::Unschedulable(row) if decision == Decision::Predicted && row.gated_by.is_none() => {
+        PodLocation::Unschedulable(row) if decision == DecisionMode::Predicted && row.gated_by.is_none() => {
             let PodDescription { headline, next } = unschedulable(view, row, decision);
             PodDescription::new(format!("Predicted: {headline}"), next)
         }
@@ -160,7 +160,7 @@ pub fn describe_pod(view: &View, key: &NamespacedName, decision: Decision) -> Op
         }
         PodLocation::InGroup(_) => in_group(view, key),
         PodLocation::Waiting(row) => waiting(view, row),
-        PodLocation::Binding(BindingRow { node, .. }) if decision == Decision::Predicted => {
+        PodLocation::Binding(BindingRow { node, .. }) if decision == DecisionMode::Predicted => {
             PodDescription::new(
                 format!(
                     "It would be bound to {node} by this scheduler's choice; the cluster has not decided."
@@ -245,7 +245,7 @@ fn backoff(view: &View, row: &QueueRow) -> PodDescription {
     PodDescription { headline, next: format!("{when}{early}.") }
 }
 
-fn unschedulable(view: &View, row: &QueueRow, decision: Decision) -> PodDescription {
+fn unschedulable(view: &View, row: &QueueRow, decision: DecisionMode) -> PodDescription {
     if let Some(message) = row.hold() {
         return PodDescription {
             headline: format!("Held: {message}."),
@@ -265,7 +265,7 @@ fn unschedulable(view: &View, row: &QueueRow, decision: Decision) -> PodDescript
         ),
     };
     let headline = match &row.nominated_node {
-        Some(node) if decision == Decision::Predicted => {
+        Some(node) if decision == DecisionMode::Predicted => {
             format!("It would be nominated to {node}; this scheduler evicts nothing. {headline}")
         }
         Some(node) => format!("Nominated to {node}: waiting for capacity to be freed. {headline}"),

@@ -4,7 +4,7 @@ use schedscope_api::Quantity;
 use schedscope_api::objects::Pod;
 use schedscope_scheduler::framework::host_ports;
 use schedscope_scheduler::framework::resource::names;
-use schedscope_scheduler::plugins::helper::amount;
+use schedscope_scheduler::framework::wording::amount;
 
 use super::selectors::{describe_term, describe_toleration};
 use super::text::describe_port;

@@ -10,12 +10,12 @@ use super::consequence::{Consequence, Objection};
 use super::missing_pods::MissingPodsReport;
 use super::next_steps::NextStep;
 use super::report::{Fix, FixAction, FixReport, Snippet};
-use super::step::Step;
+use super::step::FixStep;
 use super::text::instruction;
-use crate::causes::{Cause, Outcome, OutsideCause};
+use crate::causes::{Cause, DiagnosisOutcome, OutsideCause};
 use crate::document::{Block, Detail, Document, Paragraph, Tone};
 use crate::explain::report::{write_cluster_reports, write_headline, write_pools};
-use crate::observed::Finding;
+use crate::findings::Finding;
 
 /// The indentation of a fix below its number.
 const INDENT: usize = 3;
@@ -83,14 +83,16 @@ pub fn write_selected(out: &mut Document, fix: &Fix, report: &FixReport, connect
 pub fn headline(report: &FixReport) -> String {
     let pod = &report.pod;
     let state = match &report.diagnosis.outcome {
-        Outcome::Blocked(
+        DiagnosisOutcome::Blocked(
             cause @ Cause::Outside(OutsideCause::NotCreated(_) | OutsideCause::ControllerInactive { .. }),
         ) => return format!("{} lacks pods. {cause}.", report.workload),
-        Outcome::Blocked(_) => return report.summary.headline.clone(),
-        Outcome::Fits { node, .. } | Outcome::Bound { node } | Outcome::Preempts { node, .. } => {
+        DiagnosisOutcome::Blocked(_) => return report.summary.headline.clone(),
+        DiagnosisOutcome::Fits { node, .. }
+        | DiagnosisOutcome::Bound { node }
+        | DiagnosisOutcome::Preempts { node, .. } => {
             format!("pod {pod} can be scheduled on {node} without changes")
         }
-        Outcome::Finished => format!("pod {pod} has finished"),
+        DiagnosisOutcome::Finished => format!("pod {pod} has finished"),
     };
 
     if report.needs_fix().is_none() {
@@ -162,7 +164,8 @@ fn write_fix(out: &mut Document, fix: &Fix, indent: usize, connection: &Connecti
         Err(error) => out.add(line(format!("No command: {error}"))),
     }
 
-    let is_manual = commands.is_err() || fix.steps.iter().any(|it| matches!(it, Step::EditManually { .. }));
+    let is_manual =
+        commands.is_err() || fix.steps.iter().any(|it| matches!(it, FixStep::EditManually { .. }));
     for snippet in &fix.snippets {
         if is_manual || snippet.may_be_unapplied || out.includes(Detail::Full) {
             write_snippet(out, snippet, indent);
@@ -171,7 +174,7 @@ fn write_fix(out: &mut Document, fix: &Fix, indent: usize, connection: &Connecti
 }
 
 fn write_actions(out: &mut Document, fix: &Fix, indent: usize, connection: &ConnectionFlags) {
-    if fix.steps.iter().any(Step::recreates) {
+    if fix.steps.iter().any(FixStep::recreates) {
         out.add(Paragraph::new(RECREATION).indented(indent));
     }
 
@@ -197,12 +200,12 @@ fn write_snippet(out: &mut Document, snippet: &Snippet, indent: usize) {
 }
 
 /// Returns why the steps delete Pending pods, if they do.
-fn deletion_reason(steps: &[Step]) -> Option<&'static str> {
+fn deletion_reason(steps: &[FixStep]) -> Option<&'static str> {
     steps.iter().find_map(|step| match step {
-        Step::DeletePod(_, WorkloadKind::StatefulSet) => {
+        FixStep::DeletePod(_, WorkloadKind::StatefulSet) => {
             Some("Deletes the Pending pods, because a StatefulSet does not replace them.")
         }
-        Step::DeletePod(..) => {
+        FixStep::DeletePod(..) => {
             Some("Deletes the Pending pods, because their controller does not update them.")
         }
         _ => None,

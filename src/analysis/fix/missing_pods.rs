@@ -3,9 +3,9 @@
 use schedscope_sandbox::Sandbox;
 
 use super::next_steps::{self, NextStep};
-use crate::assumed::{Answer, Aspect, Warnings};
 use crate::causes::{ClusterState, MissingPods, WorkloadName};
 use crate::explain::report::Summary;
+use crate::warnings::{Answer, Aspect, Warnings};
 
 /// Why a workload lacks pods, and what to do about it.
 #[derive(Clone, Debug, PartialEq)]

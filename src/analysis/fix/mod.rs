@@ -1,7 +1,7 @@
 //! Finds changes that make a Pending pod's workload run, and verifies the commands that apply them.
 //!
 //! kube-scheduler has no equivalent. `remedies` proposes [`Change`]s for the pod's diagnosis. `plan` turns them
-//! into [`Step`]s against the object that the user owns. A step yields both its kubectl command and its edit of a
+//! into [`FixStep`]s against the object that the user owns. A step yields both its kubectl command and its edit of a
 //! sandbox from the same patch document, so `trial` verifies what is printed. `search` combines and ranks.
 //! `next_steps` has what no simulation can verify.
 
@@ -28,5 +28,5 @@ pub use missing_pods::MissingPodsReport;
 pub use pool_edit::PoolEdit;
 pub use remedies::Advice;
 pub use report::{Fix, FixAction, FixQuery, FixReport, FixResult, RejectedFix, Snippet};
-pub use step::Step;
+pub use step::FixStep;
 pub use text::instruction;

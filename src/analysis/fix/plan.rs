@@ -19,7 +19,7 @@ use super::consequence::{Consequence, Objection};
 use super::merge_patch::{self, nested};
 use super::ownership::{Access, Ownership};
 use super::report::Snippet;
-use super::step::Step;
+use super::step::FixStep;
 use super::template;
 use crate::causes::WorkloadName;
 
@@ -33,7 +33,7 @@ const CLASS_ANNOTATION: &str = "volume.beta.kubernetes.io/storage-class";
 /// The steps for a set of changes, and the consequences that are known without a simulation.
 #[derive(Default)]
 pub(super) struct Plan {
-    pub steps: Vec<Step>,
+    pub steps: Vec<FixStep>,
     pub snippets: Vec<Snippet>,
     pub consequences: Vec<Consequence>,
 }
@@ -106,24 +106,24 @@ impl Planner<'_> {
             Change::ClaimClass { claim, class } => return self.set_class(claim, class),
             Change::RecreateClaim(claim) => return self.recreate_claim(claim),
             Change::RollBack { revision, replica_set } => return self.roll_back(*revision, replica_set),
-            Change::Pool(edit) => Step::EditPool(edit.clone()),
-            Change::Uncordon(node) => Step::Uncordon(node.clone()),
+            Change::Pool(edit) => FixStep::EditPool(edit.clone()),
+            Change::Uncordon(node) => FixStep::Uncordon(node.clone()),
             Change::LabelNode { node, key, value } => {
                 if objects.node(node).is_some_and(|node| node.label(key).is_some()) {
                     return Err(Objection::LabelExists(key.clone()));
                 }
-                Step::Label(node.clone(), key.clone(), value.clone())
+                FixStep::Label(node.clone(), key.clone(), value.clone())
             }
-            Change::RemoveTaint { node, taint } => Step::RemoveTaint(node.clone(), taint.clone()),
+            Change::RemoveTaint { node, taint } => FixStep::RemoveTaint(node.clone(), taint.clone()),
             Change::CreatePriorityClass { name, value } => {
                 let key = NamespacedName::cluster(name.clone());
                 if objects.priority_classes.contains_key(&key) {
                     return Err(Objection::Unsupported(named("PriorityClass", &key)));
                 }
-                Step::CreatePriorityClass(name.clone(), *value)
+                FixStep::CreatePriorityClass(name.clone(), *value)
             }
             Change::AddNodes { like, count, labels } => {
-                Step::AddNodes { like: like.clone(), count: *count, labels: labels.clone() }
+                FixStep::AddNodes { like: like.clone(), count: *count, labels: labels.clone() }
             }
             Change::ScaleDown { workload, replicas } => {
                 let scalable =
@@ -131,7 +131,7 @@ impl Planner<'_> {
                 let kind = scalable.into_iter().find(|kind| *kind.as_str() == *workload.kind);
                 let kind = kind.ok_or_else(|| Objection::Unsupported(workload.clone()))?;
                 self.add_snippet(workload.clone(), json!({"spec": {"replicas": replicas}}));
-                Step::Scale(kind, workload.key.clone(), *replicas)
+                FixStep::Scale(kind, workload.key.clone(), *replicas)
             }
             Change::Evict(key) => {
                 let is_url_safe =
@@ -142,7 +142,7 @@ impl Planner<'_> {
                 if eviction_outcome(pod) != EvictionOutcome::Recreated {
                     return Err(Objection::NotReplaced(key.clone()));
                 }
-                Step::Evict(key.clone())
+                FixStep::Evict(key.clone())
             }
         };
         self.plan.steps.push(step);
@@ -157,7 +157,7 @@ impl Planner<'_> {
 
         // kubectl refuses to roll back a paused Deployment.
         self.replace_pending_pods(it.workload);
-        self.plan.steps.push(Step::Undo {
+        self.plan.steps.push(FixStep::Undo {
             deployment: it.workload.key(),
             revision,
             replica_set: replica_set.clone(),
@@ -238,7 +238,7 @@ impl Planner<'_> {
         } else {
             // A merge patch would replace the whole list, with fields that the simulation does not have.
             let simulated = step(workload.kind_name(), patch).edits();
-            self.plan.steps.push(Step::EditManually { object: self.owner.top.clone(), simulated });
+            self.plan.steps.push(FixStep::EditManually { object: self.owner.top.clone(), simulated });
         }
         self.replace_pending_pods(workload);
         Ok(())
@@ -249,7 +249,7 @@ impl Planner<'_> {
         let kind = match &workload.spec {
             WorkloadSpec::Deployment(spec) if spec.paused && workload.custom.is_none() => {
                 self.plan.consequences.push(Consequence::Resumes);
-                return self.plan.steps.push(Step::Resume(workload.key()));
+                return self.plan.steps.push(FixStep::Resume(workload.key()));
             }
             WorkloadSpec::StatefulSet(spec) => {
                 // A pod below the partition is recreated from the old revision.
@@ -271,7 +271,7 @@ impl Planner<'_> {
             WorkloadSpec::ReplicaSet(_) => WorkloadKind::ReplicaSet,
             _ => return,
         };
-        self.plan.steps.extend(self.pending.iter().map(|pod| Step::DeletePod(pod.key(), kind)));
+        self.plan.steps.extend(self.pending.iter().map(|pod| FixStep::DeletePod(pod.key(), kind)));
     }
 
     fn change_cron_job(
@@ -288,7 +288,7 @@ impl Planner<'_> {
                 self.add_snippet(top.clone(), document.clone());
                 let target = PatchTarget::Workload(WorkloadKind::CronJob);
                 let patch = strategic(target, top.key.clone(), document, PatchMode::Update);
-                self.plan.steps.push(Step::Patch {
+                self.plan.steps.push(FixStep::Patch {
                     kind: "CronJob".into(),
                     patch,
                     is_simulated: cron_job.is_some(),
@@ -304,7 +304,8 @@ impl Planner<'_> {
                 && workloads.pods(other).iter().map(|pod| pod.is_assigned()).max() == Some(false)
         };
         let jobs = workloads.iter().map(|it| it.workload).filter(|it| it.kind() == WorkloadKind::Job);
-        let stuck: Vec<Step> = jobs.filter(is_stuck_sibling).map(|it| Step::DeleteJob(it.key())).collect();
+        let stuck: Vec<FixStep> =
+            jobs.filter(is_stuck_sibling).map(|it| FixStep::DeleteJob(it.key())).collect();
         if !stuck.is_empty() {
             self.plan.consequences.push(Consequence::SkipsRuns(stuck.len()));
         }
@@ -394,10 +395,11 @@ impl Planner<'_> {
             }
         };
         // An operator updates its StatefulSet, but need not delete the Pending pod.
-        let is_printed = |step: &Step| matches!(step, Step::DeletePod(_, WorkloadKind::StatefulSet));
-        let (printed, assumed): (Vec<Step>, Vec<Step>) = self.plan.steps.drain(first..).partition(is_printed);
-        let simulated = assumed.iter().flat_map(Step::edits).collect();
-        self.plan.steps.push(Step::EditManually { object: object.clone(), simulated });
+        let is_printed = |step: &FixStep| matches!(step, FixStep::DeletePod(_, WorkloadKind::StatefulSet));
+        let (printed, assumed): (Vec<FixStep>, Vec<FixStep>) =
+            self.plan.steps.drain(first..).partition(is_printed);
+        let simulated = assumed.iter().flat_map(FixStep::edits).collect();
+        self.plan.steps.push(FixStep::EditManually { object: object.clone(), simulated });
         self.plan.steps.extend(printed);
         if !self.edits.is_empty() {
             let fields = self.spec_patch(&spec)?;
@@ -446,7 +448,7 @@ impl Planner<'_> {
                 Some((_, _, name)) if patch.mode == PatchMode::Recreate => {
                     let uses = |pod: &&Arc<Pod>| *patch.key.name == format!("{name}-{}", pod.metadata.name);
                     stale_pods.extend(self.pending.iter().filter(uses).map(|pod| pod.key()));
-                    self.plan.steps.push(Step::DeleteClaim(patch.key));
+                    self.plan.steps.push(FixStep::DeleteClaim(patch.key));
                 }
                 _ => self.add_patch("PersistentVolumeClaim", patch),
             }
@@ -454,7 +456,7 @@ impl Planner<'_> {
         // The controller does not watch claims. It creates them with the pod.
         self.plan
             .steps
-            .extend(stale_pods.into_iter().map(|pod| Step::DeletePod(pod, WorkloadKind::StatefulSet)));
+            .extend(stale_pods.into_iter().map(|pod| FixStep::DeletePod(pod, WorkloadKind::StatefulSet)));
         Ok(())
     }
 
@@ -466,13 +468,13 @@ impl Planner<'_> {
         let (volume, pod) = (claim.spec.volume_name.clone(), pod.key());
         if volume.is_empty() {
             self.plan.consequences.push(Consequence::Recreates(name));
-            self.plan.steps.push(Step::DeleteClaim(key.clone()));
+            self.plan.steps.push(FixStep::DeleteClaim(key.clone()));
         } else {
             self.plan.consequences.push(Consequence::AbandonsVolume(volume.clone()));
-            self.plan.steps.push(Step::ReleaseClaim { claim: key.clone(), volume, pod: pod.clone() });
+            self.plan.steps.push(FixStep::ReleaseClaim { claim: key.clone(), volume, pod: pod.clone() });
         }
         // The pod is deleted once, after all of its claims.
-        let deletion = Step::DeletePod(pod, WorkloadKind::StatefulSet);
+        let deletion = FixStep::DeletePod(pod, WorkloadKind::StatefulSet);
         self.plan.steps.retain(|step| *step != deletion);
         self.plan.steps.push(deletion);
         Ok(())
@@ -507,7 +509,7 @@ impl Planner<'_> {
             self.plan.consequences.extend(self.owner.manager().map(Consequence::Managed));
         } else {
             let simulated = step("StatefulSet", patch).edits();
-            self.plan.steps.push(Step::EditManually { object: object.clone(), simulated });
+            self.plan.steps.push(FixStep::EditManually { object: object.clone(), simulated });
             self.plan.consequences.push(Consequence::UnknownOwner(object));
         }
     }
@@ -550,8 +552,8 @@ fn between(old: &PodSpec, new: &PodSpec) -> Result<Value, Objection> {
     merge_patch::between(old, new).map_err(|list| Objection::AmbiguousList(list.0))
 }
 
-fn step(kind: &str, patch: Patch) -> Step {
-    Step::Patch { kind: kind.into(), patch, is_simulated: true }
+fn step(kind: &str, patch: Patch) -> FixStep {
+    FixStep::Patch { kind: kind.into(), patch, is_simulated: true }
 }
 
 const fn strategic(target: PatchTarget, key: NamespacedName, document: Value, mode: PatchMode) -> Patch {

@@ -11,13 +11,13 @@ use super::change::{Change, Risk};
 use super::consequence::{Consequence, Objection};
 use super::next_steps::NextStep;
 use super::remedies::Advice;
-use super::step::Step;
+use super::step::FixStep;
 use crate::analysis::StopReason;
-use crate::assumed::{Checked, Warnings};
 use crate::autoscaling::PoolAnswer;
 use crate::causes::{Cause, Diagnosis, WorkloadName};
 use crate::explain::report::Summary;
-use crate::observed::Finding;
+use crate::findings::Finding;
+use crate::warnings::{Checked, Warnings};
 
 /// Searches for fixes for a Pending pod and its workload. Progress is the number of simulations. A canceled search
 /// returns the fixes verified until then.
@@ -55,7 +55,7 @@ pub struct Fix {
     /// Remarks on the changes that no simulation can verify.
     pub notes: Vec<Advice>,
     /// The steps, in order.
-    pub steps: Vec<Step>,
+    pub steps: Vec<FixStep>,
     /// The same changes for the user's manifests.
     pub snippets: Vec<Snippet>,
     /// Why the result may not hold in the cluster.
@@ -74,7 +74,7 @@ impl Fix {
     pub fn edit(&self) -> Edit {
         Edit::Batch {
             description: self.title(),
-            edits: self.steps.iter().flat_map(Step::edits).chain(self.new_nodes.clone()).collect(),
+            edits: self.steps.iter().flat_map(FixStep::edits).chain(self.new_nodes.clone()).collect(),
         }
     }
 
@@ -83,7 +83,7 @@ impl Fix {
     /// If a step is destructive, consecutive commands become one `&&` chain. Nothing is then deleted after a failure,
     /// even by a caller that ignores exit codes.
     pub fn actions(&self) -> Vec<FixAction<'_>> {
-        let is_chained = self.steps.iter().any(Step::is_destructive);
+        let is_chained = self.steps.iter().any(FixStep::is_destructive);
         let mut actions: Vec<FixAction<'_>> = Vec::new();
         for step in &self.steps {
             let Some(command) = step.command() else {
@@ -119,7 +119,7 @@ pub enum FixAction<'a> {
     /// Runs the commands of one or more steps.
     Run(ShellCommand),
     /// Performs a step that has no command.
-    Manual(&'a Step),
+    Manual(&'a FixStep),
 }
 
 fn title(changes: &[Change]) -> String {

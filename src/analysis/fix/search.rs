@@ -16,12 +16,12 @@ use super::remedies::{self, Advice, Proposal, Remedies, Situation};
 use super::report::{Fix, FixQuery, FixReport, RejectedFix};
 use super::trial::{Baseline, Blocked, Success, Verdict};
 use crate::analysis::{Analysis, AnalysisError, StopReason};
-use crate::assumed::{Action, Answer, Aspect, Outcome};
 use crate::autoscaling::{PoolAnswer, shortage};
 use crate::causes::{self, Cause, ClusterState, Diagnosis, OutsideCause, diagnose, missing_pods};
 use crate::explain::report::Summary;
-use crate::observed::{Stuck, workload_findings, workload_reports};
+use crate::findings::{Stuck, workload_findings, workload_reports};
 use crate::rollout::{roll_out, working_copy};
+use crate::warnings::{Action, Answer, Aspect, StatedOutcome};
 
 /// Maximum number of proposals that one fix combines.
 const MAX_DEPTH: usize = 3;
@@ -65,7 +65,7 @@ impl Analysis for FixQuery {
                 let cause = Cause::Outside(missing.cause);
                 diagnosis.reports = workload_reports(ClusterState::of(base), &missing.workload, &cause);
                 diagnosis.findings = workload_findings(ClusterState::of(base), &missing.workload, &cause);
-                diagnosis.outcome = causes::Outcome::Blocked(cause);
+                diagnosis.outcome = causes::DiagnosisOutcome::Blocked(cause);
             }
         }
         if diagnosis.pools.first().is_some_and(PoolAnswer::is_promising)
@@ -98,18 +98,20 @@ impl Analysis for FixQuery {
         let mut advice = remedies.advice;
         advice.extend(rejected.iter().find_map(harmful_preemption));
         let mut warnings = if diagnosis.cause().is_none() || loaded.is_assigned() {
-            let outcome = if loaded.is_assigned() { Outcome::Unchanged } else { Outcome::Scheduled };
+            let outcome =
+                if loaded.is_assigned() { StatedOutcome::Unchanged } else { StatedOutcome::Scheduled };
             let mut answer = Answer::for_feasibility(base, loaded, outcome);
             // That no fix is needed also says that the workload lacks no pod.
             if diagnosis.cause().is_none()
-                && outcome == Outcome::Unchanged
+                && outcome == StatedOutcome::Unchanged
                 && pod.metadata.controller().is_some()
             {
                 answer.aspects.push(Aspect::Workloads);
             }
             answer.warnings()
         } else {
-            let outcome = if fixes.is_empty() { Outcome::Unschedulable } else { Outcome::Scheduled };
+            let outcome =
+                if fixes.is_empty() { StatedOutcome::Unschedulable } else { StatedOutcome::Scheduled };
             let mut subject = Arc::clone(&pod);
             // The fixes for a misspelled name depend on the scheduler that was meant.
             if let Some(Cause::Outside(OutsideCause::SchedulerMissing { nearest: Some(name), .. })) =
@@ -151,7 +153,7 @@ fn advice_only(base: &Sandbox, Stuck { pod, diagnosis }: Stuck) -> FixReport {
         template: template.as_ref(),
         n_pending: owner.pending_pods(base).len(),
     });
-    let outcome = if pod.is_assigned() { Outcome::Unchanged } else { Outcome::Unschedulable };
+    let outcome = if pod.is_assigned() { StatedOutcome::Unchanged } else { StatedOutcome::Unschedulable };
     FixReport {
         queried: pod.key(),
         pod: pod.key(),

@@ -16,7 +16,7 @@ use crate::causes::WorkloadName;
 
 /// One step of a fix.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Step {
+pub enum FixStep {
     /// Patches an object, or recreates it with a patch.
     Patch {
         /// The object's kind in manifests.
@@ -84,7 +84,7 @@ pub enum Step {
     },
 }
 
-impl Step {
+impl FixStep {
     /// Returns the step's command, or `None` if the user must do it in another way.
     pub fn command(&self) -> Option<ShellCommand> {
         let on = |verb, kind: &str, key: &NamespacedName| {

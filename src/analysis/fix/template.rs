@@ -1,11 +1,11 @@
 //! Applies a [`TemplateEdit`] to a pod spec.
 
+use schedscope_api::label::HOSTNAME;
 use schedscope_api::objects::{
     LabelSelector, NodeSelectorRequirement, NodeSelectorTerm, PodAffinity, PodAffinityTerm, PodSpec,
     PreferredSchedulingTerm, ResourceRequirements, WeightedPodAffinityTerm,
 };
 use schedscope_api::{Quantity, Str};
-use schedscope_sandbox::edit::cluster::HOSTNAME;
 
 use super::change::{SpreadEdit, TemplateEdit};
 

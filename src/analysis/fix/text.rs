@@ -10,7 +10,7 @@ use schedscope_api::time::format_age;
 use super::change::{Change, SpreadEdit, TemplateEdit, UpdateStrategy};
 use super::consequence::{Consequence, Manager, Objection};
 use super::report::{FixResult, Snippet};
-use super::step::Step;
+use super::step::FixStep;
 use crate::causes::as_clause;
 use crate::explain::{counted, first_and_more, request_text};
 
@@ -18,13 +18,13 @@ use crate::explain::{counted, first_and_more, request_text};
 const MAX_LISTED: usize = 5;
 
 /// Returns what the user must do for a step that has no command. The text is not sanitized.
-pub fn instruction(step: &Step) -> Option<String> {
+pub fn instruction(step: &FixStep) -> Option<String> {
     match step {
-        Step::AddNodes { like, count, labels } => {
+        FixStep::AddNodes { like, count, labels } => {
             Some(format!("Add {}, for example by scaling a node pool.", new_nodes(like, *count, labels)))
         }
-        Step::EditPool(edit) if edit.command().is_none() => Some(edit.instruction().to_owned()),
-        Step::EditManually { object, .. } => Some(format!("Make this change in {object}.")),
+        FixStep::EditPool(edit) if edit.command().is_none() => Some(edit.instruction().to_owned()),
+        FixStep::EditManually { object, .. } => Some(format!("Make this change in {object}.")),
         _ => None,
     }
 }

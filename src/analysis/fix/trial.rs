@@ -19,12 +19,12 @@ use super::consequence::{Consequence, Objection};
 use super::ownership::{Access, Ownership};
 use super::remedies::SYSTEM_PRIORITY;
 use super::report::FixResult;
-use super::step::Step;
+use super::step::FixStep;
 use crate::analysis::AnalysisError;
-use crate::assumed::Warnings;
 use crate::autoscaling::{Arrival, Estimator, NewNode, PoolAnswer, PoolReason};
 use crate::causes::{Cause, ClusterState, Diagnosis, OutsideCause, VolumeInUse, WorkloadName, diagnose};
 use crate::rollout::{Hold, Rollout, RolloutState, Stall};
+use crate::warnings::Warnings;
 use crate::whatif::{
     Availability, Growth, GrowthScope, Impact, Run, Setback, WhatIfReport, effects_since, warnings_on_success,
 };
@@ -70,7 +70,7 @@ impl Baseline<'_> {
     pub(crate) fn try_steps(
         &self,
         changes: &[Change],
-        steps: &mut Vec<Step>,
+        steps: &mut Vec<FixStep>,
         job: &JobHandle,
     ) -> Result<Verdict, AnalysisError> {
         let progress = job.done();
@@ -115,7 +115,7 @@ impl Baseline<'_> {
         &self,
         variation: Variation,
         changes: &[Change],
-        steps: &mut Vec<Step>,
+        steps: &mut Vec<FixStep>,
         job: &JobHandle,
     ) -> Result<Verdict, AnalysisError> {
         let mut run = Run::new(self.cluster.clone().with_prediction(variation));
@@ -124,7 +124,7 @@ impl Baseline<'_> {
             run.change(|copy| copy.start_controller_of(it.workload));
         }
         for step in std::mem::take(steps) {
-            if matches!(&step, Step::DeletePod(pod, _) if !run.sandbox.api().objects().pods.contains_key(pod))
+            if matches!(&step, FixStep::DeletePod(pod, _) if !run.sandbox.api().objects().pods.contains_key(pod))
             {
                 continue;
             }
@@ -134,7 +134,7 @@ impl Baseline<'_> {
                 run.sandbox.api().quota.check()?;
                 return Ok(Verdict::Fails(Objection::Invalid(error.to_string())));
             }
-            if let Step::EditPool(edit) = &step {
+            if let FixStep::EditPool(edit) = &step {
                 edit.apply(run.sandbox.inventory_mut());
             }
             steps.push(step);
@@ -160,7 +160,7 @@ impl Baseline<'_> {
                 n_pending,
             })));
         }
-        let report = effects_since(self.cluster, &run, steps.iter().flat_map(Step::edits).collect());
+        let report = effects_since(self.cluster, &run, steps.iter().flat_map(FixStep::edits).collect());
         Ok(match self.consequences(changes, &report, &run.sandbox) {
             Ok(mut consequences) => {
                 consequences.extend(run.missed_requeue().map(|it| Consequence::AwaitsRetry(it.delay)));

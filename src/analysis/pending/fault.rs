@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use schedscope_api::Str;
 
-use super::report::{PendingGroup, Reason};
+use super::report::{PendingGroup, PendingReason};
 use crate::causes::{Cause, OutsideCause, Shortage, TerminationBlock, WorkloadName};
 use crate::explain::{Scale, first_and_more};
 
@@ -28,8 +28,10 @@ impl<'a> Origin<'a> {
     fn of(group: &'a PendingGroup) -> Self {
         match &*group.reason {
             _ if !group.pools.is_empty() => Self::Clause(group.clause()),
-            Reason::Blocked(Cause::Full(shortage) | Cause::Fragmented(shortage)) => Self::Shortage(shortage),
-            Reason::Blocked(cause) if let nodes @ [_, ..] = failed_nodes(cause) => {
+            PendingReason::Blocked(Cause::Full(shortage) | Cause::Fragmented(shortage)) => {
+                Self::Shortage(shortage)
+            }
+            PendingReason::Blocked(cause) if let nodes @ [_, ..] = failed_nodes(cause) => {
                 Self::Nodes(nodes.iter().collect())
             }
             _ => Self::Clause(group.clause()),

@@ -12,16 +12,16 @@ use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::job::{Canceled, JobHandle};
 
 use super::identity::Identities;
-use super::report::{Displacement, PendingGroup, PendingPod, PendingReport, Reason};
+use super::report::{Displacement, PendingGroup, PendingPod, PendingReason, PendingReport};
 use super::together::JointRun;
 use crate::analysis::{Analysis, AnalysisError};
-use crate::assumed::{self, Answer, Aspect, RecordedVerdict, Warnings};
 use crate::autoscaling::{self, Estimator};
 use crate::causes::{
-    Cause, ClusterState, MissingPods, Outcome, OutsideCause, WorkloadName, diagnose_causes, missing_pods,
-    outside,
+    Cause, ClusterState, DiagnosisOutcome, MissingPods, OutsideCause, WorkloadName, diagnose_causes,
+    missing_pods, outside,
 };
-use crate::observed::{Need, blocks_stateful_set, is_stuck_terminating};
+use crate::findings::{Need, blocks_stateful_set, is_stuck_terminating};
+use crate::warnings::{self, Answer, Aspect, RecordedVerdict, Warnings};
 
 /// Maximum number of pod and node pairs that are evaluated for one workload. The pods of a DaemonSet all differ.
 const MAX_PAIRS_PER_WORKLOAD: usize = 50_000;
@@ -53,7 +53,7 @@ struct DiagnosedPod<'a> {
     workload: WorkloadName,
     /// Equal for identical pods. `None` for a bound pod.
     identity: Option<usize>,
-    reason: Arc<Reason>,
+    reason: Arc<PendingReason>,
 }
 
 impl Analysis for PendingQuery {
@@ -129,7 +129,7 @@ impl PendingQuery {
                     let n = n_evaluations.entry(workload.clone()).or_default();
                     *n += 1;
                     let reason = if *n > max_evaluations {
-                        Some(Reason::NotEvaluated)
+                        Some(PendingReason::NotEvaluated)
                     } else {
                         reason_for(base, cluster, pod)
                     };
@@ -147,20 +147,21 @@ impl PendingQuery {
         let mut pods = Vec::new();
         for DiagnosedPod { pod, identity, reason, .. } in entries {
             let outcome = match &**reason {
-                Reason::Blocked(Cause::Outside(OutsideCause::OtherScheduler { .. })) => {
-                    assumed::Outcome::Counted
+                PendingReason::Blocked(Cause::Outside(OutsideCause::OtherScheduler { .. })) => {
+                    warnings::StatedOutcome::Counted
                 }
-                Reason::Blocked(Cause::Outside(_)) => {
+                PendingReason::Blocked(Cause::Outside(_)) => {
                     is_certain = true;
                     continue;
                 }
-                Reason::NotEvaluated => continue,
-                Reason::Blocked(_) | Reason::Displaced(_) | Reason::WithoutNodes(_) => {
-                    assumed::Outcome::Unschedulable
+                PendingReason::NotEvaluated => continue,
+                PendingReason::Blocked(_) | PendingReason::Displaced(_) | PendingReason::WithoutNodes(_) => {
+                    warnings::StatedOutcome::Unschedulable
                 }
-                Reason::Fits { .. } | Reason::FitsAlone | Reason::Assumed(_) | Reason::Preempts(_) => {
-                    assumed::Outcome::Scheduled
-                }
+                PendingReason::Fits { .. }
+                | PendingReason::FitsAlone
+                | PendingReason::Assumed(_)
+                | PendingReason::Preempts(_) => warnings::StatedOutcome::Scheduled,
             };
             // Reviewing a pod may evaluate it again, so one stands for all that are identical.
             if seen.insert((*identity, reason.code())) {
@@ -183,7 +184,7 @@ fn find_fitting(
     cluster: ClusterState<'_>,
     pods: &[(&Arc<Pod>, Option<usize>)],
     job: &JobHandle,
-) -> Result<BTreeMap<usize, Arc<Reason>>, Canceled> {
+) -> Result<BTreeMap<usize, Arc<PendingReason>>, Canceled> {
     let mut seen = BTreeSet::new();
     let (identities, candidates): (Vec<usize>, Vec<&Arc<Pod>>) = pods
         .iter()
@@ -204,28 +205,28 @@ fn find_fitting(
         return Ok(BTreeMap::new());
     }
 
-    let fits = Arc::new(Reason::Fits { is_rejected: false });
+    let fits = Arc::new(PendingReason::Fits { is_rejected: false });
     let bound = identities.into_iter().zip(candidates).filter(|(_, pod)| run.node_of(pod).is_some());
     Ok(bound.map(|(identity, _)| (identity, Arc::clone(&fits))).collect())
 }
 
 /// Returns the reason for one pod, or `None` if the simulation has bound it.
-fn reason_for(base: &Sandbox, cluster: ClusterState<'_>, pod: &Arc<Pod>) -> Option<Reason> {
+fn reason_for(base: &Sandbox, cluster: ClusterState<'_>, pod: &Arc<Pod>) -> Option<PendingReason> {
     // `diagnose_causes` would also evaluate the pod, to find the further causes.
     if let Some(cause) = outside::find(cluster, pod) {
-        return Some(Reason::Blocked(Cause::Outside(cause)));
+        return Some(PendingReason::Blocked(Cause::Outside(cause)));
     }
     let verdict = RecordedVerdict::of(pod, base.inventory());
     Some(match diagnose_causes(cluster, pod).outcome {
-        Outcome::Blocked(Cause::NodesUnknown { .. }) => {
-            Reason::WithoutNodes(verdict.map(|it| it.message).filter(|it| !it.is_empty()))
+        DiagnosisOutcome::Blocked(Cause::NodesUnknown { .. }) => {
+            PendingReason::WithoutNodes(verdict.map(|it| it.message).filter(|it| !it.is_empty()))
         }
-        Outcome::Blocked(cause) => Reason::Blocked(cause),
-        Outcome::Fits { .. } => {
-            Reason::Fits { is_rejected: verdict.is_some() && base.inventory().is_snapshot }
+        DiagnosisOutcome::Blocked(cause) => PendingReason::Blocked(cause),
+        DiagnosisOutcome::Fits { .. } => {
+            PendingReason::Fits { is_rejected: verdict.is_some() && base.inventory().is_snapshot }
         }
-        Outcome::Preempts { victims, .. } => Reason::Preempts(victims.len()),
-        Outcome::Bound { .. } | Outcome::Finished => return None,
+        DiagnosisOutcome::Preempts { victims, .. } => PendingReason::Preempts(victims.len()),
+        DiagnosisOutcome::Bound { .. } | DiagnosisOutcome::Finished => return None,
     })
 }
 
@@ -245,7 +246,7 @@ fn fit_together(
         (Reverse(entry.pod.priority()), queued.map(|(info, _)| info.timestamp))
     });
     let max = MAX_PAIRS_TOGETHER / base.api().objects().nodes.len().max(1);
-    let alone = Arc::new(Reason::FitsAlone);
+    let alone = Arc::new(PendingReason::FitsAlone);
     for entry in entries.split_off(max.min(entries.len())) {
         if entry.reason.is_schedulable() {
             entry.reason = Arc::clone(&alone);
@@ -254,7 +255,7 @@ fn fit_together(
 
     let pods: Vec<&Arc<Pod>> = entries.iter().map(|entry| entry.pod).collect();
     let mut run = JointRun::new(base, &pods, job)?;
-    mark_displaced(&run, &mut entries, Reason::is_schedulable);
+    mark_displaced(&run, &mut entries, PendingReason::is_schedulable);
     if entries.iter().all(|entry| run.left_over(entry.pod).is_none()) {
         return Ok(());
     }
@@ -268,15 +269,15 @@ fn fit_together(
 }
 
 /// Gives each pod that a run has left over the cause that blocks it there, if its reason `is_due` to be checked.
-fn mark_displaced(run: &JointRun, entries: &mut [&mut DiagnosedPod<'_>], is_due: fn(&Reason) -> bool) {
+fn mark_displaced(run: &JointRun, entries: &mut [&mut DiagnosedPod<'_>], is_due: fn(&PendingReason) -> bool) {
     let placed = run.placed();
-    let mut by_identity: BTreeMap<Option<usize>, Option<Arc<Reason>>> = BTreeMap::new();
+    let mut by_identity: BTreeMap<Option<usize>, Option<Arc<PendingReason>>> = BTreeMap::new();
 
     for entry in entries.iter_mut().filter(|entry| is_due(&entry.reason)) {
         let Some(pod) = run.left_over(entry.pod) else { continue };
 
         let reason = by_identity.entry(entry.identity).or_insert_with(|| {
-            run.displacement(pod, &placed).map(|it| Arc::new(Reason::Displaced(Box::new(it))))
+            run.displacement(pod, &placed).map(|it| Arc::new(PendingReason::Displaced(Box::new(it))))
         });
         if let Some(reason) = reason {
             entry.reason = Arc::clone(reason);
@@ -287,7 +288,7 @@ fn mark_displaced(run: &JointRun, entries: &mut [&mut DiagnosedPod<'_>], is_due:
 /// Corrects the causes of the displaced pods that have got a node after all, once the pods `gone` had terminated.
 fn mark_delayed(run: &JointRun, gone: &[Arc<Pod>], entries: &mut [&mut DiagnosedPod<'_>]) {
     for entry in entries {
-        let Reason::Displaced(displacement) = &*entry.reason else { continue };
+        let PendingReason::Displaced(displacement) = &*entry.reason else { continue };
         let Some(node) = run.node_of(entry.pod) else { continue };
 
         // Without a pod that leaves its own node, it has waited because of a rule that spans nodes.
@@ -295,7 +296,8 @@ fn mark_delayed(run: &JointRun, gone: &[Arc<Pod>], entries: &mut [&mut Diagnosed
         let awaited = gone.iter().filter(|pod| !is_local || pod.spec.node_name == *node);
         let cause = Cause::AwaitsTermination { pods: awaited.map(|pod| pod.key()).collect(), stuck: None };
 
-        entry.reason = Arc::new(Reason::Displaced(Box::new(Displacement { cause, ..*displacement.clone() })));
+        entry.reason =
+            Arc::new(PendingReason::Displaced(Box::new(Displacement { cause, ..*displacement.clone() })));
     }
 }
 
@@ -305,7 +307,7 @@ fn mark_assumed(base: &Sandbox, entries: &mut [DiagnosedPod<'_>]) {
         base.scheduler().assumed_pods().map(|pod| (pod.uid(), &pod.spec.node_name)).collect();
     for entry in entries.iter_mut().filter(|it| it.reason.is_schedulable() || it.reason.simply_fits()) {
         if let Some(&node) = nodes.get(entry.pod.uid()) {
-            entry.reason = Arc::new(Reason::Assumed(node.clone()));
+            entry.reason = Arc::new(PendingReason::Assumed(node.clone()));
         }
     }
 }
@@ -336,7 +338,7 @@ fn group(
     let mut groups: BTreeMap<(WorkloadName, &str, u8, bool), PendingGroup> = BTreeMap::new();
     for DiagnosedPod { pod, workload, reason, .. } in entries {
         let (age, node) = (age(base, pod, now), pod.is_assigned().then(|| pod.spec.node_name.clone()));
-        let has_shared_code = matches!(*reason, Reason::Displaced(_) | Reason::Assumed(_));
+        let has_shared_code = matches!(*reason, PendingReason::Displaced(_) | PendingReason::Assumed(_));
         let key = (workload.clone(), reason.code(), reason.rank(), has_shared_code);
         let new = || PendingGroup {
             workload,
@@ -356,7 +358,7 @@ fn group(
         groups.iter().map(|it| (it.workload.clone(), 0)).collect();
     for MissingPods { workload, count, cause, since, .. } in missing {
         let age = base.inventory().captured_at.zip(since).map(|(now, since)| now.saturating_since(since));
-        let reason = Arc::new(Reason::Blocked(Cause::Outside(cause)));
+        let reason = Arc::new(PendingReason::Blocked(Cause::Outside(cause)));
         totals.insert(workload.clone(), count);
         groups.push(PendingGroup {
             workload,
@@ -410,7 +412,7 @@ fn symptoms(cluster: ClusterState<'_>, groups: &[PendingGroup]) -> BTreeSet<Work
     let mut providers: BTreeMap<Need, Vec<&WorkloadName>> = BTreeMap::new();
     let mut symptoms = BTreeSet::new();
     for group in groups {
-        let Reason::Blocked(cause) = &*group.reason else { continue };
+        let PendingReason::Blocked(cause) = &*group.reason else { continue };
         let is_symptom = match Need::of(cluster, first_pod(group), cause) {
             Some(Need::Neighbor(_)) => true,
             Some(need) => {

@@ -6,10 +6,10 @@ use std::sync::Arc;
 use schedscope_api::objects::Pod;
 use schedscope_api::{Duration, NamespacedName, Str, Time};
 
-use crate::assumed::Warnings;
 use crate::autoscaling::{PoolAnswer, leading_answer};
 use crate::causes::{Cause, Funnel, OutsideCause, WorkloadName, as_clause};
 use crate::explain::counted;
+use crate::warnings::Warnings;
 
 /// The Pending pods of a cluster.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -40,7 +40,7 @@ pub struct PendingGroup {
     /// The top controller, or the pod if it has none.
     pub workload: WorkloadName,
     /// The reason for the oldest pod.
-    pub reason: Arc<Reason>,
+    pub reason: Arc<PendingReason>,
     /// The pods, oldest first. Empty if they are not created.
     pub pods: Vec<PendingPod>,
     /// The number of pods, including those that are not created.
@@ -66,8 +66,8 @@ impl PendingGroup {
         }
 
         let cause = self.with_similar(&match &*self.reason {
-            Reason::Blocked(cause) => cause.brief(),
-            Reason::Displaced(it) => displaced(&it.cause.brief()),
+            PendingReason::Blocked(cause) => cause.brief(),
+            PendingReason::Displaced(it) => displaced(&it.cause.brief()),
             other => other.to_string(),
         });
         match self.pools.first() {
@@ -107,12 +107,12 @@ pub struct PendingPod {
     /// The pod's age at the time of the input, if the input has its creation time.
     pub age: Option<Duration>,
     /// Why the pod is Pending. Identical pods share the value.
-    pub reason: Arc<Reason>,
+    pub reason: Arc<PendingReason>,
 }
 
 /// Why a pod is listed. `Display` gives one sentence without a final period, which is not sanitized.
 #[derive(Clone, Debug, PartialEq)]
-pub enum Reason {
+pub enum PendingReason {
     /// The pod stays Pending.
     Blocked(Cause),
     /// The pod would get a node alone, but not once the Pending pods ahead of it in the queue are scheduled.
@@ -147,7 +147,7 @@ pub struct Displacement {
     pub rivals: Vec<NamespacedName>,
 }
 
-impl Reason {
+impl PendingReason {
     /// The values of [`Self::code`] that are not the code of a [`Cause`].
     pub const CODES: &[&str] = &["fits", "fits-alone", "fits-by-preemption", "not-evaluated"];
 
@@ -223,7 +223,7 @@ fn displaced(cause: &str) -> String {
     format!("Once the Pending pods ahead of it are scheduled: {}", as_clause(cause))
 }
 
-impl fmt::Display for Reason {
+impl fmt::Display for PendingReason {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Blocked(cause) => cause.fmt(f),

@@ -11,7 +11,7 @@ use schedscope_sandbox::job::{Canceled, JobHandle};
 use super::report::Displacement;
 use crate::analysis::scratch_copy;
 use crate::causes::{ClusterState, diagnose_causes, leaving_pods};
-use crate::observed::is_stuck_terminating;
+use crate::findings::is_stuck_terminating;
 
 /// Maximum number of times that terminating pods are removed. Each round can start further preemptions.
 const MAX_TERMINATION_ROUNDS: usize = 4;

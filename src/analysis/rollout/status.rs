@@ -8,12 +8,12 @@ use schedscope_api::workloads::{Workload, WorkloadSpec};
 use schedscope_api::{Duration, NamespacedName, ObjectStore, Str};
 use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::controllers::prediction::{is_exclusive, waits_for_volume};
-use schedscope_sandbox::store::Rejection;
+use schedscope_sandbox::store::CreateRejection;
 use schedscope_sandbox::workloads::{RolloutPod, RolloutProgress};
 
-use crate::assumed::dependencies::claim_keys;
 use crate::causes::outside::unready_condition;
 use crate::causes::{ClusterState, Diagnosis, WorkloadName, diagnose_causes};
+use crate::warnings::dependencies::claim_keys;
 
 /// The state of a workload once its controller can make no more progress.
 #[derive(Clone, Debug, PartialEq)]
@@ -33,7 +33,7 @@ pub struct Rollout {
     /// A node that has one of those volumes and is not ready, so that it cannot release it.
     pub lost_volume_node: Option<Str>,
     /// Why the controller cannot create more pods.
-    pub rejection: Option<Rejection>,
+    pub rejection: Option<CreateRejection>,
     /// The `progressDeadlineSeconds` of a Deployment, if they are exceeded. A rollout may finish nevertheless.
     pub exceeded_deadline: Option<Duration>,
 }

@@ -1,6 +1,6 @@
 //! The sentences about rollouts, and their part of a document.
 
-use schedscope_sandbox::store::Rejection;
+use schedscope_sandbox::store::CreateRejection;
 
 use super::status::{Hold, PendingPods, Replicas, Rollout, RolloutState, Stall};
 use crate::document::{Column, Detail, Document, Table};
@@ -128,7 +128,7 @@ pub fn reasons(rollout: &Rollout, detail: Detail) -> Vec<String> {
         }
     }
 
-    lines.extend(rollout.rejection.iter().map(Rejection::message));
+    lines.extend(rollout.rejection.iter().map(CreateRejection::message));
     lines.extend(rollout.exceeded_deadline.map(|deadline| {
         let cause =
             if rollout.is_finished() { " Its old pods may take longer than that to terminate." } else { "" };

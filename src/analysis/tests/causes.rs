@@ -1,7 +1,7 @@
 //! Tests for the root cause of a Pending pod.
 
 use schedscope_analysis::causes::{
-    Cause, ClusterState, Diagnosis, NoPreemption, Outcome, diagnose, nearest, tiny_memory_request,
+    Cause, ClusterState, Diagnosis, DiagnosisOutcome, NoPreemption, diagnose, nearest, tiny_memory_request,
 };
 use schedscope_api::manifest::{Source, load};
 use schedscope_sandbox::controllers::{ClusterInput, Controllers};
@@ -551,7 +551,7 @@ fn resource_claim_is_followed_to_its_class_and_devices() {
 fn preemption_is_predicted_or_under_way() {
     let p = pod("p", "2", "", ", priority: 10");
     let found = diagnosis(&[node("a"), pod("x", "3", "", &on("a")), p.clone()]);
-    assert_eq!(found.outcome, Outcome::Preempts { node: "a".into(), victims: vec![key("x")] });
+    assert_eq!(found.outcome, DiagnosisOutcome::Preempts { node: "a".into(), victims: vec![key("x")] });
     let terminating = ", deletionTimestamp: '2026-01-01T00:00:30Z'";
     assert_causes(
         &[

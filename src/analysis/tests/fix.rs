@@ -2,7 +2,7 @@
 
 use schedscope_analysis::causes::ClusterState;
 use schedscope_analysis::fix::{
-    Advice, Change, Consequence, Fix, FixQuery, FixReport, Objection, Risk, Step,
+    Advice, Change, Consequence, Fix, FixQuery, FixReport, FixStep, Objection, Risk,
 };
 use schedscope_analysis::rollout::{roll_out, working_copy};
 use schedscope_analysis::{Analysis, AnalysisError, StopReason};
@@ -229,7 +229,7 @@ fn an_owner_of_unknown_schema_gets_a_description_and_no_command() {
     let manifest = include_str!("../../../tests/data/advice/fix-custom-owner-patch/cluster.yaml");
     let fix = first_fix(manifest);
     assert!(
-        matches!(&fix.steps[..], [Step::EditManually { object, .. }] if object.to_string() == "cluster/pg")
+        matches!(&fix.steps[..], [FixStep::EditManually { object, .. }] if object.to_string() == "cluster/pg")
     );
     assert_eq!(consequences(&fix), ["unknown-owner"]);
     assert_eq!(fix.changes.iter().map(Change::code).collect::<Vec<_>>(), ["add-toleration", "set-request"]);
@@ -239,7 +239,7 @@ fn an_owner_of_unknown_schema_gets_a_description_and_no_command() {
 fn the_replica_set_of_an_argo_rollout_is_never_patched() {
     let fix = first_fix(include_str!("../../../tests/data/advice/fix-custom-owner-patch/rollout.yaml"));
     assert!(
-        matches!(&fix.steps[..], [Step::EditManually { object, .. }] if object.to_string() == "rollout/web")
+        matches!(&fix.steps[..], [FixStep::EditManually { object, .. }] if object.to_string() == "rollout/web")
     );
 }
 

@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use schedscope_analysis::Analysis as _;
-use schedscope_analysis::assumed::Checked;
-use schedscope_analysis::pending::{PendingQuery, PendingReport, Reason};
+use schedscope_analysis::pending::{PendingQuery, PendingReason, PendingReport};
+use schedscope_analysis::warnings::Checked;
 use schedscope_api::Selector;
 use schedscope_api::manifest::{Source, load};
 use schedscope_sandbox::controllers::{ClusterInput, Controllers};
@@ -159,7 +159,7 @@ fn pods_that_fit_alone_may_not_fit_together() {
     let pods: Vec<Value> = (0..6).map(|i| pod(&format!("web-1-{i}"), &json!({}))).collect();
     let report = run(PendingQuery::default(), &pods);
     assert_eq!(rows(&report), ["deploy/web 2/6 full", "deploy/web 4/6 fits"]);
-    assert!(matches!(*report.groups[0].reason, Reason::Displaced(_)));
+    assert!(matches!(*report.groups[0].reason, PendingReason::Displaced(_)));
     assert!(run(PendingQuery::default(), &pods[..4]).is_resolving());
 }
 
@@ -169,7 +169,7 @@ fn pod_that_fits_although_the_cluster_rejected_it_is_inconclusive() {
     let condition =
         json!({"type": "PodScheduled", "status": "False", "reason": "Unschedulable", "message": message});
     let report = run(PendingQuery::default(), &[pod("p", &json!({"status": {"conditions": [condition]}}))]);
-    assert_eq!(*report.groups[0].reason, Reason::Fits { is_rejected: true });
+    assert_eq!(*report.groups[0].reason, PendingReason::Fits { is_rejected: true });
     assert_eq!(Checked::new((), &report.warnings).verdict(), None);
     assert_eq!(report.warnings.verdicts()[0].recorded.message, message);
 }
@@ -482,7 +482,7 @@ fn other_codes_are_documented() {
     let page = include_str!("../../../docs/pending.md");
     let documented = page.lines().filter_map(|line| line.strip_prefix("| `")?.split_once('`')).map(|it| it.0);
     let mut documented: Vec<&str> = documented.filter(|code| code.starts_with(char::is_lowercase)).collect();
-    let mut codes = Reason::CODES.to_vec();
+    let mut codes = PendingReason::CODES.to_vec();
     documented.sort_unstable();
     codes.sort_unstable();
     assert_eq!(documented, codes);

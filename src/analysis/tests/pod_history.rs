@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use schedscope_analysis::explain;
-use schedscope_analysis::explain::{Decision, EventLine};
+use schedscope_analysis::explain::{DecisionMode, EventLine};
 use schedscope_api::Duration;
 use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::edit::Edit;
@@ -47,7 +47,7 @@ fn bound_pod(name: &str, cpu: &str, node: &str) -> String {
 fn rejected_pod_logs_why_each_event_did_or_did_not_requeue_it() {
     let manifest = node("a", "1") + &bound_pod("filler", "1", "a") + &pod("p", "1", "", "");
     let mut sandbox = drained(&manifest);
-    let description = explain::describe_pod(&view(&sandbox), &key("p"), Decision::Applied).unwrap();
+    let description = explain::describe_pod(&view(&sandbox), &key("p"), DecisionMode::Applied).unwrap();
     assert_starts_with(&description.next, "Can be requeued by: deletion of a scheduled pod");
     assert!(description.next.contains("the flush in"), "{}", description.next);
     assert_eq!(last_event(&sandbox, "p").text, "back to unschedulablePods after the attempt");

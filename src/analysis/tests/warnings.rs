@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use schedscope_analysis::Analysis as _;
-use schedscope_analysis::assumed::{
-    Agreement, Answer, Checked, Difference, LikelyReason, Severity, Subject, Warnings, cluster_warnings,
-    write_doubt, write_verdicts,
-};
 use schedscope_analysis::document::{Detail, Document};
+use schedscope_analysis::warnings::{
+    Answer, Checked, LikelyReason, Severity, VerdictAgreement, VerdictDifference, WarningSubject, Warnings,
+    cluster_warnings, write_doubt, write_verdicts,
+};
 use schedscope_analysis::whatif::WhatIfQuery;
 use schedscope_api::inventory::{Approximation, Coverage, Inventory, SchedulingEvent, SkippedObject};
 use schedscope_api::{Kind, Str, Time};
@@ -105,7 +105,7 @@ fn claim_does_not_exist_if_claims_are_in_the_input_or_the_cluster_reports_it() {
                    available: 1 Preemption is not helpful for scheduling.";
     let manifest = node("a", "4") + &rejected("db", "1", CLAIM, message);
     let warnings = run(snapshot(&manifest, &[(Kind::PersistentVolumeClaim, Coverage::Absent)]));
-    assert_eq!((found(&warnings), warnings.verdicts()[0].agreement), (vec![], Agreement::Agrees));
+    assert_eq!((found(&warnings), warnings.verdicts()[0].agreement), (vec![], VerdictAgreement::Agrees));
 }
 
 #[test]
@@ -165,7 +165,7 @@ fn wordings_of_other_versions_agree() {
         let warnings = run(snapshot(&(cluster.clone() + &rejected("web", "2", "", message)), &[]));
         assert_eq!(
             (found(&warnings), warnings.verdicts()[0].agreement),
-            (vec![], Agreement::Agrees),
+            (vec![], VerdictAgreement::Agrees),
             "{message}"
         );
     }
@@ -180,7 +180,11 @@ fn nodes_that_pre_filter_excludes_agree_with_every_version() {
     {
         let message = format!("0/2 nodes are available: 1 Insufficient cpu{rest}.");
         let manifest = node("a", "1") + &node("b", "4") + &rejected("agent", "2", pinned, &message);
-        assert_eq!(run(snapshot(&manifest, &[])).verdicts()[0].agreement, Agreement::Agrees, "{message}");
+        assert_eq!(
+            run(snapshot(&manifest, &[])).verdicts()[0].agreement,
+            VerdictAgreement::Agrees,
+            "{message}"
+        );
     }
 }
 
@@ -190,15 +194,21 @@ fn disagreement_has_its_likely_reason() {
     let unknown = LikelyReason::UnknownReason("license exhausted".to_owned());
     let other = LikelyReason::ChangeOrConfiguration;
     for (cpu, message, severity, difference, reason) in [
-        ("1", NO_CPU, Inconclusive, Difference::Fits, other.clone()),
-        ("1", "0/1 nodes are available: 1 license exhausted.", Inconclusive, Difference::Fits, unknown),
-        ("5", "0/3 nodes are available: 3 Insufficient cpu.", Warning, Difference::NodeCount, counts),
-        ("5", "0/1 nodes are available: 1 Insufficient memory.", Warning, Difference::Reasons, other),
+        ("1", NO_CPU, Inconclusive, VerdictDifference::Fits, other.clone()),
+        (
+            "1",
+            "0/1 nodes are available: 1 license exhausted.",
+            Inconclusive,
+            VerdictDifference::Fits,
+            unknown,
+        ),
+        ("5", "0/3 nodes are available: 3 Insufficient cpu.", Warning, VerdictDifference::NodeCount, counts),
+        ("5", "0/1 nodes are available: 1 Insufficient memory.", Warning, VerdictDifference::Reasons, other),
     ] {
         let warnings = run(snapshot(&(node("a", "4") + &rejected("web", cpu, "", message)), &[]));
         let found: Vec<_> =
             warnings.iter().map(|warning| (warning.severity, warning.subject.clone())).collect();
-        assert_eq!(found, [(severity, Subject::Disagreement(difference, vec![reason]))], "{message}");
+        assert_eq!(found, [(severity, WarningSubject::Disagreement(difference, vec![reason]))], "{message}");
     }
 }
 
@@ -220,7 +230,7 @@ fn preemption_that_the_cluster_denies_is_a_disagreement() {
         "{NO_CPU} preemption: 0/1 nodes are available: 1 No preemption victims found for incoming pod."
     );
     let warnings = run(snapshot(&(cluster + &rejected("web", "1", ", priority: 10", &message)), &[]));
-    assert_eq!(warnings.verdicts()[0].agreement, Agreement::Disagrees(Difference::Preempts));
+    assert_eq!(warnings.verdicts()[0].agreement, VerdictAgreement::Disagrees(VerdictDifference::Preempts));
     assert!(is_unknown(&warnings));
 }
 

@@ -2,7 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use schedscope_api::autoscaling::labels::{ZONE, canonical};
+use schedscope_api::autoscaling::labels::canonical;
+use schedscope_api::label::ZONE;
 use schedscope_api::{NamespacedName, Str};
 use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::controllers::pod_replacement::{EvictionOutcome, eviction_outcome, is_controlled_by};
@@ -13,9 +14,9 @@ use schedscope_sandbox::store::node_state::is_out_of_service;
 use super::budgets::budgets_of;
 use super::effect::{PodEffect, PodOutcome};
 use super::report::{Verdict, WhatIfReport};
-use crate::assumed::Action;
 use crate::autoscaling::Arrival;
 use crate::causes::Cause;
+use crate::warnings::Action;
 
 /// Returns the actions that may turn out differently in the cluster, and would then change the verdict.
 pub(super) fn actions<'a>(report: &'a WhatIfReport, start: &Sandbox, end: &'a Sandbox) -> Vec<Action<'a>> {

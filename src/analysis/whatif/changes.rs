@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use schedscope_api::Str;
+use schedscope_api::label::ZONE;
 use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::edit::{Edit, NodeSelection};
 
@@ -38,7 +39,7 @@ impl Changes {
                 *edit = Edit::RemoveNode((**node).into());
             }
             if let Edit::NodeDown(NodeSelection::Labels { selector, .. }) = edit
-                && let Some((NodeSelection::ZONE, zones)) = selector.required_label()
+                && let Some((ZONE, zones)) = selector.required_label()
                 && selector.requirements().len() == 1
             {
                 changes.failed_zones.extend(zones.iter().cloned());

@@ -11,7 +11,7 @@ use super::report::{Verdict, WhatIfReport};
 use super::text;
 use crate::document::{Column, Detail, Document, Table, Tone};
 use crate::explain::first_and_more;
-use crate::observed::{ComponentState, Outage};
+use crate::findings::{ComponentState, Outage};
 use crate::rollout;
 
 /// Maximum number of different causes for one outcome, in a report that would not fit a screen.

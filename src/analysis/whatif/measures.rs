@@ -18,7 +18,7 @@ use crate::explain::{ResourceUse, main_uses, resource_uses, stranded};
 
 /// The result of a simulation or a recording.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct RunSummary {
+pub struct SimulationSummary {
     /// The statistics.
     pub totals: Totals,
     /// The placements.

@@ -30,7 +30,7 @@ pub(crate) use drain::{autoscaler_annotations, has_host_data};
 pub use effect::{PodEffect, PodOutcome, Setback};
 pub use growth::Growth;
 pub(crate) use growth::GrowthScope;
-pub use measures::{LazyMeasures, Measures, ResourceMeasure, RunSummary, Totals};
+pub use measures::{LazyMeasures, Measures, ResourceMeasure, SimulationSummary, Totals};
 pub use query::WhatIfQuery;
 pub(crate) use query::{MAX_BACKLOG, Sampling, effects_since, simulate, warnings_on_success};
 pub use report::{Verdict, WhatIfReport};

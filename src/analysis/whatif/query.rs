@@ -13,7 +13,7 @@ use schedscope_sandbox::edit::Edit;
 use schedscope_sandbox::job::{Canceled, JobHandle};
 use schedscope_sandbox::store::eviction::covers;
 use schedscope_sandbox::store::node_state::has_lost_node;
-use schedscope_sandbox::store::{ObjectRef, Rejection};
+use schedscope_sandbox::store::{CreateRejection, ObjectRef};
 use schedscope_sandbox::variation::Variation;
 
 use super::actions::{actions, successes};
@@ -29,11 +29,11 @@ use super::report::{Verdict, WhatIfReport};
 use super::runs::Runs;
 use super::simulation::{Run, apply_edit};
 use crate::analysis::{Analysis, AnalysisError};
-use crate::assumed::{Action, Answer, Aspect, Outcome, Warnings};
 use crate::autoscaling::{Estimator, ScaleDownBlocker, doubted};
 use crate::causes::{Cause, ClusterState, Diagnosis, diagnose_causes};
-use crate::observed::ComponentState;
+use crate::findings::ComponentState;
 use crate::rollout::{rollouts, working_copy};
+use crate::warnings::{Action, Answer, Aspect, StatedOutcome, Warnings};
 
 /// Maximum number of different pods whose cause is determined. Each takes a full evaluation.
 const MAX_DIAGNOSES: usize = 100;
@@ -201,7 +201,7 @@ impl Experiment<'_> {
         let victims = pods.iter().filter(|effect| effect.outcome == PodOutcome::Preempted);
         let victims = victims.filter_map(|effect| start.api().objects().pods.get(&effect.pod));
         let victims: Vec<Arc<Pod>> = victims.filter(|pod| pod.is_assigned()).cloned().collect();
-        let is_worse = |new: &&Rejection| {
+        let is_worse = |new: &&CreateRejection| {
             unchanged.sandbox.api().rejections().get(&new.object).is_none_or(|old| old.count < new.count)
         };
         let messages = edits.iter().zip(&changed.observed.messages);
@@ -242,7 +242,7 @@ pub(crate) fn effects_since(start: &Sandbox, changed: &Run, edits: Arc<[Edit]>) 
 /// Returns why the pods that a run has started may not start in the cluster.
 pub(crate) fn warnings_on_success(report: &WhatIfReport, start: &Sandbox, end: &Sandbox) -> Warnings {
     let mut answer = answer(report, end);
-    answer.pods.retain(|(_, outcome)| *outcome == Outcome::Scheduled);
+    answer.pods.retain(|(_, outcome)| *outcome == StatedOutcome::Scheduled);
     answer.aspects.retain(|aspect| matches!(aspect, Aspect::Evictions | Aspect::Replicas));
     warnings(report, &answer, &successes(report, start, end))
 }
@@ -358,13 +358,13 @@ fn answer<'a>(report: &WhatIfReport, end: &'a Sandbox) -> Answer<'a> {
         PodOutcome::Blocked | PodOutcome::Rejected | PodOutcome::Lost | PodOutcome::Removed => None,
         PodOutcome::StillPending if !has_no_effect => None,
         PodOutcome::Displaced if !displaces_pods => None,
-        _ if effect.to.is_some() => Some(Outcome::Scheduled),
-        _ => Some(Outcome::Unschedulable),
+        _ if effect.to.is_some() => Some(StatedOutcome::Scheduled),
+        _ => Some(StatedOutcome::Unschedulable),
     };
     let all = &end.api().objects().pods;
     let pending = all.unassigned().iter().filter(|(_, pod)| !pod.is_terminal());
-    let mut outcomes: BTreeMap<&NamespacedName, Outcome> =
-        pending.map(|(key, _)| (key, Outcome::Unchanged)).collect();
+    let mut outcomes: BTreeMap<&NamespacedName, StatedOutcome> =
+        pending.map(|(key, _)| (key, StatedOutcome::Unchanged)).collect();
     outcomes.extend(report.pods.iter().filter_map(|effect| Some((effect.current(), outcome(effect)?))));
     let pods = outcomes.into_iter().filter_map(|(key, outcome)| Some((Arc::clone(all.get(key)?), outcome)));
     let mut aspects = vec![Aspect::AllPods, Aspect::ControlPlane];

@@ -10,7 +10,7 @@ use schedscope_sandbox::controllers::pod_replacement::recreated_pod;
 use schedscope_scheduler::framework::runtime::Registry;
 use schedscope_scheduler::input::Input;
 
-use super::measures::{RunSummary, Totals, measure};
+use super::measures::{SimulationSummary, Totals, measure};
 
 /// Replays a recording to its end, without checking for divergence, and returns its totals and placements. Cycles
 /// before the recording or in a gap are not counted.
@@ -20,7 +20,7 @@ use super::measures::{RunSummary, Totals, measure};
 pub fn recorded_summary<R: BufRead>(
     open: Open<'_, R>,
     registry: &Registry,
-) -> Result<RunSummary, ReplayError> {
+) -> Result<SimulationSummary, ReplayError> {
     let mut branch = BranchReader::open(open)?;
     let mut replay = Replayer::new(branch.header(), registry, false)?;
     let start = branch.header().start;
@@ -61,7 +61,7 @@ pub fn recorded_summary<R: BufRead>(
         measures: measure(&scheduler.view().nodes).into(),
         simulated: last - start,
     };
-    Ok(RunSummary { totals, outcome })
+    Ok(SimulationSummary { totals, outcome })
 }
 
 /// Returns the pods created during a recording, in their initial state and with their offset from the start,

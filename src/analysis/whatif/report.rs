@@ -6,7 +6,7 @@ use std::sync::Arc;
 use schedscope_api::webhooks::PodWebhook;
 use schedscope_sandbox::edit::Edit;
 use schedscope_sandbox::missed_requeue::MissedRequeue;
-use schedscope_sandbox::store::Rejection;
+use schedscope_sandbox::store::CreateRejection;
 use schedscope_sandbox::store::denial::Denial;
 
 use super::availability::{Availability, Impact};
@@ -16,9 +16,9 @@ use super::effect::{PodEffect, PodOutcome};
 use super::growth::Growth;
 use super::measures::Totals;
 use super::runs::Runs;
-use crate::assumed::{Checked, Warnings};
-use crate::observed::{ComponentState, Outage};
+use crate::findings::{ComponentState, Outage};
 use crate::rollout::{Rollout, RolloutState};
+use crate::warnings::{Checked, Warnings};
 
 /// The answer to a what-if query. The variants are ordered by severity, worst first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, strum::IntoStaticStr, strum::VariantNames)]
@@ -94,7 +94,7 @@ pub struct WhatIfReport {
     /// The workloads that the changes create or edit.
     pub rollouts: Vec<Rollout>,
     /// The workloads of which admission rejects more pods than without the changes.
-    pub rejected: Vec<Rejection>,
+    pub rejected: Vec<CreateRejection>,
     /// PodDisruptionBudgets that preemption violates.
     pub violated_budgets: Vec<BudgetViolation>,
     /// The pods that only the periodic flush gets scheduled.
@@ -124,7 +124,7 @@ impl WhatIfReport {
     }
 
     /// Returns the rejections that no rollout accounts for.
-    pub fn other_rejections(&self) -> impl Iterator<Item = &Rejection> {
+    pub fn other_rejections(&self) -> impl Iterator<Item = &CreateRejection> {
         self.rejected.iter().filter(|rejection| {
             let workload = &rejection.workload;
             !self

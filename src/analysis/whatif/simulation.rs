@@ -15,7 +15,7 @@ use schedscope_sandbox::run::{RunStep, run_with_observer};
 use schedscope_sandbox::scenario::Scenario;
 use schedscope_scheduler::view::Counts;
 
-use super::measures::{LazyMeasures, RunSummary, Totals};
+use super::measures::{LazyMeasures, SimulationSummary, Totals};
 use super::readiness::ReadinessLog;
 use crate::analysis::{Analysis, AnalysisError, scratch_copy};
 
@@ -27,12 +27,12 @@ pub struct Simulation {
 }
 
 impl Analysis for Simulation {
-    type Report = RunSummary;
+    type Report = SimulationSummary;
 
-    fn run(self, base: &Sandbox, job: &JobHandle) -> Result<RunSummary, AnalysisError> {
+    fn run(self, base: &Sandbox, job: &JobHandle) -> Result<SimulationSummary, AnalysisError> {
         let mut run = Run::new(scratch_copy(base));
         run.settle(self.cycle_time, job)?;
-        Ok(RunSummary { totals: run.totals(), outcome: run.observed.outcome })
+        Ok(SimulationSummary { totals: run.totals(), outcome: run.observed.outcome })
     }
 }
 

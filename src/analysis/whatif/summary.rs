@@ -12,7 +12,7 @@ use super::report::{Verdict, WhatIfReport};
 use super::runs::{Chance, Runs};
 use super::text::{MAX_NAMES, heading, pods_that};
 use crate::explain::{counted, first_and_more, listed};
-use crate::observed::Outage;
+use crate::findings::Outage;
 use crate::rollout::{Replicas, Rollout, RolloutState};
 
 /// The width that two rows of 80 columns hold, if the first one ends before a long name.

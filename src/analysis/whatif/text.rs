@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt::Display;
 
 use schedscope_api::NamespacedName;
+use schedscope_api::label::HOSTNAME;
 use schedscope_api::objects::{IntOrString, PodDisruptionBudget};
 use schedscope_api::time::format_age;
 
@@ -15,7 +16,7 @@ use super::growth::Growth;
 pub use super::summary::summary;
 use crate::causes::Cause;
 use crate::explain::{counted, first_and_more};
-use crate::observed::{ComponentState, Outage};
+use crate::findings::{ComponentState, Outage};
 
 /// Maximum number of names in a sentence.
 pub(super) const MAX_NAMES: usize = 3;
@@ -142,7 +143,7 @@ pub const fn setback_message(setback: Setback) -> &'static str {
 fn local_volume_advice(effect: &PodEffect) -> Option<String> {
     let node = effect.from.as_ref()?;
     let Cause::VolumeTopology { volume, nodes, blocker } = effect.cause.as_ref()? else { return None };
-    let is_local = &*volume.key == "kubernetes.io/hostname" || volume.values.contains(node);
+    let is_local = &*volume.key == HOSTNAME || volume.values.contains(node);
     let is_cordoned = matches!(blocker.as_deref(), Some(Cause::Cordoned { .. }));
     (is_local && is_cordoned && nodes.contains(node)).then(|| {
         format!(
@@ -358,4 +359,9 @@ pub fn violation_message(violation: &BudgetViolation) -> String {
 
 fn names(items: &[impl Display]) -> String {
     first_and_more(items.iter(), MAX_NAMES)
+}
+
+/// Formats thousandths as a percentage: `12.5%`.
+pub fn percent(thousandths: u64) -> String {
+    format!("{}.{}%", thousandths / 10, thousandths % 10)
 }

@@ -1,13 +1,12 @@
 //! The node labels that name a pool, and those whose values an autoscaler's cloud provider decides.
 
+use crate::label::ZONE;
 use crate::objects::{Labels, Node};
 
 /// The label with the name of a node's NodePool.
 pub const NODE_POOL: &str = "karpenter.sh/nodepool";
 /// The label that tells spot from on-demand instances.
 pub const CAPACITY_TYPE: &str = "karpenter.sh/capacity-type";
-/// The label with a node's zone.
-pub const ZONE: &str = "topology.kubernetes.io/zone";
 /// The label with a node's instance type.
 pub const INSTANCE_TYPE: &str = "node.kubernetes.io/instance-type";
 /// The label with a node's processor architecture.

@@ -105,13 +105,13 @@ pub struct ResourceOutcome {
     pub resource: ResourceType,
     /// The outcome.
     #[serde(flatten)]
-    pub outcome: Outcome,
+    pub outcome: ListOutcome,
 }
 
 /// The outcome of a list request.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "outcome")]
-pub enum Outcome {
+pub enum ListOutcome {
     /// All objects were listed.
     Listed,
     /// The user may list the resource in one namespace only.
@@ -181,14 +181,16 @@ impl DumpMetadata {
             }
             let is_listed_elsewhere = *inventory.coverage(&resource.kind) == Coverage::Listed;
             let coverage = match outcome {
-                Outcome::Listed | Outcome::NotServed => Coverage::Listed,
-                Outcome::ListedInNamespace { namespace } => {
+                ListOutcome::Listed | ListOutcome::NotServed => Coverage::Listed,
+                ListOutcome::ListedInNamespace { namespace } => {
                     Coverage::Namespaces(BTreeSet::from([Str::from(namespace.as_str())]))
                 }
                 // The dump has no list of such a kind, so the user supplied one in another file.
-                Outcome::Forbidden | Outcome::Failed { .. } if is_listed_elsewhere => Coverage::Listed,
-                Outcome::Forbidden => Coverage::Forbidden,
-                Outcome::Failed { .. } => Coverage::Unavailable,
+                ListOutcome::Forbidden | ListOutcome::Failed { .. } if is_listed_elsewhere => {
+                    Coverage::Listed
+                }
+                ListOutcome::Forbidden => Coverage::Forbidden,
+                ListOutcome::Failed { .. } => Coverage::Unavailable,
             };
             inventory.kinds.insert(Str::from(resource.kind.as_str()), coverage);
         }

@@ -157,13 +157,13 @@ fn loading_a_dump_restores_the_outcome_of_each_kind() {
         server_version: Some("v1.33.1".to_owned()),
         captured_at: Some(Time::from_secs(1_700_000_000)),
         resources: vec![
-            entry("v1", "Pod", Outcome::ListedInNamespace { namespace: "shop".to_owned() }),
-            entry("v1", "Node", Outcome::Forbidden),
-            entry("v1", "Service", Outcome::Failed { message: "timeout".to_owned() }),
-            entry("v1", "LimitRange", Outcome::Forbidden),
-            entry("resource.k8s.io/v1", "DeviceClass", Outcome::NotServed),
-            entry("batch/v1", "Job", Outcome::Listed),
-            entry("batch.volcano.sh/v1alpha1", "Job", Outcome::Forbidden),
+            entry("v1", "Pod", ListOutcome::ListedInNamespace { namespace: "shop".to_owned() }),
+            entry("v1", "Node", ListOutcome::Forbidden),
+            entry("v1", "Service", ListOutcome::Failed { message: "timeout".to_owned() }),
+            entry("v1", "LimitRange", ListOutcome::Forbidden),
+            entry("resource.k8s.io/v1", "DeviceClass", ListOutcome::NotServed),
+            entry("batch/v1", "Job", ListOutcome::Listed),
+            entry("batch.volcano.sh/v1alpha1", "Job", ListOutcome::Forbidden),
         ],
         ..DumpMetadata::default()
     };

@@ -52,8 +52,8 @@ pub use pod::{
     ActualResources, Affinity, Container, ContainerExtendedResourceRequest, ContainerPort,
     ContainerResourceClaim, ContainerRestartRule, ContainerStatus, EVICTION_ANNOTATIONS, NodeAffinity,
     NodeAllocatableResourceClaimStatus, NodeSelector, NodeSelectorRequirement, NodeSelectorTerm, Pod,
-    PodAffinity, PodAffinityTerm, PodCondition, PodExtendedResourceClaimStatus, PodResourceClaim,
-    PodResourceClaimStatus, PodSchedulingGate, PodSchedulingGroup, PodSpec, PodStatus,
+    PodAffinity, PodAffinityTerm, PodCondition, PodExtendedResourceClaimStatus, PodReadiness,
+    PodResourceClaim, PodResourceClaimStatus, PodSchedulingGate, PodSchedulingGroup, PodSpec, PodStatus,
     PreferredSchedulingTerm, ResourceList, ResourceRequirements, Toleration, TopologySpreadConstraint,
     WeightedPodAffinityTerm,
 };

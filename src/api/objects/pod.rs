@@ -135,6 +135,26 @@ impl Pod {
     pub fn condition(&self, type_: &str) -> Option<&PodCondition> {
         self.status.conditions.iter().find(|condition| condition.type_ == type_)
     }
+
+    /// Returns what the `Ready` condition states.
+    pub fn readiness(&self) -> PodReadiness {
+        match self.condition("Ready") {
+            Some(condition) if condition.status == "True" => PodReadiness::Ready,
+            Some(_) => PodReadiness::NotReady,
+            None => PodReadiness::Unreported,
+        }
+    }
+}
+
+/// The state of a pod's `Ready` condition.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum PodReadiness {
+    /// The condition is `True`.
+    Ready,
+    /// The condition is `False` or `Unknown`.
+    NotReady,
+    /// The pod has no such condition: no kubelet has reported it, or its manifest omits the status.
+    Unreported,
 }
 
 /// `spec` of a pod.

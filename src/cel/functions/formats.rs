@@ -9,7 +9,7 @@ use super::super::regex::Regex;
 use super::super::time::Timestamp;
 use super::super::url::Url;
 use super::super::value::{Fault, Native, Outcome, Value};
-use schedscope_api::label::{self, Format};
+use schedscope_api::label::{self, NameFormat};
 
 const NAMES: [(&str, u64); 13] = [
     ("dns1123Label", 30),
@@ -78,9 +78,9 @@ fn errors(format: &str, text: &str) -> Vec<String> {
         return errors(format, &format!("{}a", String::from_utf8_lossy(start)));
     }
     match format.trim_end_matches("Prefix") {
-        "dns1123Label" => Format::DNS_1123_LABEL.errors(text).collect(),
-        "dns1123Subdomain" => Format::DNS_1123_SUBDOMAIN.errors(text).collect(),
-        "dns1035Label" => Format::DNS_1035_LABEL.errors(text).collect(),
+        "dns1123Label" => NameFormat::DNS_1123_LABEL.errors(text).collect(),
+        "dns1123Subdomain" => NameFormat::DNS_1123_SUBDOMAIN.errors(text).collect(),
+        "dns1035Label" => NameFormat::DNS_1035_LABEL.errors(text).collect(),
         "qualifiedName" => label::key_errors(text),
         "labelValue" => label::value_errors(text),
         "uri" => Url::validate(text).err().iter().map(ToString::to_string).collect(),

@@ -4,7 +4,7 @@ use clap::Args;
 use schedscope_analysis::Analysis as _;
 use schedscope_analysis::audit::document::{CommandLine, write};
 use schedscope_analysis::audit::{
-    AuditQuery, AuditReport, Check, Finding, Pin, Problem, RemovalPlan, Weakness, text,
+    AuditFinding, AuditQuery, AuditReport, Check, Pin, Problem, RemovalPlan, Weakness, text,
 };
 use schedscope_session::on_all_cores;
 use serde_json::{Value, json};
@@ -94,7 +94,7 @@ fn document(report: &AuditReport, line: CommandLine<'_>) -> Value {
     })
 }
 
-fn finding_document(finding: &Finding, line: CommandLine<'_>) -> Value {
+fn finding_document(finding: &AuditFinding, line: CommandLine<'_>) -> Value {
     let workloads = finding.exposures.iter().map(|exposure| {
         let disruptions =
             exposure.disruptions.iter().map(|it| json!({"kind": it.kind.code(), "target": it.target}));

@@ -9,12 +9,12 @@ use std::sync::Arc;
 use anyhow::{Context as _, bail};
 use clap::Args;
 use schedscope_analysis::Analysis as _;
-use schedscope_analysis::assumed::{Answer, Aspect, Outcome, Warnings, cluster_warnings};
 use schedscope_analysis::document::{Column, Detail, Document, Table};
 use schedscope_analysis::explain::counted;
+use schedscope_analysis::warnings::{Answer, Aspect, StatedOutcome, Warnings, cluster_warnings};
 use schedscope_analysis::whatif::reconfigured_replay::replay_with_config;
 use schedscope_analysis::whatif::recorded::recorded_summary;
-use schedscope_analysis::whatif::{RunSummary, Simulation, Totals};
+use schedscope_analysis::whatif::{Simulation, SimulationSummary, Totals};
 use schedscope_api::inventory::Inventory;
 use schedscope_api::{Duration, NamespacedName, Object, ObjectStore, SelectedVersion};
 use schedscope_recording::comparison::{RunDifference, RunOutcome};
@@ -36,12 +36,13 @@ use crate::cli::flags::{GateArgs, InputArgs, RecordArgs};
 use crate::cli::output::print_notice;
 use crate::cli::output::provenance::{ConfigurationSource, Provenance};
 use crate::cli::output::report::{Printer, print_json};
-use crate::cli::output::totals::{largest_free_text, percent, totals_document, waits};
+use crate::cli::output::totals::{largest_free_text, totals_document, waits};
 use crate::cli::program::Program;
 use crate::cli::sources::analysis_target::{AnalysisArgs, AnalysisTarget, ReportFormat};
 use crate::cli::sources::recording_source::RecordingSource;
 use crate::cli::sources::scenario;
 use crate::cli::sources::setup::{self, RunMode};
+use schedscope_analysis::whatif::text::percent;
 
 const SCHEMA: &str = "schedscope.dev/compare/v1";
 /// Maximum number of pods that are listed without `-v`.
@@ -84,10 +85,11 @@ struct ConfigResult {
 impl ConfigResult {
     /// Runs a sandbox until it is idle.
     fn simulate(name: String, sandbox: &Sandbox, cycle_time: Duration) -> anyhow::Result<Self> {
-        let RunSummary { totals, outcome } = Simulation { cycle_time }.run(sandbox, &JobHandle::default())?;
+        let SimulationSummary { totals, outcome } =
+            Simulation { cycle_time }.run(sandbox, &JobHandle::default())?;
         let pending =
             sandbox.api().objects().pods.values().filter(|pod| !pod.is_assigned() && !pod.is_terminal());
-        let pods = pending.map(|pod| (Arc::clone(pod), Outcome::Counted)).collect();
+        let pods = pending.map(|pod| (Arc::clone(pod), StatedOutcome::Counted)).collect();
         let warnings = Answer { sandbox, pods, aspects: vec![Aspect::AllPods] }.warnings();
         Ok(Self { name, totals, outcome, warnings })
     }
@@ -248,7 +250,7 @@ fn compare_recording(
     let flags = &args.target.input.gates;
     let version = flags.select(header.version().map(|version| version.cluster));
     let gates = recorded_release::gates(&header.feature_gates().with_context(context)?, version, flags)?;
-    let RunSummary { totals, outcome } =
+    let SimulationSummary { totals, outcome } =
         recorded_summary(&mut || recorded.open(), registry).with_context(context)?;
     if header.observed {
         print_notice(
@@ -284,7 +286,7 @@ fn compare_recording(
         let bytes: Arc<[u8]> = other.recording.into();
         let mut open =
             || -> Result<Box<dyn BufRead>, ReadError> { Ok(Box::new(Cursor::new(Arc::clone(&bytes)))) };
-        let RunSummary { totals, outcome } =
+        let SimulationSummary { totals, outcome } =
             recorded_summary(&mut open, registry).with_context(|| name.clone())?;
         let warnings = cluster_warnings(&ObjectStore::default(), &omissions);
         results.push(ConfigResult { name, totals, outcome, warnings });

@@ -10,7 +10,7 @@ use schedscope_input::ConfinedReader;
 use schedscope_recording::files::{self, BaseDirectory};
 use schedscope_session::spawn_sandbox;
 use schedscope_tui::lesson_check::check;
-use schedscope_tui::lessons::{Course, Lesson, LessonError, Progress, ProgressStore, bundled};
+use schedscope_tui::lessons::{Course, CourseProgress, Lesson, LessonError, ProgressStore, bundled};
 
 use crate::cli::flags::ConsoleArgs;
 use crate::cli::output::print;
@@ -47,7 +47,7 @@ const LESSON_FILE: &str = "lesson.toml";
 pub(super) fn run(args: &LearnArgs, program: &Program) -> anyhow::Result<u8> {
     let store = ProgressFile::new();
     if args.forget {
-        store.save(&Progress::default()).map_err(|error| anyhow::anyhow!(error))?;
+        store.save(&CourseProgress::default()).map_err(|error| anyhow::anyhow!(error))?;
         print(&format!("lesson progress was reset in {}\n", store.path.display()))?;
         return Ok(exit_code::OK);
     }
@@ -154,11 +154,11 @@ fn lines(errors: &[LessonError]) -> String {
 }
 
 /// Returns the index of the first incomplete lesson, or 0 if all are completed.
-fn first_incomplete(lessons: &[Lesson], progress: &Progress) -> usize {
+fn first_incomplete(lessons: &[Lesson], progress: &CourseProgress) -> usize {
     lessons.iter().position(|lesson| progress.of(&lesson.id).is_none()).unwrap_or(0)
 }
 
-fn list(lessons: &[Lesson], progress: &Progress) -> String {
+fn list(lessons: &[Lesson], progress: &CourseProgress) -> String {
     let mut rows = vec![["NUMBER", "COURSE", "NAME", "CORRECT", "TITLE"].map(str::to_owned)];
     rows.extend(lessons.iter().zip(1_usize..).map(|(lesson, number)| {
         let done = progress.of(&lesson.id);
@@ -222,7 +222,7 @@ fn open_console(
     args: &LearnArgs,
     lessons: Vec<Lesson>,
     at: usize,
-    progress: Progress,
+    progress: CourseProgress,
     store: ProgressFile,
     program: &Program,
 ) -> anyhow::Result<u8> {
@@ -252,8 +252,8 @@ impl ProgressFile {
         Self { path: path.unwrap_or_else(|| PathBuf::from("schedscope/progress.json")) }
     }
 
-    fn read(&self) -> Progress {
-        files::read_regular_text(&self.path).map(|text| Progress::read(&text)).unwrap_or_default()
+    fn read(&self) -> CourseProgress {
+        files::read_regular_text(&self.path).map(|text| CourseProgress::read(&text)).unwrap_or_default()
     }
 
     fn write(&self, text: &str) -> anyhow::Result<()> {
@@ -267,7 +267,7 @@ impl ProgressFile {
 }
 
 impl ProgressStore for ProgressFile {
-    fn save(&self, progress: &Progress) -> Result<(), Box<dyn std::error::Error + Send + Sync>> {
+    fn save(&self, progress: &CourseProgress) -> Result<(), Box<dyn std::error::Error + Send + Sync>> {
         self.write(&progress.text()).map_err(|error| format!("{}: {error:#}", self.path.display()).into())
     }
 }

@@ -7,14 +7,14 @@ use std::sync::Arc;
 
 use anyhow::Context as _;
 use clap::Args;
-use schedscope_api::label::Format;
+use schedscope_api::label::NameFormat;
 use schedscope_api::text::clean;
 use schedscope_cluster::absence::GiveWay;
+use schedscope_cluster::agreement::Comparison;
 use schedscope_cluster::exec_auth::Terminal;
 use schedscope_cluster::heartbeat::Heartbeat;
 use schedscope_cluster::line_queue::DropCause;
 use schedscope_cluster::mutation_log::{DefaultAudit, OperatorSettings};
-use schedscope_cluster::observer::Comparison;
 use schedscope_cluster::read_only::ReadOnly;
 use schedscope_session::flight::FlightRecorder;
 use schedscope_session::live::{Headless, HeadlessEvent, LiveSetup, WriteAccess, spawn};
@@ -104,7 +104,7 @@ pub(super) fn run(args: &LiveArgs, program: &Program) -> anyhow::Result<u8> {
     history::validate(&args.history, &args.record)?;
     let heartbeat = args.stall.heartbeat()?;
     if let Some(namespace) = &args.namespace
-        && let Some(error) = Format::DNS_1123_LABEL.errors(namespace).next()
+        && let Some(error) = NameFormat::DNS_1123_LABEL.errors(namespace).next()
     {
         anyhow::bail!("--namespace {namespace:?}: {error}");
     }

@@ -6,7 +6,7 @@ use schedscope_analysis::Analysis as _;
 use schedscope_analysis::autoscaling::PoolReport;
 use schedscope_analysis::document::Tone;
 use schedscope_analysis::pending::document::{workload_table, write_faults, write_workloads};
-use schedscope_analysis::pending::{PendingGroup, PendingQuery, PendingReport, Reason};
+use schedscope_analysis::pending::{PendingGroup, PendingQuery, PendingReason, PendingReport};
 use schedscope_api::shell::{ConnectionFlags, ShellCommand};
 use schedscope_api::{Duration, Selector, Str, Time};
 use schedscope_cluster::exec_auth::Terminal;
@@ -64,7 +64,7 @@ pub enum PendingFormat {
     Table,
     /// One row per workload and cause, with its code and the names of pods and nodes.
     Wide,
-    /// Each pod as pod/NAME.
+    /// Each pod/NAME.
     Name,
     /// Machine-readable JSON.
     Json,
@@ -232,7 +232,7 @@ fn next_command(
 
 fn document(report: &PendingReport) -> Value {
     let seconds = |age: Option<Duration>| age.map(|age| age.as_secs());
-    let cause = |reason: &Reason| json!({"code": reason.code(), "message": reason.to_string()});
+    let cause = |reason: &PendingReason| json!({"code": reason.code(), "message": reason.to_string()});
     let groups = report.groups.iter().map(|group| {
         let pods = group.pods.iter().map(|pod| {
             json!({

@@ -1,9 +1,9 @@
 //! `schedscope run`: schedules until idle and prints the placement of each pod.
 
 use clap::Args;
-use schedscope_analysis::assumed::{Answer, Aspect};
 use schedscope_analysis::causes::{ClusterState, unknown_cause};
 use schedscope_analysis::document::{Column, Table};
+use schedscope_analysis::warnings::{Answer, Aspect};
 use schedscope_api::Duration;
 use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::run::{PodState, RunSummary, run_with_cycle_time};

@@ -14,7 +14,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use anyhow::{Context as _, bail};
-use schedscope_analysis::assumed::cluster_warnings;
+use schedscope_analysis::warnings::cluster_warnings;
 use schedscope_api::inventory::Inventory;
 use schedscope_api::{KubernetesVersion, ObjectStore};
 use schedscope_cluster::absence::GiveWay;

@@ -4,7 +4,9 @@ use std::path::Path;
 
 use schedscope_api::manifest::Source;
 use schedscope_input::InputError;
-use schedscope_scheduler::config::{Diagnostics, FeatureGates, GateErrors, ReadOptions, SchedulerConfig};
+use schedscope_scheduler::config::{
+    ConfigReadOptions, Diagnostics, FeatureGates, GateErrors, SchedulerConfig,
+};
 use schedscope_scheduler::framework::runtime::{ProfileError, build_profiles};
 
 use crate::cli::flags::GateArgs;
@@ -56,7 +58,7 @@ pub(crate) fn parse(
     program: &Program,
 ) -> Result<SchedulerConfig, ConfigError> {
     let catalog = program.registry.catalog(gates);
-    let options = ReadOptions { source: &source.name, gates, catalog: &catalog };
+    let options = ConfigReadOptions { source: &source.name, gates, catalog: &catalog };
     let config = SchedulerConfig::read(&source.text, options)?;
     check_profiles(&config, &source.name, program)?;
     Ok(config)

@@ -18,7 +18,7 @@ use schedscope_api::{Object, SelectedVersion, Str};
 use schedscope_recording::{BranchReader, Open, ReplayError};
 use schedscope_scheduler::config::v1::DEFAULT_SCHEDULER_NAME;
 use schedscope_scheduler::config::{
-    FeatureGates, ImportError, ImportedConfig, PluginCatalog, Preset, ReadOptions, SchedulerConfig,
+    ConfigReadOptions, FeatureGates, ImportError, ImportedConfig, PluginCatalog, Preset, SchedulerConfig,
     UnknownPlugins,
 };
 
@@ -449,7 +449,7 @@ pub(crate) fn import(
     program: &Program,
 ) -> Result<ImportedConfig, ImportError> {
     let catalog = program.registry.catalog(gates);
-    let options = ReadOptions { source: &source.name, gates, catalog: &catalog };
+    let options = ConfigReadOptions { source: &source.name, gates, catalog: &catalog };
     ImportedConfig::read(&source.text, options, unknown)
 }
 

@@ -4,7 +4,9 @@ use anyhow::Context as _;
 use schedscope_api::SelectedVersion;
 use schedscope_debugger::Target;
 use schedscope_scheduler::config::v1::KubeSchedulerConfiguration;
-use schedscope_scheduler::config::{FeatureGates, LoadOptions, PortableConfig, PortedGates, SchedulerConfig};
+use schedscope_scheduler::config::{
+    ConfigLoadOptions, FeatureGates, PortableConfig, PortedGates, SchedulerConfig,
+};
 
 use crate::cli::configuration::config_file::ConfigError;
 use crate::cli::flags::GateArgs;
@@ -46,7 +48,7 @@ pub(crate) fn configuration(
     program: &Program,
 ) -> anyhow::Result<SchedulerConfig> {
     let gates = gates(recorded, version, args)?;
-    let options = LoadOptions { gates: &gates, has_plugin: &|name| program.registry.contains(name) };
+    let options = ConfigLoadOptions { gates: &gates, has_plugin: &|name| program.registry.contains(name) };
     let loaded = PortableConfig::new(document, recorded).load(options);
     loaded.with_context(|| format!("the recorded configuration is invalid for {}", version.release))
 }

@@ -8,7 +8,7 @@ use schedscope_cluster::engine::Engine;
 use schedscope_cluster::heartbeat::Heartbeat;
 use schedscope_session::flight::FlightRecorder;
 use schedscope_session::live::{Headless, HeadlessEvent, LiveSetup, Monitor, SessionThread, spawn};
-use schedscope_session::{Command, RunCommand, SessionHandle};
+use schedscope_session::{RunCommand, SessionCommand, SessionHandle};
 use tokio::runtime::Runtime;
 
 use crate::cli::history;
@@ -73,7 +73,8 @@ impl HeadlessSession {
     /// written. Returns the reason, and whether the thread has exited cleanly. A further signal ends the process.
     pub async fn run(self, reporter: &mut impl Reporter) -> anyhow::Result<(Ending, bool)> {
         let Self { handle, thread, mut monitor, heartbeat, flight } = self;
-        let send = |command: Command| handle.lock().unwrap_or_else(PoisonError::into_inner).send(command);
+        let send =
+            |command: SessionCommand| handle.lock().unwrap_or_else(PoisonError::into_inner).send(command);
         let mut signals = StopSignals::new().context("waiting for signals")?;
         let ending = tokio::select! {
             () = signals.next() => Ok(Ending::Signal),
@@ -85,12 +86,12 @@ impl HeadlessSession {
         }
         let shut_down = async {
             if matches!(ending, Ok(Ending::Signal)) {
-                send(Command::Run(RunCommand::Pause));
+                send(SessionCommand::Run(RunCommand::Pause));
                 if tokio::time::timeout(SHUTDOWN_TIMEOUT, writes_completed(&monitor)).await.is_err() {
                     tracing::warn!("Timed out waiting for in-flight API calls");
                 }
             }
-            send(Command::Quit);
+            send(SessionCommand::Quit);
             tokio::task::spawn_blocking(move || thread.wait()).await.unwrap_or(false)
         };
         let is_clean = tokio::select! {

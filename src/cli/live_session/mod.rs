@@ -10,7 +10,7 @@ use kube::Client;
 use schedscope_api::inventory::Inventory;
 use schedscope_cluster::alternatives::Alternative;
 use schedscope_cluster::clock::now;
-use schedscope_cluster::connect::{self, Connection, Target};
+use schedscope_cluster::connect::{self, Connection, ConnectionInfo};
 use schedscope_cluster::engine::Engine;
 use schedscope_cluster::exec_auth::Terminal;
 use schedscope_cluster::extender::HttpTransport;
@@ -40,7 +40,7 @@ pub(super) fn runtime(name: &str) -> anyhow::Result<Runtime> {
 /// A cluster that responds.
 pub(super) struct Cluster {
     pub client: ReadOnlyClient,
-    pub target: Target,
+    pub target: ConnectionInfo,
     /// The versions that the cluster reports.
     pub versions: Inventory,
 }

@@ -12,8 +12,8 @@ use std::os::fd::AsFd;
 use std::sync::{Mutex, PoisonError};
 
 use anyhow::Context as _;
-use schedscope_analysis::assumed;
 use schedscope_analysis::document::{Detail, Document};
+use schedscope_analysis::warnings;
 use schedscope_api::hidden::is_hidden;
 use schedscope_api::inventory::Inventory;
 use schedscope_api::summary::LoadSummary;
@@ -59,9 +59,9 @@ fn print_warnings(lines: &str) {
 
 /// Prints the warnings that do not depend on the objects of the input, for a command whose output has no warnings.
 pub(crate) fn print_input_warnings(inventory: &Inventory) {
-    let warnings = assumed::cluster_warnings(&ObjectStore::default(), inventory);
+    let warnings = warnings::cluster_warnings(&ObjectStore::default(), inventory);
 
-    let caveats = Document::build(Detail::Full, |out| assumed::write_caveats(out, &warnings));
+    let caveats = Document::build(Detail::Full, |out| warnings::write_caveats(out, &warnings));
     print_warnings(&caveats.to_text(columns_of(stderr())));
 }
 

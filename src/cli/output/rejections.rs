@@ -1,14 +1,14 @@
 //! Formats the pods and claims that admission rejected.
 
 use schedscope_sandbox::store::denial::Denial;
-use schedscope_sandbox::store::{Rejection, Rejections};
+use schedscope_sandbox::store::{CreateRejection, CreateRejections};
 use serde_json::{Value, json};
 
 /// Maximum number of rejections that are listed after loading.
 const MAX_NOTES: usize = 10;
 
 /// Returns the notices about the objects of the input that admission rejected.
-pub(crate) fn notes(rejections: &Rejections) -> Vec<String> {
+pub(crate) fn notes(rejections: &CreateRejections) -> Vec<String> {
     let note = |rejection| format!("rejected by admission: {rejection}");
     let mut notes: Vec<String> = rejections.iter().take(MAX_NOTES).map(note).collect();
     if let n @ 1.. = rejections.iter().skip(MAX_NOTES).count() {
@@ -18,8 +18,8 @@ pub(crate) fn notes(rejections: &Rejections) -> Vec<String> {
 }
 
 /// Returns the rejections as JSON.
-pub(crate) fn documents(rejections: &[Rejection]) -> Vec<Value> {
-    let document = |rejection: &Rejection| {
+pub(crate) fn documents(rejections: &[CreateRejection]) -> Vec<Value> {
+    let document = |rejection: &CreateRejection| {
         json!({
             "kind": &*rejection.workload.kind,
             "name": rejection.workload.key.to_string(),

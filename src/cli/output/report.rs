@@ -3,8 +3,8 @@
 use std::io::{stderr, stdout};
 use std::sync::Arc;
 
-use schedscope_analysis::assumed::{self, Answer, Outcome, Warnings, WarningsDocument};
 use schedscope_analysis::document::{Detail, Document, Paragraph, Tone};
+use schedscope_analysis::warnings::{self, Answer, StatedOutcome, Warnings, WarningsDocument};
 use schedscope_api::SelectedVersion;
 use schedscope_api::inventory::Inventory;
 use schedscope_api::objects::Pod;
@@ -98,9 +98,9 @@ impl<'a> Printer<'a> {
         let mut report = Document::new(detail);
         if self.has_verdict {
             write(&mut report);
-            assumed::write_verdicts(&mut report, &self.warnings);
+            warnings::write_verdicts(&mut report, &self.warnings);
         } else {
-            assumed::write_qualified(&mut report, Document::build(detail, write), &self.warnings);
+            warnings::write_qualified(&mut report, Document::build(detail, write), &self.warnings);
         }
 
         write_source(&mut report, self.provenance);
@@ -108,7 +108,7 @@ impl<'a> Printer<'a> {
             report.command_line("Next", 0, command.clone());
         }
 
-        Page { report, caveats: Document::build(detail, |out| assumed::write_caveats(out, &self.warnings)) }
+        Page { report, caveats: Document::build(detail, |out| warnings::write_caveats(out, &self.warnings)) }
     }
 
     fn finish(&self, Page { mut report, caveats }: Page) -> String {
@@ -140,8 +140,8 @@ pub(crate) fn print_context(warnings: &Warnings, provenance: &Provenance, is_ver
     let warnings = &for_source(warnings, provenance);
 
     let mut context = Document::new(Detail::from_verbose(is_verbose));
-    assumed::write_caveats(&mut context, warnings);
-    assumed::write_doubt(&mut context, warnings);
+    warnings::write_caveats(&mut context, warnings);
+    warnings::write_doubt(&mut context, warnings);
     write_source(&mut context, provenance);
     print_after_report(&context.to_text(columns_of(stderr())));
 }
@@ -194,7 +194,7 @@ pub(crate) fn json_document(
     }
     let warnings = &for_source(warnings, provenance);
     let report = serde_json::to_value(report)?;
-    Ok(serde_json::to_value(Json { report, provenance, warnings: assumed::json(warnings) })?)
+    Ok(serde_json::to_value(Json { report, provenance, warnings: warnings::json(warnings) })?)
 }
 
 /// Prints the answer for a pod whose scheduler has no profile, and returns the exit code.
@@ -206,7 +206,7 @@ pub(crate) fn print_not_evaluated(
     output: TextOrJson,
 ) -> anyhow::Result<u8> {
     let key = pod.key().to_string();
-    let warnings = Answer::for_pod(sandbox, pod, Outcome::Counted).warnings();
+    let warnings = Answer::for_pod(sandbox, pod, StatedOutcome::Counted).warnings();
     match output {
         TextOrJson::Text => Printer::new(&warnings, provenance, TextFormat::Text, false)
             .print(|out| out.answer(format!("Pod {key} is not evaluated."), Tone::Doubtful))?,

@@ -2,6 +2,7 @@
 
 use schedscope_analysis::document::{Column, Table};
 use schedscope_analysis::whatif::Totals;
+use schedscope_analysis::whatif::text::percent;
 use schedscope_api::time::human_duration;
 use serde_json::{Value, json};
 
@@ -20,11 +21,6 @@ pub(crate) fn before_and_after([before, after]: &[Totals; 2]) -> Table {
     }
 
     Table::new([Column::name(""), Column::number("BEFORE"), Column::number("AFTER")], rows)
-}
-
-/// Formats thousandths as a percentage.
-pub(crate) fn percent(thousandths: u64) -> String {
-    format!("{}.{}%", thousandths / 10, thousandths % 10)
 }
 
 /// Returns the metrics of an outcome as pairs of label and formatted value.

@@ -6,7 +6,7 @@ use std::time::{SystemTime, UNIX_EPOCH};
 use schedscope_api::control_plane::OWN_HOLDER_PREFIX;
 use schedscope_api::shell::ConnectionFlags;
 use schedscope_api::{Kind, Url};
-use schedscope_cluster::connect::{self, Connection, Target};
+use schedscope_cluster::connect::{self, Connection, ConnectionInfo};
 use schedscope_cluster::exec_auth::Terminal;
 use schedscope_cluster::leader_election::LeaseName;
 use schedscope_cluster::lease::ElectionOptions;
@@ -20,7 +20,7 @@ use crate::cli::flags::{AuditLogArgs, ConnectionArgs};
 pub(crate) async fn open(
     connection: &Connection,
     terminal: &Terminal,
-) -> anyhow::Result<(kube::Client, Target)> {
+) -> anyhow::Result<(kube::Client, ConnectionInfo)> {
     let (config, target) = connect::configure(connection).await?;
     let client = connect::client(config, connection, terminal).await?;
     connect::check_connection(&client, &target).await?;
@@ -53,7 +53,7 @@ pub(crate) fn operator_settings(
 
 /// Returns the flags that make kubectl connect to the same cluster, without the token and the credentials of
 /// the server's URL.
-pub(crate) fn kubectl_flags(args: &Connection, target: &Target) -> ConnectionFlags {
+pub(crate) fn kubectl_flags(args: &Connection, target: &ConnectionInfo) -> ConnectionFlags {
     let server = args.server.as_deref().map(|server| Url::from(server).without_credentials());
     let shown = |path: &Option<PathBuf>| path.as_ref().map(|path| path.display().to_string());
     let path = shown(&args.kubeconfig);

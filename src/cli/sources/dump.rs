@@ -1,9 +1,9 @@
 //! Reads a live cluster once, for `schedscope dump` and for `--live`, and describes what the dump lacks.
 
-use schedscope_api::dump::{ClusterDump, DumpMetadata, Outcome, SchedulerPod};
+use schedscope_api::dump::{ClusterDump, DumpMetadata, ListOutcome, SchedulerPod};
 use schedscope_api::inventory::UnusedSetting;
 use schedscope_api::manifest::{Loaded, Source};
-use schedscope_cluster::connect::Target;
+use schedscope_cluster::connect::ConnectionInfo;
 use schedscope_cluster::exec_auth::Terminal;
 use schedscope_cluster::list::{ReadOptions, ReadScope, read_cluster};
 use schedscope_scheduler::config::{Gate, PortedGates, Release};
@@ -21,7 +21,7 @@ pub(crate) fn read(
     stays_in_memory: bool,
     keeps_messages: bool,
     program: &Program,
-) -> anyhow::Result<(ClusterDump, Target, String)> {
+) -> anyhow::Result<(ClusterDump, ConnectionInfo, String)> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     runtime.block_on(async {
         let (client, target) = connection::open(&connection::from_args(args), &Terminal::default()).await?;
@@ -62,12 +62,12 @@ pub(crate) fn permission_notes(metadata: &DumpMetadata) -> Vec<String> {
     let (mut forbidden, mut partial, mut scope) = (Vec::new(), Vec::new(), "");
     for entry in &metadata.resources {
         match &entry.outcome {
-            Outcome::Forbidden => forbidden.push(entry.resource.qualified_name()),
-            Outcome::ListedInNamespace { namespace } => {
+            ListOutcome::Forbidden => forbidden.push(entry.resource.qualified_name()),
+            ListOutcome::ListedInNamespace { namespace } => {
                 partial.push(entry.resource.qualified_name());
                 scope = namespace.as_str();
             }
-            Outcome::Listed | Outcome::NotServed | Outcome::Failed { .. } => {}
+            ListOutcome::Listed | ListOutcome::NotServed | ListOutcome::Failed { .. } => {}
         }
     }
     let notes = [("forbidden".to_owned(), forbidden), (format!("listed only in namespace {scope}"), partial)];
@@ -80,7 +80,7 @@ pub(crate) fn permission_notes(metadata: &DumpMetadata) -> Vec<String> {
 /// Returns a notice with the cause for each list that failed.
 pub(crate) fn failure_notes(metadata: &DumpMetadata) -> impl Iterator<Item = String> {
     metadata.resources.iter().filter_map(|entry| match &entry.outcome {
-        Outcome::Failed { message } => {
+        ListOutcome::Failed { message } => {
             Some(format!("cannot list {}: {message}", entry.resource.qualified_name()))
         }
         _ => None,

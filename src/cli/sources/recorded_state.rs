@@ -11,7 +11,7 @@ use schedscope_debugger::recorded::{Ending, RecordedSession};
 use schedscope_debugger::search::{SeekResult, SeekTo};
 use schedscope_debugger::watch_log::DamagedSegment;
 use schedscope_debugger::{Debugger, PositionSpec};
-use schedscope_observation::LogError;
+use schedscope_reconstruction::LogError;
 use schedscope_recording::{Divergence, ReadError, RecordingIndex};
 use schedscope_scheduler::config::Release;
 

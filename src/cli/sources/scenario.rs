@@ -9,7 +9,7 @@ use schedscope_api::{Duration, Object, Str};
 use schedscope_debugger::recorded::bundled as bundled_recordings;
 use schedscope_input::{ConfinedReader, InputError, LoadedInput};
 use schedscope_recording::files::BaseDirectory;
-use schedscope_sandbox::edit::parse::ReadError;
+use schedscope_sandbox::edit::parse::ReadFileError;
 use schedscope_sandbox::scenario::Scenario;
 use schedscope_sandbox::scenario::bundled::{self, BUNDLED};
 use schedscope_sandbox::scenario::file::{ExternalSources, ScenarioFile, read};
@@ -44,7 +44,7 @@ pub(crate) fn load(name: &str, args: &InputArgs) -> anyhow::Result<LoadedScenari
     };
     let reader = ConfinedReader::new(BaseDirectory::containing(path));
     let file = |name: &str| reader.read(name).map_err(Into::into);
-    let recording = |name: &str| -> Result<Vec<(Duration, Object)>, ReadError> {
+    let recording = |name: &str| -> Result<Vec<(Duration, Object)>, ReadFileError> {
         let recorded = match (reader.directory.resolve(name), bundled_recordings::find(name)) {
             (Ok(path), _) => RecordingSource::File(path),
             (Err(_), Some(bundled)) => RecordingSource::Bundled(bundled),

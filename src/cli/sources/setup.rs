@@ -4,7 +4,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use anyhow::{Context as _, bail};
-use schedscope_analysis::assumed::RecordedVerdict;
+use schedscope_analysis::warnings::RecordedVerdict;
 use schedscope_api::dump::SchedulerPod;
 use schedscope_api::inventory::{Coverage, Inventory};
 use schedscope_api::manifest::{LoadOptions, LoadReport, Source};

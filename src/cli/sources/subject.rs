@@ -5,12 +5,12 @@ use std::path::Path;
 use std::sync::Arc;
 
 use anyhow::{Context as _, bail};
-use schedscope_analysis::assumed::{Severity, cluster_warnings};
 use schedscope_analysis::causes::{
     ClusterState, MissingPods, WorkloadName, missing_pods, top_controller, unexplained_missing_pods,
 };
 use schedscope_analysis::explain::first_and_more;
-use schedscope_analysis::observed::{delays_replacement, is_stuck_running};
+use schedscope_analysis::findings::{delays_replacement, is_stuck_running};
+use schedscope_analysis::warnings::{Severity, cluster_warnings};
 use schedscope_api::objects::Pod;
 use schedscope_api::workloads::{ControllerObject, Workload};
 use schedscope_api::{Kind, NamespacedName, Object, ObjectStore};

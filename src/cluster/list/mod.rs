@@ -19,7 +19,7 @@ use tokio::sync::{Mutex, Semaphore};
 
 use schedscope_api::control_plane::{Component, LEASE_NAMESPACE};
 use schedscope_api::conversion::api_group;
-use schedscope_api::dump::{ClusterDump, ObjectList, Outcome, ResourceOutcome, ResourceType};
+use schedscope_api::dump::{ClusterDump, ListOutcome, ObjectList, ResourceOutcome, ResourceType};
 use schedscope_api::inventory::emulated_version;
 use schedscope_api::reported::RELATED_KINDS;
 use schedscope_api::{Kind, autoscaling, webhooks};
@@ -85,7 +85,7 @@ pub struct ReadOptions {
 
 /// An error that leaves nothing to analyze.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum ReadError {
+pub enum ClusterReadError {
     /// The user may list pods neither in all namespaces nor in the fallback namespace.
     #[error(
         "listing pods is forbidden, both in all namespaces and in namespace {namespace:?}: use -n to select a \
@@ -131,7 +131,7 @@ fn stage(resource: &ResourceType) -> u8 {
 ///
 /// # Errors
 /// Returns an error if no pods can be listed, or if listing nodes fails for a reason other than permissions.
-pub async fn read_cluster(client: &Client, options: &ReadOptions) -> Result<ClusterDump, ReadError> {
+pub async fn read_cluster(client: &Client, options: &ReadOptions) -> Result<ClusterDump, ClusterReadError> {
     let reader = Reader {
         client,
         options,
@@ -181,15 +181,17 @@ pub async fn read_cluster(client: &Client, options: &ReadOptions) -> Result<Clus
     Ok(dump)
 }
 
-fn check_required(result: &ResourceOutcome, options: &ReadOptions) -> Result<(), ReadError> {
-    let failed = |message: &str| ReadError::Failed {
+fn check_required(result: &ResourceOutcome, options: &ReadOptions) -> Result<(), ClusterReadError> {
+    let failed = |message: &str| ClusterReadError::Failed {
         resource: result.resource.resource.clone(),
         message: message.to_owned(),
     };
     match (result.resource.kind.as_str(), &result.outcome) {
-        ("Pod", Outcome::Forbidden) => Err(ReadError::PodsForbidden { namespace: options.namespace.clone() }),
-        ("Pod" | "Node", Outcome::Failed { message }) => Err(failed(message)),
-        ("Pod" | "Node", Outcome::NotServed) => Err(failed("the server does not serve this resource")),
+        ("Pod", ListOutcome::Forbidden) => {
+            Err(ClusterReadError::PodsForbidden { namespace: options.namespace.clone() })
+        }
+        ("Pod" | "Node", ListOutcome::Failed { message }) => Err(failed(message)),
+        ("Pod" | "Node", ListOutcome::NotServed) => Err(failed("the server does not serve this resource")),
         _ => Ok(()),
     }
 }
@@ -219,7 +221,7 @@ struct Reader<'a> {
 
 impl Reader<'_> {
     /// Returns the listings in the order of [`built_in_resources`].
-    async fn read_built_in(&self, discovery: &mut Discovery<'_>) -> Result<Vec<Listing>, ReadError> {
+    async fn read_built_in(&self, discovery: &mut Discovery<'_>) -> Result<Vec<Listing>, ClusterReadError> {
         let resources = built_in_resources();
         let mut listings = Vec::new();
         for current in resources.iter().map(stage).collect::<BTreeSet<_>>() {
@@ -231,7 +233,8 @@ impl Reader<'_> {
                 if let Some(served) = discovery.find_built_in(resource).await {
                     reads.push(self.read(served));
                 } else {
-                    let result = ResourceOutcome { resource: resource.clone(), outcome: Outcome::NotServed };
+                    let result =
+                        ResourceOutcome { resource: resource.clone(), outcome: ListOutcome::NotServed };
                     listings.push(Listing { result, items: None });
                 }
             }
@@ -275,7 +278,7 @@ impl Reader<'_> {
         let _permit = self.lists.acquire().await;
         let ServedResource { resource, is_namespaced } = served;
         let namespace = self.options.namespace.clone();
-        let mut outcome = Outcome::Listed;
+        let mut outcome = ListOutcome::Listed;
         let mut result = self.list(&resource, None).await;
         let is_namespace = resource.api_version == "v1" && resource.kind == "Namespace";
         if result == Err(RequestError::Forbidden) && (is_namespaced || is_namespace) {
@@ -288,13 +291,13 @@ impl Reader<'_> {
             // The namespace may not exist.
             result =
                 result.map_err(|it| if it == RequestError::NotFound { RequestError::Forbidden } else { it });
-            outcome = Outcome::ListedInNamespace { namespace };
+            outcome = ListOutcome::ListedInNamespace { namespace };
         }
         match &result {
             Ok(_) => {}
-            Err(RequestError::Forbidden) => outcome = Outcome::Forbidden,
-            Err(RequestError::NotFound) => outcome = Outcome::NotServed,
-            Err(error) => outcome = Outcome::Failed { message: error.to_string() },
+            Err(RequestError::Forbidden) => outcome = ListOutcome::Forbidden,
+            Err(RequestError::NotFound) => outcome = ListOutcome::NotServed,
+            Err(error) => outcome = ListOutcome::Failed { message: error.to_string() },
         }
         Listing { result: ResourceOutcome { resource, outcome }, items: result.ok() }
     }
@@ -314,10 +317,12 @@ impl Reader<'_> {
             let path = requests::path(&resource.api_version, Some(namespace), &resource.resource, Some(name));
             match self.get(&resource, &path).await {
                 Ok(object) => items.extend(object),
-                Err(RequestError::Forbidden) if required.contains(&name) => gap = Some(Outcome::Forbidden),
+                Err(RequestError::Forbidden) if required.contains(&name) => {
+                    gap = Some(ListOutcome::Forbidden)
+                }
                 Err(RequestError::Forbidden | RequestError::NotFound) => {}
                 Err(error) => {
-                    gap = Some(Outcome::Failed { message: error.to_string() });
+                    gap = Some(ListOutcome::Failed { message: error.to_string() });
                     break;
                 }
             }

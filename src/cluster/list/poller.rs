@@ -11,7 +11,7 @@ use tokio::time::{Instant, sleep_until, timeout_at};
 
 use schedscope_api::dump::ClusterDump;
 
-use super::{ReadError, ReadOptions, read_cluster, requests};
+use super::{ClusterReadError, ReadOptions, read_cluster, requests};
 
 /// The resources and field selectors whose changes start a read.
 const TRIGGERS: [(&str, &str); 2] = [("pods", "status.phase=Pending"), ("events", "reason=FailedCreate")];
@@ -44,7 +44,7 @@ impl ClusterPoller {
     ///
     /// # Errors
     /// Returns the error of [`read_cluster`]. The next call tries again.
-    pub async fn next(&mut self) -> Result<ClusterDump, ReadError> {
+    pub async fn next(&mut self) -> Result<ClusterDump, ClusterReadError> {
         if let Some(not_before) = self.not_before {
             sleep_until(not_before).await;
             let changes = self.watches.iter().map(|url| Box::pin(wait_for_event(&self.client, url)));

@@ -6,7 +6,7 @@ use serde_json::Value;
 
 use schedscope_api::conversion::api_group;
 use schedscope_api::dump::{Additions, ResourceType, retain_allowed_fields};
-use schedscope_api::label::Format;
+use schedscope_api::label::NameFormat;
 use schedscope_api::reported::{explains_kept_node, is_relevant_event};
 use schedscope_api::template_digest::TemplateDigest;
 use schedscope_scheduler::config::v1::DEFAULT_SCHEDULER_NAME;
@@ -82,7 +82,7 @@ impl Reducer {
 fn awaited_scheduler(pod: &Value) -> Option<&str> {
     let name = pod["spec"]["schedulerName"].as_str()?;
     let is_waiting = pod["spec"]["nodeName"].is_null() && name != DEFAULT_SCHEDULER_NAME;
-    (is_waiting && Format::DNS_1123_SUBDOMAIN.errors(name).next().is_none()).then_some(name)
+    (is_waiting && NameFormat::DNS_1123_SUBDOMAIN.errors(name).next().is_none()).then_some(name)
 }
 
 fn is_irrelevant_event(resource: &ResourceType, object: &Value) -> bool {

@@ -5,7 +5,7 @@ use std::fmt;
 use super::context::EvalContext;
 use super::eval::{self, Hit};
 use super::expr::{Expr, Field, Operand};
-use super::parse::{self, ParseError};
+use super::parse::{self, BreakpointParseError};
 
 /// A parsed breakpoint condition.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -19,7 +19,7 @@ impl Condition {
     ///
     /// # Errors
     /// Returns an error with the location of the problem if `text` is invalid.
-    pub fn parse(text: &str) -> Result<Self, ParseError> {
+    pub fn parse(text: &str) -> Result<Self, BreakpointParseError> {
         Ok(Self { text: text.trim().to_owned(), expr: parse::condition(text)? })
     }
 
@@ -79,7 +79,7 @@ impl WatchExpression {
     ///
     /// # Errors
     /// Returns an error with the location of the problem if `text` is invalid.
-    pub fn parse(text: &str) -> Result<Self, ParseError> {
+    pub fn parse(text: &str) -> Result<Self, BreakpointParseError> {
         let kind = match parse::value(text) {
             Some(operand) => WatchKind::Value(operand),
             None => WatchKind::Condition(parse::condition(text)?),

@@ -7,7 +7,7 @@ use schedscope_scheduler::Scheduler;
 
 use super::condition::{Condition, WatchExpression};
 use super::eval::Hit;
-use super::matching::{Match, Progress, current_contexts, find_matches};
+use super::matching::{Match, SchedulerProgress, current_contexts, find_matches};
 
 /// A user command for breakpoints and watches.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -290,7 +290,12 @@ impl Breakpoints {
 
     /// Returns the locations since `before` at which an active condition matched, in order. Does not count
     /// hits.
-    pub fn matches(&self, before: &Progress, scheduler: &Scheduler, events: &[WatchEvent]) -> Vec<Match> {
+    pub fn matches(
+        &self,
+        before: &SchedulerProgress,
+        scheduler: &Scheduler,
+        events: &[WatchEvent],
+    ) -> Vec<Match> {
         let enabled = self.breakpoints.iter().filter(|breakpoint| breakpoint.is_enabled);
         let conditions: Vec<&Condition> =
             enabled.map(|breakpoint| &breakpoint.condition).chain(&self.run_to).collect();

@@ -18,7 +18,7 @@ pub(crate) type CyclePhase = (u64, NamespacedName, Phase);
 
 /// A snapshot of the scheduler's progress, used to detect what is new.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Progress {
+pub struct SchedulerProgress {
     n_moves: u64,
     n_outcomes: u64,
     /// The latest cycle and the phase that it had reached.
@@ -26,7 +26,7 @@ pub struct Progress {
     is_in_group: bool,
 }
 
-impl Progress {
+impl SchedulerProgress {
     /// Captures the current progress of a scheduler.
     pub fn of(scheduler: &Scheduler) -> Self {
         Self {
@@ -83,7 +83,7 @@ impl Match {
 /// watch events received since then.
 pub fn find_matches(
     conditions: &[&Condition],
-    before: &Progress,
+    before: &SchedulerProgress,
     scheduler: &Scheduler,
     events: &[WatchEvent],
 ) -> Vec<Match> {
@@ -129,7 +129,7 @@ pub fn find_matches(
 /// Evaluates conditions against an operation's results: cycle outcomes, queue moves and cluster events.
 fn after_phases(
     conditions: &[&Condition],
-    before: &Progress,
+    before: &SchedulerProgress,
     scheduler: &Scheduler,
     events: &[WatchEvent],
 ) -> Vec<(Condition, Hit)> {

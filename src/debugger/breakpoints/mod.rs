@@ -22,6 +22,6 @@ pub use list::{
     BreakpointChange, BreakpointError, BreakpointView, Breakpoints, DebugCommand, DebugView, Stop,
     UnknownName, WatchView,
 };
-pub use matching::{Match, Progress, find_matches};
-pub use parse::ParseError;
+pub use matching::{Match, SchedulerProgress, find_matches};
+pub use parse::BreakpointParseError;
 pub use relation::{ComparisonText, Relation};

@@ -22,7 +22,7 @@ const LENGTH_MAX: usize = 4_096;
 
 /// A parse error. Displays as the input, a line of carets under the error, and the message.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct ParseError {
+pub struct BreakpointParseError {
     text: String,
     /// The byte range of the error in the input.
     pub at: Range<usize>,
@@ -30,14 +30,14 @@ pub struct ParseError {
     pub message: String,
 }
 
-impl ParseError {
+impl BreakpointParseError {
     /// Returns the zero-based column of the error.
     pub fn column(&self) -> usize {
         self.text.get(..self.at.start).map_or(0, |before| before.chars().count())
     }
 }
 
-impl fmt::Display for ParseError {
+impl fmt::Display for BreakpointParseError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let marked = self.text.get(self.at.clone()).map_or(0, |part| part.chars().count());
         let indent = " ".repeat(self.column());
@@ -45,9 +45,9 @@ impl fmt::Display for ParseError {
     }
 }
 
-impl std::error::Error for ParseError {}
+impl std::error::Error for BreakpointParseError {}
 
-pub(super) fn condition(text: &str) -> Result<Expr, ParseError> {
+pub(super) fn condition(text: &str) -> Result<Expr, BreakpointParseError> {
     let mut parser = Parser::new(text)?;
     if parser.tokens.is_empty() {
         return Err(parser.error(0..0, "expected a condition, such as node == a-1"));
@@ -103,7 +103,7 @@ fn is_word(c: char) -> bool {
 }
 
 impl<'a> Parser<'a> {
-    fn new(text: &'a str) -> Result<Self, ParseError> {
+    fn new(text: &'a str) -> Result<Self, BreakpointParseError> {
         let mut parser = Self { text, tokens: Vec::new(), next: 0 };
         if text.len() > LENGTH_MAX {
             return Err(parser.error(0..0, "the condition is longer than 4096 bytes"));
@@ -168,8 +168,8 @@ impl<'a> Parser<'a> {
         Ok(parser)
     }
 
-    fn error(&self, at: Range<usize>, message: impl Into<String>) -> ParseError {
-        ParseError { text: self.text.to_owned(), at, message: message.into() }
+    fn error(&self, at: Range<usize>, message: impl Into<String>) -> BreakpointParseError {
+        BreakpointParseError { text: self.text.to_owned(), at, message: message.into() }
     }
 
     fn end(&self) -> Range<usize> {
@@ -197,7 +197,7 @@ impl<'a> Parser<'a> {
         is_match
     }
 
-    fn or(&mut self, depth: usize) -> Result<Expr, ParseError> {
+    fn or(&mut self, depth: usize) -> Result<Expr, BreakpointParseError> {
         let mut left = self.and(depth)?;
         while self.take_if(&TokenKind::Or) {
             left = Expr::Or(Box::new(left), Box::new(self.and(depth)?));
@@ -205,7 +205,7 @@ impl<'a> Parser<'a> {
         Ok(left)
     }
 
-    fn and(&mut self, depth: usize) -> Result<Expr, ParseError> {
+    fn and(&mut self, depth: usize) -> Result<Expr, BreakpointParseError> {
         let mut left = self.not(depth)?;
         while self.take_if(&TokenKind::And) {
             left = Expr::And(Box::new(left), Box::new(self.not(depth)?));
@@ -213,7 +213,7 @@ impl<'a> Parser<'a> {
         Ok(left)
     }
 
-    fn not(&mut self, depth: usize) -> Result<Expr, ParseError> {
+    fn not(&mut self, depth: usize) -> Result<Expr, BreakpointParseError> {
         let at = self.next_span();
         if depth > DEPTH_MAX {
             return Err(self.error(at, "the condition is nested too deeply"));
@@ -231,7 +231,7 @@ impl<'a> Parser<'a> {
         self.term()
     }
 
-    fn term(&mut self) -> Result<Expr, ParseError> {
+    fn term(&mut self) -> Result<Expr, BreakpointParseError> {
         let left_at = self.next_span();
         let left = self.operand(Side::Left)?;
         let Some(Token { kind: TokenKind::Op(op), at }) = self.peek().cloned() else {
@@ -247,7 +247,7 @@ impl<'a> Parser<'a> {
         Err(self.error(left_at, "the left side must be a field, such as pod, node or plugin"))
     }
 
-    fn operand(&mut self, side: Side) -> Result<Operand, ParseError> {
+    fn operand(&mut self, side: Side) -> Result<Operand, BreakpointParseError> {
         let expected = if side == Side::Left { "a field such as pod or node" } else { "a value" };
         let Some(token) = self.take() else {
             return Err(self.error(self.end(), format!("{expected} is missing here")));
@@ -281,7 +281,7 @@ impl<'a> Parser<'a> {
         Err(self.error(token.at, format!("unknown field {word:?}; {hint}")))
     }
 
-    fn argument(&mut self, function: Function) -> Result<Operand, ParseError> {
+    fn argument(&mut self, function: Function) -> Result<Operand, BreakpointParseError> {
         let argument = match self.take() {
             Some(Token { kind: TokenKind::Word(word) | TokenKind::Quoted(word), .. }) => word,
             Some(token) => return Err(self.error(token.at, "expected a name between the parentheses")),
@@ -304,7 +304,7 @@ impl<'a> Parser<'a> {
         op_at: &Range<usize>,
         right: Operand,
         at: Range<usize>,
-    ) -> Result<Operand, ParseError> {
+    ) -> Result<Operand, BreakpointParseError> {
         let kind = match left {
             Operand::Field(field) => field.kind(),
             Operand::Score(..) => Kind::Number,

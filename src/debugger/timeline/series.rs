@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 
 use schedscope_api::{Duration, Time};
-use schedscope_observation::{PodEvent, PodEventKind};
+use schedscope_reconstruction::{PodEvent, PodEventKind};
 use schedscope_scheduler::input::Input;
 
 /// When a series would have more bins, adjacent pairs are merged.

@@ -41,7 +41,7 @@ pub enum NodeResult {
 
 /// The decision of one scheduling cycle. The selection and the results are known only if the cycle was traced.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Decision {
+pub struct CycleDecision {
     /// The cycle number.
     pub cycle: u64,
     /// Whether the cycle was only a prediction.
@@ -56,7 +56,7 @@ pub struct Decision {
     pub other_node: Option<NodeResult>,
 }
 
-impl Decision {
+impl CycleDecision {
     /// Summarizes a cycle with the results for two nodes.
     pub fn new(trace: &CycleTrace, own_node: Option<&Str>, other_node: Option<&Str>) -> Self {
         Self {

@@ -8,7 +8,7 @@ use std::fmt;
 use schedscope_api::{NamespacedName, Str};
 use schedscope_scheduler::trace::SelectionReason;
 
-use super::decision::{Decision, NodeResult, NodeScoreSummary};
+use super::decision::{CycleDecision, NodeResult, NodeScoreSummary};
 use super::outcome::{NodeLoad, PodFinalState, RunOutcome, Waits};
 
 /// The difference between the outcomes of two runs.
@@ -64,7 +64,7 @@ pub struct PodDifference {
     /// The pod's first attempt that is not known to have the same result in both runs, counted from 1.
     pub attempt: usize,
     /// The cycles that explain the difference. `None` if the run has no such cycle.
-    pub decisions: [Option<Decision>; 2],
+    pub decisions: [Option<CycleDecision>; 2],
 }
 
 /// Why a pod was placed differently.
@@ -169,7 +169,12 @@ mod tests {
         };
         let decisions = scores.map(|[own, other]| {
             let selection = Some(selection);
-            Some(Decision { selection, own_node: node(own), other_node: node(other), ..Decision::default() })
+            Some(CycleDecision {
+                selection,
+                own_node: node(own),
+                other_node: node(other),
+                ..CycleDecision::default()
+            })
         });
         PodDifference { pod: NamespacedName::default(), ends: [None, None], attempt: 1, decisions }
     }

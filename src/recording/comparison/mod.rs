@@ -8,7 +8,7 @@ mod difference;
 mod outcome;
 mod recordings;
 
-pub use decision::{Decision, NodeResult, NodeScoreSummary};
+pub use decision::{CycleDecision, NodeResult, NodeScoreSummary};
 pub use difference::{DifferenceCause, PodDifference, RunDifference, ScoreShift};
 pub use outcome::{NodeLoad, PodFinalState, RunOutcome, Waits};
 pub use recordings::compare;

@@ -11,7 +11,7 @@ use schedscope_scheduler::framework::RequestOptions;
 use schedscope_scheduler::framework::runtime::Registry;
 use schedscope_scheduler::input::Input;
 
-use super::decision::Decision;
+use super::decision::CycleDecision;
 use super::difference::{PodDifference, RunDifference};
 use super::outcome::RunOutcome;
 use crate::branch::BranchReader;
@@ -95,9 +95,9 @@ fn trace_decisions<R: BufRead>(
             {
                 let difference = &mut pods[index];
                 let decision =
-                    Decision::new(trace, difference.final_node(side), difference.final_node(1 - side));
+                    CycleDecision::new(trace, difference.final_node(side), difference.final_node(1 - side));
                 let is_predicted = replayer.scheduler().observed_periods().contains_cycle(trace.number);
-                difference.decisions[side] = Some(Decision { is_predicted, ..decision });
+                difference.decisions[side] = Some(CycleDecision { is_predicted, ..decision });
             }
         }
     }

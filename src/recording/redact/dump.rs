@@ -9,7 +9,7 @@ use schedscope_api::Kind;
 use schedscope_api::autoscaling::labels::{CAPACITY_TYPE, POOL_LABELS};
 use schedscope_api::autoscaling::{self, STATUS_CONFIG_MAP, Status};
 use schedscope_api::control_plane::Component;
-use schedscope_api::dump::{ClusterDump, DumpMetadata, Outcome, ResourceType};
+use schedscope_api::dump::{ClusterDump, DumpMetadata, ListOutcome, ResourceType};
 
 use super::fields::{self, items};
 use super::known;
@@ -139,9 +139,9 @@ fn metadata(names: &mut Names, metadata: &mut DumpMetadata) {
     for resource in &mut metadata.resources {
         resource_type(names, &mut resource.resource);
         match &mut resource.outcome {
-            Outcome::ListedInNamespace { namespace } => *namespace = names.name(namespace),
-            Outcome::Failed { message } => *message = names.message(message),
-            Outcome::Listed | Outcome::NotServed | Outcome::Forbidden => {}
+            ListOutcome::ListedInNamespace { namespace } => *namespace = names.name(namespace),
+            ListOutcome::Failed { message } => *message = names.message(message),
+            ListOutcome::Listed | ListOutcome::NotServed | ListOutcome::Forbidden => {}
         }
     }
     for scheduler in &mut metadata.schedulers {

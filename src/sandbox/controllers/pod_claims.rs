@@ -21,7 +21,7 @@ use schedscope_scheduler::plugins::helper::volumes::{EPHEMERAL, Volume, has, nam
 
 use super::context::{Controller, ControllerContext, Item};
 use super::event_log::EventMessage;
-use crate::store::{ObjectRef, Rejection, writes};
+use crate::store::{CreateRejection, ObjectRef, writes};
 
 const EPHEMERAL_VOLUME: &str = "ephemeral-volume";
 const RESOURCE_CLAIM: &str = "resourceclaim";
@@ -157,7 +157,7 @@ fn create_volume_claim(cx: &mut ControllerContext<'_>, pod: &Pod, volume: &Volum
             let event = EventMessage::warning("FailedBinding", format!("create PVC {}: {error}", key.name));
             let object = ObjectRef::new("PersistentVolumeClaim", key.clone());
             let workload = ObjectRef::new("Pod", pod.key());
-            cx.api.rejections.insert(Rejection { object, workload, count: 1, error });
+            cx.api.rejections.insert(CreateRejection { object, workload, count: 1, error });
             event
         }
     };

@@ -7,6 +7,7 @@
 
 use std::collections::BTreeMap;
 
+use schedscope_api::digest::fnv1a;
 use schedscope_api::names::random_suffix;
 use schedscope_api::objects::{ObjectMeta, PersistentVolumeClaim, Pod, PodStatus};
 use schedscope_api::watch::WatchEvent;
@@ -14,7 +15,7 @@ use schedscope_api::{NamespacedName, Object, Rng, Str, Time, Uid};
 
 use super::context::{Controller, ControllerContext, Item};
 use super::event_log::EventMessage;
-use crate::store::{ApiError, ObjectRef, Rejection, SandboxApi};
+use crate::store::{ApiError, CreateRejection, ObjectRef, SandboxApi};
 
 /// What happens to a pod that is removed from its node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -134,7 +135,7 @@ pub fn controller_reference(pod: &Pod) -> ObjectRef {
 }
 
 /// Returns the rejection of `count` copies of a pod.
-pub(crate) fn rejected_copies(pod: &Pod, count: usize, error: ApiError) -> Rejection {
+pub(crate) fn rejected_copies(pod: &Pod, count: usize, error: ApiError) -> CreateRejection {
     let object = controller_reference(pod);
     // A Deployment's ReplicaSets are named after it, with the hash of their template.
     let hash = pod.metadata.labels.get("pod-template-hash").filter(|_| is_controlled_by(pod, "ReplicaSet"));
@@ -143,7 +144,7 @@ pub(crate) fn rejected_copies(pod: &Pod, count: usize, error: ApiError) -> Rejec
         || object.clone(),
         |name| ObjectRef::new("Deployment", NamespacedName::new(object.key.namespace.clone(), name)),
     );
-    Rejection { object, workload, count, error }
+    CreateRejection { object, workload, count, error }
 }
 
 /// Returns a copy of the pod as its controller would recreate it.
@@ -217,10 +218,4 @@ pub(crate) fn free_name(api: &SandboxApi, pod: &Pod) -> Str {
             return name;
         }
     }
-}
-
-/// Returns the 64-bit FNV-1a hash of a text.
-pub(super) fn fnv1a(text: &str) -> u64 {
-    text.bytes()
-        .fold(0xcbf2_9ce4_8422_2325, |hash, byte| (hash ^ u64::from(byte)).wrapping_mul(0x0100_0000_01b3))
 }

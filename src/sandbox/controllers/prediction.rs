@@ -6,7 +6,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use schedscope_api::objects::{Node, PersistentVolumeClaim, Pod, Taint, TaintEffect};
+use schedscope_api::objects::{Node, PersistentVolumeClaim, Pod, PodReadiness, Taint, TaintEffect};
 use schedscope_api::watch::WatchEvent;
 use schedscope_api::workloads::WorkloadKind;
 use schedscope_api::{Duration, Kind, NamespacedName, Object, ObjectStore, Str};
@@ -257,7 +257,7 @@ fn has_volume_elsewhere(objects: &ObjectStore, pod: &Pod) -> bool {
 
 /// Whether a pod has attached its volumes.
 fn has_started(pod: &Pod) -> bool {
-    let is_ready = pod.condition("Ready").is_none_or(|condition| condition.status == "True");
+    let is_ready = pod.readiness() != PodReadiness::NotReady;
     pod.is_assigned() && (is_ready || has_lost_node(pod) || pod.status.phase == "Running")
 }
 

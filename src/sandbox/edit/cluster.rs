@@ -17,8 +17,6 @@ use crate::store::{ApiError, SandboxApi};
 
 /// Key prefix of the taints for node conditions and cordoning.
 pub(crate) const CONDITION_TAINTS: &str = "node.kubernetes.io/";
-/// The hostname label of a node.
-pub const HOSTNAME: &str = "kubernetes.io/hostname";
 
 /// Returns the pods bound to a node, sorted by name.
 pub fn pods_on(api: &SandboxApi, node: &Str) -> Vec<Arc<Pod>> {

@@ -12,7 +12,7 @@ use crate::controllers::Controllers;
 use crate::controllers::manager::workloads::updates::{self, HELM_HOOK};
 use crate::store::admission::chain::in_creation_order;
 use crate::store::admission::validate_names;
-use crate::store::{ApiError, Rejection, SandboxApi};
+use crate::store::{ApiError, CreateRejection, SandboxApi};
 
 /// Atomically creates or replaces the objects of a manifest, like `kubectl apply -f`.
 pub(crate) fn apply(
@@ -81,7 +81,7 @@ pub(super) fn apply_objects(
             Ok(_) => {}
             Err(error @ ApiError::Forbidden { .. }) if api.objects().get(kind, &key).is_none() => {
                 summary.add_forbidden(&error);
-                api.rejections.insert(Rejection::of_manifest(kind, key, error));
+                api.rejections.insert(CreateRejection::of_manifest(kind, key, error));
             }
             Err(error) => {
                 if let Some(snapshot) = snapshot {

@@ -1,9 +1,10 @@
 //! Adds copies of a node, as a cloud provider does when a node group grows.
 
+use schedscope_api::label::HOSTNAME;
 use schedscope_api::objects::{CSINode, Condition, Node, ObjectMeta, Pod};
 use schedscope_api::{NamespacedName, Object, ObjectStore, Str};
 
-use super::cluster::{HOSTNAME, pods_on};
+use super::cluster::pods_on;
 use super::kubectl::get_node;
 use super::{EditError, EditOutcome};
 use crate::controllers::context::ControllerContext;

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::fmt;
 
+use schedscope_api::label::ZONE;
 use schedscope_api::{Selector, Str};
 
 use super::kubectl::get_node;
@@ -24,13 +25,10 @@ pub enum NodeSelection {
 }
 
 impl NodeSelection {
-    /// The label by which `--zone` selects nodes.
-    pub const ZONE: &str = "topology.kubernetes.io/zone";
-
     /// Selects the nodes of a zone.
     pub fn zone(zone: &str) -> Self {
-        let labels = [(Self::ZONE.into(), zone.into())].into_iter().collect();
-        Self::Labels { text: format!("{}={zone}", Self::ZONE), selector: Selector::from_labels(&labels) }
+        let labels = [(ZONE.into(), zone.into())].into_iter().collect();
+        Self::Labels { text: format!("{}={zone}", ZONE), selector: Selector::from_labels(&labels) }
     }
 
     /// Returns the names of the selected nodes in kubectl's order: as named, or sorted if a selector matches them.

@@ -15,14 +15,14 @@ pub use super::flags::{FlagError, IgnoredFlag};
 use super::{DrainMode, Edit, NodeSelection, RuleChange, WorkloadSelector};
 
 /// An error from a caller's callback for reading files.
-pub type ReadError = Box<dyn std::error::Error + Send + Sync>;
+pub type ReadFileError = Box<dyn std::error::Error + Send + Sync>;
 
 /// A callback that reads a file named in a change.
-pub type ReadFile<'a> = &'a dyn Fn(&str) -> Result<String, ReadError>;
+pub type ReadFile<'a> = &'a dyn Fn(&str) -> Result<String, ReadFileError>;
 
 /// An invalid change.
 #[derive(Debug, thiserror::Error)]
-pub enum ParseError {
+pub enum EditParseError {
     /// The first word is not the verb of any form.
     #[error("unknown change {0:?}; changes are: {forms}", forms = FORMS.map(|(form, _)| form).join(", "))]
     UnknownVerb(String),
@@ -57,7 +57,7 @@ pub enum ParseError {
     UnknownPreset(#[from] UnknownPreset),
     /// A file cannot be read.
     #[error("{0}")]
-    Read(ReadError),
+    Read(ReadFileError),
 }
 
 /// The syntax and description of each change to the cluster.
@@ -123,9 +123,9 @@ pub struct ParsedChanges {
 ///
 /// # Errors
 /// Returns an error for the first invalid change, or for a flag that would be ignored.
-pub fn parse(words: &[&str], read_file: ReadFile<'_>) -> Result<Vec<Edit>, ParseError> {
+pub fn parse(words: &[&str], read_file: ReadFile<'_>) -> Result<Vec<Edit>, EditParseError> {
     let ParsedChanges { edits, ignored_flags, .. } = parse_command(words, None, DrainMode::Force, read_file)?;
-    ignored_flags.first().map_or(Ok(edits), |flag| Err(ParseError::IgnoredFlag(*flag)))
+    ignored_flags.first().map_or(Ok(edits), |flag| Err(EditParseError::IgnoredFlag(*flag)))
 }
 
 /// Parses the changes that a user has typed. `namespace` applies without `-n`, and `drain_mode` without `--force`.
@@ -137,7 +137,7 @@ pub fn parse_command(
     namespace: Option<&str>,
     drain_mode: DrainMode,
     read_file: ReadFile<'_>,
-) -> Result<ParsedChanges, ParseError> {
+) -> Result<ParsedChanges, EditParseError> {
     let words = join_quoted(words);
     let (flags, words) = Flags::extract(&Vec::from_iter(words.iter().map(String::as_str)))?;
     let is_dry_run = flags.has("--dry-run");
@@ -174,7 +174,7 @@ struct Parser<'a> {
 }
 
 impl<'a> Parser<'a> {
-    fn change(&mut self) -> Result<Edit, ParseError> {
+    fn change(&mut self) -> Result<Edit, EditParseError> {
         self.start = self.next;
         let verb = self.word()?;
         if starts_with_node(verb)
@@ -232,11 +232,11 @@ impl<'a> Parser<'a> {
                 self.next = self.words.len();
                 Edit::Rule(change)
             }
-            _ => return Err(ParseError::UnknownVerb(verb.to_owned())),
+            _ => return Err(EditParseError::UnknownVerb(verb.to_owned())),
         })
     }
 
-    fn add_nodes(&mut self) -> Result<Edit, ParseError> {
+    fn add_nodes(&mut self) -> Result<Edit, EditParseError> {
         let count = self.word()?;
         if matches!(self.peek(), Some("node" | "nodes")) {
             self.next += 1;
@@ -247,7 +247,7 @@ impl<'a> Parser<'a> {
         }
     }
 
-    fn scale(&mut self) -> Result<Edit, ParseError> {
+    fn scale(&mut self) -> Result<Edit, EditParseError> {
         let workload = self.workload()?;
         let replicas = if self.is_at_end_of_change() {
             self.flag(Role::Replicas).ok_or_else(|| self.usage())?
@@ -257,7 +257,7 @@ impl<'a> Parser<'a> {
         Ok(Edit::Scale { workload, replicas: self.number(replicas)? })
     }
 
-    fn delete(&mut self) -> Result<Edit, ParseError> {
+    fn delete(&mut self) -> Result<Edit, EditParseError> {
         let (kind, target) = self.pair('/')?;
         let (namespace, name) =
             target.split_once('/').unwrap_or((self.namespace.unwrap_or("default"), target));
@@ -269,12 +269,12 @@ impl<'a> Parser<'a> {
             (None, Some(Kind::Node)) => Edit::DeleteNode(key.name),
             (None, Some(kind)) if kind.is_namespaced() => Edit::Delete { kind, key },
             (None, Some(kind)) => Edit::Delete { kind, key: NamespacedName::cluster(target) },
-            (None, None) => return Err(ParseError::UnknownKind(kind.to_owned())),
+            (None, None) => return Err(EditParseError::UnknownKind(kind.to_owned())),
         })
     }
 
     /// Parses `NODE...`, `-l SELECTOR` or `--zone ZONE`.
-    fn nodes(&mut self) -> Result<NodeSelection, ParseError> {
+    fn nodes(&mut self) -> Result<NodeSelection, EditParseError> {
         if self.is_at_end_of_change()
             && let Some(flag) = self.take_flag(&[Role::Selector, Role::Zone])
         {
@@ -293,23 +293,23 @@ impl<'a> Parser<'a> {
         Ok(NodeSelection::Names(names))
     }
 
-    fn labels(&self, text: &str) -> Result<NodeSelection, ParseError> {
+    fn labels(&self, text: &str) -> Result<NodeSelection, EditParseError> {
         match Selector::parse(text) {
             // An empty shell variable must not select every node.
             Ok(selector) if selector.is_empty() => Err(self.usage()),
             Ok(selector) => Ok(NodeSelection::Labels { text: text.to_owned(), selector }),
-            Err(error) => Err(ParseError::InvalidNodeSelector(self.verb(), error)),
+            Err(error) => Err(EditParseError::InvalidNodeSelector(self.verb(), error)),
         }
     }
 
     /// Parses `KIND/[NAMESPACE/]NAME`, `KIND [NAMESPACE/]NAME` or `LABEL=VALUE,...`.
-    fn workload(&mut self) -> Result<WorkloadSelector, ParseError> {
+    fn workload(&mut self) -> Result<WorkloadSelector, EditParseError> {
         let namespace = self.namespace.map(Str::from);
         if self.peek().is_some_and(|word| word.contains('=')) {
             let text = self.word()?;
             let pair = |pair: &str| pair.split_once('=').map(|(key, value)| (key.into(), value.into()));
             let pairs: Option<Vec<(Str, Str)>> = text.split(',').map(pair).collect();
-            let pairs = pairs.ok_or_else(|| ParseError::InvalidSelector(text.to_owned()))?;
+            let pairs = pairs.ok_or_else(|| EditParseError::InvalidSelector(text.to_owned()))?;
             return Ok(WorkloadSelector::Labels { namespace, pairs });
         }
 
@@ -324,7 +324,7 @@ impl<'a> Parser<'a> {
     }
 
     /// Parses two words, or one that contains `separator`.
-    fn pair(&mut self, separator: char) -> Result<(&'a str, &'a str), ParseError> {
+    fn pair(&mut self, separator: char) -> Result<(&'a str, &'a str), EditParseError> {
         let first = self.word()?;
         match first.split_once(separator) {
             Some(pair) => Ok(pair),
@@ -333,17 +333,17 @@ impl<'a> Parser<'a> {
     }
 
     /// Returns the name and the text of a file.
-    fn file(&mut self) -> Result<(String, String), ParseError> {
+    fn file(&mut self) -> Result<(String, String), EditParseError> {
         let path = self.word()?;
-        Ok((path.to_owned(), (self.read_file)(path).map_err(ParseError::Read)?))
+        Ok((path.to_owned(), (self.read_file)(path).map_err(EditParseError::Read)?))
     }
 
-    fn node(&mut self) -> Result<Str, ParseError> {
+    fn node(&mut self) -> Result<Str, EditParseError> {
         self.word().map(node_name).map(Str::from)
     }
 
-    fn number(&self, text: &str) -> Result<usize, ParseError> {
-        text.parse().map_err(|_| ParseError::NotANumber { verb: self.verb(), text: text.to_owned() })
+    fn number(&self, text: &str) -> Result<usize, EditParseError> {
+        text.parse().map_err(|_| EditParseError::NotANumber { verb: self.verb(), text: text.to_owned() })
     }
 
     fn flag(&mut self, role: Role) -> Option<&'a str> {
@@ -357,7 +357,7 @@ impl<'a> Parser<'a> {
         self.flags.take(roles, &(self.start + 1..=self.next), may_be_distant)
     }
 
-    fn word(&mut self) -> Result<&'a str, ParseError> {
+    fn word(&mut self) -> Result<&'a str, EditParseError> {
         let word = self.peek().ok_or_else(|| self.usage())?;
         self.next += 1;
         Ok(word)
@@ -379,8 +379,8 @@ impl<'a> Parser<'a> {
         self.words.get(self.start).copied().unwrap_or_default().to_owned()
     }
 
-    fn usage(&self) -> ParseError {
-        ParseError::Usage(self.verb())
+    fn usage(&self) -> EditParseError {
+        EditParseError::Usage(self.verb())
     }
 }
 
@@ -440,7 +440,7 @@ mod tests {
 
     fn read(words: &str) -> Result<Vec<String>, String> {
         let words: Vec<&str> = words.split_whitespace().collect();
-        let read_file = |name: &str| -> Result<String, ReadError> {
+        let read_file = |name: &str| -> Result<String, ReadFileError> {
             if name == "lost" { Err(format!("{name}: not found").into()) } else { Ok(String::new()) }
         };
         let edits = parse(&words, &read_file).map_err(|error| error.to_string())?;

@@ -4,7 +4,9 @@ use schedscope_api::inventory::Approximation;
 use schedscope_recording::without_connection_settings;
 use schedscope_scheduler::ReconfigureError;
 use schedscope_scheduler::config::v1::DEFAULT_SCHEDULER_NAME;
-use schedscope_scheduler::config::{ImportedConfig, Preset, ReadOptions, SchedulerConfig, UnknownPlugins};
+use schedscope_scheduler::config::{
+    ConfigReadOptions, ImportedConfig, Preset, SchedulerConfig, UnknownPlugins,
+};
 use schedscope_scheduler::input::{Command, Input};
 
 use super::outcome::{EditError, EditOutcome};
@@ -18,7 +20,7 @@ pub(super) fn with_configuration(
 ) -> Result<EditOutcome, EditError> {
     let gates = sandbox.scheduler().gates();
     let catalog = sandbox.scheduler().registry().catalog(gates);
-    let options = ReadOptions { source, gates, catalog: &catalog };
+    let options = ConfigReadOptions { source, gates, catalog: &catalog };
     let ImportedConfig { config, notes, .. } = ImportedConfig::read(text, options, UnknownPlugins::Reject)?;
     let mut warnings: Vec<String> = notes.iter().map(ToString::to_string).collect();
     warnings.extend((!config.warnings.is_empty()).then(|| config.warnings.to_string()));

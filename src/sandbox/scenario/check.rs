@@ -2,14 +2,13 @@
 
 use std::collections::BTreeMap;
 
+use schedscope_api::label::ZONE;
 use schedscope_api::objects::Pod;
 use schedscope_api::{NamespacedName, Str, wildcard};
 use schedscope_scheduler::Scheduler;
 
 use super::plan::{Count, Expect, ExpectedPodState, PodFilter};
 use crate::store::SandboxApi;
-
-const ZONE: &str = "topology.kubernetes.io/zone";
 
 /// The difference between an expectation and the cluster.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]

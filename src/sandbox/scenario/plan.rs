@@ -15,7 +15,7 @@ pub struct Plan {
     /// One-line description.
     pub about: Str,
     /// Steps, sorted by time.
-    pub steps: Vec<Step>,
+    pub steps: Vec<ScenarioStep>,
     /// Arrival processes.
     pub arrivals: Vec<Arc<ArrivalPlan>>,
     /// Expectations that are evaluated at the end.
@@ -30,7 +30,7 @@ pub struct Plan {
 
 /// An action at a point in time.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Step {
+pub struct ScenarioStep {
     /// Offset from the start of the scenario.
     pub at: Duration,
     /// The action to perform.

@@ -28,7 +28,7 @@ use super::error::{AdmissionError, AdmissionErrors, ApiError, deletion_conflict,
 use super::node_state::keeps_terminating_pods;
 use super::object_limit::{ObjectQuota, pod_weight};
 use super::preserved_fields::keep_server_fields;
-use super::rejections::{ObjectRef, Rejection, Rejections};
+use super::rejections::{CreateRejection, CreateRejections, ObjectRef};
 use super::resources::ResourceId;
 use super::stuck_pods::StuckPods;
 use super::unstructured::fields::{set_field, string_at};
@@ -78,7 +78,7 @@ pub struct SandboxApi {
     has_kubelets: bool,
     admission: AdmissionChain,
     /// The pods and claims that should exist but were not admitted.
-    pub(crate) rejections: Rejections,
+    pub(crate) rejections: CreateRejections,
     is_served: bool,
     /// Terminating namespaces, which are removed once they are empty.
     pub(super) terminating_namespaces: BTreeSet<Str>,
@@ -115,7 +115,7 @@ impl SandboxApi {
             match self.insert(object, needs_admission, now) {
                 Ok(_) => {}
                 Err(error @ ApiError::Forbidden { .. }) => {
-                    self.rejections.insert(Rejection::of_manifest(kind, key, error));
+                    self.rejections.insert(CreateRejection::of_manifest(kind, key, error));
                 }
                 Err(error) => errors.push(AdmissionError { index, kind, key, error }),
             }
@@ -195,7 +195,7 @@ impl SandboxApi {
     }
 
     /// Returns the pods and claims that should exist but were not admitted.
-    pub const fn rejections(&self) -> &Rejections {
+    pub const fn rejections(&self) -> &CreateRejections {
         &self.rejections
     }
 

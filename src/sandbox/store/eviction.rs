@@ -4,7 +4,7 @@
 
 use std::sync::Arc;
 
-use schedscope_api::objects::{Labels, Pod, PodDisruptionBudget};
+use schedscope_api::objects::{Labels, Pod, PodDisruptionBudget, PodReadiness};
 use schedscope_api::{Duration, NamespacedName, Selector, Str, Time};
 
 use super::api::SandboxApi;
@@ -153,9 +153,10 @@ pub fn covering<'a>(
 /// Whether the pod's Ready condition is true. A running pod without one, from a manifest that omits it,
 /// counts as ready.
 pub(crate) fn is_ready(pod: &Pod) -> bool {
-    match pod.condition("Ready") {
-        Some(condition) => condition.status == "True",
-        None => pod.status.phase == "Running",
+    match pod.readiness() {
+        PodReadiness::Ready => true,
+        PodReadiness::NotReady => false,
+        PodReadiness::Unreported => pod.status.phase == "Running",
     }
 }
 
@@ -165,6 +166,6 @@ pub fn counts_as_ready(api: &SandboxApi, pod: &Pod) -> bool {
     if api.has_kubelets() {
         is_ready(pod)
     } else {
-        pod.is_assigned() && pod.condition("Ready").is_none_or(|condition| condition.status == "True")
+        pod.is_assigned() && pod.readiness() != PodReadiness::NotReady
     }
 }

@@ -31,4 +31,4 @@ pub(crate) use api::{pod_condition, set_condition};
 pub(crate) use error::resource_name;
 pub use error::{AdmissionError, AdmissionErrors, ApiError, DecodeError, FieldError, not_found};
 pub use preserved_fields::keep_status;
-pub use rejections::{ObjectRef, Rejection, Rejections};
+pub use rejections::{CreateRejection, CreateRejections, ObjectRef};

@@ -1,7 +1,7 @@
 //! What the taints and conditions of a node mean for its pods.
 
 use schedscope_api::ObjectStore;
-use schedscope_api::objects::{Node, Pod};
+use schedscope_api::objects::{Node, Pod, PodReadiness};
 
 use super::admission::UNREACHABLE_TAINT;
 
@@ -44,6 +44,6 @@ pub fn has_lost_node(pod: &Pod) -> bool {
 pub fn is_serving(objects: &ObjectStore, pod: &Pod) -> bool {
     pod.is_assigned()
         && !pod.is_terminating()
-        && pod.condition("Ready").is_none_or(|condition| condition.status == "True")
+        && pod.readiness() != PodReadiness::NotReady
         && !objects.node(&pod.spec.node_name).is_some_and(|node| is_down(node))
 }

@@ -36,7 +36,7 @@ impl fmt::Display for ObjectRef {
 
 /// The failure to create the pods of a controller, or a pod or claim of a manifest.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Rejection {
+pub struct CreateRejection {
     /// The controller of the pods, or else the rejected pod or claim itself.
     pub object: ObjectRef,
     /// The Deployment or CronJob that controls `object`, the pod of an ephemeral volume's claim, or else `object`.
@@ -48,13 +48,13 @@ pub struct Rejection {
 }
 
 /// Formats one line, such as `Deployment shop/web: 2 pods not created: exceeded quota: ...`.
-impl fmt::Display for Rejection {
+impl fmt::Display for CreateRejection {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}: {}", self.workload, self.message())
     }
 }
 
-impl Rejection {
+impl CreateRejection {
     /// Returns what is missing and why.
     pub fn message(&self) -> String {
         let kind = self.missing_kind();
@@ -84,41 +84,44 @@ impl Rejection {
 
 /// The current rejections of a cluster. An entry is removed when its objects are created or no longer required.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Rejections {
-    by_object: BTreeMap<ObjectRef, Rejection>,
+pub struct CreateRejections {
+    by_object: BTreeMap<ObjectRef, CreateRejection>,
 }
 
-impl Rejections {
+impl CreateRejections {
     /// Iterates over the rejections, sorted by namespace and name.
-    pub fn iter(&self) -> impl Iterator<Item = &Rejection> {
+    pub fn iter(&self) -> impl Iterator<Item = &CreateRejection> {
         self.by_object.values()
     }
 
     /// Returns the rejection of a controller, or of a pod or claim that has none.
-    pub fn get(&self, object: &ObjectRef) -> Option<&Rejection> {
+    pub fn get(&self, object: &ObjectRef) -> Option<&CreateRejection> {
         self.by_object.get(object)
     }
 
     /// Returns the rejection of a workload, or else of a ReplicaSet or Job that it controls.
-    pub fn of_workload(&self, object: &ObjectRef) -> Option<&Rejection> {
+    pub fn of_workload(&self, object: &ObjectRef) -> Option<&CreateRejection> {
         let first = ObjectRef::new("", NamespacedName::new(object.key.namespace.clone(), ""));
         let following = self.by_object.range(first..).map(|(_, rejection)| rejection);
         let mut siblings = following.take_while(|it| it.object.key.namespace == object.key.namespace);
         self.get(object).or_else(|| siblings.find(|it| it.workload == *object))
     }
 
-    pub(crate) fn insert(&mut self, rejection: Rejection) {
+    pub(crate) fn insert(&mut self, rejection: CreateRejection) {
         self.by_object.insert(rejection.object.clone(), rejection);
     }
 
-    pub(crate) fn remove(&mut self, object: &ObjectRef) -> Option<Rejection> {
+    pub(crate) fn remove(&mut self, object: &ObjectRef) -> Option<CreateRejection> {
         self.by_object.remove(object)
     }
 
     /// Returns the rejections that may no longer apply after a watch event: those in the namespace of a quota that
     /// has more room or of a changed LimitRange, all of them if a class or a namespace has changed, and those of
     /// a webhook that may have a new pod.
-    pub(crate) fn affected_by<'a>(&'a self, event: &'a WatchEvent) -> impl Iterator<Item = &'a Rejection> {
+    pub(crate) fn affected_by<'a>(
+        &'a self,
+        event: &'a WatchEvent,
+    ) -> impl Iterator<Item = &'a CreateRejection> {
         let is_relevant = match event {
             WatchEvent::Modified { old: Object::ResourceQuota(old), new: Object::ResourceQuota(new) } => {
                 old.spec != new.spec

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use serde::Deserialize as _;
 use serde_json::{Value, json};
 
+use schedscope_api::label::HOSTNAME;
 use schedscope_api::objects::{Node, Pod};
 
 use super::expect_ok;
@@ -125,7 +126,7 @@ pub fn node(name: &str) -> NodeBuilder {
     NodeBuilder {
         value: json!({
             "apiVersion": "v1", "kind": "Node",
-            "metadata": {"name": name, "labels": {"kubernetes.io/hostname": name}},
+            "metadata": {"name": name, "labels": {HOSTNAME: name}},
             "spec": {},
             "status": {"allocatable": {"cpu": "4", "memory": "16Gi", "pods": "110"}},
         }),

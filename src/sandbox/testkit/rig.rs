@@ -5,7 +5,7 @@ use std::sync::Arc;
 use schedscope_api::manifest::load;
 use schedscope_api::{Duration, NamespacedName};
 use schedscope_scheduler::SchedulerOptions;
-use schedscope_scheduler::config::{FeatureGates, ReadOptions, SchedulerConfig};
+use schedscope_scheduler::config::{ConfigReadOptions, FeatureGates, SchedulerConfig};
 use schedscope_scheduler::framework::runtime::{PluginDefinition, Registry, build_profiles};
 use schedscope_scheduler::plugins::registry::in_tree_registry;
 use schedscope_scheduler::trace::CycleTrace;
@@ -83,7 +83,7 @@ impl Rig {
             None => SchedulerConfig::default_for_gates(&gates),
             Some(text) => {
                 let catalog = registry.catalog(&gates);
-                let options = ReadOptions { source: "configuration", gates: &gates, catalog: &catalog };
+                let options = ConfigReadOptions { source: "configuration", gates: &gates, catalog: &catalog };
                 expect_ok(SchedulerConfig::read(text, options), "reading the configuration")
             }
         };

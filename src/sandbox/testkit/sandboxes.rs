@@ -5,7 +5,7 @@ use schedscope_api::manifest::{Source, load};
 use schedscope_api::objects::Pod;
 use schedscope_api::{NamespacedName, Time};
 use schedscope_scheduler::SchedulerOptions;
-use schedscope_scheduler::config::{FeatureGates, LoadOptions, SchedulerConfig};
+use schedscope_scheduler::config::{ConfigLoadOptions, FeatureGates, SchedulerConfig};
 use schedscope_scheduler::framework::Framework;
 use schedscope_scheduler::plugins::registry::in_tree_registry;
 
@@ -38,7 +38,7 @@ profiles:
 pub fn frameworks(config: Option<&str>, calls: &Calls, gates: &FeatureGates) -> Vec<Framework> {
     let mut registry = in_tree_registry();
     register(&mut registry, calls).unwrap();
-    let options = LoadOptions { gates, has_plugin: &|name| registry.contains(name) };
+    let options = ConfigLoadOptions { gates, has_plugin: &|name| registry.contains(name) };
     let config = match config {
         Some(text) => SchedulerConfig::load(text, options).expect("a configuration"),
         None => SchedulerConfig::with_defaults(options),

@@ -7,6 +7,7 @@
 use std::collections::BTreeMap;
 
 use schedscope_api::Str;
+use schedscope_api::label::ZONE;
 use schedscope_api::objects::Node;
 
 /// Stands between the region and the zone in a key.
@@ -23,7 +24,7 @@ pub(super) struct NodeTree {
 /// labels take precedence.
 fn zone_key(node: &Node) -> String {
     let label = |old, new| node.label(old).or_else(|| node.label(new)).unwrap_or("");
-    let zone = label("failure-domain.beta.kubernetes.io/zone", "topology.kubernetes.io/zone");
+    let zone = label("failure-domain.beta.kubernetes.io/zone", ZONE);
     let region = label("failure-domain.beta.kubernetes.io/region", "topology.kubernetes.io/region");
     if region.is_empty() && zone.is_empty() { String::new() } else { format!("{region}{SEPARATOR}{zone}") }
 }

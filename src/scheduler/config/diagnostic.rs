@@ -7,7 +7,7 @@ use schedscope_api::manifest::{Place, Syntax, printable_text};
 /// The loading stage that found an error. Only the first stage with errors is reported, because later stages
 /// depend on its checks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum Step {
+pub enum LoadStage {
     /// Parsing: the input is neither YAML nor JSON, or has the wrong kind.
     Read,
     /// Decoding: unknown or duplicate fields, and type mismatches.
@@ -22,7 +22,7 @@ pub enum Step {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Diagnostic {
     /// The stage that found it.
-    pub step: Step,
+    pub step: LoadStage,
     /// The message. From the validation stage on, it matches kube-scheduler's.
     pub text: String,
     /// The source locations: the field, or its nearest existing ancestor. Empty if the error is not in the
@@ -66,7 +66,7 @@ impl Diagnostics {
     /// Creates the error for a syntax error in `text`, whose name is `source`.
     pub(super) fn of_syntax(source: &str, text: &str, error: Syntax) -> Self {
         let places = vec![Place::find(text, error.offset)];
-        let list = vec![Diagnostic { step: Step::Read, text: error.reason, places }];
+        let list = vec![Diagnostic { step: LoadStage::Read, text: error.reason, places }];
         Self { source: source.to_owned(), are_warnings: false, list }
     }
 

@@ -50,19 +50,19 @@ pub enum ExpansionError {
     #[error("{}Plugin {} does not exist", place.point.as_str(), quoted(&place.plugin))]
     Unknown {
         /// Where the plugin is enabled.
-        place: Place,
+        place: PluginSite,
     },
     /// A plugin is enabled at an extension point that it does not implement.
     #[error("plugin {} does not extend {}Plugin plugin", quoted(&place.plugin), place.point.as_str())]
     NotExtended {
         /// Where the plugin is enabled.
-        place: Place,
+        place: PluginSite,
     },
     /// A plugin is enabled twice.
     #[error("plugin {} already registered as \"{}Plugin\"", quoted(&place.plugin), place.point.as_str())]
     Repeated {
         /// Where the plugin is enabled.
-        place: Place,
+        place: PluginSite,
     },
     /// The profile does not have exactly one QueueSort plugin.
     #[error(
@@ -104,7 +104,7 @@ pub enum ExpansionError {
 
 /// Where a plugin is enabled.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Place {
+pub struct PluginSite {
     /// The extension point that was being filled.
     pub point: ExtensionPoint,
     /// Whether the plugin is enabled at `multiPoint` rather than at the extension point itself.
@@ -113,7 +113,7 @@ pub struct Place {
     pub plugin: String,
 }
 
-impl Place {
+impl PluginSite {
     fn at_point(point: ExtensionPoint, plugin: &str) -> Self {
         Self { point, is_multi_point: false, plugin: plugin.to_owned() }
     }
@@ -242,7 +242,7 @@ fn check_point(
 ) -> Result<(), ExpansionError> {
     let enabled = &plugins.at(point).enabled;
     for (i, PluginRef { name, .. }) in enabled.iter().enumerate() {
-        let place = Place::at_point(point, name);
+        let place = PluginSite::at_point(point, name);
         match extends(name, point) {
             None => return Err(ExpansionError::Unknown { place }),
             Some(false) => return Err(ExpansionError::NotExtended { place }),
@@ -271,7 +271,7 @@ fn expanded_at(
     let mut in_both: Vec<&str> = Vec::new();
     let mut added: Vec<&str> = Vec::new();
     for PluginRef { name, .. } in &plugins.multi_point.enabled {
-        let place = Place::at_multi_point(point, name);
+        let place = PluginSite::at_multi_point(point, name);
         let Some(has_point) = extends(name, point) else {
             return Err(ExpansionError::Unknown { place });
         };

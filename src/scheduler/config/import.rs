@@ -8,11 +8,11 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use super::default_plugins::{default_plugins, merge_plugins};
-use super::diagnostic::{Diagnostic, Diagnostics, Step};
+use super::diagnostic::{Diagnostic, Diagnostics, LoadStage};
 use super::plugin_names as names;
 use super::plugins::{ExtensionPoint, PluginRef, PluginSet};
 use super::rule::RULE_KIND;
-use super::scheduler_config::{ReadOptions, SchedulerConfig};
+use super::scheduler_config::{ConfigReadOptions, SchedulerConfig};
 use super::v1::{API_VERSION, KIND, KubeSchedulerConfiguration, KubeSchedulerProfile};
 use super::validation::REMOVED_PLUGINS;
 use schedscope_api::go_text::quoted;
@@ -99,7 +99,11 @@ impl ImportedConfig {
     ///
     /// # Errors
     /// Returns an error if there is not exactly one configuration, or it is invalid.
-    pub fn read(text: &str, options: ReadOptions<'_>, unknown: UnknownPlugins) -> Result<Self, ImportError> {
+    pub fn read(
+        text: &str,
+        options: ConfigReadOptions<'_>,
+        unknown: UnknownPlugins,
+    ) -> Result<Self, ImportError> {
         let syntax = |error| Diagnostics::of_syntax(options.source, text, error);
         let first = match Document::read(text) {
             Ok(first) if kind(&first.root) == KIND => return convert(text, first, options, unknown),
@@ -117,7 +121,7 @@ impl ImportedConfig {
                 let document =
                     Document::read(&text).map_err(|error| Diagnostics::of_syntax(&source, &text, error))?;
                 let mut imported =
-                    convert(&text, document, ReadOptions { source: &source, ..options }, unknown)?;
+                    convert(&text, document, ConfigReadOptions { source: &source, ..options }, unknown)?;
                 imported.notes.insert(0, ImportNote::Unwrapped(location));
                 imported
             }
@@ -221,7 +225,7 @@ fn is_configuration(text: &str) -> bool {
 fn convert(
     text: &str,
     mut document: Document,
-    options: ReadOptions<'_>,
+    options: ConfigReadOptions<'_>,
     unknown: UnknownPlugins,
 ) -> Result<ImportedConfig, ImportError> {
     let root = &mut document.root;
@@ -242,7 +246,7 @@ fn convert(
         dropped.into_iter().partition(|(name, _)| REMOVED_PLUGINS.contains(&name.as_str()));
     if is_supported && unknown == UnknownPlugins::Reject && !omitted.is_empty() {
         let list = omitted.iter().take(MAX_LISTED).map(|(name, offset)| Diagnostic {
-            step: Step::Build,
+            step: LoadStage::Build,
             text: format!(
                 "unknown plugin {}: it does not exist in kube-scheduler {}",
                 quoted(name),
@@ -364,7 +368,7 @@ fn keep_v1beta2_weights(config: &mut KubeSchedulerConfiguration) {
 }
 
 /// Enables the default QueueSort and Bind plugins where an omitted plugin had replaced them.
-fn restore_required_plugins(config: &mut KubeSchedulerConfiguration, options: ReadOptions<'_>) {
+fn restore_required_plugins(config: &mut KubeSchedulerConfiguration, options: ConfigReadOptions<'_>) {
     let lacks = |profile: &KubeSchedulerProfile, point: ExtensionPoint| {
         let plugins =
             merge_plugins(default_plugins(options.gates), &profile.plugins.clone().unwrap_or_default());

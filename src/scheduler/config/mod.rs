@@ -27,9 +27,11 @@ pub mod view;
 mod warnings;
 
 pub use decode::{Bytes, Slice};
-pub use diagnostic::{Diagnostic, Diagnostics, Step};
-pub use expansion::{EffectivePlugins, ExpansionError, ExtendsFn, Place};
-pub use gates::{Difference, FeatureGates, Gate, GateError, GateErrors, GateSpec, Stage, UnsupportedGates};
+pub use diagnostic::{Diagnostic, Diagnostics, LoadStage};
+pub use expansion::{EffectivePlugins, ExpansionError, ExtendsFn, PluginSite};
+pub use gates::{
+    FeatureGates, Gate, GateDifference, GateError, GateErrors, GateSpec, Stage, UnsupportedGates,
+};
 pub use import::{ImportError, ImportNote, ImportedConfig, UnknownPlugins};
 pub use plugin_names::PluginCatalog;
 pub use plugins::{ExtensionPoint, PluginRef, PluginSet, Plugins};
@@ -38,5 +40,5 @@ pub use presets::{NotEvaluated, Preset, UnknownPreset};
 pub use release::{Behavior, Behaviors, Release};
 pub use rule::{Rule, RuleError, RulePoint};
 pub use scheduler_config::{
-    AddProfileError, LoadOptions, PluginConfig, Profile, ReadOptions, SchedulerConfig,
+    AddProfileError, ConfigLoadOptions, ConfigReadOptions, Profile, RawPluginConfig, SchedulerConfig,
 };

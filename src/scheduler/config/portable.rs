@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 use super::v1::KubeSchedulerConfiguration;
-use super::{Diagnostics, FeatureGates, GateError, LoadOptions, Release, SchedulerConfig};
+use super::{ConfigLoadOptions, Diagnostics, FeatureGates, GateError, Release, SchedulerConfig};
 
 /// A configuration without the default plugins and plugin args of the release that it was loaded for, so that
 /// another release fills in its own.
@@ -28,7 +28,7 @@ impl PortableConfig {
     ///
     /// # Errors
     /// Returns the errors of [`SchedulerConfig::load`].
-    pub fn load(&self, options: LoadOptions<'_>) -> Result<SchedulerConfig, Diagnostics> {
+    pub fn load(&self, options: ConfigLoadOptions<'_>) -> Result<SchedulerConfig, Diagnostics> {
         SchedulerConfig::load(&self.0, options)
     }
 }

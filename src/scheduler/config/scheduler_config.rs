@@ -5,7 +5,7 @@
 //! clearer than Go's; all other messages match kube-scheduler's.
 
 use super::decode::{Decode, DecodeError, DecodeErrors, Path};
-use super::diagnostic::{Diagnostic, Diagnostics, Step};
+use super::diagnostic::{Diagnostic, Diagnostics, LoadStage};
 use super::effective::{BuildProblem, Subject, effective_plugins};
 use super::expansion::EffectivePlugins;
 use super::extenders;
@@ -68,7 +68,7 @@ pub struct Profile {
     /// The plugins; the default ones are merged in, MultiPoint is not expanded.
     pub plugins: Plugins,
     /// The args of the plugins that have any, with all defaults applied.
-    pub plugin_config: Vec<PluginConfig>,
+    pub plugin_config: Vec<RawPluginConfig>,
 }
 
 impl Profile {
@@ -92,7 +92,7 @@ pub struct AddProfileError {
 
 /// The args of a plugin, as JSON.
 #[derive(Clone, Debug, PartialEq)]
-pub struct PluginConfig {
+pub struct RawPluginConfig {
     /// The plugin name.
     pub name: String,
     /// The plugin args.
@@ -101,7 +101,7 @@ pub struct PluginConfig {
 
 /// Options for reading a configuration against a plugin catalog.
 #[derive(Clone, Copy, Debug)]
-pub struct ReadOptions<'a> {
+pub struct ConfigReadOptions<'a> {
     /// The source name used in errors, such as the file name.
     pub source: &'a str,
     /// The feature gates: they add default plugins and allow fields.
@@ -121,7 +121,7 @@ enum PluginContext {
 
 /// Options for loading a configuration for the available plugins.
 #[derive(Clone, Copy)]
-pub struct LoadOptions<'a> {
+pub struct ConfigLoadOptions<'a> {
     /// The feature gates: they add default plugins and allow fields.
     pub gates: &'a FeatureGates,
     /// A function that returns whether a plugin is available. Unavailable in-tree plugins are dropped from
@@ -131,7 +131,7 @@ pub struct LoadOptions<'a> {
 
 impl SchedulerConfig {
     /// Returns the default configuration: one profile with the default plugins that are available.
-    pub fn with_defaults(options: LoadOptions<'_>) -> Self {
+    pub fn with_defaults(options: ConfigLoadOptions<'_>) -> Self {
         let mut config = Self::default_for_gates(options.gates);
         config.drop_unavailable_plugins(options.has_plugin);
         config
@@ -151,10 +151,10 @@ impl SchedulerConfig {
     ///
     /// # Errors
     /// Returns the same errors as [`SchedulerConfig::read`], except for profiles that cannot be built.
-    pub fn load(text: &str, options: LoadOptions<'_>) -> Result<Self, Diagnostics> {
-        let LoadOptions { gates, has_plugin } = options;
+    pub fn load(text: &str, options: ConfigLoadOptions<'_>) -> Result<Self, Diagnostics> {
+        let ConfigLoadOptions { gates, has_plugin } = options;
         let catalog = PluginCatalog::default();
-        let options = ReadOptions { source: "configuration", gates, catalog: &catalog };
+        let options = ConfigReadOptions { source: "configuration", gates, catalog: &catalog };
         let mut config = Self::read_as(text, options, PluginContext::Names)?;
         config.drop_unavailable_plugins(has_plugin);
         Ok(config)
@@ -165,11 +165,15 @@ impl SchedulerConfig {
     /// # Errors
     /// Returns all errors of the first stage that fails: the input is not a configuration, fields are
     /// unknown, duplicated or of the wrong type, values are invalid, or no scheduler can be built from it.
-    pub fn read(text: &str, options: ReadOptions<'_>) -> Result<Self, Diagnostics> {
+    pub fn read(text: &str, options: ConfigReadOptions<'_>) -> Result<Self, Diagnostics> {
         Self::read_as(text, options, PluginContext::Points)
     }
 
-    fn read_as(text: &str, options: ReadOptions<'_>, context: PluginContext) -> Result<Self, Diagnostics> {
+    fn read_as(
+        text: &str,
+        options: ConfigReadOptions<'_>,
+        context: PluginContext,
+    ) -> Result<Self, Diagnostics> {
         let document =
             Document::read(text).map_err(|error| Diagnostics::of_syntax(options.source, text, error))?;
         Self::from_document(text, &document, options, context, &|_| {})
@@ -179,7 +183,7 @@ impl SchedulerConfig {
     pub(super) fn read_adjusted(
         text: &str,
         document: &Document,
-        options: ReadOptions<'_>,
+        options: ConfigReadOptions<'_>,
         adjust: &dyn Fn(&mut KubeSchedulerConfiguration),
     ) -> Result<Self, Diagnostics> {
         Self::from_document(text, document, options, PluginContext::Points, adjust)
@@ -188,7 +192,7 @@ impl SchedulerConfig {
     fn from_document(
         text: &str,
         document: &Document,
-        options: ReadOptions<'_>,
+        options: ConfigReadOptions<'_>,
         context: PluginContext,
         adjust: &dyn Fn(&mut KubeSchedulerConfiguration),
     ) -> Result<Self, Diagnostics> {
@@ -196,7 +200,8 @@ impl SchedulerConfig {
         reader.check_size()?;
         if !document.problems.is_empty() {
             let problems = document.problems.iter();
-            let list = problems.map(|problem| reader.at(Step::Read, problem.reason.clone(), problem.offset));
+            let list =
+                problems.map(|problem| reader.at(LoadStage::Read, problem.reason.clone(), problem.offset));
             return Err(reader.diagnostics(list.collect()));
         }
         reader.check_type()?;
@@ -205,7 +210,7 @@ impl SchedulerConfig {
         let mut config = reader.finish(config, context)?;
         if let Some(offset) = document.second {
             let text = "only the first document is read".to_owned();
-            config.warnings.list.push(reader.at(Step::Read, text, offset));
+            config.warnings.list.push(reader.at(LoadStage::Read, text, offset));
         }
         Ok(config)
     }
@@ -324,7 +329,7 @@ fn assemble(
 
 struct Reader<'a> {
     text: &'a str,
-    options: ReadOptions<'a>,
+    options: ConfigReadOptions<'a>,
     root: &'a Node,
     is_json: bool,
 }
@@ -334,12 +339,12 @@ impl Reader<'_> {
         Diagnostics { source: self.options.source.to_owned(), are_warnings: false, list }
     }
 
-    fn at(&self, step: Step, text: String, offset: usize) -> Diagnostic {
+    fn at(&self, step: LoadStage, text: String, offset: usize) -> Diagnostic {
         Diagnostic { step, text, places: vec![Place::find(self.text, offset)] }
     }
 
     /// Creates an error located at the field `path`.
-    fn at_field(&self, step: Step, text: String, path: &str) -> Diagnostic {
+    fn at_field(&self, step: LoadStage, text: String, path: &str) -> Diagnostic {
         self.at(step, text, locate(self.root, path))
     }
 
@@ -351,7 +356,7 @@ impl Reader<'_> {
             let text = format!(
                 "the configuration has more than {MAX_VALUES} values; remove the profiles that are not used"
             );
-            return Err(self.diagnostics(vec![self.at(Step::Read, text, self.root.offset)]));
+            return Err(self.diagnostics(vec![self.at(LoadStage::Read, text, self.root.offset)]));
         }
         Ok(())
     }
@@ -360,7 +365,7 @@ impl Reader<'_> {
     fn check_type(&self) -> Result<(), Diagnostics> {
         if !matches!(self.root.value, Value::Map(_) | Value::Null) {
             let text = format!("a mapping is expected, not {}", self.root.describe());
-            return Err(self.diagnostics(vec![self.at(Step::Read, text, self.root.offset)]));
+            return Err(self.diagnostics(vec![self.at(LoadStage::Read, text, self.root.offset)]));
         }
         let mut errors = DecodeErrors::default();
         let mut read = |name| {
@@ -372,11 +377,11 @@ impl Reader<'_> {
         };
         let (api_version, kind) = (read("apiVersion"), read("kind"));
         let mut list: Vec<Diagnostic> =
-            errors.list.into_iter().map(|error| self.at(Step::Read, error.text, error.offset)).collect();
+            errors.list.into_iter().map(|error| self.at(LoadStage::Read, error.text, error.offset)).collect();
         if list.is_empty() {
             for (name, value, word) in [("kind", &kind, "Kind"), ("apiVersion", &api_version, "apiVersion")] {
                 if value.is_empty() {
-                    list.push(self.at_field(Step::Read, format!("Object '{word}' is missing"), name));
+                    list.push(self.at_field(LoadStage::Read, format!("Object '{word}' is missing"), name));
                 }
             }
         }
@@ -396,7 +401,7 @@ impl Reader<'_> {
                 );
                 (text, if api_version == API_VERSION { "kind" } else { "apiVersion" })
             };
-            list.push(self.at_field(Step::Read, text, field));
+            list.push(self.at_field(LoadStage::Read, text, field));
         }
         if list.is_empty() { Ok(()) } else { Err(self.diagnostics(list)) }
     }
@@ -412,8 +417,11 @@ impl Reader<'_> {
             return Ok(config);
         }
         let is_decoded = errors.list.iter().all(|error| error.is_strict);
-        let mut list: Vec<Diagnostic> =
-            errors.list.into_iter().map(|error| self.at(Step::Decode, error.text, error.offset)).collect();
+        let mut list: Vec<Diagnostic> = errors
+            .list
+            .into_iter()
+            .map(|error| self.at(LoadStage::Decode, error.text, error.offset))
+            .collect();
         if is_decoded {
             let mut config = config;
             config.set_defaults(self.options.gates);
@@ -435,7 +443,7 @@ impl Reader<'_> {
     fn validate(&self, config: &KubeSchedulerConfiguration) -> Vec<Diagnostic> {
         let mut list: Vec<Diagnostic> = Vec::new();
         for error in validate(config, self.options.gates) {
-            let diagnostic = self.at_field(Step::Validate, error.to_string(), &error.path);
+            let diagnostic = self.at_field(LoadStage::Validate, error.to_string(), &error.path);
             if !list.contains(&diagnostic) {
                 list.push(diagnostic);
             }
@@ -449,7 +457,7 @@ impl Reader<'_> {
         mut config: KubeSchedulerConfiguration,
         context: PluginContext,
     ) -> Result<SchedulerConfig, Diagnostics> {
-        let ReadOptions { gates, catalog, .. } = self.options;
+        let ConfigReadOptions { gates, catalog, .. } = self.options;
         let has_lease_name = !config.leader_election.resource_name.is_empty();
         config.set_defaults(gates);
         let list = self.validate(&config);
@@ -470,7 +478,7 @@ impl Reader<'_> {
         let mut list = Vec::new();
         if context == PluginContext::Points {
             for (path, text) in warnings(&config, catalog, gates) {
-                list.push(self.at_field(Step::Build, format!("{path}: {text}"), &path));
+                list.push(self.at_field(LoadStage::Build, format!("{path}: {text}"), &path));
             }
         }
         let warnings = Diagnostics { are_warnings: true, ..self.diagnostics(list) };
@@ -502,7 +510,7 @@ impl Reader<'_> {
                 places.push(place);
             }
         }
-        Diagnostic { step: Step::Build, text, places }
+        Diagnostic { step: LoadStage::Build, text, places }
     }
 
     /// Returns the path of the last list entry whose name is `name`, or the path of the list if there is
@@ -531,7 +539,7 @@ fn runtime_profile(profile: KubeSchedulerProfile) -> Profile {
         plugin_config: profile
             .plugin_config
             .into_iter()
-            .map(|config| PluginConfig { name: config.name, args: config.args.encode() })
+            .map(|config| RawPluginConfig { name: config.name, args: config.args.encode() })
             .collect(),
     }
 }

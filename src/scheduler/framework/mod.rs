@@ -46,6 +46,7 @@ mod static_name;
 mod status;
 pub mod testing;
 pub mod topology;
+pub mod wording;
 
 pub use affinity_terms::{AffinityTerm, PodAffinityTerms, WeightedAffinityTerm};
 pub use api_write::{ApiWrite, WriteResult, WriteVerb};

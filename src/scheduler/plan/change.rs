@@ -14,7 +14,7 @@ use crate::plugins::{dynamic_resources, volume_binding};
 
 /// A change to the cluster that a scheduling cycle has decided on.
 #[derive(Clone, Debug, PartialEq)]
-pub enum Change {
+pub enum PlannedChange {
     /// Deletes a preemption victim.
     Evict {
         /// The victim.
@@ -55,7 +55,7 @@ pub enum Change {
     Write(ApiWrite),
 }
 
-impl Change {
+impl PlannedChange {
     /// Returns the effect that makes this change, if it is known before PreBind.
     pub fn effect(&self) -> Option<EffectKind> {
         match self.clone() {
@@ -122,7 +122,7 @@ impl Change {
     }
 }
 
-impl fmt::Display for Change {
+impl fmt::Display for PlannedChange {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Evict { pod, node, controller, violates_budget, .. } => {

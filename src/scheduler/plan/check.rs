@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use schedscope_api::{Kind, NamespacedName, Object, Str};
 
-use super::{Change, Plan, finish_cycle, scratch_copy};
+use super::{Plan, PlannedChange, finish_cycle, scratch_copy};
 use crate::Scheduler;
 use crate::abort::{abort, fail_binding, unsent_bindings};
 use crate::cycle::{Next, framework_of};
@@ -52,7 +52,7 @@ pub(super) fn against_cluster(plan: &Plan, scheduler: &Scheduler) -> Result<(), 
         idle.shared.nominator.mark_group_in_flight(plan.pods.iter().map(|(_, uid)| uid.clone()));
     }
     for change in &plan.changes {
-        if let Change::Bind { pod, node, .. } = change
+        if let PlannedChange::Bind { pod, node, .. } = change
             && !reserve(&mut idle, plan, pod, node)?.iter().all(|change| plan.changes.contains(change))
         {
             return Err(Outdated::Changed);
@@ -67,7 +67,7 @@ fn reserve(
     plan: &Plan,
     key: &NamespacedName,
     node: &Str,
-) -> Result<Vec<Change>, Outdated> {
+) -> Result<Vec<PlannedChange>, Outdated> {
     let pod = copy.objects().pods.get(key).cloned().ok_or_else(|| Outdated::NotPending(key.clone()))?;
     let profiles = Arc::clone(&copy.shared.profiles);
     let framework = framework_of(&profiles, &pod.spec.scheduler_name).ok_or(Outdated::Changed)?;
@@ -86,7 +86,7 @@ fn reserve(
     cycle.host = Some(node.clone());
     let is_reserved = matches!(copy.assume(&mut cycle), Next::Phase(_))
         && matches!(copy.reserve(&mut cycle, framework), Next::Phase(_));
-    if is_reserved { Ok(Change::of_reserved(&cycle)) } else { Err(Outdated::Changed) }
+    if is_reserved { Ok(PlannedChange::of_reserved(&cycle)) } else { Err(Outdated::Changed) }
 }
 
 /// Checks that more pods of the plan fit after its evictions than without them.
@@ -94,7 +94,7 @@ fn check_evictions(plan: &Plan, idle: &Scheduler, has_extenders: bool) -> Result
     let pods = &idle.objects().pods;
     let (mut victims, mut nodes) = (Vec::new(), Vec::new());
     for change in &plan.changes {
-        if let Change::Evict { pod, uid, node, .. } = change {
+        if let PlannedChange::Evict { pod, uid, node, .. } = change {
             let current = pods.get(pod).filter(|current| current.uid() == uid);
             victims.push(current.ok_or_else(|| Outdated::VictimGone(pod.clone()))?);
             nodes.push(node);

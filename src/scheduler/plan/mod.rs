@@ -11,7 +11,7 @@ use std::sync::Arc;
 use schedscope_api::objects::Pod;
 use schedscope_api::{NamespacedName, Uid};
 
-pub use self::change::Change;
+pub use self::change::PlannedChange;
 pub use self::check::Outdated;
 use crate::Scheduler;
 use crate::abort::unsent_bindings;
@@ -32,7 +32,7 @@ pub struct Plan {
     /// Their pod group, if they are scheduled together.
     pub group: Option<NamespacedName>,
     /// The writes other than conditions, nominations and Events, evictions first. Never empty.
-    pub changes: Vec<Change>,
+    pub changes: Vec<PlannedChange>,
     /// Whether the cycle decides more after these writes, depending on their results.
     pub is_partial: bool,
 }
@@ -97,7 +97,7 @@ impl Plan {
 
     /// Returns the number of pods that the plan evicts.
     pub fn n_evictions(&self) -> usize {
-        self.changes.iter().filter(|change| matches!(change, Change::Evict { .. })).count()
+        self.changes.iter().filter(|change| matches!(change, PlannedChange::Evict { .. })).count()
     }
 
     /// Returns whether the scheduler may still emit effects of this plan.
@@ -125,10 +125,10 @@ impl Trial<'_> {
             || self.writes().next().is_some()
     }
 
-    fn changes(&self) -> Vec<Change> {
+    fn changes(&self) -> Vec<PlannedChange> {
         let victims = self.preemptions().flat_map(PreemptionRun::victims);
-        let mut changes = Change::evictions(victims, self.original.objects());
-        changes.extend(self.bindings().flat_map(Change::of_reserved));
+        let mut changes = PlannedChange::evictions(victims, self.original.objects());
+        changes.extend(self.bindings().flat_map(PlannedChange::of_reserved));
         changes.extend(self.writes());
         changes
     }
@@ -149,9 +149,9 @@ impl Trial<'_> {
         })
     }
 
-    fn writes(&self) -> impl Iterator<Item = Change> {
+    fn writes(&self) -> impl Iterator<Item = PlannedChange> {
         self.copy.effects.iter().filter_map(|effect| match &effect.kind {
-            EffectKind::Write(write) => Some(Change::Write(write.clone())),
+            EffectKind::Write(write) => Some(PlannedChange::Write(write.clone())),
             _ => None,
         })
     }

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use super::registry::in_tree_registry;
-use crate::config::{FeatureGates, LoadOptions, SchedulerConfig};
+use crate::config::{ConfigLoadOptions, FeatureGates, SchedulerConfig};
 use crate::framework::pod_group::PodGroupInfo;
 use crate::framework::testing::HandleFixture;
 use crate::framework::{
@@ -60,7 +60,7 @@ pub fn node_with_allocatable(name: &str, allocatable: &str) -> String {
 
 pub fn default_framework() -> Framework {
     let (registry, gates) = (in_tree_registry(), FeatureGates::default());
-    let options = LoadOptions { gates: &gates, has_plugin: &|name| registry.contains(name) };
+    let options = ConfigLoadOptions { gates: &gates, has_plugin: &|name| registry.contains(name) };
     Framework::new(&SchedulerConfig::with_defaults(options).profiles[0], &registry, &gates).unwrap()
 }
 

@@ -16,6 +16,7 @@ use crate::framework::{
     ReasonCode, SignFragment, SignPlugin, Status,
 };
 use crate::plugins::helper::hints::{Event, Hint, after_own_claim_change, always, hinted, queue_if};
+use schedscope_api::label::ZONE;
 use schedscope_api::objects::{Node, PersistentVolume, PersistentVolumeClaim, Pod, StorageClass};
 use schedscope_api::{NamespacedName, ObjectStore, Str};
 
@@ -23,7 +24,6 @@ const REASON: Reason = Reason::fixed(ReasonCode::VolumeZoneConflict, "node(s) ha
 
 const WAIT_FOR_FIRST_CONSUMER: &str = "WaitForFirstConsumer";
 
-const ZONE: &str = "topology.kubernetes.io/zone";
 const REGION: &str = "topology.kubernetes.io/region";
 const BETA_ZONE: &str = "failure-domain.beta.kubernetes.io/zone";
 const BETA_REGION: &str = "failure-domain.beta.kubernetes.io/region";

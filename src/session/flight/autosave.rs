@@ -7,7 +7,7 @@ use std::thread::JoinHandle;
 
 use schedscope_api::{Duration, Time};
 use schedscope_cluster::engine::event_of;
-use schedscope_debugger::breakpoints::{Condition, Progress, find_matches};
+use schedscope_debugger::breakpoints::{Condition, SchedulerProgress, find_matches};
 use schedscope_recording::{InputSink, MarkKind};
 use schedscope_sandbox::job::JobHandle;
 use schedscope_scheduler::Scheduler;
@@ -82,7 +82,7 @@ pub(super) struct TriggerSink {
     ring: Ring,
     autosave: Arc<Autosave>,
     /// The scheduler's progress before the current input, if there are triggers.
-    before: Option<Progress>,
+    before: Option<SchedulerProgress>,
     /// When the last save was triggered.
     last_save: Option<Time>,
     saving: Option<JoinHandle<()>>,
@@ -93,7 +93,7 @@ impl TriggerSink {
         Self { ring: autosave.ring.clone(), autosave, before: None, last_save: None, saving: None }
     }
 
-    fn check_triggers(&mut self, before: &Progress, at: Time, input: &Input, scheduler: &Scheduler) {
+    fn check_triggers(&mut self, before: &SchedulerProgress, at: Time, input: &Input, scheduler: &Scheduler) {
         let AutosaveSettings { triggers, interval, .. } = &self.autosave.settings;
         let conditions: Vec<&Condition> = triggers.iter().collect();
         let matches = find_matches(&conditions, before, scheduler, event_of(input).as_slice());
@@ -123,7 +123,7 @@ impl TriggerSink {
 impl InputSink for TriggerSink {
     fn before_input(&mut self, at: Time, input: &Input, scheduler: &Scheduler) {
         self.ring.before_input(at, input, scheduler);
-        self.before = (!self.autosave.settings.triggers.is_empty()).then(|| Progress::of(scheduler));
+        self.before = (!self.autosave.settings.triggers.is_empty()).then(|| SchedulerProgress::of(scheduler));
     }
 
     fn record(&mut self, at: Time, input: &Input, effects: &[Effect], scheduler: &Scheduler) {

@@ -12,17 +12,17 @@ use tokio::sync::mpsc;
 
 use schedscope_api::{Kind, NamespacedName, Str, Time};
 use schedscope_cluster::absence::{AbsenceTimer, GiveWay};
+use schedscope_cluster::agreement::Decision;
 use schedscope_cluster::cache_dump::{self, DumpSignal};
 use schedscope_cluster::clock::now;
 use schedscope_cluster::confirmation::Resolution;
-use schedscope_cluster::connect::Target;
+use schedscope_cluster::connect::ConnectionInfo;
 use schedscope_cluster::control::DisarmReason;
 use schedscope_cluster::engine::Engine;
 use schedscope_cluster::holds;
 use schedscope_cluster::informers::Report;
 use schedscope_cluster::metrics::plugin_latency::Latencies;
 use schedscope_cluster::mutation_log::{MutationLog, OperatorView};
-use schedscope_cluster::observer::Decision;
 use schedscope_cluster::read_only::ReadOnly;
 use schedscope_cluster::reflector::reflect;
 use schedscope_cluster::view::LiveView;
@@ -46,7 +46,7 @@ use super::setup::LiveSetup;
 use super::stepping::{Stepping, TIME_SLICE};
 use crate::backend::{Backend, Notices, Refresh};
 use crate::causes::Diagnosers;
-use crate::command::{AnalysisCommand, BackTo, Command, LiveCommand, NavigateCommand, RecordCommand};
+use crate::command::{AnalysisCommand, BackTo, LiveCommand, NavigateCommand, RecordCommand, SessionCommand};
 use crate::error::CommandError;
 use crate::fetcher::Fetcher;
 use crate::flight::FlightRecorder;
@@ -86,7 +86,7 @@ enum Displayed {
 
 pub(super) struct LiveBackend {
     engine: Engine,
-    target: Target,
+    target: ConnectionInfo,
     started: Time,
     stepping: Stepping,
     absence_timer: AbsenceTimer,
@@ -328,7 +328,7 @@ impl LiveBackend {
 
     /// Returns the node that is predicted for a pod which the cluster has not bound yet.
     fn predicted_node(&self, key: &NamespacedName) -> Option<Str> {
-        match self.engine.observer().open(now()).find(|(pod, ..)| *pod == key) {
+        match self.engine.agreement().open(now()).find(|(pod, ..)| *pod == key) {
             Some((_, Decision::Node(node), _)) => Some(node.clone()),
             _ => None,
         }
@@ -590,63 +590,64 @@ impl LiveBackend {
 }
 
 impl Backend for LiveBackend {
-    type Command = Command;
+    type Command = SessionCommand;
     type Event = LiveEvent;
     type View = SessionView;
 
     /// The effects of one message are dispatched before the next can arm or disarm the session.
     const BATCH_SIZE: usize = 1;
 
-    fn execute(&mut self, command: Command) -> Result<Reply, CommandError> {
+    fn execute(&mut self, command: SessionCommand) -> Result<Reply, CommandError> {
         use NavigateCommand::{ToBranch, ToEnd};
         // A query outlasts the history or fork in which it was made, because its pane stays open.
         match &command {
-            Command::Analyze(AnalysisCommand::Inspect(query)) => self.inspector.set_query(query.clone()),
-            Command::Analyze(AnalysisCommand::StopInspecting) => self.inspector.clear(),
+            SessionCommand::Analyze(AnalysisCommand::Inspect(query)) => {
+                self.inspector.set_query(query.clone())
+            }
+            SessionCommand::Analyze(AnalysisCommand::StopInspecting) => self.inspector.clear(),
             _ => {}
         }
         match (command, self.displayed()) {
-            (Command::Live(command), _) => self.control(command),
-            (Command::LoadPreset(_) | Command::CancelJob(_) | Command::Quit, _) => {
+            (SessionCommand::Live(command), _) => self.control(command),
+            (SessionCommand::LoadPreset(_) | SessionCommand::CancelJob(_) | SessionCommand::Quit, _) => {
                 Err(CommandError::Unsupported)
             }
 
-            (Command::Navigate(ToEnd | ToBranch(0)), Displayed::Cluster) => Ok(Reply::AtLiveCluster),
-            (Command::Navigate(ToEnd), Displayed::Past) | (Command::Navigate(ToBranch(0)), _) => {
-                self.forward(HistoryCommand::ShowLive)
-            }
+            (SessionCommand::Navigate(ToEnd | ToBranch(0)), Displayed::Cluster) => Ok(Reply::AtLiveCluster),
+            (SessionCommand::Navigate(ToEnd), Displayed::Past)
+            | (SessionCommand::Navigate(ToBranch(0)), _) => self.forward(HistoryCommand::ShowLive),
 
-            (Command::Debug(DebugCommand::RunTo(condition)), Displayed::Cluster) => {
+            (SessionCommand::Debug(DebugCommand::RunTo(condition)), Displayed::Cluster) => {
                 self.stepping.enter(&mut self.engine, RunState::Running);
                 self.stepping.breakpoints.run_to(Some(condition));
                 Ok(Reply::Done)
             }
-            (command @ Command::Debug(DebugCommand::RunTo(_) | DebugCommand::RunBackTo(_)), _) => {
+            (command @ SessionCommand::Debug(DebugCommand::RunTo(_) | DebugCommand::RunBackTo(_)), _) => {
                 self.forward(HistoryCommand::Session(command))
             }
-            (Command::Debug(command), _) => self.change_breakpoints(command),
+            (SessionCommand::Debug(command), _) => self.change_breakpoints(command),
 
-            (Command::Record(command), Displayed::Cluster)
+            (SessionCommand::Record(command), Displayed::Cluster)
             | (
-                Command::Record(
+                SessionCommand::Record(
                     command @ (RecordCommand::Start(_) | RecordCommand::Stop | RecordCommand::Save(_)),
                 ),
                 Displayed::Past,
             ) => self.record(command),
-            (Command::Run(command), Displayed::Cluster) => {
+            (SessionCommand::Run(command), Displayed::Cluster) => {
                 if command.is_step() {
                     self.stepping.enter(&mut self.engine, RunState::Paused);
                     self.prepare_write()?;
                 }
                 self.stepping.execute(&mut self.engine, command)
             }
-            (Command::Edit(edit), Displayed::Cluster) => self.edit(&edit),
+            (SessionCommand::Edit(edit), Displayed::Cluster) => self.edit(&edit),
             (
-                Command::Analyze(AnalysisCommand::Inspect(_) | AnalysisCommand::StopInspecting),
+                SessionCommand::Analyze(AnalysisCommand::Inspect(_) | AnalysisCommand::StopInspecting),
                 Displayed::Cluster,
             ) => Ok(Reply::Done),
 
-            (Command::StepPod(pod, step), Displayed::Cluster) => {
+            (SessionCommand::StepPod(pod, step), Displayed::Cluster) => {
                 // A pod with a predicted node has no next cycle, so the one that made the prediction is stepped.
                 // Arming requeues such pods.
                 let scheduler = self.engine.scheduler();
@@ -657,16 +658,16 @@ impl Backend for LiveBackend {
                     self.predicted_node(&pod).filter(|_| is_predicted).and_then(|_| scheduler.trace_of(&pod));
                 let command = match trace {
                     Some(trace) => NavigateCommand::Back(BackTo::Pop(trace.number)).into(),
-                    None => Command::StepPod(pod, step),
+                    None => SessionCommand::StepPod(pod, step),
                 };
                 self.forward(HistoryCommand::Session(command))
             }
 
             (
-                command @ (Command::Navigate(_)
-                | Command::Editor(_)
-                | Command::Analyze(_)
-                | Command::StepPod(..)),
+                command @ (SessionCommand::Navigate(_)
+                | SessionCommand::Editor(_)
+                | SessionCommand::Analyze(_)
+                | SessionCommand::StepPod(..)),
                 _,
             )
             | (command, Displayed::Past | Displayed::Fork) => self.forward(HistoryCommand::Session(command)),

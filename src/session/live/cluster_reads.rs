@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use schedscope_sandbox::Supplement;
 use schedscope_sandbox::job::JobHandle;
 
-use crate::command::{AnalysisCommand, Command, NavigateCommand};
+use crate::command::{AnalysisCommand, NavigateCommand, SessionCommand};
 use crate::editor::EditorCommand;
 use crate::error::CommandError;
 use crate::fetcher::{Fetcher, TIMEOUT};
@@ -30,19 +30,17 @@ enum Purpose {
 }
 
 impl Purpose {
-    const fn of(command: &Command) -> Option<Self> {
+    const fn of(command: &SessionCommand) -> Option<Self> {
         use AnalysisCommand::{ApplyWhatIf, Capacity, Fix, FixWorkload, TryFix, WhatIf};
         match command {
-            Command::Analyze(Fix(_) | FixWorkload { .. } | Capacity { .. } | WhatIf(_)) => {
+            SessionCommand::Analyze(Fix(_) | FixWorkload { .. } | Capacity { .. } | WhatIf(_)) => {
                 Some(Self::Question)
             }
-            Command::Navigate(NavigateCommand::Fork) | Command::Editor(EditorCommand::Open(..)) => {
-                Some(Self::Fork)
-            }
-            Command::Analyze(TryFix(_) | ApplyWhatIf) | Command::Editor(EditorCommand::Apply { .. }) => {
-                Some(Self::FollowUp)
-            }
-            Command::StepPod(..) => Some(Self::Step),
+            SessionCommand::Navigate(NavigateCommand::Fork)
+            | SessionCommand::Editor(EditorCommand::Open(..)) => Some(Self::Fork),
+            SessionCommand::Analyze(TryFix(_) | ApplyWhatIf)
+            | SessionCommand::Editor(EditorCommand::Apply { .. }) => Some(Self::FollowUp),
+            SessionCommand::StepPod(..) => Some(Self::Step),
             _ => None,
         }
     }
@@ -63,7 +61,7 @@ impl ClusterReads {
     /// Returns what a command needs beyond the watches. The read is a job, which the user can cancel.
     pub fn before(
         &mut self,
-        command: &Command,
+        command: &SessionCommand,
         job: &JobHandle,
     ) -> Result<Option<Arc<Supplement>>, CommandError> {
         let Some(fetcher) = &self.fetcher else { return Ok(None) };

@@ -8,10 +8,10 @@ use std::time::Duration;
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 use tokio::sync::oneshot;
 
+use schedscope_cluster::agreement::Comparison;
 use schedscope_cluster::alternatives::BestMatch;
 use schedscope_cluster::control::Leadership;
 use schedscope_cluster::engine::Engine;
-use schedscope_cluster::observer::Comparison;
 use schedscope_cluster::view::InformerRow;
 
 use crate::input::InputView;
@@ -119,7 +119,7 @@ impl Headless {
         if !std::mem::replace(&mut self.has_started, true) {
             self.send(HeadlessEvent::Started(InformerRow::all(engine.informers())));
         }
-        let new = engine.observer().comparisons().rev().take_while(|it| it.number > self.last_comparison);
+        let new = engine.agreement().comparisons().rev().take_while(|it| it.number > self.last_comparison);
         for comparison in new.cloned().collect::<Vec<_>>().into_iter().rev() {
             self.last_comparison = comparison.number;
             let is_partial = engine.informers().partial_view().is_some();

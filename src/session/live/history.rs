@@ -20,7 +20,7 @@ use schedscope_sandbox::job::JobHandle;
 
 use super::cluster_reads::ClusterReads;
 use crate::backend::{Backend, Message, Notices, Refresh, Sender, SessionLoop};
-use crate::command::{Command, RecordTo, RunCommand};
+use crate::command::{RecordTo, RunCommand, SessionCommand};
 use crate::error::CommandError;
 use crate::fetcher::Fetcher;
 use crate::flight::{self, FlightRecorder, Reader};
@@ -40,7 +40,7 @@ const CHECKPOINT_TIMEOUT: Duration = Duration::from_millis(50);
 #[derive(Debug)]
 pub enum HistoryCommand {
     /// A command for the past position or fork being shown, or for the live tail if there is none.
-    Session(Command),
+    Session(SessionCommand),
     /// Returns the display to the live cluster.
     ShowLive,
     /// Starts recording the live scheduler, from the start of the current segment.
@@ -246,7 +246,7 @@ impl HistoryBackend {
     }
 
     /// Executes a command on the current state of the cluster, including what the scheduler does not watch.
-    fn execute_at_live(&mut self, command: Command) -> Result<Reply, CommandError> {
+    fn execute_at_live(&mut self, command: SessionCommand) -> Result<Reply, CommandError> {
         let supplement = self.reads.before(&command, &self.job)?;
         self.read_ring(false);
         self.sandbox.debugger.go_to_live();

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use kube::Client;
 
 use schedscope_api::{Kind, Str};
-use schedscope_cluster::connect::Target;
+use schedscope_cluster::connect::ConnectionInfo;
 use schedscope_cluster::engine::Engine;
 use schedscope_cluster::leader_election::LeaseName;
 use schedscope_cluster::lease::{ElectionOptions, Watchdog};
@@ -51,7 +51,7 @@ pub struct LiveSetup {
     /// The namespace in which the kinds that are forbidden cluster-wide are watched.
     pub fallback_namespace: Option<Str>,
     /// The description of the cluster, for display.
-    pub target: Target,
+    pub target: ConnectionInfo,
     /// The API rate limit, in requests per second.
     pub qps: f64,
     /// The burst size of the rate limit.

@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 use schedscope_cluster::clock::now;
 use schedscope_cluster::engine::Engine;
-use schedscope_debugger::breakpoints::{Breakpoints, Progress, Stop};
+use schedscope_debugger::breakpoints::{Breakpoints, SchedulerProgress, Stop};
 use schedscope_recording::MarkKind;
 use schedscope_scheduler::input::Command;
 
@@ -100,14 +100,14 @@ impl Stepping {
     }
 
     /// Captures the scheduler's progress before an input. Returns `None` if no breakpoint is active.
-    pub fn begin_move(&self, engine: &mut Engine) -> Option<Progress> {
+    pub fn begin_move(&self, engine: &mut Engine) -> Option<SchedulerProgress> {
         let is_active = !self.breakpoints.is_idle();
         engine.collect_events(is_active);
-        is_active.then(|| Progress::of(engine.scheduler()))
+        is_active.then(|| SchedulerProgress::of(engine.scheduler()))
     }
 
     /// Pauses if a breakpoint was hit since `before`. No pod is scheduled or bound until the user resumes.
-    pub fn check_breakpoints(&mut self, engine: &mut Engine, before: Option<Progress>) -> Reply {
+    pub fn check_breakpoints(&mut self, engine: &mut Engine, before: Option<SchedulerProgress>) -> Reply {
         let Some(before) = before else { return Reply::Done };
         let matches = self.breakpoints.matches(&before, engine.scheduler(), engine.events());
         let Some(stop) = matches.iter().find_map(|hit| self.breakpoints.count(hit)) else {

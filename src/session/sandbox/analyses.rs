@@ -9,7 +9,7 @@ use schedscope_analysis::fix::{Fix, FixQuery, MissingPodsReport};
 use schedscope_api::objects::Pod;
 use schedscope_api::{Duration, NamespacedName};
 use schedscope_debugger::branches::BranchComparison;
-use schedscope_debugger::{Debugger, Operation, Step, Target};
+use schedscope_debugger::{Debugger, Operation, StepSize, Target};
 use schedscope_sandbox::job::JobHandle;
 
 use crate::error::CommandError;
@@ -136,7 +136,7 @@ pub(super) fn run_until_bound(debugger: &mut Debugger, workload: &WorkloadName) 
             break;
         }
         let has_timer = debugger.target().next_timeout().is_some_and(|(at, _)| at <= deadline);
-        if !debugger.step_unchecked(Step::Cycle) {
+        if !debugger.step_unchecked(StepSize::Cycle) {
             if !has_timer {
                 break;
             }

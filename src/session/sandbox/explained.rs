@@ -10,7 +10,7 @@ use schedscope_api::{NamespacedName, Str, Time};
 use schedscope_debugger::Debugger;
 use schedscope_debugger::decision::find_decision;
 use schedscope_debugger::watch_log::HistoryLog;
-use schedscope_observation::{Certainty, ClusterHistory};
+use schedscope_reconstruction::{Certainty, ClusterHistory};
 use schedscope_scheduler::trace::{CycleOutcome, CycleTrace, Phase};
 
 /// What to explain from the history. It need not exist at the current position, so its namespace may be unknown, and is

@@ -21,7 +21,7 @@ use schedscope_debugger::inspect::{Inspected, Inspector};
 use schedscope_debugger::recorded::Ending;
 use schedscope_debugger::timeline::Timeline;
 use schedscope_debugger::{Debugger, Operation, OperationResult, Position, Target};
-use schedscope_observation::Certainty;
+use schedscope_reconstruction::Certainty;
 use schedscope_recording::MarkKind;
 use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::controllers::RunningControllers;
@@ -37,7 +37,7 @@ use self::playback::Playback;
 use self::what_if::WhatIf;
 use crate::backend::{Backend, Notices, Refresh};
 use crate::causes::Diagnosers;
-use crate::command::{AnalysisCommand, Command, Preset, RecordCommand, RunCommand, Speed};
+use crate::command::{AnalysisCommand, RecordCommand, RunCommand, SessionCommand, SessionPreset, Speed};
 use crate::error::CommandError;
 use crate::input::{InputView, LoadMessages};
 use crate::recording::RecordingControl;
@@ -323,29 +323,29 @@ impl SandboxBackend {
         ticket.respond(response);
     }
 
-    fn dispatch(&mut self, command: Command) -> Result<Reply, CommandError> {
+    fn dispatch(&mut self, command: SessionCommand) -> Result<Reply, CommandError> {
         match command {
-            Command::Run(command) => Ok(self.playback.execute(&mut self.debugger, &self.job, command)),
-            Command::StepPod(pod, step) => self.playback.step_pod(&mut self.debugger, &pod, step),
-            Command::Navigate(command) => {
+            SessionCommand::Run(command) => Ok(self.playback.execute(&mut self.debugger, &self.job, command)),
+            SessionCommand::StepPod(pod, step) => self.playback.step_pod(&mut self.debugger, &pod, step),
+            SessionCommand::Navigate(command) => {
                 let result = navigation::execute(&mut self.debugger, command);
                 if !matches!(result, Err(CommandError::NoSearch)) {
                     self.playback.pause();
                 }
                 result
             }
-            Command::Edit(edit) => self.edit(edit),
-            Command::Editor(command) => {
+            SessionCommand::Edit(edit) => self.edit(edit),
+            SessionCommand::Editor(command) => {
                 self.playback.pause();
                 Ok(retry::execute(&mut self.debugger, command))
             }
-            Command::Debug(command) => self.debug(command),
-            Command::Record(command) => self.record(command),
-            Command::Analyze(command) => self.analyze(command),
-            Command::LoadPreset(preset) => Ok(self.load_preset(&preset)),
-            Command::Live(_) => Err(CommandError::NotLive),
+            SessionCommand::Debug(command) => self.debug(command),
+            SessionCommand::Record(command) => self.record(command),
+            SessionCommand::Analyze(command) => self.analyze(command),
+            SessionCommand::LoadPreset(preset) => Ok(self.load_preset(&preset)),
+            SessionCommand::Live(_) => Err(CommandError::NotLive),
             // The session handle executes these.
-            Command::CancelJob(_) | Command::Quit => Err(CommandError::Unsupported),
+            SessionCommand::CancelJob(_) | SessionCommand::Quit => Err(CommandError::Unsupported),
         }
     }
 
@@ -480,7 +480,7 @@ impl SandboxBackend {
         Ok(Reply::FixApplied { branch: self.position().branch, title: fix.title(), workload, is_bound })
     }
 
-    fn load_preset(&mut self, preset: &Preset) -> Reply {
+    fn load_preset(&mut self, preset: &SessionPreset) -> Reply {
         self.playback.pause();
         self.debugger.reset(preset.initial());
         self.inspector.invalidate();
@@ -510,20 +510,24 @@ impl SandboxBackend {
 }
 
 impl Backend for SandboxBackend {
-    type Command = Command;
+    type Command = SessionCommand;
     /// A write of a client of the served API.
     type Event = Ticket;
     type View = SessionView;
 
-    fn execute(&mut self, command: Command) -> Result<Reply, CommandError> {
-        if !matches!(command, Command::Run(RunCommand::SetSpeed(_) | RunCommand::Faster | RunCommand::Slower))
-        {
+    fn execute(&mut self, command: SessionCommand) -> Result<Reply, CommandError> {
+        if !matches!(
+            command,
+            SessionCommand::Run(RunCommand::SetSpeed(_) | RunCommand::Faster | RunCommand::Slower)
+        ) {
             self.debugger.breakpoints_mut().run_to(None);
         }
         self.reconstruction = None;
         let job = job_label(&command).map(|label| self.job.begin(label));
-        let reports_cancellation =
-            matches!(command, Command::Run(RunCommand::Advance(_)) | Command::Record(RecordCommand::Save(_)));
+        let reports_cancellation = matches!(
+            command,
+            SessionCommand::Run(RunCommand::Advance(_)) | SessionCommand::Record(RecordCommand::Save(_))
+        );
         let mut result = self.dispatch(command);
         if job.is_some_and(|job| job.is_canceled()) && !reports_cancellation {
             result = Err(CommandError::Canceled);
@@ -628,21 +632,23 @@ pub(crate) fn log_internal_errors(scheduler: &mut Scheduler) {
 }
 
 /// Returns the progress label of a command that may take long, or `None` for other commands.
-fn job_label(command: &Command) -> Option<String> {
+fn job_label(command: &SessionCommand) -> Option<String> {
     Some(match command {
-        Command::Navigate(command) => return navigation::job_label(command),
-        Command::Analyze(AnalysisCommand::Fix(query)) => format!("searching for fixes for {}", query.pod),
-        Command::Analyze(AnalysisCommand::FixWorkload { key, .. }) => {
+        SessionCommand::Navigate(command) => return navigation::job_label(command),
+        SessionCommand::Analyze(AnalysisCommand::Fix(query)) => {
+            format!("searching for fixes for {}", query.pod)
+        }
+        SessionCommand::Analyze(AnalysisCommand::FixWorkload { key, .. }) => {
             format!("searching for fixes for {}", key.name)
         }
-        Command::Analyze(AnalysisCommand::Capacity { pod, .. }) => {
+        SessionCommand::Analyze(AnalysisCommand::Capacity { pod, .. }) => {
             format!("computing the capacity for {pod}")
         }
-        Command::Analyze(AnalysisCommand::Explain(_)) => "searching the history".to_owned(),
-        Command::Analyze(AnalysisCommand::Compare(a, b)) => format!("comparing branches {a} and {b}"),
-        Command::Debug(DebugCommand::RunBackTo(condition)) => format!("rewinding to {condition}"),
-        Command::Run(RunCommand::Advance(_)) => "advancing time".to_owned(),
-        Command::Record(RecordCommand::Save(_)) => "saving".to_owned(),
+        SessionCommand::Analyze(AnalysisCommand::Explain(_)) => "searching the history".to_owned(),
+        SessionCommand::Analyze(AnalysisCommand::Compare(a, b)) => format!("comparing branches {a} and {b}"),
+        SessionCommand::Debug(DebugCommand::RunBackTo(condition)) => format!("rewinding to {condition}"),
+        SessionCommand::Run(RunCommand::Advance(_)) => "advancing time".to_owned(),
+        SessionCommand::Record(RecordCommand::Save(_)) => "saving".to_owned(),
         _ => return None,
     })
 }

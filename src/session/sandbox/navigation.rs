@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use schedscope_debugger::search::{SeekResult, SeekTo};
-use schedscope_debugger::{Debugger, Step};
+use schedscope_debugger::{Debugger, StepSize};
 
 use crate::command::{BackTo, NavigateCommand};
 use crate::error::CommandError;
@@ -32,7 +32,7 @@ fn back(debugger: &mut Debugger, to: BackTo) -> Reply {
     let has_moved = match to {
         BackTo::Phase => debugger.back_phase(),
         BackTo::Cycle => debugger.back_cycle(),
-        BackTo::Pop(cycle) => debugger.back_to_cycle(cycle) && debugger.step_unchecked(Step::Phase),
+        BackTo::Pop(cycle) => debugger.back_to_cycle(cycle) && debugger.step_unchecked(StepSize::Phase),
         BackTo::Change(kind, key) => {
             let Some(cause) = debugger.back_to_change(kind, &key) else {
                 return Reply::NoEarlierChange(kind, key);

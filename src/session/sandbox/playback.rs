@@ -3,7 +3,7 @@
 //! This module reads no clock. The caller passes in the elapsed wall-clock time.
 
 use schedscope_api::{Duration, NamespacedName, Time};
-use schedscope_debugger::{Debugger, Operation, Step, StepOutcome};
+use schedscope_debugger::{Debugger, Operation, StepOutcome, StepSize};
 use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::job::JobHandle;
 
@@ -41,9 +41,9 @@ impl Playback {
 
     pub fn execute(&mut self, debugger: &mut Debugger, job: &JobHandle, command: RunCommand) -> Reply {
         match command {
-            RunCommand::StepPhase => return self.step(debugger, Step::Phase),
-            RunCommand::StepPlacement => return self.step(debugger, Step::Placement),
-            RunCommand::StepCycle => return self.step(debugger, Step::Cycle),
+            RunCommand::StepPhase => return self.step(debugger, StepSize::Phase),
+            RunCommand::StepPlacement => return self.step(debugger, StepSize::Placement),
+            RunCommand::StepCycle => return self.step(debugger, StepSize::Cycle),
             RunCommand::Advance(advance) => return self.advance(debugger, job, advance),
             RunCommand::ToOutcome => self.start(debugger, RunState::RunningToOutcome),
             RunCommand::Continue => self.start(debugger, RunState::Running),
@@ -81,7 +81,7 @@ impl Playback {
         &mut self,
         debugger: &mut Debugger,
         pod: &NamespacedName,
-        step: Step,
+        step: StepSize,
     ) -> Result<Reply, CommandError> {
         let (before, is_from_live) = (debugger.position(), debugger.is_on_live_branch());
         let outcome = debugger.step_pod(pod, step)?;
@@ -95,7 +95,7 @@ impl Playback {
         })
     }
 
-    fn step(&mut self, debugger: &mut Debugger, step: Step) -> Reply {
+    fn step(&mut self, debugger: &mut Debugger, step: StepSize) -> Reply {
         self.pause();
         let outcome = debugger.step(step);
         self.report(debugger, outcome)
@@ -194,7 +194,7 @@ impl Playback {
 
     fn run_at_max_speed(&mut self, debugger: &mut Debugger, mut should_yield: impl FnMut() -> bool) -> Reply {
         while self.is_running() && !should_yield() {
-            let is_stopped = match debugger.step(Step::Cycle) {
+            let is_stopped = match debugger.step(StepSize::Cycle) {
                 StepOutcome::Moved => false,
                 StepOutcome::Stopped => true,
                 StepOutcome::Idle if debugger.target().sandbox().is_some_and(Sandbox::is_settled) => {
@@ -243,7 +243,7 @@ impl Playback {
                 let Some(credit) = self.credit.checked_sub(duration) else { break };
                 self.credit = credit;
             }
-            match debugger.step(Step::Operation) {
+            match debugger.step(StepSize::Operation) {
                 StepOutcome::Idle => break,
                 StepOutcome::Stopped => reply = self.pause_at_breakpoint(debugger),
                 StepOutcome::Moved => reply = navigation::report_position(debugger).unwrap_or(reply),

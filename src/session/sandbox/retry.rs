@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use schedscope_api::{NamespacedName, Uid};
-use schedscope_debugger::{CannotStep, Debugger, Operation, OperationResult, Step, StepOutcome};
+use schedscope_debugger::{CannotStep, Debugger, Operation, OperationResult, StepOutcome, StepSize};
 use schedscope_sandbox::edit::{Edit, EditOutcome, EditTarget};
 use schedscope_scheduler::Scheduler;
 
@@ -61,7 +61,7 @@ fn retry(debugger: &mut Debugger, key: &NamespacedName) -> RetryResult {
         debugger.apply(Operation::StepCycle);
     }
     let n_overtaken = n_queued_before(debugger.target().scheduler(), key);
-    match debugger.step_pod(key, Step::Cycle) {
+    match debugger.step_pod(key, StepSize::Cycle) {
         Ok(StepOutcome::Stopped) => return RetryResult::AtBreakpoint,
         Ok(StepOutcome::Idle | StepOutcome::Moved) | Err(CannotStep::Scheduled { .. }) => {}
         Err(error) => return RetryResult::NotAttempted(error),

@@ -9,7 +9,7 @@ use schedscope_analysis::{Analysis as _, AnalysisError};
 use schedscope_debugger::{Debugger, Operation, OperationResult, Target};
 use schedscope_recording::files;
 use schedscope_sandbox::edit::DrainMode;
-use schedscope_sandbox::edit::parse::{ReadError, parse_command};
+use schedscope_sandbox::edit::parse::{ReadFileError, parse_command};
 use schedscope_sandbox::job::JobHandle;
 
 use super::playback::Playback;
@@ -112,6 +112,6 @@ impl Drop for WhatIf {
     }
 }
 
-fn read_file(name: &str) -> Result<String, ReadError> {
+fn read_file(name: &str) -> Result<String, ReadFileError> {
     files::read_regular_text(name.as_ref()).map_err(|error| format!("{name}: {error}").into())
 }

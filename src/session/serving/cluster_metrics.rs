@@ -9,17 +9,17 @@ use std::time::{Duration, Instant};
 
 use tokio::sync::{Mutex, watch};
 
-use schedscope_analysis::pending::{PendingReport, Reason};
+use schedscope_analysis::pending::{PendingReason, PendingReport};
 use schedscope_api::inventory::{Coverage, Inventory};
 use schedscope_api::objects::Pod;
 use schedscope_api::{NamespacedName, Time};
+use schedscope_cluster::agreement::Agreement;
 use schedscope_cluster::clock::now;
 use schedscope_cluster::engine::Engine;
 use schedscope_cluster::informers::InformerState;
 use schedscope_cluster::metrics::exposition::render;
 use schedscope_cluster::metrics::family::{Family, Kind, Stability};
 use schedscope_cluster::metrics::filter::MetricFilter;
-use schedscope_cluster::observer::Agreement;
 use schedscope_sandbox::ClusterSnapshot;
 use schedscope_sandbox::job::JobHandle;
 use schedscope_scheduler::Scheduler;
@@ -84,7 +84,7 @@ impl ClusterSample {
             at: now(),
             is_partial: informers.iter().any(|(_, it)| it.coverage() != Coverage::Listed),
             is_stale: informers.iter().any(|(_, it)| matches!(it.state, InformerState::Lagging { .. })),
-            decisions: Agreement::ALL.map(|agreement| (agreement, engine.observer().count(agreement))),
+            decisions: Agreement::ALL.map(|agreement| (agreement, engine.agreement().count(agreement))),
             cluster: reports_pods.then(|| (engine.verifier().clone(), informers.inventory())),
         }
     }
@@ -167,7 +167,7 @@ fn diagnose(scheduler: &Scheduler, inventory: Inventory, at: Time, filter: &Metr
     let mut counts = Vec::new();
     let mut ages = Vec::new();
     for pod in &pods {
-        let cause = causes.get(&pod.key()).copied().unwrap_or(Reason::NotEvaluated.code());
+        let cause = causes.get(&pod.key()).copied().unwrap_or(PendingReason::NotEvaluated.code());
         let namespace = named.get(&*pod.metadata.namespace).copied().unwrap_or(OTHER_NAMESPACES);
         let age = at.saturating_since(pod.metadata.creation_timestamp.unwrap_or(at));
         counts.push((vec![cause, namespace], 1.0));

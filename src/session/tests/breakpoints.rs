@@ -10,7 +10,7 @@ use schedscope_sandbox::edit::Edit;
 use schedscope_sandbox::testkit::sandboxes::{node, pod, sandbox};
 use schedscope_scheduler::trace::Phase;
 use schedscope_session::{
-    Advance, Backend, Command, NavigateCommand, RunCommand, RunState, SandboxBackend, Speed,
+    Advance, Backend, NavigateCommand, RunCommand, RunState, SandboxBackend, SessionCommand, Speed,
 };
 
 use crate::helpers::{assert_notice_starts_with, digest, notice};
@@ -303,11 +303,11 @@ proptest! {
         }
         for step in steps {
             let command = match step {
-                0 | 1 => Command::Run(RunCommand::StepCycle),
-                2 => Command::Run(RunCommand::Advance(Advance::ToNextTimeout)),
-                3 => Command::Edit(Edit::Label { node: "a".into(), label: format!("x={}", plain.position().end) }),
-                4 => Command::Edit(Edit::DeletePod(NamespacedName::new("default", "one"))),
-                _ => Command::Run(RunCommand::StepPhase),
+                0 | 1 => SessionCommand::Run(RunCommand::StepCycle),
+                2 => SessionCommand::Run(RunCommand::Advance(Advance::ToNextTimeout)),
+                3 => SessionCommand::Edit(Edit::Label { node: "a".into(), label: format!("x={}", plain.position().end) }),
+                4 => SessionCommand::Edit(Edit::DeletePod(NamespacedName::new("default", "one"))),
+                _ => SessionCommand::Run(RunCommand::StepPhase),
             };
             plain.command(command.clone());
             watched.command(command);

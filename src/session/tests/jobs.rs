@@ -9,7 +9,7 @@ use schedscope_sandbox::edit::Edit;
 use schedscope_sandbox::job::JobHandle;
 use schedscope_sandbox::testkit::sandboxes::{node, pod, sandbox};
 use schedscope_session::{
-    Advance, AnalysisCommand, BackTo, Backend, Command, NavigateCommand, RunCommand, SandboxBackend,
+    Advance, AnalysisCommand, BackTo, Backend, NavigateCommand, RunCommand, SandboxBackend, SessionCommand,
 };
 
 use crate::helpers::{assert_notice_starts_with, digest, notice, step_cycles};
@@ -28,7 +28,7 @@ fn session() -> SandboxBackend {
 }
 
 /// Executes a command that is canceled before it starts.
-fn canceled(session: &mut SandboxBackend, command: Command) {
+fn canceled(session: &mut SandboxBackend, command: SessionCommand) {
     let job = JobHandle::default();
     job.cancel(1);
     session.set_job(&job);
@@ -51,7 +51,7 @@ fn canceled_seek_keeps_the_current_position() {
         NavigateCommand::Seek(SeekTo::Previous(SearchQuery::Text("web-1".to_owned()))),
     ];
     let commands =
-        navigations.into_iter().map(Command::from).chain([DebugCommand::RunBackTo(condition).into()]);
+        navigations.into_iter().map(SessionCommand::from).chain([DebugCommand::RunBackTo(condition).into()]);
     for command in commands {
         let mut session = session();
         // Also test from inside a cycle that was run in a single step.
@@ -61,8 +61,10 @@ fn canceled_seek_keeps_the_current_position() {
                 session.command(RunCommand::StepPhase);
                 session.command(RunCommand::StepPhase);
                 assert!(session.position().phases_inside > 0);
-                if matches!(command, Command::Navigate(NavigateCommand::Back(BackTo::Phase | BackTo::Cycle)))
-                {
+                if matches!(
+                    command,
+                    SessionCommand::Navigate(NavigateCommand::Back(BackTo::Phase | BackTo::Cycle))
+                ) {
                     // This is a single step on a copy and finishes before it can be canceled.
                     continue;
                 }
@@ -85,7 +87,7 @@ fn repeating_a_canceled_seek_reaches_the_same_state() {
     let end = digest(&session);
     session.command(NavigateCommand::Seek(SeekTo::Position(0)));
     let start = digest(&session);
-    canceled(&mut session, Command::Navigate(NavigateCommand::ToEnd));
+    canceled(&mut session, SessionCommand::Navigate(NavigateCommand::ToEnd));
     assert_eq!(digest(&session), start);
     session.command(NavigateCommand::ToEnd);
     assert_eq!(digest(&session), end);
@@ -94,7 +96,7 @@ fn repeating_a_canceled_seek_reaches_the_same_state() {
 #[test]
 fn canceled_comparison_has_no_result() {
     let mut session = session();
-    canceled(&mut session, Command::Analyze(AnalysisCommand::Compare(0, 1)));
+    canceled(&mut session, SessionCommand::Analyze(AnalysisCommand::Compare(0, 1)));
     assert!(session.comparison().is_none());
     assert_eq!(notice(&session), "canceled: the state is unchanged");
     session.command(AnalysisCommand::Compare(0, 1));
@@ -104,8 +106,9 @@ fn canceled_comparison_has_no_result() {
 #[test]
 fn canceled_full_evaluation_is_reported_and_can_be_repeated() {
     let mut session = session();
-    let query =
-        Command::Analyze(AnalysisCommand::Inspect(Inspect::Pod(NamespacedName::new("default", "zz-huge"))));
+    let query = SessionCommand::Analyze(AnalysisCommand::Inspect(Inspect::Pod(NamespacedName::new(
+        "default", "zz-huge",
+    ))));
     session.command(query.clone());
     let job = JobHandle::default();
     job.cancel(1);
@@ -138,7 +141,7 @@ fn full_evaluation_is_cached_per_position() {
 fn canceled_time_advance_reports_its_progress() {
     let mut session = session();
     let before = session.target().now();
-    canceled(&mut session, Command::Run(RunCommand::Advance(Advance::By(Duration::from_secs(3600)))));
+    canceled(&mut session, SessionCommand::Run(RunCommand::Advance(Advance::By(Duration::from_secs(3600)))));
     let by = session.target().now() - before;
     assert!(by < Duration::from_secs(3600), "{by:?}");
     assert_notice_starts_with(&session, "interrupted: time advanced by");

@@ -9,7 +9,7 @@ use schedscope_sandbox::edit::Edit;
 use schedscope_sandbox::testkit::sandboxes::{node, pod, sandbox};
 use schedscope_scheduler::trace::Phase;
 use schedscope_session::{
-    Advance, BackTo, Backend, Command, NavigateCommand, RunCommand, RunState, SandboxBackend,
+    Advance, BackTo, Backend, NavigateCommand, RunCommand, RunState, SandboxBackend, SessionCommand,
 };
 
 use crate::helpers::{digest, step_cycles};
@@ -159,21 +159,21 @@ fn reaching_the_start_or_end_of_history_is_reported() {
     assert_eq!(session.notice().unwrap().text, "this is the end of the history");
 }
 
-fn command() -> impl Strategy<Value = Command> {
+fn command() -> impl Strategy<Value = SessionCommand> {
     prop_oneof![
-        4 => Just(Command::Run(RunCommand::StepPhase)),
-        4 => Just(Command::Run(RunCommand::StepCycle)),
-        2 => Just(Command::Run(RunCommand::Advance(Advance::ToNextTimeout))),
-        1 => (1_u64..40).prop_map(|secs| Command::Run(RunCommand::Advance(Advance::By(Duration::from_secs(secs))))),
-        1 => Just(Command::Edit(Edit::Cordon("a".into()))),
-        1 => Just(Command::Edit(Edit::Uncordon("a".into()))),
-        1 => Just(Command::Edit(Edit::DeletePod(NamespacedName::new("default", "one")))),
-        3 => Just(Command::Navigate(NavigateCommand::Back(BackTo::Phase))),
-        2 => Just(Command::Navigate(NavigateCommand::Back(BackTo::Cycle))),
-        1 => Just(Command::Navigate(NavigateCommand::Seek(SeekTo::Position(0)))),
-        1 => Just(Command::Navigate(NavigateCommand::ToEnd)),
-        1 => (0_u64..60).prop_map(|secs| Command::Navigate(NavigateCommand::Seek(SeekTo::At(PositionSpec::Elapsed(Duration::from_secs(secs)))))),
-        1 => (0_usize..3).prop_map(|branch| Command::Navigate(NavigateCommand::ToBranch(branch))),
+        4 => Just(SessionCommand::Run(RunCommand::StepPhase)),
+        4 => Just(SessionCommand::Run(RunCommand::StepCycle)),
+        2 => Just(SessionCommand::Run(RunCommand::Advance(Advance::ToNextTimeout))),
+        1 => (1_u64..40).prop_map(|secs| SessionCommand::Run(RunCommand::Advance(Advance::By(Duration::from_secs(secs))))),
+        1 => Just(SessionCommand::Edit(Edit::Cordon("a".into()))),
+        1 => Just(SessionCommand::Edit(Edit::Uncordon("a".into()))),
+        1 => Just(SessionCommand::Edit(Edit::DeletePod(NamespacedName::new("default", "one")))),
+        3 => Just(SessionCommand::Navigate(NavigateCommand::Back(BackTo::Phase))),
+        2 => Just(SessionCommand::Navigate(NavigateCommand::Back(BackTo::Cycle))),
+        1 => Just(SessionCommand::Navigate(NavigateCommand::Seek(SeekTo::Position(0)))),
+        1 => Just(SessionCommand::Navigate(NavigateCommand::ToEnd)),
+        1 => (0_u64..60).prop_map(|secs| SessionCommand::Navigate(NavigateCommand::Seek(SeekTo::At(PositionSpec::Elapsed(Duration::from_secs(secs)))))),
+        1 => (0_usize..3).prop_map(|branch| SessionCommand::Navigate(NavigateCommand::ToBranch(branch))),
     ]
 }
 

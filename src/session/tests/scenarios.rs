@@ -8,7 +8,7 @@ use schedscope_debugger::PositionSpec;
 use schedscope_debugger::search::SeekTo;
 use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::edit::Edit;
-use schedscope_sandbox::edit::parse::ReadError;
+use schedscope_sandbox::edit::parse::ReadFileError;
 use schedscope_sandbox::run::{run_until_idle, run_with_cycle_time};
 use schedscope_sandbox::scenario::bundled::BUNDLED;
 use schedscope_sandbox::scenario::file::{ExternalSources, ScenarioFile, read};
@@ -21,11 +21,11 @@ use schedscope_session::{Advance, Backend, NavigateCommand, RunCommand, SandboxB
 
 use crate::helpers::step_cycles;
 
-fn no_file(name: &str) -> Result<String, ReadError> {
+fn no_file(name: &str) -> Result<String, ReadFileError> {
     Err(format!("{name}: no such file").into())
 }
 
-fn no_recording(name: &str) -> Result<Vec<(Duration, Object)>, ReadError> {
+fn no_recording(name: &str) -> Result<Vec<(Duration, Object)>, ReadFileError> {
     Err(format!("{name}: there is no such recording").into())
 }
 

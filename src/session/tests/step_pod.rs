@@ -1,10 +1,10 @@
 //! Tests for stepping through the cycle of a chosen pod.
 
 use schedscope_api::NamespacedName;
-use schedscope_debugger::Step;
+use schedscope_debugger::StepSize;
 use schedscope_sandbox::testkit::sandboxes::{node, node_of, pod, sandbox};
 use schedscope_scheduler::trace::Phase;
-use schedscope_session::{BackTo, Backend, Command, NavigateCommand, RunCommand, SandboxBackend};
+use schedscope_session::{BackTo, Backend, NavigateCommand, RunCommand, SandboxBackend, SessionCommand};
 
 use crate::helpers::{digest, notice};
 
@@ -21,8 +21,8 @@ fn session() -> SandboxBackend {
     SandboxBackend::new(sandbox(&(node("a", "2") + &pods.concat())))
 }
 
-fn step(session: &mut SandboxBackend, name: &str, step: Step) {
-    session.command(Command::StepPod(NamespacedName::new("default", name), step));
+fn step(session: &mut SandboxBackend, name: &str, step: StepSize) {
+    session.command(SessionCommand::StepPod(NamespacedName::new("default", name), step));
 }
 
 /// Returns the pod, attempt and phase of the newest cycle.
@@ -38,7 +38,7 @@ fn node_name(session: &SandboxBackend, pod: &str) -> String {
 #[test]
 fn the_last_pod_of_the_queue_is_scheduled_before_the_others() {
     let mut session = session();
-    step(&mut session, "last", Step::Cycle);
+    step(&mut session, "last", StepSize::Cycle);
     assert_eq!((node_name(&session, "last"), node_name(&session, "first")), ("a".into(), String::new()));
     assert_eq!(session.target().scheduler().counts().cycles, 1);
 }
@@ -47,7 +47,7 @@ fn the_last_pod_of_the_queue_is_scheduled_before_the_others() {
 fn the_first_phase_pops_the_pod_and_the_next_ones_continue_its_cycle() {
     let mut session = session();
     for phase in [Phase::Pop, Phase::PreFilter, Phase::Filter] {
-        step(&mut session, "last", Step::Phase);
+        step(&mut session, "last", StepSize::Phase);
         assert_eq!(cycle(&session), ("last".into(), 1, phase));
     }
 }
@@ -55,8 +55,8 @@ fn the_first_phase_pops_the_pod_and_the_next_ones_continue_its_cycle() {
 #[test]
 fn an_unschedulable_pod_is_attempted_again_without_waiting() {
     let mut session = session();
-    step(&mut session, "huge", Step::Cycle);
-    step(&mut session, "huge", Step::Phase);
+    step(&mut session, "huge", StepSize::Cycle);
+    step(&mut session, "huge", StepSize::Phase);
     assert_eq!(cycle(&session), ("huge".into(), 2, Phase::Pop));
 }
 
@@ -64,7 +64,7 @@ fn an_unschedulable_pod_is_attempted_again_without_waiting() {
 fn the_unfinished_cycle_of_another_pod_is_finished_first() {
     let mut session = session();
     session.command(RunCommand::StepPhase);
-    step(&mut session, "last", Step::Phase);
+    step(&mut session, "last", StepSize::Phase);
     assert_eq!(node_name(&session, "first"), "a");
     assert_eq!(cycle(&session), ("last".into(), 1, Phase::Pop));
 }
@@ -73,7 +73,7 @@ fn the_unfinished_cycle_of_another_pod_is_finished_first() {
 fn one_cycle_back_undoes_the_step_and_one_forward_repeats_it() {
     let mut session = session();
     let before = digest(&session);
-    step(&mut session, "last", Step::Cycle);
+    step(&mut session, "last", StepSize::Cycle);
     let after = digest(&session);
     session.command(NavigateCommand::Back(BackTo::Cycle));
     assert_eq!(digest(&session), before);
@@ -93,7 +93,7 @@ fn a_pod_without_a_cycle_is_reported_and_changes_nothing() {
         ("missing", "not found"),
     ];
     for (name, reason) in cases {
-        step(&mut session, name, Step::Cycle);
+        step(&mut session, name, StepSize::Cycle);
         assert!(notice(&session).contains(reason), "{name}: {}", notice(&session));
         assert_eq!((digest(&session), session.position()), before);
     }

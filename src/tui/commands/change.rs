@@ -4,9 +4,9 @@
 
 use schedscope_api::NamespacedName;
 use schedscope_api::summary::counted;
-use schedscope_sandbox::edit::parse::{ParseError, ParsedChanges, parse_command, starts_with_node};
+use schedscope_sandbox::edit::parse::{EditParseError, ParsedChanges, parse_command, starts_with_node};
 use schedscope_sandbox::edit::{DrainMode, Edit};
-use schedscope_session::{AnalysisCommand, Command, WhatIfView};
+use schedscope_session::{AnalysisCommand, SessionCommand, WhatIfView};
 
 use super::error::CommandLineError;
 use super::invocation::{Invocation, ParseResult, session, unique_or_default};
@@ -27,7 +27,7 @@ impl Completed {
         let mut words: Vec<String> = [verb].iter().chain(args).map(|word| (*word).to_owned()).collect();
         let mut added_node = None;
         let lacks_node =
-            starts_with_node(verb) && matches!(parse(&words), Err(ParseError::Usage(of)) if of == verb);
+            starts_with_node(verb) && matches!(parse(&words), Err(EditParseError::Usage(of)) if of == verb);
         if verb == "delete" && args.is_empty() {
             words.push(selected_object(call)?);
         } else if lacks_node && (args.is_empty() || call.node_or_selected(&[]).is_ok()) {
@@ -56,7 +56,7 @@ impl Completed {
 }
 
 /// Parsing has no side effects, so files are read when the command is executed.
-fn parse(words: &[String]) -> Result<ParsedChanges, ParseError> {
+fn parse(words: &[String]) -> Result<ParsedChanges, EditParseError> {
     let words: Vec<&str> = words.iter().map(String::as_str).collect();
     parse_command(&words, None, DrainMode::Default, &|_| Ok(String::new()))
 }
@@ -111,7 +111,7 @@ pub(super) fn change_with(call: &Invocation<'_>, verb: &str, args: &[&str]) -> P
     }
 
     let edits = &completed.changes.edits;
-    let command = Command::Edit(match &edits[..] {
+    let command = SessionCommand::Edit(match &edits[..] {
         [Edit::Apply { source, .. }] => {
             return Ok(ParsedCommand::LoadFile(FileKind::Manifest, source.clone()));
         }

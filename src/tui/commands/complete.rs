@@ -20,14 +20,14 @@ use super::{
 };
 use crate::action::Action;
 use crate::event_loop::files::expand_home;
-use crate::layout::Preset;
+use crate::layout::LayoutPreset;
 use crate::resource_list::ResourceKind;
 
 /// Maximum number of candidates. The best matches are kept.
 pub(crate) const MAX_COMPLETIONS: usize = 200;
 
 /// Returns the completions of `line`, as whole lines with descriptions.
-pub fn complete(line: &str, cx: &CommandCx<'_>) -> Vec<Candidate> {
+pub fn complete(line: &str, cx: &CommandCx<'_>) -> Vec<CompletionItem> {
     let line = line.trim_start();
     match line.split_once(char::is_whitespace) {
         None => complete_name(line),
@@ -40,7 +40,7 @@ pub fn complete(line: &str, cx: &CommandCx<'_>) -> Vec<Candidate> {
 
 /// A completion candidate.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Candidate {
+pub struct CompletionItem {
     /// The completed line.
     pub line: String,
     /// The synopsis of the remaining required and optional arguments.
@@ -58,8 +58,8 @@ pub struct Candidate {
 }
 
 /// Returns every command that the palette lists, each once.
-pub(crate) fn command_names() -> impl Iterator<Item = Candidate> {
-    let commands = COMMANDS.iter().map(|info| Candidate {
+pub(crate) fn command_names() -> impl Iterator<Item = CompletionItem> {
+    let commands = COMMANDS.iter().map(|info| CompletionItem {
         line: info.name.to_owned(),
         arguments: info.arguments,
         description: info.description,
@@ -74,14 +74,14 @@ pub(crate) fn command_names() -> impl Iterator<Item = Candidate> {
     commands.chain(actions)
 }
 
-fn action_candidate(action: Action) -> Candidate {
+fn action_candidate(action: Action) -> CompletionItem {
     let (line, description) = (action.name().to_owned(), action.info().description);
-    Candidate { line, description, action: Some(action), is_complete: true, ..Candidate::default() }
+    CompletionItem { line, description, action: Some(action), is_complete: true, ..CompletionItem::default() }
 }
 
 /// The first candidate of an alias or a full name is what that text runs.
-fn complete_name(typed: &str) -> Vec<Candidate> {
-    let mut ranked: Vec<(u32, Candidate)> =
+fn complete_name(typed: &str) -> Vec<CompletionItem> {
+    let mut ranked: Vec<(u32, CompletionItem)> =
         command_names().filter_map(|candidate| Some((rank(&candidate.line, typed)?, candidate))).collect();
     let exact = Action::parse(resolve_alias(typed).unwrap_or(typed)).filter(|action| action.is_runnable());
     if let Some(action) = exact {
@@ -94,7 +94,7 @@ fn complete_name(typed: &str) -> Vec<Candidate> {
     ranked.into_iter().map(|(_, candidate)| candidate).collect()
 }
 
-fn complete_argument(info: &CommandInfo, rest: &str, cx: &CommandCx<'_>) -> Vec<Candidate> {
+fn complete_argument(info: &CommandInfo, rest: &str, cx: &CommandCx<'_>) -> Vec<CompletionItem> {
     if info.completions == [Arg::Fault] && !rest.starts_with("down ") && !rest.starts_with("up ") {
         return complete_fault(rest);
     }
@@ -139,7 +139,7 @@ fn complete_argument(info: &CommandInfo, rest: &str, cx: &CommandCx<'_>) -> Vec<
     let is_last = n_previous + 1 >= info.completions.len();
     ranked
         .into_iter()
-        .map(|(_, word)| Candidate {
+        .map(|(_, word)| CompletionItem {
             line: format!("{prefix} {word}"),
             action: Action::parse(&format!("{prefix} {word}")),
             continues: kind == Arg::RuleField
@@ -151,7 +151,7 @@ fn complete_argument(info: &CommandInfo, rest: &str, cx: &CommandCx<'_>) -> Vec<
                 (Arg::Word, _) if takes_argument(info, &word) => false,
                 _ => is_last && !is_template(kind) && !word.ends_with('/'),
             },
-            ..Candidate::default()
+            ..CompletionItem::default()
         })
         .collect()
 }
@@ -163,14 +163,14 @@ fn takes_argument(info: &CommandInfo, word: &str) -> bool {
 }
 
 /// Returns the forms of `:fault` that start with the typed arguments.
-fn complete_fault(typed: &str) -> Vec<Candidate> {
+fn complete_fault(typed: &str) -> Vec<CompletionItem> {
     let of_nodes = [("down", "make a node unreachable"), ("up", "recover an unreachable node")];
     let forms = faults::FORMS.into_iter().chain(of_nodes).filter(|(form, _)| form.starts_with(typed));
-    let candidate = |(form, description)| Candidate {
+    let candidate = |(form, description)| CompletionItem {
         line: format!("fault {form}"),
         description,
         is_complete: true,
-        ..Candidate::default()
+        ..CompletionItem::default()
     };
     forms.map(candidate).collect()
 }
@@ -249,7 +249,7 @@ fn words(info: &CommandInfo, kind: Arg, previous: &[&str], typed: &str, cx: &Com
         Arg::Fault => Vec::new(),
         Arg::Setting => {
             let themes = cx.themes.names().map(|name| format!("theme {name}"));
-            let layouts = Preset::ALL.map(|preset| format!("layout {}", preset.as_str()));
+            let layouts = LayoutPreset::ALL.map(|preset| format!("layout {}", preset.as_str()));
             next_words(themes.chain(layouts).chain(Setting::all().map(|it| it.to_string())), previous)
         }
     }
@@ -394,7 +394,7 @@ pub(crate) fn contains_subsequence(name: &str, word: &str) -> bool {
 }
 
 /// Returns whether `typed` is a part of the candidate's name, and has no meaning of its own.
-pub(crate) fn is_partial_name(typed: &str, candidate: &Candidate) -> bool {
+pub(crate) fn is_partial_name(typed: &str, candidate: &CompletionItem) -> bool {
     resolve_alias(typed).is_none()
         && ResourceKind::parse(typed).is_none()
         && rank(&candidate.line, typed).is_some_and(|rank| rank < SUBSEQUENCE)

@@ -9,7 +9,7 @@ use super::error::CommandLineError;
 use super::invocation::{Invocation, ParseResult, invalid};
 use super::parsed::{LessonCommand, ParsedCommand, Setting};
 use crate::action::Action;
-use crate::layout::Preset;
+use crate::layout::LayoutPreset;
 use crate::panes::PaneId;
 use crate::panes::map::Grouping;
 use crate::resource_list::{ResourceKind, ResourceList};
@@ -107,9 +107,9 @@ pub(super) fn set(call: &Invocation<'_>) -> ParseResult {
     let parsed = match call.args {
         ["theme", name] => Some(ParsedCommand::Theme((*name).to_owned())),
         ["layout", name] => {
-            let hint = nearest(name, Preset::ALL.map(Preset::as_str));
+            let hint = nearest(name, LayoutPreset::ALL.map(LayoutPreset::as_str));
             let error = CommandLineError::UnknownLayout { name: (*name).to_owned(), hint };
-            Some(ParsedCommand::Layout(Preset::parse(name).ok_or(error)?))
+            Some(ParsedCommand::Layout(LayoutPreset::parse(name).ok_or(error)?))
         }
         args => Setting::all().find(|setting| setting.to_string() == args.join(" ")).map(ParsedCommand::Set),
     };

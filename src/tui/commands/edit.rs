@@ -5,7 +5,7 @@ use schedscope_api::{NamespacedName, Str};
 use schedscope_sandbox::edit::Edit;
 use schedscope_scheduler::node_choice::NodeRefusal;
 use schedscope_scheduler::view::WaitingRow;
-use schedscope_session::Command;
+use schedscope_session::SessionCommand;
 
 use super::error::CommandLineError;
 use super::invocation::{Invocation, ParseResult, namespaced_name, number, session};
@@ -14,7 +14,7 @@ use super::parsed::ParsedCommand;
 use crate::action::Action;
 
 fn confirm(prompt: String, detail: impl Into<String>, edit: Edit) -> ParseResult {
-    Ok(ParsedCommand::Confirm { prompt, detail: detail.into(), command: Command::Edit(edit) })
+    Ok(ParsedCommand::Confirm { prompt, detail: detail.into(), command: SessionCommand::Edit(edit) })
 }
 
 pub(super) fn create(call: &Invocation<'_>) -> ParseResult {

@@ -6,7 +6,7 @@ use schedscope_api::NamespacedName;
 use schedscope_cluster::informers::PartialView;
 use schedscope_cluster::read_only::ReadOnly;
 use schedscope_debugger::InvalidPosition;
-use schedscope_debugger::breakpoints::ParseError;
+use schedscope_debugger::breakpoints::BreakpointParseError;
 use schedscope_debugger::breakpoints::expr::Field;
 use schedscope_sandbox::edit::parse::{self, FORMS};
 use schedscope_sandbox::faults::FaultSyntaxError;
@@ -95,7 +95,7 @@ pub enum CommandLineError {
     #[error(transparent)]
     Position(#[from] InvalidPosition),
     #[error(transparent)]
-    Condition(#[from] ParseError),
+    Condition(#[from] BreakpointParseError),
     #[error(transparent)]
     Manifest(#[from] ManifestError),
 }
@@ -108,8 +108,8 @@ fn change_forms() -> String {
     FORMS.iter().map(|(form, _)| *form).collect::<Vec<_>>().join(", ")
 }
 
-impl From<parse::ParseError> for CommandLineError {
-    fn from(error: parse::ParseError) -> Self {
+impl From<parse::EditParseError> for CommandLineError {
+    fn from(error: parse::EditParseError) -> Self {
         Self::InvalidChange(error.to_string())
     }
 }

@@ -5,7 +5,7 @@ use std::str::FromStr;
 use schedscope_api::{Kind, NamespacedName, Str};
 use schedscope_sandbox::edit::parse::kind_named;
 use schedscope_scheduler::framework::NodeInfo;
-use schedscope_session::{Command, SessionView};
+use schedscope_session::{SessionCommand, SessionView};
 
 use super::error::CommandLineError;
 use super::parsed::ParsedCommand;
@@ -131,7 +131,7 @@ pub(super) fn split_name<'s, 'a>(kind: Kind, args: &'s [&'a str]) -> Option<(&'a
     }
 }
 
-pub(super) fn session(command: impl Into<Command>) -> ParseResult {
+pub(super) fn session(command: impl Into<SessionCommand>) -> ParseResult {
     Ok(ParsedCommand::Session(command.into()))
 }
 

@@ -6,6 +6,7 @@ use serde_json::{Map, Value, json};
 use thiserror::Error;
 
 use schedscope_api::NamespacedName;
+use schedscope_api::label::{HOSTNAME, ZONE};
 
 use crate::suggest::nearest;
 
@@ -91,7 +92,7 @@ pub(super) fn node(name: &str, settings: &[&str]) -> Result<String, ManifestErro
         resources.insert(resource.to_owned(), amount.into());
     }
     let mut labels = Map::new();
-    labels.insert("kubernetes.io/hostname".to_owned(), name.into());
+    labels.insert(HOSTNAME.to_owned(), name.into());
     for setting in settings {
         let (name, value) = split(setting)?;
         match name.split_once(':') {
@@ -100,7 +101,7 @@ pub(super) fn node(name: &str, settings: &[&str]) -> Result<String, ManifestErro
                 "cpu" | "memory" | "ephemeral-storage" | "pods" => {
                     drop(resources.insert(name.to_owned(), value.into()))
                 }
-                "zone" => drop(labels.insert("topology.kubernetes.io/zone".to_owned(), value.into())),
+                "zone" => drop(labels.insert(ZONE.to_owned(), value.into())),
                 name if name.contains('/') => drop(resources.insert(name.to_owned(), value.into())),
                 name => {
                     return Err(ManifestError::UnknownSetting {
@@ -169,7 +170,7 @@ mod tests {
         let [node] = items(&node("n-1", &["cpu=8", "zone=b"]).unwrap()).try_into().unwrap();
         assert_eq!(node["status"]["allocatable"]["cpu"], "8");
         assert_eq!(node["status"]["allocatable"]["pods"], "110");
-        assert_eq!(node["metadata"]["labels"]["topology.kubernetes.io/zone"], "b");
+        assert_eq!(node["metadata"]["labels"][ZONE], "b");
     }
 
     #[test]

@@ -3,7 +3,7 @@
 use std::fmt;
 
 use schedscope_sandbox::edit::EditTarget;
-use schedscope_session::Command;
+use schedscope_session::SessionCommand;
 
 use crate::action::Action;
 use crate::layout;
@@ -21,7 +21,7 @@ pub enum ParsedCommand {
     /// Runs an action.
     Action(Action),
     /// Sends a command to the session.
-    Session(Command),
+    Session(SessionCommand),
     /// Sends a destructive command to the session after confirmation.
     Confirm {
         /// The prompt, which names the affected object.
@@ -29,7 +29,7 @@ pub enum ParsedCommand {
         /// Additional information, such as how to undo the command.
         detail: String,
         /// The command to send if the user confirms.
-        command: Command,
+        command: SessionCommand,
     },
     /// Prompts the user to enable writes to the cluster.
     Arm {
@@ -49,7 +49,7 @@ pub enum ParsedCommand {
     /// Changes a setting until the console exits.
     Set(Setting),
     /// Changes the layout.
-    Layout(layout::Preset),
+    Layout(layout::LayoutPreset),
     /// Runs a lesson command.
     Lesson(LessonCommand),
     /// Defines a term, or the terms of the selection if none is given.

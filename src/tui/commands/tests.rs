@@ -8,7 +8,7 @@ use schedscope_api::{Kind, NamespacedName, Str};
 use schedscope_sandbox::edit::Edit;
 use schedscope_scheduler::framework::NodeInfo;
 use schedscope_scheduler::view::View;
-use schedscope_session::{Command, SessionView};
+use schedscope_session::{SessionCommand, SessionView};
 
 use super::*;
 use crate::panes::Subject;
@@ -44,8 +44,8 @@ fn parse_line(line: &str, selected: Option<&Subject>) -> Result<ParsedCommand, S
 fn edit(line: &str) -> Edit {
     let node = Subject::Node(Str::from("a-1"));
     match parse_line(line, Some(&node)).unwrap() {
-        ParsedCommand::Session(Command::Edit(edit))
-        | ParsedCommand::Confirm { command: Command::Edit(edit), .. } => edit,
+        ParsedCommand::Session(SessionCommand::Edit(edit))
+        | ParsedCommand::Confirm { command: SessionCommand::Edit(edit), .. } => edit,
         other => unreachable!("{other:?}"),
     }
 }

@@ -10,7 +10,7 @@ use futures::stream::BoxStream;
 use super::tty::events;
 use crate::exit::TuiError;
 use crate::keymap::Key;
-use crate::shell::{Effect, MouseInput, Shell};
+use crate::shell::{MouseInput, Shell, ShellEffect};
 use crate::terminal::Terminal;
 
 /// The stream of key, paste and mouse events, and on Windows of resize events. It is dropped while the terminal is
@@ -72,7 +72,7 @@ pub(crate) const fn is_from_user(event: &Event) -> bool {
 }
 
 /// Passes an event to the shell. Returns `None` if the event cannot change the screen.
-pub(crate) fn dispatch(event: Event, shell: &mut Shell) -> Option<Vec<Effect>> {
+pub(crate) fn dispatch(event: Event, shell: &mut Shell) -> Option<Vec<ShellEffect>> {
     match event {
         Event::Key(key) if key.kind != KeyEventKind::Release => Some(shell.on_key(Key::from_event(&key)?)),
         Event::Paste(text) => Some(shell.on_paste(&text)),

@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
-use super::{Binding, Key, Keymap, Target};
+use super::{Binding, Key, KeyTarget, Keymap};
 use crate::action::{Action, Context};
 use crate::commands::check_name;
 use crate::file_error::{FileError, position};
@@ -150,15 +150,15 @@ impl Reader<'_> {
     }
 
     /// Parses a command line. Returns `Some(None)` for `none`, and `None` after an error.
-    fn read_target(&mut self, context: Context, text: &str, span: Range<usize>) -> Option<Option<Target>> {
+    fn read_target(&mut self, context: Context, text: &str, span: Range<usize>) -> Option<Option<KeyTarget>> {
         let line = text.trim().trim_start_matches(':');
         if line == "none" {
             return Some(None);
         }
         let (target, contexts) = match Action::parse(line) {
-            Some(action) => (Target::Action(action), action.info().contexts),
+            Some(action) => (KeyTarget::Action(action), action.info().contexts),
             None => match check_name(line) {
-                Ok(()) => (Target::Command(line.to_owned()), &[Context::Global][..]),
+                Ok(()) => (KeyTarget::Command(line.to_owned()), &[Context::Global][..]),
                 Err(error) => return self.fail(span, error.to_string()),
             },
         };
@@ -229,15 +229,15 @@ mod tests {
         let text = "[[stepper]]\non = 'N'\nrun = 'cycle'\n[[queues]]\non = 'n'\nrun = 'none'\n";
         let keymap = with_overrides(built_in(), "keys.toml", text).unwrap();
         let key = |text: &str| Key::parse(text).unwrap();
-        assert_eq!(keymap.lookup(&PANE, key("N")), Some(&Target::Action(Action::StepCycle)));
+        assert_eq!(keymap.lookup(&PANE, key("N")), Some(&KeyTarget::Action(Action::StepCycle)));
         assert_eq!(keymap.lookup(&PANE, key("n")), None);
-        assert_eq!(keymap.lookup(&PANE[1..], key("n")), Some(&Target::Action(Action::StepCycle)));
+        assert_eq!(keymap.lookup(&PANE[1..], key("n")), Some(&KeyTarget::Action(Action::StepCycle)));
     }
 
     #[test]
     fn any_command_line_can_be_bound() {
         let keymap = with_overrides(built_in(), "keys.toml", "[[global]]\non = 'n'\nrun = ':next failure'\n");
-        let command = Target::Command("next failure".to_owned());
+        let command = KeyTarget::Command("next failure".to_owned());
         assert_eq!(keymap.unwrap().lookup(&PANE, Key::parse("n").unwrap()), Some(&command));
         assert_eq!(
             errors("[[overlay]]\non = 'n'\nrun = 'next failure'\n"),

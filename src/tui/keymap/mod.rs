@@ -14,7 +14,7 @@ pub use key::Key;
 
 /// What a key runs.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Target {
+pub enum KeyTarget {
     /// An action.
     Action(Action),
     /// A command line that is not the name of an action.
@@ -29,7 +29,7 @@ pub struct Binding {
     /// The key.
     pub key: Key,
     /// What the key runs, or `None` if the key was unbound.
-    pub target: Option<Target>,
+    pub target: Option<KeyTarget>,
     /// A user-defined description.
     pub description: Option<String>,
 }
@@ -38,7 +38,7 @@ impl Binding {
     /// Returns the bound action, unless the key is unbound or runs a command line.
     pub const fn action(&self) -> Option<Action> {
         match self.target {
-            Some(Target::Action(action)) => Some(action),
+            Some(KeyTarget::Action(action)) => Some(action),
             _ => None,
         }
     }
@@ -58,7 +58,7 @@ impl Keymap {
 
     /// Looks up a key in `contexts`, which are ordered most specific first. The first context that binds the
     /// key wins. In a text input, characters take precedence over the bindings of the other contexts.
-    pub fn lookup(&self, contexts: &[Context], key: Key) -> Option<&Target> {
+    pub fn lookup(&self, contexts: &[Context], key: Key) -> Option<&KeyTarget> {
         let contexts = match contexts {
             [Context::TextInput, ..] if key.typed().is_some() => &[Context::TextInput],
             _ => contexts,
@@ -128,14 +128,17 @@ impl Keymap {
 mod tests {
     use super::*;
 
-    fn lookup(contexts: &[Context], key: &str) -> Option<Target> {
+    fn lookup(contexts: &[Context], key: &str) -> Option<KeyTarget> {
         load::built_in().lookup(contexts, Key::parse(key).unwrap()).cloned()
     }
 
     #[test]
     fn most_specific_context_wins() {
-        assert_eq!(lookup(&[Context::Stepper], "n"), Some(Target::Action(Action::StepCycle)));
-        assert_eq!(lookup(&[Context::Confirm, Context::Stepper], "n"), Some(Target::Action(Action::Decline)));
+        assert_eq!(lookup(&[Context::Stepper], "n"), Some(KeyTarget::Action(Action::StepCycle)));
+        assert_eq!(
+            lookup(&[Context::Confirm, Context::Stepper], "n"),
+            Some(KeyTarget::Action(Action::Decline))
+        );
         assert_eq!(lookup(&[Context::Stepper], "Z"), None);
     }
 
@@ -143,7 +146,7 @@ mod tests {
     fn characters_are_not_keys_of_other_contexts_in_a_text_input() {
         let contexts = [Context::TextInput, Context::List];
         assert_eq!(lookup(&contexts, "j"), None);
-        assert_eq!(lookup(&contexts, "pgdn"), Some(Target::Action(Action::PageDown)));
+        assert_eq!(lookup(&contexts, "pgdn"), Some(KeyTarget::Action(Action::PageDown)));
     }
 
     #[test]

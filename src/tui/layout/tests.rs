@@ -5,7 +5,7 @@ use PaneId::{Agreement, Cycle, Details, Log, Matrix, Nodes, Pending, Queues, Tim
 
 const START: Arrangement = Arrangement::START;
 const STEPPING: Arrangement = Arrangement { is_stepping: true, ..START };
-const FULL: Contents<'static> = Contents {
+const FULL: SessionContents<'static> = SessionContents {
     of_pane: &|_, _| Content::Fill,
     is_preempting: false,
     has_selection: true,
@@ -13,7 +13,7 @@ const FULL: Contents<'static> = Contents {
     is_replay: false,
 };
 /// A small cluster before its first cycle.
-const UNSTARTED: Contents<'static> = Contents {
+const UNSTARTED: SessionContents<'static> = SessionContents {
     of_pane: &|id, _| match id {
         Cycle | Matrix | Log | Timeline | Agreement => Content::Empty(""),
         Nodes | Pending => Content::Lines(5),
@@ -28,18 +28,22 @@ fn focusing(panes: &[PaneId]) -> Arrangement {
     arrangement
 }
 
-fn places((width, height): (u16, u16), arrangement: &Arrangement, contents: &Contents<'_>) -> Vec<Place> {
+fn places(
+    (width, height): (u16, u16),
+    arrangement: &Arrangement,
+    contents: &SessionContents<'_>,
+) -> Vec<PanePosition> {
     match layout(Rect::new(0, 0, width, height), arrangement, contents) {
         Layout::TooSmall => Vec::new(),
         Layout::Panes { panes, .. } => panes,
     }
 }
 
-fn panes(size: (u16, u16), arrangement: &Arrangement, contents: &Contents<'_>) -> Vec<PaneId> {
+fn panes(size: (u16, u16), arrangement: &Arrangement, contents: &SessionContents<'_>) -> Vec<PaneId> {
     places(size, arrangement, contents).into_iter().map(|place| place.pane).collect()
 }
 
-fn area_of(places: &[Place], id: PaneId) -> Rect {
+fn area_of(places: &[PanePosition], id: PaneId) -> Rect {
     places.iter().find(|place| place.pane == id).unwrap().area
 }
 
@@ -71,7 +75,10 @@ fn small_screen_shows_the_queues_until_the_user_steps() {
 
 #[test]
 fn small_screen_shows_the_map_instead_of_the_matrix_for_a_preemption() {
-    assert_eq!(panes((80, 24), &STEPPING, &Contents { is_preempting: true, ..FULL }), [Queues, Cycle, Nodes]);
+    assert_eq!(
+        panes((80, 24), &STEPPING, &SessionContents { is_preempting: true, ..FULL }),
+        [Queues, Cycle, Nodes]
+    );
 }
 
 #[test]
@@ -111,7 +118,7 @@ fn zoom_gives_the_focused_pane_the_whole_screen() {
 #[test]
 fn teach_preset_puts_the_cycle_and_the_matrix_side_by_side_if_they_fit() {
     let mut teach = START;
-    teach.set_preset(Preset::Teach);
+    teach.set_preset(LayoutPreset::Teach);
     for (size, is_side_by_side) in
         [((200, 60), true), ((110, 24), true), ((80, 24), false), ((80, 20), false)]
     {
@@ -121,7 +128,7 @@ fn teach_preset_puts_the_cycle_and_the_matrix_side_by_side_if_they_fit() {
 }
 
 /// Asserts the invariants of a layout.
-fn check(width: u16, height: u16, arrangement: &Arrangement, contents: &Contents<'_>) {
+fn check(width: u16, height: u16, arrangement: &Arrangement, contents: &SessionContents<'_>) {
     let area = Rect::new(0, 0, width, height);
     let case = || format!("{width}x{height} {arrangement:?}");
     let Layout::Panes { status, tabs, panes, footer } = layout(area, arrangement, contents) else {
@@ -144,8 +151,8 @@ fn check(width: u16, height: u16, arrangement: &Arrangement, contents: &Contents
 
 #[test]
 fn panes_tile_the_screen_and_show_the_focus_and_the_cycle_at_every_size() {
-    let sessions = [FULL, UNSTARTED, Contents { is_live: true, is_replay: true, ..FULL }];
-    for (preset, id) in Preset::ALL.into_iter().flat_map(|preset| PaneId::ALL.map(|id| (preset, id))) {
+    let sessions = [FULL, UNSTARTED, SessionContents { is_live: true, is_replay: true, ..FULL }];
+    for (preset, id) in LayoutPreset::ALL.into_iter().flat_map(|preset| PaneId::ALL.map(|id| (preset, id))) {
         for (is_stepping, contents) in
             sessions.iter().flat_map(|contents| [(false, contents), (true, contents)])
         {

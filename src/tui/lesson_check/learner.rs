@@ -11,7 +11,7 @@ use crate::keymap::Key;
 use crate::lessons::instruction::{Input, InvalidInput, instructions};
 use crate::lessons::{Course, EvidenceRow};
 use crate::settings::Appearance;
-use crate::shell::{Effect, Shell};
+use crate::shell::{Shell, ShellEffect};
 use crate::theme::{ColorDepth, Theme};
 use crate::widgets::text;
 
@@ -58,9 +58,9 @@ impl Learner {
         learner
     }
 
-    fn apply(&mut self, effects: Vec<Effect>) {
+    fn apply(&mut self, effects: Vec<ShellEffect>) {
         for effect in effects {
-            if let Effect::Session(command) = effect {
+            if let ShellEffect::Session(command) = effect {
                 self.session.command(command);
             }
         }

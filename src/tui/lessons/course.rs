@@ -1,7 +1,7 @@
 //! The state of a learner's course: the current lesson and question, the answers given, and the feedback.
 //!
 //! The course does no rendering. For each input it returns what the session should do ([`CourseStep`]), and
-//! it provides the content to display as [`Block`]s and [`MenuItem`]s.
+//! it provides the content to display as [`LessonBlock`]s and [`MenuItem`]s.
 
 use std::rc::Rc;
 use std::sync::Arc;
@@ -10,14 +10,14 @@ use schedscope_api::NamespacedName;
 use schedscope_debugger::Operation;
 use schedscope_sandbox::Sandbox;
 use schedscope_scheduler::framework::runtime::Registry;
-use schedscope_session::Preset;
+use schedscope_session::SessionPreset;
 
 use super::answer::normalize;
 use super::evidence_row::EvidenceRow;
 use super::feedback;
 use super::file::{Lesson, Question};
 use super::play::{PlayError, Played, PlayedQuestion, play};
-use super::progress::{Done, Progress, ProgressStore};
+use super::progress::{CourseProgress, Done, ProgressStore};
 use super::script::object_name;
 use crate::action::Action;
 
@@ -70,7 +70,7 @@ pub enum CourseError {
 
 /// A block of lesson content to display.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Block {
+pub enum LessonBlock {
     /// A paragraph of the scenario description.
     Text(String),
     /// The question number, the number of questions, and the question text.
@@ -122,7 +122,7 @@ pub enum MenuItem {
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct CourseStep {
     /// The sandbox state to load into the session.
-    pub preset: Option<Preset>,
+    pub preset: Option<SessionPreset>,
     /// The pane to focus.
     pub look: Option<String>,
     /// The rows that the pane must keep in view.
@@ -163,7 +163,7 @@ pub struct Course {
     /// The length of the session's history.
     n_operations: usize,
     n_correct: usize,
-    progress: Progress,
+    progress: CourseProgress,
     store: Option<Arc<dyn ProgressStore>>,
 }
 
@@ -176,7 +176,7 @@ impl Course {
         lessons: Arc<[Lesson]>,
         at: usize,
         registry: Registry,
-        progress: Progress,
+        progress: CourseProgress,
         store: Option<Arc<dyn ProgressStore>>,
     ) -> Result<Self, CourseError> {
         let lesson = lessons.get(at).ok_or(CourseError::NotFound)?;
@@ -206,7 +206,7 @@ impl Course {
     }
 
     /// Returns the learner's progress.
-    pub const fn progress(&self) -> &Progress {
+    pub const fn progress(&self) -> &CourseProgress {
         &self.progress
     }
 
@@ -294,8 +294,8 @@ impl Course {
         CourseStep { preset: Some(self.preset(n_ops)), look, evidence, ..CourseStep::default() }
     }
 
-    fn preset(&self, n_ops: usize) -> Preset {
-        Preset::new(self.played.initial.clone(), self.played.ops.get(..n_ops).unwrap_or_default())
+    fn preset(&self, n_ops: usize) -> SessionPreset {
+        SessionPreset::new(self.played.initial.clone(), self.played.ops.get(..n_ops).unwrap_or_default())
     }
 
     /// Returns the step that moves the session to the point at which the answer is visible.
@@ -452,38 +452,38 @@ impl Course {
     }
 
     /// Returns the content to display for the current lesson.
-    pub fn blocks(&self) -> Vec<Block> {
+    pub fn blocks(&self) -> Vec<LessonBlock> {
         let (Some(lesson), Some(question), Some(played)) =
             (self.lesson(), self.question(), self.played_question())
         else {
             return Vec::new();
         };
-        let mut blocks: Vec<Block> = Vec::new();
+        let mut blocks: Vec<LessonBlock> = Vec::new();
         if self.question == 0 && !self.is_revealed() {
-            blocks.extend(lesson.text.split("\n\n").map(|text| Block::Text(text.to_owned())));
+            blocks.extend(lesson.text.split("\n\n").map(|text| LessonBlock::Text(text.to_owned())));
         }
         let n = lesson.questions.len();
-        blocks.push(Block::Question(self.question + 1, n, question.ask.clone()));
+        blocks.push(LessonBlock::Question(self.question + 1, n, question.ask.clone()));
         let Some(is_found) = self.state.revealed else {
             // Hints and the last incorrect answer are in chronological order.
-            let mut hints = question.hints.iter().take(self.state.n_hints).cloned().map(Block::Hint);
+            let mut hints = question.hints.iter().take(self.state.n_hints).cloned().map(LessonBlock::Hint);
             if let Some(wrong) = self.state.wrong.last() {
                 blocks.extend(hints.by_ref().take(wrong.n_hints));
                 let reason = if self.is_reason_withheld() { Vec::new() } else { wrong.reason.clone() };
-                blocks.push(Block::Incorrect(wrong.typed.clone(), reason));
-                blocks.extend(self.is_reason_withheld().then(|| Block::Actions(self.actions(played))));
+                blocks.push(LessonBlock::Incorrect(wrong.typed.clone(), reason));
+                blocks.extend(self.is_reason_withheld().then(|| LessonBlock::Actions(self.actions(played))));
             }
             blocks.extend(hints);
             return blocks;
         };
-        let result = if is_found { Block::Correct } else { Block::Revealed };
+        let result = if is_found { LessonBlock::Correct } else { LessonBlock::Revealed };
         let evidence = feedback::explain_correct(&question.answer, &played.lesson_state);
         blocks.push(result(played.answer.to_string(), evidence));
         if !question.because.is_empty() {
-            blocks.push(Block::Because(question.because.clone()));
+            blocks.push(LessonBlock::Because(question.because.clone()));
         }
         if self.is_done() {
-            blocks.push(Block::Done(self.n_correct, n));
+            blocks.push(LessonBlock::Done(self.n_correct, n));
         }
         blocks
     }

@@ -6,7 +6,7 @@ use serde::Deserialize;
 use toml::Spanned;
 
 use schedscope_api::manifest::{Place, Source};
-use schedscope_sandbox::edit::parse::ReadError;
+use schedscope_sandbox::edit::parse::ReadFileError;
 
 use super::evidence_row::EvidenceRow;
 use super::expression::Expression;
@@ -182,7 +182,7 @@ const fn one() -> u64 {
 }
 
 /// A callback that reads a file referenced by a lesson.
-pub type ReadFile<'a> = &'a dyn Fn(&str) -> Result<String, ReadError>;
+pub type ReadFile<'a> = &'a dyn Fn(&str) -> Result<String, ReadFileError>;
 
 struct Reader<'a> {
     file: &'a str,

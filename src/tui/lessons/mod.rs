@@ -24,9 +24,9 @@ pub mod progress;
 pub mod script;
 
 pub use answer::Answer;
-pub use course::{Block, Course, CourseError, CourseStep, MenuItem};
+pub use course::{Course, CourseError, CourseStep, LessonBlock, MenuItem};
 pub use evidence_row::EvidenceRow;
 pub use expression::{Expression, LessonState};
 pub use file::{Lesson, LessonError, Question};
 pub use play::{PlayError, Played, play};
-pub use progress::{Progress, ProgressStore};
+pub use progress::{CourseProgress, ProgressStore};

@@ -15,7 +15,7 @@ use schedscope_sandbox::edit::EditError;
 use schedscope_sandbox::run::{PreemptionLoop, RunStep, run_with_observer};
 use schedscope_sandbox::store::SandboxApi;
 use schedscope_scheduler::config::{
-    Diagnostics, FeatureGates, GateErrors, ReadOptions, Release, SchedulerConfig,
+    ConfigReadOptions, Diagnostics, FeatureGates, GateErrors, Release, SchedulerConfig,
 };
 use schedscope_scheduler::framework::runtime::{ProfileError, Registry, build_profiles};
 use schedscope_scheduler::pod_group_trace::PlacementTrace;
@@ -117,7 +117,7 @@ fn build_sandbox(setup: &Setup, registry: &Registry) -> Result<Sandbox, SetupErr
         None => SchedulerConfig::default_for_gates(&gates),
         Some(source) => {
             let catalog = registry.catalog(&gates);
-            let options = ReadOptions { source: &source.name, gates: &gates, catalog: &catalog };
+            let options = ConfigReadOptions { source: &source.name, gates: &gates, catalog: &catalog };
             SchedulerConfig::read(&source.text, options).map_err(SetupError::Config)?
         }
     };

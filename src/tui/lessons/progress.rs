@@ -20,14 +20,14 @@ pub struct Done {
 
 /// The completed lessons, by ID.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Progress {
+pub struct CourseProgress {
     #[serde(default)]
     schema: String,
     #[serde(default)]
     lessons: BTreeMap<String, Done>,
 }
 
-impl Progress {
+impl CourseProgress {
     /// Parses progress from JSON. Invalid input yields empty progress.
     pub fn read(text: &str) -> Self {
         serde_json::from_str(text).unwrap_or_default()
@@ -64,7 +64,7 @@ pub trait ProgressStore: fmt::Debug + Send + Sync {
     ///
     /// # Errors
     /// Returns an error if saving fails.
-    fn save(&self, progress: &Progress) -> Result<(), Box<dyn Error + Send + Sync>>;
+    fn save(&self, progress: &CourseProgress) -> Result<(), Box<dyn Error + Send + Sync>>;
 }
 
 #[cfg(test)]
@@ -73,15 +73,15 @@ mod tests {
 
     #[test]
     fn best_result_is_kept_and_progress_round_trips() {
-        let mut progress = Progress::default();
+        let mut progress = CourseProgress::default();
         progress.record("filter", Done { right: 2, of: 2 });
         progress.record("filter", Done { right: 1, of: 2 });
-        let read = Progress::read(&progress.text());
+        let read = CourseProgress::read(&progress.text());
         assert_eq!(read.of("filter"), Some(Done { right: 2, of: 2 }));
         assert_eq!(read.n_done(), 1);
         // The result is replaced if the number of questions has changed.
         progress.record("filter", Done { right: 1, of: 3 });
         assert_eq!(progress.of("filter"), Some(Done { right: 1, of: 3 }));
-        assert_eq!(Progress::read("broken").n_done(), 0);
+        assert_eq!(CourseProgress::read("broken").n_done(), 0);
     }
 }

@@ -9,7 +9,7 @@ use ratatui::text::Line;
 
 use schedscope_cluster::preflight::{OwnLease, PreflightCheck};
 use schedscope_cluster::view::LiveView;
-use schedscope_session::{Command, LiveCommand};
+use schedscope_session::{LiveCommand, SessionCommand};
 
 use super::{
     Contents, Overlay, OverlayCx, OverlayOutcome, below, dialog, put_hints, put_prompt, put_wrapped,
@@ -131,7 +131,7 @@ impl Overlay for Arm {
         match action {
             Action::Accept if self.editor.text().trim() == Self::expected_text(live) => {
                 let command = if self.is_forced { LiveCommand::ForceArm } else { LiveCommand::Arm };
-                OverlayOutcome::Session(Command::Live(command))
+                OverlayOutcome::Session(SessionCommand::Live(command))
             }
             Action::Accept => {
                 self.is_mismatch = true;

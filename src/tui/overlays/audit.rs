@@ -5,7 +5,7 @@ use ratatui::layout::{Layout, Rect};
 use ratatui::text::Line;
 
 use schedscope_analysis::audit::{AuditReport, Exposure, Harm, document, text as sentences};
-use schedscope_session::{AnalysisCommand, Command, SessionView};
+use schedscope_session::{AnalysisCommand, SessionCommand, SessionView};
 
 use super::what_if::{CONTEXTS, MIN_MAP_ROWS, WIDTH, map_height, put_map, verdict_role};
 use super::{Contents, Overlay, OverlayCx, OverlayOutcome, put_hints, put_table, put_wrapped, result_dialog};
@@ -13,12 +13,16 @@ use crate::action::{Action, Context};
 use crate::panes::Cx;
 use crate::panes::map::{NodeMap, finished_audit};
 use crate::theme::Role;
-use crate::widgets::grid::{self, Column, cell};
+use crate::widgets::grid::{self, GridColumn, cell};
 use crate::widgets::table::{Item, Table};
 use crate::widgets::text;
 
-const COLUMNS: [Column; 4] =
-    [Column::left("HARM"), Column::name("WORKLOAD"), Column::left("CAUSE"), Column::text("WHEN")];
+const COLUMNS: [GridColumn; 4] = [
+    GridColumn::left("HARM"),
+    GridColumn::name("WORKLOAD"),
+    GridColumn::left("CAUSE"),
+    GridColumn::text("WHEN"),
+];
 /// The lines for the selected row. They do not vary, so that the map stays in place.
 const DETAIL_ROWS: u16 = 3;
 /// The lines of the table that come before the map.
@@ -82,9 +86,11 @@ impl Overlay for AuditOverlay {
         let rows = finished_audit(cx.view).map(rows).unwrap_or_default();
         let rows = cx.with_pane_cx(|cx| self.table.arrange(rows, cx));
         match (action, self.table.selected(&rows)) {
-            (Action::Close, _) => OverlayOutcome::Session(Command::Analyze(AnalysisCommand::DiscardWhatIf)),
+            (Action::Close, _) => {
+                OverlayOutcome::Session(SessionCommand::Analyze(AnalysisCommand::DiscardWhatIf))
+            }
             (Action::ShowReport, _) => OverlayOutcome::ShowContents,
-            (Action::Accept, Some(Row(_, exposure))) => OverlayOutcome::SendCommand(Command::Analyze(
+            (Action::Accept, Some(Row(_, exposure))) => OverlayOutcome::SendCommand(SessionCommand::Analyze(
                 AnalysisCommand::WhatIf(exposure.disruptions[0].change()),
             )),
             _ if self.table.handle(action, &rows) => OverlayOutcome::Changed,

@@ -12,7 +12,7 @@ use schedscope_api::Duration;
 use super::OverlayCx;
 use crate::panes::Cx;
 use crate::theme::Role;
-use crate::widgets::grid::{self, Column, Grid, Row, cell};
+use crate::widgets::grid::{self, Grid, GridColumn, Row, cell};
 use crate::widgets::text;
 
 /// The headings, one workload, and the line below them.
@@ -20,14 +20,14 @@ pub(super) const MIN_HEIGHT: u16 = 3;
 /// The columns of a chart between those for the states before and after the change.
 const N_PERIODS: u32 = 10;
 
-const COLUMNS: [Column; 7] = [
-    Column::name("WORKLOAD"),
-    Column::text(AVAILABILITY_COLUMNS[0]),
-    Column::right(AVAILABILITY_COLUMNS[1]),
-    Column::right(AVAILABILITY_COLUMNS[2]),
-    Column::right(AVAILABILITY_COLUMNS[3]),
-    Column::right(AVAILABILITY_COLUMNS[4]),
-    Column::left("OVER TIME"),
+const COLUMNS: [GridColumn; 7] = [
+    GridColumn::name("WORKLOAD"),
+    GridColumn::text(AVAILABILITY_COLUMNS[0]),
+    GridColumn::right(AVAILABILITY_COLUMNS[1]),
+    GridColumn::right(AVAILABILITY_COLUMNS[2]),
+    GridColumn::right(AVAILABILITY_COLUMNS[3]),
+    GridColumn::right(AVAILABILITY_COLUMNS[4]),
+    GridColumn::left("OVER TIME"),
 ];
 
 /// Returns the number of lines that show all workloads.

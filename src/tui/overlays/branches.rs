@@ -8,7 +8,7 @@ use ratatui::text::Line;
 use schedscope_api::summary::counted;
 use schedscope_api::time::human_duration;
 use schedscope_debugger::branches::BranchView;
-use schedscope_session::{AnalysisCommand, Command, NavigateCommand};
+use schedscope_session::{AnalysisCommand, NavigateCommand, SessionCommand};
 
 use super::{Contents, Overlay, OverlayCx, OverlayOutcome, dialog, put_hints, put_wrapped, visible_rows};
 use crate::action::{Action, Context};
@@ -70,10 +70,10 @@ impl Overlay for BranchesOverlay {
         match (action, self.cursor.key().copied()) {
             (Action::Close, _) => OverlayOutcome::Close,
             (Action::Accept, Some(branch)) => {
-                OverlayOutcome::Session(Command::Navigate(NavigateCommand::ToBranch(branch)))
+                OverlayOutcome::Session(SessionCommand::Navigate(NavigateCommand::ToBranch(branch)))
             }
             (Action::CompareBranch, Some(branch)) if branch != current => OverlayOutcome::SendCommand(
-                Command::Analyze(AnalysisCommand::Compare(current.min(branch), current.max(branch))),
+                SessionCommand::Analyze(AnalysisCommand::Compare(current.min(branch), current.max(branch))),
             ),
             _ if self.cursor.handle(action, key_at) => OverlayOutcome::Changed,
             _ => OverlayOutcome::Ignored,

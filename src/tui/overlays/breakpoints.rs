@@ -6,7 +6,7 @@ use ratatui::text::Line;
 
 use schedscope_api::summary::counted;
 use schedscope_debugger::breakpoints::{DebugCommand, DebugView};
-use schedscope_session::Command;
+use schedscope_session::SessionCommand;
 
 use super::{Contents, Overlay, OverlayCx, OverlayOutcome, dialog, put_hints, put_wrapped};
 use crate::action::{Action, Context};
@@ -90,7 +90,7 @@ impl Overlay for BreakpointsOverlay {
         let key_at = |index: usize| entries.get(index).map_or(0, |entry| entry.number);
         self.cursor.sync(entries.len(), key_at);
         let selected = self.cursor.key().copied();
-        let send = |command| OverlayOutcome::SendCommand(Command::Debug(command));
+        let send = |command| OverlayOutcome::SendCommand(SessionCommand::Debug(command));
         match (action, selected) {
             (Action::Close, _) => OverlayOutcome::Close,
             (Action::ToggleBreak | Action::Accept, Some(number)) => send(DebugCommand::Toggle(number)),

@@ -13,17 +13,17 @@ use super::{Contents, Overlay, OverlayCx, OverlayOutcome, dialog, put_hints, put
 use crate::action::{Action, Context};
 use crate::panes::Cx;
 use crate::theme::Role;
-use crate::widgets::grid::{Column, Row, cell};
+use crate::widgets::grid::{GridColumn, Row, cell};
 use crate::widgets::table::{Item, Table};
 use crate::widgets::text;
 
 const CONTEXTS: &[Context] = &[Context::Overlay, Context::List];
-const COLUMNS: [Column; 5] = [
-    Column::name("POD"),
-    Column::name("FIRST"),
-    Column::name("SECOND"),
-    Column::right("ATTEMPT").optional(1),
-    Column::text("CAUSE").optional(1),
+const COLUMNS: [GridColumn; 5] = [
+    GridColumn::name("POD"),
+    GridColumn::name("FIRST"),
+    GridColumn::name("SECOND"),
+    GridColumn::right("ATTEMPT").optional(1),
+    GridColumn::text("CAUSE").optional(1),
 ];
 /// Rows reserved for the explanation of the selected pod.
 const REASONS: u16 = 6;

@@ -5,7 +5,7 @@ use ratatui::layout::Rect;
 use ratatui::text::Line;
 
 use schedscope_analysis::document::Document;
-use schedscope_session::Command;
+use schedscope_session::SessionCommand;
 
 use super::{Contents, Overlay, OverlayCx, OverlayOutcome, below, dialog, put_hints, put_wrapped};
 use crate::action::{Action, Context};
@@ -19,12 +19,12 @@ const WIDTH: u16 = 60;
 pub struct Confirm {
     question: String,
     detail: String,
-    command: Command,
+    command: SessionCommand,
 }
 
 impl Confirm {
     /// Creates a dialog that shows `question` and sends `command` if the user confirms.
-    pub const fn new(question: String, detail: String, command: Command) -> Self {
+    pub const fn new(question: String, detail: String, command: SessionCommand) -> Self {
         Self { question, detail, command }
     }
 }

@@ -9,7 +9,7 @@ use schedscope_analysis::document::{Detail, Document};
 use schedscope_analysis::fix::{Fix, FixReport, MissingPodsReport, document};
 use schedscope_api::shell::ConnectionFlags;
 use schedscope_api::summary::counted;
-use schedscope_session::{AnalysisCommand, AnalysisResult, Command, SessionView};
+use schedscope_session::{AnalysisCommand, AnalysisResult, SessionCommand, SessionView};
 
 use super::{
     Contents, Overlay, OverlayCx, OverlayOutcome, document_lines, put_hints, put_lines, put_table,
@@ -18,13 +18,13 @@ use super::{
 use crate::action::{Action, Context};
 use crate::panes::Cx;
 use crate::theme::Role;
-use crate::widgets::grid::{Column, Row, cell};
+use crate::widgets::grid::{GridColumn, Row, cell};
 use crate::widgets::table::{self, Item, Table};
 use crate::widgets::text;
 
 const CONTEXTS: &[Context] = &[Context::Overlay, Context::List];
 const WIDTH: u16 = 120;
-const COLUMNS: [Column; 2] = [Column::left("RISK"), Column::message("FIX", 20)];
+const COLUMNS: [GridColumn; 2] = [GridColumn::left("RISK"), GridColumn::message("FIX", 20)];
 /// Maximum number of rows for the cause above the list.
 const HEADER_ROWS: u16 = 4;
 const SCROLL_ROWS: usize = 4;
@@ -71,7 +71,7 @@ impl Overlay for FixesOverlay {
             (Action::ShowReport, _) => OverlayOutcome::ShowContents,
             (Action::CopyCommands, Some(index)) => copied(report, index, &connection(cx.view)),
             (Action::Accept, Some(index)) => {
-                OverlayOutcome::Session(Command::Analyze(AnalysisCommand::TryFix(index)))
+                OverlayOutcome::Session(SessionCommand::Analyze(AnalysisCommand::TryFix(index)))
             }
             (Action::PageDown | Action::PageUp, _) => {
                 self.offset = if action == Action::PageDown {

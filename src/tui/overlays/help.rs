@@ -14,7 +14,7 @@ use schedscope_scheduler::view::View;
 use super::{Contents, Overlay, OverlayCx, OverlayOutcome, below, dialog, put_prompt};
 use crate::action::{Action, Context};
 use crate::commands::command_names;
-use crate::keymap::{Binding, Target};
+use crate::keymap::{Binding, KeyTarget};
 use crate::panes::names;
 use crate::prepared::{Freshness, Prepared};
 use crate::theme::Role;
@@ -300,8 +300,8 @@ fn entries(bindings: &[&Binding]) -> Vec<(String, String)> {
     for binding in bindings {
         let description = match (&binding.description, &binding.target) {
             (Some(description), _) => description.clone(),
-            (None, Some(Target::Action(action))) => action.info().description.to_owned(),
-            (None, Some(Target::Command(line))) => format!(":{line}"),
+            (None, Some(KeyTarget::Action(action))) => action.info().description.to_owned(),
+            (None, Some(KeyTarget::Command(line))) => format!(":{line}"),
             (None, None) => continue,
         };
         match entries.iter_mut().find(|(_, other)| *other == description) {

@@ -16,7 +16,7 @@ const CONTEXTS: &[Context] = &[Context::TextInput];
 const WIDTH: u16 = 72;
 
 /// A one-line prompt.
-pub struct Input {
+pub struct InputPrompt {
     title: &'static str,
     /// The command that the typed text is appended to.
     command: &'static str,
@@ -24,14 +24,14 @@ pub struct Input {
     editor: LineEditor,
 }
 
-impl Input {
+impl InputPrompt {
     /// Creates a prompt for the arguments of `command`, prefilled with `text`. `help` is shown below it.
     pub fn new(title: &'static str, command: &'static str, text: String, help: impl Into<String>) -> Self {
         Self { title, command, help: help.into(), editor: LineEditor::new(text) }
     }
 }
 
-impl Overlay for Input {
+impl Overlay for InputPrompt {
     fn contexts(&self) -> &'static [Context] {
         CONTEXTS
     }

@@ -9,9 +9,9 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::text::{Line, Span};
 
-use schedscope_analysis::assumed::{self, Warnings};
 use schedscope_analysis::document::{Detail, Document};
-use schedscope_session::{Command, SessionView};
+use schedscope_analysis::warnings::{self, Warnings};
+use schedscope_session::{SessionCommand, SessionView};
 
 use crate::action::{Action, Context};
 use crate::changes::Changes;
@@ -24,7 +24,7 @@ use crate::theme::{Role, Theme};
 use crate::widgets::cursor::Cursor;
 use crate::widgets::frame::{self, below};
 use crate::widgets::glyphs::Glyphs;
-use crate::widgets::grid::Column;
+use crate::widgets::grid::GridColumn;
 use crate::widgets::line_editor::LineEditor;
 use crate::widgets::table::{Item, Rows, Table};
 use crate::widgets::{document, text};
@@ -118,11 +118,11 @@ pub enum OverlayOutcome {
     /// Close the overlay and run a command line.
     Command(String),
     /// Close the overlay and send a command to the session.
-    Session(Command),
+    Session(SessionCommand),
     /// Close the overlay and navigate to a subject.
     GoTo(Subject),
     /// Send a command to the session and keep the overlay open.
-    SendCommand(Command),
+    SendCommand(SessionCommand),
     /// Set or clear the focused pane's filter and keep the overlay open.
     Filter(Option<String>),
     /// Forward an action to the focused pane and keep the overlay open.
@@ -171,9 +171,9 @@ impl Contents {
         let mut body = Document::new(Detail::Normal);
         if has_verdict {
             body.append(report);
-            assumed::write_verdicts(&mut body, warnings);
+            warnings::write_verdicts(&mut body, warnings);
         } else {
-            assumed::write_qualified(&mut body, report, warnings);
+            warnings::write_qualified(&mut body, report, warnings);
         }
 
         Self { title: title.into(), body, warnings: warnings.clone() }
@@ -184,7 +184,7 @@ impl Contents {
         let mut document = Document::new(Detail::Normal);
         document.paragraph(&self.title);
         document.append(self.body.clone());
-        assumed::write_caveats(&mut document, &self.warnings);
+        warnings::write_caveats(&mut document, &self.warnings);
 
         document.to_text(None)
     }
@@ -392,7 +392,7 @@ fn put_table<T: Item>(
     area: Rect,
     buf: &mut Buffer,
     table: &mut Table<T::Key>,
-    contents: (&[Column], &Rows<T>),
+    contents: (&[GridColumn], &Rows<T>),
     if_empty: &str,
     cx: &OverlayCx<'_>,
 ) {

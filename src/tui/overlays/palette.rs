@@ -7,7 +7,7 @@ use ratatui::text::{Line, Span};
 use super::{Contents, Overlay, OverlayCx, OverlayOutcome, below, boxed, key};
 use crate::action::{Action, Context};
 use crate::commands::{
-    Candidate, CommandCx, CommandInfo, ConsoleFeatures, MAX_COMPLETIONS, complete, is_partial_name,
+    CommandCx, CommandInfo, CompletionItem, ConsoleFeatures, MAX_COMPLETIONS, complete, is_partial_name,
 };
 use crate::prepared::{Freshness, Prepared};
 use crate::theme::Role;
@@ -22,7 +22,7 @@ const N_VISIBLE: u16 = 12;
 pub struct Palette {
     features: ConsoleFeatures,
     editor: LineEditor,
-    candidates: Prepared<String, Vec<Candidate>>,
+    candidates: Prepared<String, Vec<CompletionItem>>,
     /// The candidate that the user selected. Without one, submitting runs the typed line.
     selected_row: Option<usize>,
     offset: usize,
@@ -53,12 +53,12 @@ impl Palette {
         });
     }
 
-    fn candidates(&self) -> &[Candidate] {
+    fn candidates(&self) -> &[CompletionItem] {
         self.candidates.get().map_or(&[], |candidates| candidates)
     }
 
     /// Returns the selected candidate, or else the best one.
-    fn candidate(&self) -> Option<&Candidate> {
+    fn candidate(&self) -> Option<&CompletionItem> {
         self.candidates().get(self.selected_row.unwrap_or(0))
     }
 
@@ -133,7 +133,7 @@ impl Palette {
         &self,
         row: Rect,
         buf: &mut Buffer,
-        candidate: &Candidate,
+        candidate: &CompletionItem,
         is_selected: bool,
         cx: &OverlayCx<'_>,
     ) {

@@ -13,7 +13,7 @@ use schedscope_api::Duration;
 use schedscope_api::summary::counted;
 use schedscope_api::time::human_duration;
 use schedscope_cluster::confirmation::Proposal;
-use schedscope_scheduler::plan::{Change, Plan};
+use schedscope_scheduler::plan::{Plan, PlannedChange};
 use schedscope_scheduler::trace::CycleOutcome;
 use schedscope_session::{LiveCommand, RunState, SessionView};
 
@@ -116,7 +116,8 @@ pub fn proposal(view: &SessionView) -> Option<&Proposal> {
 /// Summarizes a plan in one line.
 pub fn summary(plan: &Plan) -> String {
     let n_victims = plan.n_evictions();
-    let n_bindings = plan.changes.iter().filter(|change| matches!(change, Change::Bind { .. })).count();
+    let n_bindings =
+        plan.changes.iter().filter(|change| matches!(change, PlannedChange::Bind { .. })).count();
     let subject = match &plan.group {
         Some(group) => format!("pod group {group}"),
         None => plan.pods.first().map(|(pod, _)| pod.to_string()).unwrap_or_default(),
@@ -148,11 +149,12 @@ fn lines(plan: &Plan, view: &SessionView, screen: Rect) -> Vec<(String, Role)> {
 
 /// Returns the changes of a plan, why the scheduler has chosen them, and what follows.
 fn sentences(plan: &Plan, view: &SessionView) -> Vec<(String, Role)> {
-    let role = |change: &Change| match change {
-        Change::Evict { controller: None, .. } | Change::Evict { violates_budget: true, .. } => Role::Danger,
-        Change::Evict { .. } => Role::Warning,
-        Change::Bind { .. } | Change::Write(_) => Role::Strong,
-        Change::Volume { .. } | Change::Devices { .. } => Role::Text,
+    let role = |change: &PlannedChange| match change {
+        PlannedChange::Evict { controller: None, .. }
+        | PlannedChange::Evict { violates_budget: true, .. } => Role::Danger,
+        PlannedChange::Evict { .. } => Role::Warning,
+        PlannedChange::Bind { .. } | PlannedChange::Write(_) => Role::Strong,
+        PlannedChange::Volume { .. } | PlannedChange::Devices { .. } => Role::Text,
     };
     let mut lines: Vec<(String, Role)> =
         plan.changes.iter().map(|change| (change.to_string(), role(change))).collect();
@@ -164,7 +166,7 @@ fn sentences(plan: &Plan, view: &SessionView) -> Vec<(String, Role)> {
             "The cycle then continues, and asks again before any other write.".to_owned(),
             Role::Muted,
         ));
-    } else if matches!(plan.changes.last(), Some(Change::Evict { .. })) {
+    } else if matches!(plan.changes.last(), Some(PlannedChange::Evict { .. })) {
         lines.push(("The binding is a separate plan, once the victims are gone.".to_owned(), Role::Muted));
     }
     lines

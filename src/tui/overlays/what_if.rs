@@ -5,11 +5,12 @@ use ratatui::layout::{Layout, Rect};
 use ratatui::text::Line;
 
 use schedscope_analysis::document::Detail;
+use schedscope_analysis::whatif::text::percent;
 use schedscope_analysis::whatif::{
     PodEffect, PodOutcome, Totals, Verdict, WhatIfReport, document, text as sentences,
 };
 use schedscope_api::NamespacedName;
-use schedscope_session::{AnalysisCommand, Command, SessionView, WhatIfStatus, WhatIfView};
+use schedscope_session::{AnalysisCommand, SessionCommand, SessionView, WhatIfStatus, WhatIfView};
 
 use super::fixes::connection;
 use super::{
@@ -20,7 +21,7 @@ use crate::action::{Action, Context};
 use crate::panes::map::{NodeMap, finished_audit};
 use crate::panes::{Content, Cx, Pane as _};
 use crate::theme::Role;
-use crate::widgets::grid::{self, Column, cell};
+use crate::widgets::grid::{self, GridColumn, cell};
 use crate::widgets::table::{Item, Table};
 use crate::widgets::{self, text};
 
@@ -31,8 +32,8 @@ pub(super) const MIN_MAP_ROWS: u16 = 5;
 /// The rows of pods that come before the map.
 const FIRST_POD_ROWS: u16 = 12;
 
-const COLUMNS: [Column; 4] =
-    [Column::left(""), Column::name("POD"), Column::name("BEFORE"), Column::name("AFTER")];
+const COLUMNS: [GridColumn; 4] =
+    [GridColumn::left(""), GridColumn::name("POD"), GridColumn::name("BEFORE"), GridColumn::name("AFTER")];
 
 struct Row<'a> {
     outcome: &'static str,
@@ -123,10 +124,6 @@ fn rows(report: &WhatIfReport) -> Vec<Row<'_>> {
         role: Role::StatusError,
     });
     rejected.chain(report.pods.iter().map(|effect| pod_row(report, effect))).collect()
-}
-
-fn percent(thousandths: u64) -> String {
-    format!("{}.{}%", thousandths / 10, thousandths % 10)
 }
 
 /// Returns the totals as labeled values.
@@ -287,9 +284,11 @@ impl Overlay for WhatIfOverlay {
     fn handle(&mut self, action: Action, cx: &OverlayCx<'_>) -> OverlayOutcome {
         let Some(view) = &cx.view.what_if else { return OverlayOutcome::Close };
         match (action, &view.status) {
-            (Action::Close, _) => OverlayOutcome::Session(Command::Analyze(AnalysisCommand::DiscardWhatIf)),
+            (Action::Close, _) => {
+                OverlayOutcome::Session(SessionCommand::Analyze(AnalysisCommand::DiscardWhatIf))
+            }
             (Action::Accept, WhatIfStatus::Finished(_)) => {
-                OverlayOutcome::Session(Command::Analyze(AnalysisCommand::ApplyWhatIf))
+                OverlayOutcome::Session(SessionCommand::Analyze(AnalysisCommand::ApplyWhatIf))
             }
             (Action::ShowReport, WhatIfStatus::Finished(_)) => OverlayOutcome::ShowContents,
             (_, WhatIfStatus::Finished(report)) => {

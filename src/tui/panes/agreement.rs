@@ -13,8 +13,8 @@ use ratatui::text::{Line, Span};
 use schedscope_api::objects::Labels;
 use schedscope_api::time::human_duration;
 use schedscope_api::{Duration, NamespacedName};
-use schedscope_cluster::mutation::{MutationRow, Outcome as MutationOutcome};
-use schedscope_cluster::observer::{Agreement, Comparison, Decision};
+use schedscope_cluster::agreement::{Agreement, Comparison, Decision};
+use schedscope_cluster::mutation::{MutationOutcome, MutationRow};
 use schedscope_cluster::view::LiveView;
 
 use super::informers::{put_details, put_details_below};
@@ -22,7 +22,7 @@ use super::{Content, Cx, Outcome, Pane, PaneId, Request, Subject, names};
 use crate::action::{Action, Context};
 use crate::input;
 use crate::theme::Role;
-use crate::widgets::grid::{Column, Row, cell, duration, spans};
+use crate::widgets::grid::{GridColumn, Row, cell, duration, spans};
 use crate::widgets::table::{Item, Rows, Table};
 use crate::widgets::{frame, text};
 
@@ -372,15 +372,21 @@ impl Pane for AgreementPane {
     }
 }
 
-fn columns(mode: Mode) -> Vec<Column> {
+fn columns(mode: Mode) -> Vec<GridColumn> {
     let (pod, predicted, age) =
-        (Column::name("POD"), Column::name("PREDICTED"), Column::right("AGE").optional(1));
+        (GridColumn::name("POD"), GridColumn::name("PREDICTED"), GridColumn::right("AGE").optional(1));
     match mode {
         Mode::Compared | Mode::Differing => {
-            vec![pod, predicted.optional(2), Column::name("ACTUAL").optional(2), Column::left("RESULT"), age]
+            vec![
+                pod,
+                predicted.optional(2),
+                GridColumn::name("ACTUAL").optional(2),
+                GridColumn::left("RESULT"),
+                age,
+            ]
         }
-        Mode::Open => vec![pod, Column::text("PREDICTION"), age],
-        Mode::Mutations => vec![Column::text("WRITE"), Column::left("RESULT"), age],
+        Mode::Open => vec![pod, GridColumn::text("PREDICTION"), age],
+        Mode::Mutations => vec![GridColumn::text("WRITE"), GridColumn::left("RESULT"), age],
     }
 }
 

@@ -674,7 +674,7 @@ impl TreeDrawer<'_> {
                 let post_filter = trace.post_filter.as_ref()?;
                 let decision = predicted::cycle_decision(trace.number, self.cx);
                 Some(match &post_filter.nominated_node {
-                    Some(node) if decision == explain::Decision::Predicted => {
+                    Some(node) if decision == explain::DecisionMode::Predicted => {
                         (format!("would be nominated to {node}"), Role::StatusSuccess)
                     }
                     Some(node) => (format!("nominated to {node}"), Role::StatusSuccess),
@@ -727,8 +727,8 @@ impl TreeDrawer<'_> {
                 }
                 CycleOutcome::Binding { .. } => {
                     let text = match predicted::cycle_decision(trace.number, self.cx) {
-                        explain::Decision::Applied => "waiting for the response",
-                        explain::Decision::Predicted => "not sent",
+                        explain::DecisionMode::Applied => "waiting for the response",
+                        explain::DecisionMode::Predicted => "not sent",
                     };
                     Some((String::from(text), Role::StatusWait))
                 }

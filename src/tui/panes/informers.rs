@@ -13,16 +13,16 @@ use schedscope_cluster::view::{InformerRow, LiveView};
 use super::{Cx, Outcome, Pane, PaneId, Request};
 use crate::action::{Action, Context};
 use crate::theme::Role;
-use crate::widgets::grid::{Column, Row, cell, duration};
+use crate::widgets::grid::{GridColumn, Row, cell, duration};
 use crate::widgets::table::{Item, Rows, Table};
 use crate::widgets::{frame, text};
 
-const COLUMNS: [Column; 5] = [
-    Column::name("RESOURCE"),
-    Column::text("STATE"),
-    Column::right("OBJECTS").optional(1),
-    Column::right("LAST SEEN").optional(2),
-    Column::right("CHANGES").optional(3),
+const COLUMNS: [GridColumn; 5] = [
+    GridColumn::name("RESOURCE"),
+    GridColumn::text("STATE"),
+    GridColumn::right("OBJECTS").optional(1),
+    GridColumn::right("LAST SEEN").optional(2),
+    GridColumn::right("CHANGES").optional(3),
 ];
 
 /// The informers pane.

@@ -7,7 +7,7 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::{Position, Rect};
 use ratatui::text::{Line, Span};
 
-use schedscope_analysis::explain::Decision;
+use schedscope_analysis::explain::DecisionMode;
 use schedscope_api::objects::Labels;
 use schedscope_api::{NamespacedName, Time};
 use schedscope_scheduler::trace::CycleOutcome;
@@ -18,16 +18,16 @@ use super::{Content, Cx, Outcome, Pane, PaneId, Request, Subject, names, predict
 use crate::action::{Action, Context};
 use crate::log_lines::{LogLevel, LogLine};
 use crate::theme::Role;
-use crate::widgets::grid::{Column, Row, cell, spans};
+use crate::widgets::grid::{GridColumn, Row, cell, spans};
 use crate::widgets::table::{Item, Rows, Table};
 use crate::widgets::text;
 
 /// Maximum number of further lines of a warning that is not selected.
 const WARNING_LINES: usize = 3;
-const COLUMNS: [Column; 3] = [
-    Column::left("TIME"),
-    Column::left("TYPE").with_min_width(7).optional(1),
-    Column::message("MESSAGE", 81),
+const COLUMNS: [GridColumn; 3] = [
+    GridColumn::left("TIME"),
+    GridColumn::left("TYPE").with_min_width(7).optional(1),
+    GridColumn::message("MESSAGE", 81),
 ];
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -174,7 +174,7 @@ impl Item for Entry<'_> {
     fn has_match(&self, find: &Find, _cx: &Cx<'_>) -> bool {
         self.source.pod().is_some_and(|pod| find.is_in(&pod.to_string()))
             || match self.source {
-                Source::Attempt(line) => find.is_in(&outcome_text(&line.outcome, Decision::Applied)),
+                Source::Attempt(line) => find.is_in(&outcome_text(&line.outcome, DecisionMode::Applied)),
                 Source::Move(line) => find.is_in(&line.text),
                 Source::Event(event) => find.is_in(event.reason) || find.is_in(&event.note),
                 Source::Program(line) => find.is_in(&line.text) || find.is_in(&line.target),
@@ -335,8 +335,8 @@ const fn empty_message(mode: Mode) -> &'static str {
     }
 }
 
-pub(crate) fn outcome_text(outcome: &CycleOutcome, decision: Decision) -> String {
-    let is_predicted = decision == Decision::Predicted;
+pub(crate) fn outcome_text(outcome: &CycleOutcome, decision: DecisionMode) -> String {
+    let is_predicted = decision == DecisionMode::Predicted;
     match outcome {
         CycleOutcome::InProgress => String::from("in progress"),
         CycleOutcome::Tried { node } => format!("fits on {node}"),
@@ -346,7 +346,7 @@ pub(crate) fn outcome_text(outcome: &CycleOutcome, decision: Decision) -> String
         CycleOutcome::Binding { node } => format!("being bound to {node}"),
         CycleOutcome::Bound { node } => format!("bound to {node}"),
         CycleOutcome::Unschedulable { .. } if is_predicted => {
-            format!("would be {}", outcome_text(outcome, Decision::Applied))
+            format!("would be {}", outcome_text(outcome, DecisionMode::Applied))
         }
         CycleOutcome::Unschedulable { message, nominated_node: Some(node) } => {
             format!("nominated to {node}: {message}")
@@ -374,7 +374,7 @@ mod tests {
 
     #[test]
     fn prediction_is_never_described_as_bound() {
-        let text = |outcome| outcome_text(&outcome, Decision::Predicted);
+        let text = |outcome| outcome_text(&outcome, DecisionMode::Predicted);
         assert_eq!(text(CycleOutcome::Bound { node: "a-1".into() }), "would bind to a-1");
         assert_eq!(text(CycleOutcome::Binding { node: "a-1".into() }), "would be bound to a-1");
     }

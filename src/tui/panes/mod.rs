@@ -16,7 +16,9 @@ use schedscope_debugger::inspect::Inspect;
 use schedscope_scheduler::config::Rule;
 use schedscope_scheduler::trace::Phase;
 use schedscope_scheduler::view::ObjectEvent;
-use schedscope_session::{Command, HistorySubject, NoticeLevel, RECONSTRUCTED_CYCLE, RunState, SessionView};
+use schedscope_session::{
+    HistorySubject, NoticeLevel, RECONSTRUCTED_CYCLE, RunState, SessionCommand, SessionView,
+};
 
 use crate::action::{Action, Context};
 use crate::changes::Changes;
@@ -302,7 +304,7 @@ impl Subject {
 #[derive(Clone, Debug, PartialEq)]
 pub enum Request {
     /// Send a command to the session.
-    Session(Command),
+    Session(SessionCommand),
     /// Stop showing the earlier selection on the map.
     ClosePreview,
     /// Select the subject and focus the details pane.

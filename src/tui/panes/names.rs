@@ -15,8 +15,6 @@ use crate::theme::Role;
 use crate::widgets::glyphs::Glyphs;
 use crate::widgets::text;
 
-pub(super) const ZONE_LABEL: &str = "topology.kubernetes.io/zone";
-
 /// Returns a plugin's abbreviation, or the name of a plugin that has none.
 pub fn short(plugin: &str) -> &str {
     in_tree_explainers().about(plugin).abbreviation.unwrap_or(plugin)

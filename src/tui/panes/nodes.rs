@@ -8,18 +8,19 @@ use ratatui::text::{Line, Span};
 
 use schedscope_analysis::explain;
 use schedscope_analysis::explain::{ResourceUse, amount};
+use schedscope_api::label::ZONE;
 use schedscope_api::objects::{Labels, Taint};
 use schedscope_api::{Kind, Str};
 use schedscope_scheduler::framework::NodeInfo;
 use schedscope_scheduler::framework::resource::names as resources;
 
 use super::find::Find;
-use super::{Content, Cx, Outcome, Pane, PaneId, Subject, names};
+use super::{Content, Cx, Outcome, Pane, PaneId, Subject};
 use crate::action::{Action, Context};
 use crate::input;
 use crate::prepared::{Freshness, Prepared};
 use crate::theme::Role;
-use crate::widgets::grid::{Cell, Column, Row, cell, spans};
+use crate::widgets::grid::{Cell, GridColumn, Row, cell, spans};
 use crate::widgets::table::{Item, Query, Rows, Table};
 use crate::widgets::{bar, text};
 
@@ -59,15 +60,15 @@ impl Gauge {
     }
 
     /// Returns the columns. The taints are never dropped, or a cordoned node would look like any other.
-    fn columns(self) -> [Column; 6] {
-        let resource = if self == Self::Percent { Column::right } else { Column::gauge };
+    fn columns(self) -> [GridColumn; 6] {
+        let resource = if self == Self::Percent { GridColumn::right } else { GridColumn::gauge };
         [
-            Column::name("NODE"),
-            Column::left("ZONE").optional(2),
+            GridColumn::name("NODE"),
+            GridColumn::left("ZONE").optional(2),
             resource("CPU"),
             resource("MEMORY"),
-            Column::right("PODS").optional(1),
-            Column::message("TAINTS", 16),
+            GridColumn::right("PODS").optional(1),
+            GridColumn::message("TAINTS", 16),
         ]
     }
 
@@ -94,7 +95,7 @@ struct NodeRow {
 
 impl NodeRow {
     fn zone(&self) -> &str {
-        self.info.node().and_then(|node| node.metadata.labels.get(names::ZONE_LABEL)).map_or("", |zone| zone)
+        self.info.node().and_then(|node| node.metadata.labels.get(ZONE)).map_or("", |zone| zone)
     }
 
     fn is_cordoned(&self) -> bool {

@@ -12,7 +12,7 @@ use ratatui::text::{Line, Span};
 use schedscope_analysis::AnalysisError;
 use schedscope_analysis::causes::WorkloadName;
 use schedscope_analysis::explain::counted;
-use schedscope_analysis::pending::{PendingGroup, PendingReport, Reason};
+use schedscope_analysis::pending::{PendingGroup, PendingReason, PendingReport};
 use schedscope_api::objects::Labels;
 use schedscope_api::shell::ShellCommand;
 use schedscope_api::time::format_age;
@@ -25,22 +25,22 @@ use super::{Content, Cx, Outcome, Pane, PaneId, Request, Subject, names};
 use crate::action::{Action, Context};
 use crate::prepared::{Freshness, JobRequest, Prepared, ViewStamp};
 use crate::theme::Role;
-use crate::widgets::grid::{Column, Row, cell, duration};
+use crate::widgets::grid::{GridColumn, Row, cell, duration};
 use crate::widgets::table::{self, Item, Query, Rows, Table};
 use crate::widgets::{frame, text};
 use crate::{input, unwatched};
 
-const COLUMNS: [Column; 5] = [
-    Column::text("NAMESPACE"),
-    Column::name("WORKLOAD"),
-    Column::right("PENDING"),
-    Column::right("AGE"),
-    Column::message("CAUSE", 36).or_below(),
+const COLUMNS: [GridColumn; 5] = [
+    GridColumn::text("NAMESPACE"),
+    GridColumn::name("WORKLOAD"),
+    GridColumn::right("PENDING"),
+    GridColumn::right("AGE"),
+    GridColumn::message("CAUSE", 36).or_below(),
 ];
 
 /// The columns for one line per workload, in which only the selected one has its whole cause.
-const COMPACT_COLUMNS: [Column; 5] =
-    [COLUMNS[0], COLUMNS[1], COLUMNS[2], COLUMNS[3].optional(1), Column::message("CAUSE", 36)];
+const COMPACT_COLUMNS: [GridColumn; 5] =
+    [COLUMNS[0], COLUMNS[1], COLUMNS[2], COLUMNS[3].optional(1), GridColumn::message("CAUSE", 36)];
 /// The further lines for the cause of the selected workload in a compact table.
 const SELECTION_LINES: usize = 3;
 
@@ -114,7 +114,7 @@ impl Listing {
         Self {
             n_pods: count(|it| !it.pods.is_empty()),
             n_fitting: count(|it| it.reason.is_schedulable()),
-            n_fitting_alone: count(|it| *it.reason == Reason::FitsAlone),
+            n_fitting_alone: count(|it| *it.reason == PendingReason::FitsAlone),
             n_uncreated: count(|it| it.pods.is_empty()),
             warning: report.warnings.headline(),
             groups,

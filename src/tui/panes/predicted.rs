@@ -5,28 +5,28 @@
 
 use ratatui::text::Span;
 
-use schedscope_analysis::explain::Decision;
+use schedscope_analysis::explain::DecisionMode;
 use schedscope_scheduler::view::ObjectEvent;
 use schedscope_session::{RECONSTRUCTED_CYCLE, SessionView};
 
 use super::Cx;
 
 /// Returns whether the decision of cycle `number` was applied or is a prediction.
-pub fn cycle_decision(number: u64, cx: &Cx<'_>) -> Decision {
+pub fn cycle_decision(number: u64, cx: &Cx<'_>) -> DecisionMode {
     decision_in(cx.view, number)
 }
 
 /// Like [`cycle_decision`], for callers without a drawing context.
-pub(crate) fn decision_in(view: &SessionView, number: u64) -> Decision {
+pub(crate) fn decision_in(view: &SessionView, number: u64) -> DecisionMode {
     let is_predicted = view.scheduler.observed_periods.contains_cycle(number);
-    if is_predicted { Decision::Predicted } else { Decision::Applied }
+    if is_predicted { DecisionMode::Predicted } else { DecisionMode::Applied }
 }
 
 /// Returns the name of a cycle in a title, such as `predicted cycle 12`.
 pub(crate) fn cycle_name(view: &SessionView, number: u64) -> String {
     match decision_in(view, number) {
-        Decision::Applied => real_name(view, number).unwrap_or_else(|| format!("cycle {number}")),
-        Decision::Predicted => format!("predicted cycle {number}"),
+        DecisionMode::Applied => real_name(view, number).unwrap_or_else(|| format!("cycle {number}")),
+        DecisionMode::Predicted => format!("predicted cycle {number}"),
     }
 }
 
@@ -53,8 +53,8 @@ pub(crate) fn is_all_predicted(view: &SessionView) -> bool {
 }
 
 /// Returns whether the session's current decisions are applied or are predictions.
-pub(crate) fn current_decision(cx: &Cx<'_>) -> Decision {
-    if observes(cx) { Decision::Predicted } else { Decision::Applied }
+pub(crate) fn current_decision(cx: &Cx<'_>) -> DecisionMode {
+    if observes(cx) { DecisionMode::Predicted } else { DecisionMode::Applied }
 }
 
 /// Returns an Event's note, with a marker if the Event was not written.

@@ -16,7 +16,7 @@ use schedscope_api::{Duration, NamespacedName, Time};
 use schedscope_debugger::recorded::Ending;
 use schedscope_debugger::search::SeekTo;
 use schedscope_debugger::timeline::{LANES_MAX, Point};
-use schedscope_session::{Command, NavigateCommand, SessionView};
+use schedscope_session::{NavigateCommand, SessionCommand, SessionView};
 
 use super::find::Find;
 use super::predicted::is_all_predicted;
@@ -415,5 +415,7 @@ impl Pane for TimelinePane {
 }
 
 fn seek(position: usize) -> Outcome {
-    Outcome::Request(Request::Session(Command::Navigate(NavigateCommand::Seek(SeekTo::Position(position)))))
+    Outcome::Request(Request::Session(SessionCommand::Navigate(NavigateCommand::Seek(SeekTo::Position(
+        position,
+    )))))
 }

@@ -13,18 +13,18 @@ use schedscope_scheduler::view::{Assumption, BindingRow, View, WaitingRow};
 use super::{Cx, Outcome, Pane, PaneId, Subject, names, predicted};
 use crate::action::{Action, Context};
 use crate::theme::Role;
-use crate::widgets::grid::{Column, Row, cell, duration, spans};
+use crate::widgets::grid::{GridColumn, Row, cell, duration, spans};
 use crate::widgets::table::{Item, Rows, Table};
 use crate::widgets::{bar, frame, text};
 
 const BAR: u16 = 10;
-const COLUMNS: [Column; 6] = [
-    Column::name("POD"),
-    Column::name("NODE"),
-    Column::text("STATUS"),
-    Column::right("ELAPSED").optional(2),
-    Column::right("TIMEOUT").optional(1),
-    Column::left("").optional(3),
+const COLUMNS: [GridColumn; 6] = [
+    GridColumn::name("POD"),
+    GridColumn::name("NODE"),
+    GridColumn::text("STATUS"),
+    GridColumn::right("ELAPSED").optional(2),
+    GridColumn::right("TIMEOUT").optional(1),
+    GridColumn::left("").optional(3),
 ];
 
 /// The waiting pane.

@@ -27,7 +27,7 @@ use tokio::time::timeout;
 
 use schedscope_https::listener::{ConnectionTable, Peer};
 use schedscope_session::flight::{Download, FlightError, FlightRecorder};
-use schedscope_session::{Command, LiveCommand, NoticeLevel, SessionHandle};
+use schedscope_session::{LiveCommand, NoticeLevel, SessionCommand, SessionHandle};
 
 use super::save::SaveRequest;
 use super::{FrameKind, Hello, PROTOCOL};
@@ -38,7 +38,7 @@ use crate::event_loop::wait::until;
 use crate::event_loop::workers::Workers;
 use crate::file_error::{self, FileError};
 use crate::settings::Appearance;
-use crate::shell::{Effect, Shell};
+use crate::shell::{Shell, ShellEffect};
 use crate::theme::ColorDepth;
 
 /// Minimum interval between frames that the user is not waiting for.
@@ -500,38 +500,38 @@ impl<'a> Console<'a> {
         Ok(())
     }
 
-    fn apply_effect(&mut self, effect: Effect) -> io::Result<()> {
+    fn apply_effect(&mut self, effect: ShellEffect) -> io::Result<()> {
         match effect {
-            Effect::Session(command) => self.send_command(command),
+            ShellEffect::Session(command) => self.send_command(command),
             // The client's files are not available here, and the client must not access the server's files.
-            Effect::LoadFile(..) | Effect::Export(_) => {
+            ShellEffect::LoadFile(..) | ShellEffect::Export(_) => {
                 self.shell.notify(NoticeLevel::Error, "files cannot be read or written over the socket");
             }
             // An editor would give the client a shell on the server.
-            Effect::Edit(_) => {
+            ShellEffect::Edit(_) => {
                 let text = "an attached console cannot open an editor: use schedscope live";
                 self.shell.notify(NoticeLevel::Error, text);
             }
-            Effect::Copy(text) => execute!(self.output, CopyToClipboard::to_clipboard_from(text))?,
-            Effect::Redraw => {
+            ShellEffect::Copy(text) => execute!(self.output, CopyToClipboard::to_clipboard_from(text))?,
+            ShellEffect::Redraw => {
                 let area = self.terminal.get_frame().area();
                 self.terminal.resize(area)?;
             }
-            Effect::Mouse(_) => {
+            ShellEffect::Mouse(_) => {
                 self.shell.notify(NoticeLevel::Warning, "attach again, with or without --no-mouse")
             }
-            Effect::Suspend => self.is_suspending = true,
-            Effect::Quit => self.is_closed = true,
+            ShellEffect::Suspend => self.is_suspending = true,
+            ShellEffect::Quit => self.is_closed = true,
         }
         Ok(())
     }
 
     /// Handles a session command. Only the console that has control may send commands to the session.
-    fn send_command(&mut self, command: Command) {
+    fn send_command(&mut self, command: SessionCommand) {
         match command {
-            Command::Quit => self.is_closed = true,
-            Command::Live(LiveCommand::TakeControl) => self.take_control(),
-            Command::Live(LiveCommand::ReleaseControl) => {
+            SessionCommand::Quit => self.is_closed = true,
+            SessionCommand::Live(LiveCommand::TakeControl) => self.take_control(),
+            SessionCommand::Live(LiveCommand::ReleaseControl) => {
                 let had_control = lock(self.consoles).release_control(self.id);
                 let text = if had_control { "control released" } else { "you do not have control" };
                 self.shell.notify(NoticeLevel::Info, text);

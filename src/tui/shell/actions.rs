@@ -1,18 +1,18 @@
 //! Lookup tables for the actions that translate directly to a session command or a prompt.
 
-use schedscope_session::{Command, NavigateCommand, RunCommand, SessionView};
+use schedscope_session::{NavigateCommand, RunCommand, SessionCommand, SessionView};
 
 use crate::action::Action;
-use crate::overlays::input::Input;
+use crate::overlays::input::InputPrompt;
 use crate::panes::Subject;
 
-pub(super) fn session_command(action: Action) -> Option<Command> {
+pub(super) fn session_command(action: Action) -> Option<SessionCommand> {
     Some(match action {
-        Action::StepCycle => Command::Run(RunCommand::StepCycle),
-        Action::StepPhase => Command::Run(RunCommand::StepPhase),
-        Action::Faster => Command::Run(RunCommand::Faster),
-        Action::Slower => Command::Run(RunCommand::Slower),
-        Action::Fork => Command::Navigate(NavigateCommand::Fork),
+        Action::StepCycle => SessionCommand::Run(RunCommand::StepCycle),
+        Action::StepPhase => SessionCommand::Run(RunCommand::StepPhase),
+        Action::Faster => SessionCommand::Run(RunCommand::Faster),
+        Action::Slower => SessionCommand::Run(RunCommand::Slower),
+        Action::Fork => SessionCommand::Navigate(NavigateCommand::Fork),
         _ => return None,
     })
 }
@@ -29,8 +29,8 @@ pub(super) fn cordon_command(selected: Option<&Subject>, view: &SessionView) -> 
 }
 
 /// Returns the prompt for the arguments of `:create pod`, filled in with a template.
-pub(super) fn add_pod_prompt(view: &SessionView) -> Input {
-    Input::new(
+pub(super) fn add_pod_prompt(view: &SessionView) -> InputPrompt {
+    InputPrompt::new(
         "add a pod",
         "create pod",
         format!("{} cpu=500m memory=256Mi priority=0", unused_pod_name(view)),

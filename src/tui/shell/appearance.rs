@@ -4,7 +4,7 @@ use schedscope_session::NoticeLevel;
 
 use crate::commands::Setting;
 use crate::keymap::Keymap;
-use crate::layout::Preset;
+use crate::layout::LayoutPreset;
 use crate::settings::Appearance;
 use crate::suggest::nearest_or_all;
 use crate::theme::library::Themes;
@@ -17,7 +17,7 @@ pub(super) struct ActiveAppearance {
     pub(super) glyphs: Glyphs,
     pub(super) keymap: Keymap,
     pub(super) is_motion_reduced: bool,
-    pub(super) configured_layout: Option<Preset>,
+    pub(super) configured_layout: Option<LayoutPreset>,
     depth: ColorDepth,
     configured_theme: String,
     /// Settings changed by commands, oldest first. Like command-line flags, they override the files.
@@ -41,7 +41,7 @@ impl ActiveAppearance {
 
     /// Replaces the configuration, keeping the current theme unless the configured name has changed. Returns
     /// the configured layout if it has changed.
-    pub(super) fn reload(&mut self, appearance: Appearance) -> Option<Preset> {
+    pub(super) fn reload(&mut self, appearance: Appearance) -> Option<LayoutPreset> {
         let old = std::mem::replace(self, Self::new(appearance));
         for setting in old.overrides {
             self.add_override(setting);

@@ -13,7 +13,7 @@ use super::workspace::Workspace;
 use super::{live, watches, welcome};
 use crate::action::Context;
 use crate::footer::{self, Footer};
-use crate::layout::{Layout, MIN_HEIGHT, MIN_WIDTH, Place};
+use crate::layout::{Layout, MIN_HEIGHT, MIN_WIDTH, PanePosition};
 use crate::panes::Content;
 use crate::theme::Role;
 use crate::widgets::{frame, text};
@@ -163,12 +163,12 @@ struct PaneRenderer<'a> {
 }
 
 impl PaneRenderer<'_> {
-    fn draw_all(&mut self, places: &[Place]) {
+    fn draw_all(&mut self, places: &[PanePosition]) {
         self.workspace.visible = places.iter().map(|place| place.pane).collect();
         self.map.contents.clear();
         // Draw the focused pane first: drawing may move its selection, which the others then follow in the
         // same frame.
-        let (focused, others): (Vec<&Place>, Vec<&Place>) =
+        let (focused, others): (Vec<&PanePosition>, Vec<&PanePosition>) =
             places.iter().partition(|place| place.pane == self.workspace.focused());
         for place in focused.into_iter().chain(others) {
             self.draw_pane(place);
@@ -176,8 +176,8 @@ impl PaneRenderer<'_> {
         }
     }
 
-    fn draw_pane(&mut self, place: &Place) {
-        let Place { pane: id, area, content, .. } = *place;
+    fn draw_pane(&mut self, place: &PanePosition) {
+        let PanePosition { pane: id, area, content, .. } = *place;
         let appearance = &self.model.appearance;
         let ActiveAppearance { theme, glyphs, .. } = appearance;
         let is_armed = live::is_armed(&self.model.view);

@@ -14,9 +14,9 @@ use crate::commands::LessonCommand;
 use crate::layout::MIN_HEIGHT;
 use crate::lesson_text;
 use crate::lesson_text::LessonLine;
-use crate::lessons::{Block, Course, CourseError, CourseStep, MenuItem};
+use crate::lessons::{Course, CourseError, CourseStep, LessonBlock, MenuItem};
 use crate::overlays::Overlay;
-use crate::overlays::input::Input;
+use crate::overlays::input::InputPrompt;
 use crate::overlays::lesson::{LessonList, ListedLesson};
 use crate::theme::Role;
 use crate::widgets::{frame, text};
@@ -177,7 +177,7 @@ impl LessonPanel {
             LessonCommand::AnswerOrContinue if course.is_revealed() => course.advance(),
             LessonCommand::AnswerOrContinue => {
                 let question = course.question().map(|question| question.ask.clone()).unwrap_or_default();
-                return LessonOutcome::Open(Box::new(Input::new(
+                return LessonOutcome::Open(Box::new(InputPrompt::new(
                     "answer",
                     "answer",
                     String::new(),
@@ -253,16 +253,16 @@ impl LessonPanel {
         let all = self.course.blocks();
         let last = all.len().saturating_sub(1);
         let kept = all.into_iter().enumerate().filter_map(|(index, block)| match block {
-            Block::Question(..) if !self.course.is_revealed() => Some(block),
-            Block::Hint(_) | Block::Actions(_) if index == last => Some(block),
-            Block::Correct(answer, _) if self.is_focused || index == last => {
-                Some(Block::Correct(answer, Vec::new()))
+            LessonBlock::Question(..) if !self.course.is_revealed() => Some(block),
+            LessonBlock::Hint(_) | LessonBlock::Actions(_) if index == last => Some(block),
+            LessonBlock::Correct(answer, _) if self.is_focused || index == last => {
+                Some(LessonBlock::Correct(answer, Vec::new()))
             }
-            Block::Revealed(answer, _) if self.is_focused || index == last => {
-                Some(Block::Revealed(answer, Vec::new()))
+            LessonBlock::Revealed(answer, _) if self.is_focused || index == last => {
+                Some(LessonBlock::Revealed(answer, Vec::new()))
             }
-            Block::Done(..) if self.is_focused => Some(block),
-            Block::Because(_) => Some(block),
+            LessonBlock::Done(..) if self.is_focused => Some(block),
+            LessonBlock::Because(_) => Some(block),
             _ => None,
         });
         let width = usize::from(width.saturating_sub(2 * MARGIN.horizontal));

@@ -2,7 +2,7 @@
 
 use ratatui::layout::{Position, Rect};
 
-use crate::layout::Place;
+use crate::layout::PanePosition;
 use crate::panes::PaneId;
 
 /// A mouse event.
@@ -27,7 +27,7 @@ pub(super) struct ScreenMap {
     /// Whether input since that frame may have changed the layout.
     pub(super) is_outdated: bool,
     /// The visible panes, including their frames.
-    pub(super) places: Vec<Place>,
+    pub(super) places: Vec<PanePosition>,
     /// The areas inside the frames.
     pub(super) contents: Vec<(PaneId, Rect)>,
     pub(super) tabs: Vec<(PaneId, Rect)>,

@@ -72,7 +72,7 @@ impl Pane for FakePane {
 struct Console {
     shell: Shell,
     actions: ActionLog,
-    effects: Vec<Effect>,
+    effects: Vec<ShellEffect>,
 }
 
 fn session_view() -> SessionView {
@@ -102,7 +102,7 @@ impl Console {
         Self { shell, actions: ActionLog::default(), effects: Vec::new() }
     }
 
-    fn take_effects(&mut self) -> Vec<Effect> {
+    fn take_effects(&mut self) -> Vec<ShellEffect> {
         mem::take(&mut self.effects)
     }
 
@@ -155,7 +155,7 @@ fn key_goes_to_the_focused_pane_before_the_shell() {
         console.actions(),
         [(PaneId::Queues, Action::SelectNext), (PaneId::Queues, Action::StepCycle)]
     );
-    assert_eq!(console.effects, [Effect::Session(Command::Run(RunCommand::StepCycle))]);
+    assert_eq!(console.effects, [ShellEffect::Session(SessionCommand::Run(RunCommand::StepCycle))]);
 }
 
 #[test]
@@ -167,7 +167,7 @@ fn user_key_runs_a_command_line_in_its_pane_only() {
     let expected = [RunCommand::StepCycle, RunCommand::SetSpeed(Speed::Times(60))];
     assert_eq!(
         console.press("n 2 n").take_effects(),
-        expected.map(|command| Effect::Session(command.into()))
+        expected.map(|command| ShellEffect::Session(command.into()))
     );
     assert!(console.press("?").screen(120, 36).contains(":speed 60"));
 }
@@ -226,7 +226,7 @@ fn delete_prompts_once_with_the_object_name() {
     assert_eq!(console.effects, []);
     console.press("ctrl-d y");
     let edit = Edit::DeleteNode(Str::from("node-1"));
-    assert_eq!(console.effects, [Effect::Session(Command::Edit(edit))]);
+    assert_eq!(console.effects, [ShellEffect::Session(SessionCommand::Edit(edit))]);
     assert!(!console.shell.has_overlay());
 }
 
@@ -242,7 +242,7 @@ fn actions_without_a_selection_only_show_a_notice() {
 fn command_line_is_executed_and_added_to_history() {
     let mut console = Console::new();
     console.press(":").type_("speed 60").press("enter");
-    let set = Effect::Session(Command::Run(RunCommand::SetSpeed(Speed::Times(60))));
+    let set = ShellEffect::Session(SessionCommand::Run(RunCommand::SetSpeed(Speed::Times(60))));
     assert_eq!(console.effects, std::slice::from_ref(&set));
     console.press(": up enter");
     assert_eq!(console.effects, [set.clone(), set]);
@@ -254,11 +254,11 @@ fn enter_completes_a_partial_name_and_runs_a_full_one() {
     console.press(":").type_("pau").press("enter");
     assert_eq!(console.effects, []);
     console.press("enter");
-    assert_eq!(console.effects, [Effect::Session(Command::Run(RunCommand::Pause))]);
+    assert_eq!(console.effects, [ShellEffect::Session(SessionCommand::Run(RunCommand::Pause))]);
     console.press(":").type_("spe").press("enter").type_("max").press("enter");
     assert_eq!(
         console.effects.last(),
-        Some(&Effect::Session(Command::Run(RunCommand::SetSpeed(Speed::Max))))
+        Some(&ShellEffect::Session(SessionCommand::Run(RunCommand::SetSpeed(Speed::Max))))
     );
 }
 
@@ -272,7 +272,7 @@ fn palette_does_not_run_fuzzy_matches() {
     for quit in ["q", "q!", "exit", "quit"] {
         let mut console = Console::new();
         console.press(":").type_(quit).press("enter");
-        assert_eq!(console.effects, [Effect::Quit], "{quit}");
+        assert_eq!(console.effects, [ShellEffect::Quit], "{quit}");
     }
 }
 
@@ -293,7 +293,7 @@ fn no_part_of_a_command_name_has_an_effect() {
 fn a_candidate_runs_only_if_the_user_selected_it() {
     let mut console = Console::new();
     assert_eq!(console.command("speed ").take_effects(), []);
-    let first = Effect::Session(RunCommand::SetSpeed(Speed::Times(1)).into());
+    let first = ShellEffect::Session(RunCommand::SetSpeed(Speed::Times(1)).into());
     assert_eq!(console.press(":").type_("speed ").press("down enter").take_effects(), [first]);
 }
 
@@ -315,7 +315,9 @@ fn unknown_command_suggests_the_nearest_name() {
 fn a_pod_is_added_from_a_template() {
     let mut console = Console::new();
     console.command("create pod").press("enter");
-    let [Effect::Session(Command::Edit(Edit::Apply { source, text }))] = console.effects.as_slice() else {
+    let [ShellEffect::Session(SessionCommand::Edit(Edit::Apply { source, text }))] =
+        console.effects.as_slice()
+    else {
         panic!("{:?}", console.effects);
     };
     assert_eq!(source, "create pod pod-1");
@@ -331,7 +333,10 @@ fn paste_inserts_text_and_never_triggers_key_bindings() {
     console.effects.extend(console.shell.on_paste("speed 2\n"));
     assert_eq!(console.effects, [], "a pasted line feed does not submit the line");
     console.press("enter");
-    assert_eq!(console.effects, [Effect::Session(Command::Run(RunCommand::SetSpeed(Speed::Times(2))))]);
+    assert_eq!(
+        console.effects,
+        [ShellEffect::Session(SessionCommand::Run(RunCommand::SetSpeed(Speed::Times(2))))]
+    );
 }
 
 #[test]
@@ -366,7 +371,7 @@ fn ctrl_c_and_q_quit_only_without_an_overlay() {
     console.command("breakpoints").press("q : ctrl-c ? q u e u e ctrl-c ctrl-c");
     assert_eq!(console.effects, []);
     console.press("ctrl-c");
-    assert_eq!(console.effects, [Effect::Quit]);
+    assert_eq!(console.effects, [ShellEffect::Quit]);
 }
 
 #[test]
@@ -517,7 +522,7 @@ fn long_job_is_shown_with_its_cancel_key() {
         assert!(console.footer(width).contains("? help"));
     }
     console.press("5 esc");
-    assert_eq!(console.effects, [Effect::Session(Command::CancelJob(7))]);
+    assert_eq!(console.effects, [ShellEffect::Session(SessionCommand::CancelJob(7))]);
     // The total is not always known.
     console.shell.set_job_progress(Some(JobProgress { total: 0, done: 1200, ..job }));
     assert!(console.screen(80, 24).contains("1200 steps  esc to cancel"));

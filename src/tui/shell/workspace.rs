@@ -15,7 +15,7 @@ use super::history::{Direction, JumpHistory, Location};
 use super::model::Model;
 use super::preview::Preview;
 use crate::action::Context;
-use crate::layout::{self, Arrangement, Contents, Layout};
+use crate::layout::{self, Arrangement, Layout, SessionContents};
 use crate::overlays::OverlayCx;
 use crate::panes::map::Topic;
 use crate::panes::{CellKind, Cx, Pane, PaneId, Subject, pending};
@@ -384,7 +384,7 @@ impl Workspace {
             if is_paused { content } else { self.heights.hold(id, content, model.now) }
         };
         let preemption = view.scheduler.cycle.as_ref().and_then(|trace| trace.preemption());
-        let contents = Contents {
+        let contents = SessionContents {
             of_pane: &of_pane,
             is_preempting: is_paused && preemption.is_some_and(|evidence| evidence.selected.is_some()),
             has_selection: self.selected.is_some(),

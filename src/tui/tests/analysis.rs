@@ -7,9 +7,10 @@ use schedscope_api::NamespacedName;
 use schedscope_debugger::search::SeekTo;
 use schedscope_sandbox::testkit::sandboxes::{node, node_of, pod, sandbox};
 use schedscope_session::{
-    AnalysisCommand, AnalysisResult, Backend as _, Command, NavigateCommand, SandboxBackend, SessionView,
+    AnalysisCommand, AnalysisResult, Backend as _, NavigateCommand, SandboxBackend, SessionCommand,
+    SessionView,
 };
-use schedscope_tui::shell::Effect;
+use schedscope_tui::shell::ShellEffect;
 
 use super::console::{dark_shell, press, screen, session, snapshot};
 
@@ -47,7 +48,7 @@ fn fixes_are_listed_by_risk_and_can_be_applied() {
         press(&mut shell, "j");
         assert_eq!(
             press(&mut shell, "enter"),
-            [Effect::Session(Command::Analyze(AnalysisCommand::TryFix(1)))]
+            [ShellEffect::Session(SessionCommand::Analyze(AnalysisCommand::TryFix(1)))]
         );
         assert!(!shell.has_overlay());
     }

@@ -8,9 +8,9 @@ use schedscope_api::NamespacedName;
 use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::controllers::{ClusterInput, Controllers};
 use schedscope_sandbox::testkit::sandboxes::{node, pod, sandbox};
-use schedscope_session::{AnalysisCommand, Backend as _, Command, SandboxBackend};
+use schedscope_session::{AnalysisCommand, Backend as _, SandboxBackend, SessionCommand};
 use schedscope_tui::panes::{PaneId, Subject};
-use schedscope_tui::shell::{Effect, Shell};
+use schedscope_tui::shell::{Shell, ShellEffect};
 
 use super::console::{dark_shell, press, screen};
 use super::map::pool;
@@ -44,7 +44,7 @@ impl Console {
         for key in keys.split_whitespace() {
             screen(&mut self.shell, self.size);
             for effect in press(&mut self.shell, key) {
-                let Effect::Session(command) = effect else { continue };
+                let ShellEffect::Session(command) = effect else { continue };
                 self.backend.command(command);
                 self.shell.on_view(Arc::new(self.backend.view(0)));
             }
@@ -55,7 +55,7 @@ impl Console {
     /// Returns the pod in the title of the focused pane, which is the first line of its copy.
     fn pod_in_title(&mut self) -> Option<NamespacedName> {
         let effects = press(&mut self.shell, ":pane_copy");
-        let [Effect::Copy(text)] = effects.as_slice() else { panic!("{effects:?}") };
+        let [ShellEffect::Copy(text)] = effects.as_slice() else { panic!("{effects:?}") };
         let mut words = text.lines().next()?.split([' ', ',']);
         words
             .find_map(|word| word.split_once('/'))
@@ -64,7 +64,7 @@ impl Console {
 
     fn pod_to_fix(&mut self) -> Option<NamespacedName> {
         press(&mut self.shell, "f").into_iter().find_map(|effect| match effect {
-            Effect::Session(Command::Analyze(AnalysisCommand::Fix(query))) => Some(query.pod),
+            ShellEffect::Session(SessionCommand::Analyze(AnalysisCommand::Fix(query))) => Some(query.pod),
             _ => None,
         })
     }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use schedscope_analysis::explain::{ResultPhase, plugin_result};
 use schedscope_sandbox::testkit::sandboxes::{node, pod, sandbox};
 use schedscope_session::{Backend as _, SandboxBackend};
-use schedscope_tui::shell::{Effect, Shell};
+use schedscope_tui::shell::{Shell, ShellEffect};
 
 use super::console::{dark_shell, press, screen, snapshot};
 
@@ -27,7 +27,7 @@ impl Console {
     fn keys(&mut self, keys: &str) -> String {
         for key in keys.split_whitespace() {
             for effect in press(&mut self.shell, key) {
-                if let Effect::Session(command) = effect {
+                if let ShellEffect::Session(command) = effect {
                     self.backend.command(command);
                 }
             }

@@ -15,7 +15,7 @@ use schedscope_session::SessionView;
 use schedscope_tui::keymap::key::Code;
 use schedscope_tui::keymap::{Key, load};
 use schedscope_tui::settings::Appearance;
-use schedscope_tui::shell::{Effect, MouseInput, Shell};
+use schedscope_tui::shell::{MouseInput, Shell, ShellEffect};
 use schedscope_tui::theme::{ColorDepth, Theme};
 
 /// Returns a queue row for a pod called `name`.
@@ -71,7 +71,7 @@ pub fn session(n: usize) -> SessionView {
 
 /// Presses a sequence of keys, given in keymap file syntax. A word such as `:show_log` is submitted as a command
 /// line, with spaces for its underscores.
-pub fn press(shell: &mut Shell, keys: &str) -> Vec<Effect> {
+pub fn press(shell: &mut Shell, keys: &str) -> Vec<ShellEffect> {
     let press = |word: &str| match word.strip_prefix(':').filter(|line| !line.is_empty()) {
         Some(line) => type_command(shell, &line.replace('_', " ")),
         None => shell.on_key(Key::parse(word).unwrap()),
@@ -86,7 +86,7 @@ pub fn type_text(shell: &mut Shell, text: &str) {
 }
 
 /// Types a command line and submits it.
-pub fn type_command(shell: &mut Shell, line: &str) -> Vec<Effect> {
+pub fn type_command(shell: &mut Shell, line: &str) -> Vec<ShellEffect> {
     press(shell, ":");
     type_text(shell, line);
     press(shell, "enter")

@@ -10,12 +10,12 @@ use schedscope_sandbox::testkit::sandboxes::{
     annotations, drain, node, pod, sandbox, sandbox_with_test_plugins,
 };
 use schedscope_scheduler::trace::Phase;
-use schedscope_session::{Backend as _, Command, SandboxBackend};
+use schedscope_session::{Backend as _, SandboxBackend, SessionCommand};
 use schedscope_tui::action::Action;
 use schedscope_tui::action::Action::*;
 use schedscope_tui::panes::details::DetailsPane;
 use schedscope_tui::panes::{Outcome, Request, Subject};
-use schedscope_tui::shell::Effect;
+use schedscope_tui::shell::ShellEffect;
 use schedscope_tui::theme::{ColorDepth, Theme};
 
 use super::console::{dark_shell, press};
@@ -127,10 +127,10 @@ fn a_waiting_pod_is_allowed_or_rejected_from_its_row() {
     let (mut simulator, _) = sandbox_with_test_plugins(&manifest);
     simulator.step_cycle();
     let mut shell = dark_shell(super::fixture::session(simulator.scheduler().view()));
-    let rejection = Effect::Session(Command::Edit(Edit::Reject(key("web"))));
+    let rejection = ShellEffect::Session(SessionCommand::Edit(Edit::Reject(key("web"))));
     assert_eq!(press(&mut shell, "4 :permit_reject y"), [rejection]);
-    let command = Command::Edit(Edit::Allow(key("web")));
-    assert_eq!(press(&mut shell, ":permit_allow y"), [Effect::Session(command.clone())]);
+    let command = SessionCommand::Edit(Edit::Allow(key("web")));
+    assert_eq!(press(&mut shell, ":permit_allow y"), [ShellEffect::Session(command.clone())]);
     let mut backend = SandboxBackend::new(simulator);
     backend.command(command);
     let notice = backend.notice().map(|notice| notice.text.clone());

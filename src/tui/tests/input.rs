@@ -9,7 +9,9 @@ use schedscope_api::{NamespacedName, Time};
 use schedscope_sandbox::controllers::Controllers;
 use schedscope_sandbox::edit::Edit;
 use schedscope_sandbox::testkit::sandboxes::{node, pod, sandbox};
-use schedscope_session::{AnalysisCommand, Backend as _, Command, LoadMessages, RunCommand, SandboxBackend};
+use schedscope_session::{
+    AnalysisCommand, Backend as _, LoadMessages, RunCommand, SandboxBackend, SessionCommand,
+};
 use schedscope_tui::panes::Subject;
 use schedscope_tui::shell::Shell;
 
@@ -60,7 +62,7 @@ fn details(backend: &mut SandboxBackend, name: &str) -> String {
     screen(&mut shell, (240, 40))
 }
 
-fn after(backend: &mut SandboxBackend, command: impl Into<Command>) -> Shell {
+fn after(backend: &mut SandboxBackend, command: impl Into<SessionCommand>) -> Shell {
     let mut shell = dark_shell(backend.view(0));
     backend.command(command.into());
     shell.on_view(Arc::new(backend.view(1)));

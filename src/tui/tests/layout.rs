@@ -5,7 +5,7 @@ use std::sync::Arc;
 use schedscope_sandbox::testkit::sandboxes::{node, pod, sandbox};
 use schedscope_session::{Backend as _, ForkView, NavigateCommand, NoticeLevel, SandboxBackend, SessionView};
 use schedscope_tui::panes::PaneId;
-use schedscope_tui::shell::{Effect, Shell};
+use schedscope_tui::shell::{Shell, ShellEffect};
 
 use super::console::{dark_shell, press, screen, session, type_command};
 use super::live_view::on_live;
@@ -41,7 +41,7 @@ impl Console {
 
     fn keys(&mut self, keys: &str, size: (u16, u16)) -> String {
         for effect in press(&mut self.shell, keys) {
-            let Effect::Session(command) = effect else { continue };
+            let ShellEffect::Session(command) = effect else { continue };
             self.backend.command(command);
             self.n_commands += 1;
             self.shell.on_view(Arc::new(self.backend.view(self.n_commands)));
@@ -143,7 +143,7 @@ fn escape_returns_from_a_fork_to_the_overview_of_the_live_cluster() {
     let mut shell = dark_shell(fork);
     press(&mut shell, "2");
     assert!(screen(&mut shell, (60, 24)).contains("esc live cluster"));
-    assert_eq!(press(&mut shell, "esc"), [Effect::Session(NavigateCommand::ToBranch(0).into())]);
+    assert_eq!(press(&mut shell, "esc"), [ShellEffect::Session(NavigateCommand::ToBranch(0).into())]);
     assert_eq!(shell.focused(), PaneId::Pending);
 }
 

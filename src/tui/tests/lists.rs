@@ -14,10 +14,10 @@ use schedscope_sandbox::controllers::{ClusterInput, Controllers};
 use schedscope_sandbox::edit::Edit;
 use schedscope_sandbox::testkit::sandboxes::{node, pod, sandbox};
 use schedscope_session::{
-    AnalysisCommand, Backend as _, Command, NavigateCommand, RunCommand, SandboxBackend,
+    AnalysisCommand, Backend as _, NavigateCommand, RunCommand, SandboxBackend, SessionCommand,
 };
 use schedscope_tui::panes::{PaneId, Subject};
-use schedscope_tui::shell::{Effect, MouseInput, Shell};
+use schedscope_tui::shell::{MouseInput, Shell, ShellEffect};
 
 use super::console::{dark_shell, press, screen, type_text};
 use super::stepping::highlighted_words;
@@ -192,9 +192,9 @@ proptest! {
         let words = highlighted_words(&mut shell);
         for effect in press(&mut shell, key) {
             let pod = match effect {
-                Effect::Session(Command::Analyze(AnalysisCommand::Fix(query))) => query.pod,
-                Effect::Session(
-                    Command::Analyze(AnalysisCommand::Inspect(Inspect::Pod(pod))) | Command::Edit(Edit::DeletePod(pod)),
+                ShellEffect::Session(SessionCommand::Analyze(AnalysisCommand::Fix(query))) => query.pod,
+                ShellEffect::Session(
+                    SessionCommand::Analyze(AnalysisCommand::Inspect(Inspect::Pod(pod))) | SessionCommand::Edit(Edit::DeletePod(pod)),
                 ) => pod,
                 _ => continue,
             };

@@ -5,15 +5,15 @@ use std::sync::Arc;
 
 use schedscope_api::shell::ConnectionFlags;
 use schedscope_api::{Duration, Kind, NamespacedName, Str, Time};
+use schedscope_cluster::agreement::{Agreement, Comparison, Decision, Share};
 use schedscope_cluster::confirmation::Proposal;
-use schedscope_cluster::connect::Target;
+use schedscope_cluster::connect::ConnectionInfo;
 use schedscope_cluster::control::{Control, Leadership};
 use schedscope_cluster::informers::InformerState;
 use schedscope_cluster::mutation_log::OperatorView;
-use schedscope_cluster::observer::{Agreement, Comparison, Decision, Share};
 use schedscope_cluster::preflight::UserIdentity;
 use schedscope_cluster::view::{InformerRow, LiveView};
-use schedscope_scheduler::plan::{Change, Plan};
+use schedscope_scheduler::plan::{Plan, PlannedChange};
 use schedscope_scheduler::view::Counts;
 use schedscope_session::SessionView;
 
@@ -47,7 +47,7 @@ pub fn live(is_armed: bool, suffix: &str) -> LiveView {
     };
     let forbidden = InformerState::Forbidden { message: format!("csinodes is forbidden{suffix}") };
     LiveView {
-        target: Target {
+        target: ConnectionInfo {
             context: name("prod").to_string(),
             is_from_kubeconfig: true,
             user: name("ann").to_string(),
@@ -65,8 +65,8 @@ pub fn live(is_armed: bool, suffix: &str) -> LiveView {
         absence: None,
         proposal: is_armed.then(|| {
             let changes = vec![
-                Change::Bind { pod: pod("asks"), uid: name("uid"), node: name("node-1") },
-                Change::Volume { claim: pod("data"), volume: Some(name("local-1")) },
+                PlannedChange::Bind { pod: pod("asks"), uid: name("uid"), node: name("node-1") },
+                PlannedChange::Volume { claim: pod("data"), volume: Some(name("local-1")) },
             ];
             Proposal {
                 number: 7,

@@ -14,7 +14,7 @@ use schedscope_tui::action::Action::{self, NextMode, Open, ScrollRight, SelectNe
 use schedscope_tui::panes::map::{Grouping, MapOrTable};
 use schedscope_tui::panes::matrix::MatrixPane;
 use schedscope_tui::panes::{Outcome, Request, Subject};
-use schedscope_tui::shell::{Effect, Shell};
+use schedscope_tui::shell::{Shell, ShellEffect};
 use schedscope_tui::theme::Theme;
 
 use super::console::{dark_shell, press, screen};
@@ -237,7 +237,7 @@ fn audit_shows_the_nodes_by_their_worst_result_and_enter_opens_the_what_if() {
         screen(&mut shell, (width, height));
     }
     let what_if = AnalysisCommand::WhatIf("down general-0000".to_owned());
-    assert_eq!(press(&mut shell, "enter"), [Effect::Session(what_if.into())]);
+    assert_eq!(press(&mut shell, "enter"), [ShellEffect::Session(what_if.into())]);
 }
 
 #[test]

@@ -6,10 +6,10 @@ use schedscope_api::{Duration, NamespacedName, Str};
 use schedscope_debugger::branches::{BranchComparison, BranchView};
 use schedscope_debugger::breakpoints::{BreakpointView, DebugCommand, DebugView, WatchView};
 use schedscope_recording::comparison::{
-    Decision, NodeResult, NodeScoreSummary, PodDifference, PodFinalState, RunDifference,
+    CycleDecision, NodeResult, NodeScoreSummary, PodDifference, PodFinalState, RunDifference,
 };
-use schedscope_session::{AnalysisCommand, Command, NavigateCommand, SessionView};
-use schedscope_tui::shell::{Effect, Shell};
+use schedscope_session::{AnalysisCommand, NavigateCommand, SessionCommand, SessionView};
+use schedscope_tui::shell::{Shell, ShellEffect};
 use schedscope_tui::theme::Theme;
 
 use super::console::{dark_shell, press, screen, session, shell, snapshot, type_command};
@@ -68,7 +68,13 @@ pub fn comparison() -> BranchComparison {
     };
     let decision = |cycle: u64, node: &str, own: NodeResult, other: NodeResult| {
         let node = Some(Str::from(node));
-        Some(Decision { cycle, node, own_node: Some(own), other_node: Some(other), ..Decision::default() })
+        Some(CycleDecision {
+            cycle,
+            node,
+            own_node: Some(own),
+            other_node: Some(other),
+            ..CycleDecision::default()
+        })
     };
     let end =
         |node: Option<&str>| Some(PodFinalState { node: node.map(Str::from), ..PodFinalState::default() });
@@ -96,7 +102,7 @@ pub fn comparison() -> BranchComparison {
         attempt: 2,
         decisions: [
             decision(9, "a-1", NodeResult::Feasible(scores(80, 100)), NodeResult::NodeAbsent),
-            Some(Decision { cycle: 9, other_node: Some(rejected), ..Decision::default() }),
+            Some(CycleDecision { cycle: 9, other_node: Some(rejected), ..CycleDecision::default() }),
         ],
     };
     BranchComparison {
@@ -141,12 +147,12 @@ fn branches_are_shown_as_a_tree() {
     type_command(&mut shell, "branch");
     press(&mut shell, "j");
     let to = press(&mut shell, "d");
-    assert_eq!(to, [Effect::Session(Command::Analyze(AnalysisCommand::Compare(0, 1)))]);
+    assert_eq!(to, [ShellEffect::Session(SessionCommand::Analyze(AnalysisCommand::Compare(0, 1)))]);
     press(&mut shell, "j");
     // In tree order, branch 3 directly follows its parent, branch 1.
     assert_eq!(
         press(&mut shell, "enter"),
-        [Effect::Session(Command::Navigate(NavigateCommand::ToBranch(3)))]
+        [ShellEffect::Session(SessionCommand::Navigate(NavigateCommand::ToBranch(3)))]
     );
 }
 
@@ -168,7 +174,7 @@ fn two_branches_are_compared_pod_by_pod() {
 fn breakpoints_are_toggled_and_deleted_with_keys() {
     let mut shell = console();
     press(&mut shell, ":breakpoints");
-    let effects = |command| [Effect::Session(Command::Debug(command))];
+    let effects = |command| [ShellEffect::Session(SessionCommand::Debug(command))];
     assert_eq!(press(&mut shell, "space"), effects(DebugCommand::Toggle(1)));
     press(&mut shell, "j");
     assert_eq!(press(&mut shell, "ctrl-d"), effects(DebugCommand::Delete(2)));
@@ -191,7 +197,9 @@ fn key_sets_a_breakpoint_on_the_selection() {
     let mut shell = console();
     screen(&mut shell, (120, 36));
     let set = press(&mut shell, "B");
-    let [Effect::Session(Command::Debug(DebugCommand::Break { condition, is_once, .. }))] = &set[..] else {
+    let [ShellEffect::Session(SessionCommand::Debug(DebugCommand::Break { condition, is_once, .. }))] =
+        &set[..]
+    else {
         panic!("{set:?}");
     };
     assert!(condition.text().starts_with("pod == \"shop/"), "{condition}");

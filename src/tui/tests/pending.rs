@@ -5,20 +5,20 @@ use std::sync::Arc;
 
 use schedscope_analysis::Analysis as _;
 use schedscope_analysis::causes::{ClusterState, diagnose};
-use schedscope_analysis::pending::{PendingQuery, Reason};
+use schedscope_analysis::pending::{PendingQuery, PendingReason};
 use schedscope_api::inventory::{Coverage, Inventory, PendingPod};
 use schedscope_api::manifest::{Source, load};
 use schedscope_api::summary::LoadSummary;
 use schedscope_api::{Duration, NamespacedName, Time};
-use schedscope_debugger::Step;
+use schedscope_debugger::StepSize;
 use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::controllers::{ClusterInput, Controllers};
 use schedscope_sandbox::edit::Edit;
 use schedscope_sandbox::job::JobHandle;
 use schedscope_sandbox::testkit::sandboxes::{node, pod, sandbox};
-use schedscope_session::{Advance, Backend as _, Command, LoadMessages, RunCommand, SandboxBackend};
+use schedscope_session::{Advance, Backend as _, LoadMessages, RunCommand, SandboxBackend, SessionCommand};
 use schedscope_tui::panes::{PaneId, Subject};
-use schedscope_tui::shell::{Effect, MouseInput, Shell};
+use schedscope_tui::shell::{MouseInput, Shell, ShellEffect};
 
 use super::console::{dark_shell, press, screen, snapshot, type_text};
 
@@ -153,9 +153,12 @@ fn the_page_of_a_pod_that_fits_only_alone_starts_with_the_cause_of_its_row() {
 
 #[test]
 fn the_step_keys_apply_to_the_selected_pod_and_show_its_cycle() {
-    for (keys, step) in [("j n", Step::Cycle), ("j s", Step::Phase), ("j enter s", Step::Phase)] {
+    for (keys, step) in [("j n", StepSize::Cycle), ("j s", StepSize::Phase), ("j enter s", StepSize::Phase)] {
         let mut shell = open(&mut three_pods());
-        assert_eq!(press(&mut shell, keys), [Effect::Session(Command::StepPod(key("picky"), step))]);
+        assert_eq!(
+            press(&mut shell, keys),
+            [ShellEffect::Session(SessionCommand::StepPod(key("picky"), step))]
+        );
         assert_eq!(shell.focused(), PaneId::Cycle);
     }
 }
@@ -165,7 +168,7 @@ fn the_table_stays_open_for_a_pod_that_has_no_cycle() {
     let mut backend = three_pods();
     let mut shell = open(&mut backend);
     for effect in press(&mut shell, "G n") {
-        let Effect::Session(command) = effect else { panic!("{effect:?}") };
+        let ShellEffect::Session(command) = effect else { panic!("{effect:?}") };
         backend.command(command);
     }
     shell.on_view(Arc::new(backend.view(1)));
@@ -312,7 +315,9 @@ fn table_and_details_agree_with_pending_and_explain_on_every_fixture() {
             }
             let table = words(&mut shell, LARGE);
             assert!(table.contains(&group.clause()), "{file:?}: {table}");
-            let (Reason::Blocked(_), Some(first)) = (&*group.reason, group.pods.first()) else { continue };
+            let (PendingReason::Blocked(_), Some(first)) = (&*group.reason, group.pods.first()) else {
+                continue;
+            };
             for _ in 0..row {
                 press(&mut shell, "j");
             }

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use schedscope_sandbox::testkit::sandboxes::{node, node_of, pod, sandbox};
 use schedscope_session::{Backend, SandboxBackend};
-use schedscope_tui::shell::{Effect, Shell};
+use schedscope_tui::shell::{Shell, ShellEffect};
 
 use super::console::{dark_shell, press, screen};
 
@@ -26,7 +26,7 @@ impl Console {
         let mut last = String::new();
         for key in keys.split(' ') {
             for effect in press(&mut self.shell, key) {
-                if let Effect::Session(command) = effect {
+                if let ShellEffect::Session(command) = effect {
                     self.session.command(command);
                 }
             }

@@ -7,9 +7,9 @@ use proptest::prelude::*;
 
 use schedscope_api::NamespacedName;
 use schedscope_sandbox::testkit::sandboxes::{node, pod, sandbox};
-use schedscope_session::{Command, RunCommand, SessionView};
+use schedscope_session::{RunCommand, SessionCommand, SessionView};
 use schedscope_tui::panes::{PaneId, Subject};
-use schedscope_tui::shell::{Effect, Shell};
+use schedscope_tui::shell::{Shell, ShellEffect};
 
 use super::console::{dark_shell, press, screen};
 use super::fixture;
@@ -63,8 +63,8 @@ fn frame_shows_the_previous_rows_until_the_new_ones_are_ready() {
 #[test]
 fn keys_typed_before_jobs_finish_act_on_the_requested_rows() {
     let mut shell = console(true);
-    assert_eq!(press(&mut shell, "/ t / p - 1 7 enter c"), [Effect::Copy("default/p-17".to_owned())]);
-    assert_eq!(press(&mut shell, "5 / 2 1 9 enter c"), [Effect::Copy("n-219".to_owned())]);
+    assert_eq!(press(&mut shell, "/ t / p - 1 7 enter c"), [ShellEffect::Copy("default/p-17".to_owned())]);
+    assert_eq!(press(&mut shell, "5 / 2 1 9 enter c"), [ShellEffect::Copy("n-219".to_owned())]);
     press(&mut shell, ":find p - 0 9 enter");
     assert_eq!(shell.selected(), Some(&Subject::Pod(NamespacedName::new("default", "p-09"))));
 }
@@ -133,20 +133,20 @@ fn pane_that_is_shown_again_does_not_act_on_stale_rows() {
 #[test]
 fn unacknowledged_run_is_shown_as_starting_and_the_same_key_pauses() {
     let mut shell = console(true);
-    assert_eq!(press(&mut shell, "space"), [Effect::Session(Command::Run(RunCommand::Continue))]);
+    assert_eq!(press(&mut shell, "space"), [ShellEffect::Session(SessionCommand::Run(RunCommand::Continue))]);
     shell.set_awaiting_reply(true);
     shell.set_redraw_pending(true);
     assert!(settled(&mut shell).contains("starting"));
-    assert_eq!(press(&mut shell, "space"), [Effect::Session(Command::Run(RunCommand::Pause))]);
+    assert_eq!(press(&mut shell, "space"), [ShellEffect::Session(SessionCommand::Run(RunCommand::Pause))]);
     assert!(settled(&mut shell).contains("paused"));
 }
 
 #[test]
 fn two_keys_without_a_frame_between_them_run_and_pause() {
     let mut shell = console(false);
-    assert_eq!(press(&mut shell, ":run"), [Effect::Session(Command::Run(RunCommand::Continue))]);
+    assert_eq!(press(&mut shell, ":run"), [ShellEffect::Session(SessionCommand::Run(RunCommand::Continue))]);
     shell.set_awaiting_reply(true);
-    assert_eq!(press(&mut shell, "space"), [Effect::Session(Command::Run(RunCommand::Pause))]);
+    assert_eq!(press(&mut shell, "space"), [ShellEffect::Session(SessionCommand::Run(RunCommand::Pause))]);
 }
 
 #[test]
@@ -177,7 +177,11 @@ fn found_node_is_selected_in_the_matrix_even_if_hidden_or_folded() {
                 settled(&mut shell);
             }
         }
-        assert_eq!(press(&mut shell, "c"), [Effect::Copy("n-219".to_owned())], "{setup}, slowly: {is_slow}");
+        assert_eq!(
+            press(&mut shell, "c"),
+            [ShellEffect::Copy("n-219".to_owned())],
+            "{setup}, slowly: {is_slow}"
+        );
     }
 }
 

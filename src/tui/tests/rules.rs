@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use schedscope_sandbox::edit::Edit;
 use schedscope_scheduler::config::{Rule, RulePoint};
-use schedscope_session::{Command, SessionView};
-use schedscope_tui::shell::Effect;
+use schedscope_session::{SessionCommand, SessionView};
+use schedscope_tui::shell::ShellEffect;
 
 use super::console::{dark_shell, press, screen, session, type_command, type_text};
 use super::live_view::on_live;
@@ -14,7 +14,7 @@ use super::live_view::on_live;
 fn run(view: SessionView, line: &str) -> (Vec<String>, String) {
     let mut shell = dark_shell(view);
     let sent = type_command(&mut shell, line).into_iter().filter_map(|effect| match effect {
-        Effect::Session(Command::Edit(Edit::Rule(change))) => Some(change.to_string()),
+        ShellEffect::Session(SessionCommand::Edit(Edit::Rule(change))) => Some(change.to_string()),
         _ => None,
     });
     (sent.collect(), screen(&mut shell, (80, 24)))

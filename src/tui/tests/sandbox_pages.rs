@@ -9,11 +9,11 @@ use schedscope_debugger::inspect::inspect;
 use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::edit::Edit;
 use schedscope_sandbox::testkit::sandboxes::{apply, drain, node, pod, sandbox};
-use schedscope_session::{AnalysisCommand, Command, SessionView};
+use schedscope_session::{AnalysisCommand, SessionCommand, SessionView};
 use schedscope_tui::keymap::load::KeymapSource;
 use schedscope_tui::panes::{PaneId, Subject};
 use schedscope_tui::settings::Appearance;
-use schedscope_tui::shell::{Effect, MouseInput, Shell};
+use schedscope_tui::shell::{MouseInput, Shell, ShellEffect};
 use schedscope_tui::theme::{ColorDepth, Theme};
 
 use super::console::{dark_shell, press, screen, shell, type_command};
@@ -44,9 +44,12 @@ impl Console {
     }
 
     /// Executes the inspection requests among `effects` and returns the resulting screen.
-    fn apply_effects(&mut self, effects: Vec<Effect>) -> String {
+    fn apply_effects(&mut self, effects: Vec<ShellEffect>) -> String {
         for effect in effects {
-            let Effect::Session(Command::Analyze(AnalysisCommand::Inspect(query))) = effect else { continue };
+            let ShellEffect::Session(SessionCommand::Analyze(AnalysisCommand::Inspect(query))) = effect
+            else {
+                continue;
+            };
             let mut view = fixture::session(self.simulator.scheduler().view());
             view.inspected = Some(Arc::new(inspect(self.simulator.scheduler(), &query)));
             self.shell.on_view(Arc::new(view));

@@ -12,12 +12,12 @@ use schedscope_sandbox::testkit::sandboxes::build;
 use schedscope_sandbox::{Sandbox, sample};
 use schedscope_scheduler::SchedulerOptions;
 use schedscope_scheduler::config::FeatureGates;
-use schedscope_session::{Command, RunState, SessionView};
+use schedscope_session::{RunState, SessionCommand, SessionView};
 use schedscope_tui::action::Action;
 use schedscope_tui::panes::cycle::CyclePane;
 use schedscope_tui::panes::matrix::MatrixPane;
 use schedscope_tui::panes::{CellKind, PaneId, Subject};
-use schedscope_tui::shell::{Effect, Shell};
+use schedscope_tui::shell::{Shell, ShellEffect};
 use schedscope_tui::theme::{ColorDepth, Role, Theme};
 
 use super::console::{dark_shell, draw, press, screen};
@@ -258,8 +258,8 @@ proptest! {
                 continue;
             }
             let (target, name) = match press(&mut console.shell, "y").as_slice() {
-                [Effect::Session(Command::Edit(Edit::DeletePod(pod)))] => (format!("pod {pod}"), pod.name.clone()),
-                [Effect::Session(Command::Edit(Edit::DeleteNode(node)))] => (format!("node {node}"), node.clone()),
+                [ShellEffect::Session(SessionCommand::Edit(Edit::DeletePod(pod)))] => (format!("pod {pod}"), pod.name.clone()),
+                [ShellEffect::Session(SessionCommand::Edit(Edit::DeleteNode(node)))] => (format!("node {node}"), node.clone()),
                 other => panic!("{other:?}"),
             };
             assert_has(&prompt, &[&format!("Delete {target}?")]);
@@ -284,7 +284,7 @@ proptest! {
 fn keys_cordon_uncordon_and_drain_the_selected_node() {
     let mut console = Console::new();
     let mut edit = |keys: &str| match press(&mut console.shell, keys).as_slice() {
-        [Effect::Session(Command::Edit(edit))] => edit.clone(),
+        [ShellEffect::Session(SessionCommand::Edit(edit))] => edit.clone(),
         other => panic!("{keys}: {other:?}"),
     };
     assert_eq!(edit(":describe_node/a-1 u y"), Edit::Cordon("a-1".into()));
@@ -341,6 +341,6 @@ fn first_key_dismisses_the_welcome_and_still_acts() {
     assert!(welcome[0].contains("Welcome") && welcome[4].contains("schedscope learn"), "{first}");
     assert!(welcome.iter().all(|line| line.ends_with('.')), "{first}");
     assert_has(&first, &["Press n to", "shop/search-3"]);
-    assert!(matches!(press(&mut shell, "n").as_slice(), [Effect::Session(_)]));
+    assert!(matches!(press(&mut shell, "n").as_slice(), [ShellEffect::Session(_)]));
     assert!(!screen(&mut shell, (80, 24)).contains("Welcome"));
 }

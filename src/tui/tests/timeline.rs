@@ -14,7 +14,8 @@ use schedscope_scheduler::pod_stages::PodStage;
 use schedscope_scheduler::queue::QueueName;
 use schedscope_scheduler::view::View;
 use schedscope_session::{
-    Advance, BackTo, Backend, Command, NavigateCommand, RecordCommand, ReplayView, RunCommand, SandboxBackend,
+    Advance, BackTo, Backend, NavigateCommand, RecordCommand, ReplayView, RunCommand, SandboxBackend,
+    SessionCommand,
 };
 use schedscope_tui::action::Action::{NextMode, Open, ScrollLeft, ScrollRight, SelectNext, SelectPrevious};
 use schedscope_tui::panes::timeline::TimelinePane;
@@ -40,15 +41,15 @@ fn cluster() -> Sandbox {
 /// Runs four minutes, in which `held` is allowed after 20 s and a node is added for `web-1` after 2 min.
 fn session(sandbox: Sandbox) -> SandboxBackend {
     let mut session = SandboxBackend::new(sandbox);
-    let advance = |secs| Command::Run(RunCommand::Advance(Advance::By(Duration::from_secs(secs))));
+    let advance = |secs| SessionCommand::Run(RunCommand::Advance(Advance::By(Duration::from_secs(secs))));
     (0..4).for_each(|_| session.command(RunCommand::StepCycle));
     session.command(advance(20));
-    session.command(Command::Edit(Edit::Allow(key("held"))));
-    session.command(Command::Edit(Edit::Cordon("no-such-node".into())));
+    session.command(SessionCommand::Edit(Edit::Allow(key("held"))));
+    session.command(SessionCommand::Edit(Edit::Cordon("no-such-node".into())));
     session.command(advance(100));
     session.command(RecordCommand::Mark("scale-up".to_owned()));
     session.command(RecordCommand::Note("the new node has room for one replica; \u{202e}txet".to_owned()));
-    session.command(Command::Edit(Edit::AddNodes { like: "a".into(), count: 1 }));
+    session.command(SessionCommand::Edit(Edit::AddNodes { like: "a".into(), count: 1 }));
     (0..2).for_each(|_| session.command(RunCommand::StepCycle));
     session.command(advance(120));
     session
@@ -148,7 +149,7 @@ fn timeline_is_the_same_after_a_rewind_and_a_visit_to_another_branch() {
     let before = session.timeline();
     session.command(NavigateCommand::Seek(SeekTo::Position(0)));
     assert_eq!(session.timeline(), before);
-    session.command(Command::Edit(Edit::Cordon("a".into())));
+    session.command(SessionCommand::Edit(Edit::Cordon("a".into())));
     assert_eq!(session.timeline().total.bound, 0);
     session.command(NavigateCommand::ToBranch(0));
     assert_eq!(session.timeline(), before);

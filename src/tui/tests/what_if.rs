@@ -10,8 +10,8 @@ use schedscope_analysis::whatif::{
 use schedscope_api::{Duration, NamespacedName, Str};
 use schedscope_recording::comparison::Waits;
 use schedscope_sandbox::edit::Edit;
-use schedscope_session::{AnalysisCommand, Command, SessionView, WhatIfStatus, WhatIfView};
-use schedscope_tui::shell::{Effect, Shell};
+use schedscope_session::{AnalysisCommand, SessionCommand, SessionView, WhatIfStatus, WhatIfView};
+use schedscope_tui::shell::{Shell, ShellEffect};
 
 use super::console::{dark_shell, press, screen, session, snapshot};
 
@@ -112,11 +112,17 @@ fn what_if_page_shows_before_and_after() {
 fn enter_applies_the_what_if_as_a_branch_and_escape_discards_it() {
     let mut shell = shell_with(WhatIfStatus::Finished(Arc::new(report())));
     press(&mut shell, "j");
-    assert_eq!(press(&mut shell, "enter"), [Effect::Session(Command::Analyze(AnalysisCommand::ApplyWhatIf))]);
+    assert_eq!(
+        press(&mut shell, "enter"),
+        [ShellEffect::Session(SessionCommand::Analyze(AnalysisCommand::ApplyWhatIf))]
+    );
     let mut shell = shell_with(WhatIfStatus::Running(120));
     assert!(screen(&mut shell, (120, 36)).contains("copies of the cluster: attempt 120"));
     assert_eq!(press(&mut shell, "enter"), []);
-    assert_eq!(press(&mut shell, "esc"), [Effect::Session(Command::Analyze(AnalysisCommand::DiscardWhatIf))]);
+    assert_eq!(
+        press(&mut shell, "esc"),
+        [ShellEffect::Session(SessionCommand::Analyze(AnalysisCommand::DiscardWhatIf))]
+    );
     let mut shell = shell_with(WhatIfStatus::Failed("drain a-1: nodes \"a-1\" not found".to_owned()));
     assert!(screen(&mut shell, (80, 24)).contains("nodes \"a-1\" not found"));
     // The overlay closes when the session no longer has a what-if.

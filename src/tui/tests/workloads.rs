@@ -6,8 +6,8 @@ use schedscope_api::NamespacedName;
 use schedscope_api::workloads::WorkloadKind;
 use schedscope_sandbox::controllers::manager::{ControllerKind, ControllersView, WorkloadRow};
 use schedscope_sandbox::edit::{DrainMode, Edit, WorkloadSelector};
-use schedscope_session::{Command, SessionView};
-use schedscope_tui::shell::{Effect, Shell};
+use schedscope_session::{SessionCommand, SessionView};
+use schedscope_tui::shell::{Shell, ShellEffect};
 
 use super::console::{dark_shell, screen, session, type_command};
 
@@ -37,7 +37,7 @@ fn console() -> Shell {
 #[test]
 fn command_lines_are_parsed_into_edits() {
     let edit = |line: &str| match type_command(&mut console(), line).as_slice() {
-        [Effect::Session(Command::Edit(edit))] => edit.clone(),
+        [ShellEffect::Session(SessionCommand::Edit(edit))] => edit.clone(),
         other => panic!("{line}: {other:?}"),
     };
     let web =

@@ -32,7 +32,7 @@ enum Kind {
 
 /// A column.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Column {
+pub struct GridColumn {
     heading: &'static str,
     kind: Kind,
     drop_rank: Option<u8>,
@@ -40,7 +40,7 @@ pub struct Column {
     may_go_below: bool,
 }
 
-impl Column {
+impl GridColumn {
     const fn new(heading: &'static str, kind: Kind) -> Self {
         Self { heading, kind, drop_rank: None, min_width: 0, may_go_below: false }
     }
@@ -175,7 +175,7 @@ impl Row {
 #[derive(Clone, Debug)]
 struct Slot {
     index: usize,
-    column: Column,
+    column: GridColumn,
     width: usize,
     /// Filled only if names are truncated.
     shared: SharedWords,
@@ -194,10 +194,10 @@ pub struct Grid {
 
 impl Grid {
     /// Fits the columns to the rows.
-    pub fn fit(columns: &[Column], rows: &[&Row], area: Rect) -> Self {
+    pub fn fit(columns: &[GridColumn], rows: &[&Row], area: Rect) -> Self {
         let area = Rect { x: area.x.saturating_add(1), width: area.width.saturating_sub(2), ..area };
         let lines = |index: usize| rows.iter().filter_map(move |row| Some(&row.cells.get(index)?.line));
-        let slot = |(index, column): (usize, &Column)| {
+        let slot = |(index, column): (usize, &GridColumn)| {
             let widths = lines(index).filter(|_| column.kind != Kind::Message).map(text::line_width);
             let width = widths.fold(column.min_width.max(column.heading.len()), usize::max);
             Slot { index, column: *column, width, shared: SharedWords::default() }
@@ -258,7 +258,7 @@ impl Grid {
     }
 
     /// Returns the columns that are shown, each with its index and the area of its heading on line `y`.
-    pub(super) fn headings(&self, y: u16) -> impl Iterator<Item = (usize, Column, Rect)> {
+    pub(super) fn headings(&self, y: u16) -> impl Iterator<Item = (usize, GridColumn, Rect)> {
         self.slots.iter().map(move |slot| (slot.index, slot.column, self.cell_area(slot, y)))
     }
 

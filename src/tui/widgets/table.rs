@@ -13,7 +13,7 @@ use ratatui::style::Style;
 use schedscope_api::objects::Labels;
 
 use super::cursor::Cursor;
-use super::grid::{Column, Grid, Row};
+use super::grid::{Grid, GridColumn, Row};
 use super::{frame, text};
 use crate::action::Action;
 use crate::panes::Cx;
@@ -125,7 +125,7 @@ pub(crate) struct Table<K> {
     /// The order of the rows that the cursor is in.
     cursor_sort: Option<Sort>,
     /// The index, column and area of each heading that was last drawn.
-    headings: Vec<(usize, Column, Rect)>,
+    headings: Vec<(usize, GridColumn, Rect)>,
     /// The index and area of each row that was last drawn.
     drawn: Vec<(usize, Rect)>,
 }
@@ -243,7 +243,7 @@ impl<K: Clone + PartialEq> Table<K> {
         &mut self,
         area: Rect,
         buf: &mut Buffer,
-        (columns, rows): (&[Column], &Rows<T>),
+        (columns, rows): (&[GridColumn], &Rows<T>),
         if_empty: &str,
         cx: &Cx<'_>,
     ) {
@@ -321,7 +321,7 @@ impl<K: Clone + PartialEq> Table<K> {
 }
 
 /// Returns the number of lines that show these items completely, with their headings.
-pub(crate) fn height<T: Item>(columns: &[Column], items: &[T], width: u16, cx: &Cx<'_>) -> usize {
+pub(crate) fn height<T: Item>(columns: &[GridColumn], items: &[T], width: u16, cx: &Cx<'_>) -> usize {
     /// No screen has room for more rows, so the others are not measured.
     const MAX_ROWS: usize = 60;
     let built: Vec<Row> = items.iter().take(MAX_ROWS).map(|item| item.row(cx)).collect();
@@ -361,11 +361,11 @@ mod tests {
     use schedscope_scheduler::view::View;
     use schedscope_session::SessionView;
 
-    const COLUMNS: [Column; 4] = [
-        Column::name("POD"),
-        Column::right("CPU").optional(2),
-        Column::right("AGE").optional(1),
-        Column::text("REASON"),
+    const COLUMNS: [GridColumn; 4] = [
+        GridColumn::name("POD"),
+        GridColumn::right("CPU").optional(2),
+        GridColumn::right("AGE").optional(1),
+        GridColumn::text("REASON"),
     ];
 
     fn with_cx<T>(test: impl FnOnce(&Cx<'_>) -> T) -> T {

@@ -17,12 +17,12 @@ use std::sync::Arc;
 use schedscope_api::manifest::{ManifestErrors, Source, load_verbatim};
 use schedscope_api::{Duration, NamespacedName, Object, Time};
 use schedscope_recording::recorder::InputLog;
-use schedscope_sandbox::edit::parse::{ReadError, ReadFile};
+use schedscope_sandbox::edit::parse::{ReadFile, ReadFileError};
 use schedscope_sandbox::store::ApiError;
 use schedscope_sandbox::store::admission::PriorityClasses;
 use schedscope_sandbox::testkit::plugins::{self as test_plugins, Calls};
 use schedscope_scheduler::config::{
-    ExtensionPoint, FeatureGates, PluginCatalog, ReadOptions, SchedulerConfig,
+    ConfigReadOptions, ExtensionPoint, FeatureGates, PluginCatalog, SchedulerConfig,
 };
 use schedscope_scheduler::framework::extender::Extender;
 use schedscope_scheduler::framework::runtime::{RegistryError, build_profiles};
@@ -67,7 +67,7 @@ pub enum RunError {
         /// The file name.
         name: String,
         /// The cause.
-        reason: ReadError,
+        reason: ReadFileError,
     },
     /// A manifest that a command names cannot be read.
     #[error(transparent)]
@@ -209,7 +209,7 @@ fn read_config(config: Option<&Source>, gates: &FeatureGates) -> Result<Schedule
         .with("TestPermitB", [ExtensionPoint::Permit])
         .with("TestPreBind", [ExtensionPoint::PreBind])
         .with("TestPostBind", [ExtensionPoint::PostBind]);
-    Ok(SchedulerConfig::read(text, ReadOptions { source: name, gates, catalog: &catalog })?)
+    Ok(SchedulerConfig::read(text, ConfigReadOptions { source: name, gates, catalog: &catalog })?)
 }
 
 /// A running script.

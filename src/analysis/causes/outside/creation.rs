@@ -6,7 +6,7 @@ use std::sync::Arc;
 use schedscope_api::control_plane::Component;
 use schedscope_api::inventory::{Coverage, FailureEvent, Inventory, Unprocessed, UnprocessedWorkload};
 use schedscope_api::node_selector::RequiredNodeAffinity;
-use schedscope_api::objects::{Labels, ObjectMeta, Pod};
+use schedscope_api::objects::{Labels, ObjectMeta, Pod, PodReadiness};
 use schedscope_api::workloads::{Workload, WorkloadKind, WorkloadSpec};
 use schedscope_api::{Kind, NamespacedName, Str, Time};
 use schedscope_sandbox::Sandbox;
@@ -223,9 +223,8 @@ fn n_uncovered_nodes(sandbox: &Sandbox, template: &Pod, pods: &[Arc<Pod>]) -> us
 
 /// Returns whether a StatefulSet creates no further pod because one of its pods is not ready.
 fn waits_for_predecessor(workload: &Workload, pods: &[Arc<Pod>]) -> bool {
-    let is_unready = |pod: &Arc<Pod>| {
-        pod.status.phase != "Running" || pod.condition("Ready").is_some_and(|it| it.status != "True")
-    };
+    let is_unready =
+        |pod: &Arc<Pod>| pod.status.phase != "Running" || pod.readiness() == PodReadiness::NotReady;
     matches!(&workload.spec, WorkloadSpec::StatefulSet(spec) if spec.pod_management_policy != "Parallel")
         && pods.iter().any(is_unready)
 }

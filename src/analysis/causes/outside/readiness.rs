@@ -1,6 +1,6 @@
 //! Pods that have started and are not ready.
 
-use schedscope_api::objects::Pod;
+use schedscope_api::objects::{Pod, PodReadiness};
 
 use super::cause::OutsideCause;
 use super::volumes::unready_condition;
@@ -14,7 +14,7 @@ pub(super) fn find(cluster: ClusterState<'_>, pod: &Pod) -> Option<OutsideCause>
     }
     let node = &pod.spec.node_name;
     let is_node_ready = unready_condition(cluster.objects(), node).is_none();
-    let is_pod_ready = pod.condition("Ready").is_none_or(|it| it.status != "False");
+    let is_pod_ready = pod.readiness() != PodReadiness::NotReady;
     if is_node_ready && is_pod_ready {
         return None;
     }

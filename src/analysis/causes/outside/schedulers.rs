@@ -5,17 +5,17 @@ use std::sync::Arc;
 
 use schedscope_api::control_plane::{Component, OWN_HOLDER_PREFIX};
 use schedscope_api::inventory::Inventory;
-use schedscope_api::objects::{Node, Pod};
+use schedscope_api::objects::{Node, Pod, PodReadiness};
 use schedscope_api::{Duration, NamespacedName, ObjectStore, Str, Time};
 use schedscope_scheduler::hold;
 
 use super::cause::{MAX_SILENCE, OutsideCause, PERIODIC_RETRY};
 use super::provisioner::{is_driver_missing, provisioner_of};
-use crate::assumed::RecordedVerdict;
-use crate::assumed::dependencies::claim_keys;
 use crate::causes::labels::nearest;
 use crate::causes::state::ClusterState;
-use crate::observed::control_plane::lease_expiry;
+use crate::findings::control_plane::lease_expiry;
+use crate::warnings::RecordedVerdict;
+use crate::warnings::dependencies::claim_keys;
 
 const DEFAULT_SCHEDULER: &str = "default-scheduler";
 const KUBE_SCHEDULER: &str = "kube-scheduler";
@@ -230,7 +230,7 @@ fn unattempted(cluster: ClusterState<'_>, pod: &Pod, created: Time) -> Option<Ou
     if last_attempt(cluster, name) > Some(created) {
         return Some(OutsideCause::Unexplained { name: name.clone(), has_binding_failed: false });
     }
-    let is_ready = |pod: &Pod| pod.condition("Ready").is_some_and(|it| it.status == "True");
+    let is_ready = |pod: &Pod| pod.readiness() == PodReadiness::Ready;
     let following = objects.pods.range(NamespacedName::new("kube-system", KUBE_SCHEDULER)..);
     let named = following
         .take_while(|(key, _)| &*key.namespace == "kube-system" && key.name.starts_with(KUBE_SCHEDULER));

@@ -6,8 +6,8 @@ use schedscope_api::{Kind, ObjectStore, Str};
 use schedscope_sandbox::controllers::prediction::is_exclusive;
 
 use super::cause::{HolderRole, VolumeInUse};
-use crate::assumed::dependencies::claim_keys;
 use crate::causes::state::ClusterState;
+use crate::warnings::dependencies::claim_keys;
 
 /// Returns the first volume of a bound pod that another node holds.
 pub(super) fn in_use(cluster: ClusterState<'_>, pod: &Pod) -> Option<VolumeInUse> {

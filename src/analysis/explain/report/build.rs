@@ -25,10 +25,10 @@ use crate::causes::{Cause, ClusterState, diagnose_evaluated};
 use crate::explain::filter_summary::{FilterSummary, pre_filter_rejection};
 use crate::explain::plugin_result::explain_evaluated;
 use crate::explain::{
-    Decision, PodLocation, backoff_left, cycle_status_line, describe_pod, gang, gang_headline, listed,
+    DecisionMode, PodLocation, backoff_left, cycle_status_line, describe_pod, gang, gang_headline, listed,
     locate_pod, one_change_away, preemption, rejection_counts, requests,
 };
-use crate::observed::Finding;
+use crate::findings::Finding;
 
 /// The caveat for a configuration with extenders.
 pub const EXTENDERS_NOTE: &str =
@@ -106,7 +106,7 @@ pub(super) fn explain_with_trace(
     let location = locate_pod(&view, pod);
     let status = status(location.as_ref(), &evaluation);
     let description =
-        describe_pod(&view, pod, Decision::Applied).filter(|_| evaluation.assigned_to.is_none());
+        describe_pod(&view, pod, DecisionMode::Applied).filter(|_| evaluation.assigned_to.is_none());
     let mut notes = Vec::new();
     if let Some(on) = &evaluation.assigned_to {
         notes.push(format!(
@@ -189,7 +189,7 @@ fn headline(pod: &Pod, status: PodStatus, evaluation: &PodEvaluation) -> String 
             _ => format!("it would be placed on {node} now"),
         },
         CycleOutcome::Error { message } | CycleOutcome::Unschedulable { message, .. } => message.clone(),
-        _ => cycle_status_line(&evaluation.trace, Decision::Applied),
+        _ => cycle_status_line(&evaluation.trace, DecisionMode::Applied),
     };
     let outcome = format!("{outcome}{}", final_period(&outcome));
     match status {

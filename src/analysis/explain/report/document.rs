@@ -15,7 +15,7 @@ use crate::autoscaling::PoolReport;
 use crate::causes::as_clause;
 use crate::document::{Block, Column, Count, Detail, Document, Paragraph, Table, Tone};
 use crate::explain::{counted, first_and_more, listed};
-use crate::observed::ClusterReport;
+use crate::findings::ClusterReport;
 
 /// Maximum number of nodes listed as one change away.
 const N_CHANGES: usize = 20;

@@ -5,15 +5,15 @@ use std::sync::Arc;
 use schedscope_api::objects::Pod;
 use serde::Serialize;
 
-use crate::assumed;
 use crate::autoscaling::{PoolAnswer, PoolReport, leading_answer};
 use crate::causes::{
-    Cause, ClusterState, Diagnosis, FunnelRow, MissingPods, NoPreemption, Obstacle, Outcome, WorkloadName,
-    as_clause, diagnose, tiny_memory_request,
+    Cause, ClusterState, Diagnosis, DiagnosisOutcome, FunnelRow, MissingPods, NoPreemption, Obstacle,
+    WorkloadName, as_clause, diagnose, tiny_memory_request,
 };
 use crate::explain::{counted, first_and_more};
-use crate::observed::{ClusterReport, workload_findings, workload_reports};
-use crate::pending::{PendingReport, Reason};
+use crate::findings::{ClusterReport, workload_findings, workload_reports};
+use crate::pending::{PendingReason, PendingReport};
+use crate::warnings;
 
 const REGROUPED: &str =
     "Each node counts for its main obstacle here. The scheduler counts the first plugin that rejects it.";
@@ -133,13 +133,13 @@ impl Summary {
     }
 
     /// Returns what the summary claims about its pod, which decides the warnings that apply.
-    pub fn outcome_of(&self, pod: &Pod) -> assumed::Outcome {
+    pub fn outcome_of(&self, pod: &Pod) -> warnings::StatedOutcome {
         if pod.is_assigned() {
-            assumed::Outcome::Unchanged
+            warnings::StatedOutcome::Unchanged
         } else if self.is_placed {
-            assumed::Outcome::Scheduled
+            warnings::StatedOutcome::Scheduled
         } else {
-            assumed::Outcome::Unschedulable
+            warnings::StatedOutcome::Unschedulable
         }
     }
 
@@ -158,20 +158,22 @@ impl Summary {
         let leading = diagnosis.cause().and_then(|cause| leading_answer(cause, &diagnosis.pools));
 
         let headline = match &diagnosis.outcome {
-            Outcome::Blocked(cause) => {
+            DiagnosisOutcome::Blocked(cause) => {
                 format!("Pod {key} is {}: {}", cause.pod_state(), leading.map_or(clause, ToString::to_string))
             }
-            Outcome::Fits { node, n_feasible } => {
+            DiagnosisOutcome::Fits { node, n_feasible } => {
                 let nodes = counted(diagnosis.funnel.n_nodes, "node");
                 format!("Pod {key} would be placed on {node} (it fits on {n_feasible} of {nodes})")
             }
-            Outcome::Preempts { .. } => format!("Pod {key} fits on no node now, but {clause}"),
-            Outcome::Bound { node } if pod.is_terminating() => format!("Pod {key} is terminating on {node}"),
-            Outcome::Bound { node } if pod.status.phase == "Running" => {
+            DiagnosisOutcome::Preempts { .. } => format!("Pod {key} fits on no node now, but {clause}"),
+            DiagnosisOutcome::Bound { node } if pod.is_terminating() => {
+                format!("Pod {key} is terminating on {node}")
+            }
+            DiagnosisOutcome::Bound { node } if pod.status.phase == "Running" => {
                 format!("Pod {key} is running on {node}")
             }
-            Outcome::Bound { .. } => format!("Pod {key} is {clause}"),
-            Outcome::Finished => format!("Pod {key} has finished"),
+            DiagnosisOutcome::Bound { .. } => format!("Pod {key} is {clause}"),
+            DiagnosisOutcome::Finished => format!("Pod {key} has finished"),
         };
 
         // A pod without a raised priority is not expected to preempt others.
@@ -194,7 +196,10 @@ impl Summary {
             funnel: diagnosis.funnel.rows.iter().map(FunnelReport::from).collect(),
             funnel_note: diagnosis.funnel.is_regrouped.then_some(REGROUPED),
             message: diagnosis.message.clone(),
-            is_placed: !matches!(diagnosis.outcome, Outcome::Blocked(_) | Outcome::Preempts { .. }),
+            is_placed: !matches!(
+                diagnosis.outcome,
+                DiagnosisOutcome::Blocked(_) | DiagnosisOutcome::Preempts { .. }
+            ),
             expects_node: diagnosis.expects_node(),
         }
     }
@@ -209,7 +214,8 @@ impl Summary {
     /// Like [`Self::add_competition`], for all pods of a workload.
     pub fn add_competition_of_workload(&mut self, workload: &WorkloadName, report: &PendingReport) {
         let mut groups = report.groups.iter().filter(|group| group.workload == *workload);
-        let worst = groups.find(|group| matches!(*group.reason, Reason::Displaced(_) | Reason::FitsAlone));
+        let worst = groups
+            .find(|group| matches!(*group.reason, PendingReason::Displaced(_) | PendingReason::FitsAlone));
         let Some(group) = worst else { return };
 
         let subject = format!("{} of {} of {workload}", group.count, counted(group.total, "pod"));
@@ -217,11 +223,17 @@ impl Summary {
     }
 
     /// Words the reason of `n_pods` pods, which `subject` names, if it depends on the other Pending pods.
-    fn add_joint_reason(&mut self, subject: &str, n_pods: usize, reason: &Reason, pools: &[PoolAnswer]) {
-        if *reason == Reason::FitsAlone {
+    fn add_joint_reason(
+        &mut self,
+        subject: &str,
+        n_pods: usize,
+        reason: &PendingReason,
+        pools: &[PoolAnswer],
+    ) {
+        if *reason == PendingReason::FitsAlone {
             self.remarks.push(format!("{subject}: {}.", as_clause(&reason.to_string())));
         }
-        let Reason::Displaced(displacement) = reason else { return };
+        let PendingReason::Displaced(displacement) = reason else { return };
 
         let predicate = match (reason.awaits_termination(), n_pods) {
             (true, 1) => "is delayed",
@@ -265,7 +277,7 @@ impl Summary {
             pending.iter().filter(|other| other.uid() != pod.uid() && !has_same_constraints(other, pod));
         let mut has_other_cause = false;
         for other in others.take(MAX_OTHER_PODS) {
-            let Outcome::Blocked(cause) = diagnose(cluster, other).outcome else { continue };
+            let DiagnosisOutcome::Blocked(cause) = diagnose(cluster, other).outcome else { continue };
             let message = cause.to_string();
             if self.cause.as_ref().is_none_or(|own| own.message != message) {
                 self.remarks.push(sentence(format!(

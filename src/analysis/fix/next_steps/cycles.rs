@@ -4,7 +4,7 @@ use schedscope_api::shell::ShellCommand;
 
 use super::commands::{describe, get};
 use super::next_step::Instruction;
-use crate::observed::{Cycle, Need, SilentWebhook};
+use crate::findings::{Cycle, Need, SilentWebhook};
 
 /// Returns the instruction and the command that remove the need that is cheapest to do without.
 pub(super) fn break_cycle(cycle: &Cycle) -> Option<(Instruction, ShellCommand)> {

@@ -4,7 +4,7 @@ use schedscope_api::NamespacedName;
 use schedscope_api::objects::Pod;
 
 use crate::causes::{ClusterState, Diagnosis};
-use crate::observed::{ClusterReport, Finding};
+use crate::findings::{ClusterReport, Finding};
 
 /// The pod or workload that a cause is about, with what the input shows about it.
 #[derive(Clone, Copy)]

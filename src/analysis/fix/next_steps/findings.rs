@@ -9,7 +9,7 @@ use super::evidence::Evidence;
 use super::next_step::{Instruction, NextStep};
 use super::{causes, claims, cycles};
 use crate::causes::{Cause, OutsideCause};
-use crate::observed::{
+use crate::findings::{
     EarlierRevision, Exclusion, Finding, Need, NodePlatform, Provider, has_sign_of_device,
 };
 

@@ -11,7 +11,7 @@ use super::next_step::Instruction;
 use super::nodes;
 use crate::causes::TerminationBlock;
 use crate::explain::counted;
-use crate::observed::Finding;
+use crate::findings::Finding;
 
 pub(super) fn for_image(container: &UnreadyContainer) -> Option<Instruction> {
     Some(match (&container.error, &*container.reason) {

@@ -21,7 +21,7 @@ pub use next_step::{Actor, Instruction, NextStep};
 pub(super) use pools::for_pool;
 
 use crate::causes::{Cause, ClusterState, MissingPods};
-use crate::observed::{Finding, workload_findings};
+use crate::findings::{Finding, workload_findings};
 
 /// Returns the step for one of the causes of a pod.
 pub(super) fn for_cause(evidence: Evidence<'_>, cause: &Cause) -> NextStep {

@@ -1,16 +1,16 @@
 //! What follows from the state of nodes: their conditions, labels and resources.
 
 use schedscope_api::Str;
+use schedscope_api::label::HOSTNAME;
 use schedscope_api::objects::{NodeCondition, Taint};
 use schedscope_api::startup::StartupError;
-use schedscope_sandbox::edit::cluster::HOSTNAME;
 use schedscope_scheduler::framework::resource::names::HUGEPAGES_PREFIX;
 
 use super::evidence::Evidence;
 use super::next_step::Instruction;
 use crate::causes::{SelectorAuthor, SelectorMismatch, SelectorSource, known_taint};
 use crate::explain::listed;
-use crate::observed::has_sign_of_device;
+use crate::findings::has_sign_of_device;
 
 /// Maximum number of nodes that are named.
 const MAX_NAMES: usize = 3;

@@ -1,6 +1,7 @@
 //! Chooses the node to copy, and how many copies the Pending pods need.
 
 use schedscope_api::Str;
+use schedscope_api::label::HOSTNAME;
 use schedscope_scheduler::framework::resource::names::{CPU, EPHEMERAL_STORAGE, MEMORY};
 use schedscope_scheduler::framework::{NodeInfo, PodInfo, host_ports};
 use schedscope_scheduler::plugins::names;
@@ -70,8 +71,7 @@ fn choose<'n>(cx: &Context<'_>, nodes: impl Iterator<Item = &'n NodeInfo>) -> Op
 fn is_exclusive(cx: &Context<'_>) -> bool {
     let anti_affinity = cx.pod.spec.affinity.as_ref().and_then(|it| it.pod_anti_affinity.as_ref());
     !host_ports(cx.pod).is_empty()
-        || anti_affinity
-            .is_some_and(|it| it.required.iter().any(|term| term.topology_key == labels::HOSTNAME))
+        || anti_affinity.is_some_and(|it| it.required.iter().any(|term| term.topology_key == HOSTNAME))
 }
 
 /// Returns how many of the Pending pods fit on a new node like this one, after its DaemonSet pods.

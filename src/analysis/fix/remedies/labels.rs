@@ -3,9 +3,8 @@
 //! Source: <https://kubernetes.io/docs/reference/labels-annotations-taints/> and the cloud providers' documentation.
 
 pub(super) use schedscope_api::autoscaling::labels::{INSTANCE_TYPE, OS};
+use schedscope_api::label::HOSTNAME;
 use schedscope_api::objects::Node;
-
-pub(super) const HOSTNAME: &str = "kubernetes.io/hostname";
 
 /// Label names, without the prefix, that state a fact wherever they are used.
 const FACT_NAMES: &[&str] = &[

@@ -8,8 +8,8 @@ use super::context::Context;
 use super::proposal::{Proposal, Remedies};
 use super::taints;
 use crate::causes::{Gate, HolderRole, OutsideCause, VolumeInUse};
+use crate::findings::Finding;
 use crate::fix::change::{Change, Risk, TemplateEdit, UpdateStrategy};
-use crate::observed::Finding;
 
 const STATEFUL_POD_NAME: &str = "statefulset.kubernetes.io/pod-name";
 

@@ -1,12 +1,13 @@
 //! Remedies for rules that place a pod relative to other pods: host ports, affinity and topology spread.
 
 use schedscope_api::Str;
+use schedscope_api::label::HOSTNAME;
 use schedscope_api::objects::{Pod, TopologySpreadConstraint};
 
 use super::advice::Advice;
+use super::capacity;
 use super::context::Context;
 use super::proposal::{Proposal, Remedies};
-use super::{capacity, labels};
 use crate::causes::{AffinityTargets, Holder, RevisionConflict, Skew, SkewReason};
 use crate::fix::change::{Change, Risk, SpreadEdit, TemplateEdit, UpdateStrategy};
 
@@ -99,7 +100,7 @@ pub(super) fn old_revision(cx: &Context<'_>, conflict: &RevisionConflict, out: &
     let risk = if max_unavailable == 1 { Risk::Low } else { Risk::Medium };
     out.add(Proposal::new(risk, [Change::Strategy(UpdateStrategy::NoSurge { max_unavailable })]));
     match conflict {
-        RevisionConflict::AntiAffinity(key) if **key != *labels::HOSTNAME => {}
+        RevisionConflict::AntiAffinity(key) if **key != *HOSTNAME => {}
         RevisionConflict::AntiAffinity(_) | RevisionConflict::HostPort(_) | RevisionConflict::Resource(_) => {
             capacity::add_nodes(cx, &cx.diagnosis.intended_nodes, out);
         }
@@ -117,7 +118,7 @@ fn n_missing_replicas(cx: &Context<'_>) -> usize {
 
 /// Adds a topology domain. Only a hostname can be derived from the existing nodes.
 pub(super) fn add_domain(cx: &Context<'_>, key: &Str, out: &mut Remedies) {
-    if **key == *labels::HOSTNAME {
+    if **key == *HOSTNAME {
         capacity::add_nodes(cx, &cx.diagnosis.intended_nodes, out);
     } else {
         out.advise(Advice::NewDomain(key.clone()));

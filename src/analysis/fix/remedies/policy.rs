@@ -1,5 +1,6 @@
 //! The changes that are never proposed, although they would get the pod a node.
 
+use schedscope_api::label::HOSTNAME;
 use schedscope_api::node_selector::RequiredNodeAffinity;
 use schedscope_api::objects::{Node, Pod, Taint, TaintEffect};
 use schedscope_api::{NamespacedName, Quantity};
@@ -10,8 +11,8 @@ use super::context::{Context, is_owned_by};
 use super::{labels, pools, sidecars};
 use crate::causes::Setting;
 use crate::causes::{Cause, GateOwner, OutsideCause, TaintClass, is_virtual_node, known_taint};
+use crate::findings::Finding;
 use crate::fix::change::{Change, TemplateEdit};
-use crate::observed::Finding;
 use crate::whatif::has_host_data;
 
 /// A request is never lowered below its value divided by this, unless its unit is wrong.
@@ -156,9 +157,8 @@ fn can_use_copy(cx: &Context<'_>, node: &Node) -> bool {
         .filter_map(|volume| volume.spec.node_affinity.as_ref()?.required.as_ref())
         .flat_map(|selector| &selector.node_selector_terms)
         .flat_map(|term| &term.match_expressions)
-        .any(|it| it.key == labels::HOSTNAME || it.values.iter().any(|value| **value == **node.name()));
-    let is_pinned =
-        cx.is_daemon() || has_local_volume || cx.selected_keys().any(|key| key == labels::HOSTNAME);
+        .any(|it| it.key == HOSTNAME || it.values.iter().any(|value| **value == **node.name()));
+    let is_pinned = cx.is_daemon() || has_local_volume || cx.selected_keys().any(|key| key == HOSTNAME);
     !is_pinned && !is_virtual_node(node)
 }
 

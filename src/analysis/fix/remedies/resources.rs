@@ -8,8 +8,8 @@ use super::context::Context;
 use super::proposal::{Proposal, Remedies};
 use super::{capacity, daemon_sets, evictions, requests};
 use crate::causes::{self, Oversize, Shortage};
+use crate::findings::has_sign_of_device;
 use crate::fix::change::{Risk, TemplateEdit};
-use crate::observed::has_sign_of_device;
 
 /// Requests `similar` in place of a resource that no node has. `zero_on` are the nodes that list it with 0.
 pub(super) fn rename(cx: &Context<'_>, resource: &Str, similar: &Str, zero_on: &[Str], out: &mut Remedies) {

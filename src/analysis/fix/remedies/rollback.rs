@@ -3,8 +3,8 @@
 use super::context::Context;
 use super::proposal::{Proposal, Remedies};
 use crate::causes::Cause;
+use crate::findings::{EarlierRevision, Finding};
 use crate::fix::change::{Change, Risk};
-use crate::observed::{EarlierRevision, Finding};
 
 pub(super) fn propose(cx: &Context<'_>, cause: &Cause, out: &mut Remedies) {
     let Some(EarlierRevision { number, replica_set, is_ready }) =

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use schedscope_api::Str;
+use schedscope_api::label::HOSTNAME;
 use schedscope_api::objects::NodeSelectorRequirement;
 use schedscope_scheduler::plugins::names::NODE_AFFINITY;
 
@@ -32,7 +33,7 @@ pub(super) fn mismatch(cx: &Context<'_>, mismatch: &SelectorMismatch, out: &mut 
     };
     // Other values of the label mark the nodes of other tenants, environments or pools.
     let separates_nodes = requirement.operator == "In" && !mismatch.existing_values.is_empty();
-    if let Some(value) = wanted.filter(|_| *key != *labels::HOSTNAME) {
+    if let Some(value) = wanted.filter(|_| *key != *HOSTNAME) {
         if labels::is_zone(&key) && requirement.operator == "In" {
             capacity::add_nodes_with_label(cx, &key, &value, Risk::Low, out);
         } else {

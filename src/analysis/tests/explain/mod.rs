@@ -11,7 +11,7 @@ mod volumes;
 use std::sync::Arc;
 
 use schedscope_analysis::explain;
-use schedscope_analysis::explain::{Decision, ResultExplanation, ResultPhase};
+use schedscope_analysis::explain::{DecisionMode, ResultExplanation, ResultPhase};
 use schedscope_api::objects::{NodeSelector, NodeSelectorTerm, TaintEffect, Toleration};
 use schedscope_api::{NamespacedName, Str, Time};
 use schedscope_scheduler::framework::{Code, NodeInfo, PodInfo, Status};
@@ -298,7 +298,7 @@ fn missing_scores_explain_why() {
 
 #[test]
 fn verdict_is_updated_after_each_phase() {
-    let verdict = |stage| explain::cycle_status_line(&trace(stage), Decision::Applied);
+    let verdict = |stage| explain::cycle_status_line(&trace(stage), DecisionMode::Applied);
     assert_eq!(verdict(Stage::Popped), "popped from activeQ after 400ms; 12 nodes to evaluate");
     assert_eq!(verdict(Stage::PreFiltered), "all 12 nodes will be evaluated");
     assert_eq!(verdict(Stage::Filtered), "3 of 12 nodes fit");
@@ -320,7 +320,7 @@ fn verdict_is_updated_after_each_phase() {
 #[test]
 fn prediction_is_never_described_as_bound() {
     let mut trace = trace(Stage::Bound);
-    let line = |trace: &CycleTrace| explain::cycle_status_line(trace, Decision::Predicted);
+    let line = |trace: &CycleTrace| explain::cycle_status_line(trace, DecisionMode::Predicted);
     assert_eq!(line(&trace), "would bind to b-1: it wins by 11 points over c-2");
     trace.outcome = CycleOutcome::Binding { node: "b-1".into() };
     assert_eq!(line(&trace), "would bind to b-1; the cluster has not decided");
@@ -353,7 +353,8 @@ fn preemption_lists_victims_and_the_deciding_criterion() {
 
 fn describe(view: &View, key: &str) -> (String, String) {
     let (namespace, name) = key.split_once('/').unwrap_or_default();
-    let description = explain::describe_pod(view, &NamespacedName::new(namespace, name), Decision::Applied);
+    let description =
+        explain::describe_pod(view, &NamespacedName::new(namespace, name), DecisionMode::Applied);
     description.map(|description| (description.headline, description.next)).unwrap_or_default()
 }
 
@@ -397,7 +398,10 @@ fn pod_summary_explains_why_it_is_pending_and_what_requeues_it() {
     );
     message("shop/cart-5", "Being scheduled; Filter is done.", "The remaining phases determine the result.");
     message("shop/web-a-1-0", "Scheduled on a-1.", "");
-    assert_eq!(explain::describe_pod(&view, &NamespacedName::new("no", "such-pod"), Decision::Applied), None);
+    assert_eq!(
+        explain::describe_pod(&view, &NamespacedName::new("no", "such-pod"), DecisionMode::Applied),
+        None
+    );
 }
 
 #[test]

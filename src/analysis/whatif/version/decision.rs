@@ -5,7 +5,7 @@ use schedscope_scheduler::trace::{CycleOutcome, CycleTrace};
 
 /// What a scheduler decides for a pod.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Decision {
+pub enum ReleaseDecision {
     /// The pod fits. These nodes share the highest score, sorted by name.
     Fits(Vec<Str>),
     /// The pod preempts other pods.
@@ -24,7 +24,7 @@ pub enum Decision {
 /// How the decisions of two releases differ. The variants are ordered by severity, worst first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, strum::IntoStaticStr, strum::VariantNames)]
 #[strum(serialize_all = "kebab-case")]
-pub enum Change {
+pub enum DecisionChange {
     /// The pod gets a node only with the current release.
     BecomesPending,
     /// The pod fits with the current release, and preempts other pods with the target.
@@ -43,7 +43,7 @@ pub enum Change {
     Message,
 }
 
-impl Decision {
+impl ReleaseDecision {
     /// Returns the decision of a dry run.
     pub(super) fn of(trace: &CycleTrace) -> Option<Self> {
         Some(match &trace.outcome {
@@ -68,10 +68,10 @@ impl Decision {
     }
 }
 
-impl Change {
+impl DecisionChange {
     /// Compares two decisions. Returns `None` if they are equal, or if only random choices may separate them.
-    pub(super) fn between(before: &Decision, after: &Decision) -> Option<Self> {
-        use Decision::{Fits, Pending, Preempts};
+    pub(super) fn between(before: &ReleaseDecision, after: &ReleaseDecision) -> Option<Self> {
+        use ReleaseDecision::{Fits, Pending, Preempts};
         Some(match (before, after) {
             _ if before == after => return None,
             (Pending(_), Pending(_)) => Self::Message,

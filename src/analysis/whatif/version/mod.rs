@@ -13,7 +13,7 @@ mod rehearsal;
 mod report;
 mod timeline;
 
-pub use decision::{Change, Decision};
+pub use decision::{DecisionChange, ReleaseDecision};
 pub use error::VersionError;
 pub use query::VersionQuery;
-pub use report::{Finding, PodRole, RejectedSetting, VersionReport, VersionVerdict};
+pub use report::{PodRole, RejectedSetting, VersionFinding, VersionReport, VersionVerdict};

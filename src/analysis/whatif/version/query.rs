@@ -13,8 +13,8 @@ use schedscope_recording::{BranchReader, ReadError, Record, Replayer};
 use schedscope_sandbox::run::run_with_observer;
 use schedscope_sandbox::{ClusterSnapshot, Sandbox};
 use schedscope_scheduler::config::{
-    FeatureGates, ImportError, ImportedConfig, PortableConfig, PortedGates, ReadOptions, SchedulerConfig,
-    UnknownPlugins,
+    ConfigReadOptions, FeatureGates, ImportError, ImportedConfig, PortableConfig, PortedGates,
+    SchedulerConfig, UnknownPlugins,
 };
 use schedscope_scheduler::framework::runtime::{Registry, build_profiles};
 use schedscope_scheduler::input::Input;
@@ -24,7 +24,7 @@ use super::error::VersionError;
 use super::rehearsal::{Rehearsal, Rerun, Schedulers};
 use super::report::{RejectedSetting, VersionReport};
 use super::timeline::Timeline;
-use crate::assumed::{Answer, Aspect, Outcome, Warnings};
+use crate::warnings::{Answer, Aspect, StatedOutcome, Warnings};
 use crate::whatif::reconfigured_replay::{rerun, rerun_options};
 
 /// Compares the decisions of two Kubernetes releases. Extenders are not called.
@@ -196,7 +196,7 @@ impl VersionQuery {
         let read = |gates, unknown| {
             ImportedConfig::read(
                 text,
-                ReadOptions { source: name, gates, catalog: &registry.catalog(gates) },
+                ConfigReadOptions { source: name, gates, catalog: &registry.catalog(gates) },
                 unknown,
             )
         };
@@ -226,9 +226,9 @@ fn extender_urls(scheduler: &Scheduler) -> Vec<String> {
 fn answer<'a>(report: &VersionReport, end: &'a Sandbox) -> Answer<'a> {
     let pending = end.api().objects().pods.unassigned().values().filter(|pod| !pod.is_terminal());
     // Missing objects may hide a difference for a Pending pod, but neither release worsens its outcome.
-    let mut pods: Vec<_> = pending.map(|pod| (Arc::clone(pod), Outcome::Unchanged)).collect();
+    let mut pods: Vec<_> = pending.map(|pod| (Arc::clone(pod), StatedOutcome::Unchanged)).collect();
     let harmed = report.findings.iter().filter(|finding| finding.change.is_harmful());
-    pods.extend(harmed.map(|finding| (Arc::clone(&finding.pod), Outcome::Counted)));
+    pods.extend(harmed.map(|finding| (Arc::clone(&finding.pod), StatedOutcome::Counted)));
     let mut aspects = vec![Aspect::AllPods, Aspect::Version(report.target)];
     aspects.extend((!report.rejected.is_empty()).then_some(Aspect::Certain));
     Answer { sandbox: end, pods, aspects }

@@ -7,16 +7,16 @@ use schedscope_api::objects::Pod;
 use schedscope_api::{NamespacedName, Str};
 use schedscope_sandbox::Sandbox;
 use schedscope_scheduler::config::{
-    Diagnostics, Difference, FeatureGates, LoadOptions, PortableConfig, SchedulerConfig,
+    ConfigLoadOptions, Diagnostics, FeatureGates, GateDifference, PortableConfig, SchedulerConfig,
 };
 use schedscope_scheduler::framework::runtime::{Registry, build_profiles};
 use schedscope_scheduler::framework::{Framework, TieBreak};
 use schedscope_scheduler::{Scheduler, SchedulerOptions};
 
 use super::attribution::attribute;
-use super::decision::{Change, Decision};
+use super::decision::{DecisionChange, ReleaseDecision};
 use super::error::VersionError;
-use super::report::{Finding, PodRole};
+use super::report::{PodRole, VersionFinding};
 use super::timeline::Timeline;
 
 /// Number of runs with random ties in which an indirect change must recur, for each release.
@@ -32,7 +32,7 @@ impl Schedulers<'_> {
     /// Loads the configuration for some gates, without its extenders.
     pub fn config(&self, gates: &FeatureGates) -> Result<SchedulerConfig, Diagnostics> {
         let has_plugin = |name: &str| self.registry.contains(name);
-        let mut config = self.config.load(LoadOptions { gates, has_plugin: &has_plugin })?;
+        let mut config = self.config.load(ConfigLoadOptions { gates, has_plugin: &has_plugin })?;
         config.omit_extenders();
         Ok(config)
     }
@@ -63,46 +63,46 @@ pub(super) struct Rehearsal<'a> {
 
 impl Rehearsal<'_> {
     /// Returns the number of pods that were compared, and the findings.
-    pub fn run(&self) -> Result<(usize, Vec<Finding>), VersionError> {
+    pub fn run(&self) -> Result<(usize, Vec<VersionFinding>), VersionError> {
         let (n_compared, direct) = self.direct()?;
-        let mut findings: BTreeMap<NamespacedName, Finding> =
+        let mut findings: BTreeMap<NamespacedName, VersionFinding> =
             direct.into_iter().map(|it| (it.pod.key(), it)).collect();
         if self.timeline.samples.iter().any(|sample| !sample.pod.is_assigned()) {
             let indirect = self.indirect(&findings)?;
             findings.extend(indirect.into_iter().map(|it| (it.pod.key(), it)));
         }
-        let mut findings: Vec<Finding> = findings.into_values().collect();
+        let mut findings: Vec<VersionFinding> = findings.into_values().collect();
         findings.sort_by_key(|finding| finding.change);
         Ok((n_compared, findings))
     }
 
     /// Compares the decisions that both releases make on the same cluster state.
-    fn direct(&self) -> Result<(usize, Vec<Finding>), VersionError> {
+    fn direct(&self) -> Result<(usize, Vec<VersionFinding>), VersionError> {
         let samples = &self.timeline.samples;
         let decide =
             |gates| self.schedulers.scheduler(gates).map(|it| self.timeline.decisions(it, 0..samples.len()));
         let decisions = decide(&self.current)?.into_iter().zip(decide(&self.target)?);
         let mut compared = BTreeSet::new();
-        let mut worst: BTreeMap<NamespacedName, (usize, Finding)> = BTreeMap::new();
+        let mut worst: BTreeMap<NamespacedName, (usize, VersionFinding)> = BTreeMap::new();
         for (index, (sample, decisions)) in samples.iter().zip(decisions).enumerate() {
             let (Some(before), Some(after)) = decisions else { continue };
             let pod = Arc::clone(&sample.pod);
             compared.insert(pod.key());
-            let Some(change) = Change::between(&before, &after) else { continue };
+            let Some(change) = DecisionChange::between(&before, &after) else { continue };
             if worst.get(&pod.key()).is_none_or(|(_, earlier)| change < earlier.change) {
                 let role = if pod.is_assigned() { PodRole::Recreated } else { PodRole::Pending };
                 worst.insert(
                     pod.key(),
-                    (index, Finding { pod, role, change, before, after, causes: Vec::new() }),
+                    (index, VersionFinding { pod, role, change, before, after, causes: Vec::new() }),
                 );
             }
         }
-        let by_sample: BTreeMap<usize, Finding> = worst.into_values().collect();
-        let (indexes, findings): (Vec<usize>, Vec<Finding>) = by_sample.into_iter().unzip();
+        let by_sample: BTreeMap<usize, VersionFinding> = worst.into_values().collect();
+        let (indexes, findings): (Vec<usize>, Vec<VersionFinding>) = by_sample.into_iter().unzip();
         let findings = self.with_causes(findings, &|gates, selected| {
             let samples = selected.iter().filter_map(|(at, _)| indexes.get(*at)).copied();
             let decisions = self.timeline.decisions(self.schedulers.scheduler(gates)?, samples);
-            let appears = |((_, finding), decision): (&(usize, &Finding), Option<Decision>)| {
+            let appears = |((_, finding), decision): (&(usize, &VersionFinding), Option<ReleaseDecision>)| {
                 decision.is_some_and(|decision| reproduces(finding, &decision))
             };
             Ok(selected.iter().zip(decisions).map(appears).collect())
@@ -112,16 +112,20 @@ impl Rehearsal<'_> {
 
     /// Finds the pods that are Pending at the end of the session with only one release, however ties are broken,
     /// although their own decisions do not show that.
-    fn indirect(&self, direct: &BTreeMap<NamespacedName, Finding>) -> Result<Vec<Finding>, VersionError> {
+    fn indirect(
+        &self,
+        direct: &BTreeMap<NamespacedName, VersionFinding>,
+    ) -> Result<Vec<VersionFinding>, VersionError> {
         let run = |gates, tie_break, seed| (self.rerun)(&self.schedulers.config(gates)?, tie_break, seed);
         let (old, new) = (run(&self.current, TieBreak::ByName, 0)?, run(&self.target, TieBreak::ByName, 0)?);
         let pending = [&old, &new].into_iter().flat_map(|end| end.api().objects().pods.unassigned().values());
         let finding = |pod: &Arc<Pod>| {
             let (before, after) = (outcome(&old, &pod.key())?, outcome(&new, &pod.key())?);
-            let change = Change::between(&before, &after).filter(|change| *change != Change::Message)?;
+            let change = DecisionChange::between(&before, &after)
+                .filter(|change| *change != DecisionChange::Message)?;
             let is_new = direct.get(&pod.key()).is_none_or(|known| change < known.change);
             let pod = Arc::clone(pod);
-            is_new.then_some(Finding {
+            is_new.then_some(VersionFinding {
                 pod,
                 role: PodRole::Indirect,
                 change,
@@ -130,7 +134,7 @@ impl Rehearsal<'_> {
                 causes: Vec::new(),
             })
         };
-        let mut findings: Vec<Finding> = pending.filter_map(finding).collect();
+        let mut findings: Vec<VersionFinding> = pending.filter_map(finding).collect();
         for seed in 1..=N_SEEDS {
             if findings.is_empty() {
                 break;
@@ -148,10 +152,10 @@ impl Rehearsal<'_> {
     /// Attributes findings with an experiment that returns which of the selected ones appear under some gates.
     fn with_causes(
         &self,
-        mut findings: Vec<Finding>,
+        mut findings: Vec<VersionFinding>,
         experiment: Experiment<'_>,
-    ) -> Result<Vec<Finding>, VersionError> {
-        let differences: Vec<Difference> = self.current.differences(&self.target).collect();
+    ) -> Result<Vec<VersionFinding>, VersionError> {
+        let differences: Vec<GateDifference> = self.current.differences(&self.target).collect();
         // Only the newer release has the gates and plugins of both.
         let newer = if self.target.release() > self.current.release() { self.target } else { self.current };
         let base = newer.differences(&self.current).fold(newer, FeatureGates::with_difference);
@@ -171,29 +175,33 @@ impl Rehearsal<'_> {
     }
 }
 
-type Experiment<'a> = &'a dyn Fn(&FeatureGates, &[(usize, &Finding)]) -> Result<Vec<bool>, VersionError>;
+type Experiment<'a> =
+    &'a dyn Fn(&FeatureGates, &[(usize, &VersionFinding)]) -> Result<Vec<bool>, VersionError>;
 
 /// Returns whether a decision is that of the target release, in the respect in which the releases differ.
-fn reproduces(finding: &Finding, decision: &Decision) -> bool {
-    let is_about_outcome = !matches!(finding.change, Change::Moves | Change::MayMove | Change::Message);
+fn reproduces(finding: &VersionFinding, decision: &ReleaseDecision) -> bool {
+    let is_about_outcome =
+        !matches!(finding.change, DecisionChange::Moves | DecisionChange::MayMove | DecisionChange::Message);
     if is_about_outcome {
-        Change::between(&finding.before, decision) == Some(finding.change)
+        DecisionChange::between(&finding.before, decision) == Some(finding.change)
     } else {
         *decision == finding.after
     }
 }
 
 /// Returns the state of a pod at the end of a run, or `None` if it no longer exists.
-fn outcome(end: &Sandbox, key: &NamespacedName) -> Option<Decision> {
+fn outcome(end: &Sandbox, key: &NamespacedName) -> Option<ReleaseDecision> {
     let pod = end.api().objects().pods.get(key)?;
     if pod.is_assigned() {
-        return Some(Decision::Fits(vec![pod.spec.node_name.clone()]));
+        return Some(ReleaseDecision::Fits(vec![pod.spec.node_name.clone()]));
     }
-    Some(Decision::Pending(end.scheduler().last_message(pod.uid()).map(Str::to_string).unwrap_or_default()))
+    Some(ReleaseDecision::Pending(
+        end.scheduler().last_message(pod.uid()).map(Str::to_string).unwrap_or_default(),
+    ))
 }
 
 /// Returns whether the pod of a finding has a node at the end of a run exactly if it has one in `expected`.
-fn ends_like(end: &Sandbox, finding: &Finding, expected: &Decision) -> bool {
+fn ends_like(end: &Sandbox, finding: &VersionFinding, expected: &ReleaseDecision) -> bool {
     let pod = end.api().objects().pods.get(&finding.pod.key());
-    pod.is_some_and(|pod| pod.is_assigned() == matches!(expected, Decision::Fits(_)))
+    pod.is_some_and(|pod| pod.is_assigned() == matches!(expected, ReleaseDecision::Fits(_)))
 }

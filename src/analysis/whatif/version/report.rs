@@ -4,10 +4,10 @@ use std::sync::Arc;
 
 use schedscope_api::SelectedVersion;
 use schedscope_api::objects::Pod;
-use schedscope_scheduler::config::Difference;
+use schedscope_scheduler::config::GateDifference;
 
-use super::decision::{Change, Decision};
-use crate::assumed::{Checked, Warnings};
+use super::decision::{DecisionChange, ReleaseDecision};
+use crate::warnings::{Checked, Warnings};
 
 /// The answer to whether an upgrade is safe for scheduling.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, strum::IntoStaticStr, strum::VariantNames)]
@@ -51,19 +51,19 @@ impl PodRole {
 
 /// A pod for which the releases decide differently.
 #[derive(Clone, Debug)]
-pub struct Finding {
+pub struct VersionFinding {
     /// The pod.
     pub pod: Arc<Pod>,
     /// The situation in which the decisions differ.
     pub role: PodRole,
     /// How they differ.
-    pub change: Change,
+    pub change: DecisionChange,
     /// The decision of the current release.
-    pub before: Decision,
+    pub before: ReleaseDecision,
     /// The decision of the target release.
-    pub after: Decision,
+    pub after: ReleaseDecision,
     /// The differences that together make the current release decide like the target. Empty if none were found.
-    pub causes: Vec<Difference>,
+    pub causes: Vec<GateDifference>,
 }
 
 /// A setting with which the target's kube-scheduler does not start.
@@ -90,7 +90,7 @@ pub struct VersionReport {
     /// Number of running pods that were not compared because another replica was.
     pub n_skipped_replicas: usize,
     /// The most severe difference of each pod, sorted by severity and name.
-    pub findings: Vec<Finding>,
+    pub findings: Vec<VersionFinding>,
     /// Why the result may not hold in the cluster.
     pub warnings: Warnings,
 }

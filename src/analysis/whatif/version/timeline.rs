@@ -12,7 +12,7 @@ use schedscope_sandbox::controllers::pod_replacement::{
 use schedscope_scheduler::Scheduler;
 use schedscope_scheduler::input::Input;
 
-use super::decision::Decision;
+use super::decision::ReleaseDecision;
 
 /// The number of pairs of a running pod and a node above which further replicas of a workload are not evaluated.
 const MAX_REPLICA_EVALUATIONS: usize = 500_000;
@@ -111,7 +111,7 @@ impl Timeline {
         &self,
         mut scheduler: Scheduler,
         indexes: impl Iterator<Item = usize>,
-    ) -> Vec<Option<Decision>> {
+    ) -> Vec<Option<ReleaseDecision>> {
         let mut changes = self.changes.iter();
         let mut n_applied = 0;
         let decide = |sample: &Sample| {
@@ -128,7 +128,7 @@ impl Timeline {
 }
 
 impl Sample {
-    fn decide(&self, mut scheduler: Scheduler) -> Option<Decision> {
+    fn decide(&self, mut scheduler: Scheduler) -> Option<ReleaseDecision> {
         let now = scheduler.now();
         for new in self.assumed.iter().filter(|assumed| assumed.uid() != self.pod.uid()) {
             if let Some(old) =
@@ -147,6 +147,6 @@ impl Sample {
             new.status.extended_resource_claim_status.clone_from(&pod.status.extended_resource_claim_status);
             pod = Arc::new(new);
         }
-        Decision::of(&scheduler.evaluate_with_post_filter(&pod)?)
+        ReleaseDecision::of(&scheduler.evaluate_with_post_filter(&pod)?)
     }
 }

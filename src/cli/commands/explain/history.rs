@@ -4,7 +4,7 @@ use anyhow::Context as _;
 use schedscope_analysis::explain::report::{FoundPod, HistoryQuery, HistoryReport, explain_workload};
 use schedscope_debugger::watch_log::{HistoryLog, RecordingLog};
 use schedscope_debugger::{Debugger, PositionSpec};
-use schedscope_observation::{ClusterHistory, PodEvent, PodHistory};
+use schedscope_reconstruction::{ClusterHistory, PodEvent, PodHistory};
 use schedscope_sandbox::edit::parse::workload_kind;
 use schedscope_session::explain_in_replay;
 

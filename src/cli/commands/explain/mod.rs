@@ -8,14 +8,14 @@ use std::time::Duration;
 use anyhow::{Context as _, ensure};
 use clap::Args;
 use schedscope_analysis::Analysis as _;
-use schedscope_analysis::assumed::{Answer, Aspect, Outcome};
 use schedscope_analysis::causes::{ClusterState, MissingPods, diagnose, missing_pods};
 use schedscope_analysis::explain::report::{
     EXTENDERS_NOTE, Explanation, HistoryQuery, HistoryReport, N_EVENTS, PodStatus, SCHEMA, Summary, explain,
     write_explanation, write_history, write_summary,
 };
 use schedscope_analysis::fix::MissingPodsReport;
-use schedscope_analysis::pending::{PendingQuery, PendingReport, Reason};
+use schedscope_analysis::pending::{PendingQuery, PendingReason, PendingReport};
+use schedscope_analysis::warnings::{Answer, Aspect, StatedOutcome};
 use schedscope_api::objects::Pod;
 use schedscope_api::shell::{ConnectionFlags, ShellCommand};
 use schedscope_api::{NamespacedName, Str, Time};
@@ -124,13 +124,14 @@ pub(super) fn run(args: &ExplainArgs, program: &Program) -> anyhow::Result<u8> {
         PendingReport::default()
     };
     let is_displaced =
-        competition.find(&key).is_some_and(|(_, it)| matches!(*it.reason, Reason::Displaced(_)));
+        competition.find(&key).is_some_and(|(_, it)| matches!(*it.reason, PendingReason::Displaced(_)));
     if is_displaced {
         explanation.status = PodStatus::Pending;
         explanation.notes.push(ALONE_NOTE.to_owned());
     }
 
-    let outcome = if is_displaced { Outcome::Unschedulable } else { explanation.diagnosis.outcome_of(pod) };
+    let outcome =
+        if is_displaced { StatedOutcome::Unschedulable } else { explanation.diagnosis.outcome_of(pod) };
     let is_pod_named = name.as_deref().is_some_and(|text| text.rsplit('/').next() == Some(&*key.name));
     let mut answer = Answer::for_pod(&sandbox, Arc::clone(pod), outcome);
     if name.is_some() && !is_pod_named && explanation.diagnosis.is_placed && !is_displaced {

@@ -8,8 +8,8 @@ use schedscope_api::Str;
 use schedscope_api::text::clean;
 use schedscope_api::time::human_duration;
 use schedscope_recording::comparison::{
-    Decision, NodeLoad, NodeResult, NodeScoreSummary, PodDifference, PodFinalState, RunDifference, Waits,
-    compare,
+    CycleDecision, NodeLoad, NodeResult, NodeScoreSummary, PodDifference, PodFinalState, RunDifference,
+    Waits, compare,
 };
 use schedscope_scheduler::config::Release;
 use schedscope_scheduler::trace::SelectionReason;
@@ -117,7 +117,7 @@ fn outcome_text(outcome: Option<&PodFinalState>) -> String {
 }
 
 /// Describes why the pod's node was selected, and how this run evaluated the node selected in the other run.
-fn reason_lines(reason: &Decision, other: Option<&Str>) -> Vec<String> {
+fn reason_lines(reason: &CycleDecision, other: Option<&Str>) -> Vec<String> {
     let mut lines = Vec::new();
     if let Some(selection) = reason.selection {
         lines.push(format!("cycle {}: {}", reason.cycle, selection_text(selection)));
@@ -232,7 +232,7 @@ fn moved_document(moved: &PodDifference) -> Value {
     json!({"pod": moved.pod.to_string(), "a": a, "b": b, "causes": causes(moved).unwrap_or_default()})
 }
 
-fn reason_document(reason: &Decision) -> Value {
+fn reason_document(reason: &CycleDecision) -> Value {
     let result = |result: &NodeResult| match result {
         NodeResult::Feasible(scores) => {
             let plugins: serde_json::Map<String, Value> =

@@ -3,8 +3,8 @@
 use std::sync::atomic::Ordering;
 
 use anyhow::bail;
+use schedscope_cluster::agreement::{Agreement, Comparison};
 use schedscope_cluster::control::Leadership;
-use schedscope_cluster::observer::{Agreement, Comparison};
 use schedscope_session::live::HeadlessEvent;
 use schedscope_session::serving::http::Endpoints;
 use schedscope_tui::input::{best_match_sentence, live_incompleteness};

@@ -7,11 +7,11 @@ use anyhow::Context as _;
 use schedscope_analysis::document::{Detail, Document, Tone};
 use schedscope_analysis::explain::listed;
 use schedscope_analysis::whatif::version::{
-    Change, Decision, Finding, PodRole, VersionQuery, VersionReport, VersionVerdict,
+    DecisionChange, PodRole, ReleaseDecision, VersionFinding, VersionQuery, VersionReport, VersionVerdict,
 };
 use schedscope_api::summary::counted;
 use schedscope_api::{ClusterVersion, KubernetesVersion, SelectedVersion, VersionSource};
-use schedscope_scheduler::config::{Difference, Release};
+use schedscope_scheduler::config::{GateDifference, Release};
 use serde_json::{Value, json};
 
 use crate::cli::configuration::recorded_release;
@@ -92,11 +92,12 @@ fn for_recording(
 
 /// Returns the verdict with its reason.
 fn summary(report: &VersionReport) -> String {
-    let count =
-        |is_counted: fn(Change) -> bool| report.findings.iter().filter(|it| is_counted(it.change)).count();
+    let count = |is_counted: fn(DecisionChange) -> bool| {
+        report.findings.iter().filter(|it| is_counted(it.change)).count()
+    };
     let (release, total) = (report.target.release, counted(report.n_compared, "pod"));
-    let n_pending = count(|change| change == Change::BecomesPending);
-    let n_preempting = count(Change::is_harmful) - n_pending;
+    let n_pending = count(|change| change == DecisionChange::BecomesPending);
+    let n_preempting = count(DecisionChange::is_harmful) - n_pending;
     let verb = |n: usize, singular: &str, plural: &str| {
         format!("{} {}", counted(n, "pod"), if n == 1 { singular } else { plural })
     };
@@ -104,7 +105,7 @@ fn summary(report: &VersionReport) -> String {
     harm.extend((n_pending > 0).then(|| verb(n_pending, "becomes Pending", "become Pending")));
     harm.extend((n_preempting > 0).then(|| verb(n_preempting, "preempts other pods", "preempt other pods")));
     let harm = if harm.is_empty() { "no pod becomes Pending".to_owned() } else { harm.join(" and ") };
-    let n_moved = count(|change| !change.is_harmful() && change <= Change::Moves);
+    let n_moved = count(|change| !change.is_harmful() && change <= DecisionChange::Moves);
     let pods = format!("{harm} with {release}. {n_moved} of {total} placed differently.");
     match report.verdict() {
         VersionVerdict::Rejected => {
@@ -135,15 +136,15 @@ fn write(out: &mut Document, report: &VersionReport) {
 }
 
 /// Adds the pods with one change, by cause. Those that may not move are only counted, unless the document is full.
-fn write_findings(out: &mut Document, change: Change, findings: &[Finding]) {
-    let mut by_causes: BTreeMap<&[Difference], Vec<&Finding>> = BTreeMap::new();
+fn write_findings(out: &mut Document, change: DecisionChange, findings: &[VersionFinding]) {
+    let mut by_causes: BTreeMap<&[GateDifference], Vec<&VersionFinding>> = BTreeMap::new();
     for finding in findings {
         by_causes.entry(&finding.causes).or_default().push(finding);
     }
 
     out.heading(format!("{} ({}):", heading(change), findings.len()));
     for (causes, findings) in by_causes {
-        if change > Change::Moves && !out.includes(Detail::Full) {
+        if change > DecisionChange::Moves && !out.includes(Detail::Full) {
             out.item(
                 1,
                 format!("{}: {} (-v lists them)", cause_text(causes), counted(findings.len(), "pod")),
@@ -172,20 +173,20 @@ fn notes(report: &VersionReport) -> Vec<String> {
     notes
 }
 
-const fn heading(change: Change) -> &'static str {
+const fn heading(change: DecisionChange) -> &'static str {
     match change {
-        Change::BecomesPending => "Become Pending",
-        Change::NeedsPreemption => "Need preemption",
-        Change::OtherVictims => "Preempt different pods",
-        Change::BecomesSchedulable => "Become schedulable",
-        Change::AvoidsPreemption => "No longer need preemption",
-        Change::Moves => "Placed on a different node",
-        Change::MayMove => "May be placed on a different node",
-        Change::Message => "Same outcome with a different message",
+        DecisionChange::BecomesPending => "Become Pending",
+        DecisionChange::NeedsPreemption => "Need preemption",
+        DecisionChange::OtherVictims => "Preempt different pods",
+        DecisionChange::BecomesSchedulable => "Become schedulable",
+        DecisionChange::AvoidsPreemption => "No longer need preemption",
+        DecisionChange::Moves => "Placed on a different node",
+        DecisionChange::MayMove => "May be placed on a different node",
+        DecisionChange::Message => "Same outcome with a different message",
     }
 }
 
-fn cause_text(causes: &[Difference]) -> String {
+fn cause_text(causes: &[GateDifference]) -> String {
     let names: Vec<String> = causes.iter().copied().map(name).collect();
     match names.as_slice() {
         [] => "Cause not found".to_owned(),
@@ -195,7 +196,7 @@ fn cause_text(causes: &[Difference]) -> String {
 }
 
 /// Returns each cause with its number of pods.
-fn causes(report: &VersionReport) -> BTreeMap<Difference, usize> {
+fn causes(report: &VersionReport) -> BTreeMap<GateDifference, usize> {
     let mut counts = BTreeMap::new();
     for cause in report.findings.iter().flat_map(|finding| &finding.causes) {
         *counts.entry(*cause).or_default() += 1;
@@ -203,28 +204,28 @@ fn causes(report: &VersionReport) -> BTreeMap<Difference, usize> {
     counts
 }
 
-fn name(difference: Difference) -> String {
+fn name(difference: GateDifference) -> String {
     match difference {
-        Difference::Gate(gate, is_enabled) => format!("{gate}={is_enabled}"),
-        Difference::Behavior(behavior, true) => behavior.to_string(),
-        Difference::Behavior(behavior, false) => format!("{behavior}=false"),
+        GateDifference::Gate(gate, is_enabled) => format!("{gate}={is_enabled}"),
+        GateDifference::Behavior(behavior, true) => behavior.to_string(),
+        GateDifference::Behavior(behavior, false) => format!("{behavior}=false"),
     }
 }
 
-fn description(difference: Difference) -> String {
+fn description(difference: GateDifference) -> String {
     match difference {
-        Difference::Gate(_, true) => "The target release enables this feature gate.".to_owned(),
-        Difference::Gate(_, false) => {
+        GateDifference::Gate(_, true) => "The target release enables this feature gate.".to_owned(),
+        GateDifference::Gate(_, false) => {
             "The target release disables this feature gate, or does not have it.".to_owned()
         }
-        Difference::Behavior(behavior, true) => behavior.description().to_owned(),
-        Difference::Behavior(behavior, false) => {
+        GateDifference::Behavior(behavior, true) => behavior.description().to_owned(),
+        GateDifference::Behavior(behavior, false) => {
             format!("Only in the current release: {}", behavior.description())
         }
     }
 }
 
-fn pod_line(finding: &Finding) -> String {
+fn pod_line(finding: &VersionFinding) -> String {
     let role = match finding.role {
         PodRole::Pending => "",
         PodRole::Recreated => ", when recreated",
@@ -232,39 +233,45 @@ fn pod_line(finding: &Finding) -> String {
     };
     let pod = finding.pod.key();
     match (&finding.before, &finding.after, finding.change) {
-        (_, Decision::Pending(message) | Decision::Preempts { message, .. }, Change::Message) => {
+        (
+            _,
+            ReleaseDecision::Pending(message) | ReleaseDecision::Preempts { message, .. },
+            DecisionChange::Message,
+        ) => {
             format!("{pod}{role}: {message}")
         }
-        (before, Decision::Pending(message), _) => {
+        (before, ReleaseDecision::Pending(message), _) => {
             format!("{pod}{role}: {} -> Pending: {message}", decision_text(before))
         }
         (before, after, _) => format!("{pod}{role}: {} -> {}", decision_text(before), decision_text(after)),
     }
 }
 
-fn decision_text(decision: &Decision) -> String {
+fn decision_text(decision: &ReleaseDecision) -> String {
     fn first(names: &[impl ToString], separator: &str) -> String {
         let named: Vec<String> = names.iter().take(MAX_NAMES).map(ToString::to_string).collect();
         let more = (names.len() > MAX_NAMES).then(|| format!("{} more", names.len() - MAX_NAMES));
         named.into_iter().chain(more).collect::<Vec<_>>().join(separator)
     }
     match decision {
-        Decision::Fits(nodes) => first(nodes, " or "),
-        Decision::Preempts { node, victims, .. } => format!("{node}, preempting {}", first(victims, " and ")),
-        Decision::Pending(_) => "Pending".to_owned(),
+        ReleaseDecision::Fits(nodes) => first(nodes, " or "),
+        ReleaseDecision::Preempts { node, victims, .. } => {
+            format!("{node}, preempting {}", first(victims, " and "))
+        }
+        ReleaseDecision::Pending(_) => "Pending".to_owned(),
     }
 }
 
 fn document(report: &VersionReport) -> Value {
-    let decision = |decision: &Decision| match decision {
-        Decision::Fits(nodes) => {
+    let decision = |decision: &ReleaseDecision| match decision {
+        ReleaseDecision::Fits(nodes) => {
             json!({"outcome": "fits", "nodes": nodes.iter().map(|it| &**it).collect::<Vec<_>>()})
         }
-        Decision::Preempts { node, victims, message } => {
+        ReleaseDecision::Preempts { node, victims, message } => {
             let victims: Vec<String> = victims.iter().map(ToString::to_string).collect();
             json!({"outcome": "preempts", "nodes": [&**node], "victims": victims, "message": message})
         }
-        Decision::Pending(message) => json!({"outcome": "pending", "nodes": [], "message": message}),
+        ReleaseDecision::Pending(message) => json!({"outcome": "pending", "nodes": [], "message": message}),
     };
     let pods = report.findings.iter().map(|finding| {
         json!({
@@ -277,7 +284,7 @@ fn document(report: &VersionReport) -> Value {
         })
     });
     let causes = causes(report).into_iter().map(|(cause, n_pods)| {
-        let kind = if matches!(cause, Difference::Gate(..)) { "feature-gate" } else { "behavior" };
+        let kind = if matches!(cause, GateDifference::Gate(..)) { "feature-gate" } else { "behavior" };
         json!({"name": name(cause), "kind": kind, "description": description(cause), "pods": n_pods})
     });
     let rejected = report.rejected.iter().map(|it| json!({"source": it.source, "message": it.message}));

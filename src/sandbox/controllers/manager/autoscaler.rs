@@ -13,6 +13,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use schedscope_api::autoscaling::NodeGroup;
+use schedscope_api::label::HOSTNAME;
 use schedscope_api::objects::{Node, Pod};
 use schedscope_api::watch::WatchEvent;
 use schedscope_api::{Duration, NamespacedName, Object, Str, Time};
@@ -378,7 +379,7 @@ fn node_of(group: &NodeGroup, name: &Str) -> Node {
     let mut node = group.spec.template.clone();
     node.metadata.name = name.clone();
     node.metadata.labels.insert(Str::from(GROUP_LABEL), group.name().clone());
-    node.metadata.labels.insert(Str::from("kubernetes.io/hostname"), name.clone());
+    node.metadata.labels.insert(Str::from(HOSTNAME), name.clone());
     if node.status.allocatable.is_empty() {
         node.status.allocatable = node.status.capacity.clone();
     }

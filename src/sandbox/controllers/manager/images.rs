@@ -9,12 +9,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use schedscope_api::digest::fnv1a;
 use schedscope_api::objects::{ContainerImage, Node, Pod};
 use schedscope_api::{Duration, Quantity, Str, Time};
 
 use super::pods::annotation;
 use crate::controllers::context::ControllerContext;
-use crate::controllers::pod_replacement::fnv1a;
 use crate::controllers::timers::{Timer, next_multiple};
 
 /// Maximum number of images that a kubelet reports (`nodeStatusMaxImages`).

@@ -12,7 +12,7 @@ use std::sync::Arc;
 
 use serde_json::json;
 
-use schedscope_api::objects::{Container, Pod};
+use schedscope_api::objects::{Container, Pod, PodReadiness};
 use schedscope_api::time::parse_human_duration;
 use schedscope_api::watch::WatchEvent;
 use schedscope_api::{Duration, Kind, NamespacedName, Object, Str, Time, Uid};
@@ -152,7 +152,7 @@ impl Kubelets {
         let run = PodRun { ends_at, ..PodRun::new(pod, RunState::Running, cx.now) };
         run.set_timer(cx, key);
         self.runs.insert(key.clone(), run);
-        if pod.condition("Ready").is_none() {
+        if pod.readiness() == PodReadiness::Unreported {
             let mut ready = Pod::clone(pod);
             set_condition(&mut ready, "Ready", true, "", cx.now);
             cx.update_pod(pod, ready);

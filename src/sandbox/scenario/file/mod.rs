@@ -16,7 +16,7 @@ use schedscope_api::manifest::Source;
 
 use super::plan::Plan;
 use crate::controllers::manager::ControllerSettings;
-use crate::edit::parse::{ReadError, ReadFile};
+use crate::edit::parse::{ReadFile, ReadFileError};
 use crate::generate::GenerateOptions;
 use crate::store::object_limit::ObjectLimit;
 use crate::{generate, sample};
@@ -25,7 +25,8 @@ use fields::{Field, SourceText};
 pub use fields::{ScenarioError, ScenarioErrors};
 
 /// A callback that returns the pod arrivals of a recording, with their offsets from its start.
-pub type ReadArrivals<'a> = &'a dyn Fn(&str) -> Result<Vec<(Duration, schedscope_api::Object)>, ReadError>;
+pub type ReadArrivals<'a> =
+    &'a dyn Fn(&str) -> Result<Vec<(Duration, schedscope_api::Object)>, ReadFileError>;
 
 /// Callbacks and limits for a scenario's external inputs.
 #[derive(Clone, Copy)]

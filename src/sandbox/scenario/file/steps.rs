@@ -6,19 +6,20 @@ use super::fields::Field;
 use super::{ExternalSources, expect, manifest};
 use crate::edit::{Edit, parse};
 use crate::faults::FaultChange;
-use crate::scenario::plan::{Step, StepAction};
+use crate::scenario::plan::{ScenarioStep, StepAction};
 
 /// The action fields of a step. A step has exactly one of them in addition to `at`.
 const ACTIONS: &str = "do, apply, mark, note or expect";
 
 /// Parses the steps and sorts them by time, keeping file order for equal times.
-pub(super) fn read(field: &Field<'_>, sources: ExternalSources<'_>) -> Vec<Step> {
-    let mut steps: Vec<Step> = field.list().iter().flat_map(|step| read_step(step, sources)).collect();
+pub(super) fn read(field: &Field<'_>, sources: ExternalSources<'_>) -> Vec<ScenarioStep> {
+    let mut steps: Vec<ScenarioStep> =
+        field.list().iter().flat_map(|step| read_step(step, sources)).collect();
     steps.sort_by_key(|step| step.at);
     steps
 }
 
-fn read_step(field: &Field<'_>, sources: ExternalSources<'_>) -> Vec<Step> {
+fn read_step(field: &Field<'_>, sources: ExternalSources<'_>) -> Vec<ScenarioStep> {
     let Some(table) = field.table() else { return Vec::new() };
     let at = table.require("at", "the time since the start, such as 5m").and_then(|at| at.duration());
     let mut actions: Vec<(StepAction, usize)> = Vec::new();
@@ -76,5 +77,5 @@ fn read_step(field: &Field<'_>, sources: ExternalSources<'_>) -> Vec<Step> {
     }
     table.finish();
     let Some(at) = at else { return Vec::new() };
-    actions.into_iter().map(|(action, line)| Step { at, action, line }).collect()
+    actions.into_iter().map(|(action, line)| ScenarioStep { at, action, line }).collect()
 }

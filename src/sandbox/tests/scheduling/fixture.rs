@@ -2,7 +2,7 @@
 
 use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::testkit::sandboxes::{START, api_of};
-use schedscope_scheduler::config::{LoadOptions, SchedulerConfig};
+use schedscope_scheduler::config::{ConfigLoadOptions, SchedulerConfig};
 use schedscope_scheduler::effect::Effect;
 use schedscope_scheduler::framework::Framework;
 use schedscope_scheduler::framework::runtime::Registry;
@@ -34,9 +34,11 @@ pub fn sandbox_with_plugins(
     let header = "apiVersion: kubescheduler.config.k8s.io/v1\nkind: KubeSchedulerConfiguration";
     let text = format!("{header}\nprofiles:\n- plugins: {{multiPoint: {{enabled: [{enabled}]}}}}\n");
     let gates = &options.gates;
-    let config =
-        SchedulerConfig::load(&text, LoadOptions { gates, has_plugin: &|name| registry.contains(name) })
-            .unwrap();
+    let config = SchedulerConfig::load(
+        &text,
+        ConfigLoadOptions { gates, has_plugin: &|name| registry.contains(name) },
+    )
+    .unwrap();
     let profiles = config.profiles.iter().map(|it| Framework::new(it, registry, gates).unwrap()).collect();
     Sandbox::new(profiles, options, api_of(manifest), START).unwrap()
 }

@@ -48,7 +48,7 @@ pub struct GateSpec {
 
 /// One difference between two [`FeatureGates`], with the value that it has in the second.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum Difference {
+pub enum GateDifference {
     /// A gate is enabled or disabled.
     Gate(Gate, bool),
     /// A behavior is present or absent.
@@ -250,26 +250,26 @@ impl FeatureGates {
     }
 
     /// Iterates over the changes that lead from these gates and behaviors to those of `other`: gates first.
-    pub fn differences(&self, other: &Self) -> impl Iterator<Item = Difference> + use<> {
+    pub fn differences(&self, other: &Self) -> impl Iterator<Item = GateDifference> + use<> {
         let (from, to) = (*self, *other);
         let gates = Gate::ALL.iter().copied().filter(move |it| from.is_enabled(*it) != to.is_enabled(*it));
         let behaviors = Behavior::ALL.iter().copied().filter(move |it| from.has(*it) != to.has(*it));
         gates
-            .map(move |gate| Difference::Gate(gate, to.is_enabled(gate)))
-            .chain(behaviors.map(move |behavior| Difference::Behavior(behavior, to.has(behavior))))
+            .map(move |gate| GateDifference::Gate(gate, to.is_enabled(gate)))
+            .chain(behaviors.map(move |behavior| GateDifference::Behavior(behavior, to.has(behavior))))
     }
 
     /// Returns a copy with one difference applied, to find out which difference changes a decision. The value of
     /// a gate also becomes its default. Locks and dependencies are not checked, so the result may match no real
     /// kube-scheduler.
     #[must_use]
-    pub const fn with_difference(mut self, difference: Difference) -> Self {
+    pub const fn with_difference(mut self, difference: GateDifference) -> Self {
         match difference {
-            Difference::Gate(gate, value) => {
+            GateDifference::Gate(gate, value) => {
                 self.enabled.set(gate, value);
                 self.defaults.set(gate, value);
             }
-            Difference::Behavior(behavior, is_present) => self.behaviors.set(behavior, is_present),
+            GateDifference::Behavior(behavior, is_present) => self.behaviors.set(behavior, is_present),
         }
         self
     }
@@ -439,8 +439,8 @@ mod tests {
     fn applying_all_differences_leaves_none_and_every_step_is_supported() {
         let (mut gates, target) = (of("1.33", ""), of("1.37", ""));
         let differences: Vec<_> = gates.differences(&target).collect();
-        assert!(differences.contains(&Difference::Gate(Gate::DynamicResourceAllocation, true)));
-        assert!(differences.contains(&Difference::Behavior(Behavior::BalancedAllocationDelta, true)));
+        assert!(differences.contains(&GateDifference::Gate(Gate::DynamicResourceAllocation, true)));
+        assert!(differences.contains(&GateDifference::Behavior(Behavior::BalancedAllocationDelta, true)));
         for (applied, difference) in differences.iter().enumerate() {
             assert_eq!(gates.differences(&target).count(), differences.len() - applied);
             gates = gates.with_difference(*difference);

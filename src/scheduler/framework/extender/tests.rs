@@ -5,7 +5,7 @@
 use serde_json::{Value, json};
 
 use super::*;
-use crate::config::{FeatureGates, LoadOptions, SchedulerConfig};
+use crate::config::{ConfigLoadOptions, FeatureGates, SchedulerConfig};
 use crate::framework::pod_info::PodInfo;
 
 fn pod(value: Value) -> Pod {
@@ -372,7 +372,7 @@ fn extenders(entries: &str) -> Vec<Extender> {
         "apiVersion: kubescheduler.config.k8s.io/v1\nkind: KubeSchedulerConfiguration\nextenders:\n{entries}"
     );
     let gates = FeatureGates::default();
-    let options = LoadOptions { gates: &gates, has_plugin: &|_| true };
+    let options = ConfigLoadOptions { gates: &gates, has_plugin: &|_| true };
     Extender::all_from_config(&SchedulerConfig::load(&text, options).unwrap().extenders)
 }
 

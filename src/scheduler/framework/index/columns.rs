@@ -9,7 +9,7 @@ use crate::framework::node_set::{BLOCK_LEN, NodeSet};
 /// allocatable minus requested.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[expect(missing_docs, reason = "the variants without a comment are named after the methods of `NodeInfo`")]
-pub enum Column {
+pub enum NodeColumn {
     AllocatableCpu,
     AllocatableMemory,
     AllocatableStorage,
@@ -26,9 +26,9 @@ pub enum Column {
     LowestPriority,
 }
 
-const N_COLUMNS: usize = Column::LowestPriority as usize + 1;
+const N_COLUMNS: usize = NodeColumn::LowestPriority as usize + 1;
 
-/// Returns the numbers of a node, in the order of [`Column`].
+/// Returns the numbers of a node, in the order of [`NodeColumn`].
 fn row(node: &NodeInfo) -> [i64; N_COLUMNS] {
     let (allocatable, requested, non_zero) =
         (node.allocatable(), node.requested(), node.non_zero_requested());
@@ -75,7 +75,7 @@ impl Page {
     }
 
     /// Returns one bit for each node, which is set if its value is less than `amount`.
-    fn below(&self, column: Column, amount: i64) -> u64 {
+    fn below(&self, column: NodeColumn, amount: i64) -> u64 {
         match self.bounds[column as usize] {
             (lowest, _) if amount <= lowest => 0,
             (_, highest) if highest < amount => u64::MAX,
@@ -87,7 +87,7 @@ impl Page {
     }
 }
 
-/// The value of each [`Column`] for every node of a snapshot.
+/// The value of each [`NodeColumn`] for every node of a snapshot.
 #[derive(Clone, Debug, Default)]
 pub struct Columns {
     pages: Vec<Arc<Page>>,
@@ -107,20 +107,20 @@ impl Columns {
 
     /// Returns the values of the node at a position, or zeros if there is no such node.
     #[inline]
-    pub fn get<const N: usize>(&self, columns: [Column; N], position: usize) -> [i64; N] {
+    pub fn get<const N: usize>(&self, columns: [NodeColumn; N], position: usize) -> [i64; N] {
         let Some(page) = self.pages.get(position / BLOCK_LEN) else { return [0; N] };
         std::array::from_fn(|i| page.values[columns[i] as usize][position % BLOCK_LEN])
     }
 
     /// Returns `false` if the bounds alone show that [`Self::below`] finds no node.
-    pub fn may_be_below(&self, column: Column, amount: i64, nodes: &NodeSet) -> bool {
+    pub fn may_be_below(&self, column: NodeColumn, amount: i64, nodes: &NodeSet) -> bool {
         nodes
             .blocks()
             .any(|block| self.pages.get(block.index).is_some_and(|it| it.bounds[column as usize].0 < amount))
     }
 
     /// Returns those of the nodes whose value is less than `amount`.
-    pub fn below(&self, column: Column, amount: i64, nodes: &NodeSet) -> NodeSet {
+    pub fn below(&self, column: NodeColumn, amount: i64, nodes: &NodeSet) -> NodeSet {
         nodes.select_blocks(|block| self.pages.get(block.index).map_or(0, |page| page.below(column, amount)))
     }
 }

@@ -13,7 +13,7 @@ mod names;
 mod pod_class;
 mod pods;
 
-pub use columns::{Column, Columns};
+pub use columns::{Columns, NodeColumn};
 pub use groups::{GroupId, NodeGroups};
 pub use images::ImageIndex;
 pub(super) use labels::LabelIndex;

@@ -13,7 +13,7 @@ use indexmap::IndexSet;
 use super::DefaultPreemption;
 use super::victims::{no_victims, select_victims_on_node, start_time};
 use crate::config::plugin_args::DefaultPreemptionArgs;
-use crate::framework::index::Column;
+use crate::framework::index::NodeColumn;
 use crate::framework::preemption::{Candidate, Criterion, Victims};
 use crate::framework::runtime::DryRun;
 use crate::framework::{
@@ -78,7 +78,7 @@ pub(super) fn find_candidates(
     let (start, limit) = (nodes.nth(offset).unwrap_or(0), num_candidates(plugin.args, nodes.len()));
     let with_victims = match snapshot.evaluation() {
         Evaluation::Batch => {
-            snapshot.columns().below(Column::LowestPriority, i64::from(pod.priority), &nodes)
+            snapshot.columns().below(NodeColumn::LowestPriority, i64::from(pod.priority), &nodes)
         }
         Evaluation::PerNode => nodes.clone(),
     };

@@ -4,11 +4,11 @@ use std::any::Any;
 
 use super::state::{ClaimState, PodClaim, StateData};
 use super::{DynamicResources, explain_points};
+use crate::framework::wording::text::summary;
 use crate::framework::{
     About, ActionType, EventResource, ExplainContext, ExplainPlugin, HintMeaning, StateContext,
     StateDescription,
 };
-use crate::plugins::helper::text::summary;
 use crate::plugins::names;
 use schedscope_api::objects::AllocationResult;
 

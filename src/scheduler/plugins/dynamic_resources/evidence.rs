@@ -10,7 +10,7 @@ use std::sync::Arc;
 
 use super::allocator::capacity::share_of;
 use super::allocator::request::Request;
-use super::allocator::{Allocator, Candidate, Pool, has_untolerated_taint};
+use super::allocator::{Allocator, CandidateDevice, Pool, has_untolerated_taint};
 use super::binding_conditions;
 use super::extended_resources;
 use super::state::{self, StateData};
@@ -249,7 +249,7 @@ impl Explainer<'_> {
     }
 
     fn request(&self, allocator: &Allocator, request: &Request<'_>, pools: &[Pool<'_>]) -> RequestEvidence {
-        let candidates = Candidate::list(pools, &allocator.allocated);
+        let candidates = CandidateDevice::list(pools, &allocator.allocated);
         let mut devices = Vec::new();
         for pool_devices in candidates.chunk_by(|a, b| a.pool_index == b.pool_index) {
             let counters = pool_devices[0].pool.available_counters(&allocator.allocated);
@@ -271,7 +271,7 @@ impl Explainer<'_> {
         &self,
         allocator: &Allocator,
         request: &Request<'_>,
-        candidate: &Candidate<'_>,
+        candidate: &CandidateDevice<'_>,
         left: impl Fn(&str, &str) -> Option<Quantity>,
     ) -> DeviceEvidence {
         let (id, device) = (candidate.id(), candidate.device);

@@ -1,6 +1,6 @@
 //! Helpers for the explanations of plugins. A recomputed value is shown only if it agrees with the plugin's result.
 
-use super::text::counted;
+use crate::framework::wording::text::counted;
 use crate::framework::{Code, ExplainContext, MAX_NODE_SCORE};
 
 /// Maximum number of volumes, claims or pods in a list.

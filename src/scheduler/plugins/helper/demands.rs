@@ -3,7 +3,7 @@
 use crate::framework::resource::names as resources;
 use crate::framework::{PodInfo, Resource};
 
-use super::amount::short;
+use crate::framework::wording::amount::short;
 
 /// Returns the amount of a named resource, in its base unit.
 pub fn amount_of(amounts: &Resource, resource: &str) -> i64 {

@@ -1,9 +1,8 @@
 //! Helpers shared by plugins: taints, score normalization, queueing hints, signatures, default
-//! spreading, devices, and the wording of explanations.
+//! spreading and devices.
 //!
 //! Follows `pkg/scheduler/framework/plugins/helper` and parts of `pkg/scheduler/util`.
 
-pub mod amount;
 pub mod arithmetic;
 pub(super) mod calculation;
 pub mod csi_translation;
@@ -13,10 +12,8 @@ pub mod ephemeral;
 pub(super) mod hints;
 pub mod listers;
 pub mod normalize_score;
-pub mod selectors;
 pub mod shape_score;
 pub(super) mod signers;
 pub mod spread;
 pub mod taints;
-pub mod text;
 pub mod volumes;

@@ -2,10 +2,10 @@
 
 use super::{ImageLocality, MAX_CONTAINER_THRESHOLD, MIN_THRESHOLD, normalized_image_name};
 use crate::config::Behavior;
+use crate::framework::wording::amount::{decimal, truncation};
+use crate::framework::wording::text::counted;
 use crate::framework::{About, ExplainContext, ExplainPlugin};
-use crate::plugins::helper::amount::{decimal, truncation};
 use crate::plugins::helper::calculation::{calculation, scaled};
-use crate::plugins::helper::text::counted;
 
 impl ExplainPlugin for ImageLocality {
     fn about(&self) -> About {

@@ -3,11 +3,11 @@
 use std::any::Any;
 
 use super::{InterPodAffinity, PodsInDomain, explain_affinity, explain_affinity_score, filtering, scoring};
+use crate::framework::wording::text::counted;
 use crate::framework::{
     About, ActionType, Code, EventResource, ExplainContext, ExplainPlugin, HintMeaning, PluginExplanation,
     StateContext, StateDescription, Status,
 };
-use crate::plugins::helper::text::counted;
 
 const HINTS: &[HintMeaning] = &[
     HintMeaning {

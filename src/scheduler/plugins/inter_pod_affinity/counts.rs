@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use crate::framework::index::PodClass;
 use crate::framework::topology::{Domain, DomainCounts, Domains};
+use crate::framework::wording::text::short_key;
 use crate::framework::{NodeInfo, NodeSet, Snapshot, StateDescription};
-use crate::plugins::helper::text::short_key;
 use schedscope_api::Str;
 
 /// A count for each domain of a set of topology keys.

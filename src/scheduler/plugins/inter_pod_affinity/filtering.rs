@@ -10,12 +10,12 @@ use super::counts::{CountsBuilder, TopologyCounts};
 use super::explain::{AffinityOnNode, in_domains};
 use super::{InterPodAffinity, matches_all_terms, namespace_labels};
 use crate::framework::topology::Domain;
+use crate::framework::wording::text::summary;
 use crate::framework::{
     AffinityTerm, CycleState, FilterBatch, FilterPlugin, Handle, LabelBits, NodeInfo, Plugin,
     PodAffinityTerms, PodDependence, PodInfo, PreFilterExtensions, PreFilterPlugin, PreFilterResult,
     Snapshot, StateDescription, Status,
 };
-use crate::plugins::helper::text::summary;
 use schedscope_api::objects::Labels;
 
 /// The counts of matching pods on all nodes. A clone for a dry run shares the counts and stores only its

@@ -7,13 +7,13 @@ use schedscope_api::node_selector::{NodeRequirement, SelectorSource, required_te
 use schedscope_api::objects::{Node, NodeSelectorTerm};
 
 use super::{NodeAffinity, PreFilterState, PreScoreState, REASON_ENFORCED};
+use crate::framework::wording::selectors::{describe, describe_term};
+use crate::framework::wording::text::{counted, listed, summary};
 use crate::framework::{
     About, ActionType, EventResource, ExplainContext, ExplainPlugin, FilterEvidence, HintMeaning, NodeInfo,
     PluginExplanation, PodInfo, StateContext, StateDescription, Status,
 };
 use crate::plugins::helper::calculation::calculation;
-use crate::plugins::helper::selectors::{describe, describe_term};
-use crate::plugins::helper::text::{counted, listed, summary};
 
 const HINTS: &[HintMeaning] = &[
     HintMeaning {

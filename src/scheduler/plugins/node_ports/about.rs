@@ -3,11 +3,11 @@
 use std::any::Any;
 
 use super::{NodePorts, PreFilterState, used_by};
+use crate::framework::wording::text::{describe_port, listed, summary};
 use crate::framework::{
     About, ActionType, EventResource, ExplainContext, ExplainPlugin, FilterEvidence, HintMeaning,
     PluginExplanation, StateContext, StateDescription, Status, host_ports,
 };
-use crate::plugins::helper::text::{describe_port, listed, summary};
 
 const HINTS: &[HintMeaning] = &[HintMeaning {
     resource: EventResource::Pod,

@@ -5,13 +5,13 @@ use std::any::Any;
 use super::shortage::Shortage;
 use super::{BalancedAllocation, Fit, calculations};
 use crate::framework::resource::names as resources;
+use crate::framework::wording::amount::{Scale, comparable};
+use crate::framework::wording::text::counted;
 use crate::framework::{
     About, ActionType, Demand, EventResource, ExplainContext, ExplainPlugin, FilterEvidence, HintMeaning,
     NodeInfo, PluginExplanation, Reason, Resource, StateContext, StateDescription, Status,
 };
-use crate::plugins::helper::amount::{Scale, comparable};
 use crate::plugins::helper::demands::{amount_of, requested};
-use crate::plugins::helper::text::counted;
 
 const HINTS: &[HintMeaning] = &[
     HintMeaning {

@@ -8,7 +8,7 @@ use super::balanced_allocation::{balance, fraction};
 use super::resource_allocation::Amounts;
 use super::strategies::Strategy;
 use crate::framework::MAX_NODE_SCORE;
-use crate::plugins::helper::amount::{Scale, decimal, rounding, truncation};
+use crate::framework::wording::amount::{Scale, decimal, rounding, truncation};
 use crate::plugins::helper::calculation::scaled;
 
 /// Returns the calculation of NodeResourcesFit's score: a line for each resource, and their weighted mean.

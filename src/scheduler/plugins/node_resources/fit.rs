@@ -16,16 +16,16 @@ use crate::config::plugin_args::NodeResourcesFitArgs;
 use crate::config::{Behavior, FeatureGates, Gate};
 use crate::framework::pod_resources::{RequestParts, pod_requests};
 use crate::framework::resource::{is_extended_resource_name, names as resources};
+use crate::framework::wording::amount::exact;
+use crate::framework::wording::text::summary;
 use crate::framework::{
     Code, CycleState, EnqueueExtensions, ExplainContext, ExplainPlugin, FilterBatch, FilterPlugin, Handle,
     NodeInfo, NodeList, NodeScores, PlacementScorePlugin, Plugin, PluginStates, PodDependence, PodInfo,
     PreFilterPlugin, PreFilterResult, PreScorePlugin, Reason, RequestOptions, Resource, ScorePlugin,
     SignFragment, SignPlugin, StateDescription, Status, score_each,
 };
-use crate::plugins::helper::amount::exact;
 use crate::plugins::helper::devices::DeviceState;
 use crate::plugins::helper::signers;
-use crate::plugins::helper::text::summary;
 use crate::plugins::names;
 use schedscope_api::Str;
 use schedscope_api::objects::Pod;

@@ -7,18 +7,18 @@ use std::sync::Arc;
 
 use crate::config::plugin_args::ResourceSpec;
 use crate::config::{Behavior, FeatureGates};
-use crate::framework::index::{Column, Columns};
+use crate::framework::index::{Columns, NodeColumn};
 use crate::framework::pod_resources::{non_zero_defaults, pod_requests};
 use crate::framework::resource::{is_scalar_resource_name, names};
+use crate::framework::wording::amount::exact;
+use crate::framework::wording::text::summary;
 use crate::framework::{
     ExplainContext, Handle, NodeInfo, NodeScores, PodInfo, RequestOptions, Resource, StateDescription,
 };
-use crate::plugins::helper::amount::exact;
 use crate::plugins::helper::devices::{
     AllocatedState, DeviceSlices, DeviceState, ExtendedResources, IndexedSlice, PoolId, device_matches,
     is_dra_extended_resource_name, node_matches, selector_cache,
 };
-use crate::plugins::helper::text::summary;
 use schedscope_api::Str;
 use schedscope_api::objects::{DeviceClass, Pod, ResourceList};
 use schedscope_cel::SelectorCache;
@@ -227,16 +227,18 @@ impl ResourceAllocationScorer {
     }
 
     /// Returns the columns of the [`Self::node_amounts`] of a resource, if it has any.
-    const fn columns_of(&self, resource: &ScoredResource) -> Option<[Column; 2]> {
+    const fn columns_of(&self, resource: &ScoredResource) -> Option<[NodeColumn; 2]> {
         match (resource.amount, self.use_requested) {
-            (ScoredAmount::Cpu, true) => Some([Column::AllocatableCpu, Column::RequestedCpu]),
-            (ScoredAmount::Cpu, false) => Some([Column::AllocatableCpu, Column::NonZeroRequestedCpu]),
-            (ScoredAmount::Memory, true) => Some([Column::AllocatableMemory, Column::RequestedMemory]),
+            (ScoredAmount::Cpu, true) => Some([NodeColumn::AllocatableCpu, NodeColumn::RequestedCpu]),
+            (ScoredAmount::Cpu, false) => Some([NodeColumn::AllocatableCpu, NodeColumn::NonZeroRequestedCpu]),
+            (ScoredAmount::Memory, true) => {
+                Some([NodeColumn::AllocatableMemory, NodeColumn::RequestedMemory])
+            }
             (ScoredAmount::Memory, false) => {
-                Some([Column::AllocatableMemory, Column::NonZeroRequestedMemory])
+                Some([NodeColumn::AllocatableMemory, NodeColumn::NonZeroRequestedMemory])
             }
             (ScoredAmount::EphemeralStorage, _) => {
-                Some([Column::AllocatableStorage, Column::RequestedStorage])
+                Some([NodeColumn::AllocatableStorage, NodeColumn::RequestedStorage])
             }
             (ScoredAmount::Scalar, _) => None,
         }

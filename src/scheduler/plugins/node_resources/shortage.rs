@@ -1,6 +1,6 @@
 //! The rule of NodeResourcesFit: which of a pod's requests exceed what is free on a node.
 
-use crate::framework::index::Column;
+use crate::framework::index::NodeColumn;
 use crate::framework::resource::names;
 use crate::framework::{Handle, NodeInfo, NodeSet, Resource};
 
@@ -77,11 +77,11 @@ pub(super) fn comparison_sets(handle: &Handle<'_>, requests: &Resource, nodes: &
     let short_of = |column, amount| {
         columns.may_be_below(column, amount, nodes).then(|| columns.below(column, amount, nodes))
     };
-    let mut sets = Vec::from_iter(short_of(Column::FreePods, 1));
+    let mut sets = Vec::from_iter(short_of(NodeColumn::FreePods, 1));
     for (requested, free, allocatable) in [
-        (requests.milli_cpu, Column::FreeCpu, Column::AllocatableCpu),
-        (requests.memory, Column::FreeMemory, Column::AllocatableMemory),
-        (requests.ephemeral_storage, Column::FreeStorage, Column::AllocatableStorage),
+        (requests.milli_cpu, NodeColumn::FreeCpu, NodeColumn::AllocatableCpu),
+        (requests.memory, NodeColumn::FreeMemory, NodeColumn::AllocatableMemory),
+        (requests.ephemeral_storage, NodeColumn::FreeStorage, NodeColumn::AllocatableStorage),
     ] {
         if requested > 0
             && let Some(short) = short_of(free, requested)

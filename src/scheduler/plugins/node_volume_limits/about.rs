@@ -3,12 +3,12 @@
 use std::any::Any;
 
 use super::{DriverUse, EvaluatedNodes, IncomingVolumes, NodeVolumeLimits, explain_limits};
+use crate::framework::wording::text::counted;
 use crate::framework::{
     About, ActionType, Code, EventResource, ExplainContext, ExplainPlugin, HintMeaning, PluginExplanation,
     StateContext, StateDescription, Status,
 };
 use crate::plugins::helper::calculation::{agrees_with_plugin, truncated};
-use crate::plugins::helper::text::counted;
 
 const HINTS: &[HintMeaning] = &[
     HintMeaning {

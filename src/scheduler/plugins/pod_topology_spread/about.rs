@@ -3,12 +3,12 @@
 use std::any::Any;
 
 use super::{PodTopologySpread, SpreadOnNode, explain_spread, explain_spread_score, filtering, scoring};
+use crate::framework::wording::amount::{decimal, rounding};
+use crate::framework::wording::text::counted;
 use crate::framework::{
     About, ActionType, Code, EventResource, ExplainContext, ExplainPlugin, HintMeaning, PluginExplanation,
     StateContext, StateDescription, Status,
 };
-use crate::plugins::helper::amount::{decimal, rounding};
-use crate::plugins::helper::text::counted;
 
 const HINTS: &[HintMeaning] = &[
     HintMeaning {

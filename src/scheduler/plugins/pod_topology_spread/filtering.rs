@@ -9,11 +9,11 @@ use super::PodTopologySpread;
 use super::constraints::{Constraint, DO_NOT_SCHEDULE, Inclusion, has_all_keys};
 use super::explain::SpreadOnNode;
 use crate::framework::topology::{Domain, DomainCounts, DomainId, Domains};
+use crate::framework::wording::text::{counted, short_key, summary};
 use crate::framework::{
     CycleState, FilterBatch, FilterPlugin, Handle, LabelBits, NodeInfo, Plugin, PodDependence, PodInfo,
     PreFilterExtensions, PreFilterPlugin, PreFilterResult, Snapshot, StateDescription, Status,
 };
-use crate::plugins::helper::text::{counted, short_key, summary};
 use schedscope_api::objects::Pod;
 
 /// The counts of matching pods on all nodes. A clone for a dry run shares the counts and stores only its

@@ -32,6 +32,7 @@ use crate::framework::{
     Code, EnqueueExtensions, ExplainPlugin, FilterPlugin, Handle, Plugin, PreFilterPlugin, PreScorePlugin,
     Reason, ReasonCode, ScorePlugin, SignFragment, SignPlugin, Status,
 };
+use schedscope_api::label::{HOSTNAME, ZONE};
 use schedscope_api::objects::{Pod, TopologySpreadConstraint};
 
 const REASON_SKEW: Reason =
@@ -40,11 +41,6 @@ const REASON_MISSING_LABEL: Reason = Reason::fixed(
     ReasonCode::SpreadLabelMissing,
     "node(s) didn't match pod topology spread constraints (missing required label)",
 );
-
-/// The node label whose domains are single nodes (`v1.LabelHostname`).
-const HOSTNAME: &str = "kubernetes.io/hostname";
-/// `v1.LabelTopologyZone`.
-const ZONE: &str = "topology.kubernetes.io/zone";
 
 /// Filters and scores nodes by the skew that a pod would cause among topology domains.
 #[derive(Clone, Debug)]

@@ -6,17 +6,18 @@ use std::any::Any;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use super::PodTopologySpread;
 use super::constraints::{Constraint, Inclusion, SCHEDULE_ANYWAY};
 use super::explain::SpreadScore;
-use super::{HOSTNAME, PodTopologySpread};
 use crate::framework::topology::{Domain, DomainCounts, Domains};
+use crate::framework::wording::text::{counted, short_key, summary};
 use crate::framework::{
     CycleState, Handle, MAX_NODE_SCORE, NodeInfo, NodeList, NodeScores, NodeSet, Plugin, PodInfo,
     PreScorePlugin, ScoreExtensions, ScorePlugin, Snapshot, StateDescription, Status,
 };
 use crate::plugins::helper::arithmetic::{quotient, rounded};
-use crate::plugins::helper::text::{counted, short_key, summary};
 use schedscope_api::Str;
+use schedscope_api::label::HOSTNAME;
 use schedscope_api::objects::Pod;
 
 /// The state that PreScore computes for Score.

@@ -5,13 +5,13 @@ use std::any::Any;
 use schedscope_api::objects::{Taint, TaintEffect, Toleration};
 
 use super::{PreScoreState, TaintToleration};
+use crate::framework::wording::selectors::describe_toleration;
+use crate::framework::wording::text::summary;
 use crate::framework::{
     About, ActionType, EventResource, ExplainContext, ExplainPlugin, FilterEvidence, HintMeaning, NodeInfo,
     PluginExplanation, PodInfo, StateContext, StateDescription, Status,
 };
-use crate::plugins::helper::selectors::describe_toleration;
 use crate::plugins::helper::taints::{blocks_scheduling, tolerates, untolerated};
-use crate::plugins::helper::text::summary;
 
 const HINTS: &[HintMeaning] = &[
     HintMeaning {

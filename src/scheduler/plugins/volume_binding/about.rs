@@ -6,11 +6,11 @@ use super::{
     CapacityScore, ClaimExplanation, Mismatch, VolumeBinding, description, explain_capacity, explain_match,
     explain_unbound,
 };
+use crate::framework::wording::amount::{bytes, rounding};
 use crate::framework::{
     About, ActionType, CycleState, EventResource, ExplainContext, ExplainPlugin, HintMeaning,
     PluginExplanation, StateContext, StateDescription, Status,
 };
-use crate::plugins::helper::amount::{bytes, rounding};
 use crate::plugins::helper::calculation::{LISTED_MAX, truncated};
 
 const HINTS: &[HintMeaning] = &[

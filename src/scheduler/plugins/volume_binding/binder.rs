@@ -78,7 +78,7 @@ pub struct PodVolumes {
 
 /// The result of Filter for one node.
 #[derive(Clone, Debug, PartialEq, Default)]
-pub struct NodeEvaluation {
+pub struct VolumeEvaluation {
     /// The reasons for rejecting the node. Empty if it is feasible.
     pub reasons: Vec<Reason>,
     /// The plan. For a rejected node it can be incomplete.
@@ -113,13 +113,13 @@ fn choose_source(delayed: &DelayedClaim, labels: &Labels, taken: &[Str]) -> Resu
 ///
 /// # Errors
 /// Returns an error if a volume cannot be translated to CSI or a claim's selector cannot be parsed.
-pub(crate) fn evaluate_node(claims: &PodVolumeClaims, node: &Node) -> Result<NodeEvaluation, VolumeError> {
+pub(crate) fn evaluate_node(claims: &PodVolumeClaims, node: &Node) -> Result<VolumeEvaluation, VolumeError> {
     let from_bound =
         claims.bound.iter().find_map(|bound| bound_conflict(claims, bound, node).transpose()).transpose()?;
     let (volumes, from_unbound) = plan_unbound(claims, node)?;
     let mut conflicts = [from_bound, from_unbound];
     conflicts.sort_unstable();
-    Ok(NodeEvaluation { reasons: conflicts.into_iter().flatten().map(Conflict::reason).collect(), volumes })
+    Ok(VolumeEvaluation { reasons: conflicts.into_iter().flatten().map(Conflict::reason).collect(), volumes })
 }
 
 fn bound_conflict(

@@ -6,8 +6,8 @@ use super::binder::{PodVolumes, evaluate_node};
 use super::claims::{DelayedClaim, PodVolumeClaims};
 use super::scoring::Scoring;
 use super::{StateData, UnboundImmediate};
+use crate::framework::wording::text::{counted, summary};
 use crate::framework::{StateContext, StateDescription};
-use crate::plugins::helper::text::{counted, summary};
 use crate::plugins::names;
 
 pub(super) fn describe(data: &dyn Any, context: &StateContext<'_>) -> Option<StateDescription> {

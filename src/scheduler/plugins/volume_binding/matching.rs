@@ -105,7 +105,7 @@ pub enum Match {
 
 /// A volume that matches a claim, subject to its node affinity.
 #[derive(Clone, Debug)]
-pub struct Candidate {
+pub struct CandidateVolume {
     /// The volume, in its assumed version if there is one.
     pub volume: Arc<PersistentVolume>,
     /// The volume with its selectors parsed.
@@ -116,9 +116,9 @@ pub struct Candidate {
 #[derive(Clone, Debug, Default)]
 pub struct Candidates {
     /// The volumes reserved for the claim, sorted by name.
-    reserved: Vec<Candidate>,
+    reserved: Vec<CandidateVolume>,
     /// The available volumes, smallest first.
-    available: Vec<Candidate>,
+    available: Vec<CandidateVolume>,
     by_label: ByLabel,
 }
 
@@ -226,7 +226,7 @@ impl Candidates {
                 Ok(Match::Available) => &mut found.available,
                 Err(_) => continue,
             };
-            list.push(Candidate { volume: Arc::clone(latest), parsed: Arc::clone(volume) });
+            list.push(CandidateVolume { volume: Arc::clone(latest), parsed: Arc::clone(volume) });
         }
         // The sort is stable, so volumes of equal size keep their order.
         found.available.sort_by_cached_key(|candidate| candidate.volume.size().unwrap_or_default());
@@ -237,18 +237,19 @@ impl Candidates {
 
     /// Returns the volume for the claim on a node with these labels. `taken` names the volumes chosen for the
     /// pod's other claims.
-    pub fn find(&self, labels: &Labels, taken: &[Str]) -> Option<&Candidate> {
+    pub fn find(&self, labels: &Labels, taken: &[Str]) -> Option<&CandidateVolume> {
         let mut reserved = self.reserved.iter().filter(|candidate| !candidate.is_in(taken));
         if let Some(reserved) = reserved.next() {
             return reserved.is_accessible(labels).then_some(reserved);
         }
-        let is_usable = |candidate: &Candidate| !candidate.is_in(taken) && candidate.is_accessible(labels);
+        let is_usable =
+            |candidate: &CandidateVolume| !candidate.is_in(taken) && candidate.is_accessible(labels);
         let is_usable = |position: usize| self.available.get(position).is_some_and(is_usable);
         self.by_label.first(labels, is_usable).and_then(|position| self.available.get(position))
     }
 }
 
-impl Candidate {
+impl CandidateVolume {
     fn is_in(&self, taken: &[Str]) -> bool {
         taken.contains(self.volume.name())
     }

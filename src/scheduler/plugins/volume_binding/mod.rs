@@ -40,10 +40,10 @@ pub use self::scoring::ClassUse;
 
 pub use self::wait::{VolumeWait, volume_wait};
 
-use self::binder::{NodeEvaluation, PodVolumes, evaluate_node};
+use self::binder::{PodVolumes, VolumeEvaluation, evaluate_node};
 use self::claims::{PodVolumeClaims, are_all_bound, usable_claims};
 use self::error::{BindError, VolumeError};
-use self::pre_bind::{Checker, Progress, Step};
+use self::pre_bind::{Checker, PreBindAction, PreBindStage};
 use self::scoring::{CapacityScorer, Scoring};
 use super::helper::signers;
 use super::names;
@@ -97,7 +97,7 @@ struct StateData {
     /// The reserved node and its volume plan, set by Reserve.
     reserved: Option<(Str, PodVolumes)>,
     /// The progress of PreBind.
-    progress: Option<Progress>,
+    progress: Option<PreBindStage>,
     /// The plan from Filter for the selected node, in a restored state, which has no `claims`.
     restored_plan: Option<PodVolumes>,
 }
@@ -132,7 +132,7 @@ fn filter_result(
     handle: &Handle<'_>,
     data: &StateData,
     node: &Node,
-) -> Result<Option<NodeEvaluation>, VolumeError> {
+) -> Result<Option<VolumeEvaluation>, VolumeError> {
     let is_filter = |plugin: &Arc<dyn Plugin>| plugin.name() == names::VOLUME_BINDING;
     let Some(claims) = &data.claims else { return Ok(None) };
     if !handle.framework.plugins.filter.iter().any(is_filter) {
@@ -389,7 +389,7 @@ impl PreBindPlugin for VolumeBinding {
         let outcome = if is_writing { state.take_write_result(self.name()) } else { None };
         let Some(data) = state.read_mut::<StateData>() else { return done(not_found()) };
         let Some((_, volumes)) = &mut data.reserved else { return done(no_volumes_for(node_name)) };
-        let progress = data.progress.get_or_insert_with(|| Progress::new(volumes));
+        let progress = data.progress.get_or_insert_with(|| PreBindStage::new(volumes));
         let written = match outcome {
             Some((_, result)) => progress.written(&mut volumes.bindings, result),
             None => Ok(()),
@@ -400,13 +400,13 @@ impl PreBindPlugin for VolumeBinding {
             (Ok(()), None) => Ok(progress.next_step(&volumes.bindings)),
         };
         let status = match step {
-            Ok(Step::Write(write)) => {
+            Ok(PreBindAction::Write(write)) => {
                 let (pod, plugin) = (pod.uid().clone(), self.name());
                 handle.request(HandleRequest::Write { pod, plugin, write });
                 return PreBindProgress::Pending { wake_at: None };
             }
-            Ok(Step::Wait) => return PreBindProgress::Pending { wake_at: None },
-            Ok(Step::Poll) => {
+            Ok(PreBindAction::Wait) => return PreBindProgress::Pending { wake_at: None },
+            Ok(PreBindAction::Poll) => {
                 let key = pod.pod.key();
                 let poll = handle.state(|state: &VolumeState| {
                     let (objects, has_api_messages) = (handle.objects, self.has_api_messages);

@@ -18,12 +18,12 @@ use super::claims::is_fully_bound;
 use super::error::{BindError, VolumeError};
 use super::volumes::ParsedVolume;
 
-/// The polling interval for the bindings. [`Progress::poll`] relies on it being one second.
+/// The polling interval for the bindings. [`PreBindStage::poll`] relies on it being one second.
 const PERIOD: Duration = Duration::from_secs(1);
 
 /// The next action of PreBind.
 #[derive(Clone, Debug, PartialEq)]
-pub enum Step {
+pub enum PreBindAction {
     /// Issue this write and report its result.
     Write(ApiWrite),
     /// A write is in flight.
@@ -34,7 +34,7 @@ pub enum Step {
 
 /// The progress of PreBind.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Progress {
+pub struct PreBindStage {
     /// The claims to provision. Each is replaced by the API server's response once it is written.
     claims: Vec<Arc<PersistentVolumeClaim>>,
     /// The number of completed writes.
@@ -51,7 +51,7 @@ struct PollSchedule {
     deadline: Time,
 }
 
-impl Progress {
+impl PreBindStage {
     /// Creates the initial state for a volume plan.
     pub fn new(volumes: &PodVolumes) -> Self {
         let claims = volumes.provisions.iter().map(|provision| Arc::clone(&provision.claim)).collect();
@@ -64,19 +64,19 @@ impl Progress {
     }
 
     /// Returns the next action, and marks a returned write as in flight.
-    pub fn next_step(&mut self, bindings: &[Binding]) -> Step {
+    pub fn next_step(&mut self, bindings: &[Binding]) -> PreBindAction {
         if self.is_writing {
-            return Step::Wait;
+            return PreBindAction::Wait;
         }
         let object = match bindings.get(self.n_written) {
             Some(binding) => Object::PersistentVolume(Arc::clone(&binding.volume)),
             None => match self.claims.get(self.n_written - bindings.len()) {
                 Some(claim) => Object::PersistentVolumeClaim(Arc::clone(claim)),
-                None => return Step::Poll,
+                None => return PreBindAction::Poll,
             },
         };
         self.is_writing = true;
-        Step::Write(ApiWrite { verb: WriteVerb::Update, object })
+        PreBindAction::Write(ApiWrite { verb: WriteVerb::Update, object })
     }
 
     /// Records the result of a write. The returned object is the baseline for later checks.
@@ -271,5 +271,5 @@ fn version(text: &str) -> u64 {
     text.parse().unwrap_or(0)
 }
 
-saved_struct!(Progress { claims, n_written, is_writing, schedule });
+saved_struct!(PreBindStage { claims, n_written, is_writing, schedule });
 saved_struct!(PollSchedule { next, deadline });

@@ -18,9 +18,9 @@ use schedscope_api::{NamespacedName, Selector, Str};
 
 /// The parsed node affinity of a volume: the nodes that can access it.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct NodeAffinity(Option<ParsedNodeSelector>);
+pub struct VolumeAffinity(Option<ParsedNodeSelector>);
 
-impl NodeAffinity {
+impl VolumeAffinity {
     fn new(selector: Option<&NodeSelector>) -> Self {
         Self(selector.map(|selector| ParsedNodeSelector::lenient(selector, "")))
     }
@@ -45,7 +45,7 @@ impl NodeAffinity {
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct Migrated {
     plugin: InTreePlugin,
-    affinity: Result<NodeAffinity, TranslationError>,
+    affinity: Result<VolumeAffinity, TranslationError>,
 }
 
 /// A volume with its selectors parsed.
@@ -54,7 +54,7 @@ pub struct ParsedVolume {
     /// The volume from the latest watch event.
     pub volume: Arc<PersistentVolume>,
     /// The volume's own node affinity, before any CSI translation.
-    pub affinity: NodeAffinity,
+    pub affinity: VolumeAffinity,
     migrated: Option<Migrated>,
 }
 
@@ -65,9 +65,9 @@ impl ParsedVolume {
         let migrated = plugin.map(|plugin| Migrated {
             plugin,
             affinity: persistent_to_csi(volume)
-                .map(|translated| NodeAffinity::new(translated.node_affinity.as_ref())),
+                .map(|translated| VolumeAffinity::new(translated.node_affinity.as_ref())),
         });
-        Self { volume: Arc::clone(volume), affinity: NodeAffinity::new(affinity), migrated }
+        Self { volume: Arc::clone(volume), affinity: VolumeAffinity::new(affinity), migrated }
     }
 }
 
@@ -103,7 +103,7 @@ impl MigratedPlugins {
         &self,
         node_name: &str,
         volume: &'a ParsedVolume,
-    ) -> Result<&'a NodeAffinity, VolumeError> {
+    ) -> Result<&'a VolumeAffinity, VolumeError> {
         let Some(migrated) = &volume.migrated else { return Ok(&volume.affinity) };
         if self.0.get(node_name).is_some_and(|plugins| plugins.contains(&migrated.plugin)) {
             return migrated.affinity.as_ref().map_err(|error| VolumeError::Translation(error.clone()));

@@ -1,7 +1,7 @@
 //! The progress of a pod's volume binding in PreBind, for display.
 
 use super::StateData;
-use super::pre_bind::Progress;
+use super::pre_bind::PreBindStage;
 use crate::framework::CycleState;
 use schedscope_api::{NamespacedName, Str, Time};
 
@@ -24,7 +24,7 @@ pub struct VolumeWait {
 pub fn volume_wait(state: &CycleState) -> Option<VolumeWait> {
     let data = state.read::<StateData>()?;
     let (_, volumes) = data.reserved.as_ref()?;
-    let times = data.progress.as_ref().and_then(Progress::poll_times);
+    let times = data.progress.as_ref().and_then(PreBindStage::poll_times);
     let bound = volumes.bindings.iter().map(|binding| (binding.claim.key(), binding.volume.name().clone()));
     Some(VolumeWait {
         bound: bound.collect(),

@@ -5,12 +5,12 @@ use std::any::Any;
 use schedscope_api::NamespacedName;
 
 use super::{DiskConflict, ExclusiveClaims, VolumeRestrictions, disk_conflicts, exclusive_claims};
+use crate::framework::wording::text::summary;
 use crate::framework::{
     About, ActionType, Code, EventResource, ExplainContext, ExplainPlugin, HintMeaning, PluginExplanation,
     StateContext, StateDescription, Status,
 };
 use crate::plugins::helper::calculation::{agrees_with_plugin, truncated};
-use crate::plugins::helper::text::summary;
 
 const HINTS: &[HintMeaning] = &[
     HintMeaning {

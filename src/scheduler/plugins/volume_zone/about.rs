@@ -3,12 +3,12 @@
 use std::any::Any;
 
 use super::{PreFilterState, Topology, VolumeZone, ZoneMatch, explain_zones};
+use crate::framework::wording::text::{short_key, summary};
 use crate::framework::{
     About, ActionType, Code, EventResource, ExplainContext, ExplainPlugin, HintMeaning, PluginExplanation,
     StateContext, StateDescription, Status,
 };
 use crate::plugins::helper::calculation::{agrees_with_plugin, truncated};
-use crate::plugins::helper::text::{short_key, summary};
 
 const HINTS: &[HintMeaning] = &[
     HintMeaning {

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 
-use crate::config::{FeatureGates, LoadOptions, SchedulerConfig};
+use crate::config::{ConfigLoadOptions, FeatureGates, SchedulerConfig};
 use crate::framework::meter::{Measurement, Meter, Stamp};
 use crate::framework::runtime::{PluginDefinition, build_profiles};
 use crate::framework::{CycleState, FilterPlugin, Handle, NodeInfo, Plugin, PodDependence, PodInfo, Status};
@@ -15,7 +15,7 @@ use crate::{Scheduler, SchedulerOptions};
 pub fn scheduler(options: SchedulerOptions, meter: Option<&Arc<EvaluationCounts>>) -> Scheduler {
     let (gates, mut registry) = (FeatureGates::default(), in_tree_registry());
     registry.add(PluginDefinition::new("Faulty", |_, _| Ok(Faulty))).unwrap();
-    let load = LoadOptions { gates: &gates, has_plugin: &|name| registry.contains(name) };
+    let load = ConfigLoadOptions { gates: &gates, has_plugin: &|name| registry.contains(name) };
     let config = SchedulerConfig::load(include_str!("profiles.yaml"), load).unwrap();
     let profiles = build_profiles(&config.profiles, &registry, &gates).unwrap().into_values();
     let profiles = profiles.map(|profile| match meter {

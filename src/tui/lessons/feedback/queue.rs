@@ -1,7 +1,7 @@
 //! Evidence about the scheduling queue: a pod's state, its attempts and the events that requeue it.
 
 use schedscope_analysis::explain;
-use schedscope_analysis::explain::Decision;
+use schedscope_analysis::explain::DecisionMode;
 use schedscope_api::{NamespacedName, Time};
 use schedscope_scheduler::QueueMove;
 use schedscope_scheduler::trace::CycleTrace;
@@ -11,12 +11,12 @@ use crate::lessons::expression::LessonState;
 use crate::lessons::script::object_name;
 
 pub(super) fn cycle_result(trace: &CycleTrace) -> String {
-    format!("Cycle {}: {}.", trace.number, explain::cycle_status_line(trace, Decision::Applied))
+    format!("Cycle {}: {}.", trace.number, explain::cycle_status_line(trace, DecisionMode::Applied))
 }
 
 pub(super) fn location(state: &LessonState, pod: &NamespacedName) -> String {
     let name = display_name(pod);
-    if let Some(description) = explain::describe_pod(&state.view, pod, Decision::Applied) {
+    if let Some(description) = explain::describe_pod(&state.view, pod, DecisionMode::Applied) {
         return format!("{name}: {}", description.headline);
     }
     match state.view.foreign_pods.get(pod) {
@@ -61,7 +61,7 @@ fn attempt(state: &LessonState, trace: &CycleTrace) -> String {
         trace.attempt,
         Answer::Time(trace.started.saturating_since(state.start)),
         trigger.unwrap_or_default(),
-        explain::cycle_status_line(trace, Decision::Applied)
+        explain::cycle_status_line(trace, DecisionMode::Applied)
     )
 }
 

@@ -19,7 +19,7 @@ pub(super) struct Tally {
 }
 
 impl Tally {
-    pub(super) fn new(trace: Arc<CycleTrace>, decision: explain::Decision) -> Self {
+    pub(super) fn new(trace: Arc<CycleTrace>, decision: explain::DecisionMode) -> Self {
         let spreads = trace
             .score
             .iter()

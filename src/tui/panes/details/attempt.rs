@@ -263,7 +263,8 @@ pub(super) fn margins(page: &mut Page, trace: &CycleTrace) {
 
 /// Adds the status that each plugin returned in a phase.
 pub(super) fn results(page: &mut Page, trace: &CycleTrace, phase: Phase, cx: &Cx<'_>) {
-    if phase == Phase::Bind && predicted::cycle_decision(trace.number, cx) == explain::Decision::Predicted {
+    if phase == Phase::Bind && predicted::cycle_decision(trace.number, cx) == explain::DecisionMode::Predicted
+    {
         page.text("Not sent: this scheduler only observes.", Role::StatusWait);
         return;
     }

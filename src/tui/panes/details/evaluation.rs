@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use schedscope_analysis::explain;
-use schedscope_analysis::explain::{Decision, OneChange};
+use schedscope_analysis::explain::{DecisionMode, OneChange};
 use schedscope_api::time::human_duration;
 use schedscope_api::{NamespacedName, Str};
 use schedscope_debugger::inspect::{Inspect, InspectResult, Inspected};
@@ -158,7 +158,7 @@ fn all_nodes(page: &mut Page, evaluation: &PodEvaluation, has_chart: bool) {
     }
     if evaluation.n_feasible > 0 || evaluation.trace.preemption().is_some() {
         page.heading("predicted result");
-        page.text(explain::cycle_status_line(&evaluation.trace, Decision::Applied), Role::Text);
+        page.text(explain::cycle_status_line(&evaluation.trace, DecisionMode::Applied), Role::Text);
     }
 }
 

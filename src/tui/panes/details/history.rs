@@ -1,8 +1,8 @@
 //! The page for what the cluster did with a pod or a workload, in an observed history.
 
-use schedscope_analysis::assumed;
 use schedscope_analysis::document::Document;
 use schedscope_analysis::explain::report::{HistoryReport, write_history};
+use schedscope_analysis::warnings;
 use schedscope_session::HistorySubject;
 
 use super::evaluation::{open_key, staleness_notice};
@@ -35,8 +35,8 @@ pub(super) fn history(page: &mut Page, subject: &HistorySubject, cx: &Cx<'_>) ->
 fn report(page: &mut Page, found: &HistoryReport) {
     page.report(|out| {
         let report = Document::build(out.detail(), |out| write_history(out, &found.explanation, MAX_EVENTS));
-        assumed::write_qualified(out, report, &found.warnings);
-        assumed::write_caveats(out, &found.warnings);
+        warnings::write_qualified(out, report, &found.warnings);
+        warnings::write_caveats(out, &found.warnings);
     });
 
     if let Some((pod, at)) = &found.related {

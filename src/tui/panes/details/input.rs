@@ -2,11 +2,11 @@
 
 use std::sync::Arc;
 
-use schedscope_analysis::assumed::{self, Agreement, Severity, Subject, Warning};
 use schedscope_analysis::causes::Diagnosis;
 use schedscope_analysis::document::{Detail, Document};
 use schedscope_analysis::explain::report::{Summary, write_evidence, write_funnel, write_headline};
-use schedscope_analysis::pending::Reason;
+use schedscope_analysis::pending::PendingReason;
+use schedscope_analysis::warnings::{self, Severity, VerdictAgreement, Warning, WarningSubject};
 use schedscope_api::Kind;
 use schedscope_api::objects::Pod;
 
@@ -45,8 +45,8 @@ pub(super) fn explanation(page: &mut Page, pod: &Arc<Pod>, cx: &Cx<'_>) -> Optio
         }
     });
     page.report(|out| {
-        assumed::write_qualified(out, report, &warnings);
-        assumed::write_caveats(out, &warnings);
+        warnings::write_qualified(out, report, &warnings);
+        warnings::write_caveats(out, &warnings);
     });
     if let Some(gap) = unwatched::supplement_gap(cx.view) {
         page.text(gap, Role::Muted);
@@ -58,7 +58,7 @@ pub(super) fn explanation(page: &mut Page, pod: &Arc<Pod>, cx: &Cx<'_>) -> Optio
 }
 
 /// Returns the reason for a pod whose room other Pending pods are known to take.
-fn displacement(pod: &Pod, cx: &Cx<'_>) -> Option<Arc<Reason>> {
+fn displacement(pod: &Pod, cx: &Cx<'_>) -> Option<Arc<PendingReason>> {
     let reason = cx.view.diagnoser.as_ref()?.displacement(&pod.key())?;
 
     // In a live session, the reason can be older than the diagnosis.
@@ -105,12 +105,12 @@ pub(super) fn warnings(page: &mut Page, pod: &Pod, cx: &Cx<'_>) {
     let key = pod.key();
     let applies = |warning: &&Warning| {
         warning.severity < Severity::Note
-            && !matches!(warning.subject, Subject::NotEvaluated(_))
+            && !matches!(warning.subject, WarningSubject::NotEvaluated(_))
             && warning.pods.binary_search(&key).is_ok()
     };
     let (disagreements, others): (Vec<&Warning>, Vec<&Warning>) = (cx.view.input.pod_warnings.iter())
         .filter(applies)
-        .partition(|warning| matches!(warning.subject, Subject::Disagreement(..)));
+        .partition(|warning| matches!(warning.subject, WarningSubject::Disagreement(..)));
     let add = |page: &mut Page, warnings: &[&Warning]| {
         for warning in warnings {
             let (subject, pods) = (warning.subject.clone(), vec![key.clone()]);
@@ -119,9 +119,10 @@ pub(super) fn warnings(page: &mut Page, pod: &Pod, cx: &Cx<'_>) {
         }
     };
     add(page, &disagreements);
-    verdict(page, pod, |agreement| agreement != Agreement::Agrees, cx);
+    verdict(page, pod, |agreement| agreement != VerdictAgreement::Agrees, cx);
     // An agreement confirms the result, and a disagreement has named the gaps that may cause it.
-    let is_compared = cx.view.input.verdict(pod).is_some_and(|it| it.agreement != Agreement::NotCompared);
+    let is_compared =
+        cx.view.input.verdict(pod).is_some_and(|it| it.agreement != VerdictAgreement::NotCompared);
     if is_compared || cx.view.scheduler.foreign_pods.get(&key).is_some() {
         return;
     }
@@ -139,10 +140,10 @@ pub(super) fn warnings(page: &mut Page, pod: &Pod, cx: &Cx<'_>) {
 
 /// Adds what follows this scheduler's result: the cluster's verdict, if it agrees.
 pub(super) fn agreeing_verdict(page: &mut Page, pod: &Pod, cx: &Cx<'_>) {
-    verdict(page, pod, |agreement| agreement == Agreement::Agrees, cx);
+    verdict(page, pod, |agreement| agreement == VerdictAgreement::Agrees, cx);
 }
 
-fn verdict(page: &mut Page, pod: &Pod, is_shown: fn(Agreement) -> bool, cx: &Cx<'_>) {
+fn verdict(page: &mut Page, pod: &Pod, is_shown: fn(VerdictAgreement) -> bool, cx: &Cx<'_>) {
     if let Some(verdict) = cx.view.input.verdict(pod).filter(|verdict| is_shown(verdict.agreement)) {
         page.text(verdict.to_string(), Role::Text);
     }

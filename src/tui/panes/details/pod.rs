@@ -1,7 +1,7 @@
 //! The details page for a pod: what would requeue it, the events since its last attempt, and its attempts.
 
 use schedscope_analysis::explain;
-use schedscope_analysis::explain::{Decision, GangMemberState, PodLocation};
+use schedscope_analysis::explain::{DecisionMode, GangMemberState, PodLocation};
 use schedscope_api::objects::Pod;
 use schedscope_api::time::human_duration;
 use schedscope_api::{Kind, NamespacedName, Time};
@@ -299,8 +299,8 @@ pub(super) fn group(page: &mut Page, pod: &Pod, view: &View) {
     page.more(gang.members.len(), N_MEMBERS);
 }
 
-pub(super) fn short_outcome(outcome: &CycleOutcome, decision: Decision) -> String {
-    let mood = if decision == Decision::Predicted { "would be " } else { "" };
+pub(super) fn short_outcome(outcome: &CycleOutcome, decision: DecisionMode) -> String {
+    let mood = if decision == DecisionMode::Predicted { "would be " } else { "" };
     match outcome {
         CycleOutcome::Unschedulable { nominated_node: Some(node), .. } => {
             format!("{mood}nominated to {node}")

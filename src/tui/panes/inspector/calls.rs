@@ -15,15 +15,15 @@ use crate::action::{Action, Context};
 use crate::panes::cycle::pipeline;
 use crate::panes::{Cx, Subject, names};
 use crate::theme::{Role, code_role};
-use crate::widgets::grid::{Cell, Column, cell};
+use crate::widgets::grid::{Cell, GridColumn, cell};
 use crate::widgets::text;
 
-const COLUMNS: [Column; 5] = [
-    Column::left(""),
-    Column::name("NODE"),
-    Column::text("CALL"),
-    Column::left("PLUGIN"),
-    Column::text("RESULT"),
+const COLUMNS: [GridColumn; 5] = [
+    GridColumn::left(""),
+    GridColumn::name("NODE"),
+    GridColumn::text("CALL"),
+    GridColumn::left("PLUGIN"),
+    GridColumn::text("RESULT"),
 ];
 /// Maximum number of calls that are shown before the current one.
 const N_EARLIER: usize = 40;

@@ -17,13 +17,21 @@ use super::panel::{Body, Panel, PanelRow, span, table};
 use super::stepper::{CurrentCall, call_log};
 use crate::panes::{Cx, Subject, names};
 use crate::theme::Role;
-use crate::widgets::grid::{Cell, Column, cell};
+use crate::widgets::grid::{Cell, GridColumn, cell};
 use crate::widgets::{bar, text};
 
-const COLUMNS: [Column; 4] =
-    [Column::left("KEY"), Column::text("VALUE"), Column::text("WRITTEN"), Column::text("READ")];
-const COLUMNS_OF_COPY: [Column; 4] =
-    [Column::left("KEY"), Column::text("ORIGINAL"), Column::text("COPY"), Column::text("READ").optional(1)];
+const COLUMNS: [GridColumn; 4] = [
+    GridColumn::left("KEY"),
+    GridColumn::text("VALUE"),
+    GridColumn::text("WRITTEN"),
+    GridColumn::text("READ"),
+];
+const COLUMNS_OF_COPY: [GridColumn; 4] = [
+    GridColumn::left("KEY"),
+    GridColumn::text("ORIGINAL"),
+    GridColumn::text("COPY"),
+    GridColumn::text("READ").optional(1),
+];
 const BAR_WIDTH: u16 = 8;
 /// The width up to which the labels of an entry's rows are aligned.
 const LABEL_WIDTH_MAX: usize = 30;

@@ -15,7 +15,7 @@ use super::panel::{Body, Panel, PanelRow, labeled, span, table};
 use crate::panes::details::latency::{latency_summary, not_measured};
 use crate::panes::{Cx, Subject};
 use crate::theme::Role;
-use crate::widgets::grid::{Cell, Column, cell};
+use crate::widgets::grid::{Cell, GridColumn, cell};
 
 /// The extension points that have a column, each with the abbreviation for a narrow screen.
 const POINTS: [(ExtensionPoint, &str); 12] = [
@@ -41,9 +41,9 @@ impl Panel for FrameworkPanel {
     fn body(&self, width: usize, _is_expanded: bool, cx: &Cx<'_>) -> Body {
         let profile = profile(cx).unwrap_or_default();
         let points: Vec<_> = POINTS.into_iter().filter(|(point, _)| !profile.at(*point).is_empty()).collect();
-        let mut columns = vec![Column::name("PLUGIN"), Column::left("FROM")];
+        let mut columns = vec![GridColumn::name("PLUGIN"), GridColumn::left("FROM")];
         columns.extend(points.iter().map(|(point, short)| {
-            Column::right(if width >= FULL_NAMES_FROM { point.as_str() } else { short })
+            GridColumn::right(if width >= FULL_NAMES_FROM { point.as_str() } else { short })
         }));
         let cells = |plugin: &PluginInstance| {
             let source = match plugin.enabled_by {

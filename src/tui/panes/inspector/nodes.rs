@@ -11,18 +11,18 @@ use schedscope_scheduler::internals::{HandledEvent, Internals, NodeStores, NodeV
 use super::panel::{Body, Panel, PanelRow, labeled, span, table};
 use crate::panes::{Cx, Subject};
 use crate::theme::Role;
-use crate::widgets::grid::{Cell, Column, cell};
+use crate::widgets::grid::{Cell, GridColumn, cell};
 
-const COLUMNS: [Column; 9] = [
-    Column::name("NODE"),
-    Column::left("API SERVER"),
-    Column::left("CACHE"),
-    Column::right("CPU").optional(1),
-    Column::right("GEN"),
-    Column::left("SNAPSHOT"),
-    Column::right("CPU").optional(1),
-    Column::right("GEN"),
-    Column::text("AT POP"),
+const COLUMNS: [GridColumn; 9] = [
+    GridColumn::name("NODE"),
+    GridColumn::left("API SERVER"),
+    GridColumn::left("CACHE"),
+    GridColumn::right("CPU").optional(1),
+    GridColumn::right("GEN"),
+    GridColumn::left("SNAPSHOT"),
+    GridColumn::right("CPU").optional(1),
+    GridColumn::right("GEN"),
+    GridColumn::text("AT POP"),
 ];
 /// Maximum number of names in a list of pods, ports or images.
 const N_NAMED: usize = 6;

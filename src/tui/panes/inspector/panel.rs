@@ -3,12 +3,12 @@
 use ratatui::layout::Rect;
 use ratatui::text::{Line, Span};
 
-use schedscope_analysis::explain::Decision;
+use schedscope_analysis::explain::DecisionMode;
 
 use crate::panes::predicted::cycle_decision;
 use crate::panes::{Cx, Subject};
 use crate::theme::Role;
-use crate::widgets::grid::{self, Cell, Column, Grid};
+use crate::widgets::grid::{self, Cell, Grid, GridColumn};
 use crate::widgets::text;
 
 /// A titled part of the inspector. It builds lines; the pane places, scrolls, filters and selects them.
@@ -102,7 +102,7 @@ pub(super) fn labeled(label: &str, value: impl AsRef<str>, cx: &Cx<'_>) -> Line<
 
 /// Aligns cells in columns. Returns the line of the headings, and a line for each row.
 pub(super) fn table(
-    columns: &[Column],
+    columns: &[GridColumn],
     rows: impl IntoIterator<Item = Vec<Cell>>,
     width: usize,
     cx: &Cx<'_>,
@@ -117,5 +117,9 @@ pub(super) fn table(
 
 /// Returns whether the cycle on screen is a prediction, which writes nothing to the cluster.
 pub(super) fn is_predicted(cx: &Cx<'_>) -> bool {
-    cx.view.scheduler.cycle.as_ref().is_some_and(|it| cycle_decision(it.number, cx) == Decision::Predicted)
+    cx.view
+        .scheduler
+        .cycle
+        .as_ref()
+        .is_some_and(|it| cycle_decision(it.number, cx) == DecisionMode::Predicted)
 }

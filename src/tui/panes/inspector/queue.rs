@@ -14,16 +14,16 @@ use schedscope_scheduler::internals::{
 use super::panel::{Body, Panel, PanelRow, labeled, span, table};
 use crate::panes::{Cx, Subject, names};
 use crate::theme::Role;
-use crate::widgets::grid::{Cell, Column, cell, spans};
+use crate::widgets::grid::{Cell, GridColumn, cell, spans};
 use crate::widgets::{bar, text};
 
-const COLUMNS: [Column; 6] = [
-    Column::name("POD"),
-    Column::right("PRIO").optional(2),
-    Column::right("ATTEMPTS"),
-    Column::right("INITIAL"),
-    Column::right("TIMESTAMP"),
-    Column::left("BACKOFF"),
+const COLUMNS: [GridColumn; 6] = [
+    GridColumn::name("POD"),
+    GridColumn::right("PRIO").optional(2),
+    GridColumn::right("ATTEMPTS"),
+    GridColumn::right("INITIAL"),
+    GridColumn::right("TIMESTAMP"),
+    GridColumn::left("BACKOFF"),
 ];
 /// Maximum number of pods below the name of a heap.
 const N_STACKED: usize = 3;

@@ -2,10 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use schedscope_api::label::HOSTNAME;
 use schedscope_api::objects::{Node, Pod};
-
-/// Its value repeats the name of the node.
-const HOSTNAME_LABEL: &str = "kubernetes.io/hostname";
 
 /// Returns the labels of a node that a pod's selector, required affinity or spread constraints read, such as `zone=a`.
 pub(super) fn relevant_labels(pod: &Pod, node: &Node) -> Vec<String> {
@@ -19,7 +17,7 @@ pub(super) fn relevant_labels(pod: &Pod, node: &Node) -> Vec<String> {
         let rules = affinity.pod_affinity.iter().chain(&affinity.pod_anti_affinity);
         keys.extend(rules.flat_map(|it| &it.required).map(|it| &*it.topology_key));
     }
-    keys.remove(HOSTNAME_LABEL);
+    keys.remove(HOSTNAME);
     keys.into_iter()
         .filter_map(|key| Some(format!("{}={}", key.rsplit('/').next()?, node.label(key)?)))
         .collect()

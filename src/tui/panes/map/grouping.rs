@@ -6,10 +6,10 @@ use std::sync::Arc;
 
 use schedscope_api::Str;
 use schedscope_api::autoscaling::labels;
+use schedscope_api::label::ZONE;
 use schedscope_api::objects::Node;
 use schedscope_scheduler::framework::NodeInfo;
 
-use crate::panes::names::ZONE_LABEL;
 use crate::widgets::text;
 
 /// The prefix of the labels whose names are a node's roles.
@@ -30,7 +30,7 @@ impl Grouping {
     pub(super) fn place<'n>(&self, info: &'n NodeInfo) -> (Option<&'n str>, Option<&'n str>) {
         let Some(node) = info.node() else { return (None, None) };
         match self {
-            Self::PoolAndZone => (pool_of(node), node.label(ZONE_LABEL)),
+            Self::PoolAndZone => (pool_of(node), node.label(ZONE)),
             Self::Labels(row, column) => (node.label(row), column.as_ref().and_then(|key| node.label(key))),
         }
     }

@@ -5,9 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use schedscope_analysis::audit::{AuditReport, DisruptionKind, Harm};
-use schedscope_analysis::causes::{Funnel, FunnelRow, Obstacle, Outcome};
-use schedscope_analysis::explain::{self, Decision, FilterSummary, amount, counted};
-use schedscope_analysis::pending::Reason;
+use schedscope_analysis::causes::{DiagnosisOutcome, Funnel, FunnelRow, Obstacle};
+use schedscope_analysis::explain::{self, DecisionMode, FilterSummary, amount, counted};
+use schedscope_analysis::pending::PendingReason;
 use schedscope_analysis::whatif::{PodOutcome, WhatIfReport};
 use schedscope_api::objects::{Node, Pod};
 use schedscope_api::{NamespacedName, Str};
@@ -241,7 +241,7 @@ impl Layer {
         let info = Arc::new(PodInfo::new(Arc::clone(pod)));
         let reason = view.diagnoser.as_ref()?.displacement(&pod.key());
         if diagnosis.expects_node()
-            && let Some(Reason::Displaced(displacement)) = reason.as_deref()
+            && let Some(PendingReason::Displaced(displacement)) = reason.as_deref()
         {
             layer.title = format!("why each node rejects {} after the other Pending pods", pod.key());
             displacement.placed.iter().for_each(|pod| layer.add_arriving(pod));
@@ -255,7 +255,7 @@ impl Layer {
         if has_predicted_pods(view) {
             layer.title.push_str("; load with predicted pods");
         }
-        if let Outcome::Preempts { node, victims } = &diagnosis.outcome {
+        if let DiagnosisOutcome::Preempts { node, victims } = &diagnosis.outcome {
             let label = format!("would preempt {} on {node}", counted(victims.len(), "pod"));
             layer.paint_winner(node, &label, "would preempt");
             layer.leaving.extend(victims.iter().cloned());
@@ -323,7 +323,7 @@ impl Layer {
     fn of_cycle(trace: &CycleTrace, view: &SessionView) -> Self {
         let mut nodes = trace.nodes().to_vec();
         nodes.sort_by(|a, b| a.name().cmp(b.name()));
-        let is_predicted = decision_in(view, trace.number) == Decision::Predicted;
+        let is_predicted = decision_in(view, trace.number) == DecisionMode::Predicted;
         let subject = match (&trace.score, trace.preemption()) {
             (Some(_), _) => "scores",
             (None, Some(evidence)) if !evidence.candidates.is_empty() => "preemption",

@@ -18,7 +18,7 @@ use ratatui::layout::{Position, Rect};
 use ratatui::text::{Line, Span};
 use rustc_hash::FxHashMap;
 
-use schedscope_analysis::explain::{self, Decision};
+use schedscope_analysis::explain::{self, DecisionMode};
 use schedscope_api::Str;
 use schedscope_scheduler::framework::runtime::PluginScores;
 use schedscope_scheduler::trace::{CycleTrace, NodeVerdict};
@@ -249,7 +249,7 @@ impl MatrixPane {
             self.cache = Prepared::default();
             return None;
         };
-        self.is_predicted = predicted::cycle_decision(trace.number, cx) == Decision::Predicted;
+        self.is_predicted = predicted::cycle_decision(trace.number, cx) == DecisionMode::Predicted;
         let options = self.options(trace);
         // The cache key is `settings`, not `options`: a newer cycle can change the view options without any user input.
         let cache = self.cache.update(&self.settings, cx.job_request(freshness), |before| {
@@ -642,7 +642,7 @@ impl Pane for MatrixPane {
         let head = if options.kind == CellKind::Score {
             stats.choice.clone()
         } else {
-            let decision = if self.is_predicted { Decision::Predicted } else { Decision::Applied };
+            let decision = if self.is_predicted { DecisionMode::Predicted } else { DecisionMode::Applied };
             explain::cycle_status_line(trace, decision)
         };
         Some(self.settings.query.error.clone().into_iter().chain([head]).chain(rows).collect())

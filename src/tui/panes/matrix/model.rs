@@ -7,6 +7,7 @@ use std::cmp::{Ordering, Reverse};
 use std::collections::{BTreeMap, BTreeSet};
 
 use schedscope_api::Str;
+use schedscope_api::label::ZONE;
 use schedscope_api::objects::Taint;
 use schedscope_scheduler::framework::{Code, NodeInfo, Reason, Status};
 use schedscope_scheduler::plugins::names::TAINT_TOLERATION;
@@ -245,7 +246,7 @@ fn sort_by_zone<'t>(
 }
 
 fn zone(node: Option<&NodeInfo>) -> Option<&str> {
-    node.and_then(|node| label(node, names::ZONE_LABEL))
+    node.and_then(|node| label(node, ZONE))
 }
 
 /// Returns a sort key for a plugin's result on a node: passed, then rejected, then not evaluated.

@@ -7,12 +7,13 @@
 use std::collections::BTreeSet;
 
 use schedscope_api::Str;
+use schedscope_api::label::ZONE;
 use schedscope_debugger::breakpoints::{ComparisonText, Relation};
 use schedscope_scheduler::framework::{Code, NodeInfo, Reason, Status};
 use schedscope_scheduler::trace::{CycleTrace, NodeVerdict, ScoreTrace};
 
 use crate::panes::find::Find;
-use crate::panes::names::{self, ZONE_LABEL};
+use crate::panes::names::{self};
 
 /// The list of valid keys, for error messages.
 const KEYS: &str = "name verdict reason plugin zone label, score>N or PLUGIN>N";
@@ -213,7 +214,7 @@ impl<'t> Filter<'t> {
                 |key: &str, value: &str| trace.nodes().iter().any(|node| label(node, key) == Some(value));
             let mut column = None;
             match &term.predicate {
-                Predicate::Zone(value) if has_label(ZONE_LABEL, value) => {
+                Predicate::Zone(value) if has_label(ZONE, value) => {
                     exact_values.insert(value.as_str());
                 }
                 Predicate::Label { key, value: Some(value) } if has_label(key, value) => {
@@ -258,7 +259,7 @@ impl<'t> Filter<'t> {
             }
             Predicate::Plugin(name) => status.is_some_and(|status| is_named(status.plugin(), name, false)),
             Predicate::Verdict(verdict) => self.has_verdict(verdict, status, row),
-            Predicate::Zone(value) => self.has_label(row, ZONE_LABEL, Some(value)),
+            Predicate::Zone(value) => self.has_label(row, ZONE, Some(value)),
             Predicate::Label { key, value } => self.has_label(row, key, value.as_deref()),
             Predicate::Points { of, relation, number } => {
                 let points =

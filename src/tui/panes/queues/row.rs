@@ -15,7 +15,7 @@ use super::reason::Causes;
 use crate::panes::find::Find;
 use crate::panes::{Cx, names, predicted};
 use crate::theme::Role;
-use crate::widgets::grid::{Cell, Column, Grid, Row, cell, duration, spans};
+use crate::widgets::grid::{Cell, Grid, GridColumn, Row, cell, duration, spans};
 use crate::widgets::text;
 
 /// The index of the column of pod names.
@@ -34,13 +34,13 @@ const MAX_REASON_LINES: usize = 4;
 pub(super) fn grid<'r>(has_sections: bool, rows: impl IntoIterator<Item = &'r Row>, area: Rect) -> Grid {
     let rows: Vec<&Row> = rows.into_iter().collect();
     let longest = rows.iter().map(|row| reason_width(row)).max().unwrap_or(0);
-    let reason = Column::message("REASON", longest.min(REASON_WIDTH));
+    let reason = GridColumn::message("REASON", longest.min(REASON_WIDTH));
     let columns = [
-        if has_sections { Column::right("#").optional(3) } else { Column::left("QUEUE") },
-        Column::name("POD"),
-        Column::right("PRIO").optional(2),
-        Column::right("AGE").optional(1),
-        Column::right("ATTEMPTS").optional(4),
+        if has_sections { GridColumn::right("#").optional(3) } else { GridColumn::left("QUEUE") },
+        GridColumn::name("POD"),
+        GridColumn::right("PRIO").optional(2),
+        GridColumn::right("AGE").optional(1),
+        GridColumn::right("ATTEMPTS").optional(4),
         if has_sections { reason.or_below() } else { reason },
     ];
     Grid::fit(&columns[..REASON + usize::from(longest > 0)], &rows, area)

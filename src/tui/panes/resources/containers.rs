@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use schedscope_api::NamespacedName;
 use schedscope_api::inventory::PodColumns;
-use schedscope_api::objects::Pod;
+use schedscope_api::objects::{Pod, PodReadiness};
 use schedscope_session::SessionView;
 
 use crate::theme::Role;
@@ -22,7 +22,7 @@ pub(super) enum Containers {
 }
 
 fn is_ready(pod: &Pod) -> bool {
-    pod.condition("Ready").is_some_and(|it| it.status == "True")
+    pod.readiness() == PodReadiness::Ready
 }
 
 impl Containers {
@@ -42,7 +42,7 @@ impl Containers {
         match self {
             Self::Reported(columns) => columns.ready.to_string(),
             _ if is_ready(pod) => format!("{n}/{n}"),
-            Self::Implied if pod.status.phase != "Running" || pod.condition("Ready").is_some() => {
+            Self::Implied if pod.status.phase != "Running" || pod.readiness() != PodReadiness::Unreported => {
                 format!("0/{n}")
             }
             _ => format!("?/{n}"),

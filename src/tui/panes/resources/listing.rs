@@ -23,7 +23,7 @@ use crate::panes::{Cx, Subject, predicted};
 use crate::resource_list::{ResourceKind, ResourceList, pods_of};
 use crate::theme::Role;
 use crate::unwatched;
-use crate::widgets::grid::{Column, Row, cell, duration};
+use crate::widgets::grid::{GridColumn, Row, cell, duration};
 use crate::widgets::table::Item;
 
 /// Maximum number of a workload's Events below its pods.
@@ -31,9 +31,10 @@ const N_OWNER_EVENTS: usize = 6;
 const OMITTED_EVENTS: &str =
     "Of the Events in the input, only the latest that can explain a Pending pod are kept.";
 
-pub(super) fn columns(kind: ResourceKind) -> Vec<Column> {
-    let (namespace, name, age) = (Column::text("NAMESPACE"), Column::name("NAME"), Column::right("AGE"));
-    let (left, right) = (Column::left, Column::right);
+pub(super) fn columns(kind: ResourceKind) -> Vec<GridColumn> {
+    let (namespace, name, age) =
+        (GridColumn::text("NAMESPACE"), GridColumn::name("NAME"), GridColumn::right("AGE"));
+    let (left, right) = (GridColumn::left, GridColumn::right);
     match kind {
         ResourceKind::Pods => {
             let state = [
@@ -42,16 +43,16 @@ pub(super) fn columns(kind: ResourceKind) -> Vec<Column> {
                 right("RESTARTS").optional(1),
                 right("PRIORITY").optional(2),
             ];
-            [&[namespace, name], &state[..], &[Column::name("NODE"), age]].concat()
+            [&[namespace, name], &state[..], &[GridColumn::name("NODE"), age]].concat()
         }
         ResourceKind::PersistentVolumeClaims => {
             let volume =
-                [Column::text("VOLUME").optional(1), right("CAPACITY"), Column::text("STORAGECLASS")];
+                [GridColumn::text("VOLUME").optional(1), right("CAPACITY"), GridColumn::text("STORAGECLASS")];
             [&[namespace, name, left("STATUS")], &volume[..], &[age]].concat()
         }
         ResourceKind::Workloads(_) => {
             let counts = [right("DESIRED"), right("CURRENT").optional(2), right("READY"), right("PENDING")];
-            [&[namespace, name], &counts[..], &[age.optional(1), Column::message("STATUS", 12)]].concat()
+            [&[namespace, name], &counts[..], &[age.optional(1), GridColumn::message("STATUS", 12)]].concat()
         }
         ResourceKind::PodDisruptionBudgets => {
             let limits = [right("MIN AVAILABLE").optional(2), right("MAX UNAVAILABLE").optional(2)];
@@ -59,8 +60,8 @@ pub(super) fn columns(kind: ResourceKind) -> Vec<Column> {
             [&[namespace, name], &limits[..], &state[..]].concat()
         }
         ResourceKind::Events => {
-            let what = [left("TYPE").optional(1), left("REASON"), Column::name("OBJECT"), left("SOURCE")];
-            [&[namespace, age], &what[..], &[Column::message("MESSAGE", 40).or_below()]].concat()
+            let what = [left("TYPE").optional(1), left("REASON"), GridColumn::name("OBJECT"), left("SOURCE")];
+            [&[namespace, age], &what[..], &[GridColumn::message("MESSAGE", 40).or_below()]].concat()
         }
         ResourceKind::Namespaces => vec![name, right("PODS"), right("PENDING"), age],
     }

@@ -2,17 +2,17 @@
 
 use schedscope_api::shell::ConnectionFlags;
 use schedscope_api::{Kind, Time};
+use schedscope_cluster::agreement::{Agreement, Comparison, Decision, Share};
 use schedscope_cluster::alternatives::{BestMatch, ProfileChoice};
 use schedscope_cluster::confirmation::Proposal;
-use schedscope_cluster::connect::Target;
+use schedscope_cluster::connect::ConnectionInfo;
 use schedscope_cluster::control::{Control, Leadership};
 use schedscope_cluster::informers::InformerState;
 use schedscope_cluster::mutation_log::OperatorView;
-use schedscope_cluster::observer::{Agreement, Comparison, Decision, Share};
 use schedscope_cluster::preflight::UserIdentity;
 use schedscope_cluster::view::{InformerRow, LiveView};
 use schedscope_scheduler::config::{Preset, Release};
-use schedscope_scheduler::plan::{Change, Plan};
+use schedscope_scheduler::plan::{Plan, PlannedChange};
 
 use super::*;
 
@@ -33,7 +33,7 @@ fn live() -> LiveView {
     };
     let forbidden = InformerState::Forbidden { message: "no".to_owned() };
     LiveView {
-        target: Target {
+        target: ConnectionInfo {
             context: "prod".to_owned(),
             is_from_kubeconfig: true,
             user: "ann".to_owned(),
@@ -88,8 +88,8 @@ fn view(live: Option<LiveView>) -> SessionView {
     }
 }
 
-fn live_command(command: LiveCommand) -> Vec<Effect> {
-    vec![Effect::Session(Command::Live(command))]
+fn live_command(command: LiveCommand) -> Vec<ShellEffect> {
+    vec![ShellEffect::Session(SessionCommand::Live(command))]
 }
 
 #[test]
@@ -126,7 +126,7 @@ fn armed_is_shown_in_the_status_bar_and_in_a_frame_at_every_size() {
 
 /// Returns a view whose proposal binds the pods `shop/p0`, `shop/p1` and so on to `n1`.
 fn asking(number: u64, n_pods: usize) -> SessionView {
-    let bind = |i| Change::Bind {
+    let bind = |i| PlannedChange::Bind {
         pod: NamespacedName::new("shop", format!("p{i}")),
         uid: "u".into(),
         node: "n1".into(),
@@ -134,7 +134,7 @@ fn asking(number: u64, n_pods: usize) -> SessionView {
     proposing(number, (0..n_pods).map(bind).collect())
 }
 
-fn proposing(number: u64, changes: Vec<Change>) -> SessionView {
+fn proposing(number: u64, changes: Vec<PlannedChange>) -> SessionView {
     let plan = Arc::new(Plan { changes, ..Plan::default() });
     view(Some(LiveView {
         control: ARMED,
@@ -162,7 +162,9 @@ fn a_long_plan_is_accepted_only_after_all_of_it_was_shown() {
 fn confirmation_requires_the_prompt_and_applies_to_the_shown_plan() {
     let mut console = Console::with_view(asking(7, 1));
     assert!(console.screen(80, 24).contains("A plan waits, :confirm to review: bind shop/p0 to n1"));
-    assert!(!console.press("y").take_effects().iter().any(|effect| matches!(effect, Effect::Session(_))));
+    assert!(
+        !console.press("y").take_effects().iter().any(|effect| matches!(effect, ShellEffect::Session(_)))
+    );
     console.command("confirm");
     assert_eq!(console.shell.focused(), PaneId::Matrix);
     console.screen(80, 24);
@@ -202,7 +204,7 @@ fn a_plan_that_replaces_another_is_accepted_only_after_it_was_shown_for_a_second
 }
 
 fn evicting(number: u64) -> SessionView {
-    let eviction = Change::Evict {
+    let eviction = PlannedChange::Evict {
         pod: NamespacedName::new("shop", "bare"),
         uid: "u".into(),
         node: "n1".into(),
@@ -245,7 +247,7 @@ fn forbidden_kind_shows_the_rbac_rule_and_the_impact() {
     assert!(screen.contains("not enforced"), "{screen}");
     let copied = console.press("c").take_effects();
     assert!(
-        matches!(&copied[..], [Effect::Copy(rule)] if rule.starts_with("- apiGroups: [\"storage.k8s.io\"]"))
+        matches!(&copied[..], [ShellEffect::Copy(rule)] if rule.starts_with("- apiGroups: [\"storage.k8s.io\"]"))
     );
 }
 

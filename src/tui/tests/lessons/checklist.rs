@@ -7,7 +7,7 @@ use schedscope_sandbox::Sandbox;
 use schedscope_sandbox::testkit::plugins::Calls;
 use schedscope_sandbox::testkit::sandboxes::{build, node, pod, sandbox_with_test_plugins};
 use schedscope_scheduler::SchedulerOptions;
-use schedscope_scheduler::config::{FeatureGates, LoadOptions, SchedulerConfig};
+use schedscope_scheduler::config::{ConfigLoadOptions, FeatureGates, SchedulerConfig};
 use schedscope_scheduler::framework::extender::{Extender, ExtenderCall, ExtenderResponse, ExtenderVerb};
 use schedscope_scheduler::plugins::registry::in_tree_registry;
 use schedscope_scheduler::transport::ExtenderTransport;
@@ -35,7 +35,7 @@ fn with_extender() -> Sandbox {
     let text = "apiVersion: kubescheduler.config.k8s.io/v1\nkind: KubeSchedulerConfiguration\nextenders:\n- {urlPrefix: \
         'http://127.0.0.1:1', filterVerb: filter, prioritizeVerb: prioritize, weight: 2, nodeCacheCapable: true}\n";
     let manifest = ["a", "b", "c"].map(|name| node(name, "4")).concat() + &pod("web", "1", "", "");
-    let load = LoadOptions {
+    let load = ConfigLoadOptions {
         gates: &FeatureGates::default(),
         has_plugin: &|name| in_tree_registry().contains(name),
     };

@@ -7,13 +7,13 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
 use schedscope_scheduler::plugins::registry::in_tree_registry;
-use schedscope_session::{Command, SessionHandle, spawn_sandbox};
+use schedscope_session::{SessionCommand, SessionHandle, spawn_sandbox};
 use schedscope_tui::keymap::Key;
 use schedscope_tui::keymap::load::{built_in, with_overrides};
-use schedscope_tui::lessons::{Course, Progress};
+use schedscope_tui::lessons::{Course, CourseProgress};
 use schedscope_tui::panes::PaneId;
 use schedscope_tui::settings::Appearance;
-use schedscope_tui::shell::{Effect, MouseInput, Shell};
+use schedscope_tui::shell::{MouseInput, Shell, ShellEffect};
 use schedscope_tui::theme::{ColorDepth, Theme};
 
 pub struct Console {
@@ -33,7 +33,8 @@ impl Console {
     fn with_appearance(id: &str, appearance: Appearance) -> Self {
         let lessons = super::course();
         let at = lessons.iter().position(|lesson| lesson.is_named(id)).unwrap();
-        let course = Course::open(lessons.into(), at, in_tree_registry(), Progress::default(), None).unwrap();
+        let course =
+            Course::open(lessons.into(), at, in_tree_registry(), CourseProgress::default(), None).unwrap();
         let session = spawn_sandbox(course.initial(), "lesson".into(), None, None).unwrap();
         let mut shell = Shell::new(session.view(), appearance);
         let effects = shell.open_course(course);
@@ -55,9 +56,9 @@ impl Console {
         self.keys("enter");
     }
 
-    fn apply(&mut self, effects: Vec<Effect>) {
+    fn apply(&mut self, effects: Vec<ShellEffect>) {
         for effect in effects {
-            let Effect::Session(command) = effect else { continue };
+            let ShellEffect::Session(command) = effect else { continue };
             self.send(command);
         }
     }
@@ -67,7 +68,7 @@ impl Console {
     }
 
     /// Sends a command to the session and waits until it has been processed.
-    fn send(&mut self, command: Command) {
+    fn send(&mut self, command: SessionCommand) {
         let number = self.session.n_sent() + 1;
         assert!(self.session.send(command));
         let mut views = self.session.watch();
@@ -333,7 +334,7 @@ fn no_letter_or_digit_submits_an_answer_and_all_keep_their_meaning() {
     console.keys("5");
     assert_eq!(console.shell.focused(), PaneId::Nodes);
     console.keys("esc");
-    assert_eq!(console.shell.on_key(Key::parse("q").unwrap()), [Effect::Quit]);
+    assert_eq!(console.shell.on_key(Key::parse("q").unwrap()), [ShellEffect::Quit]);
 }
 
 #[test]

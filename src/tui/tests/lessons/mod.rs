@@ -16,7 +16,7 @@ use schedscope_scheduler::plugins::registry::in_tree_registry;
 use schedscope_tui::lesson_check::check;
 use schedscope_tui::lessons::functions::FUNCTIONS;
 use schedscope_tui::lessons::script::{STEP_NAMES, UNTIL};
-use schedscope_tui::lessons::{Block, Course, Lesson, Progress, ProgressStore, bundled, play};
+use schedscope_tui::lessons::{Course, CourseProgress, Lesson, LessonBlock, ProgressStore, bundled, play};
 
 fn course() -> Vec<Lesson> {
     static COURSE: LazyLock<Vec<Lesson>> =
@@ -208,10 +208,10 @@ fn choices_have_exactly_one_right_answer() {
 }
 
 #[derive(Debug, Default)]
-struct MemoryStore(Mutex<Vec<Progress>>);
+struct MemoryStore(Mutex<Vec<CourseProgress>>);
 
 impl ProgressStore for MemoryStore {
-    fn save(&self, progress: &Progress) -> Result<(), Box<dyn std::error::Error + Send + Sync>> {
+    fn save(&self, progress: &CourseProgress) -> Result<(), Box<dyn std::error::Error + Send + Sync>> {
         self.0.lock().unwrap().push(progress.clone());
         Ok(())
     }
@@ -225,7 +225,7 @@ fn open_with(text: &str, registry: Registry) -> (Course, Arc<MemoryStore>) {
     let saved = Arc::new(MemoryStore::default());
     let store: Arc<dyn ProgressStore> = Arc::<MemoryStore>::clone(&saved);
     let lessons: Arc<[Lesson]> = vec![read(text)].into();
-    (Course::open(lessons, 0, registry, Progress::default(), Some(store)).unwrap(), saved)
+    (Course::open(lessons, 0, registry, CourseProgress::default(), Some(store)).unwrap(), saved)
 }
 
 #[test]
@@ -233,10 +233,10 @@ fn a_wrong_answer_is_explained_by_the_trace_and_can_be_tried_again() {
     let (mut course, saved) = open(SMALL);
     let step = course.answer("small").unwrap();
     assert_eq!(step.preset, None, "the session does not move");
-    assert!(course.blocks().contains(&Block::Incorrect("small".to_owned(), Vec::new())));
+    assert!(course.blocks().contains(&LessonBlock::Incorrect("small".to_owned(), Vec::new())));
     assert!(course.set_n_operations(1), "a step reveals the reason");
     let wrong = course.blocks().into_iter().find_map(|block| match block {
-        Block::Incorrect(typed, evidence) => Some((typed, evidence)),
+        LessonBlock::Incorrect(typed, evidence) => Some((typed, evidence)),
         _ => None,
     });
     let (typed, evidence) = wrong.unwrap();
@@ -253,7 +253,7 @@ fn a_wrong_answer_is_explained_by_the_trace_and_can_be_tried_again() {
     assert!(course.answer("many").unwrap_err().to_string().contains("not a whole number"));
     course.answer("1").unwrap();
     assert!(course.is_done());
-    assert!(course.blocks().contains(&Block::Done(1, 2)));
+    assert!(course.blocks().contains(&LessonBlock::Done(1, 2)));
     let saved = saved.0.lock().unwrap();
     assert_eq!(
         saved.last().and_then(|progress| progress.of("lesson")).map(|done| (done.right, done.of)),
@@ -265,12 +265,15 @@ fn a_wrong_answer_is_explained_by_the_trace_and_can_be_tried_again() {
 fn hints_are_given_one_at_a_time_and_the_answer_can_be_revealed() {
     let (mut course, _) = open(SMALL);
     course.hint().unwrap();
-    assert!(course.blocks().contains(&Block::Hint("Count.".to_owned())));
+    assert!(course.blocks().contains(&LessonBlock::Hint("Count.".to_owned())));
     assert!(course.hint().unwrap_err().to_string().contains("last hint"));
     assert!(course.advance().unwrap_err().to_string().contains("answer the question first"));
     course.reveal().unwrap();
     assert!(
-        course.blocks().iter().any(|block| matches!(block, Block::Revealed(answer, _) if answer == "large"))
+        course
+            .blocks()
+            .iter()
+            .any(|block| matches!(block, LessonBlock::Revealed(answer, _) if answer == "large"))
     );
     course.restart();
     assert!(!course.is_revealed());

@@ -3,7 +3,7 @@
 use schedscope_scheduler::plugins::registry::in_tree_registry;
 use schedscope_tui::lessons::feedback::{explain_correct, explain_incorrect};
 use schedscope_tui::lessons::functions::FUNCTIONS;
-use schedscope_tui::lessons::{Answer, Block, Course, Expression, Progress, Question, play};
+use schedscope_tui::lessons::{Answer, Course, CourseProgress, Expression, LessonBlock, Question, play};
 
 use super::course;
 
@@ -21,14 +21,15 @@ fn incorrect_answers(question: &Question, answer: &Answer) -> Vec<String> {
 fn reason(course: &mut Course, answer: &str) -> String {
     course.answer(answer).unwrap();
     match course.blocks().pop() {
-        Some(Block::Incorrect(_, lines)) => lines.join("\n"),
+        Some(LessonBlock::Incorrect(_, lines)) => lines.join("\n"),
         // A question with evidence explains only after the answer.
-        Some(Block::Actions(actions)) if !actions.is_empty() => {
-            assert!(course.blocks().contains(&Block::Incorrect(answer.to_owned(), Vec::new())));
+        Some(LessonBlock::Actions(actions)) if !actions.is_empty() => {
+            assert!(course.blocks().contains(&LessonBlock::Incorrect(answer.to_owned(), Vec::new())));
             let mut revealed = course.clone();
             revealed.reveal().unwrap();
-            let lines =
-                |block| if let Block::Revealed(_, lines) = block { Some(lines.join("\n")) } else { None };
+            let lines = |block| {
+                if let LessonBlock::Revealed(_, lines) = block { Some(lines.join("\n")) } else { None }
+            };
             revealed.blocks().into_iter().find_map(lines).unwrap()
         }
         other => panic!("{answer}: {other:?}"),
@@ -39,7 +40,8 @@ fn reason(course: &mut Course, answer: &str) -> String {
 fn open(id: &str, question: usize) -> Course {
     let lessons = course();
     let at = lessons.iter().position(|lesson| lesson.id == id).unwrap();
-    let mut course = Course::open(lessons.into(), at, in_tree_registry(), Progress::default(), None).unwrap();
+    let mut course =
+        Course::open(lessons.into(), at, in_tree_registry(), CourseProgress::default(), None).unwrap();
     course.set_n_operations(usize::MAX);
     for _ in 1..question {
         course.reveal().unwrap();

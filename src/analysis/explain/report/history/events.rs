@@ -1,7 +1,7 @@
 //! Words the events of pods, and the certainty of a reconstruction.
 
 use schedscope_api::Time;
-use schedscope_observation::{Certainty, PodEvent, PodEventKind, Reconstruction};
+use schedscope_reconstruction::{Certainty, PodEvent, PodEventKind, Reconstruction};
 
 use crate::explain::report::model::{CertaintyReport, EventReport};
 

@@ -1,6 +1,6 @@
 //! Words a preemption from the side of a victim.
 
-use schedscope_observation::{PodEvent, Preemptor, Reconstruction};
+use schedscope_reconstruction::{PodEvent, Preemptor, Reconstruction};
 use schedscope_scheduler::framework::preemption::Criterion;
 use schedscope_scheduler::trace::CycleOutcome;
 

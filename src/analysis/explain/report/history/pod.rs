@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use schedscope_api::objects::{Pod, PodCondition};
 use schedscope_api::{Kind, Object, Str, Time};
-use schedscope_observation::{
+use schedscope_reconstruction::{
     Certainty, ClusterHistory, MissingInput, PodEvent, PodEventKind, PodHistory, Preemptor, Reconstruction,
 };
 use schedscope_sandbox::{ClusterSnapshot, Sandbox};
@@ -14,13 +14,13 @@ use schedscope_scheduler::trace::CycleTrace;
 use super::events::{certainty_report, event_report, has_finished, when};
 use super::eviction::explain_eviction;
 use super::query::{HistoryError, HistoryQuery, HistoryReport, gap_remark, selector};
-use crate::assumed::{Answer, Outcome, Warnings};
 use crate::causes::{ClusterState, as_clause};
 use crate::explain::report::build::{EXTENDERS_NOTE, empty_report, explain_with_trace};
 use crate::explain::report::decision::{RecordedCycle, explain_decision};
 use crate::explain::report::model::{DecisionReport, Explanation, PodStatus, VictimReport};
 use crate::explain::report::summary::{Summary, sentence};
 use crate::explain::{cycle, listed};
+use crate::warnings::{Answer, StatedOutcome, Warnings};
 
 /// Maximum number of victims that a sentence names.
 const MAX_NAMED: usize = 5;
@@ -336,7 +336,7 @@ fn warnings(before: &Sandbox, trace: &CycleTrace) -> Warnings {
         scheduler.handle(now, Input::Updated { old, new: Object::Pod(Arc::clone(&pod)) });
     }
     let sandbox = ClusterSnapshot::new(&scheduler, Arc::clone(before.inventory()), now).resume(|_| {});
-    Answer::for_pod(&sandbox, pod, Outcome::Counted).warnings()
+    Answer::for_pod(&sandbox, pod, StatedOutcome::Counted).warnings()
 }
 
 fn explain_reconstruction(

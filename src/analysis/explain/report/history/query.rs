@@ -4,13 +4,13 @@ use std::sync::Arc;
 
 use schedscope_api::objects::Pod;
 use schedscope_api::{Duration, NamespacedName, Str, Time};
-use schedscope_observation::{Certainty, ClusterHistory, LogError, PodHistory};
+use schedscope_reconstruction::{Certainty, ClusterHistory, LogError, PodHistory};
 use schedscope_scheduler::trace::CycleTrace;
 
 use crate::analysis::AnalysisError;
-use crate::assumed::Warnings;
 use crate::explain::report::model::Explanation;
 use crate::explain::{counted, listed};
+use crate::warnings::Warnings;
 
 /// Maximum number of namespaces that an error lists.
 const MAX_LISTED: usize = 5;

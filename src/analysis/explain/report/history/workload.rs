@@ -3,16 +3,16 @@
 use schedscope_api::inventory::Inventory;
 use schedscope_api::objects::Pod;
 use schedscope_api::{NamespacedName, ObjectStore, Time};
-use schedscope_observation::{ClusterHistory, PodEvent, PodEventKind, PodHistory, Preemptor};
+use schedscope_reconstruction::{ClusterHistory, PodEvent, PodEventKind, PodHistory, Preemptor};
 
 use super::events::{event_report, has_finished};
 use super::query::{HistoryError, HistoryQuery, HistoryReport, gap_remark, selector};
-use crate::assumed::cluster_warnings;
 use crate::causes::WorkloadName;
 use crate::explain::counted;
 use crate::explain::report::document::N_EVENTS;
 use crate::explain::report::model::{EventReport, Explanation, PodStatus, SCHEMA};
 use crate::explain::report::summary::Summary;
+use crate::warnings::cluster_warnings;
 
 /// The kinds that own ReplicaSets, each with the label whose value they append to their name.
 const TEMPLATE_HASH_LABELS: [(&str, &str); 2] =

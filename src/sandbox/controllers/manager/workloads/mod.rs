@@ -35,7 +35,7 @@ use super::settings::ControllerKind;
 use crate::controllers::context::{Controller, ControllerContext, Item};
 use crate::controllers::event_log::EventMessage;
 use crate::controllers::timers::Timer;
-use crate::store::{ApiError, Rejection};
+use crate::store::{ApiError, CreateRejection};
 pub(crate) use operations::{
     delete, orphan, remove, resource_of, restart, scale, simulate, simulate_all, undo, unstructured_template,
     update,
@@ -164,7 +164,7 @@ fn sync_and_report(cx: &mut ControllerContext<'_>, managed: &Managed) {
     let error = rejection.as_ref().map(|it| it.error.clone());
     if let Some(rejection) = rejection {
         let count = status::n_missing(cx.workloads, cx.api, managed).max(1);
-        cx.api.rejections.insert(Rejection { count, ..rejection });
+        cx.api.rejections.insert(CreateRejection { count, ..rejection });
     }
     if error.as_ref().map(ApiError::cause) == before {
         return;

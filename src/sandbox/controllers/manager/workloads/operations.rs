@@ -24,7 +24,7 @@ use crate::controllers::timers::Timer;
 use crate::edit::{EditError, EditOutcome};
 use crate::store::eviction::counts_as_ready;
 use crate::store::resources::ResourceId;
-use crate::store::{ApiError, Rejection, SandboxApi, unstructured};
+use crate::store::{ApiError, CreateRejection, SandboxApi, unstructured};
 
 /// Delay before a pod creation is retried that failed for another reason than admission.
 const CREATE_RETRY_DELAY: Duration = Duration::from_secs(15);
@@ -376,7 +376,7 @@ pub(super) fn on_create_failed(cx: &mut ControllerContext<'_>, managed: &Managed
     }
     // The workload is queued again by the watch event that may lift the rejection.
     let workload = cx.workloads.parent(managed).map_or_else(|| managed.reference(), |it| it.reference());
-    cx.api.rejections.insert(Rejection { object: managed.reference(), workload, count: 1, error });
+    cx.api.rejections.insert(CreateRejection { object: managed.reference(), workload, count: 1, error });
 }
 
 /// Returns the event for a pod that was not created.

@@ -12,7 +12,7 @@ use super::store::{Managed, WorkloadStore};
 use super::{daemon_sets, jobs, stateful_sets};
 use crate::controllers::manager::pods::is_active;
 use crate::store::eviction::counts_as_ready;
-use crate::store::{Rejection, SandboxApi};
+use crate::store::{CreateRejection, SandboxApi};
 
 /// The default of `progressDeadlineSeconds`.
 const DEFAULT_DEADLINE: i32 = 600;
@@ -27,7 +27,7 @@ pub struct RolloutProgress {
     /// The pods that are neither terminating nor finished, sorted by name.
     pub pods: Vec<RolloutPod>,
     /// Why the controller cannot create more pods.
-    pub rejection: Option<Rejection>,
+    pub rejection: Option<CreateRejection>,
     /// The `progressDeadlineSeconds` of a Deployment, if its latest rollout has paused for longer, or is incomplete
     /// and will do so unless something changes.
     pub exceeded_deadline: Option<Duration>,

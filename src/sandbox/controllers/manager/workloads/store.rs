@@ -5,6 +5,7 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use schedscope_api::label::HOSTNAME;
 use schedscope_api::objects::{Container, Labels, Node, ObjectMeta, Pod, SecurityContext};
 use schedscope_api::workloads::{Workload, WorkloadKind, WorkloadSpec};
 use schedscope_api::{NamespacedName, Shared, SharedHashMap, SharedMap, SharedSet, Str, Time, Uid};
@@ -81,7 +82,7 @@ pub(crate) struct ObservedNodes {
 impl ObservedNodes {
     pub fn labels(node: &Node) -> Labels {
         let mut labels = node.metadata.labels.clone();
-        labels.remove("kubernetes.io/hostname");
+        labels.remove(HOSTNAME);
         labels
     }
 

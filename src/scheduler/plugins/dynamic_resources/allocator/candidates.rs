@@ -5,7 +5,7 @@ use crate::plugins::helper::devices::{AllocatedState, ConsumedCapacity, DeviceId
 use schedscope_api::objects::{Device, DeviceTaint, DeviceToleration, ResourceSliceSpec};
 
 /// A device of a usable pool.
-pub struct Candidate<'a> {
+pub struct CandidateDevice<'a> {
     pub pool: &'a Pool<'a>,
     /// The index of the pool among all pools of the node, including unusable ones.
     pub pool_index: usize,
@@ -16,7 +16,7 @@ pub struct Candidate<'a> {
     pool_use: [Option<&'a PoolUse>; 2],
 }
 
-impl<'a> Candidate<'a> {
+impl<'a> CandidateDevice<'a> {
     /// Lists the devices of the usable pools in order of preference. A device's index in this list is its *position*.
     pub fn list(pools: &'a [Pool<'a>], allocated: &'a AllocatedState) -> Vec<Self> {
         let mut candidates = Vec::new();

@@ -2,7 +2,7 @@
 //!
 //! A constraint has no state: it is a predicate over a new device and the devices already picked for the claim.
 
-use super::candidates::Candidate;
+use super::candidates::CandidateDevice;
 use super::features::Features;
 use super::picks::{Pick, Picks, RequestId};
 use super::request::Request;
@@ -32,7 +32,7 @@ pub(super) struct Constraint<'a> {
 pub(super) struct Proposal<'a> {
     pub(super) owner: RequestId,
     pub(super) request: &'a Request<'a>,
-    pub(super) candidate: &'a Candidate<'a>,
+    pub(super) candidate: &'a CandidateDevice<'a>,
 }
 
 /// Whether a device satisfies all constraints of a claim, given the picks so far.
@@ -96,7 +96,7 @@ impl<'a> Constraint<'a> {
     }
 
     /// Returns the device's value of the attribute. A driver may omit its own domain from attribute names.
-    fn value_of<'d>(&self, candidate: &Candidate<'d>) -> Option<&'d DeviceAttribute> {
+    fn value_of<'d>(&self, candidate: &CandidateDevice<'d>) -> Option<&'d DeviceAttribute> {
         let attributes = &candidate.device.attributes;
         attributes.get(self.attribute).or_else(|| {
             let (domain, name) = self.attribute.split_once('/')?;

@@ -23,7 +23,7 @@ mod search;
 use std::fmt;
 use std::sync::Arc;
 
-pub use candidates::{Candidate, has_untolerated_taint};
+pub use candidates::{CandidateDevice, has_untolerated_taint};
 pub use error::{AllocateError, CelError, RequestError, SliceSelectionError};
 pub use features::Features;
 pub use pools::Pool;
@@ -80,7 +80,7 @@ impl Allocator {
         claims: &[Arc<ResourceClaim>],
     ) -> Result<Option<Vec<AllocationResult>>, AllocateError> {
         let pools = self.pools(node)?;
-        let candidates = Candidate::list(&pools, &self.allocated);
+        let candidates = CandidateDevice::list(&pools, &self.allocated);
         let cx = Context { allocator: self, node, pools: &pools, candidates: &candidates };
         let plans = claims.iter().map(|claim| ClaimPlan::new(cx, claim)).collect::<Result<Vec<_>, _>>()?;
         if let Some(solution) = search::solve(cx, &plans)? {

@@ -5,7 +5,7 @@
 
 use std::iter;
 
-use super::candidates::Candidate;
+use super::candidates::CandidateDevice;
 use super::counters::{Account, Balance};
 use super::request::Request;
 use crate::plugins::helper::devices::ConsumedCapacity;
@@ -25,7 +25,7 @@ pub(super) struct Pick<'a> {
     /// The alternative of the request that the device is for.
     pub(super) request: &'a Request<'a>,
     pub(super) position: usize,
-    pub(super) candidate: &'a Candidate<'a>,
+    pub(super) candidate: &'a CandidateDevice<'a>,
     /// The capacity consumed of a shareable device; `None` if the pick is exclusive.
     pub(super) share: Option<ConsumedCapacity>,
     /// The counters of the pool after this pick, if it was charged.

@@ -5,7 +5,7 @@
 use std::cell::Cell;
 
 use super::Allocator;
-use super::candidates::Candidate;
+use super::candidates::CandidateDevice;
 use super::capacity::share_of;
 use super::constraints::Constraint;
 use super::error::{AllocateError, CelError, MAX_DEVICES, RequestError};
@@ -58,7 +58,7 @@ pub(super) struct Context<'a> {
     pub(super) allocator: &'a Allocator,
     pub(super) node: &'a Node,
     pub(super) pools: &'a [Pool<'a>],
-    pub(super) candidates: &'a [Candidate<'a>],
+    pub(super) candidates: &'a [CandidateDevice<'a>],
 }
 
 impl<'a> ClaimPlan<'a> {
@@ -218,7 +218,7 @@ struct Selector<'a> {
 }
 
 impl Selector<'_> {
-    fn accepts(&self, candidate: &Candidate<'_>, features: Features) -> Result<bool, AllocateError> {
+    fn accepts(&self, candidate: &CandidateDevice<'_>, features: Features) -> Result<bool, AllocateError> {
         let source = match &self.compiled {
             Ok(compiled) => match candidate.slice.matches(candidate.index_in_slice, compiled) {
                 Ok(is_match) => return Ok(is_match),
@@ -281,7 +281,7 @@ impl<'a> DeviceFilter<'a> {
         Ok(accepted)
     }
 
-    fn evaluate(&self, candidate: &Candidate<'_>) -> Result<bool, AllocateError> {
+    fn evaluate(&self, candidate: &CandidateDevice<'_>) -> Result<bool, AllocateError> {
         let device = candidate.device;
         if !device.binding_conditions.is_empty() && !self.cx.allocator.features.device_binding_and_status {
             return Ok(false);

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::candidates::Candidate;
+use super::candidates::CandidateDevice;
 use super::error::AllocateError;
 use super::picks::Pick;
 use super::plan::{Alternative, ClaimPlan, Context};
@@ -133,7 +133,7 @@ enum Accessibility<'a> {
     Terms(&'a [NodeSelectorTerm]),
 }
 
-fn accessibility<'a>(cx: Context<'_>, candidate: &Candidate<'a>) -> Accessibility<'a> {
+fn accessibility<'a>(cx: Context<'_>, candidate: &CandidateDevice<'a>) -> Accessibility<'a> {
     let (device, slice) = (candidate.device, candidate.slice_spec());
     let (node_name, selector) = if candidate.has_own_node_selection() {
         (&device.node_name, &device.node_selector)

@@ -8,8 +8,9 @@ use percent_encoding::percent_decode_str;
 use serde_json::Value;
 
 use super::InTreePlugin;
-use super::topology::{BETA_ZONE, ZONE, ZONE_DELIMITER};
+use super::topology::{BETA_ZONE, ZONE_DELIMITER};
 use crate::plugins::helper::volumes::text;
+use schedscope_api::label::ZONE;
 use schedscope_api::objects::PersistentVolume;
 
 /// The placeholder for an unknown project or zone in a GCE disk handle.

@@ -12,12 +12,11 @@
 use std::collections::BTreeSet;
 
 use super::InTreePlugin;
+use schedscope_api::label::ZONE;
 use schedscope_api::objects::{Labels, NodeSelector, NodeSelectorRequirement, NodeSelectorTerm};
 
 /// Separates the zones of a multi-zone volume in its zone label.
 pub(super) const ZONE_DELIMITER: &str = "__";
-/// The well-known zone label.
-pub(super) const ZONE: &str = "topology.kubernetes.io/zone";
 /// The deprecated zone label.
 pub(super) const BETA_ZONE: &str = "failure-domain.beta.kubernetes.io/zone";
 const REGION: &str = "topology.kubernetes.io/region";

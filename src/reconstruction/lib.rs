@@ -1,7 +1,7 @@
 //! Derives what a cluster's scheduler did, and why, from watch events.
 //!
-//! A scheduler's cache is not visible. A [`Timeline`] orders the events, a [`Window`] lists the states on which a
-//! decision can have been made, and a [`Verdict`] compares the decision with a dry run on one of them. A live session
+//! A scheduler's cache is not visible. A [`EventTimeline`] orders the events, a [`Window`] lists the states on which a
+//! decision can have been made, and a [`DecisionVerdict`] compares the decision with a dry run on one of them. A live session
 //! uses these as events arrive. [`ClusterHistory`] uses them on a [`WatchLog`], such as a recording.
 
 mod history;
@@ -18,5 +18,5 @@ pub use period::Preemptor;
 pub use pod_event::{Decision, PodEvent, PodEventKind};
 pub use reconstruction::{Certainty, MissingInput, RECONSTRUCTED_CYCLE, Reconstruction};
 pub use states::{Deviations, State, Window};
-pub use timeline::{Attempt, Delivery, Order, Timeline};
-pub use verdict::{Contradiction, Margin, Verdict};
+pub use timeline::{Attempt, Delivery, EventTimeline, Order};
+pub use verdict::{Contradiction, DecisionVerdict, Margin};

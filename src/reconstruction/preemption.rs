@@ -16,7 +16,7 @@ use schedscope_scheduler::plugins::default_preemption::best_candidates;
 use schedscope_scheduler::trace::{CycleOutcome, CycleTrace, NodeVerdict};
 
 use crate::pod_event::PodEvent;
-use crate::verdict::{Contradiction, Verdict};
+use crate::verdict::{Contradiction, DecisionVerdict};
 
 /// Maximum number of dry runs on one state.
 const MAX_VARIATIONS: u64 = 24;
@@ -48,7 +48,7 @@ impl Evictions {
         &self,
         scheduler: &mut Scheduler,
         pod: &Arc<Pod>,
-    ) -> Option<(CycleTrace, Verdict, usize)> {
+    ) -> Option<(CycleTrace, DecisionVerdict, usize)> {
         // Among equals, the last pods of a node become victims. The earliest eviction belongs to the earliest cycle.
         let mut suspects = pods_on(scheduler, &self.node);
         let order = |pod: &Pod| self.possible.iter().rev().position(|event| event.pod.uid() == pod.uid());
@@ -65,8 +65,8 @@ impl Evictions {
             let rivals = trace.preemption().map(|evidence| self.tied_rivals(evidence, scheduler.now()));
             let rivals = rivals.unwrap_or_default();
             let can_vary = match &verdict {
-                Verdict::Impossible(Contradiction::BetterCandidate(_)) => !rivals.is_empty(),
-                Verdict::Impossible(Contradiction::NoCandidate(_)) => is_sampled(&trace),
+                DecisionVerdict::Impossible(Contradiction::BetterCandidate(_)) => !rivals.is_empty(),
+                DecisionVerdict::Impossible(Contradiction::NoCandidate(_)) => is_sampled(&trace),
                 _ => false,
             };
             if !can_vary || n_runs == MAX_VARIATIONS {
@@ -98,27 +98,27 @@ impl Evictions {
         evidence.candidates.iter().find(|candidate| candidate.node_name == self.node)
     }
 
-    fn verdict(&self, trace: &CycleTrace, now: Time) -> Verdict {
+    fn verdict(&self, trace: &CycleTrace, now: Time) -> DecisionVerdict {
         if let CycleOutcome::Tried { node } = &trace.outcome {
-            return Verdict::Impossible(Contradiction::Feasible(node.clone()));
+            return DecisionVerdict::Impossible(Contradiction::Feasible(node.clone()));
         }
         let Some((evidence, own)) = trace.preemption().and_then(|it| Some((it, self.candidate(it)?))) else {
-            return Verdict::Impossible(Contradiction::NoCandidate(self.node.clone()));
+            return DecisionVerdict::Impossible(Contradiction::NoCandidate(self.node.clone()));
         };
         let victims = &own.victims.pods;
         if !victims.iter().all(|victim| self.can_be_victim(&victim.pod))
             || !self.certain.iter().all(|uid| victims.iter().any(|victim| victim.uid() == uid))
         {
-            return Verdict::Impossible(Contradiction::OtherVictims(self.node.clone()));
+            return DecisionVerdict::Impossible(Contradiction::OtherVictims(self.node.clone()));
         }
         let (best, _) = best_candidates(&evidence.candidates, now);
         let best: Vec<Str> = best.into_iter().map(|it| evidence.candidates[it].node_name.clone()).collect();
         match best.first() {
-            Some(_) if best.contains(&self.node) => Verdict::Best(best),
+            Some(_) if best.contains(&self.node) => DecisionVerdict::Best(best),
             Some(leader) if !is_sampled(trace) => {
-                Verdict::Impossible(Contradiction::BetterCandidate(leader.clone()))
+                DecisionVerdict::Impossible(Contradiction::BetterCandidate(leader.clone()))
             }
-            _ => Verdict::SampledCandidates(evidence.candidates.len()),
+            _ => DecisionVerdict::SampledCandidates(evidence.candidates.len()),
         }
     }
 
@@ -133,14 +133,14 @@ impl Evictions {
 
     /// Makes `trace` select the observed node and only victims that were evicted, and returns their evictions. If the
     /// preemption is not reproduced, removes the dry run's selection.
-    pub fn apply(&self, trace: &mut CycleTrace, verdict: &Verdict, now: Time) -> Vec<PodEvent> {
+    pub fn apply(&self, trace: &mut CycleTrace, verdict: &DecisionVerdict, now: Time) -> Vec<PodEvent> {
         let mut victims = self.possible.clone();
         let mut evidence = trace.preemption().filter(|_| verdict.is_possible()).cloned();
         if let Some(evidence) = &mut evidence {
             evidence.selected = Some(self.node.clone());
             evidence.criterion = match verdict {
-                Verdict::Best(nodes) if nodes.len() > 1 => Some(Criterion::Random),
-                Verdict::Best(_) => Some(best_candidates(&evidence.candidates, now).1),
+                DecisionVerdict::Best(nodes) if nodes.len() > 1 => Some(Criterion::Random),
+                DecisionVerdict::Best(_) => Some(best_candidates(&evidence.candidates, now).1),
                 _ => None,
             };
             for own in evidence.candidates.iter_mut().filter(|candidate| candidate.node_name == self.node) {

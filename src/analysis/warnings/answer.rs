@@ -19,13 +19,14 @@ use super::assumption::{Action, Assumption};
 use super::dependencies::{Admission, Dependencies, Dependency, Lift, Need, claim_keys};
 use super::doubt::{Doubt, doubts};
 use super::features::Feature;
-use super::gaps::{Evidence, Gaps};
+use super::gaps::{GapEvidence, Gaps};
 use super::list::{Findings, Warnings};
 use super::recorded::{
-    Agreement, ComparedVerdict, Comparison, Difference, RecordedVerdict, is_caused_by_pods, is_known_reason,
+    ComparedVerdict, RecordedVerdict, VerdictAgreement, VerdictComparison, VerdictDifference,
+    is_caused_by_pods, is_known_reason,
 };
 use super::unread::Unwatched;
-use super::warning::{Effect, LikelyReason, Severity, Subject};
+use super::warning::{GapEffect, LikelyReason, Severity, WarningSubject};
 
 /// Maximum number of pending pods that are evaluated to confirm that pods are missing.
 const MAX_SAMPLES: usize = 8;
@@ -34,7 +35,7 @@ const SPREADING_OWNERS: [Kind; 3] = [Kind::ReplicaSet, Kind::StatefulSet, Kind::
 
 /// What an answer states about a pod.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Outcome {
+pub enum StatedOutcome {
     /// The pod fits on a node.
     Scheduled,
     /// The pod gets no node, which makes the verdict negative.
@@ -74,19 +75,19 @@ pub struct Answer<'a> {
     /// The state in which the outcomes hold.
     pub sandbox: &'a Sandbox,
     /// The pods that the answer is about.
-    pub pods: Vec<(Arc<Pod>, Outcome)>,
+    pub pods: Vec<(Arc<Pod>, StatedOutcome)>,
     /// What else the answer covers.
     pub aspects: Vec<Aspect>,
 }
 
 impl<'a> Answer<'a> {
     /// Creates an answer about one pod.
-    pub fn for_pod(sandbox: &'a Sandbox, pod: Arc<Pod>, outcome: Outcome) -> Self {
+    pub fn for_pod(sandbox: &'a Sandbox, pod: Arc<Pod>, outcome: StatedOutcome) -> Self {
         Self { sandbox, pods: vec![(pod, outcome)], aspects: vec![Aspect::RecordedVerdicts] }
     }
 
     /// Creates the answer to whether one pod fits on any node.
-    pub(crate) fn for_feasibility(sandbox: &'a Sandbox, pod: Arc<Pod>, outcome: Outcome) -> Self {
+    pub(crate) fn for_feasibility(sandbox: &'a Sandbox, pod: Arc<Pod>, outcome: StatedOutcome) -> Self {
         Self {
             sandbox,
             pods: vec![(pod, outcome)],
@@ -97,7 +98,8 @@ impl<'a> Answer<'a> {
     /// Creates the answer to whether all pending pods are scheduled, from the sandbox after a run.
     pub fn for_run(sandbox: &'a Sandbox, results: &[PodResult]) -> Self {
         let pods = results.iter().filter_map(|result| {
-            let outcome = if result.node.is_some() { Outcome::Scheduled } else { Outcome::Unschedulable };
+            let outcome =
+                if result.node.is_some() { StatedOutcome::Scheduled } else { StatedOutcome::Unschedulable };
             Some((Arc::clone(sandbox.api().objects().pods.get(&result.pod)?), outcome))
         });
         Self { sandbox, pods: pods.collect(), aspects: vec![Aspect::AllPods, Aspect::RecordedVerdicts] }
@@ -178,7 +180,7 @@ impl<'a> Answer<'a> {
             let added = types.filter(|(name, n)| known.and_then(|known| known.get(*name)) != Some(*n));
             let added: Vec<String> = added.map(|(name, _)| name.clone()).collect();
             if !added.is_empty() {
-                findings.add_general(Severity::Inconclusive, Subject::NotSimulated(added));
+                findings.add_general(Severity::Inconclusive, WarningSubject::NotSimulated(added));
             }
         }
         findings.finish(is_certain)
@@ -187,8 +189,10 @@ impl<'a> Answer<'a> {
     /// Returns what an answer takes for granted by stating that a pod without a node gets one, whatever its actions.
     fn implied_assumptions(&self) -> impl Iterator<Item = Assumption> {
         let objects = self.sandbox.api().objects();
-        let fitting =
-            self.pods.iter().filter(|(pod, outcome)| *outcome == Outcome::Scheduled && !pod.is_assigned());
+        let fitting = self
+            .pods
+            .iter()
+            .filter(|(pod, outcome)| *outcome == StatedOutcome::Scheduled && !pod.is_assigned());
         // The diagnosis of the pod itself covers its binding.
         fitting
             .flat_map(move |(pod, _)| Action::Binds(pod).assumptions(objects, self.sandbox.inventory()))
@@ -225,7 +229,7 @@ type OwnerKey<'a> = (&'a str, &'a str, &'a str);
 /// A dependency of a pod on a kind that is missing.
 struct Gap {
     dependency: Dependency,
-    evidence: Evidence,
+    evidence: GapEvidence,
 }
 
 impl Gap {
@@ -258,7 +262,7 @@ struct Review<'a> {
     /// The controllers that have both a loaded pod and a new one.
     owners: BTreeSet<OwnerKey<'a>>,
     /// The comparison for identical replicas, by controller and message.
-    comparisons: BTreeMap<(OwnerKey<'a>, String), Comparison>,
+    comparisons: BTreeMap<(OwnerKey<'a>, String), VerdictComparison>,
     /// The latest evaluation in the answer's state, for the next pod if that is an identical replica.
     last_evaluation: Option<(OwnerKey<'a>, Rc<PodEvaluation>)>,
     /// Whether the cluster's verdict for a pod of the answer has made it inconclusive.
@@ -270,11 +274,12 @@ impl<'a> Review<'a> {
     /// Turns a suspicion that pods are missing into evidence if a pod fits that the cluster had no capacity for.
     fn confirm_missing_pods(&mut self) {
         let answer = self.answer;
-        let needs_capacity = |(pod, outcome): &(Arc<Pod>, Outcome)| {
-            matches!(outcome, Outcome::Scheduled | Outcome::Counted) && self.recorded(pod).is_none()
+        let needs_capacity = |(pod, outcome): &(Arc<Pod>, StatedOutcome)| {
+            matches!(outcome, StatedOutcome::Scheduled | StatedOutcome::Counted)
+                && self.recorded(pod).is_none()
         };
         if !answer.pods.iter().any(needs_capacity)
-            || self.gaps.of_kind(Kind::Pod, None).is_none_or(Evidence::is_strong)
+            || self.gaps.of_kind(Kind::Pod, None).is_none_or(GapEvidence::is_strong)
         {
             return;
         }
@@ -290,11 +295,11 @@ impl<'a> Review<'a> {
             rejected.filter(|(_, verdict)| seen.insert(verdict.message.clone())).take(MAX_SAMPLES)
         {
             let comparison = self.compare(pod, &verdict);
-            if comparison.agreement == Agreement::Disagrees(Difference::Fits)
+            if comparison.agreement == VerdictAgreement::Disagrees(VerdictDifference::Fits)
                 && comparison.unmatched.iter().any(|reason| is_caused_by_pods(reason))
                 && self.newer_node(&verdict).is_none()
             {
-                return self.gaps.replace(Kind::Pod, Evidence::Rejected(pod.key()));
+                return self.gaps.replace(Kind::Pod, GapEvidence::Rejected(pod.key()));
             }
         }
     }
@@ -313,10 +318,10 @@ impl<'a> Review<'a> {
         }
 
         for (pod, outcome) in &self.answer.pods {
-            if *outcome != Outcome::Unchanged && self.is_new_in_changing_workload(pod) {
+            if *outcome != StatedOutcome::Unchanged && self.is_new_in_changing_workload(pod) {
                 needs.insert(Unwatched::Workloads);
             }
-            if matches!(outcome, Outcome::Scheduled | Outcome::Counted) {
+            if matches!(outcome, StatedOutcome::Scheduled | StatedOutcome::Counted) {
                 match self.admission(pod) {
                     Admission::Done => {}
                     Admission::Replica => needs.extend([Unwatched::Quotas]),
@@ -338,34 +343,34 @@ impl<'a> Review<'a> {
 
     /// Adds the doubts, except for those that another finding reports or explains.
     fn add_doubts(&mut self, doubts: Vec<Doubt>) {
-        let lacks_pods = self.gaps.of_kind(Kind::Pod, None).is_some_and(Evidence::is_strong);
+        let lacks_pods = self.gaps.of_kind(Kind::Pod, None).is_some_and(GapEvidence::is_strong);
         let is_explained = self.is_contradicted || lacks_pods;
         let is_reported = |doubt: &Doubt| {
             (is_explained && doubt.is_disagreement()) || (lacks_pods && doubt.is_about_missing_pods())
         };
         for doubt in doubts.into_iter().filter(|doubt| !is_reported(doubt)) {
-            self.findings.add_general(Severity::Inconclusive, Subject::Doubt(doubt));
+            self.findings.add_general(Severity::Inconclusive, WarningSubject::Doubt(doubt));
         }
     }
 
     /// Adds the findings for a pod. Returns whether it is unschedulable whatever the input lacks.
-    fn check_pod(&mut self, pod: &'a Arc<Pod>, outcome: Outcome) -> bool {
+    fn check_pod(&mut self, pod: &'a Arc<Pod>, outcome: StatedOutcome) -> bool {
         let sandbox = self.answer.sandbox;
         let scheduler_name = &pod.spec.scheduler_name;
         let gaps = self.gaps_of(pod);
-        let is_confirmed = outcome != Outcome::Unchanged && self.check_verdict(pod, outcome, &gaps);
+        let is_confirmed = outcome != StatedOutcome::Unchanged && self.check_verdict(pod, outcome, &gaps);
         if !sandbox.scheduler().has_profile(scheduler_name) {
-            if outcome != Outcome::Unchanged {
-                let subject = Subject::NotEvaluated(scheduler_name.clone());
-                self.findings.add(Severity::Inconclusive, subject, Effect::MayDiffer, Some(pod.key()));
+            if outcome != StatedOutcome::Unchanged {
+                let subject = WarningSubject::NotEvaluated(scheduler_name.clone());
+                self.findings.add(Severity::Inconclusive, subject, GapEffect::MayDiffer, Some(pod.key()));
             }
             return false;
         }
         let feature = Feature::unsimulated(pod, sandbox.scheduler().gates(), sandbox.inventory())
-            .filter(|_| outcome != Outcome::Unchanged && !is_confirmed);
+            .filter(|_| outcome != StatedOutcome::Unchanged && !is_confirmed);
         if let Some(feature) = feature {
-            let subject = Subject::UnsimulatedFeature(feature);
-            self.findings.add(Severity::Inconclusive, subject, Effect::MayDiffer, Some(pod.key()));
+            let subject = WarningSubject::UnsimulatedFeature(feature);
+            self.findings.add(Severity::Inconclusive, subject, GapEffect::MayDiffer, Some(pod.key()));
         }
         if let Some(how) = sandbox.inventory().approximations.get(scheduler_name) {
             self.findings.add_approximation(scheduler_name, how, Some(pod.key()));
@@ -374,31 +379,31 @@ impl<'a> Review<'a> {
             if let Need::Object(key) = &gap.dependency.need
                 && !(is_confirmed && self.recorded(pod).is_some_and(|(_, verdict)| verdict.names(&key.name)))
             {
-                self.add(pod, gap, Severity::Warning, Effect::MayDiffer);
+                self.add(pod, gap, Severity::Warning, GapEffect::MayDiffer);
             }
         }
         match outcome {
-            Outcome::Unchanged => {}
-            Outcome::Unschedulable => {
+            StatedOutcome::Unchanged => {}
+            StatedOutcome::Unschedulable => {
                 return is_confirmed
                     || !pod.spec.scheduling_gates.is_empty()
                     || (!self.check_unschedulable(pod, &gaps) && feature.is_none());
             }
-            Outcome::Scheduled | Outcome::Counted => {
+            StatedOutcome::Scheduled | StatedOutcome::Counted => {
                 for gap in &gaps {
                     match (gap.is_decisive(), outcome) {
-                        (true, Outcome::Counted) => {
-                            self.add(pod, gap, Severity::Inconclusive, Effect::MayDiffer)
+                        (true, StatedOutcome::Counted) => {
+                            self.add(pod, gap, Severity::Inconclusive, GapEffect::MayDiffer)
                         }
                         (true, _) if gap.dependency.may_reject => {
-                            self.add(pod, gap, Severity::Inconclusive, Effect::MayNotFit);
+                            self.add(pod, gap, Severity::Inconclusive, GapEffect::MayNotFit);
                         }
                         _ if matches!(gap.dependency.need, Need::Ranking)
                             && self.answer.has(Aspect::Feasibility) => {}
                         _ if self.can_change_answer(gap, outcome) => {
-                            self.add(pod, gap, Severity::Note, Effect::MayDiffer)
+                            self.add(pod, gap, Severity::Note, GapEffect::MayDiffer)
                         }
-                        _ => self.add(pod, gap, Severity::Detail, Effect::MayDiffer),
+                        _ => self.add(pod, gap, Severity::Detail, GapEffect::MayDiffer),
                     }
                 }
             }
@@ -406,8 +411,8 @@ impl<'a> Review<'a> {
         false
     }
 
-    fn add(&mut self, pod: &Pod, gap: &Gap, severity: Severity, effect: Effect) {
-        let subject = Subject::Missing(gap.dependency.kind, gap.evidence.clone());
+    fn add(&mut self, pod: &Pod, gap: &Gap, severity: Severity, effect: GapEffect) {
+        let subject = WarningSubject::Missing(gap.dependency.kind, gap.evidence.clone());
         self.findings.add(severity, subject, effect, Some(pod.key()));
     }
 
@@ -466,12 +471,12 @@ impl<'a> Review<'a> {
         }
         let Some(evaluation) = self.evaluate(pod) else { return false };
         for gap in helpful_gaps(pod, &evaluation, &candidates) {
-            self.add(pod, gap, Severity::Note, Effect::MayFit);
+            self.add(pod, gap, Severity::Note, GapEffect::MayFit);
         }
         let decisive: Vec<&Gap> = candidates.into_iter().filter(|gap| gap.is_decisive()).collect();
         let helpful = helpful_gaps(pod, &evaluation, &decisive);
         for gap in &helpful {
-            self.add(pod, gap, Severity::Inconclusive, Effect::MayFit);
+            self.add(pod, gap, Severity::Inconclusive, GapEffect::MayFit);
         }
         !helpful.is_empty()
     }
@@ -496,38 +501,41 @@ impl<'a> Review<'a> {
     }
 
     /// Whether what may be missing could change the answer about a pod that fits.
-    fn can_change_answer(&self, gap: &Gap, outcome: Outcome) -> bool {
+    fn can_change_answer(&self, gap: &Gap, outcome: StatedOutcome) -> bool {
         match gap.dependency.need {
             Need::Minor => false,
             // Scores matter if the answer is the node of one pod.
             Need::Ranking => !self.answer.has(Aspect::AllPods) && !self.answer.has(Aspect::Replicas),
-            _ => gap.dependency.may_reject || matches!(outcome, Outcome::Counted),
+            _ => gap.dependency.may_reject || matches!(outcome, StatedOutcome::Counted),
         }
     }
 
     /// Compares the simulation with a pod's recorded verdict. Returns whether that confirms its rejection.
-    fn check_verdict(&mut self, pod: &Pod, outcome: Outcome, gaps: &[Gap]) -> bool {
+    fn check_verdict(&mut self, pod: &Pod, outcome: StatedOutcome, gaps: &[Gap]) -> bool {
         let Some((pod, recorded)) = self.recorded(pod) else { return false };
         let mut comparison = self.compare(pod, &recorded);
         // A member of a group may fit alone although its group does not.
-        if pod.pod_group_name().is_some() && outcome == Outcome::Unschedulable && !comparison.is_confirmed {
-            comparison.agreement = Agreement::NotCompared;
+        if pod.pod_group_name().is_some()
+            && outcome == StatedOutcome::Unschedulable
+            && !comparison.is_confirmed
+        {
+            comparison.agreement = VerdictAgreement::NotCompared;
         }
-        if let Agreement::Disagrees(difference) = comparison.agreement {
-            let is_contradicted = matches!(difference, Difference::Fits | Difference::Preempts)
+        if let VerdictAgreement::Disagrees(difference) = comparison.agreement {
+            let is_contradicted = matches!(difference, VerdictDifference::Fits | VerdictDifference::Preempts)
                 || !comparison.unmatched.is_empty();
-            let is_decisive = is_contradicted && outcome != Outcome::Unschedulable;
+            let is_decisive = is_contradicted && outcome != StatedOutcome::Unschedulable;
             self.is_contradicted |= is_decisive;
             let severity = if is_decisive { Severity::Inconclusive } else { Severity::Warning };
             let reasons = self.likely_reasons(&recorded, &comparison, gaps);
             self.findings.add(
                 severity,
-                Subject::Disagreement(difference, reasons),
-                Effect::MayDiffer,
+                WarningSubject::Disagreement(difference, reasons),
+                GapEffect::MayDiffer,
                 Some(pod.key()),
             );
         }
-        if self.answer.has(Aspect::RecordedVerdicts) || comparison.agreement != Agreement::Agrees {
+        if self.answer.has(Aspect::RecordedVerdicts) || comparison.agreement != VerdictAgreement::Agrees {
             self.findings.verdicts.push(ComparedVerdict {
                 pod: pod.key(),
                 recorded,
@@ -538,7 +546,7 @@ impl<'a> Review<'a> {
     }
 
     /// Compares the verdict of a loaded pod with its evaluation in the loaded state.
-    fn compare(&mut self, pod: &'a Arc<Pod>, verdict: &RecordedVerdict) -> Comparison {
+    fn compare(&mut self, pod: &'a Arc<Pod>, verdict: &RecordedVerdict) -> VerdictComparison {
         let key = replica_key(pod).map(|key| (key, verdict.message.clone()));
         if let Some(comparison) = key.as_ref().and_then(|key| self.comparisons.get(key)) {
             return comparison.clone();
@@ -551,8 +559,11 @@ impl<'a> Review<'a> {
                 scheduler.evaluate_fully(pod, None)
             }
         });
-        let not_compared =
-            Comparison { agreement: Agreement::NotCompared, is_confirmed: false, unmatched: Vec::new() };
+        let not_compared = VerdictComparison {
+            agreement: VerdictAgreement::NotCompared,
+            is_confirmed: false,
+            unmatched: Vec::new(),
+        };
         let Some(mut evaluation) = evaluation else { return not_compared };
         // A pod is not attempted again for a new node that rejects it too.
         if evaluation.n_feasible == 0 {
@@ -563,7 +574,7 @@ impl<'a> Review<'a> {
         // The message of a nominated pod predates its preemption, and an evaluation calls no extenders.
         let is_from_extender = self.scheduler.is_some_and(Scheduler::has_extenders)
             && comparison.unmatched.iter().any(|reason| !is_known_reason(reason));
-        if comparison.agreement != Agreement::Agrees && is_nominated || is_from_extender {
+        if comparison.agreement != VerdictAgreement::Agrees && is_nominated || is_from_extender {
             return not_compared;
         }
         self.comparisons.extend(key.map(|key| (key, comparison.clone())));
@@ -585,7 +596,7 @@ impl<'a> Review<'a> {
     fn likely_reasons(
         &self,
         verdict: &RecordedVerdict,
-        comparison: &Comparison,
+        comparison: &VerdictComparison,
         gaps: &[Gap],
     ) -> Vec<LikelyReason> {
         let mut reasons = Vec::new();
@@ -593,7 +604,7 @@ impl<'a> Review<'a> {
         if let Some(recorded) = verdict.n_nodes().filter(|recorded| *recorded != loaded) {
             reasons.push(LikelyReason::NodeCount { recorded, loaded });
         }
-        if comparison.agreement == Agreement::Disagrees(Difference::NodeCount) {
+        if comparison.agreement == VerdictAgreement::Disagrees(VerdictDifference::NodeCount) {
             return reasons;
         }
         reasons.extend(self.newer_node(verdict));
@@ -607,7 +618,7 @@ impl<'a> Review<'a> {
                 (_, Kind::Pod) => {
                     !comparison.is_confirmed && comparison.unmatched.is_empty()
                         || comparison.unmatched.iter().any(|reason| is_caused_by_pods(reason))
-                        || comparison.agreement == Agreement::Disagrees(Difference::Preempts)
+                        || comparison.agreement == VerdictAgreement::Disagrees(VerdictDifference::Preempts)
                 }
                 (Need::Object(_) | Need::Required, _) => true,
                 (_, Kind::CSINode | Kind::VolumeAttachment) => unmatched(&["max volume count"]),
@@ -651,7 +662,7 @@ impl<'a> Review<'a> {
         let inventory = sandbox.inventory();
         let mut kinds = BTreeSet::new();
         let mut pods = BTreeSet::new();
-        let placed = self.answer.pods.iter().filter(|(_, outcome)| *outcome == Outcome::Scheduled);
+        let placed = self.answer.pods.iter().filter(|(_, outcome)| *outcome == StatedOutcome::Scheduled);
         for (pod, _) in placed.filter(|_| inventory.is_snapshot) {
             let missing = sandbox.workloads().owners(pod).into_iter().filter_map(|owner| match owner {
                 Owner::Workload(owner) => {
@@ -669,9 +680,9 @@ impl<'a> Review<'a> {
                 pods.insert(pod.key());
             }
         }
-        let subject = Subject::InferredOwners(kinds.into_iter().collect());
+        let subject = WarningSubject::InferredOwners(kinds.into_iter().collect());
         for pod in pods {
-            self.findings.add(Severity::Detail, subject.clone(), Effect::MayDiffer, Some(pod));
+            self.findings.add(Severity::Detail, subject.clone(), GapEffect::MayDiffer, Some(pod));
         }
     }
 
@@ -682,14 +693,14 @@ impl<'a> Review<'a> {
                 continue;
             };
             // The verdict of a drain already states that the input has no budgets.
-            if aspect == Aspect::Evictions && *evidence == Evidence::Absent {
+            if aspect == Aspect::Evictions && *evidence == GapEvidence::Absent {
                 continue;
             }
             // An answer about all pods of a snapshot without any is no answer.
             let is_vacuous = kind == Kind::Pod && self.loaded.pods.is_empty() && self.answer.pods.is_empty();
             let severity =
                 if evidence.is_strong() || is_vacuous { Severity::Inconclusive } else { Severity::Note };
-            self.findings.add_general(severity, Subject::Missing(kind, evidence.clone()));
+            self.findings.add_general(severity, WarningSubject::Missing(kind, evidence.clone()));
         }
     }
 }

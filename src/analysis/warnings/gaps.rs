@@ -16,7 +16,7 @@ const USUALLY_EMPTY: [&str; 3] = ["default", "kube-node-lease", "kube-public"];
 
 /// Why objects of a kind are, or may be, missing from the input.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Evidence {
+pub enum GapEvidence {
     /// The input has neither an object nor a list of the kind. The cluster may have none either.
     Absent,
     /// No pod of the input is on a node.
@@ -67,7 +67,7 @@ pub enum Evidence {
     Rejected(NamespacedName),
 }
 
-impl Evidence {
+impl GapEvidence {
     /// Whether this is more than a possibility.
     pub(super) const fn is_strong(&self) -> bool {
         !matches!(self, Self::Absent | Self::NoRunningPods | Self::FewNamespaces(_))
@@ -79,7 +79,7 @@ impl Evidence {
 pub(crate) struct Gaps<'a> {
     objects: &'a ObjectStore,
     inventory: &'a Inventory,
-    evidence: BTreeMap<Kind, Evidence>,
+    evidence: BTreeMap<Kind, GapEvidence>,
     /// The objects that exist in the cluster, because others depend on them, but not in the input.
     dangling: BTreeSet<(Kind, NamespacedName)>,
 }
@@ -102,7 +102,7 @@ impl<'a> Gaps<'a> {
         gaps.add_coverage(asked);
         gaps.add_skipped();
         if let Some(workload) = &inventory.workload_without_pods {
-            gaps.strengthen(Kind::Pod, Evidence::Replicas(workload.clone()));
+            gaps.strengthen(Kind::Pod, GapEvidence::Replicas(workload.clone()));
         }
         if inventory.is_snapshot {
             dangling.get_or_init(|| dangling_references(objects)).iter().for_each(|it| gaps.add_dangling(it));
@@ -111,7 +111,7 @@ impl<'a> Gaps<'a> {
             gaps.add_volumes_without_pods();
             for &kind in Kind::ALL {
                 if matches!(inventory.coverage(kind.as_str()), Coverage::Absent | Coverage::NotRead) {
-                    gaps.add(kind, || Evidence::Absent);
+                    gaps.add(kind, || GapEvidence::Absent);
                 }
             }
         }
@@ -119,28 +119,28 @@ impl<'a> Gaps<'a> {
     }
 
     /// Returns each kind with its evidence.
-    pub fn iter(&self) -> impl Iterator<Item = (Kind, &Evidence)> {
+    pub fn iter(&self) -> impl Iterator<Item = (Kind, &GapEvidence)> {
         self.evidence.iter().map(|(kind, evidence)| (*kind, evidence))
     }
 
     /// Returns the evidence that objects of a kind are missing, in `namespace` or else anywhere.
-    pub fn of_kind(&self, kind: Kind, namespace: Option<&Str>) -> Option<&Evidence> {
+    pub fn of_kind(&self, kind: Kind, namespace: Option<&Str>) -> Option<&GapEvidence> {
         self.evidence.get(&kind).filter(|evidence| match (evidence, namespace) {
-            (Evidence::Namespaces(listed), Some(namespace)) => !listed.contains(namespace),
+            (GapEvidence::Namespaces(listed), Some(namespace)) => !listed.contains(namespace),
             _ => true,
         })
     }
 
     /// Returns the evidence that an object which is not in the input may exist in the cluster. `None` means
     /// that it does not exist.
-    pub fn of_object(&self, kind: Kind, key: &NamespacedName) -> Option<&Evidence> {
+    pub fn of_object(&self, kind: Kind, key: &NamespacedName) -> Option<&GapEvidence> {
         if self.dangling.contains(&(kind, key.clone())) {
             return self.evidence.get(&kind);
         }
         let namespace = kind.is_namespaced().then_some(&key.namespace);
         self.of_kind(kind, namespace).filter(|evidence| match evidence {
-            Evidence::Dangling { .. } => !self.is_listed(kind),
-            Evidence::Skipped { .. } => {
+            GapEvidence::Dangling { .. } => !self.is_listed(kind),
+            GapEvidence::Skipped { .. } => {
                 let mut skipped =
                     self.inventory.skipped_objects.iter().filter(|it| *it.kind == *kind.as_str());
                 *self.inventory.coverage(kind.as_str()) == Coverage::Absent
@@ -151,17 +151,17 @@ impl<'a> Gaps<'a> {
     }
 
     /// Replaces the evidence for a kind.
-    pub fn replace(&mut self, kind: Kind, evidence: Evidence) {
+    pub fn replace(&mut self, kind: Kind, evidence: GapEvidence) {
         self.evidence.insert(kind, evidence);
     }
 
-    fn add(&mut self, kind: Kind, evidence: impl FnOnce() -> Evidence) {
+    fn add(&mut self, kind: Kind, evidence: impl FnOnce() -> GapEvidence) {
         self.evidence.entry(kind).or_insert_with(evidence);
     }
 
     /// Adds strong evidence, unless the kind has some.
-    fn strengthen(&mut self, kind: Kind, evidence: Evidence) {
-        if !self.evidence.get(&kind).is_some_and(Evidence::is_strong) {
+    fn strengthen(&mut self, kind: Kind, evidence: GapEvidence) {
+        if !self.evidence.get(&kind).is_some_and(GapEvidence::is_strong) {
             self.replace(kind, evidence);
         }
     }
@@ -173,14 +173,14 @@ impl<'a> Gaps<'a> {
     fn add_coverage(&mut self, asked: &BTreeSet<&Str>) {
         for &kind in Kind::ALL {
             let evidence = match self.inventory.coverage(kind.as_str()) {
-                Coverage::Forbidden => Evidence::Forbidden,
-                Coverage::Unavailable => Evidence::Unavailable,
+                Coverage::Forbidden => GapEvidence::Forbidden,
+                Coverage::Unavailable => GapEvidence::Unavailable,
                 Coverage::Namespaces(listed) if self.inventory.has_chosen_namespaces => {
                     let names = listed.iter().cloned().collect();
                     if listed.iter().all(|name| is_platform(name)) || self.refers_to_others(listed, asked) {
-                        Evidence::Namespaces(names)
+                        GapEvidence::Namespaces(names)
                     } else if kind == Kind::Pod {
-                        Evidence::FewNamespaces(names)
+                        GapEvidence::FewNamespaces(names)
                     } else {
                         continue;
                     }
@@ -194,9 +194,9 @@ impl<'a> Gaps<'a> {
                     if is_complete && listed.contains("kube-system") {
                         continue;
                     } else if kind == Kind::Pod && listed.contains("kube-system") && !has_others {
-                        Evidence::FewNamespaces(names)
+                        GapEvidence::FewNamespaces(names)
                     } else {
-                        Evidence::Namespaces(names)
+                        GapEvidence::Namespaces(names)
                     }
                 }
                 Coverage::Absent | Coverage::Present | Coverage::Listed | Coverage::NotRead => continue,
@@ -227,12 +227,12 @@ impl<'a> Gaps<'a> {
             if let Some(first) = skipped.next() {
                 self.strengthen(
                     kind,
-                    Evidence::Skipped { count: 1 + skipped.count(), file: first.file.clone() },
+                    GapEvidence::Skipped { count: 1 + skipped.count(), file: first.file.clone() },
                 );
             }
             if let Some(file) = inventory.truncated_kinds.get(kind.as_str()).filter(|_| !self.is_listed(kind))
             {
-                self.strengthen(kind, Evidence::Truncated(file.clone()));
+                self.strengthen(kind, GapEvidence::Truncated(file.clone()));
             }
         }
     }
@@ -244,7 +244,7 @@ impl<'a> Gaps<'a> {
             return;
         }
         let is_absent = self.objects.count(*kind) == 0;
-        self.add(*kind, || Evidence::Dangling { from: from.clone(), name: key.name.clone(), is_absent });
+        self.add(*kind, || GapEvidence::Dangling { from: from.clone(), name: key.name.clone(), is_absent });
         self.dangling.insert((*kind, key.clone()));
     }
 
@@ -255,7 +255,7 @@ impl<'a> Gaps<'a> {
         let fewest = verdicts.filter_map(|verdict| verdict.n_nodes()).min();
         let loaded = self.objects.nodes.len();
         if let Some(recorded) = fewest.filter(|recorded| *recorded > loaded && !self.is_listed(Kind::Node)) {
-            self.add(Kind::Node, || Evidence::MoreNodes { recorded, loaded });
+            self.add(Kind::Node, || GapEvidence::MoreNodes { recorded, loaded });
         }
     }
 
@@ -269,7 +269,7 @@ impl<'a> Gaps<'a> {
         for (node, count) in &inventory.volumes_in_use {
             if !objects.pods.on_node(node).into_iter().any(|pod| has_volume(pod)) {
                 return self
-                    .strengthen(Kind::Pod, Evidence::VolumesInUse { node: node.clone(), count: *count });
+                    .strengthen(Kind::Pod, GapEvidence::VolumesInUse { node: node.clone(), count: *count });
             }
         }
     }
@@ -280,7 +280,7 @@ impl<'a> Gaps<'a> {
             return;
         }
         if objects.pods.unassigned().len() == objects.pods.len() {
-            return self.add(Kind::Pod, || Evidence::NoRunningPods);
+            return self.add(Kind::Pod, || GapEvidence::NoRunningPods);
         }
         let with_pods: BTreeSet<&Str> = objects.pods.namespaces().collect();
         let has_system_pods =
@@ -296,7 +296,7 @@ impl<'a> Gaps<'a> {
             known.filter(|name| !with_pods.contains(name) && !is_usually_empty(name)).collect();
         if has_kubelets && !has_system_pods || has_budget_without_pods || without_pods.len() > with_pods.len()
         {
-            self.add(Kind::Pod, || Evidence::FewNamespaces(with_pods.into_iter().cloned().collect()));
+            self.add(Kind::Pod, || GapEvidence::FewNamespaces(with_pods.into_iter().cloned().collect()));
         }
     }
 }

@@ -5,7 +5,7 @@ use serde::Serialize;
 
 use super::assumption::Assumption;
 use super::list::Warnings;
-use super::recorded::{Agreement, ComparedVerdict};
+use super::recorded::{ComparedVerdict, VerdictAgreement};
 use super::warning::{Severity, Warning};
 use crate::document::{Block, Detail, Document, Paragraph, Tone};
 use crate::explain::{counted, listed};
@@ -72,26 +72,26 @@ pub fn write_doubt(out: &mut Document, warnings: &Warnings) {
     {
         let text = format!("INCONCLUSIVE: {headline}. The result below may not hold in the cluster.");
         out.answer(text, Tone::Doubtful);
-        write_messages(out, warnings, |agreement| agreement != Agreement::Agrees);
+        write_messages(out, warnings, |agreement| agreement != VerdictAgreement::Agrees);
     }
 }
 
 /// Begins the section that follows a report, with what the cluster's scheduler says about its pods.
 pub fn write_verdicts(out: &mut Document, warnings: &Warnings) {
     out.gap();
-    write_messages(out, warnings, |agreement| agreement != Agreement::Agrees);
+    write_messages(out, warnings, |agreement| agreement != VerdictAgreement::Agrees);
     write_agreement(out, warnings);
 }
 
 /// A message that agrees adds nothing to the report, so only a full document quotes it.
 fn write_agreement(out: &mut Document, warnings: &Warnings) {
     if out.includes(Detail::Full) {
-        return write_messages(out, warnings, |agreement| agreement == Agreement::Agrees);
+        return write_messages(out, warnings, |agreement| agreement == VerdictAgreement::Agrees);
     }
 
     let verdicts = warnings.verdicts();
     let agreeing: Vec<&ComparedVerdict> =
-        verdicts.iter().filter(|it| it.agreement == Agreement::Agrees).collect();
+        verdicts.iter().filter(|it| it.agreement == VerdictAgreement::Agrees).collect();
     let scope = match agreeing[..] {
         [] => return,
         _ if agreeing.len() < verdicts.len() => format!(" for {}", counted(agreeing.len(), "other pod")),
@@ -102,7 +102,7 @@ fn write_agreement(out: &mut Document, warnings: &Warnings) {
 }
 
 /// Adds one paragraph per distinct message, with the age of its first pod.
-fn write_messages(out: &mut Document, warnings: &Warnings, is_shown: fn(Agreement) -> bool) {
+fn write_messages(out: &mut Document, warnings: &Warnings, is_shown: fn(VerdictAgreement) -> bool) {
     let mut groups: Vec<(&ComparedVerdict, Vec<String>)> = Vec::new();
     let mut n_more = 0;
     for verdict in warnings.verdicts().iter().filter(|verdict| is_shown(verdict.agreement)) {
@@ -172,9 +172,9 @@ pub fn json(warnings: &Warnings) -> WarningsDocument<'_> {
         pod: verdict.pod.to_string(),
         message: &verdict.recorded.message,
         agreement: match verdict.agreement {
-            Agreement::Agrees => "agrees",
-            Agreement::NotCompared => "not-compared",
-            Agreement::Disagrees(_) => "disagrees",
+            VerdictAgreement::Agrees => "agrees",
+            VerdictAgreement::NotCompared => "not-compared",
+            VerdictAgreement::Disagrees(_) => "disagrees",
         },
         time: verdict.recorded.at.map(Time::to_rfc3339),
         age_seconds: verdict.recorded.age.map(|age| age.as_secs()),

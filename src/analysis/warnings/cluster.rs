@@ -5,9 +5,9 @@ use std::collections::BTreeSet;
 use schedscope_api::inventory::Inventory;
 use schedscope_api::{Kind, ObjectStore};
 
-use super::gaps::{Evidence, Gaps};
+use super::gaps::{GapEvidence, Gaps};
 use super::list::{Findings, Warnings};
-use super::warning::{Severity, Subject};
+use super::warning::{Severity, WarningSubject};
 
 /// Returns the warnings about a cluster as it was loaded, regardless of any query. Reads every pod once.
 pub fn cluster_warnings(objects: &ObjectStore, inventory: &Inventory) -> Warnings {
@@ -16,13 +16,13 @@ pub fn cluster_warnings(objects: &ObjectStore, inventory: &Inventory) -> Warning
         let is_class =
             matches!(kind, Kind::PriorityClass | Kind::RuntimeClass | Kind::StorageClass | Kind::DeviceClass);
         let severity = match evidence {
-            Evidence::Absent => continue,
+            GapEvidence::Absent => continue,
             // Only new pods and claims need their class.
-            Evidence::Dangling { .. } if is_class => Severity::Note,
+            GapEvidence::Dangling { .. } if is_class => Severity::Note,
             _ if evidence.is_strong() => Severity::Warning,
             _ => Severity::Note,
         };
-        findings.add_general(severity, Subject::Missing(kind, evidence.clone()));
+        findings.add_general(severity, WarningSubject::Missing(kind, evidence.clone()));
     }
     findings.add_omissions(inventory);
     for (scheduler, approximation) in &inventory.approximations {
@@ -30,8 +30,10 @@ pub fn cluster_warnings(objects: &ObjectStore, inventory: &Inventory) -> Warning
     }
     if !inventory.not_simulated.is_empty() {
         let severity = if inventory.is_snapshot { Severity::Note } else { Severity::Warning };
-        findings
-            .add_general(severity, Subject::NotSimulated(inventory.not_simulated.keys().cloned().collect()));
+        findings.add_general(
+            severity,
+            WarningSubject::NotSimulated(inventory.not_simulated.keys().cloned().collect()),
+        );
     }
     findings.finish(true)
 }

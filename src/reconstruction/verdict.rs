@@ -16,7 +16,7 @@ const MAX_PLUGINS: usize = 3;
 
 /// The result of evaluating a pod, relative to the decision of the cluster's scheduler.
 #[derive(Clone, Debug)]
-pub enum Verdict {
+pub enum DecisionVerdict {
     /// No node is feasible, as the cluster's scheduler reports.
     Unschedulable,
     /// The cluster's node is one of these, which have the highest score or are the best candidates for preemption.
@@ -62,7 +62,7 @@ pub enum Contradiction {
     Error(String),
 }
 
-impl Verdict {
+impl DecisionVerdict {
     /// Evaluates `pod` with `profile` on the state of `scheduler`.
     pub fn new(scheduler: &Scheduler, profile: &Framework, pod: &Arc<Pod>, theirs: &Decision) -> Self {
         Self::of_trace(scheduler, profile, scheduler.evaluate_with(profile, pod).as_ref(), theirs)
@@ -141,7 +141,7 @@ impl Verdict {
     }
 }
 
-impl fmt::Display for Verdict {
+impl fmt::Display for DecisionVerdict {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Unschedulable => f.write_str("no node is feasible"),

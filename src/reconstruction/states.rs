@@ -14,7 +14,7 @@ use schedscope_scheduler::input::Input;
 use schedscope_scheduler::plugins::volume_binding::SELECTED_NODE;
 
 use crate::pod_event::Decision;
-use crate::timeline::{Attempt, Event, Order, Timeline};
+use crate::timeline::{Attempt, Event, EventTimeline, Order};
 
 /// How far one watch of the cluster's scheduler may lag behind another.
 const MAX_WATCH_LAG: Duration = Duration::from_millis(250);
@@ -69,7 +69,7 @@ pub struct State {
 impl<'a> Window<'a> {
     /// Collects the events around the decision for `pod` that the event with the number `observed` revealed.
     pub fn new(
-        timeline: &'a Timeline,
+        timeline: &'a EventTimeline,
         pod: &Pod,
         decision: &Decision,
         attempt: &'a Attempt,
@@ -85,7 +85,7 @@ impl<'a> Window<'a> {
 
     /// Like [`Self::new`], for a cycle that selected victims.
     pub(crate) fn of_preemption(
-        timeline: &'a Timeline,
+        timeline: &'a EventTimeline,
         pod: &Pod,
         attempt: &'a Attempt,
         observed: u64,
@@ -95,7 +95,7 @@ impl<'a> Window<'a> {
     }
 
     fn collect(
-        timeline: &'a Timeline,
+        timeline: &'a EventTimeline,
         pod: &Pod,
         outcome: Outcome,
         attempt: &'a Attempt,

@@ -64,18 +64,18 @@ pub struct RecordedVerdict {
 
 /// Whether the simulation reaches the cluster's verdict.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Agreement {
+pub enum VerdictAgreement {
     /// Both reject the pod for the same reasons.
     Agrees,
     /// The simulation cannot evaluate what the cluster's scheduler evaluated.
     NotCompared,
     /// The results differ.
-    Disagrees(Difference),
+    Disagrees(VerdictDifference),
 }
 
 /// How the simulation differs from the cluster's verdict.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Difference {
+pub enum VerdictDifference {
     /// The pod fits in the simulation.
     Fits,
     /// Preemption helps in the simulation only.
@@ -88,9 +88,9 @@ pub enum Difference {
 
 /// The result of comparing the cluster's verdict with an evaluation.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Comparison {
+pub struct VerdictComparison {
     /// Whether the two agree.
-    pub agreement: Agreement,
+    pub agreement: VerdictAgreement,
     /// Whether the evaluation rejects every node for one of the cluster's reasons.
     pub is_confirmed: bool,
     /// The cluster's reasons that the evaluation finds on no node.
@@ -105,7 +105,7 @@ pub struct ComparedVerdict {
     /// The cluster's verdict.
     pub recorded: RecordedVerdict,
     /// Whether the simulation agrees.
-    pub agreement: Agreement,
+    pub agreement: VerdictAgreement,
 }
 
 impl RecordedVerdict {
@@ -176,7 +176,7 @@ impl RecordedVerdict {
     /// A message has only the first rejection of each node, and the order and wording of plugins differ
     /// between versions. So the two agree if the evaluation finds each of the cluster's reasons on some node,
     /// and one of them on every node.
-    pub fn compare(&self, evaluation: &PodEvaluation) -> Comparison {
+    pub fn compare(&self, evaluation: &PodEvaluation) -> VerdictComparison {
         let reasons = self.reasons();
         let theirs: BTreeSet<&str> = reasons.iter().map(|reason| meaning(reason)).collect();
         let mut ours: BTreeSet<&str> = BTreeSet::from([EXCLUDED]);
@@ -195,19 +195,21 @@ impl RecordedVerdict {
             .map(|it| (*it).to_owned())
             .collect();
         let agreement = match &evaluation.trace.outcome {
-            _ if evaluation.nodes.is_empty() => Agreement::NotCompared,
-            CycleOutcome::Tried { .. } if self.is_binding_failure() => Agreement::NotCompared,
-            CycleOutcome::Tried { .. } => Agreement::Disagrees(Difference::Fits),
-            _ if !is_confirmed || !unmatched.is_empty() => Agreement::Disagrees(Difference::Reasons),
+            _ if evaluation.nodes.is_empty() => VerdictAgreement::NotCompared,
+            CycleOutcome::Tried { .. } if self.is_binding_failure() => VerdictAgreement::NotCompared,
+            CycleOutcome::Tried { .. } => VerdictAgreement::Disagrees(VerdictDifference::Fits),
+            _ if !is_confirmed || !unmatched.is_empty() => {
+                VerdictAgreement::Disagrees(VerdictDifference::Reasons)
+            }
             CycleOutcome::Unschedulable { nominated_node: Some(_), .. } if self.denies_preemption() => {
-                Agreement::Disagrees(Difference::Preempts)
+                VerdictAgreement::Disagrees(VerdictDifference::Preempts)
             }
             _ if self.n_nodes().is_some_and(|n| n != evaluation.nodes.len()) => {
-                Agreement::Disagrees(Difference::NodeCount)
+                VerdictAgreement::Disagrees(VerdictDifference::NodeCount)
             }
-            _ => Agreement::Agrees,
+            _ => VerdictAgreement::Agrees,
         };
-        Comparison { agreement, is_confirmed, unmatched }
+        VerdictComparison { agreement, is_confirmed, unmatched }
     }
 
     /// Returns whether the message says that nodes do not match the pod's node selector or node affinity.
@@ -235,7 +237,7 @@ impl RecordedVerdict {
     }
 }
 
-impl Agreement {
+impl VerdictAgreement {
     /// Returns the word that is shown beside the cluster's message.
     pub const fn as_str(self) -> &'static str {
         match self {

@@ -12,7 +12,7 @@ use schedscope_scheduler::trace::{CycleOutcome, CycleTrace};
 use crate::pod_event::{Decision, PodEvent};
 use crate::preemption::{Evictions, n_spared_equals};
 use crate::states::{Deviations, State, Window};
-use crate::verdict::Verdict;
+use crate::verdict::DecisionVerdict;
 
 /// The number of a reconstructed cycle. A scheduler numbers its own cycles from 1.
 pub const RECONSTRUCTED_CYCLE: u64 = 0;
@@ -77,7 +77,7 @@ pub struct Reconstruction {
     /// a selected candidate for preemption only if that is reproduced.
     pub trace: CycleTrace,
     /// How the dry run compares with the decision.
-    pub verdict: Verdict,
+    pub verdict: DecisionVerdict,
     /// How the state differs from the one in which the decision was observed.
     pub deviations: Deviations,
     /// The observed evictions that belong to the decision.
@@ -91,7 +91,7 @@ struct Trial {
     state: State,
     scheduler: Scheduler,
     trace: CycleTrace,
-    verdict: Verdict,
+    verdict: DecisionVerdict,
     /// For a rejection, how far the message equals the real one. `usize::MAX` if nothing could be closer.
     closeness: usize,
     n_runs: usize,
@@ -107,7 +107,7 @@ impl Trial {
                     Decision::Node(_) => scheduler.evaluate(pod)?,
                     Decision::Unschedulable(_) => scheduler.evaluate_with_post_filter(pod)?,
                 };
-                let verdict = Verdict::of_trace(&scheduler, profile, Some(&trace), decision);
+                let verdict = DecisionVerdict::of_trace(&scheduler, profile, Some(&trace), decision);
                 (trace, verdict, 1)
             }
         };
@@ -139,10 +139,12 @@ impl Reconstruction {
     /// Returns how sure the reconstruction is.
     pub fn certainty(&self) -> Certainty {
         match &self.verdict {
-            Verdict::Best(nodes) if nodes.len() > 1 => Certainty::Tied(nodes.len()),
-            Verdict::Best(_) | Verdict::Unschedulable => Certainty::Reproduced,
-            Verdict::Sampled { size, .. } | Verdict::SampledCandidates(size) => Certainty::Sampled(*size),
-            Verdict::Impossible(_) => Certainty::NotReproduced,
+            DecisionVerdict::Best(nodes) if nodes.len() > 1 => Certainty::Tied(nodes.len()),
+            DecisionVerdict::Best(_) | DecisionVerdict::Unschedulable => Certainty::Reproduced,
+            DecisionVerdict::Sampled { size, .. } | DecisionVerdict::SampledCandidates(size) => {
+                Certainty::Sampled(*size)
+            }
+            DecisionVerdict::Impossible(_) => Certainty::NotReproduced,
         }
     }
 

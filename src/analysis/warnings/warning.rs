@@ -6,8 +6,8 @@ use schedscope_scheduler::config::{NotEvaluated, Release};
 
 use super::doubt::Doubt;
 use super::features::Feature;
-use super::gaps::Evidence;
-use super::recorded::Difference;
+use super::gaps::GapEvidence;
+use super::recorded::VerdictDifference;
 use super::unread::Unread;
 use crate::explain::{counted, listed};
 
@@ -52,7 +52,7 @@ pub enum Severity {
 
 /// How missing objects can change the outcome of pods.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Effect {
+pub enum GapEffect {
     /// The pods are unschedulable in the simulation, but may fit in the cluster.
     MayFit,
     /// The pods fit in the simulation, but may not in the cluster.
@@ -74,7 +74,7 @@ pub enum LikelyReason {
     /// This node was created or became ready after the message.
     NewerNode(Str),
     /// Objects of a kind are missing.
-    Missing(Kind, Evidence),
+    Missing(Kind, GapEvidence),
     /// The message has this reason, which no in-tree plugin reports.
     UnknownReason(String),
     /// The cluster changed after the message, or its scheduler has another configuration.
@@ -83,13 +83,13 @@ pub enum LikelyReason {
 
 /// What a warning is about.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Subject {
+pub enum WarningSubject {
     /// The simulation disagrees with the cluster's scheduler.
-    Disagreement(Difference, Vec<LikelyReason>),
+    Disagreement(VerdictDifference, Vec<LikelyReason>),
     /// The input has evidence against an assumption of the simulation.
     Doubt(Doubt),
     /// Objects of a kind are missing.
-    Missing(Kind, Evidence),
+    Missing(Kind, GapEvidence),
     /// The source has not read kinds that no scheduler watches.
     Unread(Unread),
     /// These files could not be parsed to their end, so objects of any kind may be missing.
@@ -128,9 +128,9 @@ pub struct Warning {
     /// How much the warning matters.
     pub severity: Severity,
     /// What the warning is about.
-    pub subject: Subject,
+    pub subject: WarningSubject,
     /// How the outcome of `pods` can change.
-    pub effect: Effect,
+    pub effect: GapEffect,
     /// The affected pods of the answer, sorted. Empty if the warning is about the answer as a whole.
     pub pods: Vec<NamespacedName>,
     /// Whether the input is a recording of a cluster's watches, to which no dump or configuration can be added.
@@ -141,47 +141,49 @@ impl Warning {
     /// Returns the stable code, which is one of [`CODES`].
     pub const fn code(&self) -> &'static str {
         match &self.subject {
-            Subject::Disagreement(..) => "verdict-disagrees",
-            Subject::Doubt(_) => "assumption-doubted",
-            Subject::Unread(unread) => unread.code(),
-            Subject::Missing(_, Evidence::Forbidden) => "kind-forbidden",
-            Subject::Missing(_, Evidence::Unavailable) => "kind-unavailable",
-            Subject::Missing(_, Evidence::Namespaces(_) | Evidence::FewNamespaces(_)) => "namespaces-missing",
-            Subject::Missing(_, Evidence::Skipped { .. }) => "objects-skipped",
-            Subject::Missing(..) => "kind-missing",
-            Subject::UnreadableFiles(_) => "files-unreadable",
-            Subject::NotEvaluated(_) => "scheduler-not-evaluated",
-            Subject::NotSimulated(_) | Subject::UnappliedFiles(_) | Subject::UnsimulatedFeature(_) => {
-                "not-simulated"
+            WarningSubject::Disagreement(..) => "verdict-disagrees",
+            WarningSubject::Doubt(_) => "assumption-doubted",
+            WarningSubject::Unread(unread) => unread.code(),
+            WarningSubject::Missing(_, GapEvidence::Forbidden) => "kind-forbidden",
+            WarningSubject::Missing(_, GapEvidence::Unavailable) => "kind-unavailable",
+            WarningSubject::Missing(_, GapEvidence::Namespaces(_) | GapEvidence::FewNamespaces(_)) => {
+                "namespaces-missing"
             }
-            Subject::OmittedPlugins(_) => "plugins-omitted",
-            Subject::OmittedExtenders(_) => "extenders-omitted",
-            Subject::Approximate(..) => "profile-approximate",
-            Subject::Absent(_) => "kind-absent",
-            Subject::InferredOwners(_) => "owners-inferred",
-            Subject::UnsupportedVersion(_) => "version-unsupported",
-            Subject::UnusedSetting(_) => "setting-unused",
-            Subject::UntrustedSchedulers(_) => "scheduler-untrusted",
+            WarningSubject::Missing(_, GapEvidence::Skipped { .. }) => "objects-skipped",
+            WarningSubject::Missing(..) => "kind-missing",
+            WarningSubject::UnreadableFiles(_) => "files-unreadable",
+            WarningSubject::NotEvaluated(_) => "scheduler-not-evaluated",
+            WarningSubject::NotSimulated(_)
+            | WarningSubject::UnappliedFiles(_)
+            | WarningSubject::UnsimulatedFeature(_) => "not-simulated",
+            WarningSubject::OmittedPlugins(_) => "plugins-omitted",
+            WarningSubject::OmittedExtenders(_) => "extenders-omitted",
+            WarningSubject::Approximate(..) => "profile-approximate",
+            WarningSubject::Absent(_) => "kind-absent",
+            WarningSubject::InferredOwners(_) => "owners-inferred",
+            WarningSubject::UnsupportedVersion(_) => "version-unsupported",
+            WarningSubject::UnusedSetting(_) => "setting-unused",
+            WarningSubject::UntrustedSchedulers(_) => "scheduler-untrusted",
         }
     }
 
     /// Returns the names of the kinds that the warning is about.
     pub fn kinds(&self) -> Vec<&str> {
         match &self.subject {
-            Subject::InferredOwners(kinds) | Subject::NotSimulated(kinds) => {
+            WarningSubject::InferredOwners(kinds) | WarningSubject::NotSimulated(kinds) => {
                 kinds.iter().map(|kind| kind.rsplit('/').next().unwrap_or_default()).collect()
             }
-            Subject::Unread(unread) => unread.kinds.iter().map(|it| it.kind).collect(),
+            WarningSubject::Unread(unread) => unread.kinds.iter().map(|it| it.kind).collect(),
             _ => self.missing_kinds().into_iter().map(Kind::as_str).collect(),
         }
     }
 
     fn missing_kinds(&self) -> Vec<Kind> {
         match &self.subject {
-            Subject::Missing(kind, _) => vec![*kind],
-            Subject::Absent(kinds) => kinds.clone(),
-            Subject::Doubt(doubt) if doubt.is_about_missing_pods() => vec![Kind::Pod],
-            Subject::Disagreement(_, reasons) => {
+            WarningSubject::Missing(kind, _) => vec![*kind],
+            WarningSubject::Absent(kinds) => kinds.clone(),
+            WarningSubject::Doubt(doubt) if doubt.is_about_missing_pods() => vec![Kind::Pod],
+            WarningSubject::Disagreement(_, reasons) => {
                 let kind = |reason: &LikelyReason| match reason {
                     LikelyReason::Missing(kind, _) => Some(*kind),
                     LikelyReason::NodeCount { recorded, loaded } if recorded > loaded => Some(Kind::Node),
@@ -196,40 +198,44 @@ impl Warning {
     /// Returns a few words for a header, such as `PersistentVolumeClaims missing`.
     pub fn summary(&self) -> String {
         match &self.subject {
-            Subject::Disagreement(..) => "the cluster's scheduler disagrees".to_owned(),
-            Subject::Doubt(doubt) => doubt.summary().to_owned(),
-            Subject::Unread(unread) => unread.summary(),
-            Subject::Missing(kind, evidence) => {
+            WarningSubject::Disagreement(..) => "the cluster's scheduler disagrees".to_owned(),
+            WarningSubject::Doubt(doubt) => doubt.summary().to_owned(),
+            WarningSubject::Unread(unread) => unread.summary(),
+            WarningSubject::Missing(kind, evidence) => {
                 let state = match evidence {
-                    Evidence::Forbidden => "forbidden",
-                    Evidence::Unavailable => "unavailable",
-                    Evidence::Namespaces(_) | Evidence::FewNamespaces(_) => "of some namespaces only",
-                    Evidence::Skipped { .. } => "skipped",
+                    GapEvidence::Forbidden => "forbidden",
+                    GapEvidence::Unavailable => "unavailable",
+                    GapEvidence::Namespaces(_) | GapEvidence::FewNamespaces(_) => "of some namespaces only",
+                    GapEvidence::Skipped { .. } => "skipped",
                     _ => "missing",
                 };
                 format!("{} {state}", plural(kind.as_str()))
             }
-            Subject::UnreadableFiles(files) => format!("{} unreadable", counted(files.len(), "file")),
-            Subject::UnappliedFiles(files) => format!("{} not applied", counted(files.len(), "file")),
-            Subject::NotEvaluated(scheduler) => format!("scheduler {scheduler} not evaluated"),
-            Subject::NotSimulated(_) => format!("{} not simulated", listed(&self.kinds(), 2)),
-            Subject::OmittedPlugins(plugins) => format!("{} omitted", counted(plugins.len(), "plugin")),
-            Subject::OmittedExtenders(extenders) => {
+            WarningSubject::UnreadableFiles(files) => format!("{} unreadable", counted(files.len(), "file")),
+            WarningSubject::UnappliedFiles(files) => format!("{} not applied", counted(files.len(), "file")),
+            WarningSubject::NotEvaluated(scheduler) => format!("scheduler {scheduler} not evaluated"),
+            WarningSubject::NotSimulated(_) => format!("{} not simulated", listed(&self.kinds(), 2)),
+            WarningSubject::OmittedPlugins(plugins) => {
+                format!("{} omitted", counted(plugins.len(), "plugin"))
+            }
+            WarningSubject::OmittedExtenders(extenders) => {
                 format!("{} omitted", counted(extenders.len(), "extender"))
             }
-            Subject::UnsimulatedFeature(feature) => format!("{} not simulated", feature.name()),
-            Subject::Approximate(..) => "approximate profile".to_owned(),
-            Subject::Absent(kinds) => format!("{} absent", counted(kinds.len(), "kind")),
-            Subject::InferredOwners(_) => "owners inferred".to_owned(),
-            Subject::UnusedSetting(
+            WarningSubject::UnsimulatedFeature(feature) => format!("{} not simulated", feature.name()),
+            WarningSubject::Approximate(..) => "approximate profile".to_owned(),
+            WarningSubject::Absent(kinds) => format!("{} absent", counted(kinds.len(), "kind")),
+            WarningSubject::InferredOwners(_) => "owners inferred".to_owned(),
+            WarningSubject::UnusedSetting(
                 UnusedSetting::FeatureGates { .. } | UnusedSetting::UnsupportedGates(_),
             ) => "feature gates differ".to_owned(),
-            Subject::UnusedSetting(UnusedSetting::EmulatedVersion { .. }) => {
+            WarningSubject::UnusedSetting(UnusedSetting::EmulatedVersion { .. }) => {
                 "emulated version not simulated".to_owned()
             }
-            Subject::UnusedSetting(UnusedSetting::ServerVersion(_)) => "conflicting versions".to_owned(),
-            Subject::UntrustedSchedulers(_) => "scheduler configuration not used".to_owned(),
-            Subject::UnsupportedVersion(SelectedVersion { cluster, release }) => {
+            WarningSubject::UnusedSetting(UnusedSetting::ServerVersion(_)) => {
+                "conflicting versions".to_owned()
+            }
+            WarningSubject::UntrustedSchedulers(_) => "scheduler configuration not used".to_owned(),
+            WarningSubject::UnsupportedVersion(SelectedVersion { cluster, release }) => {
                 format!(
                     "Kubernetes {} simulated as {}",
                     cluster.version.without_patch(),
@@ -243,12 +249,12 @@ impl Warning {
     pub fn message(&self) -> String {
         let pods = listed(&self.pods.iter().map(ToString::to_string).collect::<Vec<_>>(), N_NAMES);
         match &self.subject {
-            Subject::Disagreement(difference, reasons) => {
+            WarningSubject::Disagreement(difference, reasons) => {
                 let ours = match difference {
-                    Difference::Fits => "the simulation finds a node",
-                    Difference::Preempts => "the simulation finds victims to preempt",
-                    Difference::Reasons => "the simulation finds different reasons",
-                    Difference::NodeCount => "the simulation has a different number of nodes",
+                    VerdictDifference::Fits => "the simulation finds a node",
+                    VerdictDifference::Preempts => "the simulation finds victims to preempt",
+                    VerdictDifference::Reasons => "the simulation finds different reasons",
+                    VerdictDifference::NodeCount => "the simulation has a different number of nodes",
                 };
                 let reasons: Vec<String> = reasons.iter().map(reason_clause).collect();
                 format!(
@@ -256,14 +262,14 @@ impl Warning {
                     reasons.join("; ")
                 )
             }
-            Subject::Doubt(doubt) => doubt.message(),
-            Subject::Unread(unread) => unread.message(),
-            Subject::Missing(kind, evidence) => {
+            WarningSubject::Doubt(doubt) => doubt.message(),
+            WarningSubject::Unread(unread) => unread.message(),
+            WarningSubject::Missing(kind, evidence) => {
                 let consequence = match self.effect {
                     _ if self.pods.is_empty() => String::new(),
-                    Effect::MayFit => format!(": {pods} may fit in the cluster"),
-                    Effect::MayNotFit => format!(": {pods} may not fit in the cluster"),
-                    Effect::MayDiffer => format!(" for {pods}"),
+                    GapEffect::MayFit => format!(": {pods} may fit in the cluster"),
+                    GapEffect::MayNotFit => format!(": {pods} may not fit in the cluster"),
+                    GapEffect::MayDiffer => format!(" for {pods}"),
                 };
                 let clause = evidence_clause(*kind, evidence);
                 let state = if self.severity >= Severity::Note { "may be" } else { "is" };
@@ -272,43 +278,45 @@ impl Warning {
                     purpose(*kind)
                 )
             }
-            Subject::UnreadableFiles(files) => {
+            WarningSubject::UnreadableFiles(files) => {
                 format!(
                     "Objects of any kind may be missing because of syntax errors in {}.",
                     listed(files, N_NAMES)
                 )
             }
-            Subject::UnappliedFiles(files) => format!(
+            WarningSubject::UnappliedFiles(files) => format!(
                 "Not applied: {}. Pods that these files would create or change are not part of the result.",
                 listed(files, N_NAMES)
             ),
-            Subject::NotEvaluated(scheduler) => format!("Not evaluated: {pods}: {}", NotEvaluated(scheduler)),
-            Subject::UnsimulatedFeature(feature) => format!(
+            WarningSubject::NotEvaluated(scheduler) => {
+                format!("Not evaluated: {pods}: {}", NotEvaluated(scheduler))
+            }
+            WarningSubject::UnsimulatedFeature(feature) => format!(
                 "The simulation lacks feature gates for {}, so the cluster may decide otherwise for {pods}.",
                 feature.name()
             ),
-            Subject::UnusedSetting(UnusedSetting::UnsupportedGates(gates)) => {
+            WarningSubject::UnusedSetting(UnusedSetting::UnsupportedGates(gates)) => {
                 format!("{gates} is not simulated for this Kubernetes version, so the default is used.")
             }
-            Subject::NotSimulated(types) => format!(
+            WarningSubject::NotSimulated(types) => format!(
                 "Not simulated: {}. Pods that these objects would create are not part of the result.",
                 listed(types, 6)
             ),
-            Subject::OmittedPlugins(plugins) => format!(
+            WarningSubject::OmittedPlugins(plugins) => format!(
                 "Plugins omitted from the configuration: {}. The cluster's scheduler may reject or prefer other nodes.",
                 plugins.join(", ")
             ),
-            Subject::OmittedExtenders(extenders) => format!(
+            WarningSubject::OmittedExtenders(extenders) => format!(
                 "Extenders omitted from the configuration: {}. The cluster's scheduler may reject or prefer other nodes.",
                 extenders.join(", ")
             ),
-            Subject::Approximate(scheduler, Approximation::Preset(preset)) => format!(
+            WarningSubject::Approximate(scheduler, Approximation::Preset(preset)) => format!(
                 "The preset {preset} for the scheduler {scheduler} is approximate. The cluster's scheduler may select other nodes."
             ),
-            Subject::Approximate(scheduler, Approximation::Substitute(profile)) => format!(
+            WarningSubject::Approximate(scheduler, Approximation::Substitute(profile)) => format!(
                 "The scheduler {scheduler} is approximated by the profile {profile}. Its own rules are not evaluated."
             ),
-            Subject::Absent(kinds) => {
+            WarningSubject::Absent(kinds) => {
                 let names: Vec<String> = kinds.iter().map(|kind| plural(kind.as_str())).collect();
                 let mut purposes: Vec<&str> = Vec::new();
                 for purpose in kinds.iter().map(|kind| purpose(*kind)) {
@@ -319,7 +327,7 @@ impl Warning {
                 let (names, purposes) = (listed(&names, usize::MAX), listed(&purposes, usize::MAX));
                 format!("{names} are not in the input. If the cluster has any, they affect {purposes}.")
             }
-            Subject::UnsupportedVersion(SelectedVersion { cluster, release }) => {
+            WarningSubject::UnsupportedVersion(SelectedVersion { cluster, release }) => {
                 let minor = |release: Option<Release>| release.unwrap_or_default().version().without_patch();
                 format!(
                     "Kubernetes {} is outside the supported range, {} to {}. The scheduler of {release} is simulated \
@@ -329,21 +337,21 @@ impl Warning {
                     minor(Release::all().next_back()),
                 )
             }
-            Subject::UnusedSetting(UnusedSetting::FeatureGates { pod, .. }) => {
+            WarningSubject::UnusedSetting(UnusedSetting::FeatureGates { pod, .. }) => {
                 format!("The scheduler {pod} has other feature gates, so its decisions may differ.")
             }
-            Subject::UnusedSetting(UnusedSetting::EmulatedVersion { pod, version }) => format!(
+            WarningSubject::UnusedSetting(UnusedSetting::EmulatedVersion { pod, version }) => format!(
                 "The {} emulates version {version}. Emulation is not simulated, so the cluster's decisions may differ.",
                 pod.as_ref().map_or_else(|| "API server".to_owned(), |pod| format!("scheduler {pod}"))
             ),
-            Subject::UnusedSetting(UnusedSetting::ServerVersion(version)) => {
+            WarningSubject::UnusedSetting(UnusedSetting::ServerVersion(version)) => {
                 format!("The input has more than one server version, and {version} is not used.")
             }
-            Subject::UntrustedSchedulers(objects) => format!(
+            WarningSubject::UntrustedSchedulers(objects) => format!(
                 "Scheduler settings outside kube-system are not used, because a tenant can create them: {}.",
                 listed(objects, N_NAMES)
             ),
-            Subject::InferredOwners(kinds) => {
+            WarningSubject::InferredOwners(kinds) => {
                 let kinds: Vec<String> = kinds.iter().map(|kind| plural(kind)).collect();
                 format!(
                     "The owners of {pods} are not in the input ({}). They are inferred from their pods.",
@@ -366,49 +374,49 @@ impl Warning {
             names.join(",")
         };
         Some(match &self.subject {
-            Subject::Disagreement(..) if self.is_observed => {
+            WarningSubject::Disagreement(..) if self.is_observed => {
                 "The cluster's message may be older than this state. The explain command reports the rejection on \
                  the state of its time."
                     .to_owned()
             }
-            Subject::Doubt(doubt) => doubt.remedy().to_owned(),
-Subject::Unread(unread) => unread.remedy(),
-            Subject::Missing(kind, Evidence::Forbidden) => {
+            WarningSubject::Doubt(doubt) => doubt.remedy().to_owned(),
+WarningSubject::Unread(unread) => unread.remedy(),
+            WarningSubject::Missing(kind, GapEvidence::Forbidden) => {
                 format!(
                     "Use credentials for which this succeeds: kubectl auth can-i list {} -A",
                     kind.resource()
                 )
             }
-            Subject::Missing(_, Evidence::Skipped { .. }) | Subject::UnreadableFiles(_) => {
+            WarningSubject::Missing(_, GapEvidence::Skipped { .. }) | WarningSubject::UnreadableFiles(_) => {
                 "Correct the input; --strict prints each error.".to_owned()
             }
-            Subject::UnappliedFiles(_) => {
+            WarningSubject::UnappliedFiles(_) => {
                 "Correct invalid workloads, and pass the output of helm template or kubectl kustomize instead of its sources.".to_owned()
             }
-            Subject::UnusedSetting(UnusedSetting::FeatureGates { gates, .. }) => {
+            WarningSubject::UnusedSetting(UnusedSetting::FeatureGates { gates, .. }) => {
                 format!("Use them with --feature-gates={gates}")
             }
-            Subject::UnusedSetting(UnusedSetting::EmulatedVersion { .. }) => {
+            WarningSubject::UnusedSetting(UnusedSetting::EmulatedVersion { .. }) => {
                 "Set the feature gates of that version with --feature-gates.".to_owned()
             }
-            Subject::UnusedSetting(UnusedSetting::ServerVersion(_)) => {
+            WarningSubject::UnusedSetting(UnusedSetting::ServerVersion(_)) => {
                 "Check that all files are from one cluster, and remove the outdated version.".to_owned()
             }
-            Subject::UntrustedSchedulers(_) => {
+            WarningSubject::UntrustedSchedulers(_) => {
                 "If they are those of a scheduler of this cluster, pass its ConfigMap with --config.".to_owned()
             }
-            Subject::UnsimulatedFeature(_) => {
+            WarningSubject::UnsimulatedFeature(_) => {
                 "Pass the scheduler's --feature-gates. If they are not simulated, rely on the pod's Events.".to_owned()
             }
-            Subject::NotSimulated(_) => "Add the pods or workloads that they create to the input.".to_owned(),
-            Subject::Disagreement(Difference::Fits, reasons)
+            WarningSubject::NotSimulated(_) => "Add the pods or workloads that they create to the input.".to_owned(),
+            WarningSubject::Disagreement(VerdictDifference::Fits, reasons)
                 if reasons.contains(&LikelyReason::ChangeOrConfiguration) =>
             {
                 "Create a new dump, and specify the scheduler's configuration with --config. If the disagreement \
                  remains, the scheduler's cache may be stale, which a restart of kube-scheduler clears."
                     .to_owned()
             }
-            Subject::Disagreement(..) if kinds.is_empty() => {
+            WarningSubject::Disagreement(..) if kinds.is_empty() => {
                 "Create a new dump, and specify the scheduler's configuration with --config.".to_owned()
             }
             _ if kinds.is_empty() => return None,
@@ -435,24 +443,24 @@ fn plural(kind: &str) -> String {
 }
 
 /// Describes evidence in a clause about the input.
-fn evidence_clause(kind: Kind, evidence: &Evidence) -> String {
+fn evidence_clause(kind: Kind, evidence: &GapEvidence) -> String {
     let kinds = plural(kind.as_str());
     let namespaces = |names: &[Str]| {
         format!("{} {}", if names.len() == 1 { "namespace" } else { "namespaces" }, listed(names, N_NAMES))
     };
     match evidence {
-        Evidence::Absent => format!("it has no {kinds}"),
-        Evidence::NoRunningPods => "it has no running Pods".to_owned(),
-        Evidence::FewNamespaces(names) => format!("it has {kinds} of {} only", namespaces(names)),
-        Evidence::Namespaces(names) => format!("{kinds} were listed in {} only", namespaces(names)),
-        Evidence::Forbidden => format!("listing {kinds} is forbidden"),
-        Evidence::Unavailable => format!("listing {kinds} failed or has not finished"),
-        Evidence::Skipped { count: 1, file } => format!("an invalid {kind} in {file} was skipped"),
-        Evidence::Skipped { count, file } => {
+        GapEvidence::Absent => format!("it has no {kinds}"),
+        GapEvidence::NoRunningPods => "it has no running Pods".to_owned(),
+        GapEvidence::FewNamespaces(names) => format!("it has {kinds} of {} only", namespaces(names)),
+        GapEvidence::Namespaces(names) => format!("{kinds} were listed in {} only", namespaces(names)),
+        GapEvidence::Forbidden => format!("listing {kinds} is forbidden"),
+        GapEvidence::Unavailable => format!("listing {kinds} failed or has not finished"),
+        GapEvidence::Skipped { count: 1, file } => format!("an invalid {kind} in {file} was skipped"),
+        GapEvidence::Skipped { count, file } => {
             format!("{count} invalid {kinds} were skipped, the first in {file}")
         }
-        Evidence::Truncated(file) => format!("the list of {kinds} in {file} is truncated or damaged"),
-        Evidence::Replicas(WorkloadWithoutPods { kind, key, ready, found }) => {
+        GapEvidence::Truncated(file) => format!("the list of {kinds} in {file} is truncated or damaged"),
+        GapEvidence::Replicas(WorkloadWithoutPods { kind, key, ready, found }) => {
             let loaded = if *found == 0 {
                 "none is in the input".to_owned()
             } else {
@@ -460,7 +468,7 @@ fn evidence_clause(kind: Kind, evidence: &Evidence) -> String {
             };
             format!("the status of {kind} {key} counts {}, but {loaded}", counted(*ready, "ready pod"))
         }
-        Evidence::Dangling { from: (from, key), name, is_absent } => {
+        GapEvidence::Dangling { from: (from, key), name, is_absent } => {
             let state = match from {
                 Kind::Pod => "running",
                 Kind::ResourceClaim => "allocated",
@@ -472,13 +480,13 @@ fn evidence_clause(kind: Kind, evidence: &Evidence) -> String {
                 format!("some {kinds} are missing, such as {name}, which the {state} {from} {key} uses")
             }
         }
-        Evidence::VolumesInUse { node, count } => {
+        GapEvidence::VolumesInUse { node, count } => {
             format!("node {node} has {} in use, but no pod with a volume", counted(*count, "volume"))
         }
-        Evidence::MoreNodes { recorded, loaded } => {
+        GapEvidence::MoreNodes { recorded, loaded } => {
             format!("it has {loaded} of the {recorded} Nodes that the cluster's scheduler counted")
         }
-        Evidence::Rejected(pod) => {
+        GapEvidence::Rejected(pod) => {
             format!("Pods appear to be missing, because {pod} fits in the simulation but not in the cluster")
         }
     }
@@ -492,7 +500,7 @@ fn reason_clause(reason: &LikelyReason) -> String {
         LikelyReason::NewerNode(node) => format!("node {node} was created or became ready after the message"),
         LikelyReason::Missing(
             Kind::Pod,
-            evidence @ (Evidence::NoRunningPods | Evidence::FewNamespaces(_)),
+            evidence @ (GapEvidence::NoRunningPods | GapEvidence::FewNamespaces(_)),
         ) => {
             format!("the input lacks pods of other namespaces ({})", evidence_clause(Kind::Pod, evidence))
         }

@@ -6,10 +6,10 @@ use schedscope_api::inventory::{Approximation, Inventory};
 use schedscope_api::{Kind, NamespacedName, SelectedVersion, Str};
 
 use super::assumption::Assumption;
-use super::gaps::Evidence;
-use super::recorded::{Agreement, ComparedVerdict};
+use super::gaps::GapEvidence;
+use super::recorded::{ComparedVerdict, VerdictAgreement};
 use super::unread::{Unread, UnreadKind, UnreadReason, Unwatched};
-use super::warning::{Effect, Severity, Subject, Warning};
+use super::warning::{GapEffect, Severity, Warning, WarningSubject};
 
 /// The warnings of an answer or a cluster, and the cluster's verdicts that belong beside the answer.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -46,7 +46,9 @@ impl Warnings {
         let mut rest = self.clone();
         rest.verdicts.retain(|verdict| {
             let message = verdict.recorded.message.trim_end_matches('.');
-            verdict.agreement != Agreement::NotCompared || message.is_empty() || !report.contains(message)
+            verdict.agreement != VerdictAgreement::NotCompared
+                || message.is_empty()
+                || !report.contains(message)
         });
         rest
     }
@@ -55,7 +57,7 @@ impl Warnings {
     #[must_use]
     pub fn without_version(&self) -> Self {
         let mut rest = self.clone();
-        rest.warnings.retain(|warning| !matches!(warning.subject, Subject::UnsupportedVersion(_)));
+        rest.warnings.retain(|warning| !matches!(warning.subject, WarningSubject::UnsupportedVersion(_)));
         rest
     }
 
@@ -71,8 +73,9 @@ impl Warnings {
 
     /// Whether the answer would be inconclusive even if its source had read every kind.
     pub(crate) fn has_contrary_evidence(&self) -> bool {
-        self.iter()
-            .any(|it| it.severity == Severity::Inconclusive && !matches!(it.subject, Subject::Unread(_)))
+        self.iter().any(|it| {
+            it.severity == Severity::Inconclusive && !matches!(it.subject, WarningSubject::Unread(_))
+        })
     }
 
     /// Returns the summaries of the most severe warnings on one line, or `None` if there are only notes.
@@ -134,51 +137,60 @@ impl Warnings {
 
 fn sort(warnings: &mut [Warning]) {
     warnings.sort();
-    warnings.sort_by_key(|warning| !matches!(warning.subject, Subject::Disagreement(..)));
+    warnings.sort_by_key(|warning| !matches!(warning.subject, WarningSubject::Disagreement(..)));
 }
 
 /// Collects findings and merges those with the same subject.
 #[derive(Debug, Default)]
 pub(super) struct Findings {
-    found: BTreeMap<Subject, Vec<(Severity, Effect, Option<NamespacedName>)>>,
+    found: BTreeMap<WarningSubject, Vec<(Severity, GapEffect, Option<NamespacedName>)>>,
     pub verdicts: Vec<ComparedVerdict>,
     pub assumptions: BTreeSet<Assumption>,
 }
 
 impl Findings {
     /// Adds a finding about a pod, or about the answer as a whole.
-    pub fn add(&mut self, severity: Severity, subject: Subject, effect: Effect, pod: Option<NamespacedName>) {
+    pub fn add(
+        &mut self,
+        severity: Severity,
+        subject: WarningSubject,
+        effect: GapEffect,
+        pod: Option<NamespacedName>,
+    ) {
         self.found.entry(subject).or_default().push((severity, effect, pod));
     }
 
     /// Adds a finding about the answer as a whole.
-    pub(crate) fn add_general(&mut self, severity: Severity, subject: Subject) {
-        self.add(severity, subject, Effect::MayDiffer, None);
+    pub(crate) fn add_general(&mut self, severity: Severity, subject: WarningSubject) {
+        self.add(severity, subject, GapEffect::MayDiffer, None);
     }
 
     /// Adds the findings that affect every answer.
     pub(crate) fn add_omissions(&mut self, inventory: &Inventory) {
         self.add_unsupported(Severity::Warning, inventory.version);
         for setting in &inventory.unused_settings {
-            self.add_general(Severity::Warning, Subject::UnusedSetting(setting.clone()));
+            self.add_general(Severity::Warning, WarningSubject::UnusedSetting(setting.clone()));
         }
         if !inventory.untrusted_schedulers.is_empty() {
             let objects = inventory.untrusted_schedulers.iter().cloned().collect();
-            self.add_general(Severity::Note, Subject::UntrustedSchedulers(objects));
+            self.add_general(Severity::Note, WarningSubject::UntrustedSchedulers(objects));
         }
         let unreadable = inventory.skipped_objects.iter().filter(|object| object.kind.is_empty());
         let files: BTreeSet<String> = unreadable.map(|object| object.file.clone()).collect();
         if !files.is_empty() {
-            self.add_general(Severity::Warning, Subject::UnreadableFiles(files.into_iter().collect()));
+            self.add_general(Severity::Warning, WarningSubject::UnreadableFiles(files.into_iter().collect()));
         }
         self.add_unapplied(Severity::Warning, inventory);
         if !inventory.omitted_plugins.is_empty() {
-            self.add_general(Severity::Warning, Subject::OmittedPlugins(inventory.omitted_plugins.clone()));
+            self.add_general(
+                Severity::Warning,
+                WarningSubject::OmittedPlugins(inventory.omitted_plugins.clone()),
+            );
         }
         if !inventory.omitted_extenders.is_empty() {
             self.add_general(
                 Severity::Warning,
-                Subject::OmittedExtenders(inventory.omitted_extenders.clone()),
+                WarningSubject::OmittedExtenders(inventory.omitted_extenders.clone()),
             );
         }
     }
@@ -187,7 +199,7 @@ impl Findings {
     pub(super) fn add_unread(&mut self, needed: &BTreeSet<Unwatched>, inventory: &Inventory) {
         let mut by_reason: BTreeMap<UnreadReason, Vec<UnreadKind>> = BTreeMap::new();
         for (reason, unread) in needed.iter().flat_map(|group| group.unread_in(inventory)) {
-            let is_same = |subject: &Subject| matches!(subject, Subject::Missing(kind, _) if kind.as_str() == unread.kind);
+            let is_same = |subject: &WarningSubject| matches!(subject, WarningSubject::Missing(kind, _) if kind.as_str() == unread.kind);
             self.found.retain(|subject, findings| {
                 !is_same(subject) || findings.iter().any(|(severity, ..)| *severity == Severity::Inconclusive)
             });
@@ -197,14 +209,14 @@ impl Findings {
         }
 
         for (reason, kinds) in by_reason {
-            self.add_general(Severity::Inconclusive, Subject::Unread(Unread { reason, kinds }));
+            self.add_general(Severity::Inconclusive, WarningSubject::Unread(Unread { reason, kinds }));
         }
     }
 
     /// Adds a version for which only the nearest release can be simulated.
     pub(crate) fn add_unsupported(&mut self, severity: Severity, version: Option<SelectedVersion>) {
         if let Some(version) = version.filter(|version| !version.is_supported()) {
-            self.add_general(severity, Subject::UnsupportedVersion(version));
+            self.add_general(severity, WarningSubject::UnsupportedVersion(version));
         }
     }
 
@@ -213,7 +225,7 @@ impl Findings {
         if !inventory.unapplied_files.is_empty() {
             self.add_general(
                 severity,
-                Subject::UnappliedFiles(inventory.unapplied_files.iter().cloned().collect()),
+                WarningSubject::UnappliedFiles(inventory.unapplied_files.iter().cloned().collect()),
             );
         }
     }
@@ -229,13 +241,18 @@ impl Findings {
             Approximation::Preset(_) => Severity::Note,
             Approximation::Substitute(_) => Severity::Warning,
         };
-        self.add(severity, Subject::Approximate(scheduler.clone(), how.clone()), Effect::MayDiffer, pod);
+        self.add(
+            severity,
+            WarningSubject::Approximate(scheduler.clone(), how.clone()),
+            GapEffect::MayDiffer,
+            pod,
+        );
     }
 
     /// Removes the notes about what only may be missing.
     pub(crate) fn remove_suspicions(&mut self) {
         self.found.retain(|subject, findings| {
-            !matches!(subject, Subject::Missing(..) | Subject::InferredOwners(_))
+            !matches!(subject, WarningSubject::Missing(..) | WarningSubject::InferredOwners(_))
                 || findings.iter().any(|finding| finding.0 < Severity::Note)
         });
     }
@@ -248,7 +265,7 @@ impl Findings {
             let Some(severity) = findings.iter().map(|finding| finding.0).min() else { continue };
             findings.retain(|finding| finding.0 == severity);
             let pods: BTreeSet<NamespacedName> = findings.iter().filter_map(|it| it.2.clone()).collect();
-            if let (Severity::Note | Severity::Detail, Subject::Missing(kind, Evidence::Absent)) =
+            if let (Severity::Note | Severity::Detail, WarningSubject::Missing(kind, GapEvidence::Absent)) =
                 (severity, &subject)
             {
                 let (kinds, all_pods) = absent.entry(severity).or_default();
@@ -257,8 +274,8 @@ impl Findings {
                 continue;
             }
             let effects = findings.iter().filter(|finding| finding.2.is_some()).map(|finding| finding.1);
-            let effect = effects.reduce(|a, b| if a == b { a } else { Effect::MayDiffer });
-            let effect = effect.unwrap_or(Effect::MayDiffer);
+            let effect = effects.reduce(|a, b| if a == b { a } else { GapEffect::MayDiffer });
+            let effect = effect.unwrap_or(GapEffect::MayDiffer);
             let severity = if is_certain { severity.max(Severity::Warning) } else { severity };
             warnings.push(Warning {
                 severity,
@@ -269,15 +286,22 @@ impl Findings {
             });
         }
         for (severity, (kinds, pods)) in absent {
-            let (subject, pods) = (Subject::Absent(kinds), pods.into_iter().collect());
-            warnings.push(Warning { severity, subject, effect: Effect::MayDiffer, pods, is_observed: false });
+            let (subject, pods) = (WarningSubject::Absent(kinds), pods.into_iter().collect());
+            warnings.push(Warning {
+                severity,
+                subject,
+                effect: GapEffect::MayDiffer,
+                pods,
+                is_observed: false,
+            });
         }
         // A note repeats a disagreement or a doubt that has its kind as the reason.
-        let others =
-            warnings.iter().filter(|it| matches!(it.subject, Subject::Disagreement(..) | Subject::Doubt(_)));
+        let others = warnings
+            .iter()
+            .filter(|it| matches!(it.subject, WarningSubject::Disagreement(..) | WarningSubject::Doubt(_)));
         let named: BTreeSet<String> = others.flat_map(Warning::kinds).map(str::to_owned).collect();
         warnings.retain(|it| {
-            !matches!((it.severity, &it.subject), (Severity::Note, Subject::Missing(kind, _)) if named.contains(kind.as_str()))
+            !matches!((it.severity, &it.subject), (Severity::Note, WarningSubject::Missing(kind, _)) if named.contains(kind.as_str()))
         });
         sort(&mut warnings);
         Warnings { warnings, verdicts: self.verdicts, assumptions: self.assumptions }

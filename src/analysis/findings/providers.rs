@@ -9,7 +9,7 @@ use std::sync::Arc;
 use schedscope_api::inventory::Coverage;
 use schedscope_api::node_selector::{NodeRequirement, RequiredNodeAffinity};
 use schedscope_api::objects::{
-    Node, NodeCondition, NodeSelectorRequirement, ObjectMeta, Pod, PodSpec, Taint,
+    Node, NodeCondition, NodeSelectorRequirement, ObjectMeta, Pod, PodReadiness, PodSpec, Taint,
 };
 use schedscope_api::startup::StartupError;
 use schedscope_api::webhooks::unreachable_webhook;
@@ -20,14 +20,14 @@ use schedscope_scheduler::plugins::helper::taints::untolerated;
 
 use super::vendors::{stem_of, suggests_device, vendor_of};
 use super::webhooks::SilentWebhook;
-use crate::assumed::dependencies::claim_keys;
 use crate::causes::outside::provisioner::{csi_driver, is_csi_driver};
 use crate::causes::outside::{CreateFailure, missing_pods, top_controller, unready_condition};
 use crate::causes::{
-    AffinityTargets, Cause, ClaimProblem, ClusterState, Outcome, OutsideCause, TaintClass, WorkloadName,
-    as_clause, daemon_node, diagnose_causes, known_taint,
+    AffinityTargets, Cause, ClaimProblem, ClusterState, DiagnosisOutcome, OutsideCause, TaintClass,
+    WorkloadName, as_clause, daemon_node, diagnose_causes, known_taint,
 };
 use crate::explain::selectors::describe;
+use crate::warnings::dependencies::claim_keys;
 
 /// Maximum number of nodes on which the pod of a provider is looked for.
 const MAX_NODES: usize = 50;
@@ -282,7 +282,7 @@ fn workloads(cluster: ClusterState<'_>) -> impl Iterator<Item = WorkloadRef<'_>>
 
 /// A running pod counts as ready if the input omits its conditions.
 pub(super) fn is_ready(pod: &Pod) -> bool {
-    pod.status.phase == "Running" && pod.condition("Ready").is_none_or(|it| it.status == "True")
+    pod.status.phase == "Running" && pod.readiness() != PodReadiness::NotReady
 }
 
 struct Search<'a> {
@@ -351,7 +351,7 @@ impl<'a> Search<'a> {
             return Provider::Ready(pod.key());
         }
         match diagnose_causes(self.cluster, pod).outcome {
-            Outcome::Blocked(cause) if pod.status.phase != "Running" => {
+            DiagnosisOutcome::Blocked(cause) if pod.status.phase != "Running" => {
                 Provider::Pending(pod.key(), Box::new(cause))
             }
             _ => {

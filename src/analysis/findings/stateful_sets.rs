@@ -4,7 +4,7 @@ use schedscope_api::objects::Pod;
 use schedscope_api::workloads::{StatefulSetSpec, Workload, WorkloadSpec};
 use schedscope_sandbox::workloads::{Owner, WorkloadOrigin};
 
-use super::findings::Finding;
+use super::finding::Finding;
 use crate::causes::{Cause, ClusterState, OutsideCause, outside};
 
 /// Returns the evidence that a pod keeps an old revision until it is deleted. `cause` is what blocks it.

@@ -26,15 +26,17 @@ mod render;
 mod unread;
 mod warning;
 
-pub use answer::{Answer, Aspect, Outcome};
+pub use answer::{Answer, Aspect, StatedOutcome};
 pub(crate) use assumption::Action;
 pub use checked::Checked;
 pub use cluster::cluster_warnings;
 pub use doubt::Doubt;
 pub use features::Feature;
-pub use gaps::Evidence;
+pub use gaps::GapEvidence;
 pub use list::Warnings;
-pub use recorded::{Agreement, ComparedVerdict, Comparison, Difference, RecordedVerdict};
+pub use recorded::{
+    ComparedVerdict, RecordedVerdict, VerdictAgreement, VerdictComparison, VerdictDifference,
+};
 pub use render::{WarningsDocument, json, write_caveats, write_doubt, write_qualified, write_verdicts};
 pub use unread::Unread;
-pub use warning::{CODES, Effect, LikelyReason, Severity, Subject, Warning};
+pub use warning::{CODES, GapEffect, LikelyReason, Severity, Warning, WarningSubject};

@@ -15,7 +15,7 @@ use crate::pod_event::{PodEvent, PodEventKind};
 use crate::preemption::Evictions;
 use crate::reconstruction::{MissingInput, Observed, Reconstruction};
 use crate::states::Window;
-use crate::timeline::{Attempt, Delivery, Timeline};
+use crate::timeline::{Attempt, Delivery, EventTimeline};
 
 /// How long a scheduler's write may wait for its rate limiter.
 pub(crate) const MAX_WRITE_DELAY: Duration = Duration::from_secs(10);
@@ -64,7 +64,7 @@ impl Entry {
 }
 
 pub(crate) struct Period {
-    timeline: Timeline,
+    timeline: EventTimeline,
     entries: Vec<Entry>,
     /// The watch events, of which the first has the number `first_number`.
     inputs: Vec<(Time, Input)>,
@@ -80,10 +80,11 @@ impl Period {
         inputs.retain(|(_, input)| {
             matches!(input, Input::Added(_) | Input::Updated { .. } | Input::Deleted(_))
         });
-        let (mut timeline, mut entries) = (Timeline::complete(), Vec::new());
+        let (mut timeline, mut entries) = (EventTimeline::complete(), Vec::new());
         let mut record = |at: Time, input: &Input, delivery: Delivery| {
             let (number, events) = (timeline.next_number(), PodEvent::of_input(at, input));
-            let attempt_in = |timeline: &Timeline| timeline.pending().get(events.last()?.pod.uid()).cloned();
+            let attempt_in =
+                |timeline: &EventTimeline| timeline.pending().get(events.last()?.pod.uid()).cloned();
             let before = attempt_in(&timeline);
             timeline.record(input, delivery, &initial, at);
             let attempt = before.or_else(|| attempt_in(&timeline));

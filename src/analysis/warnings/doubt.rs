@@ -9,7 +9,7 @@ use std::sync::Arc;
 use schedscope_api::autoscaling::GroupId;
 use schedscope_api::control_plane::Component;
 use schedscope_api::inventory::{Coverage, Unprocessed};
-use schedscope_api::objects::Pod;
+use schedscope_api::objects::{Pod, PodReadiness};
 use schedscope_api::webhooks::{CONFIGURATIONS, unreachable_webhook};
 use schedscope_api::{NamespacedName, ObjectStore, Str, Time};
 use schedscope_sandbox::{LoadedState, Sandbox};
@@ -23,7 +23,7 @@ use crate::causes::outside::{
 };
 use crate::causes::{ClusterState, OutsideCause, TerminationBlock, WorkloadName, as_clause, outside};
 use crate::explain::listed;
-use crate::observed::control_plane::{ComponentState, Outage, last_created};
+use crate::findings::control_plane::{ComponentState, Outage, last_created};
 
 /// An assumption, and what the input shows against it.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -222,7 +222,7 @@ fn webhook_may_not_fail(cluster: ClusterState<'_>, name: &Str) -> Option<Observa
 /// Whether there are pods, and each reports that it is not ready.
 fn are_all_unready<'a>(pods: impl Iterator<Item = &'a Arc<Pod>>) -> bool {
     let mut pods = pods.peekable();
-    pods.peek().is_some() && pods.all(|pod| pod.condition("Ready").is_some_and(|it| it.status == "False"))
+    pods.peek().is_some() && pods.all(|pod| pod.readiness() == PodReadiness::NotReady)
 }
 
 fn failed_create(cluster: ClusterState<'_>, source: &PodSource) -> Option<Observation> {

@@ -95,14 +95,14 @@ pub(crate) struct Event {
 
 /// The watch events of a cluster, and the attempts that they imply. By default, only the recent ones are retained.
 #[derive(Clone, Debug, Default)]
-pub struct Timeline {
+pub struct EventTimeline {
     events: VecDeque<Event>,
     pending: BTreeMap<Uid, Attempt>,
     next_number: u64,
     is_complete: bool,
 }
 
-impl Timeline {
+impl EventTimeline {
     /// Creates a timeline that retains all events, including those that affect only preemption.
     pub(crate) fn complete() -> Self {
         Self { is_complete: true, ..Self::default() }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use schedscope_api::control_plane::{Component, Halted};
 use schedscope_api::inventory::Inventory;
-use schedscope_api::objects::{Node, Pod};
+use schedscope_api::objects::{Node, Pod, PodReadiness};
 use schedscope_api::time::format_age;
 use schedscope_api::{Duration, NamespacedName, ObjectStore, Str, Time};
 use schedscope_sandbox::store::node_state::is_down;
@@ -114,7 +114,7 @@ fn instances(component: Component, objects: &ObjectStore) -> BTreeMap<Str, bool>
         for (_, pod) in objects.pods.range(first..end).filter(|(_, pod)| pod.is_static()) {
             let node = &pod.spec.node_name;
             if *pod.metadata.name == format!("{name}-{node}") {
-                let is_ready = pod.condition("Ready").is_none_or(|it| it.status == "True");
+                let is_ready = pod.readiness() != PodReadiness::NotReady;
                 instances.insert(node.clone(), is_ready && !objects.node(node).is_some_and(|it| is_down(it)));
             }
         }

@@ -9,7 +9,7 @@ use std::fmt;
 use schedscope_api::objects::Pod;
 use schedscope_api::{Duration, NamespacedName, Str, Time, Uid};
 
-pub use schedscope_observation::Decision;
+pub use schedscope_reconstruction::Decision;
 
 const MAX_COMPARISONS: usize = 1_000;
 
@@ -94,13 +94,13 @@ impl Case {
 
 /// The open predictions and completed comparisons.
 #[derive(Clone, Debug, Default)]
-pub struct Observer {
+pub struct AgreementTracker {
     predictions: BTreeMap<Uid, Prediction>,
     comparisons: VecDeque<Comparison>,
     counts: BTreeMap<Agreement, u64>,
 }
 
-impl Observer {
+impl AgreementTracker {
     /// Stores this scheduler's prediction for a pod.
     pub fn predict(&mut self, pod: &Pod, decision: Decision, at: Time) {
         let prediction = Prediction { pod: pod.key(), decision, at };
