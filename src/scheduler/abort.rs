@@ -17,6 +17,8 @@ pub(crate) fn abort(scheduler: &mut Scheduler, message: &str) {
     if is_evicting || !scheduler.is_in_cycle() && !scheduler.has_stepped_binding_cycle() {
         return;
     }
+
+    // Calls that are still outstanding belong to the aborted phase, so their results are discarded.
     for id in std::mem::take(&mut scheduler.external_calls).keys() {
         scheduler.pending_effects.remove(id);
     }
@@ -24,14 +26,17 @@ pub(crate) fn abort(scheduler: &mut Scheduler, message: &str) {
     for run in scheduler.preemption_runs.extract_if(.., |run| !run.is_started) {
         scheduler.shared.preemption.preempting.remove(&run.preemptor.uid);
     }
+
     let status = Status::error(message);
     let bindings: Vec<Uid> = unsent_bindings(scheduler).map(|cycle| cycle.queued.uid().clone()).collect();
     for uid in bindings {
         fail_binding(scheduler, uid, &status);
     }
+
     for cycle in unreserve(scheduler, &status) {
         requeue(scheduler, cycle, &status);
     }
+
     scheduler.drive();
 }
 
@@ -55,16 +60,19 @@ pub(crate) fn fail_binding(scheduler: &mut Scheduler, uid: Uid, status: &Status)
 fn unreserve(scheduler: &mut Scheduler, status: &Status) -> Vec<Cycle> {
     let n_effects = scheduler.effects.len();
     let profiles = Arc::clone(&scheduler.shared.profiles);
+
     let mut current = scheduler.cycle.take();
     if let Some(cycle) = current.as_mut().filter(|cycle| cycle.assumed.is_some())
         && let Some(framework) = framework_of(&profiles, &cycle.profile_name)
     {
         scheduler.unreserve_and_forget(cycle, framework);
     }
+
     let cycles = match scheduler.group {
         Some(_) => pod_group_cycle::abort(scheduler, status.clone()),
         None => Vec::from_iter(current),
     };
+
     // PreBind has not run, so Unreserve has nothing of this cycle to revert in the cluster.
     for effect in scheduler.effects.drain(n_effects..) {
         scheduler.pending_effects.remove(&effect.id);

@@ -18,7 +18,7 @@ impl Scheduler {
     /// Returns the next Permit timeout or PreBind poll time.
     pub fn next_wait_deadline(&self) -> Option<Time> {
         // Binding cycles are paused during a pod group cycle. Those that become due resume after it.
-        let pre_bind = self.binding_cycles.next_wake_up().filter(|_| self.group.is_none());
+        let pre_bind = if self.group.is_none() { self.binding_cycles.next_wake_up() } else { None };
         self.shared.waiting_pods.next_deadline().into_iter().chain(pre_bind).min()
     }
 
@@ -30,26 +30,25 @@ impl Scheduler {
         if self.is_in_cycle() {
             return Vec::new();
         }
-        let mut preemptions: Vec<ReadyTask> = self
-            .preemption_runs
-            .iter()
-            .filter_map(|run| {
-                let task = BackgroundTask::Preemption(run.preemptor.uid.clone());
-                Some(ReadyTask { task, since: run.ready_since?, has_waited: false, waited_in: None })
-            })
-            .collect();
-        let mut bindings: Vec<ReadyTask> = self
-            .binding_cycles
-            .iter()
-            .filter_map(|binding| {
-                let task = BackgroundTask::Binding(binding.cycle.queued.uid().clone());
-                let has_waited = binding.has_waited && !binding.has_priority;
-                let waited_in = binding.waited_in;
-                Some(ReadyTask { task, since: binding.ready_since?, has_waited, waited_in })
-            })
-            .collect();
+
+        let mut preemptions = Vec::new();
+        for run in &self.preemption_runs {
+            let Some(since) = run.ready_since else { continue };
+            let task = BackgroundTask::Preemption(run.preemptor.uid.clone());
+            preemptions.push(ReadyTask { task, since, has_waited: false, waited_in: None });
+        }
         preemptions.sort_by_key(|task| task.since);
+
+        let mut bindings = Vec::new();
+        for binding in self.binding_cycles.iter() {
+            let Some(since) = binding.ready_since else { continue };
+            let task = BackgroundTask::Binding(binding.cycle.queued.uid().clone());
+            let has_waited = binding.has_waited && !binding.has_priority;
+            bindings.push(ReadyTask { task, since, has_waited, waited_in: binding.waited_in });
+        }
         bindings.sort_by_key(|task| task.since);
+
+        // The binding cycle with priority comes first, then the preemptions, then the other binding cycles.
         let prioritized = self.binding_cycles.iter().find(|binding| binding.has_priority);
         let prioritized =
             prioritized.map(|binding| BackgroundTask::Binding(binding.cycle.queued.uid().clone()));

@@ -148,6 +148,7 @@ impl Reuse<'_> {
         if !self.competes_again(previous_node)? {
             return Ok(());
         }
+
         // Drawn even if scoring fails: replays depend on the sequence of random numbers.
         let randomizer = randomizer(self.shared, self.options.tie_break);
         let since = self.framework.metering.stamp();
@@ -156,6 +157,7 @@ impl Reuse<'_> {
             let profile = &*self.cycle.profile_name;
             self.framework.metering.take(Measurement::BatchRescored { profile, since });
         }
+
         ranking.insert(previous_node.clone(), randomizer, outcome?);
         Ok(())
     }
@@ -207,7 +209,8 @@ impl Reuse<'_> {
         let mut state = self.cycle.state.clone();
         // The next rescoring requires the raw scores, even if the cycle is not traced.
         state.skip_evidence = false;
-        let (handle, pod) = (self.shared.handle(self.framework), self.cycle.pod_info());
+        let handle = self.shared.handle(self.framework);
+        let pod = self.cycle.pod_info();
         let (status, _) = self.framework.run_pre_score_plugins(&handle, &mut state, pod, candidates);
         if !status.is_success() {
             return Err(FlushReason::PreScoreError);

@@ -45,6 +45,7 @@ impl Scheduler {
     pub(super) fn begin_binding_cycle(&mut self, mut cycle: Cycle) {
         let host = cycle.host.clone().unwrap_or_default();
         let uid = cycle.queued.uid().clone();
+
         let outcome = if self.shared.waiting_pods.get(&uid).is_some() {
             self.record_stage(&cycle.queued.pod().key(), PodStage::Permit);
             CycleOutcome::Waiting { node: host.clone() }
@@ -55,6 +56,7 @@ impl Scheduler {
             trace.outcome = outcome;
             trace.next = Some(Phase::WaitOnPermit);
         });
+
         let binding = BindingCycle {
             host,
             since: self.shared.now,
@@ -74,6 +76,7 @@ impl Scheduler {
             watched: Vec::new(),
             cycle,
         };
+
         let is_stepped = binding.cycle.is_stepped;
         self.binding_cycles.push(binding);
         if is_stepped {
@@ -92,6 +95,7 @@ impl Scheduler {
         if self.group.is_some() {
             return;
         }
+
         self.binding_cycles.wake_expired(self.shared.now);
         let mut from = 0;
         loop {
@@ -142,6 +146,7 @@ impl Scheduler {
             BindingStage::Bind => self.bind(&mut binding, framework),
             BindingStage::PostBind => self.post_bind(&mut binding, framework),
         };
+
         match progress {
             Progress::Advanced => {
                 let next = binding.stage.phase();
@@ -160,10 +165,12 @@ impl Scheduler {
                 let since = binding.cycle.queued.initial_attempt_timestamp.unwrap_or(self.shared.now);
                 let wait = self.shared.now.saturating_since(since);
                 self.record_stage(&binding.cycle.queued.pod().key(), PodStage::Bound(wait));
+
                 if !self.options.gates.has(Behavior::SinglePodEventHandler) {
                     // DIVERGES: kube-scheduler v1.34 and older keep a deleted pod assumed if its binding succeeds.
                     self.release_orphaned_assumption(binding.cycle.queued.pod());
                 }
+
                 let node = binding.host;
                 binding.cycle.update_trace(|trace| trace.next = None);
                 self.finish_trace(binding.cycle, CycleOutcome::Bound { node });
@@ -187,6 +194,7 @@ impl Scheduler {
             let will_wait = self.shared.waiting_pods.get(assumed.uid()).is_some();
             return if will_wait { Progress::Advanced } else { self.wait_on_permit(binding) };
         }
+
         let handle = self.shared.handle(framework);
         let (status, verdicts) =
             framework.run_pre_bind_pre_flights(&handle, &mut binding.cycle.state, &assumed, &binding.host);
@@ -194,7 +202,10 @@ impl Scheduler {
         if !status.is_success() && !status.is_skip() {
             return Progress::Failed(Failure::Status(status));
         }
+
         binding.has_pre_bind_work = status.is_success();
+
+        // The pod will not be bound at once, so its node is published for other components to account for.
         let will_wait = self.shared.waiting_pods.get(assumed.uid()).is_some();
         if binding.has_pre_bind_work || will_wait {
             let nomination = NominatingInfo::Override(binding.host.clone());
@@ -206,6 +217,7 @@ impl Scheduler {
                 return Progress::Blocked;
             }
         }
+
         binding.stage = BindingStage::WaitOnPermit;
         if will_wait { Progress::Advanced } else { self.wait_on_permit(binding) }
     }
@@ -240,10 +252,12 @@ impl Scheduler {
                 signal.clone()
             }
         };
+
         if let Some(since) = binding.stage_stamp.take() {
             self.shared.metering().take(Measurement::PermitWait { code: status.code(), since });
         }
         self.shared.waiting_pods.remove(&uid);
+
         if status.is_rejected() {
             return Progress::Failed(rejection_while_waiting(&binding.host, status));
         }
@@ -251,11 +265,13 @@ impl Scheduler {
             let text = format!("waiting on permit for pod: {}", status.message());
             return Progress::Failed(Failure::Status(Status::error(text)));
         }
+
         // No later stage can make the pod unschedulable, so its in-flight events are no longer needed.
         self.queue.done(&uid);
         self.record_stage(&binding.cycle.queued.pod().key(), PodStage::Binding);
         let node = binding.host.clone();
         binding.cycle.update_trace(|trace| trace.outcome = CycleOutcome::Binding { node });
+
         binding.stage = BindingStage::PreBind;
         binding.stage_stamp = self.shared.metering().stamp();
         Progress::Advanced
@@ -267,10 +283,12 @@ impl Scheduler {
         if self.call_binder(binding, &assumed) {
             return Progress::Blocked;
         }
+
         let mut verdicts = Vec::new();
         for plugin in &framework.plugins.bind {
             let Some(bind) = plugin.as_bind() else { continue };
             let name = plugin.name();
+
             binding.cycle.state.begin_call();
             let action =
                 bind.bind(&self.shared.handle(framework), &mut binding.cycle.state, &assumed, &binding.host);
@@ -279,13 +297,16 @@ impl Scheduler {
                 BindAction::PostBinding => Status::SUCCESS,
                 BindAction::Done(status) => status.clone(),
             };
+
             let returned =
                 if action == BindAction::PostBinding { Returned::Blocked } else { Returned::Status(&status) };
             binding.cycle.state.end_call(|| Call::new(Method::Bind, name, returned));
             verdicts.push(PluginVerdict::new(name, &status));
+
             if action == BindAction::Skip {
                 continue;
             }
+
             binding.cycle.update_trace(|trace| {
                 trace.bind = Some(verdicts);
                 trace.phase = Phase::Bind;
@@ -301,11 +322,13 @@ impl Scheduler {
                 binding.stage = BindingStage::BindCalled;
                 return Progress::Blocked;
             }
+
             return match bind_failure(name, status) {
                 None => self.binding_done(binding),
                 Some(failure) => Progress::Failed(failure),
             };
         }
+
         Progress::Failed(Failure::Status(Status::skip()))
     }
 
@@ -317,6 +340,7 @@ impl Scheduler {
         result: Result<(), ApiFailure>,
     ) {
         let Some((number, mut binding)) = self.binding_cycles.take(uid) else { return };
+
         let status = result.map_or_else(Status::error, |()| Status::SUCCESS);
         binding.cycle.state.report(|| Call::new(Method::Bind, plugin, Returned::Status(&status)));
         let verdict = PluginVerdict::new(plugin, &status);
@@ -325,13 +349,15 @@ impl Scheduler {
                 *last = verdict;
             }
         });
+
         match bind_failure(plugin, status) {
             None => {
                 self.binding_done(&mut binding);
                 self.resume_after_bind(number, binding);
             }
             Some(failure) => {
-                let (profile, since) = (&binding.cycle.profile_name, binding.stage_stamp);
+                let profile = &binding.cycle.profile_name;
+                let since = binding.stage_stamp;
                 self.shared.metering().point(profile, "Bind", Code::Error, since);
                 self.fail_bind(*binding, failure);
             }
@@ -348,6 +374,7 @@ impl Scheduler {
         let extenders = Arc::clone(&self.shared.extenders);
         let Some(extender) = extenders.get(index) else { return };
         let Some((number, mut binding)) = self.binding_cycles.take(uid) else { return };
+
         match extender.bind_response(response) {
             Ok(()) => {
                 self.binding_done(&mut binding);
@@ -395,8 +422,10 @@ impl Scheduler {
     fn record_bound_metrics(&self, binding: &BindingCycle) {
         let metering = self.shared.metering();
         metering.point(&binding.cycle.profile_name, "Bind", Code::Success, binding.stage_stamp);
+
         metering.record_with(|meter| {
-            let (cycle, queued) = (&binding.cycle, &binding.cycle.queued);
+            let cycle = &binding.cycle;
+            let queued = &cycle.queued;
             meter.take(Measurement::Bound {
                 profile: &cycle.profile_name,
                 pod: &queued.pod().key(),
@@ -437,16 +466,19 @@ impl Scheduler {
         let can_forget = self.options.gates.has(Behavior::SinglePodEventHandler)
             || self.cache.is_assumed_pod(&assumed_pod);
         let is_forgotten = self.unreserve_and_forget(&mut binding.cycle, framework) && can_forget;
+
         let object = Object::Pod(Arc::clone(&assumed_pod));
         let is_rejection = failure.is_rejection();
         if is_forgotten && !is_rejection {
             self.move_all(ClusterEvent::ASSIGNED_POD_DELETE, Some(&object), None, None);
         }
+
         let nominating_info = self.nomination_after_failure();
         let report = self.handle_scheduling_failure(binding.cycle, failure, &nominating_info);
         if !is_forgotten || !is_rejection {
             return;
         }
+
         match report {
             // Requeue other pods only after the failure has been reported.
             Some(id) => {
@@ -483,22 +515,22 @@ impl Scheduler {
 
     /// Rejects waiting pods whose Permit timeout has expired.
     pub(super) fn time_out_waiting_pods(&mut self, now: Time) {
-        let expired: Vec<(Time, Uid, Str, Duration)> = self
-            .shared
-            .waiting_pods
-            .late(now)
-            .filter_map(|waiting| {
-                let (deadline, plugin) = waiting.deadline()?;
-                let timeout = waiting.pending_plugins.get(plugin).copied()?;
-                Some((deadline, waiting.pod_info.uid().clone(), plugin.clone(), timeout))
-            })
-            .collect();
+        let mut expired = Vec::new();
+        for waiting in self.shared.waiting_pods.late(now) {
+            if let Some((deadline, plugin)) = waiting.deadline()
+                && let Some(timeout) = waiting.pending_plugins.get(plugin)
+            {
+                expired.push((deadline, waiting.pod_info.uid().clone(), plugin.clone(), *timeout));
+            }
+        }
+
         for (deadline, uid, plugin, timeout) in expired {
             let message = format!(
                 "rejected due to timeout after waiting {} at plugin {plugin}",
                 schedscope_api::time::go_duration(timeout)
             );
             self.shared.waiting_pods.reject(&uid, &plugin, &message);
+
             if let Some(binding) = self.binding_cycles.get_mut(&uid) {
                 binding.ready_since.get_or_insert(deadline);
             }

@@ -155,7 +155,8 @@ impl Saved for BindingCycles {
     }
 
     fn restore(saved: &Value, reader: &StateReader<'_>) -> Result<Self, RestoreError> {
-        let (next_number, ready) = (reader.field(saved, "next_number")?, reader.field(saved, "ready")?);
+        let next_number = reader.field(saved, "next_number")?;
+        let ready = reader.field(saved, "ready")?;
         let mut all = Self { next_number, ready, ..Self::default() };
         let numbers: BTreeSet<BindingNumber> = reader.field(saved, "numbers")?;
         let cycles: Vec<BindingCycle> = reader.field(saved, "cycles")?;

@@ -13,10 +13,12 @@ impl Scheduler {
         if is_step {
             self.mark_step_start();
         }
+
         // A group cycle starts by popping all members, and may wait for the API calls of each.
         if is_step && self.options.is_grouping && !self.shared.pod_groups.is_empty() && !self.is_in_cycle() {
             self.keep_cycle_origin(command.clone());
         }
+
         match command {
             // A cycle that is blocked on an external result resumes when the result arrives.
             Command::ScheduleOne | Command::NextPhase

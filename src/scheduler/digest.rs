@@ -30,7 +30,9 @@ impl Scheduler {
             add(&mut digest);
             digest.finish()
         };
-        let (shared, counts) = (&self.shared, &self.counts);
+        let shared = &self.shared;
+        let counts = &self.counts;
+
         vec![
             ("clock", part(&|digest| _ = digest.u64(shared.now.as_nanos()).len(self.next_start_node_index))),
             ("random", part(&|digest| _ = digest.u64(shared.rng.borrow().state()))),
@@ -80,6 +82,7 @@ impl Scheduler {
         if let Some(group) = &self.group {
             group.digest(digest);
         }
+
         if let Some(cycle) = &self.cycle {
             digest.str(cycle.queued.uid()).str(cycle.next.as_str()).len(cycle.feasible.len());
             digest.str(cycle.host.as_deref().unwrap_or_default());
@@ -87,11 +90,13 @@ impl Scheduler {
                 digest.i64(*total);
             }
         }
+
         digest.len(self.binding_cycles.len());
         for binding in self.binding_cycles.iter() {
             digest.str(binding.cycle.queued.uid()).str(&binding.host).len(binding.stage as usize);
             digest.bool(binding.cycle.is_stepped).str(binding.cancelled.as_deref().unwrap_or_default());
         }
+
         digest.len(self.shared.waiting_pods.len());
         for waiting in self.shared.waiting_pods.iter() {
             digest.str(waiting.pod_info.uid()).str(&waiting.node_name);
@@ -100,6 +105,7 @@ impl Scheduler {
                 digest.str(plugin).u64(u64::try_from(timeout.as_nanos()).unwrap_or(u64::MAX));
             }
         }
+
         digest.len(self.preemption_runs.len()).len(self.shared.preemption.preempting.len());
         for uid in &self.shared.preemption.preempting {
             digest.str(uid);

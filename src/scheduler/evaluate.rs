@@ -63,11 +63,13 @@ impl Scheduler {
             // Plugins look up the latest version of the pod, which may be hypothetical.
             self.shared.objects.pods.insert(pod.key(), Arc::clone(pod));
         }
+
         self.cache.update_snapshot(&mut self.shared.snapshot);
         let pod_info = PodInfo::with_options(Arc::clone(pod), self.shared.request_options);
         let queued = QueuedPodInfo::new(Arc::new(pod_info), self.shared.now);
         let mut cycle = self.new_cycle(queued, self.counts.cycles);
         self.add_trace(&mut cycle, PoppedFrom::ActiveQ);
+
         let outcome = loop {
             let phase = cycle.next;
             let next = match phase {
@@ -87,6 +89,7 @@ impl Scheduler {
                     };
                 }
             };
+
             let state = cycle.state.clone();
             cycle.update_trace(|trace| {
                 trace.phase = phase;
@@ -95,6 +98,7 @@ impl Scheduler {
                 }
                 trace.cycle_state = state;
             });
+
             match next {
                 Next::Phase(next) => cycle.next = next,
                 Next::Failed(failure, nominating) if failure.is_rejection() => {
@@ -109,6 +113,7 @@ impl Scheduler {
                 Next::Bind | Next::Tried(_) => break CycleOutcome::InProgress,
             }
         };
+
         cycle.update_trace(|trace| {
             trace.outcome = outcome;
             trace.next = None;

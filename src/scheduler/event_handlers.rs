@@ -52,6 +52,7 @@ impl Scheduler {
                     }
                     (false, false) => {}
                 }
+
                 self.shared.objects.insert(new.clone());
                 self.log.pod_names.insert(new_pod);
                 self.update_pod(old_pod, Arc::clone(new_pod));
@@ -119,6 +120,7 @@ impl Scheduler {
             }
             _ => return,
         };
+
         let event = ClusterEvent::new(resource, action);
         if self.shared.profiles.values().any(|profile| profile.hints.is_registered_event(&event)) {
             self.dispatch_event_to_queue(event, old, new, None);
@@ -168,7 +170,8 @@ impl Scheduler {
 
     fn update_node_in_cache(&mut self, old: &Arc<Node>, new: &Arc<Node>) {
         self.cache.put_node(Arc::clone(new));
-        let (old_object, new_object) = (Object::Node(Arc::clone(old)), Object::Node(Arc::clone(new)));
+        let old_object = Object::Node(Arc::clone(old));
+        let new_object = Object::Node(Arc::clone(new));
         for event in node_scheduling_properties_change(new, old) {
             self.dispatch_event_to_queue(event, Some(&old_object), Some(&new_object), None);
         }
@@ -275,10 +278,12 @@ impl Scheduler {
     }
 
     fn update_pod_in_scheduling_queue(&mut self, old: &Arc<Pod>, new: &Arc<Pod>) {
-        let (old_version, new_version) = (&old.metadata.resource_version, &new.metadata.resource_version);
+        let old_version = &old.metadata.resource_version;
+        let new_version = &new.metadata.resource_version;
         if old_version == new_version && !new_version.is_empty() {
             return;
         }
+
         self.put_pod_group_member(new);
         if self.cache.is_assumed_pod(new) {
             let is_deleted = new.is_terminating() && !old.is_terminating();
@@ -287,11 +292,13 @@ impl Scheduler {
             }
             return;
         }
+
         let pod_info = self.shared.pod_info(Arc::clone(new));
         let since = self.shared.metering().stamp();
         let changes = self.queue.update(&self.shared.queue_env(), Some(old), pod_info);
         self.shared.nominator.apply(&self.shared.objects, changes);
         self.record_event_latency(&ClusterEvent::unscheduled_pod(self.gates(), ActionType::UPDATE), since);
+
         let nominated = &old.status.nominated_node_name;
         if !nominated.is_empty() && *nominated != new.status.nominated_node_name {
             self.requeue_after_nomination_removed(old);
@@ -379,7 +386,8 @@ impl Scheduler {
         let updated = self.cache.update_pod(old, self.shared.pod_info(Arc::clone(&new)));
         self.record_cache_error(updated);
         let events = pod_scheduling_properties_change(&new, old, self.gates());
-        let (old_object, new_object) = (Object::Pod(Arc::clone(old)), Object::Pod(new));
+        let old_object = Object::Pod(Arc::clone(old));
+        let new_object = Object::Pod(new);
         for event in events {
             self.dispatch_event_to_queue(event, Some(&old_object), Some(&new_object), None);
         }

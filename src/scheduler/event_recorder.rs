@@ -95,11 +95,13 @@ impl EventRecorder {
             version: metadata.map_or_else(|| "".into(), |metadata| Str::from(&*metadata.resource_version)),
             related: related.map(Pod::key),
         };
+
         if let Some(recorded) = self.recorded.get_mut(&key) {
             recorded.count += 1;
             recorded.last = now;
             return (recorded.count == 2).then(|| recorded.series());
         }
+
         let namespace = &event.regarding.namespace;
         let namespace: Str = if namespace.is_empty() { "default".into() } else { namespace.clone() };
         let name = format!("{}.{:x}", event.regarding.name, now.as_nanos());
@@ -116,11 +118,15 @@ impl EventRecorder {
             "note": event.note,
             "type": event.type_,
         });
+
         // kube-scheduler v1.36 sets no related object for an eviction: the value that it passes to its
         // recorder is not an API object (`Obj` in `preemption/executor.go`), so the recorder omits it.
-        if let Some(related) = related.filter(|_| event.reason != "Preempted") {
+        if let Some(related) = related
+            && event.reason != "Preempted"
+        {
             body["related"] = reference(&related.key(), Some(related));
         }
+
         // A pod is bound only once.
         if event.reason != "Scheduled" && self.recorded.len() < MAX_RECORDED {
             self.recorded.insert(key, RecordedEvent { body: body.to_string().into(), last: now, count: 1 });

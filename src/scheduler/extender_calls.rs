@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use crate::framework::extender::{EXTENDER_NAME, Extender, ExtenderResponse};
+use crate::framework::extender::{EXTENDER_NAME, Extender};
 use crate::framework::runtime::PluginScores;
 use crate::framework::{Framework, NodeInfo, PodInfo, Status, static_name};
 use schedscope_api::Str;
@@ -40,11 +40,13 @@ impl Scheduler {
         if !self.has_filter_extender(cycle) {
             return Ok(passed);
         }
+
         let mut feasible: Vec<Arc<NodeInfo>> = passed.list(&self.shared.snapshot).iter().cloned().collect();
         let before = if trace.verdicts.is_empty() { Vec::new() } else { feasible.clone() };
         let pod = Arc::clone(cycle.queued.pod());
         let handle = self.shared.handle(framework);
         let mut statuses: BTreeMap<Str, Status> = BTreeMap::new();
+
         for (index, extender) in self.shared.extenders.iter().enumerate() {
             if feasible.is_empty() {
                 break;
@@ -52,11 +54,13 @@ impl Scheduler {
             if !extender.is_interested(&pod) || !extender.is_filter() {
                 continue;
             }
+
             // Without a response the phase is abandoned, so the return value is ignored.
             let Some(response) = handle.call_extender(extender.filter_call(index, &pod, &feasible)) else {
                 return Ok(FeasibleNodes::FromExtender(Vec::new()));
             };
             let result = extender.filter_response(&response, &feasible);
+
             if cycle.trace.is_some() {
                 let mut call = traced_call(EXTENDER_NAME, extender, feasible.iter());
                 match &result {
@@ -65,6 +69,7 @@ impl Scheduler {
                 }
                 trace.extenders.push(call);
             }
+
             match result {
                 Ok(result) => {
                     let unresolvable = &result.failed_and_unresolvable;
@@ -85,6 +90,8 @@ impl Scheduler {
                 }
             }
         }
+
+        // The trace shows the nodes that the extenders have removed as rejected.
         for node in before {
             let position = self.shared.snapshot.position(node.name());
             let is_feasible = feasible.iter().any(|feasible_node| feasible_node.name() == node.name());
@@ -98,6 +105,7 @@ impl Scheduler {
                 *verdict = NodeVerdict::Rejected(status.with_plugin(EXTENDER_NAME));
             }
         }
+
         record_statuses(cycle, trace, statuses);
         Ok(FeasibleNodes::FromExtender(feasible))
     }
@@ -113,34 +121,35 @@ impl Scheduler {
         let handle = self.shared.handle(framework);
         let pod = cycle.queued.pod();
         let feasible = cycle.feasible.list(&self.shared.snapshot);
-        let responses: Vec<(usize, Option<ExtenderResponse>)> = self
-            .shared
-            .extenders
-            .iter()
-            .enumerate()
-            .filter(|(_, extender)| extender.is_interested(pod) && extender.is_prioritizer())
-            .map(|(index, extender)| {
+
+        let mut responses = Vec::new();
+        for (index, extender) in self.shared.extenders.iter().enumerate() {
+            if extender.is_interested(pod) && extender.is_prioritizer() {
                 let nodes: Vec<Arc<NodeInfo>> = feasible.iter().cloned().collect();
-                (index, handle.call_extender(extender.prioritize_call(index, pod, &nodes)))
-            })
-            .collect();
-        let (mut calls, mut columns) = (Vec::new(), Vec::new());
+                responses.push((index, handle.call_extender(extender.prioritize_call(index, pod, &nodes))));
+            }
+        }
+
+        let mut calls = Vec::new();
+        let mut columns = Vec::new();
         for (index, response) in responses {
-            let (Some(extender), Some(response)) = (self.shared.extenders.get(index), response) else {
-                continue;
-            };
+            let Some(extender) = self.shared.extenders.get(index) else { continue };
+            let Some(response) = response else { continue };
+
             let scores = extender.prioritize_response(&response);
             let mut by_node: BTreeMap<&str, i64> = BTreeMap::new();
             for (host, score) in scores.iter().flatten() {
                 let sum = by_node.entry(host).or_default();
                 *sum = sum.wrapping_add(*score);
             }
+
             let raw: Vec<i64> =
                 feasible.iter().map(|node| by_node.get(node.name().as_ref()).copied().unwrap_or(0)).collect();
             let normalized: Vec<i64> = raw.iter().map(|score| score.wrapping_mul(SCORE_SCALE)).collect();
             for (total, score) in totals.iter_mut().zip(&normalized) {
                 *total = total.wrapping_add(score.wrapping_mul(extender.weight));
             }
+
             if cycle.trace.is_some() {
                 let plugin = if self.shared.extenders.len() == 1 { EXTENDER_NAME } else { numbered(index) };
                 let error = scores.as_ref().err().map(ToString::to_string);

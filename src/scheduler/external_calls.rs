@@ -48,12 +48,16 @@ impl Scheduler {
             self.shared.call_results.borrow_mut().clear();
             return false;
         }
+
         let external_calls = self.shared.call_results.borrow_mut().take_missing();
+
+        // The phase runs again once the results have arrived, so everything that it did is undone.
         self.shared.take_requests();
         self.shared.rng.replace(checkpoint.rng);
         self.shared.states = checkpoint.states;
         self.next_start_node_index = checkpoint.next_start_node_index;
         self.cycle = Some(checkpoint.cycle);
+
         for call in external_calls {
             let id = self.emit(match call.clone() {
                 ExternalCall::Extender(call) => EffectKind::CallExtender(call),
@@ -91,7 +95,8 @@ impl Scheduler {
                     }
                     (None, Ok(_)) => {}
                     (None, Err(failure)) => {
-                        let (kind, key) = (write.object.kind(), write.object.key());
+                        let kind = write.object.kind();
+                        let key = write.object.key();
                         self.record_internal_error(&format!(
                             "{plugin}: {} {kind} {key}: {failure}",
                             write.verb.as_str()

@@ -99,9 +99,11 @@ impl Scheduler {
     /// Ends the attempt of a failed pod that is not requeued. kube-scheduler does so after the status patch, which
     /// affects no decision, so the delay is reproduced only where the order of tasks is controlled.
     fn drop_in_flight_pod(&mut self, uid: &Uid, patch: Option<EffectId>) {
-        match patch.filter(|_| self.options.task_mode == TaskMode::OnCommand) {
-            Some(id) => _ = self.done_after_patch.insert(id, uid.clone()),
-            None => self.queue.done(uid),
+        match patch {
+            Some(id) if self.options.task_mode == TaskMode::OnCommand => {
+                self.done_after_patch.insert(id, uid.clone());
+            }
+            _ => self.queue.done(uid),
         }
     }
 
@@ -130,14 +132,19 @@ impl Scheduler {
         nominating_info: &NominatingInfo,
     ) {
         cycle.update_trace(|trace| trace.next = None);
+
         self.shared.metering().record_with(|meter| {
-            let (profile, pod) = (&*cycle.profile_name, &cycle.queued.pod().key());
-            let (message, since) = (message.as_str(), cycle.stamp);
-            if let (None, Some(since)) = (&cycle.host, since) {
+            let profile = &*cycle.profile_name;
+            let pod = &cycle.queued.pod().key();
+            let message = message.as_str();
+            if cycle.host.is_none()
+                && let Some(since) = cycle.stamp
+            {
                 meter.take(Measurement::Algorithm { since });
             }
-            meter.take(Measurement::Failed { profile, pod, is_rejection, message, since });
+            meter.take(Measurement::Failed { profile, pod, is_rejection, message, since: cycle.stamp });
         });
+
         let outcome = if is_rejection {
             let nominated_node = nominating_info.nominated_node().cloned();
             CycleOutcome::Unschedulable { message, nominated_node }
@@ -163,6 +170,7 @@ impl Scheduler {
         if condition.is_none() && nominated_node_name.is_none() {
             return None;
         }
+
         let id = self.emit(EffectKind::PatchPodStatus {
             pod: pod.key(),
             uid: pod.uid().clone(),
@@ -170,6 +178,7 @@ impl Scheduler {
             nominated_node_name,
             base: Arc::clone(pod),
         });
+
         let context = Str::from(format!("updating the status of pod {}", pod.key()));
         self.pending_effects.insert(id, PendingEffect::Report { context });
         Some(id)

@@ -126,12 +126,14 @@ impl Scheduler {
         let profiles = Arc::clone(&scheduler.shared.profiles);
         let framework = framework_of(&profiles, &pod.spec.scheduler_name)?;
         let trace = scheduler.dry_run_in_place(&pod, has_post_filter)?;
+
         scheduler.cache.update_snapshot(&mut scheduler.shared.snapshot);
         let handle = scheduler.shared.handle(framework);
         let mut evaluator = Evaluator::new(framework, handle, Arc::clone(&trace.pod_info));
         evaluator.pre_filter();
         let evaluations = evaluator.nodes(0..scheduler.shared.snapshot.list().len(), on_progress)?;
         let n_feasible = evaluations.iter().filter(|evaluation| evaluation.rejections.is_empty()).count();
+
         let (nodes, scores) = match node {
             None => (evaluations, None),
             Some(name) => {
@@ -140,6 +142,7 @@ impl Scheduler {
                 (evaluations.into_iter().nth(at).into_iter().collect(), Some(scores))
             }
         };
+
         Some(PodEvaluation {
             assigned_to,
             plugins: framework.plugins.filter.iter().map(|plugin| plugin.name()).collect(),
@@ -221,21 +224,29 @@ impl<'a> Evaluator<'a> {
         let empty =
             |node: &Arc<NodeInfo>| NodeEvaluation { node: node.name().clone(), rejections: Vec::new() };
         let mut evaluations: Vec<NodeEvaluation> = nodes.iter().map(empty).collect();
-        let with_nominated = nodes.iter().enumerate().filter_map(|(at, node)| {
-            Some((at, self.framework.add_nominated_pods(&self.handle, &self.state, &self.pod, node)?.ok()?))
-        });
-        let with_nominated: Vec<_> = with_nominated.collect();
+
+        let mut with_nominated = Vec::new();
+        for (at, node) in nodes.iter().enumerate() {
+            if let Some(Ok(added)) =
+                self.framework.add_nominated_pods(&self.handle, &self.state, &self.pod, node)
+            {
+                with_nominated.push((at, added));
+            }
+        }
+
         let plugins = &self.framework.plugins.filter;
         for (n_done, plugin) in plugins.iter().enumerate() {
             if !on_progress(n_done, plugins.len()) {
                 return None;
             }
+
             let Some(filter) = plugin.as_filter() else { continue };
             let plugin = plugin.name();
             if self.state.skip_filter_plugins.contains(plugin) || self.pre_filter_rejection(plugin).is_some()
             {
                 continue;
             }
+
             for (position, status) in self.rejected_nodes(filter, range.clone()) {
                 evaluations[position - range.start].rejections.push(Rejection {
                     plugin,
@@ -243,6 +254,7 @@ impl<'a> Evaluator<'a> {
                     is_for_nominated: false,
                 });
             }
+
             for (at, (state, node)) in &with_nominated {
                 let rejections = &mut evaluations[*at].rejections;
                 if rejections.last().is_some_and(|rejection| rejection.plugin == plugin) {
@@ -254,20 +266,24 @@ impl<'a> Evaluator<'a> {
                 }
             }
         }
+
         self.add_pre_filter_rejections(&mut evaluations);
         Some(evaluations)
     }
 
     /// Returns the position and the status of each node that a plugin rejects.
     fn rejected_nodes(&self, filter: &dyn FilterPlugin, range: Range<usize>) -> Vec<(usize, Status)> {
-        let (Self { handle, state, pod, .. }, nodes) = (self, self.handle.snapshot.list());
-        let (mut remaining, mut rejections) = (NodeSet::range(nodes.len(), range), Rejections::default());
+        let Self { handle, state, pod, .. } = self;
+        let nodes = self.handle.snapshot.list();
+        let mut remaining = NodeSet::range(nodes.len(), range);
+        let mut rejections = Rejections::default();
         filter.filter_nodes(
             handle,
             state,
             pod,
             &mut FilterBatch::new(filter.name(), nodes, &mut remaining, &mut rejections),
         );
+
         // The framework rewords an error for the cycle's message. This is the plugin's own.
         let own_error =
             |position: usize| filter.filter(handle, state, pod, &nodes[position]).with_plugin(filter.name());
@@ -284,8 +300,11 @@ impl<'a> Evaluator<'a> {
                 status: status.with_plugin(*plugin),
                 is_for_nominated: false,
             };
+
             if let Some(rejection) = self.pre_filter_rejection(plugin).cloned().map(rejection) {
-                evaluations.iter_mut().for_each(|node| node.rejections.push(rejection.clone()));
+                for node in evaluations.iter_mut() {
+                    node.rejections.push(rejection.clone());
+                }
             } else if let Some(names) = node_names {
                 let rejection = rejection(Status::unresolvable(Reason::excluded_by(&[*plugin])));
                 for node in evaluations.iter_mut().filter(|node| !names.contains(&node.node)) {
@@ -303,11 +322,13 @@ impl<'a> Evaluator<'a> {
         let positions: Vec<usize> = (0..evaluations.len()).filter(is_scored).collect();
         let index = positions.partition_point(|position| *position < at);
         let nodes = NodeList::at(self.handle.snapshot.list(), &positions);
+
         let (status, _) =
             self.framework.run_pre_score_plugins(&self.handle, &mut self.state, &self.pod, nodes);
         if !status.is_success() {
             return Err(status);
         }
+
         let outcome = self.framework.run_score_plugins(&self.handle, &self.state, &self.pod, nodes)?;
         Ok(PairScores {
             nodes: nodes.iter().map(|node| node.name().clone()).collect(),

@@ -36,6 +36,7 @@ impl Scheduler {
     pub fn gauges(&self) -> Gauges {
         let pending = self.queue.pending_pods(self.shared.now);
         let gated = pending.unschedulable.iter().filter(|pod| pod.info.is_gated()).count();
+
         let mut unschedulable_by: BTreeMap<(Str, Str), u64> = BTreeMap::new();
         let backoff = pending.backoff.iter().map(|pod| &pod.info);
         let unschedulable = pending.unschedulable.iter().map(|pod| &pod.info);
@@ -45,6 +46,7 @@ impl Scheduler {
                 *unschedulable_by.entry(key).or_default() += 1;
             }
         }
+
         let nodes = self.cache.nodes().filter(|node| node.node().is_some()).count();
         Gauges {
             active: pending.active.len(),

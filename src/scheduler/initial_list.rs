@@ -18,6 +18,7 @@ impl Scheduler {
     pub fn add_assigned_pods(&mut self, now: Time, table: &PodTable) {
         let (mut pods, others): (Vec<_>, Vec<_>) =
             table.values().partition(|pod| pod.is_assigned() && !pod.is_terminal());
+
         // Metrics count each event.
         if self.shared.objects.pods.is_empty() && !self.shared.metering().is_enabled() {
             // The last events are displayed, so they are handled one by one.
@@ -29,6 +30,7 @@ impl Scheduler {
             self.add_stored_pods(&pods);
             pods = last;
         }
+
         for pod in pods {
             self.handle(now, Input::Added(Object::Pod(Arc::clone(pod))));
         }

@@ -62,6 +62,7 @@ impl Scheduler {
             flush_at,
             has_moved: moved.contains(&info.pod().key()),
         };
+
         let heap = |name| {
             let (len, first) = match name {
                 HeapName::Active => listed(pending.active.iter(), |info| entry(info, None)),
@@ -76,6 +77,7 @@ impl Scheduler {
             };
             Heap { name, len, first }
         };
+
         let pops = self.queue.in_flight_pops().map(|(at, pod)| (at, InFlightEntry::Pod(pod.key())));
         let events = self.queue.in_flight_events().rev().take(LISTED_MAX);
         let events =
@@ -83,6 +85,7 @@ impl Scheduler {
         let mut in_flight: Vec<_> = pops.chain(events).collect();
         in_flight.sort_by_key(|(at, _)| *at);
         let n_older = in_flight.len().saturating_sub(LISTED_MAX);
+
         QueueInternals {
             heaps: HeapName::ALL.into_iter().map(heap).collect(),
             pops_from_backoff: self.options.queue.pop_from_backoff_q,
@@ -102,8 +105,11 @@ impl Scheduler {
         if !self.options.is_tracing && !self.log.is_lean {
             return handlers(self, object);
         }
-        let (generation, queue_before) = (self.cache.generation(), self.queue_sizes());
+
+        let generation = self.cache.generation();
+        let queue_before = self.queue_sizes();
         handlers(self, object.clone());
+
         let event = HandledEvent {
             number: self.log.n_watch_events,
             action,
@@ -114,6 +120,7 @@ impl Scheduler {
             queue_after: self.queue_sizes(),
             is_queued_pod: matches!(&object, Object::Pod(pod) if self.is_queued(pod.uid())),
         };
+
         if self.log.watch_events.len() == EVENTS_MAX {
             self.log.watch_events.pop_front();
         }

@@ -70,11 +70,17 @@ pub(crate) fn select(scheduler: &mut Scheduler, uid: &Uid, node: &Str) -> Result
 fn select_in(scheduler: &mut Scheduler, cycle: &mut Cycle, node: &Str) -> Result<(), NodeRefusal> {
     let profiles = Arc::clone(&scheduler.shared.profiles);
     let framework = framework_of(&profiles, &cycle.profile_name).ok_or(NodeRefusal::WrongPhase)?;
+
     if cycle.assumed.is_some() {
         scheduler.unreserve_and_forget(cycle, framework);
-        (cycle.assumed, cycle.next) = (None, Phase::Assume);
-        cycle.update_trace(|trace| (trace.reserve, trace.unreserve) = (None, None));
+        cycle.assumed = None;
+        cycle.next = Phase::Assume;
+        cycle.update_trace(|trace| {
+            trace.reserve = None;
+            trace.unreserve = None;
+        });
     }
+
     let index = cycle.feasible.list(&scheduler.shared.snapshot).iter().position(|info| info.name() == node);
     if index.is_none() {
         // Sampling, a nomination and a batch hint all leave nodes unevaluated.
@@ -83,6 +89,7 @@ fn select_in(scheduler: &mut Scheduler, cycle: &mut Cycle, node: &Str) -> Result
             return Err(NodeRefusal::NotSentToExtenders(node.clone()));
         }
     }
+
     let total = index.and_then(|index| cycle.scores.as_ref()?.totals.get(index).copied());
     let position = scheduler.shared.snapshot.position(node);
     cycle.update_trace(|trace| {
@@ -90,14 +97,16 @@ fn select_in(scheduler: &mut Scheduler, cycle: &mut Cycle, node: &Str) -> Result
         {
             *verdict = NodeVerdict::Feasible;
         }
-        let (host, ties) = (node.clone(), Vec::new());
+        let reason = SelectionReason::Operator;
         trace.selection =
-            Some(SelectionTrace { host, reason: SelectionReason::Operator, total, ties, runner_up: None });
+            Some(SelectionTrace { host: node.clone(), reason, total, ties: Vec::new(), runner_up: None });
         trace.phase = Phase::Select;
     });
+
     // The ranking assumes that the pod is on the best node.
     scheduler.batches.remove(&cycle.profile_name);
-    (cycle.host, cycle.next) = (Some(node.clone()), Phase::Assume);
+    cycle.host = Some(node.clone());
+    cycle.next = Phase::Assume;
     Ok(())
 }
 
@@ -110,12 +119,14 @@ pub(crate) fn filter_node(
 ) -> Result<(), NodeRefusal> {
     let position =
         scheduler.shared.snapshot.position(node).ok_or_else(|| NodeRefusal::NotFound(node.clone()))?;
+
     let rejected =
         |by: &str, message| Err(NodeRefusal::Rejected { node: node.clone(), by: by.to_owned(), message });
     let rejected_with = |status: &Status| match status.plugin() {
         "" => rejected(Phase::Filter.as_str(), status.message()),
         plugin => rejected(plugin, status.message()),
     };
+
     if let Some((_, status)) = cycle.diagnosis.node_to_status.iter().find(|(name, _)| *name == node) {
         return rejected_with(status);
     }
@@ -128,6 +139,7 @@ pub(crate) fn filter_node(
     if cycle.next == Phase::PostFilter {
         return rejected(Phase::PreFilter.as_str(), cycle.diagnosis.pre_filter_msg.clone());
     }
+
     let handle = scheduler.shared.handle(framework);
     let search = NodeSearch { handle: &handle, state: &cycle.state, pod: cycle.pod_info(), n_to_find: 1 };
     let outcome = search.run(Some(&[position]), 0);

@@ -54,6 +54,7 @@ impl NominatedPass {
                 pod: Arc::clone(pod),
             })
         });
+
         let mut passes = BTreeMap::<Str, Self>::new();
         for (node, other) in handle.nominator.nominated_pods().filter(|(_, it)| it.takes_precedence_over(pod))
         {

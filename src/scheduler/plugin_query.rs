@@ -21,9 +21,12 @@ impl Scheduler {
         }
         let profiles = Arc::clone(&self.shared.profiles);
         let framework = &profiles.get(scheduler_name)?.framework;
+
         self.cache.update_snapshot(&mut self.shared.snapshot);
         let rng = self.shared.rng.borrow().clone();
         let result = query(&self.shared.handle(framework), framework);
+
+        // A query must not affect later decisions.
         self.shared.rng.replace(rng);
         self.shared.take_requests();
         self.shared.call_results.borrow_mut().clear();

@@ -44,7 +44,8 @@ fn describe_volume_wait(wait: &VolumeWait) -> Vec<String> {
 fn describe_device_wait(wait: &DeviceWait) -> Vec<String> {
     let mut lines = Vec::new();
     for device in &wait.devices {
-        let (missing, failed) = (device.missing.join(", "), device.failed.join(", "));
+        let missing = device.missing.join(", ");
+        let failed = device.failed.join(", ");
         if !failed.is_empty() {
             lines.push(format!("device {} has failed: {failed}", device.id));
         } else if !missing.is_empty() {
@@ -70,6 +71,7 @@ impl Scheduler {
     /// Returns the changes that plugins have assumed and no watch event has confirmed.
     pub(super) fn assumptions(&self) -> Vec<Assumption> {
         let mut assumptions = Vec::new();
+
         self.shared.states.read(|state: &VolumeState| {
             for profile in self.shared.profiles.keys() {
                 let assumed = state.assumed(profile);
@@ -97,6 +99,7 @@ impl Scheduler {
                 assumptions.extend(volumes.chain(claims));
             }
         });
+
         self.shared.states.read(|state: &DeviceState| {
             let assumption = |claim: &Arc<ResourceClaim>, change: String| Assumption {
                 plugin: names::DYNAMIC_RESOURCES,
@@ -113,6 +116,7 @@ impl Scheduler {
                 assumption(claim, format!("has {allocated}, written but not observed yet"))
             }));
         });
+
         assumptions
     }
 

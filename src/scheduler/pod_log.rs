@@ -148,6 +148,7 @@ impl NodeVerdicts {
         let mut classes: Vec<VerdictClass> = Vec::new();
         // Many nodes share a verdict, so format each message only once.
         let mut seen: Vec<(&NodeVerdict, usize)> = Vec::new();
+
         let class_by_node = nodes.iter().zip(&filter.verdicts).map(|(node, verdict)| {
             let by_extender = match verdict {
                 NodeVerdict::Feasible => filter.by_extenders.get(node),
@@ -165,6 +166,7 @@ impl NodeVerdicts {
             };
             u8::try_from(at).unwrap_or(u8::MAX)
         });
+
         let class_by_node = class_by_node.collect();
         Self { nodes, classes: classes.into(), class_by_node }
     }
@@ -249,6 +251,7 @@ impl PodLogs {
         if !self.logs.contains_key(&pod) {
             return;
         }
+
         let verdicts = trace.filter.as_ref().map(|filter| NodeVerdicts::new(self.node_names(trace), filter));
         let triggered_by = self.log_mut(&pod).in_progress.take();
         let attempt = Attempt {
@@ -261,6 +264,7 @@ impl PodLogs {
             verdicts,
         };
         self.store_attempt(&pod, attempt);
+
         if matches!(trace.outcome, CycleOutcome::Bound { .. }) {
             self.log_mut(&pod).moves.clear();
             self.retain_bound_pod(pod);
@@ -271,16 +275,19 @@ impl PodLogs {
         let number = attempt.number;
         // Shared verdicts are counted once per attempt, which overestimates memory use.
         let n_bytes = attempt.verdicts.as_ref().map_or(0, |verdicts| verdicts.class_by_node.len());
+
         let log = self.log_mut(pod);
         let last = log.attempts.back().and_then(|last| last.verdicts.as_ref());
         if let Some(last) = last.filter(|last| attempt.verdicts.as_ref() == Some(*last)) {
             attempt.verdicts = Some(last.clone());
         }
+
         log.attempts.push_back(Arc::new(attempt));
         if log.attempts.len() > ATTEMPTS_MAX {
             log.attempts.pop_front();
             log.n_older_attempts += 1;
         }
+
         self.verdicts.push_back(StoredVerdicts { pod: pod.clone(), cycle: number, n_bytes });
         self.n_verdict_bytes += n_bytes;
         self.drop_old_verdicts();
@@ -326,6 +333,7 @@ impl PodLogs {
             self.verdicts.retain(|verdicts| is_stored(&verdicts.pod, verdicts.cycle));
             self.n_verdict_bytes = self.verdicts.iter().map(|verdicts| verdicts.n_bytes).sum();
         }
+
         while self.n_verdict_bytes > VERDICT_BYTES_MAX {
             let Some(StoredVerdicts { pod, cycle, n_bytes }) = self.verdicts.pop_front() else { return };
             self.n_verdict_bytes -= n_bytes;
@@ -381,6 +389,7 @@ fn find_trigger(moves: &VecDeque<PodMove>) -> Option<AttemptTrigger> {
         _ => None,
     });
     let (index, at, event) = entered?;
+
     // A requeue after a failed attempt may be due to an in-flight event.
     let is_after_failure = event == ClusterEvent::SCHEDULE_ATTEMPT_FAILURE;
     let evaluated = moves.iter().take(index).rev().find_map(|moved| match &moved.entry {
@@ -391,6 +400,7 @@ fn find_trigger(moves: &VecDeque<PodMove>) -> Option<AttemptTrigger> {
         }
         _ => None,
     });
+
     let (event, object, answers) = evaluated.unwrap_or((event, None, Vec::new()));
     Some(AttemptTrigger { at, event, object, answers })
 }
@@ -444,7 +454,8 @@ mod tests {
 
     #[test]
     fn total_verdict_size_stays_within_the_limit_on_5000_nodes() {
-        let (nodes, mut logs) = (names(5_000), PodLogs::default());
+        let nodes = names(5_000);
+        let mut logs = PodLogs::default();
         let pod = |n: u64| NamespacedName::new("default", format!("p-{n}"));
         let outcome = || CycleOutcome::Error { message: String::new() };
         // Each attempt of a pod differs from the one before it.

@@ -178,6 +178,7 @@ impl PodNames {
     /// Returns the index of the pod's page and the pod's position or insertion point in it.
     fn locate(&self, pod: &Pod) -> (usize, Result<usize, usize>) {
         let order = |page: &Page, entry: &NameSpan| page.name(entry).parts().cmp(&parts(pod));
+
         // An initial list is sorted, so it fills one page after another.
         if let Some(last) = self.pages.last()
             && last.entries.last().is_some_and(|entry| order(last, entry).is_lt())
@@ -187,15 +188,12 @@ impl PodNames {
                 len => (self.pages.len() - 1, Err(len)),
             };
         }
+
         let begins_before =
             |page: &Arc<Page>| page.entries.first().is_some_and(|first| order(page, first).is_le());
         let number = self.pages.partition_point(begins_before).saturating_sub(1);
-        (
-            number,
-            self.pages
-                .get(number)
-                .map_or(Err(0), |page| page.entries.binary_search_by(|entry| order(page, entry))),
-        )
+        let Some(page) = self.pages.get(number) else { return (number, Err(0)) };
+        (number, page.entries.binary_search_by(|entry| order(page, entry)))
     }
 }
 
@@ -240,7 +238,8 @@ mod tests {
         fn index_matches_a_btree_map_and_clones_are_independent(
             changes in prop::collection::vec(("[a/-]{0,2}", "[a-c世/]{0,4}", any::<Option<bool>>()), 2_000..4_000),
         ) {
-            let (mut names, mut model) = (PodNames::default(), BTreeMap::new());
+            let mut names = PodNames::default();
+            let mut model = BTreeMap::new();
             for (namespace, name, is_assigned) in changes {
                 let key = NamespacedName::new(namespace, name);
                 if let Some(is_assigned) = is_assigned {

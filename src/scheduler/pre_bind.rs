@@ -30,6 +30,7 @@ impl Scheduler {
             framework.metering.point(&framework.profile_name, "PreBind", code, since);
             binding.cycle.update_trace(|trace| trace.phase = Phase::PreBind);
         }
+
         match (outcome, &binding.cancelled) {
             (None, _) => Progress::Blocked,
             (Some(Err(status)), _) => Progress::Failed(Failure::Status(status)),
@@ -54,11 +55,13 @@ impl Scheduler {
         if !binding.has_pre_bind_work {
             return Some(Ok(()));
         }
+
         let had_failed = binding.pre_bind_failure.is_some();
         let mut is_pending = self.poll_pre_bind_group(binding, framework);
         if is_pending && !had_failed && binding.pre_bind_failure.is_some() {
             is_pending = self.poll_pre_bind_group(binding, framework);
         }
+
         self.execute_requests();
         if is_pending {
             return None;
@@ -72,11 +75,13 @@ impl Scheduler {
         let assumed = binding.cycle.assumed_pod();
         binding.wake_at = None;
         binding.watched.clear();
+
         let mut n_pending = 0;
         let mut previous_is_parallel = true;
         for plugin in &framework.plugins.pre_bind {
             let name = plugin.name();
             let Some(pre_bind) = plugin.as_pre_bind() else { continue };
+
             let is_parallel = self.options.gates.has(Behavior::ParallelPreBind)
                 && binding.cycle.state.parallel_pre_bind_plugins.contains(name);
             let can_overlap = is_parallel && previous_is_parallel;
@@ -87,6 +92,7 @@ impl Scheduler {
             if n_pending > 0 && !can_overlap || n_pending >= self.options.parallelism.max(1) {
                 break;
             }
+
             let has_failed = binding.pre_bind_failure.is_some();
             if has_failed && !binding.pre_bind_started.contains(&name) {
                 // Start no new plugins after a failure.
@@ -95,9 +101,11 @@ impl Scheduler {
             if !binding.pre_bind_started.contains(&name) {
                 binding.pre_bind_started.push(name);
             }
+
             let cancelled = binding.cancelled.as_deref().or(has_failed.then_some(ANOTHER_FAILED));
             let handle = Handle { now: self.wait_clock_now(), ..self.shared.handle(framework) };
             let since = framework.metering.stamp_if(binding.cycle.state.is_sample);
+
             binding.cycle.state.begin_call();
             let progress =
                 pre_bind.pre_bind(&handle, &mut binding.cycle.state, &assumed, &binding.host, cancelled);
@@ -106,6 +114,7 @@ impl Scheduler {
                 PreBindProgress::Done(status) => Returned::Status(status),
             };
             binding.cycle.state.end_call(|| Call::new(Method::PreBind, name, returned));
+
             match progress {
                 PreBindProgress::Pending { wake_at } => {
                     n_pending += 1;
@@ -137,6 +146,7 @@ impl Scheduler {
         self.mark_signalled_ready();
         let now = self.wait_clock_now();
         self.binding_cycles.wake_expired(now);
+
         let profiles = Arc::clone(&self.shared.profiles);
         for uid in self.binding_cycles.take_ready() {
             let is_polled = self.binding_cycles.get(&uid).is_some_and(|binding| {
@@ -147,6 +157,7 @@ impl Scheduler {
             if !is_polled {
                 continue;
             }
+
             let Some((number, mut binding)) = self.binding_cycles.take(&uid) else { continue };
             if let Some(framework) = framework_of(&profiles, &binding.cycle.profile_name) {
                 let due = binding.wake_at.unwrap_or(now);

@@ -38,6 +38,7 @@ impl Scheduler {
         let skips_terminating = self.options.gates.has(Behavior::SkipTerminatingVictims);
         let mut queued_victims: VecDeque<Arc<Pod>> =
             victims.filter(|victim| !(skips_terminating && victim.is_terminating())).cloned().collect();
+
         let last = if is_async { queued_victims.pop_back() } else { None };
         if is_async {
             if last.is_none() {
@@ -45,17 +46,21 @@ impl Scheduler {
             }
             self.shared.preemption.preempting.insert(preemptor.uid.clone());
         }
+
         // Look up lower-priority nominations before the cycle ends, as kube-scheduler's goroutine does, so
         // that the cycle's own nomination is not included.
         let to_clear =
             if is_async { self.lower_nominations(&preemptor, &candidate.node_name) } else { VecDeque::new() };
+
         self.n_preemption_runs += 1;
         self.log.last_preemptor = preemptor.pods.first().map(|pod| pod.key());
         self.shared.metering().record_with(|meter| {
             let preemptor = preemptor.pods.first().map(|pod| pod.key().to_string()).unwrap_or_default();
-            let (node, n) = (&*candidate.node_name, candidate.victims.pods.len());
+            let node = &*candidate.node_name;
+            let n = candidate.victims.pods.len();
             meter.take(Measurement::PreemptionVictims { preemptor: &preemptor, node, n });
         });
+
         self.preemption_runs.push(PreemptionRun {
             number: self.n_preemption_runs,
             preemptor,
@@ -142,6 +147,7 @@ impl Scheduler {
         {
             self.publish_last_victim(&run);
         }
+
         let is_automatic = self.options.task_mode == TaskMode::AtOnce || !run.is_async;
         while is_automatic && run.can_evict_next(parallelism) {
             self.preempt_next(&mut run);
@@ -151,6 +157,7 @@ impl Scheduler {
         } else if run.ready_since.is_none() {
             run.ready_since = Some(self.wait_clock_now());
         }
+
         let has_victims = !run.queued_victims.is_empty() || run.last.is_some();
         let is_finished =
             run.is_started && run.evicting.is_empty() && run.clearing.is_empty() && !has_victims;
@@ -161,6 +168,7 @@ impl Scheduler {
         if !run.is_async {
             return self.finish_sync_preemption(run, index);
         }
+
         let is_success = run.failure.is_none();
         self.shared.metering().take(Measurement::PreemptionEnded { is_success, since: run.stamp });
         let uid = &run.preemptor.uid;
@@ -168,6 +176,7 @@ impl Scheduler {
             self.shared.preemption.preempting.remove(uid);
             self.shared.preemption.last_victims_pending_preemption.remove(uid);
         }
+
         if run.should_activate_preemptor || run.failure.is_some() {
             // Without the evictions, no event may arrive that requeues the preemptor.
             self.queue.activate(&self.shared.queue_env(), &run.preemptor.pods);
@@ -264,6 +273,7 @@ impl Scheduler {
             self.record_preempted(run, &victim, suffix);
             return;
         }
+
         let condition = PodCondition {
             type_: "DisruptionTarget".to_owned(),
             status: "True".to_owned(),
@@ -275,6 +285,7 @@ impl Scheduler {
             last_transition_time: None,
             observed_generation: self.observed_generation(&victim, "DisruptionTarget"),
         };
+
         let is_marked = !is_new_condition(&victim, &condition);
         let kind = if is_marked {
             delete_effect(&victim)
@@ -287,6 +298,7 @@ impl Scheduler {
                 base: Arc::clone(&victim),
             }
         };
+
         self.emit_for_victim(run, kind, victim.uid());
         run.evicting.insert(victim.uid().clone(), Victim { pod: victim, is_deleting: is_marked });
     }
@@ -342,6 +354,7 @@ impl Scheduler {
                 }
             }
         }
+
         self.advance_preemption(run, index);
     }
 

@@ -64,9 +64,11 @@ impl Scheduler {
     pub fn configuration(&self) -> KubeSchedulerConfiguration {
         let stored = self.options.configuration.as_deref().cloned();
         let mut config = stored.unwrap_or_else(|| SchedulerConfig::default_for_gates(self.gates()).document);
+
         for ScoreWeight { profile: name, plugin, weight } in self.weights() {
             let profile = config.profiles.iter_mut().find(|it| it.scheduler_name.as_deref() == Some(&**name));
             let Some(plugins) = profile.and_then(|profile| profile.plugins.as_mut()) else { continue };
+
             // An entry at `score` takes precedence over one at `multiPoint`.
             let is_at_score = plugins.at(ExtensionPoint::Score).enabled.iter().any(|it| it.name == plugin);
             let set =
@@ -166,19 +168,23 @@ fn take_over(mut restarted: Scheduler, old: &Scheduler, arrival: fn(&Object) -> 
     restarted.counts = old.counts;
     restarted.observed_periods = old.observed_periods.clone();
     restarted.n_outcomes = old.n_outcomes;
+
     restarted.log = old.log.clone();
     // The traces name the old plugins, and are not those of the last cycle if the restart abandons one.
-    (restarted.log.last_trace, restarted.log.last_group) = (None, None);
+    restarted.log.last_trace = None;
+    restarted.log.last_group = None;
     restarted.log.n_cycles_at_restart = Some(old.counts.cycles);
     restarted.mark_step_start();
     restarted.queue.set_move_log_level(old.queue.move_log_level());
     // The new profiles determine which pods belong to other schedulers.
     restarted.log.foreign_pods.clear();
     restarted.internal_errors = old.internal_errors.clone();
+
     let is_pending =
         |object: &Object| matches!(object, Object::Pod(pod) if !pod.is_assigned() && !pod.is_terminal());
     let (mut pending, others): (Vec<Object>, Vec<Object>) = old.shared.objects.iter().partition(is_pending);
     pending.sort_by_key(arrival);
+
     let mut now = old.shared.now;
     for object in others {
         restarted.handle(now, Input::Added(object));
@@ -188,6 +194,7 @@ fn take_over(mut restarted: Scheduler, old: &Scheduler, arrival: fn(&Object) -> 
         now += Duration::from_nanos(1);
         restarted.handle(now, Input::Added(object));
     }
+
     restarted.effects.extend(old.effects.iter().cloned());
     restarted
 }

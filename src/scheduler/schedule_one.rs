@@ -40,6 +40,8 @@ impl Scheduler {
         if self.cycle.as_ref().filter(is_first).is_some_and(|cycle| is_stepped || self.may_block(cycle)) {
             self.keep_cycle_origin(if is_stepped { Command::NextPhase } else { Command::ScheduleOne });
         }
+
+        // Without a cycle in progress, the next step is to pop a pod, or to go on with the pod group.
         let Some(mut cycle) = self.cycle.take() else {
             if self.group.is_none() {
                 return self.begin_cycle(is_stepped);
@@ -48,11 +50,13 @@ impl Scheduler {
             return true;
         };
         cycle.is_stepped |= is_stepped;
+
         let profiles = Arc::clone(&self.shared.profiles);
         let Some(framework) = framework_of(&profiles, &cycle.profile_name) else {
             self.queue.done(cycle.queued.uid());
             return true;
         };
+
         let phase = cycle.next;
         self.report_phase(&cycle, phase);
         let before = self.checkpoint_phase(&cycle, framework);
@@ -68,15 +72,18 @@ impl Scheduler {
             Phase::Permit => self.permit(&mut cycle, framework),
             Phase::Pop | Phase::WaitOnPermit | Phase::PreBind | Phase::Bind | Phase::PostBind => Next::Bind,
         };
+        // A phase that needs the result of an external call is undone, and runs again when the result has arrived.
         if let Some(before) = before
             && self.emit_external_calls(before)
         {
             return true;
         }
+
         if cycle.trace.is_some() {
             let mut state = cycle.state.clone();
             if phase == Phase::Filter {
-                let (handle, pod) = (self.shared.handle(framework), cycle.pod_info());
+                let handle = self.shared.handle(framework);
+                let pod = cycle.pod_info();
                 framework.keep_filter_evidence(&handle, &mut state, pod, handle.snapshot.list());
             }
             cycle.update_trace(|trace| {
@@ -87,6 +94,7 @@ impl Scheduler {
                 trace.cycle_state = state;
             });
         }
+
         match next {
             Next::Phase(next) => {
                 cycle.next = next;
@@ -119,9 +127,13 @@ impl Scheduler {
 
     /// Activates a pod and pops it ahead of all others, unless a cycle is in progress.
     pub(super) fn begin_cycle_of(&mut self, uid: &Uid) {
-        let queued = self.queue.get(uid).filter(|_| !self.is_in_cycle());
-        let Some(pod) = queued.map(|(info, _)| Arc::clone(info.pod())) else { return };
+        if self.is_in_cycle() {
+            return;
+        }
+        let Some((queued, _)) = self.queue.get(uid) else { return };
+        let pod = Arc::clone(queued.pod());
         let Some(info) = self.queue.pop_specific_pod(&self.shared.queue_env(), &pod) else { return };
+
         // The activation is the trigger of this attempt.
         self.collect_moves();
         self.binding_cycles.release_stepped();
@@ -167,6 +179,7 @@ impl Scheduler {
         if !self.options.is_tracing {
             return;
         }
+
         cycle.trace = Some(Box::new(CycleTrace {
             number: cycle.number,
             started: self.shared.now,
@@ -224,14 +237,17 @@ impl Scheduler {
         if self.num_nodes(cycle) == 0 {
             return Next::Failed(Failure::NoNodes, NominatingInfo::clear());
         }
+
         let pod_info = Arc::clone(cycle.pod_info());
         let outcome =
             framework.run_pre_filter_plugins(&self.shared.handle(framework), &mut cycle.state, &pod_info);
         self.execute_requests();
+
         cycle.diagnosis.unschedulable_plugins = outcome.plugins_with_nodes;
         cycle.pre_filter_result = outcome.result;
         let verdicts = outcome.verdicts;
         cycle.update_trace(|trace| trace.pre_filter = Some(verdicts));
+
         let status = outcome.status;
         if status.is_success() {
             return Next::Phase(Phase::Filter);
@@ -239,6 +255,7 @@ impl Scheduler {
         if !status.is_rejected() {
             return Next::failed(Status::error(status.message()));
         }
+
         cycle.diagnosis.pre_filter_msg = status.message();
         cycle.diagnosis.add_plugin_status(&status);
         cycle.diagnosis.node_to_status.set_absent(status);
@@ -385,7 +402,9 @@ impl Scheduler {
     }
 
     fn report_signing(&self, cycle: &Cycle) {
-        if let Some(profile) = self.shared.profile(&cycle.profile_name).filter(|_| self.signs_pods()) {
+        if self.signs_pods()
+            && let Some(profile) = self.shared.profile(&cycle.profile_name)
+        {
             let handle = self.shared.handle(&profile.framework);
             profile.framework.report_signing(&handle, &cycle.state, self.signed_pod(cycle));
         }
@@ -407,7 +426,9 @@ impl Scheduler {
         if !self.options.is_batching {
             return;
         }
-        let signature = cycle.signature.clone().filter(|_| cycle.node_hint.as_ref() != Some(host));
+
+        // A pod that went to the hinted node leaves the stored ranking in place.
+        let signature = if cycle.node_hint.as_ref() == Some(host) { None } else { cycle.signature.clone() };
         let ranking = signature.and_then(|signature| {
             let nodes = cycle.feasible.list(&self.shared.snapshot).iter().zip(totals).enumerate();
             let mut others = Vec::with_capacity(cycle.feasible.len());
@@ -415,10 +436,13 @@ impl Scheduler {
                 let randomizer = batch::randomizer(&self.shared, self.options.tie_break);
                 others.push(RankedNode { total: *total, randomizer, name: node.name().clone(), index });
             }
-            let scores = cycle.scores.as_ref().filter(|_| self.may_rescore(cycle));
-            let scores = scores.map(|scores| scores.plugins.clone()).unwrap_or_default();
+            let scores = match &cycle.scores {
+                Some(scores) if self.may_rescore(cycle) => scores.plugins.clone(),
+                _ => Vec::new(),
+            };
             Ranking::new((signature, Arc::clone(self.signed_pod(cycle))), others, scores, self.shared.now)
         });
+
         let since = self.shared.metering().stamp();
         let n_others = cycle.feasible.len().saturating_sub(1);
         self.batches.entry(cycle.profile_name.clone()).or_default().store(cycle, host, ranking);
@@ -458,10 +482,14 @@ impl Scheduler {
         let handle = self.shared.handle(framework);
         let search = NodeSearch { handle: &handle, state: &cycle.state, pod: cycle.pod_info(), n_to_find };
         let SearchOutcome { feasible, rejections, error } = search.run(positions, self.next_start_node_index);
+
         if cycle.trace.is_some() {
             record_verdicts(&mut evidence.verdicts, &feasible, &rejections, error.as_ref());
         }
-        rejections.counts().for_each(|(status, _)| cycle.diagnosis.add_plugin_status(status));
+
+        for (status, _) in rejections.counts() {
+            cycle.diagnosis.add_plugin_status(status);
+        }
         cycle.diagnosis.node_to_status.set_all(&self.shared.snapshot, rejections);
         (feasible.len(), error.map_or(Ok(feasible), |(_, status)| Err(status)))
     }
@@ -472,6 +500,7 @@ impl Scheduler {
         let has_scoring = framework.has_score_plugins() || extenders.iter().any(Extender::is_prioritizer);
         let configured =
             framework.percentage_of_nodes_to_score.unwrap_or(self.options.percentage_of_nodes_to_score);
+
         let rule = if !has_scoring && !extenders.iter().any(Extender::is_filter) {
             SamplingRule::FirstFeasible
         } else if n_nodes < NodeSampling::MIN_NODES || self.evaluates_all_nodes {
@@ -483,6 +512,7 @@ impl Scheduler {
                 NodeSampling::BASE_PERCENTAGE.saturating_sub(n_nodes / NodeSampling::NODES_PER_PERCENT);
             SamplingRule::Adaptive(percentage.max(NodeSampling::MIN_PERCENTAGE))
         };
+
         NodeSampling { n_nodes, rule }
     }
 
@@ -496,15 +526,18 @@ impl Scheduler {
             &cycle.diagnosis.node_to_status,
         );
         self.execute_requests();
+
         cycle.diagnosis.post_filter_msg = status.message();
         let (nominating_info, evidence) = match result {
             Some(result) => (result.nominating_info, result.evidence),
             None => (NominatingInfo::Noop, None),
         };
+
         let nominated_node = nominating_info.nominated_node().cloned();
         cycle.update_trace(|trace| {
             trace.post_filter = Some(PostFilterTrace { verdicts, nominated_node, evidence });
         });
+
         if self.preemption_runs.iter().any(|run| !run.is_async) {
             return Next::Suspended(nominating_info);
         }
@@ -541,31 +574,32 @@ impl Scheduler {
     pub(super) fn score(&mut self, cycle: &mut Cycle, framework: &Framework) -> Next {
         // The raw scores are part of the evidence.
         cycle.state.skip_evidence &= !self.may_rescore(cycle);
+
         let handle = self.shared.handle(framework);
         let nodes = cycle.feasible.list(handle.snapshot);
-        match framework.run_score_plugins(&handle, &cycle.state, cycle.pod_info(), nodes) {
-            Ok(mut scores) => {
-                let (extenders, columns) =
-                    self.prioritize_with_extenders(cycle, framework, &mut scores.totals);
-                if cycle.trace.is_some() {
-                    let mut evidence = ScoreTrace {
-                        nodes: nodes.iter().map(|node| node.name().clone()).collect(),
-                        skipped: cycle.state.skip_score_plugins.clone(),
-                        scores: scores.clone(),
-                        from_extenders: match &cycle.feasible {
-                            FeasibleNodes::FromExtender(nodes) => nodes.clone(),
-                            FeasibleNodes::InSnapshot(_) => Vec::new(),
-                        },
-                        extenders,
-                    };
-                    evidence.scores.plugins.extend(columns);
-                    cycle.update_trace(|trace| trace.score = Some(evidence));
-                }
-                cycle.scores = Some(scores);
-                Next::Phase(Phase::Select)
-            }
-            Err(status) => Next::failed(status),
+        let mut scores = match framework.run_score_plugins(&handle, &cycle.state, cycle.pod_info(), nodes) {
+            Ok(scores) => scores,
+            Err(status) => return Next::failed(status),
+        };
+        let (extenders, columns) = self.prioritize_with_extenders(cycle, framework, &mut scores.totals);
+
+        if cycle.trace.is_some() {
+            let mut evidence = ScoreTrace {
+                nodes: nodes.iter().map(|node| node.name().clone()).collect(),
+                skipped: cycle.state.skip_score_plugins.clone(),
+                scores: scores.clone(),
+                from_extenders: match &cycle.feasible {
+                    FeasibleNodes::FromExtender(nodes) => nodes.clone(),
+                    FeasibleNodes::InSnapshot(_) => Vec::new(),
+                },
+                extenders,
+            };
+            evidence.scores.plugins.extend(columns);
+            cycle.update_trace(|trace| trace.score = Some(evidence));
         }
+
+        cycle.scores = Some(scores);
+        Next::Phase(Phase::Select)
     }
 
     /// Selects the highest-scoring node. Random tie-breaking uses the core's seeded generator.
@@ -574,12 +608,14 @@ impl Scheduler {
             Some(scores) => Cow::Borrowed(&scores.totals),
             None => Cow::Owned(vec![1; cycle.feasible.len()]),
         };
+
         let snapshot = &self.shared.snapshot;
         let nodes = cycle.feasible.list(snapshot);
         let no_node = || Next::failed(Status::error("no node to choose from"));
         let Some(best) = totals.iter().max().copied() else { return no_node() };
         let ties = || totals.iter().enumerate().filter(|(_, total)| **total == best).map(|(index, _)| index);
         let n_ties = ties().count();
+
         // DIVERGES: Since v1.35, kube-scheduler breaks a tie by the order in which its Filter workers finished; here
         // every tied node is equally likely in all releases.
         let choice = match (n_ties, self.options.tie_break) {
@@ -588,6 +624,7 @@ impl Scheduler {
         };
         // Index the ties in name order, so that the result does not depend on where the search started.
         let Some(host) = nth_by_name(snapshot, nodes, ties(), choice).cloned() else { return no_node() };
+
         let evidence = cycle.trace.is_some().then(|| {
             let names = || nodes.iter().map(|node| node.name()).zip(totals.iter());
             let mut ties: Vec<Str> =
@@ -599,6 +636,7 @@ impl Scheduler {
                 .map(|(name, total)| (name.clone(), *total));
             (ties, runner_up)
         });
+
         self.store_batch(cycle, &host, &totals);
         let reason = if cycle.is_nominated_node && cycle.node_hint.as_ref() == Some(&host) {
             SelectionReason::BatchHint
@@ -611,11 +649,13 @@ impl Scheduler {
         } else {
             SelectionReason::HighestTotal
         };
+
         let total = cycle.scores.as_ref().map(|_| best);
         if let Some((ties, runner_up)) = evidence {
             let evidence = SelectionTrace { host: host.clone(), reason, total, ties, runner_up };
             cycle.update_trace(|trace| trace.selection = Some(evidence));
         }
+
         self.shared.metering().record_algorithm(cycle.stamp);
         cycle.host = Some(host);
         Next::Phase(Phase::Assume)
@@ -632,12 +672,15 @@ impl Scheduler {
             Arc::make_mut(&mut assumed.pod).status.node_allocatable_resource_claim_statuses = statuses;
             assumed = PodInfo::with_options(assumed.pod, self.shared.request_options);
         }
+
         let assumed = Arc::new(assumed);
         cycle.assumed = Some(Arc::clone(&assumed));
+
         if cycle.state.pod_group_cycle.is_some() {
             self.assume_in_snapshot(cycle, &host);
             return Next::Phase(Phase::Reserve);
         }
+
         if let Err(error) = self.cache.assume_pod(Arc::clone(&assumed)) {
             return Next::failed(Status::error(error));
         }
@@ -667,10 +710,12 @@ impl Scheduler {
         let PermitOutcome { waits, status, verdicts } =
             framework.run_permit_plugins(&self.shared.handle(framework), &mut cycle.state, &assumed, &host);
         cycle.update_trace(|trace| trace.permit = Some(verdicts));
+
         if cycle.state.pod_group_cycle.is_some() && (status.is_success() || status.is_wait()) {
             self.execute_requests();
             return Next::Tried(status);
         }
+
         if status.is_wait() {
             self.add_waiting_pod(assumed, host.clone(), waits);
         }
@@ -679,6 +724,7 @@ impl Scheduler {
             self.activate_after_cycle();
             return Next::Bind;
         }
+
         self.pods_to_activate.clear();
         self.unreserve_and_forget(cycle, framework);
         Next::Failed(rejection_on_host(&host, status), NominatingInfo::clear())
@@ -690,14 +736,17 @@ impl Scheduler {
         let handle = self.shared.handle(framework);
         framework.run_reserve_plugins_unreserve(&handle, &mut cycle.state, &assumed, &host);
         self.execute_requests();
+
         if cycle.state.pod_group_cycle.is_some() {
             self.forget_in_snapshot(cycle);
             return true;
         }
+
         cycle.update_trace(|trace| {
             let plugins = framework.plugins.reserve.iter().rev();
             trace.unreserve = Some(plugins.map(|plugin| plugin.name()).collect());
         });
+
         let forgotten = self.cache.forget_pod(&assumed.pod);
         let is_forgotten = forgotten.is_ok();
         self.record_cache_error(forgotten);

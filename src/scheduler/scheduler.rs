@@ -114,6 +114,7 @@ impl Scheduler {
             let name = framework.profile_name.clone();
             let sort = framework.plugins.queue_sort.first().cloned();
             queue_sort = Some(sort.ok_or_else(|| SchedulerError::NoQueueSort(name.to_string()))?);
+
             let mut hints = QueueingHintMap::new(&framework, &options.gates);
             if !options.extenders.is_empty() {
                 hints.register_every_event(EXTENDER_NAME);
@@ -122,6 +123,7 @@ impl Scheduler {
                 return Err(SchedulerError::DuplicateProfile(name.to_string()));
             }
         }
+
         let queue_sort = queue_sort.ok_or(SchedulerError::NoProfile)?;
         let has_pod_groups = options.is_grouping && options.gates.is_enabled(Gate::GenericWorkload);
         let queue_options = QueueOptions { has_pod_groups, gates: options.gates, ..options.queue };
@@ -129,6 +131,7 @@ impl Scheduler {
         let has_metrics =
             by_name.values().any(|profile: &QueueProfile| profile.framework.metering.is_enabled());
         queue.set_move_log_level(move_log_level(options.is_tracing, has_metrics));
+
         Ok(Self {
             shared: SharedState::new(by_name, &options),
             queue,
@@ -190,6 +193,7 @@ impl Scheduler {
         if let Some(origin) = &mut self.cycle_origin {
             origin.push(now, input.clone());
         }
+
         if self.shared.now == Time::ZERO {
             self.queue.set_start(now);
             self.wait_clock = now;
@@ -199,9 +203,11 @@ impl Scheduler {
         } else {
             self.shared.now = self.shared.now.max(now);
         }
+
         if let Input::Added(object) | Input::Updated { new: object, .. } | Input::Deleted(object) = &input {
             self.binding_cycles.wake_watchers(object.kind());
         }
+
         match input {
             Input::Added(object) => self.handle_watch_event(WatchAction::Added, object, Self::object_added),
             Input::Updated { old, new } => {
@@ -218,6 +224,7 @@ impl Scheduler {
             Input::Timeout => {}
             Input::Command(command) => self.command(command),
         }
+
         self.resume_group_cycle();
         match self.options.task_mode {
             TaskMode::AtOnce => {
@@ -231,6 +238,7 @@ impl Scheduler {
                 self.record_ready_times();
             }
         }
+
         self.collect_moves();
         if !self.is_in_cycle() {
             self.cycle_origin = None;
@@ -348,7 +356,9 @@ impl Scheduler {
     }
 
     pub(crate) fn report_phase(&self, cycle: &Cycle, phase: Phase) {
-        if let Some(observer) = self.observer.as_ref().filter(|_| cycle.state.is_observed()) {
+        if let Some(observer) = &self.observer
+            && cycle.state.is_observed()
+        {
             observer.begin_phase(phase);
         }
     }
@@ -374,6 +384,7 @@ impl Scheduler {
         if let Some(uid) = self.done_after_patch.remove(&id) {
             self.queue.done(&uid);
         }
+
         match self.pending_effects.remove(&id) {
             Some(PendingEffect::Bind { uid, plugin }) => self.handle_bind_result(&uid, plugin, result),
             Some(PendingEffect::Preemption { run, victim }) => {
@@ -411,6 +422,7 @@ impl Scheduler {
         if self.shared.call_results.borrow().has_missing() {
             return;
         }
+
         for request in self.shared.take_requests() {
             if let Some(observer) = &self.observer {
                 observer.request(&request);
@@ -485,7 +497,8 @@ impl Scheduler {
         self.n_outcomes += 1;
         let Some(mut trace) = cycle.trace else {
             if self.log.is_lean {
-                let (number, started) = (cycle.number, self.shared.now);
+                let number = cycle.number;
+                let started = self.shared.now;
                 let pod = cycle.pod_info().pod.key();
                 self.log.add_history(CycleSummary {
                     number,
@@ -499,6 +512,7 @@ impl Scheduler {
             }
             return;
         };
+
         trace.outcome = outcome.clone();
         self.log.pods.end_attempt(&trace);
         self.log.add_history(CycleSummary {
@@ -508,6 +522,7 @@ impl Scheduler {
             host: trace.selection.as_ref().map(|selection| selection.host.clone()),
             outcome,
         });
+
         let is_newest = self.log.last_trace.as_ref().is_none_or(|last| last.number <= trace.number);
         if is_newest {
             self.log.last_trace = Some(Arc::from(trace));
@@ -521,6 +536,7 @@ impl Scheduler {
                 self.shared.metering().take(Measurement::Entered { queue: queue.as_str(), event });
                 self.record_stage(pod, PodStage::Queued(*queue));
             }
+
             // The queue also reports moves if only the metrics require them.
             if !self.options.is_tracing && !self.log.is_lean {
                 continue;
@@ -540,6 +556,7 @@ impl Scheduler {
                     (pod.clone(), format!("{}{object}: {hints} => {strategy}", event.label()))
                 }
             };
+
             if self.shared.objects.pods.contains_key(&pod) && self.options.is_tracing {
                 self.log.pods.add_move(at, &pod, &entry);
             }

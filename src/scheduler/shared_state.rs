@@ -62,6 +62,7 @@ impl SharedState {
         for plugin in profiles.values().flat_map(|profile| &profile.framework.all) {
             states.add_all(plugin.as_ref());
         }
+
         Self {
             now: Time::ZERO,
             objects: ObjectStore::default(),

@@ -66,12 +66,16 @@ impl Scheduler {
         if !self.effects.is_empty() {
             return Err(SaveError::EffectsNotPolled);
         }
+
+        // During a cycle, the state from before it is saved, with the inputs that have arrived since.
         let origin = self.cycle_origin.as_ref();
         let base = origin.map_or(self, |origin| &origin.scheduler);
+
         let mut writer = StateWriter::default();
         let state = base.save_state(&mut writer)?;
         let has_plugin_data = writer.has_plugin_data();
         let (objects, texts) = writer.finish();
+
         let inputs = origin.into_iter().flat_map(|origin| origin.inputs.values().cloned()).collect();
         Ok(StateSnapshot {
             commands: base.reconfigurations.to_vec(),
@@ -100,11 +104,13 @@ impl Scheduler {
         if snapshot.state.get("version").and_then(Value::as_u64) != Some(VERSION) {
             return Err(RestoreError::expected("a version that this program supports").within("version"));
         }
+
         let invalid = || RestoreError::expected("a valid configuration").within("commands");
         let mut restored =
             Self::new(self.profiles().cloned().collect(), self.options.clone()).map_err(|_| invalid())?;
         restored.observed_periods = self.observed_periods.clone();
         restored.log.is_lean = self.log.is_lean;
+
         for command in &snapshot.commands {
             match command {
                 Command::Configure { configuration } => restored.configure(configuration),
@@ -115,11 +121,14 @@ impl Scheduler {
         if !restored.internal_errors.is_empty() {
             return Err(invalid());
         }
+
         let shared = restored.shared.clone();
         let parse_pod = |pod| shared.pod_info(pod);
         let reader = StateReader::new(&snapshot.objects, &snapshot.texts, restored.keywords(), &parse_pod);
         restored.restore_state(&snapshot.state, &reader)?;
         restored.queue.set_move_log_level(self.queue.move_log_level());
+
+        // The effects of these inputs were executed before the snapshot was taken.
         for (now, input) in &snapshot.inputs {
             restored.handle(*now, input.clone());
             restored.effects.clear();
@@ -174,6 +183,7 @@ impl Scheduler {
         if is_started || self.suspended.is_some() || self.group.is_some() {
             return Err(SaveError::BlockedCycle);
         }
+
         let last_messages: BTreeMap<&Uid, &Str> = self.last_messages.iter().collect();
         let (message_uids, messages): (Vec<Uid>, Vec<Str>) =
             last_messages.into_iter().map(|(uid, message)| (uid.clone(), message.clone())).unzip();
@@ -205,12 +215,14 @@ impl Scheduler {
             counts: self.counts,
             n_outcomes: self.n_outcomes,
         );
+
         if !self.observed_periods.is_empty() {
             state["observed_periods"] = self.observed_periods.save(writer);
         }
         state["queue"] = self.queue.save(writer);
         state["cache"] = self.cache.save(&shared.snapshot, writer);
         state["plugins"] = shared.states.save(writer)?;
+
         let mut cycle_states = Vec::new();
         for BindingCycle { cycle, host, .. } in self.binding_cycles.iter() {
             let framework = shared.profile(&cycle.profile_name).map(|profile| &profile.framework);
@@ -224,6 +236,7 @@ impl Scheduler {
     /// Restores the state of a scheduler that has handled no input.
     fn restore_state(&mut self, saved: &Value, reader: &StateReader<'_>) -> Result<(), RestoreError> {
         self.restore_objects(reader.field(saved, "objects")?);
+
         let shared = &mut self.shared;
         shared.now = reader.field(saved, "now")?;
         shared.rng.replace(Rng::new(reader.field::<i64>(saved, "random")?.cast_unsigned()));
@@ -232,9 +245,11 @@ impl Scheduler {
         shared.snapshot_pod_groups = reader.field(saved, "snapshot_pod_groups")?;
         shared.waiting_pods = reader.field(saved, "waiting_pods")?;
         shared.preemption = reader.field(saved, "preemption")?;
+
         with_field(saved, "plugins", |saved| shared.states.restore(saved, reader))?;
         with_field(saved, "queue", |saved| self.queue.restore(saved, reader))?;
         with_field(saved, "cache", |saved| self.cache.restore(&mut shared.snapshot, saved, reader))?;
+
         self.wait_clock = reader.field(saved, "wait_clock")?;
         self.next_start_node_index = reader.field(saved, "next_start_node_index")?;
         self.evaluates_all_nodes = reader.field(saved, "evaluates_all_nodes")?;
@@ -251,12 +266,14 @@ impl Scheduler {
         if saved.get("observed_periods").is_some() {
             self.observed_periods = reader.field(saved, "observed_periods")?;
         }
+
         let uids: Vec<Uid> = reader.field(saved, "message_uids")?;
         self.last_messages = uids.into_iter().zip(reader.field::<Vec<Str>>(saved, "messages")?).collect();
         for (profile, mut batch) in reader.field::<Vec<(Str, Batch)>>(saved, "batches")? {
             batch.sign_again(self.framework_named(&profile).map_err(|error| error.within("batches"))?);
             self.batches.insert(profile, batch);
         }
+
         if let Some(mut cycle) = reader.field::<Option<Cycle>>(saved, "cycle")? {
             cycle.state.skip_evidence = !self.options.is_tracing;
             let popped_from = cycle.popped_from;
@@ -271,6 +288,7 @@ impl Scheduler {
         for object in objects {
             self.shared.objects.insert(object);
         }
+
         let DiagnosticLog { pod_names, foreign_pods, .. } = &mut self.log;
         let shared = &mut self.shared;
         for object in shared.objects.iter() {

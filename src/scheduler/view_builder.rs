@@ -23,6 +23,7 @@ impl Scheduler {
     pub fn view(&self) -> View {
         let now = self.shared.now;
         let pending = self.queue.pending_pods(now);
+
         let active_q: Vec<QueueRow> = pending.active.iter().map(|info| self.queue_row(info)).collect();
         let backoff_q: Vec<QueueRow> = pending
             .backoff
@@ -39,6 +40,7 @@ impl Scheduler {
             .iter()
             .map(|pod| QueueRow { flush_at: pod.flush_at, ..self.queue_row(&pod.info) })
             .collect();
+
         let waiting: Vec<WaitingRow> = self
             .shared
             .waiting_pods
@@ -55,9 +57,11 @@ impl Scheduler {
                     .collect(),
             })
             .collect();
+
         let binding = self.binding_rows();
         let nodes: Vec<Arc<NodeInfo>> =
             self.cache.nodes().filter(|node| node.node().is_some()).cloned().collect();
+
         let counts = Counts {
             active: active_q.len(),
             backoff: backoff_q.len(),
@@ -69,6 +73,7 @@ impl Scheduler {
             assigned: nodes.iter().map(|node| node.pods().len()).sum(),
             ..self.counts
         };
+
         View {
             now,
             gates: *self.gates(),
@@ -305,6 +310,7 @@ impl Scheduler {
         if let Some(trace) = in_progress {
             return Some(Arc::new((**trace).clone()));
         }
+
         if let Some(group) = &self.group {
             // Between two members, use the last evaluated member, or else the first member.
             let run = group.trace().and_then(|trace| trace.runs.first());
@@ -313,6 +319,7 @@ impl Scheduler {
             if let Some(trace) = member.and_then(|member| member.trace.as_ref()) {
                 return Some(Arc::clone(trace));
             }
+
             let first = group.members.first().zip(group.trace());
             if let Some((info, trace)) = first {
                 let mut cycle = self.new_cycle(info.clone(), self.counts.cycles);
@@ -320,6 +327,7 @@ impl Scheduler {
                 return cycle.trace.map(Arc::from);
             }
         }
+
         let newest_binding = self
             .binding_cycles
             .iter()

@@ -24,16 +24,20 @@ pub struct DecidingWeight {
 pub fn deciding_weights(scores: &ScoreOutcome, node: usize) -> Vec<DecidingWeight> {
     let totals = &scores.totals;
     let Some(node_total) = totals.get(node).copied() else { return Vec::new() };
+
     let mut changes = Vec::new();
     for scores in &scores.plugins {
         let Some(node_score) = scores.normalized.get(node).copied() else { continue };
+
         // `change * (own_score - other) > total - own_total` must hold for every other node.
-        let (mut min_change, mut max_change) = (1 - scores.weight, MAX_WEIGHT - scores.weight);
+        let mut min_change = 1 - scores.weight;
+        let mut max_change = MAX_WEIGHT - scores.weight;
         for (index, (total, other)) in totals.iter().zip(&scores.normalized).enumerate() {
             if index == node {
                 continue;
             }
-            let (deficit, gain) = (total.saturating_sub(node_total), node_score.saturating_sub(*other));
+            let deficit = total.saturating_sub(node_total);
+            let gain = node_score.saturating_sub(*other);
             match gain {
                 0 if deficit >= 0 => (min_change, max_change) = (1, 0),
                 0 => {}
@@ -42,12 +46,15 @@ pub fn deciding_weights(scores: &ScoreOutcome, node: usize) -> Vec<DecidingWeigh
                 _ => max_change = max_change.min((-deficit - 1).div_euclid(-gain)),
             }
         }
+
         let nearest = if min_change > 0 { min_change } else { max_change };
         if min_change <= max_change && nearest != 0 {
-            let (plugin, current) = (scores.plugin, scores.weight);
+            let plugin = scores.plugin;
+            let current = scores.weight;
             changes.push(DecidingWeight { plugin, current, sufficient: current + nearest });
         }
     }
+
     changes.sort_by_key(|weight| (weight.sufficient - weight.current).abs());
     changes
 }

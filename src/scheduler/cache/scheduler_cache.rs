@@ -109,19 +109,26 @@ impl Cache {
     pub(crate) fn put_node(&mut self, node: Arc<Node>) -> Arc<NodeInfo> {
         let name = node.name().clone();
         let old = self.nodes.get(&name).and_then(|entry| entry.info.node()).cloned();
+
         let changes_images = !old.as_ref().is_some_and(|old| self.images.is_unchanged_by(old, &node));
         if changes_images {
             self.note_node_change();
             let images = Arc::make_mut(&mut self.images);
-            old.iter().for_each(|old| images.remove_node(old));
+            if let Some(old) = &old {
+                images.remove_node(old);
+            }
             images.add_node(&node);
         }
+
         if !self.tree.has(&node) {
             self.note_node_change();
             Arc::make_mut(&mut self.tree).append(&node);
         }
+
         let entry = self.change_node(&name, |info| info.set_node(node));
-        entry.image_version = entry.image_version.filter(|_| !changes_images);
+        if changes_images {
+            entry.image_version = None;
+        }
         Arc::clone(&entry.info)
     }
 
@@ -166,6 +173,7 @@ impl Cache {
     pub(crate) fn add_pods(&mut self, pods: Vec<Arc<PodInfo>>) -> Vec<CacheError> {
         let mut errors = Vec::new();
         let mut generation = self.generation;
+
         // Each node's pods, with the generation before the last of them.
         let mut by_node: FxHashMap<Str, (u64, Vec<Arc<PodInfo>>)> = FxHashMap::default();
         for info in pods {
@@ -182,6 +190,8 @@ impl Cache {
                 pods.push(info);
             }
         }
+
+        // Each node ends with the generation that it would have if the pods were added one by one.
         let mut nodes = Vec::from_iter(by_node);
         nodes.sort_unstable_by_key(|(_, (previous, _))| *previous);
         for (name, (previous, pods)) in nodes {
@@ -359,10 +369,12 @@ impl Cache {
         if self.generation < first_new {
             return 0;
         }
+
         let nodes = &mut self.nodes;
         let image_version = self.images.version();
         let mut has_new_node = is_stale;
         let mut n_copied = 0;
+
         for (_, name) in self.by_generation.range(first_new..) {
             let Some(entry) = nodes.get_mut(name) else { continue };
             let Some(node) = entry.info.node() else { continue };
@@ -373,15 +385,18 @@ impl Cache {
                     Arc::make_mut(&mut entry.info).set_image_states(states);
                 }
             }
+
             has_new_node |= !snapshot.replace(Arc::clone(&entry.info));
             n_copied += 1;
         }
+
         if has_new_node || snapshot.num_nodes() != self.tree.len() {
             let list = self.tree.list().into_iter().filter_map(|name| nodes.get(name));
             snapshot.set_nodes(list.map(|entry| Arc::clone(&entry.info)).collect());
         } else if snapshot.evaluation() == Evaluation::PerNode {
             snapshot.set_nodes(snapshot.list().to_vec());
         }
+
         snapshot.set_generation(self.generation);
         n_copied
     }
@@ -429,6 +444,7 @@ impl Cache {
         self.generation = reader.field(saved, "generation")?;
         self.assumed = reader.field(saved, "assumed")?;
         self.has_prepared_stale_nodes = reader.field(saved, "has_prepared_stale_nodes")?;
+
         for mut entry in reader.field::<Vec<CachedNode>>(saved, "entries")? {
             Arc::make_mut(&mut entry.info).set_generation(entry.generation);
             let name = entry.info.name().clone();
@@ -439,6 +455,7 @@ impl Cache {
                     return Err(RestoreError::expected("each pod once, on its own node").within("entries"));
                 }
             }
+
             let is_new = self.by_generation.insert(entry.generation, name.clone()).is_none();
             if !is_new
                 || entry.generation > self.generation
@@ -448,7 +465,9 @@ impl Cache {
             }
             self.nodes.insert(name, entry);
         }
-        let (tree, images) = (Arc::make_mut(&mut self.tree), Arc::make_mut(&mut self.images));
+
+        let tree = Arc::make_mut(&mut self.tree);
+        let images = Arc::make_mut(&mut self.images);
         for name in reader.field::<Vec<Str>>(saved, "tree")? {
             let node =
                 self.nodes.get(&name).and_then(|entry| entry.info.node()).filter(|node| !tree.has(node));
@@ -460,11 +479,13 @@ impl Cache {
         if self.tree.len() != self.nodes().filter(|info| info.node().is_some()).count() {
             return Err(invalid("tree"));
         }
+
         let outdated: Vec<Arc<NodeInfo>> = reader.field(saved, "outdated_nodes")?;
         let mut infos: BTreeMap<&Str, &Arc<NodeInfo>> =
             self.nodes().chain(&outdated).map(|info| (info.name(), info)).collect();
         let take = |name: &Str| infos.remove(name).filter(|info| info.node().is_some()).cloned();
         let list: Option<Vec<_>> = reader.field::<Vec<Str>>(saved, "snapshot")?.iter().map(take).collect();
+
         snapshot.set_nodes(list.ok_or_else(|| invalid("snapshot"))?);
         snapshot.set_generation(reader.field(saved, "snapshot_generation")?);
         Ok(())
@@ -493,6 +514,7 @@ impl Cache {
     /// Applies `change` to an entry, creating it if necessary, and advances its generation.
     fn change_node(&mut self, name: &Str, change: impl FnOnce(&mut NodeInfo)) -> &mut CachedNode {
         self.generation += 1;
+
         let entry = self.nodes.entry(name.clone()).or_insert_with(|| {
             Arc::make_mut(&mut self.names).insert(name.clone());
             CachedNode {
@@ -502,10 +524,12 @@ impl Cache {
                 digest: OnceLock::new(),
             }
         });
+
         self.by_generation.remove(&entry.generation);
         self.by_generation.insert(self.generation, name.clone());
         entry.generation = self.generation;
         entry.digest = OnceLock::new();
+
         let info = Arc::make_mut(&mut entry.info);
         info.set_generation(self.generation);
         change(info);

@@ -14,6 +14,7 @@ pub(crate) fn default_plugins(gates: &FeatureGates) -> Plugins {
     let gang_gate =
         if gates.has(Behavior::PodGroupPostFilter) { Gate::GenericWorkload } else { Gate::GangScheduling };
     let has_placements = gates.is_enabled(Gate::TopologyAwareWorkloadScheduling);
+
     // Each plugin with its weight, and whether it is included.
     let candidates = [
         (names::SCHEDULING_GATES, 0, true),
@@ -47,6 +48,7 @@ pub(crate) fn default_plugins(gates: &FeatureGates) -> Plugins {
         (names::TOPOLOGY_PLACEMENT_GENERATOR, 0, has_placements),
         (names::POD_GROUP_PODS_COUNT, 1, has_placements),
     ];
+
     let included = candidates.into_iter().filter(|(_, _, is_included)| *is_included);
     let mut plugins = Plugins::for_release(gates);
     plugins.multi_point.enabled =
@@ -68,6 +70,7 @@ pub(crate) fn merge_plugins(mut defaults: Plugins, custom: &Plugins) -> Plugins 
 fn merge_plugin_set(defaults: &PluginSet, custom: &PluginSet) -> PluginSet {
     let disabled: Vec<String> = custom.disabled.iter().chain(&defaults.disabled).cloned().collect();
     let is_disabled = |name: &str| disabled.iter().any(|disabled| disabled == name);
+
     let mut enabled = Vec::new();
     let mut replacing = vec![false; custom.enabled.len()];
     if !is_disabled("*") {
@@ -82,6 +85,7 @@ fn merge_plugin_set(defaults: &PluginSet, custom: &PluginSet) -> PluginSet {
             }
         }
     }
+
     let appended = custom.enabled.iter().zip(&replacing).filter(|(_, replaces)| !**replaces);
     enabled.extend(appended.map(|(plugin, _)| plugin.clone()));
     PluginSet { enabled, disabled }

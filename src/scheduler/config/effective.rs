@@ -57,6 +57,7 @@ pub(super) fn effective_plugins(
     if !problems.is_empty() {
         return Err(problems);
     }
+
     let mut effective = Vec::new();
     let mut problems = Vec::new();
     let mut first = None;
@@ -73,6 +74,7 @@ pub(super) fn effective_plugins(
             })),
         }
     }
+
     if problems.is_empty() {
         return Ok(effective);
     }
@@ -92,9 +94,11 @@ fn check_queue_sort<'a>(
 ) -> Option<BuildProblem> {
     let queue_sort = plugins.at(ExtensionPoint::QueueSort).first().map(|plugin| plugin.name.clone());
     let queue_sort = queue_sort.unwrap_or_default();
+
     let config = profile.plugin_config.iter().find(|config| config.name == queue_sort);
     // Null args are equivalent to no args.
     let args = config.map(|config| &config.args).filter(|args| **args != PluginArgs::default());
+
     let name = quoted(profile.scheduler_name.as_deref().unwrap_or(""));
     match first {
         None => {
@@ -102,7 +106,8 @@ fn check_queue_sort<'a>(
             None
         }
         Some((other, _)) if *other != queue_sort => {
-            let (plugin, other) = (quoted(&queue_sort), quoted(other));
+            let plugin = quoted(&queue_sort);
+            let other = quoted(other);
             let text = format!("different queue sort plugins for profile {name}: {plugin}, first: {other}");
             let subject = Subject::Point { profile: index, point: "queueSort" };
             Some(BuildProblem { text, subject })
@@ -145,6 +150,7 @@ impl<'a> Builder<'a> {
         let enabled = self.plugins.enabled_names();
         let is_built = |name: &str| enabled.contains(&name) && self.catalog.contains(name, gates);
         let configs = self.profile.plugin_config.iter().filter(|config| is_built(&config.name));
+
         let problems = configs.filter_map(|config| {
             let errors = FieldErrors(config.args.validate("", gates));
             let fields: Vec<String> = errors.0.iter().map(|error| error.path.clone()).collect();
@@ -153,13 +159,15 @@ impl<'a> Builder<'a> {
                 Subject::Args { profile: self.index, plugin: config.name.clone(), fields: fields.clone() };
             (!fields.is_empty()).then_some(BuildProblem { text, subject })
         });
+
         // Defaulting skips a plugin that is enabled only at PodGroupPostFilter.
         let lacks_args = |name: &&&str| {
             PluginArgs::empty(name, gates).is_some()
                 && self.profile.plugin_config.iter().all(|config| config.name != **name)
         };
         let missing = enabled.iter().filter(lacks_args).map(|name| {
-            let (point, plugin) = (ExtensionPoint::PodGroupPostFilter.field_name(), (*name).to_owned());
+            let point = ExtensionPoint::PodGroupPostFilter.field_name();
+            let plugin = (*name).to_owned();
             BuildProblem {
                 text: format!(
                     "initializing plugin {}: got args of type <nil>, want *{name}Args",
@@ -168,11 +176,13 @@ impl<'a> Builder<'a> {
                 subject: Subject::Plugin { profile: self.index, point, plugin },
             }
         });
+
         let rules = rules_of(self.profile).filter_map(|(name, rule)| {
             let text = format!("initializing plugin {}: {}", quoted(name), rule.err()?);
             let subject = Subject::Args { profile: self.index, plugin: name.to_owned(), fields: Vec::new() };
             Some(BuildProblem { text, subject })
         });
+
         problems.chain(missing).chain(rules).collect()
     }
 

@@ -147,14 +147,17 @@ impl EffectivePlugins {
         extends: ExtendsFn<'_>,
     ) -> Result<Self, ExpansionError> {
         let points = BUILD_ORDER.into_iter().filter(|point| point.exists(gates));
+
         // Every extension point is validated before MultiPoint is expanded at any of them.
         for point in points.clone() {
             check_point(plugins, point, extends)?;
         }
+
         let mut effective = Self::default();
         for point in points {
             effective.by_point[point as usize] = expanded_at(plugins, point, extends)?;
         }
+
         let count = |point| effective.at(point).len();
         let profile = profile_name.to_owned();
         match count(ExtensionPoint::QueueSort) {
@@ -167,6 +170,7 @@ impl EffectivePlugins {
         if count(ExtensionPoint::PlacementGenerate) > 1 {
             return Err(ExpansionError::PlacementGenerate { profile });
         }
+
         let has_placements = ExtensionPoint::PlacementScore.exists(gates);
         effective.set_weights(plugins, ExtensionPoint::Score, extends, has_placements)?;
         if has_placements {
@@ -200,6 +204,7 @@ impl EffectivePlugins {
             if is_counted || extends(&plugin.name, point) != Some(true) {
                 continue;
             }
+
             let weight = if plugin.weight == 0 { 1 } else { plugin.weight };
             let highest = i64::from(weight) * SCORE_MAX;
             if highest > i64::MAX.wrapping_sub(total) {
@@ -207,9 +212,11 @@ impl EffectivePlugins {
                 let negative = negative.map(|(name, _)| (*name).to_owned());
                 return Err(ExpansionError::ScoreOverflow { point, negative, names_point });
             }
+
             total = total.wrapping_add(highest);
             weights.push((&plugin.name, weight));
         }
+
         for plugin in &mut self.by_point[point as usize] {
             plugin.weight =
                 weights.iter().find(|(name, _)| *name == plugin.name).map_or(1, |(_, weight)| *weight);
@@ -268,6 +275,7 @@ fn expanded_at(
     if set.disabled.iter().any(|name| name == "*") {
         return Ok(refs(explicit));
     }
+
     let mut in_both: Vec<&str> = Vec::new();
     let mut added: Vec<&str> = Vec::new();
     for PluginRef { name, .. } in &plugins.multi_point.enabled {
@@ -275,6 +283,7 @@ fn expanded_at(
         let Some(has_point) = extends(name, point) else {
             return Err(ExpansionError::Unknown { place });
         };
+
         if !has_point || set.disabled.contains(name) {
             continue;
         }
@@ -286,6 +295,7 @@ fn expanded_at(
             added.push(name);
         }
     }
+
     let (first, last): (Vec<&str>, Vec<&str>) = explicit.into_iter().partition(|name| in_both.contains(name));
     Ok(refs(first.into_iter().chain(added).chain(last).collect()))
 }

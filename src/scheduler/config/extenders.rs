@@ -18,12 +18,14 @@ pub(super) fn check(extenders: &[Extender], profiles: &mut [KubeSchedulerProfile
             problems.push(problem(text, path));
         }
     }
+
     let resources = extenders.iter().flat_map(|extender| &extender.managed_resources);
     let ignored = resources.filter(|resource| resource.ignored_by_scheduler);
     let ignored: Vec<String> = ignored.map(|resource| resource.name.clone()).collect();
     if ignored.is_empty() {
         return problems;
     }
+
     for (i, profile) in profiles.iter_mut().enumerate() {
         let fit = profile.plugin_config.iter_mut().find(|config| config.name == names::NODE_RESOURCES_FIT);
         match fit.map(|config| &mut config.args) {
@@ -42,6 +44,7 @@ fn problem(text: &str, path: String) -> BuildProblem {
 /// Returns the first error in an extender's TLS configuration, and the name of its field.
 fn tls_problem(extender: &Extender) -> Option<(&'static str, &'static str)> {
     let tls = extender.tls_config.as_ref()?;
+
     let has_ca = !tls.ca_data.0.is_empty() || !tls.ca_file.is_empty();
     if has_ca && tls.insecure {
         return Some((
@@ -53,6 +56,7 @@ fn tls_problem(extender: &Extender) -> Option<(&'static str, &'static str)> {
         let text = "unable to load root certificates: unable to parse bytes as PEM block";
         return Some((text, "caData"));
     }
+
     let has_cert = !tls.cert_data.0.is_empty() || !tls.cert_file.is_empty();
     let has_key = !tls.key_data.0.is_empty() || !tls.key_file.is_empty();
     if has_cert && has_key && !tls.cert_data.0.is_empty() && !has_certificate(&tls.cert_data.0) {

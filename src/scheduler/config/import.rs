@@ -109,9 +109,11 @@ impl ImportedConfig {
             Ok(first) if kind(&first.root) == KIND => return convert(text, first, options, unknown),
             other => other.map_err(syntax),
         };
+
         let mut found = Vec::new();
         Document::for_each(text, |document| collect(text, &document.root, &document, &mut found))
             .map_err(syntax)?;
+
         let imported = match (found.pop(), found.is_empty()) {
             (Some(Found { content: Content::Document(document), .. }), true) => {
                 convert(text, document, options, unknown)?
@@ -138,6 +140,7 @@ impl ImportedConfig {
                 return Err(ImportError::NotFound(options.source.to_owned()));
             }
         };
+
         Ok(Self { is_embedded: true, ..imported })
     }
 }
@@ -177,6 +180,7 @@ fn collect(source: &str, node: &Node, document: &Document, found: &mut Vec<Found
     if found.len() >= MAX_LISTED {
         return;
     }
+
     if kind(node) == KIND {
         let location = format!("line {}", Place::find(source, node.offset).line);
         let problems = document.problems.clone();
@@ -184,11 +188,13 @@ fn collect(source: &str, node: &Node, document: &Document, found: &mut Vec<Found
         found.push(Found { location, content: Content::Document(document) });
         return;
     }
+
     if let Some(Value::List(items)) = field(node, "items").map(|items| &items.value) {
         for item in items {
             collect(source, item, document, found);
         }
     }
+
     let (kind, parent) = match kind(node) {
         // The API server omits the kind of the items of a list.
         "ConfigMap" | "" => ("ConfigMap", "data"),
@@ -197,11 +203,13 @@ fn collect(source: &str, node: &Node, document: &Document, found: &mut Vec<Found
         _ => return,
     };
     let Some(Value::Map(entries)) = field(node, parent).map(|parent| &parent.value) else { return };
+
     let metadata = |key| text_of(field(node, "metadata").and_then(|metadata| field(metadata, key)));
     let name = match metadata("namespace") {
         "" => metadata("name").to_owned(),
         namespace => format!("{namespace}/{}", metadata("name")),
     };
+
     for entry in entries {
         let text = text_of(Some(&entry.value));
         let is_known = |other: &Found| matches!(&other.content, Content::Text(other) if other == text);
@@ -233,17 +241,20 @@ fn convert(
     let old_version = [V1BETA2, V1BETA3].into_iter().find(|old| *old == version);
     // Any other type is an error, which takes precedence over unknown plugins.
     let is_supported = kind(root) == KIND && (old_version.is_some() || version == API_VERSION);
+
     let mut notes = Vec::new();
     if let Some(version) = old_version {
         upgrade(root, version);
         notes.push(ImportNote::Converted(version));
     }
+
     let rules = if unknown == UnknownPlugins::OmitWithRules { Vec::new() } else { rule_names(root) };
     let is_known =
         |name: &str| options.catalog.contains(name, options.gates) || rules.iter().any(|rule| rule == name);
     let dropped = remove_plugins(root, &|name| !name.is_empty() && !is_known(name));
     let (removed, omitted): (Vec<_>, Vec<_>) =
         dropped.into_iter().partition(|(name, _)| REMOVED_PLUGINS.contains(&name.as_str()));
+
     if is_supported && unknown == UnknownPlugins::Reject && !omitted.is_empty() {
         let list = omitted.iter().take(MAX_LISTED).map(|(name, offset)| Diagnostic {
             step: LoadStage::Build,
@@ -264,6 +275,7 @@ fn convert(
     if !removed.is_empty() {
         notes.push(ImportNote::RemovedPlugins(removed.into_iter().map(|(name, _)| name).collect()));
     }
+
     let config = SchedulerConfig::read_adjusted(text, &document, options, &|config| {
         if old_version == Some(V1BETA2) {
             keep_v1beta2_weights(config);
@@ -272,6 +284,7 @@ fn convert(
             restore_required_plugins(config, options);
         }
     })?;
+
     let omitted_plugins = omitted.into_iter().map(|(name, _)| name).collect();
     Ok(ImportedConfig { config, notes, omitted_plugins, is_embedded: false })
 }
@@ -314,14 +327,17 @@ fn upgrade(root: &mut Node, version: &str) {
             field.value = Value::Text(API_VERSION.to_owned());
         }
     };
+
     set_version(root);
     if version == V1BETA2 {
         remove_fields(root, &["healthzBindAddress", "metricsBindAddress"]);
     }
+
     // The older versions allowed other locks than Leases.
     if let Some(election) = field_mut(root, "leaderElection") {
         remove_fields(election, &["resourceLock"]);
     }
+
     for profile in list_mut(root, "profiles").into_iter().flatten() {
         let configs = list_mut(profile, "pluginConfig").into_iter().flatten();
         configs.filter_map(|config| field_mut(config, "args")).for_each(set_version);
@@ -341,6 +357,7 @@ fn remove_plugins(root: &mut Node, is_selected: &dyn Fn(&str) -> bool) -> BTreeM
             }
         }
     }
+
     // Args without an enabled plugin are left for the warning about them, since the name may be misspelled.
     let is_gone = |name: &str| enabled.contains_key(name) || REMOVED_PLUGINS.contains(&name);
     for profile in list_mut(root, "profiles").into_iter().flatten() {
@@ -379,11 +396,13 @@ fn restore_required_plugins(config: &mut KubeSchedulerConfiguration, options: Co
         };
         set.enabled.is_empty() && !plugins.multi_point.enabled.iter().any(is_inherited)
     };
+
     // All profiles must have the same `queueSort` field.
     let lacks_queue_sort = config.profiles.iter().any(|profile| lacks(profile, ExtensionPoint::QueueSort));
     for profile in &mut config.profiles {
         let lacks_bind = lacks(profile, ExtensionPoint::Bind);
         let plugins = profile.plugins.get_or_insert_default();
+
         let only =
             |name: &str| PluginSet { enabled: vec![PluginRef::new(name)], disabled: vec!["*".to_owned()] };
         if lacks_queue_sort {

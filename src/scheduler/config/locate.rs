@@ -9,7 +9,8 @@ pub(super) fn resolve<'a>(root: &'a Node, path: &str) -> Option<&'a Node> {
 
 /// Returns the byte offset of the field at `path`, or of its nearest existing ancestor.
 pub(super) fn locate(root: &Node, path: &str) -> usize {
-    let (mut node, mut offset) = (root, root.offset);
+    let mut node = root;
+    let mut offset = root.offset;
     for segment in segments(path) {
         let Some(found) = step(node, segment) else { break };
         (node, offset) = found;

@@ -63,9 +63,8 @@ fn remove_default_args(profile: &mut Value, defaults: &[Value]) {
     configs.retain_mut(|config| {
         let default = defaults.iter().find(|default| default.get("name") == config.get("name"));
         let default = default.and_then(|default| default.get("args"));
-        let (Some(default), Some(Value::Object(args))) = (default, config.get_mut("args")) else {
-            return true;
-        };
+        let Some(default) = default else { return true };
+        let Some(Value::Object(args)) = config.get_mut("args") else { return true };
         args.retain(|field, value| default.get(field) != Some(&*value));
         !args.is_empty()
     });
@@ -87,12 +86,14 @@ impl PortedGates {
             Ok(gates) => return Self { gates, rejected: Vec::new() },
             Err(errors) => errors.0,
         };
+
         // An entry may depend on a later one, so only the errors that no other entry can resolve exclude it.
         let is_settable = |entry: &&str| match FeatureGates::parse_for(release, entry) {
             Ok(_) => true,
             Err(errors) => errors.0.iter().all(|error| matches!(error, GateError::Dependency { .. })),
         };
         let settable = list.split(',').filter(is_settable).collect::<Vec<_>>().join(",");
+
         match FeatureGates::parse_for(release, &settable) {
             Ok(gates) => Self { gates, rejected },
             Err(errors) => {

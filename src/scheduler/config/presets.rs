@@ -137,6 +137,7 @@ impl Preset {
                 &[]
             }
         };
+
         let plugin_config = if packed.is_empty() { Vec::new() } else { vec![most_allocated(packed)] };
         KubeSchedulerProfile { plugins: Some(plugins), plugin_config, ..KubeSchedulerProfile::default() }
     }

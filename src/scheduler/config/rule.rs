@@ -79,10 +79,15 @@ impl Rule {
     /// Decodes args that define a rule. The expression is compiled only when the profile is built.
     pub(crate) fn from_args(name: &str, args: &Value) -> Result<Self, RuleError> {
         Self::check_name(name)?;
+
         let mut fields = args.as_object().into_iter().flatten().filter(|(key, _)| *key != "kind");
-        let (Some((key, Value::String(expression))), None) = (fields.next(), fields.next()) else {
+        let Some((key, Value::String(expression))) = fields.next() else {
             return Err(RuleError::InvalidArgs);
         };
+        if fields.next().is_some() {
+            return Err(RuleError::InvalidArgs);
+        }
+
         let point = RulePoint::from_field_name(key).ok_or(RuleError::InvalidArgs)?;
         Ok(Self { name: name.to_owned(), point, expression: expression.clone() })
     }
@@ -113,15 +118,18 @@ impl Rule {
     pub fn add_to(&self, config: &mut KubeSchedulerConfiguration) {
         let point = self.point.extension_point();
         let args = PluginArgs::Other(json!({"kind": RULE_KIND, (point.field_name()): self.expression}));
+
         for profile in &mut config.profiles {
             let is_replaced = |old: Self| old.name == self.name && old.point == self.point;
             if !rules_of(profile).any(|(_, old)| old.is_ok_and(is_replaced)) {
                 remove_plugin(profile, &self.name);
             }
+
             let plugins = profile.plugins.get_or_insert_default();
             if !plugins.enabled_names().contains(&self.name.as_str()) {
                 plugins.at_mut(point).enabled.push(PluginRef::new(&self.name));
             }
+
             match profile.plugin_config.iter_mut().find(|entry| entry.name == self.name) {
                 Some(entry) => entry.args = args.clone(),
                 None => {

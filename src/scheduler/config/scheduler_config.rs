@@ -205,9 +205,11 @@ impl SchedulerConfig {
             return Err(reader.diagnostics(list.collect()));
         }
         reader.check_type()?;
+
         let mut config = reader.decode()?;
         adjust(&mut config);
         let mut config = reader.finish(config, context)?;
+
         if let Some(offset) = document.second {
             let text = "only the first document is read".to_owned();
             config.warnings.list.push(reader.at(LoadStage::Read, text, offset));
@@ -251,10 +253,12 @@ impl SchedulerConfig {
             profile.plugins.get_or_insert_default().at_mut(point).clone_from(plugins.at(point));
         }
         profile.set_defaults(&self.gates);
+
         match document.profiles.iter_mut().find(|other| other.scheduler_name == profile.scheduler_name) {
             Some(existing) => *existing = profile,
             None => document.profiles.push(profile),
         }
+
         let error = |reasons| AddProfileError { scheduler_name: scheduler_name.to_owned(), reasons };
         let invalid = validate(&document, &self.gates);
         if !invalid.is_empty() {
@@ -262,6 +266,7 @@ impl SchedulerConfig {
         }
         let effective = effective_plugins(&document, &self.gates, catalog)
             .map_err(|problems| error(problems.into_iter().map(|problem| problem.text).collect()))?;
+
         *self = Self {
             has_lease_name: self.has_lease_name,
             ..assemble(document, &self.gates, effective, self.warnings.clone())
@@ -308,6 +313,7 @@ fn assemble(
     // Extenders modify only the runtime profiles; the document stays unchanged.
     let mut profiles = document.profiles.clone();
     let _ = extenders::check(&document.extenders, &mut profiles);
+
     let seconds = |seconds: Option<i64>| {
         Duration::from_secs(seconds.and_then(|seconds| u64::try_from(seconds).ok()).unwrap_or(0))
     };
@@ -367,6 +373,7 @@ impl Reader<'_> {
             let text = format!("a mapping is expected, not {}", self.root.describe());
             return Err(self.diagnostics(vec![self.at(LoadStage::Read, text, self.root.offset)]));
         }
+
         let mut errors = DecodeErrors::default();
         let mut read = |name| {
             // As in Go, these names match case-insensitively here. Strict decoding later reports a wrong case
@@ -375,7 +382,9 @@ impl Reader<'_> {
             let node = node.map(|entry| &entry.value);
             node.map(|node| String::decode(node, &Path::Text(name), &mut errors)).unwrap_or_default()
         };
-        let (api_version, kind) = (read("apiVersion"), read("kind"));
+        let api_version = read("apiVersion");
+        let kind = read("kind");
+
         let mut list: Vec<Diagnostic> =
             errors.list.into_iter().map(|error| self.at(LoadStage::Read, error.text, error.offset)).collect();
         if list.is_empty() {
@@ -385,6 +394,7 @@ impl Reader<'_> {
                 }
             }
         }
+
         if list.is_empty() && (api_version != API_VERSION || kind != KIND) {
             let is_args = kind
                 .strip_suffix("Args")
@@ -403,6 +413,7 @@ impl Reader<'_> {
             };
             list.push(self.at_field(LoadStage::Read, text, field));
         }
+
         if list.is_empty() { Ok(()) } else { Err(self.diagnostics(list)) }
     }
 
@@ -416,12 +427,15 @@ impl Reader<'_> {
         if errors.list.is_empty() {
             return Ok(config);
         }
+
         let is_decoded = errors.list.iter().all(|error| error.is_strict);
         let mut list: Vec<Diagnostic> = errors
             .list
             .into_iter()
             .map(|error| self.at(LoadStage::Decode, error.text, error.offset))
             .collect();
+
+        // Unknown and repeated fields do not prevent validation, so its errors are reported with them.
         if is_decoded {
             let mut config = config;
             config.set_defaults(self.options.gates);
@@ -460,10 +474,12 @@ impl Reader<'_> {
         let ConfigReadOptions { gates, catalog, .. } = self.options;
         let has_lease_name = !config.leader_election.resource_name.is_empty();
         config.set_defaults(gates);
+
         let list = self.validate(&config);
         if !list.is_empty() {
             return Err(self.diagnostics(list));
         }
+
         let effective = match (effective_plugins(&config, gates, catalog), context) {
             (Ok(effective), _) => effective,
             (Err(problems), PluginContext::Names) if problems.iter().all(BuildProblem::is_profile_error) => {
@@ -475,12 +491,14 @@ impl Reader<'_> {
                 return Err(self.diagnostics(list.collect()));
             }
         };
+
         let mut list = Vec::new();
         if context == PluginContext::Points {
             for (path, text) in warnings(&config, catalog, gates) {
                 list.push(self.at_field(LoadStage::Build, format!("{path}: {text}"), &path));
             }
         }
+
         let warnings = Diagnostics { are_warnings: true, ..self.diagnostics(list) };
         Ok(SchedulerConfig { has_lease_name, ..assemble(config, gates, effective, warnings) })
     }
@@ -503,6 +521,7 @@ impl Reader<'_> {
                 vec![child(&child(&index("profiles", *profile), "plugins"), point)]
             }
         };
+
         let mut places: Vec<Place> = Vec::new();
         for path in paths {
             let place = Place::find(self.text, locate(self.root, &path));

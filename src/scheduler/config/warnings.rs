@@ -37,6 +37,7 @@ fn add_profile_warnings(
     let plugins_path = child(path, "plugins");
     let points =
         ExtensionPoint::ALL.into_iter().map(|point| (Some(point), plugins.at(point), point.field_name()));
+
     for (point, set, name) in std::iter::once((None, &plugins.multi_point, "multiPoint")).chain(points) {
         let disabled_path = child(&child(&plugins_path, name), "disabled");
         for (i, plugin) in set.disabled.iter().enumerate().filter(|(_, plugin)| *plugin != "*") {
@@ -50,6 +51,7 @@ fn add_profile_warnings(
             warnings.push((index(&disabled_path, i), text));
         }
     }
+
     let enabled = plugins.enabled_names();
     for (i, config) in profile.plugin_config.iter().enumerate() {
         let path = index(&child(path, "pluginConfig"), i);

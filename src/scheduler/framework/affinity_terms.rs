@@ -108,11 +108,13 @@ impl PodAffinityTerms {
         if affinity.pod_affinity.is_none() && affinity.pod_anti_affinity.is_none() {
             return None;
         }
+
         let namespace = &pod.metadata.namespace;
         let mut errors = Vec::new();
         let none = PodAffinity::default();
         let anti_affinity = affinity.pod_anti_affinity.as_ref().unwrap_or(&none);
         let affinity = affinity.pod_affinity.as_ref().unwrap_or(&none);
+
         // Errors are reported for the required lists first, then for the preferred ones.
         let mut terms = Self::default();
         let parsed = required(namespace, &affinity.required);
@@ -123,6 +125,7 @@ impl PodAffinityTerms {
         terms.preferred_affinity = or_record_error(parsed, "preferredAffinityTerms", &mut errors);
         let parsed = preferred(namespace, &anti_affinity.preferred);
         terms.preferred_anti_affinity = or_record_error(parsed, "preferredAntiAffinityTerms", &mut errors);
+
         terms.error = match errors.as_slice() {
             [] => None,
             [only] => Some(only.clone()),

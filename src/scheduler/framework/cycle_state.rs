@@ -215,19 +215,23 @@ impl CycleState {
         writer: &mut StateWriter,
     ) -> Result<Value, SaveError> {
         let mut saved = serde_json::Map::new();
-        let (all, plugins) = (&handle.framework.all, &handle.framework.plugins);
+        let all = &handle.framework.all;
+        let plugins = &handle.framework.plugins;
         for (name, plugin) in all.iter().filter_map(|plugin| Some((plugin.name(), plugin.as_save()?))) {
             let data = plugin.save(handle, self, pod, node_name, writer);
             writer.check_plugin_data(name, &data);
             saved.insert(name.to_owned(), data);
         }
+
         // Any out-of-tree plugin that still runs may read the entry of another one.
         let is_out_of_tree = |plugin: &Arc<dyn Plugin>| !is_in_tree(plugin.name());
         let later = [&plugins.reserve, &plugins.pre_bind, &plugins.bind, &plugins.post_bind];
         let unsaved = self.entries.iter().find(|it| !is_in_tree(it.plugin) && !saved.contains_key(it.plugin));
-        match unsaved.filter(|_| later.into_iter().flatten().any(is_out_of_tree)) {
-            Some(entry) => Err(SaveError::CycleState(entry.plugin)),
-            None => Ok(saved.into()),
+        match unsaved {
+            Some(entry) if later.into_iter().flatten().any(is_out_of_tree) => {
+                Err(SaveError::CycleState(entry.plugin))
+            }
+            _ => Ok(saved.into()),
         }
     }
 

@@ -119,6 +119,7 @@ impl NodeToStatus {
         let mut all = NodeSet::all(snapshot.num_nodes());
         let same_nodes =
             self.by_position.as_deref().filter(|(names, _)| Arc::ptr_eq(names, snapshot.names()));
+
         match same_nodes {
             Some((names, rejections)) if self.absent.code() == code => {
                 all.subtract(&rejections.nodes_where(names.len(), |status| status.code() != code));
@@ -203,12 +204,14 @@ impl FitError {
                 *counts.entry(reason.as_str()).or_default() += n_nodes;
             }
         }
+
         let statuses = &self.diagnosis.node_to_status;
         if let Some(n_absent) = self.num_all_nodes.checked_sub(statuses.len()).filter(|n| *n > 0) {
             for reason in statuses.absent().reasons() {
                 *counts.entry(reason.as_str()).or_default() += n_absent;
             }
         }
+
         let mut lines: Vec<String> =
             counts.into_iter().map(|(reason, count)| format!("{count} {reason}")).collect();
         lines.sort_unstable();

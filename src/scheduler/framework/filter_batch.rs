@@ -59,6 +59,8 @@ impl<'a> FilterBatch<'a> {
         if sets.is_empty() {
             return self.filter_blocks(&rest, &filter);
         }
+
+        // Each round takes the nodes that are in exactly the same sets as the first remaining node.
         let mut group = Vec::new();
         while let Some(first) = rest.first().and_then(|block| block.positions().next()) {
             group.clone_from(&rest);
@@ -70,7 +72,10 @@ impl<'a> FilterBatch<'a> {
                 }
             }
             self.filter_blocks(&group, &filter);
-            rest.iter_mut().zip(&group).for_each(|(rest, done)| rest.mask &= !done.mask);
+
+            for (remaining, done) in rest.iter_mut().zip(&group) {
+                remaining.mask &= !done.mask;
+            }
             rest.retain(|block| block.mask != 0);
         }
     }

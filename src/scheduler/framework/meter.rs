@@ -241,11 +241,15 @@ impl Metering {
         plugins: impl DoubleEndedIterator<Item = Option<&'static str>> + ExactSizeIterator,
     ) {
         let Some((meter, tally)) = &self.0 else { return };
+
+        // A plugin has evaluated every node that got at least as far, so the counts add up from the last plugin.
         let mut n = 0;
         for (plugin, count) in plugins.zip(&tally.0).rev() {
             n += count.load(Ordering::Relaxed);
             count.store(0, Ordering::Relaxed);
-            if let Some(plugin) = plugin.filter(|_| n > 0) {
+            if let Some(plugin) = plugin
+                && n > 0
+            {
                 meter.take(Measurement::Evaluated { profile, plugin, point: "Filter", n });
             }
         }

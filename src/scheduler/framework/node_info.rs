@@ -269,7 +269,8 @@ impl NodeInfo {
     }
 
     fn change_totals(&mut self, summary: &PodSummary, pod_info: &PodInfo, change: impl Fn(i64, i64) -> i64) {
-        let (requested, non_zero) = (&mut self.requested, &mut self.non_zero_requested);
+        let requested = &mut self.requested;
+        let non_zero = &mut self.non_zero_requested;
         let totals = [
             &mut requested.milli_cpu,
             &mut requested.memory,
@@ -277,7 +278,10 @@ impl NodeInfo {
             &mut non_zero.milli_cpu,
             &mut non_zero.memory,
         ];
-        totals.into_iter().zip(summary.requests).for_each(|(total, amount)| *total = change(*total, amount));
+        for (total, amount) in totals.into_iter().zip(summary.requests) {
+            *total = change(*total, amount);
+        }
+
         if summary.has_scalar_resources {
             for (name, amount) in &pod_info.resources.requests.scalar_resources {
                 let total = requested.scalar_resources.entry(name.clone()).or_default();

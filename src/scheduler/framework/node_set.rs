@@ -62,7 +62,8 @@ impl NodeSet {
     /// Creates the set of consecutive positions in a snapshot of `n_nodes` nodes.
     pub fn range(n_nodes: usize, positions: Range<usize>) -> Self {
         let mut set = Self::empty(n_nodes);
-        let (start, end) = (positions.start, positions.end.min(n_nodes));
+        let start = positions.start;
+        let end = positions.end.min(n_nodes);
         for index in start / BLOCK_LEN..end.div_ceil(BLOCK_LEN) {
             let below = |position: usize| match position.saturating_sub(index * BLOCK_LEN) {
                 n @ ..BLOCK_LEN => (1 << n) - 1,
@@ -203,8 +204,8 @@ mod tests {
     #[test]
     fn sets_combine_like_sets_of_positions() {
         let all = NodeSet::all(200);
-        let (mut set, threes) =
-            (all.select(|position| position % 2 == 0), all.select(|position| position % 3 == 0));
+        let mut set = all.select(|position| position % 2 == 0);
+        let threes = all.select(|position| position % 3 == 0);
         set.intersect(&threes);
         set.subtract(&NodeSet::range(200, 10..190));
         set.unite(&NodeSet::range(200, 63..65));

@@ -143,7 +143,8 @@ impl PluginStates {
 
     /// Restores what [`Self::save`] returned for the same plugins.
     pub(crate) fn restore(&mut self, saved: &Value, reader: &StateReader<'_>) -> Result<(), RestoreError> {
-        let (entries, saved) = (self.0.get_mut(), items(saved)?);
+        let entries = self.0.get_mut();
+        let saved = items(saved)?;
         if entries.len() != saved.len() {
             return Err(RestoreError::expected("the states of the enabled plugins"));
         }

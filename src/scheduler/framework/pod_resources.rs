@@ -232,7 +232,9 @@ fn in_start_order(spec: &PodSpec) -> impl Iterator<Item = (&Container, Role)> {
 /// The order of operands and the choice among equal amounts determine the format of the result (`2Gi` or
 /// `2147483648`), which appears in stored pods and in the API server's messages.
 fn peak_use(amounts: impl Iterator<Item = (Option<Quantity>, Role)>) -> Option<Quantity> {
-    let (mut regular, mut sidecars, mut startup) = (None, None, None);
+    let mut regular = None;
+    let mut sidecars = None;
+    let mut startup = None;
     for (amount, role) in amounts {
         match role {
             Role::Init => startup = larger(startup, plus(amount, sidecars)),
@@ -338,9 +340,11 @@ struct RequestSources<'a> {
 
 impl<'a> RequestSources<'a> {
     fn new(pod: &'a Pod, options: RequestOptions) -> Self {
-        let (spec, status) = (&pod.spec, &pod.status);
+        let spec = &pod.spec;
+        let status = &pod.status;
         let by_totals = options.use_status && options.compares_totals;
         let is_feasible = !(by_totals && is_resize_infeasible(pod));
+
         let containers = in_start_order(spec).map(|(container, role)| {
             let desired = &container.resources.requests;
             let mut statuses = status.init_container_statuses.iter().chain(&status.container_statuses);
@@ -348,6 +352,7 @@ impl<'a> RequestSources<'a> {
                 let reported = statuses.find(|reported| reported.name == container.name);
                 return (Requests::completed(is_feasible.then_some(desired), reported), role);
             }
+
             // An init container that runs to completion cannot be resized.
             let is_resizable = options.use_status && role != Role::Init;
             let reported =
@@ -362,15 +367,18 @@ impl<'a> RequestSources<'a> {
             });
             (requests, role)
         });
+
         let pod_level =
             spec.resources.as_ref().map(|resources| &resources.requests).filter(|desired| {
                 options.pod_level && desired.keys().any(|name| is_pod_level_resource(name))
             });
-        let actual = status.resources.as_ref().filter(|_| options.use_status && options.pod_level_status);
+        let reads_actual = options.use_status && options.pod_level_status;
+        let actual = if reads_actual { status.resources.as_ref() } else { None };
         let allocated = status.allocated_resources.as_ref();
         let reported = allocated
             .zip(actual.and_then(|actual| actual.requests.as_ref()))
             .map(|(allocated, actual)| Requests([None, Some(allocated), Some(actual)]));
+
         Self {
             containers: containers.collect(),
             resize: if by_totals { Resize::Totals { is_feasible, reported } } else { Resize::PerContainer },
@@ -397,6 +405,7 @@ impl<'a> RequestSources<'a> {
         };
         let of_pod = pod_level.chain(reported.into_iter().flat_map(Requests::lists));
         let lists = containers.chain(claims).chain(of_pod).chain([self.overhead]);
+
         let mut totals = ResourceList::new();
         for name in
             lists.flat_map(ResourceList::keys).chain(defaults.into_iter().flat_map(ResourceList::keys))
@@ -420,7 +429,11 @@ impl<'a> RequestSources<'a> {
 
     /// Returns the pod-level request for a resource, or `None` if the containers determine the request.
     fn pod_level_request(&self, name: &str) -> Option<Quantity> {
-        let (desired, requests) = self.pod_level.filter(|_| is_pod_level_resource(name))?;
+        let (desired, requests) = self.pod_level?;
+        if !is_pod_level_resource(name) {
+            return None;
+        }
+
         match self.resize {
             Resize::PerContainer => {
                 desired.contains_key(name).then(|| requests.get(name).unwrap_or(Quantity::ZERO))
@@ -635,7 +648,8 @@ mod tests {
     /// The expected values are those of kube-scheduler v1.36.3.
     #[test]
     fn the_pod_level_status_counts_only_for_resources_in_the_pod_level_spec() {
-        let (cpu, memory) = (("cpu", "10"), ("memory", "1Gi"));
+        let cpu = ("cpu", "10");
+        let memory = ("memory", "1Gi");
         for (desired, actual, reason, expected) in [
             (cpu, ("cpu", "30"), "Deferred", 30_000),
             (cpu, ("cpu", "5"), "Infeasible", 5_000),

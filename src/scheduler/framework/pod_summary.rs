@@ -25,7 +25,9 @@ pub struct PodSummary {
 impl PodSummary {
     /// Summarizes a pod.
     pub fn of(pod: &PodInfo) -> Self {
-        let (resources, requests) = (&pod.resources, &pod.resources.requests);
+        let resources = &pod.resources;
+        let requests = &resources.requests;
+
         Self {
             label_bits: pod.label_bits,
             priority: pod.priority,

@@ -74,6 +74,7 @@ impl Rejections {
                 self.statuses.len() - 1
             }
         };
+
         for block in blocks {
             match self.blocks.last_mut() {
                 Some((last, last_index)) if last.index == block.index && *last_index == index => {

@@ -429,7 +429,8 @@ impl Saved for Arc<PodInfo> {
     }
 
     fn restore(saved: &Value, reader: &StateReader<'_>) -> Result<Self, RestoreError> {
-        let (index, pod) = (usize::restore(saved, reader)?, Saved::restore(saved, reader)?);
+        let index = usize::restore(saved, reader)?;
+        let pod = Saved::restore(saved, reader)?;
         Ok(Self::clone(reader.pod_infos.borrow_mut().entry(index).or_insert_with(|| (reader.parse_pod)(pod))))
     }
 }

@@ -21,10 +21,12 @@ pub fn pod_scheduling_properties_change(new: &Pod, old: &Pod, gates: &FeatureGat
         (false, true) => EventResource::TargetPod,
         (false, false) => EventResource::UnschedulablePod,
     };
+
     // Pod-level requests count here regardless of their feature gate, and those of devices do not.
     let options =
         RequestOptions { pod_level: true, device_claims: false, ..RequestOptions::from_gates(gates) };
     let [after, before] = [new, old].map(|pod| pod_requests(pod, options, None));
+
     let changes = [
         (new.metadata.labels != old.metadata.labels, ActionType::UPDATE_POD_LABEL),
         (is_less(&after, &before), ActionType::UPDATE_POD_SCALE_DOWN),
@@ -41,6 +43,7 @@ pub fn pod_scheduling_properties_change(new: &Pod, old: &Pod, gates: &FeatureGat
             ActionType::UPDATE_POD_GENERATED_RESOURCE_CLAIM,
         ),
     ];
+
     let events = events_for_changes(resource, changes);
     if events.is_empty() { vec![ClusterEvent::new(resource, ActionType::UPDATE)] } else { events }
 }

@@ -111,6 +111,8 @@ impl Snapshot {
     /// Replaces the list of nodes. The pods of the nodes that remain are not indexed again.
     pub fn set_nodes(&mut self, nodes: Vec<Arc<NodeInfo>>) {
         let names = NodeNames::new(nodes.iter().map(|node| node.name().clone()).collect());
+
+        // Only the pods of nodes that have changed are indexed again.
         let mut added = NodeSet::all(nodes.len());
         let mut pods = PodIndex::exhaustive();
         if self.evaluation == Evaluation::Batch {
@@ -118,15 +120,19 @@ impl Snapshot {
                 names.position(old.name()).filter(|position| Arc::ptr_eq(old, &nodes[*position]))
             };
             let new_positions: Vec<Option<usize>> = self.nodes.iter().map(new_position).collect();
-            new_positions.iter().flatten().for_each(|position| added.remove(*position));
+            for position in new_positions.iter().flatten() {
+                added.remove(*position);
+            }
             pods = std::mem::take(&mut self.pods);
             pods.move_nodes(&new_positions);
         }
         pods.add_nodes(added.iter().map(|position| (position, &nodes[position])));
+
         let mut claims = SharedHashMap::default();
         for claim in nodes.iter().flat_map(|node| node.claims()) {
             *claims.entry(claim.clone()).or_default() += 1;
         }
+
         *self = Self {
             generation: self.generation,
             names: Arc::new(names),
@@ -144,22 +150,26 @@ impl Snapshot {
         if Arc::ptr_eq(&self.nodes[position], &node) {
             return true;
         }
+
         if taints_of(&self.nodes[position]) != taints_of(&node) {
             // If the groups are built only now, the clones that still have the old node share them.
             let mut groups = self.taint_groups().clone();
             groups.regroup(position, |other| taints_of(&self.nodes[other]) == taints_of(&node));
             self.taints = Arc::new(groups.into());
         }
+
         let old = &std::mem::replace(&mut Arc::make_mut(&mut self.nodes)[position], node);
         let new = &Arc::clone(&self.nodes[position]);
         Arc::make_mut(&mut self.columns).replace_node(position, new);
         self.pods.replace_node(position, old, new);
         self.count_claims(old, new);
+
         if old.node().map(Arc::as_ptr) != new.node().map(Arc::as_ptr)
             && old.node().map(|node| &node.metadata.labels) != new.node().map(|node| &node.metadata.labels)
         {
             self.labels = Arc::default();
         }
+
         if !std::ptr::eq(old.image_states(), new.image_states())
             && let Some(images) = Arc::make_mut(&mut self.images).get_mut()
         {
@@ -279,7 +289,8 @@ mod tests {
 
     #[test]
     fn position_of_compares_node_objects_by_identity() {
-        let (a, b) = (node("a", "x"), node("b", "x"));
+        let a = node("a", "x");
+        let b = node("b", "x");
         let infos = [&a, &b].map(|node| Arc::new(NodeInfo::with_node(Arc::clone(node))));
         let mut snapshot = Snapshot::new(infos.into());
         assert_eq!(snapshot.position_of(&NodeInfo::with_node(Arc::clone(&b))), Some(1));
@@ -314,7 +325,8 @@ mod tests {
                 .collect();
             Arc::new(PodInfo::new(Arc::new(pod)))
         };
-        let (one, two) = (pod("1", &["data", "logs", "data"]), pod("2", &["data"]));
+        let one = pod("1", &["data", "logs", "data"]);
+        let two = pod("2", &["data"]);
         let mut a = NodeInfo::with_node(node("a", "x"));
         a.add_pod(Arc::clone(&one));
         let mut b = NodeInfo::with_node(node("b", "x"));

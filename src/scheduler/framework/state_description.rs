@@ -96,7 +96,8 @@ impl StateDescription {
 
     /// Adds a row with a number that is drawn as a bar, and a note, which may be empty.
     pub fn count(&mut self, label: impl fmt::Display, count: i64, note: impl fmt::Display) {
-        let (label, value) = (label.to_string(), note.to_string());
+        let label = label.to_string();
+        let value = note.to_string();
         self.rows.push(StateRow { label, value, count: Some(count), depth: 0 });
     }
 

@@ -183,13 +183,14 @@ saved_enum!(Code { Success, Error, Unschedulable, UnschedulableAndUnresolvable, 
 // Only binding cycles have statuses in a snapshot, and nothing reads the codes of their reasons.
 impl Saved for Status {
     fn save(&self, writer: &mut StateWriter) -> Value {
-        let (reasons, plugin) = (self.reason_messages(), self.plugin().to_owned());
+        let reasons = self.reason_messages();
+        let plugin = self.plugin().to_owned();
         save_fields!(writer; code: self.code(), reasons: reasons => Message, plugin: plugin => Keyword)
     }
 
     fn restore(saved: &Value, reader: &StateReader<'_>) -> Result<Self, RestoreError> {
-        let (code, reasons): (Code, Vec<String>) =
-            (reader.field(saved, "code")?, reader.field(saved, "reasons")?);
+        let code: Code = reader.field(saved, "code")?;
+        let reasons: Vec<String> = reader.field(saved, "reasons")?;
         let reasons: Vec<Reason> = reasons.into_iter().map(Reason::from).collect();
         let status = if reasons.is_empty() { Self::bare(code) } else { Self::with_reasons(code, reasons) };
         Ok(status.with_plugin(reader.field::<String>(saved, "plugin")?))

@@ -89,7 +89,10 @@ impl NodeStores {
 
     /// Returns the last update of the snapshot.
     pub fn last_update(&self) -> Option<SnapshotUpdate> {
-        self.cache.last_update().filter(|_| !self.cache.is_snapshot_only_prepared())
+        if self.cache.is_snapshot_only_prepared() {
+            return None;
+        }
+        self.cache.last_update()
     }
 
     /// Returns the number of nodes in the cache.

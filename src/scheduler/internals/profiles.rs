@@ -97,6 +97,7 @@ impl Profiles {
         let mut profiles = self.configuration.iter().flat_map(|configuration| configuration.profiles.iter());
         let profile = profiles.find(|profile| profile.scheduler_name.as_deref() == Some(name));
         let configured = profile.and_then(|profile| profile.plugins.as_ref()).unwrap_or(&defaults);
+
         let instance = |plugin: &Arc<dyn Plugin>| {
             let name = plugin.name();
             let weight = |set: &PluginSet| set.enabled.iter().find(|it| it.name == name).map(|it| it.weight);
@@ -112,6 +113,7 @@ impl Profiles {
                 listed_at: points().filter(|point| weight(configured.at(*point)).is_some()).collect(),
             }
         };
+
         let default_names = defaults.multi_point.enabled.iter().map(|plugin| plugin.name.clone());
         let is_absent = |name: &String| framework.all.iter().all(|plugin| plugin.name() != name);
         Some(ProfileView {
@@ -130,6 +132,7 @@ fn call_order(framework: &Framework) -> Vec<(ExtensionPoint, PluginNames)> {
         plugins.iter().map(|scored| (scored.plugin.name(), Some(scored.weight))).collect()
     };
     let by_point = &framework.plugins;
+
     vec![
         (ExtensionPoint::PreEnqueue, names(&by_point.pre_enqueue)),
         (ExtensionPoint::QueueSort, names(&by_point.queue_sort)),

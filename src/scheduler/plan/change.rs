@@ -81,7 +81,8 @@ impl PlannedChange {
 
     /// Returns the changes of a cycle that has passed Reserve.
     pub(super) fn of_reserved(cycle: &Cycle) -> Vec<Self> {
-        let (pod, node) = (cycle.queued.pod(), cycle.host.clone().unwrap_or_default());
+        let pod = cycle.queued.pod();
+        let node = cycle.host.clone().unwrap_or_default();
         let mut changes = vec![Self::Bind { pod: pod.key(), uid: pod.uid().clone(), node }];
         for (claim, volume) in volume_binding::reserved_volumes(&cycle.state) {
             changes.push(Self::Volume { claim, volume });
@@ -100,8 +101,10 @@ impl PlannedChange {
         let mut victims: Vec<&Arc<Pod>> = victims.collect();
         victims.sort_by_key(|victim| victim.key());
         victims.dedup_by_key(|victim| victim.key());
+
         let budgets = DisruptionBudget::all(objects);
         let mut allowed: Vec<i64> = budgets.iter().map(|budget| i64::from(budget.allowed())).collect();
+
         let mut evictions = Vec::new();
         for victim in victims {
             let latest = objects.pods.get(&victim.key()).unwrap_or(victim);
@@ -110,6 +113,7 @@ impl PlannedChange {
                 *allowed -= 1;
                 violates_budget |= *allowed < 0;
             }
+
             evictions.push(Self::Evict {
                 pod: victim.key(),
                 uid: victim.uid().clone(),

@@ -73,6 +73,7 @@ fn reserve(
     let framework = framework_of(&profiles, &pod.spec.scheduler_name).ok_or(Outdated::Changed)?;
     let mut cycle = copy.new_cycle(QueuedPodInfo::new(copy.shared.pod_info(pod), copy.now()), plan.cycle);
     cycle.state.pod_group_cycle = plan.group.as_ref().map(|_| plan.cycle);
+
     let rejected = |message| NodeRefusal::Rejected {
         node: node.clone(),
         by: Phase::PreFilter.as_str().to_owned(),
@@ -83,6 +84,7 @@ fn reserve(
         Next::Failed(failure, _) => return Err(rejected(failure.message()).into()),
         _ => return Err(rejected(cycle.diagnosis.pre_filter_msg).into()),
     }
+
     cycle.host = Some(node.clone());
     let is_reserved = matches!(copy.assume(&mut cycle), Next::Phase(_))
         && matches!(copy.reserve(&mut cycle, framework), Next::Phase(_));
@@ -92,7 +94,8 @@ fn reserve(
 /// Checks that more pods of the plan fit after its evictions than without them.
 fn check_evictions(plan: &Plan, idle: &Scheduler, has_extenders: bool) -> Result<(), Outdated> {
     let pods = &idle.objects().pods;
-    let (mut victims, mut nodes) = (Vec::new(), Vec::new());
+    let mut victims = Vec::new();
+    let mut nodes = Vec::new();
     for change in &plan.changes {
         if let PlannedChange::Evict { pod, uid, node, .. } = change {
             let current = pods.get(pod).filter(|current| current.uid() == uid);
@@ -100,20 +103,24 @@ fn check_evictions(plan: &Plan, idle: &Scheduler, has_extenders: bool) -> Result
             nodes.push(node);
         }
     }
+
     // The victims of the first members of a group need not be enough for it.
     if victims.is_empty() || plan.is_partial {
         return Ok(());
     }
+
     // Preemption counts on terminating pods without evicting them again. A group can do so on any node.
     let is_used = |node: &Str| nodes.contains(&node) || plan.group.is_some() && !node.is_empty();
     victims.retain(|victim| !victim.is_terminating() || !victim.is_assigned());
     victims.extend(pods.values().filter(|pod| pod.is_terminating() && is_used(&pod.spec.node_name)));
+
     let mut evicted = idle.clone();
     for victim in victims {
         // An assumed pod keeps its resources until its binding cycle ends.
         fail_binding(&mut evicted, victim.uid().clone(), &Status::error("preempted"));
         evicted.handle(idle.now(), Input::Deleted(Object::Pod(Arc::clone(victim))));
     }
+
     match n_placed(plan, evicted) {
         0 => Err(Outdated::EvictionsNotEnough),
         // An extender may reject the nodes that seem to have room.

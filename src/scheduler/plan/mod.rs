@@ -53,15 +53,18 @@ impl Plan {
         if !advances_cycle {
             return None;
         }
+
         let mut trial = Trial { original: scheduler, copy: scratch_copy(scheduler) };
         trial.copy.handle(scheduler.now(), input.clone());
         if !trial.has_committed() {
             return None;
         }
+
         let cycle = scheduler.counts.cycles;
         if trial.copy.counts.cycles == cycle {
             finish_cycle(&mut trial.copy);
         }
+
         let changes = trial.changes();
         let copy = &trial.copy;
         let is_partial = !copy.external_calls.is_empty() || copy.group.is_some() && copy.suspended.is_some();

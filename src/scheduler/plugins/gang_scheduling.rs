@@ -71,6 +71,7 @@ impl PermitPlugin for GangScheduling {
         _: &Str,
     ) -> (Status, Duration) {
         let no_wait = |status| (status, Duration::ZERO);
+
         let Some(name) = pod.pod.pod_group_name() else { return no_wait(Status::SUCCESS) };
         let namespace = &pod.pod.metadata.namespace;
         let Some(group) = pod_group(handle.objects, &pod.pod) else {
@@ -79,10 +80,12 @@ impl PermitPlugin for GangScheduling {
             )));
         };
         let Some(min_count) = group.gang_min_count() else { return no_wait(Status::SUCCESS) };
+
         let state = match handle.pod_groups_in(cycle_state).get(namespace, name) {
             Ok(state) => state,
             Err(error) => return no_wait(Status::error(error)),
         };
+
         if !reaches(state.scheduled_pods_count(), min_count) {
             // Activate the unscheduled members, which may have been waiting for this pod.
             let unscheduled = state.pods_at(PodGroupStage::Unscheduled).cloned().collect();
@@ -90,6 +93,8 @@ impl PermitPlugin for GangScheduling {
             let text = "waiting for minCount pods from a gang to be scheduled";
             return (Status::new(Code::Wait, Reason::fixed(ReasonCode::GangQuorum, text)), PERMIT_TIMEOUT);
         }
+
+        // This pod completes the gang, so the members that wait for it can be bound.
         for assumed in state.pods_at(PodGroupStage::Assumed) {
             if handle.waiting_pods.get(assumed.uid()).is_some() {
                 let plugin = Str::from(self.name());
@@ -186,7 +191,8 @@ mod tests {
 
     #[test]
     fn first_gang_member_waits_at_permit_and_the_last_allows_all() {
-        let (first, second) = (member("a", "pair", ""), member("b", "pair", ""));
+        let first = member("a", "pair", "");
+        let second = member("b", "pair", "");
         let mut fixture = fixture(&[&first, &second]);
         let permit = |fixture: &HandleFixture, pod: &Arc<Pod>| {
             let info = PodInfo::new(Arc::clone(pod));

@@ -90,14 +90,18 @@ impl ScorePlugin for ImageLocality {
         {
             return Ok(NodeScores::Equal(0));
         }
+
         let mut sums = vec![0; positions.len()];
         for image in self.images(&pod.pod) {
             let add = |index: usize, state| sums[index] += scaled_size(state, n_nodes);
             handle.snapshot.images().for_each_at(&normalized_image_name(image), positions, add);
         }
+
         let max_threshold = self.max_threshold(&pod.pod);
         // A node without any of the images scores 0.
-        sums.iter_mut().filter(|sum| **sum != 0).for_each(|sum| *sum = score_of(max_threshold, *sum));
+        for sum in sums.iter_mut().filter(|sum| **sum != 0) {
+            *sum = score_of(max_threshold, *sum);
+        }
         Ok(NodeScores::Each(sums))
     }
 }
@@ -163,7 +167,8 @@ mod tests {
             node("n2", &[api, ("shop/pause:1", 60)]),
             node("n3", &[]),
         ];
-        let (pod, nodes) = (format!("{{spec: {spec}}}"), nodes.each_ref().map(String::as_str));
+        let pod = format!("{{spec: {spec}}}");
+        let nodes = nodes.each_ref().map(String::as_str);
         scores(&ImageLocality::new(&FeatureGates::default()), &pod, &nodes, &[])
             .unwrap_or_default()
             .into_iter()

@@ -132,6 +132,7 @@ impl PreFilterPlugin for NodeAffinity {
             return (None, Status::skip());
         }
         state.write(self.name(), PreFilterState::of(&pod.pod));
+
         // The terms are ORed, so the search is narrowed only if every term is restricted to node names.
         let terms = required.map_or(&[][..], |required| &required.node_selector_terms);
         let Some(by_term) = terms.iter().map(node_names).collect::<Option<Vec<_>>>() else {
@@ -140,6 +141,7 @@ impl PreFilterPlugin for NodeAffinity {
         if by_term.is_empty() {
             return (None, Status::SUCCESS);
         }
+
         let node_names: BTreeSet<Str> = by_term.into_iter().flatten().collect();
         if node_names.is_empty() {
             return (None, Status::unresolvable(REASON_CONFLICT));
@@ -225,6 +227,7 @@ impl ScorePlugin for NodeAffinity {
         let Some(PreScoreState { preferred }) = state.read() else {
             return score_each(self, handle, state, pod, NodeList::at(handle.snapshot.list(), positions));
         };
+
         let mut scores = vec![0; positions.len()];
         for (term, weight) in self.added.added_preferred.iter().chain(preferred).flat_map(|it| it.terms()) {
             let matching = handle.snapshot.labels().matching_term(term);
@@ -315,7 +318,8 @@ mod tests {
         let named = |names: &[&str]| Some(names.iter().map(|name| Str::from(*name)).collect::<BTreeSet<_>>());
         let names = |terms: &str| run(terms).0.map(|result| result.node_names);
         let on = |name: &str| format!("{{key: metadata.name, operator: In, values: [{name}]}}");
-        let (a, b) = (on("ssd"), on("missing"));
+        let a = on("ssd");
+        let b = on("missing");
         assert_eq!(names(&format!("{{matchFields: [{a}]}}")), named(&["ssd"]));
         assert_eq!(
             names(&format!("{{matchFields: [{a}]}}, {{matchFields: [{b}]}}")),
@@ -372,7 +376,8 @@ mod tests {
     fn node_event_requeues_the_pod_only_if_the_node_starts_to_match() {
         use QueueingHint::{Queue, QueueSkip};
         let waiting = pod(&requires("{matchExpressions: [{key: disk, operator: In, values: [ssd]}]}"));
-        let (ssd, hdd) = (node_object(SSD), node_object(HDD));
+        let ssd = node_object(SSD);
+        let hdd = node_object(HDD);
         let plugin = NodeAffinity::default();
         let run = |old: Option<&Object>, new| hint(&plugin, 0, &waiting, old, Some(new));
         assert_eq!(run(None, &ssd), Ok(Queue));

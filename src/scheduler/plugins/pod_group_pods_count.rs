@@ -100,7 +100,8 @@ mod tests {
     fn normalized(counts: &[i64]) -> Result<Vec<i64>, String> {
         let mut scores: Vec<PlacementScore> =
             counts.iter().map(|count| PlacementScore { name: "rack".into(), score: *count }).collect();
-        let (fixture, group) = (HandleFixture::default(), group_info("train"));
+        let fixture = HandleFixture::default();
+        let group = group_info("train");
         let status = PodGroupPodsCount.normalize_placement_score(&fixture.handle(), &group, &mut scores);
         if status.is_error() {
             Err(status.message())

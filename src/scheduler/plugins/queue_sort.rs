@@ -17,7 +17,8 @@ impl Plugin for PrioritySort {
 
 impl QueueSortPlugin for PrioritySort {
     fn less(&self, a: &QueuedPodInfo, b: &QueuedPodInfo) -> bool {
-        let (first, second) = (a.pod().priority(), b.pod().priority());
+        let first = a.pod().priority();
+        let second = b.pod().priority();
         first > second || first == second && a.timestamp < b.timestamp
     }
 }
@@ -49,12 +50,15 @@ mod tests {
     #[test]
     fn pods_are_sorted_by_priority_then_by_timestamp() {
         let less = |a: &QueuedPodInfo, b: &QueuedPodInfo| PrioritySort.less(a, b);
-        let (low, high) = (queued("{spec: {priority: 10}}", 1), queued("{spec: {priority: 100}}", 2));
+        let low = queued("{spec: {priority: 10}}", 1);
+        let high = queued("{spec: {priority: 100}}", 2);
         assert!(less(&high, &low) && !less(&low, &high));
-        let (early, late) = (queued("{spec: {priority: 10}}", 1), queued("{spec: {priority: 10}}", 2));
+        let early = queued("{spec: {priority: 10}}", 1);
+        let late = queued("{spec: {priority: 10}}", 2);
         assert!(less(&early, &late) && !less(&late, &early));
         // An unset priority is 0, and a pod does not sort before itself.
-        let (none, negative) = (queued("{}", 5), queued("{spec: {priority: -1}}", 1));
+        let none = queued("{}", 5);
+        let negative = queued("{spec: {priority: -1}}", 1);
         assert!(less(&none, &negative) && !less(&none, &none));
     }
 }

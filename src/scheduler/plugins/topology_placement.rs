@@ -69,10 +69,12 @@ impl PlacementGeneratePlugin for TopologyPlacement {
             return Err(Status::error(format!("podgroup.scheduling.k8s.io {:?} not found", group.name)));
         };
         let Some(topology_key) = object.topology_key() else { return Ok(vec![parent.clone()]) };
+
         let state = handle.snapshot_pod_groups.get(&group.namespace, &group.name).map_err(Status::error)?;
         let required = domain_of_pods(handle, topology_key, state.scheduled_pods()).map_err(|error| {
             Status::error(format!("cannot determine domain for already scheduled pods: {error}"))
         })?;
+
         let mut domains: BTreeMap<&Str, Vec<Arc<NodeInfo>>> = BTreeMap::new();
         for node in &parent.nodes {
             let Some(domain) = domain(node, topology_key) else { continue };
@@ -80,6 +82,7 @@ impl PlacementGeneratePlugin for TopologyPlacement {
                 domains.entry(domain).or_default().push(Arc::clone(node));
             }
         }
+
         let placement = |(name, nodes): (&Str, Vec<Arc<NodeInfo>>)| Placement { name: name.clone(), nodes };
         Ok(domains.into_iter().map(placement).collect())
     }

@@ -59,7 +59,8 @@ struct ExclusiveClaims {
 impl ExclusiveClaims {
     /// Collects the pod's ReadWriteOncePod claims, counting one use for each claim that an assigned pod uses.
     fn of(pod: &Pod, handle: &Handle<'_>) -> Result<Self, listers::NotFound> {
-        let (mut names, mut n_uses) = (BTreeSet::new(), 0);
+        let mut names = BTreeSet::new();
+        let mut n_uses = 0;
         for name in pod.claim_names() {
             let claim = listers::claim(handle.objects, &pod.metadata.namespace, name)?;
             let is_exclusive = claim.spec.access_modes.iter().any(|mode| mode == READ_WRITE_ONCE_POD);
@@ -103,6 +104,7 @@ pub(crate) fn disk_conflicts(pod: &Pod, node: &NodeInfo) -> Vec<DiskConflict> {
             let mut in_use = other.pod.spec.volumes.iter();
             let conflict = in_use.find_map(|existing| Some((conflict(volume, existing)?, existing)));
             let Some((kind, existing)) = conflict else { continue };
+
             let disk = volumes::source(volume, kind);
             found.push(DiskConflict {
                 volume: volumes::name(volume).to_owned(),
@@ -144,15 +146,15 @@ fn is_read_only(disk: &Value) -> bool {
 /// Returns the disk type if two volumes refer to the same disk and cannot share it.
 fn conflict(volume: &Volume, other: &Volume) -> Option<&'static str> {
     DISKS.into_iter().find(|kind| {
-        let (Some(disk), Some(existing)) = (volumes::source(volume, kind), volumes::source(other, kind))
-        else {
-            return false;
-        };
+        let Some(disk) = volumes::source(volume, kind) else { return false };
+        let Some(existing) = volumes::source(other, kind) else { return false };
+
         let same = |field: &str, default: &str| {
             let value = |disk| Some(volumes::text(disk, field)).filter(|text| !text.is_empty());
             value(disk).unwrap_or(default) == value(existing).unwrap_or(default)
         };
         let both_read_only = is_read_only(disk) && is_read_only(existing);
+
         match *kind {
             "gcePersistentDisk" => same("pdName", "") && !both_read_only,
             // An EBS volume cannot be shared by two pods on a node, even read-only.
@@ -216,6 +218,7 @@ impl PreFilterPlugin for VolumeRestrictions {
                 return (None, Status::unresolvable(reason));
             }
         };
+
         if claims.n_uses == 0 && !pod.pod.spec.volumes.iter().any(has_disk) {
             return (None, Status::skip());
         }
@@ -420,7 +423,8 @@ mod tests {
         let manifest = [with_claim("data", "default"), user("old", "default", "data")].join("\n---\n");
         let node = "{kind: Node, apiVersion: v1, metadata: {name: a}}";
         let fixture = fixture_from(&format!("{node}\n---\n{manifest}"));
-        let (handle, mut state) = (fixture.handle(), CycleState::new());
+        let handle = fixture.handle();
+        let mut state = CycleState::new();
         let pod = pod_info(&user("new", "default", "data"));
         let (_, status) = plugin().pre_filter(&handle, &mut state, &pod, fixture.snapshot.list());
         assert!(status.is_success());

@@ -130,12 +130,14 @@ fn volume_topologies(pod: &Pod, objects: &ObjectStore) -> Result<Vec<VolumeLabel
         if name.is_empty() {
             return Err(Status::unresolvable("PersistentVolumeClaim had no name"));
         }
+
         let claim = listers::claim(objects, &pod.metadata.namespace, name)
             .map_err(|error| Status::unresolvable(error.to_string()))?;
         if claim.spec.volume_name.is_empty() {
             check_unbound(claim, objects)?;
             continue;
         }
+
         let volume = listers::volume(objects, &claim.spec.volume_name)
             .map_err(|error| Status::unresolvable(error.to_string()))?;
         labels.extend(topologies_of(volume).into_iter().map(|topology| VolumeLabel {
@@ -208,6 +210,7 @@ impl FilterPlugin for VolumeZone {
         if pod.pod.spec.volumes.is_empty() {
             return Status::SUCCESS;
         }
+
         let labels = match state.read::<PreFilterState>() {
             Some(found) => Arc::clone(&found.labels),
             // A profile may enable the plugin at Filter but not at PreFilter.
@@ -216,6 +219,7 @@ impl FilterPlugin for VolumeZone {
                 Err(status) => return status,
             },
         };
+
         let Some(node) = node.node() else { return Status::SUCCESS };
         if !has_topology_label(node) || labels.iter().all(|label| label.topology.admits(node)) {
             Status::SUCCESS
@@ -338,16 +342,19 @@ mod tests {
     fn zone_changes_own_claims_and_wait_for_first_consumer_classes_requeue() {
         let waiting = pod(POD);
         let hint = |index, old: Option<&str>, new: &str| {
-            let (old, new) = (old.map(object), object(new));
+            let old = old.map(object);
+            let new = object(new);
             hint(&VolumeZone, index, &waiting, old.as_ref(), Some(&new))
         };
-        let (queue, skip) = (Ok(QueueingHint::Queue), Ok(QueueingHint::QueueSkip));
+        let queue = Ok(QueueingHint::Queue);
+        let skip = Ok(QueueingHint::QueueSkip);
         assert_eq!(hint(0, None, &class(", volumeBindingMode: WaitForFirstConsumer")), queue);
         assert_eq!(hint(0, None, &class("")), skip);
         assert_eq!(hint(2, None, &claim("")), queue);
         assert_eq!(hint(2, None, &claim("").replace("namespace: shop", "namespace: other")), skip);
         assert_eq!(hint(2, None, &claim("").replace("name: data", "name: logs")), skip);
-        let (a, b) = (volume("topology.kubernetes.io/zone: a"), volume("topology.kubernetes.io/zone: b"));
+        let a = volume("topology.kubernetes.io/zone: a");
+        let b = volume("topology.kubernetes.io/zone: b");
         assert_eq!(hint(3, None, &a), queue, "any new volume");
         assert_eq!(hint(3, Some(&a), &b), queue);
         assert_eq!(hint(3, Some(&a), &a.replace("labels: {", "labels: {disk: ssd, ")), skip);

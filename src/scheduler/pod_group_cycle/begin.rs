@@ -28,6 +28,7 @@ impl Scheduler {
         let namespace = pod.metadata.namespace.clone();
         let name = pod.pod_group_name().cloned().unwrap_or_default();
         let popped_from = popped.from;
+
         let mut unscheduled: Vec<(u64, Arc<Pod>)> = match self.shared.pod_groups.get(&namespace, &name) {
             Ok(state) => {
                 let pods = state.pods_at(PodGroupStage::Unscheduled);
@@ -44,12 +45,14 @@ impl Scheduler {
             }
         };
         unscheduled.sort_by_key(|(arrival, _)| *arrival);
+
         let uid = popped.info.uid().clone();
         let mut members = vec![popped.info];
         for (_, other) in unscheduled.iter().filter(|(_, other)| other.key() != pod.key()) {
             let env = self.shared.queue_env();
             members.extend(self.queue.pop_specific_pod(&env, other));
         }
+
         let arrival_order = |info: &QueuedPodInfo| {
             let found = unscheduled.iter().find(|(_, pod)| pod.uid() == info.uid());
             found.map_or(u64::MAX, |(arrival, _)| *arrival)
@@ -57,6 +60,7 @@ impl Scheduler {
         members.sort_by_cached_key(|info| {
             (Reverse(info.pod().priority()), info.initial_attempt_timestamp, arrival_order(info))
         });
+
         for member in &members {
             self.record_attempt_start(&member.pod().key());
         }
@@ -73,6 +77,7 @@ impl Scheduler {
                  {other:?} and {scheduler_name:?}"
             ))
         });
+
         let group = NamespacedName { namespace: namespace.clone(), name: name.clone() };
         let mut trace = self.options.is_tracing.then(|| {
             let member = |info: &QueuedPodInfo| GroupMember {
@@ -94,6 +99,7 @@ impl Scheduler {
                 outcome: GroupOutcome::InProgress,
             })
         });
+
         if mixed_profiles.is_none() {
             members = self.skip_members(members, popped_from);
             if members.is_empty() {
@@ -104,10 +110,12 @@ impl Scheduler {
                 return;
             }
         }
+
         self.cache.update_snapshot(&mut self.shared.snapshot);
         self.shared.snapshot.freeze_lists();
         self.shared.snapshot_pod_groups = self.shared.pod_groups.snapshot_of(&namespace, &name);
         self.shared.nominator.mark_group_in_flight(members.iter().map(|info| info.uid().clone()));
+
         let unscheduled_pods = members.iter().map(|info| Arc::clone(info.pod())).collect();
         let has_mixed_profiles = mixed_profiles.is_some();
         self.group = Some(Box::new(GroupCycle {

@@ -45,6 +45,7 @@ impl Scheduler {
     pub(super) fn group_step(&mut self, is_stepped: bool) {
         let Some(mut group) = self.group.take() else { return };
         group.is_stepped |= is_stepped;
+
         let profiles = Arc::clone(&self.shared.profiles);
         let Some(framework) = framework_of(&profiles, &group.profile_name) else {
             let text = format!("profile not found for scheduler name {:?}", group.profile_name);
@@ -53,6 +54,7 @@ impl Scheduler {
             group.step = group.step.max(GroupStep::Submit);
             return self.submit_step(group, &Framework::default());
         };
+
         let step = group.step;
         group.update_trace(|trace| trace.step = step);
         match step {
@@ -64,6 +66,7 @@ impl Scheduler {
             GroupStep::Preempt => self.search_victims(&mut group, framework),
             GroupStep::Submit | GroupStep::Condition => return self.submit_step(group, framework),
         }
+
         let next = group.step;
         group.update_trace(|trace| trace.next = Some(next));
         let is_evicting = group.is_evicting;
@@ -116,16 +119,19 @@ pub(crate) fn abort(scheduler: &mut Scheduler, error: Status) -> Vec<Cycle> {
         let mut tried = std::mem::replace(&mut group.run.trial, Trial::new(None)).finish();
         scheduler.revert_trial(&mut tried, framework);
     }
+
     if let Some(search) = group.search.take() {
         scheduler.shared.snapshot = search.backup;
     }
     scheduler.shared.nominator.clear_group_in_flight();
+
     let mut cycles = Vec::new();
     for member in group.members.iter().skip(group.n_submitted) {
         let mut cycle = scheduler.new_cycle(member.clone(), group.number);
         scheduler.add_trace(&mut cycle, group.popped_from());
         cycles.push(cycle);
     }
+
     group.n_submitted = group.members.len();
     group.result = Some(GroupResult::from_status(error));
     group.step = GroupStep::Condition;

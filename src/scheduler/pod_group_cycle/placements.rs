@@ -21,6 +21,7 @@ impl Scheduler {
         } else {
             Ok(vec![Placement { nodes: nodes.to_vec(), ..Placement::default() }])
         };
+
         let purpose = group.run.purpose.clone();
         group.update_trace(|trace| {
             let names = generated.iter().flatten().map(|placement| placement.name.clone()).collect();
@@ -33,6 +34,7 @@ impl Scheduler {
                 status: None,
             });
         });
+
         match generated {
             Ok(placements) => {
                 group.run.placements = placements;
@@ -51,8 +53,10 @@ impl Scheduler {
                 placement.nodes.iter().filter_map(position).collect()
             });
         let (name, n_nodes) = placement.map_or_else(Default::default, |p| (p.name.clone(), p.nodes.len()));
+
         group.run.trial = Trial::new(positions);
         group.step = GroupStep::Members;
+
         let placement = PlacementTrace {
             name,
             n_nodes,
@@ -66,22 +70,27 @@ impl Scheduler {
     pub(super) fn end_placement(&mut self, group: &mut GroupCycle, framework: &Framework) {
         let mut result = std::mem::replace(&mut group.run.trial, Trial::new(None)).finish();
         self.revert_trial(&mut result, framework);
-        let (status, is_waiting) = (result.status.clone(), result.is_waiting_on_preemption);
+
+        let status = result.status.clone();
+        let is_waiting = result.is_waiting_on_preemption;
         group.update_run_trace(|run| {
             if let Some(placement) = run.placements.last_mut() {
                 placement.status = Some(status);
                 placement.is_waiting_on_preemption = is_waiting;
             }
         });
+
         let is_topology_aware = self.options.gates.is_enabled(Gate::TopologyAwareWorkloadScheduling);
         if !is_topology_aware || result.status.is_error() {
             return self.handle_run_result(group, result);
         }
+
         if result.status.is_success() || is_waiting {
             group.run.feasible.push((group.run.index, result));
         } else if group.run.first.is_none() && group.run.index == 0 {
             group.run.first = Some(result);
         }
+
         group.run.index += 1;
         let is_finished = group.run.index >= group.run.placements.len();
         group.step = if is_finished { GroupStep::Choose } else { GroupStep::Place };
@@ -100,6 +109,7 @@ impl Scheduler {
             ));
             return self.handle_run_result(group, result);
         }
+
         let index = if feasible.len() == 1 {
             0
         } else {
@@ -108,6 +118,7 @@ impl Scheduler {
                 Err(status) => return self.handle_run_result(group, GroupResult::from_status(status)),
             }
         };
+
         let (placement, result) = feasible.swap_remove(index);
         let name = group.run.placements.get(placement).map(|placement| placement.name.clone());
         group.update_run_trace(|run| run.chosen = name);
@@ -121,22 +132,24 @@ impl Scheduler {
         framework: &Framework,
         feasible: &[(usize, GroupResult)],
     ) -> Result<usize, Status> {
-        let assignments: Vec<PodGroupAssignments> = feasible
-            .iter()
-            .map(|(placement, result)| PodGroupAssignments {
+        let mut assignments = Vec::new();
+        for (placement, result) in feasible {
+            let placed = result
+                .members
+                .iter()
+                .filter(|member| !matches!(member.outcome, MemberOutcome::Failed { .. }));
+            let proposed = placed.filter_map(|member| {
+                Some((Arc::clone(member.cycle.queued.pod()), member.cycle.host.clone()?))
+            });
+            assignments.push(PodGroupAssignments {
                 placement: group.run.placements.get(*placement).cloned().unwrap_or_default(),
-                proposed: result
-                    .members
-                    .iter()
-                    .filter(|member| !matches!(member.outcome, MemberOutcome::Failed { .. }))
-                    .filter_map(|member| {
-                        Some((Arc::clone(member.cycle.queued.pod()), member.cycle.host.clone()?))
-                    })
-                    .collect(),
-            })
-            .collect();
+                proposed: proposed.collect(),
+            });
+        }
+
         let handle = self.shared.handle(framework);
         let outcome = framework.run_placement_score_plugins(&handle, &group.info, &assignments)?;
+
         let best = outcome.totals.iter().max().copied();
         let mut ties: Vec<(&Str, usize)> = assignments
             .iter()
@@ -151,6 +164,7 @@ impl Scheduler {
             TieBreak::Random | TieBreak::ByName => 0,
         };
         let chosen = ties.get(choice).map_or(0, |(_, index)| *index);
+
         let names = assignments.iter().map(|assignment| assignment.placement.name.clone()).collect();
         group.update_run_trace(|run| run.scores = Some((names, outcome)));
         Ok(chosen)

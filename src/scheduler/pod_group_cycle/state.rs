@@ -308,11 +308,13 @@ fn submission(group: &GroupResult, member: Option<&MemberResult>) -> Submission 
         };
         return Submission::Return(failure, NominatingInfo::clear());
     }
+
     let rejected_with_group = |permit: &Status| {
         let reasons = vec![Reason::from(UNSCHEDULABLE), Reason::from(permit.message())];
         let failure = Failure::Status(Status::with_reasons(Code::Unschedulable, reasons));
         Submission::Return(failure, NominatingInfo::clear())
     };
+
     let Some(member) = member else { return Submission::Return(group_failure(), NominatingInfo::Noop) };
     match &member.outcome {
         MemberOutcome::Fits { .. } if group.status.is_success() => Submission::Bind,

@@ -30,15 +30,18 @@ impl Scheduler {
             if group.n_submitted == group.members.len() {
                 group.step = GroupStep::Condition;
             }
+
             let next = group.step;
             group.update_trace(|trace| trace.next = Some(next));
             self.group = Some(group);
             return;
         }
+
         let result = group.result.take().unwrap_or_else(|| GroupResult::from_status(Status::SUCCESS));
         if !group.has_mixed_profiles {
             self.update_pod_group_condition(&group, &result.status);
         }
+
         let message = result.status.message();
         group.update_trace(|trace| {
             trace.step = GroupStep::Condition;
@@ -50,6 +53,7 @@ impl Scheduler {
                 _ => GroupOutcome::Error { message },
             };
         });
+
         self.shared.snapshot.unfreeze_lists();
         self.log.last_group = group.trace.map(Arc::from);
         self.start_preemptions();
@@ -57,17 +61,20 @@ impl Scheduler {
 
     fn submit_member(&mut self, group: &mut GroupCycle, framework: &Framework) {
         self.shared.nominator.clear_group_in_flight();
+
         let index = group.n_submitted;
         let Some(info) = group.members.get(index).cloned() else { return };
         let submission = group.next_action();
         group.n_submitted += 1;
         let Some(result) = &mut group.result else { return };
+
         // Each member's result is used only once.
         let member = result.members.get_mut(index).map(|member| MemberResult {
             cycle: member.cycle.clone(),
             outcome: member.outcome.clone(),
             pods_to_activate: std::mem::take(&mut member.pods_to_activate),
         });
+
         let popped_from = group.popped_from();
         let (mut cycle, pods_to_activate) = match member {
             Some(member) => (member.cycle, member.pods_to_activate),
@@ -77,9 +84,11 @@ impl Scheduler {
                 (cycle, Vec::new())
             }
         };
+
         cycle.state.pod_group_cycle = None;
         cycle.state.skip_all_post_filter_plugins = false;
         cycle.placement = None;
+
         match submission {
             Submission::Bind => {
                 self.pods_to_activate = pods_to_activate;
@@ -101,6 +110,7 @@ impl Scheduler {
                 _ => self.permit(&mut cycle, framework),
             };
             cycle.update_trace(|trace| trace.phase = phase);
+
             match next {
                 Next::Phase(next) => phase = next,
                 Next::Failed(failure, _) => {
@@ -117,16 +127,19 @@ impl Scheduler {
         let Some(object) = self.shared.objects.pod_groups.get(&key).cloned() else {
             return self.record_internal_error(&format!("updating the status of pod group {key}: not found"));
         };
+
         let (is_true, reason) = match status.code() {
             Code::Success => (true, "Scheduled"),
             _ if status.is_rejected() => (false, "Unschedulable"),
             _ => (false, "SchedulerError"),
         };
+
         let existing = object.condition(POD_GROUP_SCHEDULED);
         // A scheduled group stays scheduled even if additional pods do not fit.
         if !is_true && existing.is_some_and(|existing| existing.status == "True") {
             return;
         }
+
         let condition = Condition {
             type_: POD_GROUP_SCHEDULED.to_owned(),
             status: if is_true { "True" } else { "False" }.to_owned(),
@@ -141,6 +154,7 @@ impl Scheduler {
         if is_unchanged {
             return;
         }
+
         let id =
             self.emit(EffectKind::PatchPodGroupStatus { pod_group: key.clone(), condition, base: object });
         let context = Str::from(format!("updating the status of pod group {key}"));

@@ -15,15 +15,20 @@ impl Scheduler {
     /// Starts the cycle of the next member, or ends the placement.
     pub(super) fn try_next_member(&mut self, group: &mut GroupCycle) {
         let trial = &group.run.trial;
-        let Some(info) = group.members.get(trial.members.len()).filter(|_| trial.error().is_none()) else {
-            group.step = GroupStep::EndPlacement;
-            return;
+        let info = match group.members.get(trial.members.len()) {
+            Some(info) if trial.error().is_none() => info,
+            _ => {
+                group.step = GroupStep::EndPlacement;
+                return;
+            }
         };
+
         let mut cycle = self.new_cycle(info.clone(), group.number);
         cycle.placement.clone_from(&trial.positions);
         cycle.is_stepped = group.is_stepped;
         cycle.state.pod_group_cycle = Some(group.number);
         cycle.state.skip_all_post_filter_plugins = group.run.purpose != RunPurpose::Schedule;
+
         let popped_from = group.popped_from();
         self.add_trace(&mut cycle, popped_from);
         self.cycle = Some(cycle);
@@ -34,6 +39,7 @@ impl Scheduler {
     pub(crate) fn handle_member_result(&mut self, mut cycle: Cycle, next: Next) {
         let Some(mut group) = self.group.take() else { return };
         cycle.is_stepped = false;
+
         let outcome = match next {
             Next::Failed(failure, NominatingInfo::Override(node)) if !node.is_empty() => {
                 // Later members must see this one on its nominated node, as if the preemption had completed.
@@ -57,6 +63,7 @@ impl Scheduler {
                 nominating_info: NominatingInfo::clear(),
             },
         };
+
         group.pending_nomination = None;
         record_member_trace(&mut group, &mut cycle, &outcome);
         let pods_to_activate = std::mem::take(&mut self.pods_to_activate);
@@ -105,6 +112,7 @@ fn record_member_trace(group: &mut GroupCycle, cycle: &mut Cycle, outcome: &Memb
     let keeps_trace = group.run.purpose == RunPurpose::Schedule;
     let Some(trace) = &mut group.trace else { return };
     let Some(placement) = trace.runs.last_mut().and_then(|run| run.placements.last_mut()) else { return };
+
     let node = cycle.host.clone().unwrap_or_default();
     let verdict = match outcome {
         MemberOutcome::Fits { permit } => MemberVerdict::Fits { node, permit: permit.clone() },
@@ -116,6 +124,7 @@ fn record_member_trace(group: &mut GroupCycle, cycle: &mut Cycle, outcome: &Memb
         }
         MemberOutcome::Failed { failure, .. } => MemberVerdict::Error { message: failure.message() },
     };
+
     cycle.update_trace(|trace| {
         trace.next = None;
         trace.outcome = match &verdict {
@@ -129,6 +138,7 @@ fn record_member_trace(group: &mut GroupCycle, cycle: &mut Cycle, outcome: &Memb
             MemberVerdict::Error { message } => CycleOutcome::Error { message: message.clone() },
         };
     });
+
     placement.members.push(MemberTrial {
         pod: cycle.queued.pod().key(),
         verdict,

@@ -38,10 +38,12 @@ impl Scheduler {
             Ok(potential) => potential,
             Err(status) => return end_search(group, &status),
         };
+
         let backup = self.shared.snapshot.clone();
         for unit in &potential {
             self.remove_unit(unit);
         }
+
         group.search = Some(VictimSearch {
             backup,
             waiting: potential.into(),
@@ -61,6 +63,7 @@ impl Scheduler {
             let text = "default preemption plugin is not registered, workload aware preemption is disabled";
             return Err(Status::unschedulable(text));
         }
+
         let key = group.key();
         let Some(object) = self.shared.objects.pod_groups.get(&key) else {
             return Err(Status::error(format!(
@@ -73,12 +76,14 @@ impl Scheduler {
                 "workload aware preemption is not supported for pod groups with scheduling constraints";
             return Err(Status::unschedulable(text));
         }
+
         let never_preempts = |info: &crate::framework::QueuedPodInfo| {
             info.pod().spec.preemption_policy.as_deref() == Some("Never")
         };
         if group.members.iter().any(never_preempts) {
             return Err(Status::unschedulable("not eligible due to preemptionPolicy=Never."));
         }
+
         let priority = object.priority();
         let units: Vec<EvictionUnit> =
             self.units().into_iter().filter(|unit| unit.priority < priority).collect();
@@ -98,9 +103,11 @@ impl Scheduler {
                     NamespacedName { namespace: info.pod.metadata.namespace.clone(), name: name.clone() };
                 self.shared.objects.pod_groups.get(&key)
             });
+
             let started = info.pod.status.start_time.unwrap_or(self.shared.now);
             let mut unit =
                 EvictionUnit { pods: vec![Arc::clone(info)], priority: info.pod.priority(), started };
+
             if let Some(object) = object.filter(|object| object.is_disrupted_together()) {
                 let existing = by_group.get(&object.metadata.uid).and_then(|index| units.get_mut(*index));
                 if let Some(existing) = existing {
@@ -119,6 +126,7 @@ impl Scheduler {
     pub(super) fn handle_victim_run_result(&mut self, group: &mut GroupCycle, status: &Status) {
         let Some(mut search) = group.search.take() else { return };
         let fits = status.is_success();
+
         match search.reprieve_candidate.take() {
             Some(unit) if fits => drop(unit),
             Some(unit) => {
@@ -134,6 +142,7 @@ impl Scheduler {
                 return end_search(group, status);
             }
         }
+
         match search.waiting.pop_front() {
             Some(unit) => {
                 self.restore_unit(&unit);
@@ -200,16 +209,19 @@ impl Scheduler {
             // The group was deleted during the search, so there is no preemptor.
             return end_search(group, &Status::error(format!("pod group {key} is gone")));
         };
+
         let preemptor = Preemptor::pod_group(&object, group.info.unscheduled_pods.clone());
         let candidate = Candidate {
             node_name: Str::from("cluster"),
             victims: Victims { pods: victims, ..Victims::default() },
         };
+
         let is_async = self.options.gates.is_enabled(Gate::SchedulerAsyncPreemption);
         self.prepare_candidate(preemptor, candidate, Str::from(names::DEFAULT_PREEMPTION), is_async);
         if is_async {
             return end_search(group, &Status::SUCCESS);
         }
+
         group.is_evicting = true;
         group.step = GroupStep::Preempt;
     }

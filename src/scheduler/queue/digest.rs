@@ -17,14 +17,18 @@ pub(super) fn pod_digest(info: &QueuedPodInfo) -> u64 {
         .u64(info.consecutive_errors_count.into())
         .bool(info.was_flushed_from_unschedulable)
         .u64(info.initial_attempt_timestamp.map_or(0, |time| time.as_nanos()));
+
     for plugins in [&info.unschedulable_plugins, &info.pending_plugins] {
         digest.len(plugins.len());
         for plugin in plugins {
             digest.str(plugin);
         }
     }
+
     digest.str(&info.gating_plugin).len(info.gating_plugin_events.len());
-    info.gating_plugin_events.iter().for_each(|gating| add_event(&mut digest, gating));
+    for gating in &info.gating_plugin_events {
+        add_event(&mut digest, gating);
+    }
     if let Some(time) = info.flush_timestamp {
         digest.u64(time.as_nanos());
     }

@@ -128,6 +128,7 @@ impl<'a> HintEvaluator<'a> {
             if is_pending {
                 return QueueingStrategy::Immediately;
             }
+
             strategy = QueueingStrategy::AfterBackoff;
             // Only a pending plugin could upgrade the strategy to `Immediately`.
             if info.pending_plugins.is_empty() {
@@ -166,6 +167,7 @@ impl<'a> HintEvaluator<'a> {
         let metering = &profile.handle.framework.metering;
         let since = metering.stamp();
         let result = self.call_hint(profile, function, info);
+
         if let Some(since) = since {
             let hint = match result {
                 HintResult::Skip => "QueueSkip",

@@ -67,6 +67,7 @@ impl Nominator {
         info: &NominatingInfo,
     ) {
         self.delete(pod_info.uid());
+
         let node_name = match info {
             NominatingInfo::Override(node_name) => node_name.clone(),
             NominatingInfo::Noop => pod_info.pod.status.nominated_node_name.clone(),
@@ -78,6 +79,7 @@ impl Nominator {
         if objects.pods.get(&pod_info.pod.key()).is_none_or(|pod| pod.is_assigned()) {
             return;
         }
+
         self.node_by_pod.insert(pod_info.uid().clone(), node_name.clone());
         let is_in_flight = self.in_flight.contains(pod_info.uid());
         let pod_info = if is_in_flight { Arc::new(identity_only(&pod_info)) } else { pod_info };
@@ -103,10 +105,14 @@ impl Nominator {
     /// Replaces a pod with a newer version. Preserves an in-memory nomination if neither version has one in
     /// its status.
     pub(crate) fn update_nominated_pod(&mut self, objects: &ObjectStore, old: &Pod, new: Arc<PodInfo>) {
-        let in_memory = self.node_by_pod.get(old.uid()).filter(|_| {
-            old.status.nominated_node_name.is_empty() && new.pod.status.nominated_node_name.is_empty()
-        });
-        let info = in_memory.map_or(NominatingInfo::Noop, |node| NominatingInfo::Override(node.clone()));
+        // A nomination that neither version of the pod shows exists only in memory, and is kept.
+        let is_in_status =
+            !old.status.nominated_node_name.is_empty() || !new.pod.status.nominated_node_name.is_empty();
+        let info = match self.node_by_pod.get(old.uid()) {
+            Some(node) if !is_in_status => NominatingInfo::Override(node.clone()),
+            _ => NominatingInfo::Noop,
+        };
+
         self.delete(old.uid());
         self.add_nominated_pod(objects, new, &info);
     }
@@ -183,8 +189,8 @@ impl Saved for Nominator {
     }
 
     fn restore(saved: &Value, reader: &StateReader<'_>) -> Result<Self, RestoreError> {
-        let (pods_by_node, in_flight) =
-            (reader.field(saved, "pods_by_node")?, reader.field(saved, "in_flight")?);
+        let pods_by_node = reader.field(saved, "pods_by_node")?;
+        let in_flight = reader.field(saved, "in_flight")?;
         let nominator = Self { pods_by_node, node_by_pod: BTreeMap::new(), in_flight };
         let node_by_pod = nominator.iter().map(|(node, pod)| (pod.uid().clone(), node.clone())).collect();
         Ok(Self { node_by_pod, ..nominator })

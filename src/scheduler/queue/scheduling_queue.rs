@@ -84,13 +84,16 @@ impl SchedulingQueue {
 
     /// Fills an empty queue with what [`Self::save`] returned.
     pub(crate) fn restore(&mut self, saved: &Value, reader: &StateReader<'_>) -> Result<(), RestoreError> {
-        (self.start, self.flushed_at) = (reader.field(saved, "start")?, reader.field(saved, "flushed_at")?);
+        self.start = reader.field(saved, "start")?;
+        self.flushed_at = reader.field(saved, "flushed_at")?;
+
         for part in ["active", "backoff", "error_backoff", "unschedulable"] {
             for info in reader.field::<Vec<QueuedPodInfo>>(saved, part)? {
                 let key = info.pod().key();
                 if self.locate(&key).is_some() {
                     return Err(RestoreError::expected("a pod that is in no other queue").within(part));
                 }
+
                 self.keys.insert(info.uid().clone(), key.clone());
                 match part {
                     "active" => self.active.insert(key, Arc::new(info)),
@@ -99,6 +102,7 @@ impl SchedulingQueue {
                 };
             }
         }
+
         with_field(saved, "in_flight", |saved| self.active.restore_in_flight(saved, reader))
     }
 
@@ -242,7 +246,8 @@ impl SchedulingQueue {
             self.unschedulable.get(key).map(|info| (Arc::clone(info), QueueName::Unschedulable));
         let waiting = unschedulable.or_else(|| Some((self.backoff.remove(key)?, QueueName::Backoff)));
         waiting.is_some_and(|(info, origin)| {
-            let (info, event) = (Arc::unwrap_or_clone(info), ClusterEvent::FORCE_ACTIVATE);
+            let info = Arc::unwrap_or_clone(info);
+            let event = ClusterEvent::FORCE_ACTIVATE;
             let origin = self.options.gates.has(Behavior::ActivationSkipsPreEnqueue).then_some(origin);
             self.transfer(env, info, origin, QueueName::Active, event) == QueueName::Active
         })
@@ -374,17 +379,20 @@ impl SchedulingQueue {
         let Some(events) = self.active.cluster_events_for_pod(info.uid()) else {
             return QueueingStrategy::AfterBackoff;
         };
+
         let is_final = |strategy| match strategy {
             QueueingStrategy::Skip => false,
             QueueingStrategy::AfterBackoff => info.pending_plugins.is_empty(),
             QueueingStrategy::Immediately => true,
         };
+
         let mut result = QueueingStrategy::Skip;
         for event in &events {
             let hints = HintEvaluator::new(env, event.event, event.old.as_ref(), event.new.as_ref());
             let is_decided = is_final(result);
             let strategy = if is_decided { QueueingStrategy::Skip } else { hints.strategy(info) };
             result = result.max(strategy);
+
             if self.log.level == MoveLogLevel::HintEvaluations
                 || self.log.level == MoveLogLevel::Moves && strategy != QueueingStrategy::Skip
             {
@@ -411,6 +419,7 @@ impl SchedulingQueue {
         if !is_registered_event(env, &event) {
             return NominationChanges::default();
         }
+
         let mut changes = NominationChanges::default();
         if self.unschedulable.len() > 0 {
             let hints = HintEvaluator::new(env, event, old, new);
@@ -427,6 +436,7 @@ impl SchedulingQueue {
             let moves = moves_for(strategies, &hints, &mut self.log);
             changes = self.move_pods(env, moves, event);
         }
+
         self.active.add_event_if_any_in_flight(event, old, new);
         changes
     }
@@ -436,7 +446,8 @@ impl SchedulingQueue {
     /// [`SchedulingQueue::next_timeout`] returns.
     pub(crate) fn flush_backoff_q_completed(&mut self, env: &QueueEnv<'_>) {
         for info in self.backoff.pop_all_completed(env.handle.now.truncate_to_second()) {
-            let (info, event) = (Arc::unwrap_or_clone(info), ClusterEvent::BACKOFF_COMPLETE);
+            let info = Arc::unwrap_or_clone(info);
+            let event = ClusterEvent::BACKOFF_COMPLETE;
             self.transfer(env, info, Some(QueueName::Backoff), QueueName::Active, event);
         }
     }
@@ -450,6 +461,7 @@ impl SchedulingQueue {
             return;
         }
         self.flushed_at = tick;
+
         let limit = self.options.pod_max_in_unschedulable_pods_duration;
         let keys = self.unschedulable.older_than(limit, tick);
         if keys.is_empty() {
@@ -458,12 +470,14 @@ impl SchedulingQueue {
         for key in &keys {
             self.unschedulable.mark_flushed(key, tick);
         }
+
         let event = ClusterEvent::UNSCHEDULABLE_TIMEOUT;
         let hints = HintEvaluator::new(env, event, None, None);
         let candidates = keys.iter().filter_map(|key| Some((key, self.unschedulable.get(key)?)));
         let candidates = candidates.filter(|(_, info)| self.unschedulable.can_be_flushed(info));
         let strategies = candidates.map(|(key, info)| (key, info, hints.strategy(info)));
         let moves = moves_for(strategies, &hints, &mut self.log);
+
         let _none = self.move_pods(env, moves, event);
         self.active.add_event_if_any_in_flight(event, None, None);
     }
@@ -509,6 +523,7 @@ impl SchedulingQueue {
         };
         let rejected = self.backoff.pods().iter().map(|info| backoff_pod(info, false));
         let errors = self.backoff.error_pods().iter().map(|info| backoff_pod(info, true));
+
         let unschedulable = self.unschedulable.iter().map(|(_, info)| UnschedulablePod {
             flush_at: self
                 .unschedulable
@@ -516,6 +531,7 @@ impl SchedulingQueue {
                 .then(|| self.leftover_flush(info.waiting_since())),
             info: Arc::clone(info),
         });
+
         let mut in_flight: Vec<_> = self.active.in_flight_pods().values().collect();
         in_flight.sort_unstable_by_key(|pod| pod.sequence);
         PendingPods {
@@ -640,6 +656,7 @@ impl SchedulingQueue {
     ) -> QueueName {
         let key = info.pod().key();
         let target = if info.is_held() { QueueName::Unschedulable } else { target };
+
         if self.is_poppable(target) && !origin.is_some_and(|origin| self.is_poppable(origin)) {
             run_pre_enqueue_plugins(env, &mut info, &self.options.gates);
             if info.is_gated() {
@@ -647,6 +664,7 @@ impl SchedulingQueue {
                 return QueueName::Unschedulable;
             }
         }
+
         let uid = info.uid().clone();
         let replaced = match target {
             QueueName::Active => {
@@ -659,6 +677,7 @@ impl SchedulingQueue {
                 return target;
             }
         };
+
         let replaced = replaced.or(self.unschedulable.remove(&key));
         self.index_key(uid, &key, replaced.as_deref());
         self.log.entered(&key, target, event);
@@ -713,6 +732,7 @@ fn moves_for<'a>(
     let mut results: Vec<_> =
         strategies.filter(|(.., strategy)| logs_skips || *strategy != QueueingStrategy::Skip).collect();
     results.sort_unstable_by_key(|&(key, ..)| key);
+
     let mut moves = Vec::new();
     for (key, info, strategy) in results {
         if strategy == QueueingStrategy::Skip {
@@ -754,7 +774,9 @@ fn run_pre_enqueue_plugins(env: &QueueEnv<'_>, info: &mut QueuedPodInfo, gates: 
     if let Some(profile) = env.profiles.get(&pod.spec.scheduler_name) {
         let handle = Handle { framework: &profile.framework, ..env.handle };
         let metering = &profile.framework.metering;
-        let (since, is_sample) = (metering.stamp(), metering.is_sample());
+        let since = metering.stamp();
+        let is_sample = metering.is_sample();
+
         let plugins = &profile.framework.plugins.pre_enqueue;
         let current_gate = plugins.iter().filter(|plugin| plugin.name() == first.as_ref());
         let others = plugins.iter().filter(|plugin| plugin.name() != first.as_ref());
@@ -764,6 +786,7 @@ fn run_pre_enqueue_plugins(env: &QueueEnv<'_>, info: &mut QueuedPodInfo, gates: 
             metering.plugin(plugin.name(), "PreEnqueue", status.code(), since);
             !status.is_success()
         });
+
         // Upstream records a success even if the pod is gated.
         metering.point(&profile.framework.profile_name, "PreEnqueue", Code::Success, since);
         if let Some(plugin) = gate {
@@ -773,6 +796,7 @@ fn run_pre_enqueue_plugins(env: &QueueEnv<'_>, info: &mut QueuedPodInfo, gates: 
             return;
         }
     }
+
     info.gating_plugin = "".into();
 }
 

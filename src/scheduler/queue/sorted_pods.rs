@@ -32,7 +32,8 @@ impl Ranked {
 }
 
 fn compare(queue_sort: &dyn Plugin, a: (Time, &QueuedPodInfo), b: (Time, &QueuedPodInfo)) -> Ordering {
-    let ((at_a, a), (at_b, b)) = (a, b);
+    let (at_a, a) = a;
+    let (at_b, b) = b;
     at_a.cmp(&at_b)
         .then_with(|| match queue_sort.as_queue_sort() {
             Some(sort) if sort.less(a, b) => Ordering::Less,
@@ -41,7 +42,8 @@ fn compare(queue_sort: &dyn Plugin, a: (Time, &QueuedPodInfo), b: (Time, &Queued
         })
         .then_with(|| a.timestamp.cmp(&b.timestamp))
         .then_with(|| {
-            let (a, b) = (&a.pod().metadata, &b.pod().metadata);
+            let a = &a.pod().metadata;
+            let b = &b.pod().metadata;
             (&a.namespace, &a.name).cmp(&(&b.namespace, &b.name))
         })
 }

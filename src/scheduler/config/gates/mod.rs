@@ -251,7 +251,8 @@ impl FeatureGates {
 
     /// Iterates over the changes that lead from these gates and behaviors to those of `other`: gates first.
     pub fn differences(&self, other: &Self) -> impl Iterator<Item = GateDifference> + use<> {
-        let (from, to) = (*self, *other);
+        let from = *self;
+        let to = *other;
         let gates = Gate::ALL.iter().copied().filter(move |it| from.is_enabled(*it) != to.is_enabled(*it));
         let behaviors = Behavior::ALL.iter().copied().filter(move |it| from.has(*it) != to.has(*it));
         gates
@@ -300,13 +301,17 @@ impl FeatureGates {
                 "true" | "True" | "TRUE" | "t" | "T" | "1" => true,
                 "false" | "False" | "FALSE" | "f" | "F" | "0" => false,
                 _ => {
-                    let (name, value) = (name.to_owned(), value.to_owned());
+                    let name = name.to_owned();
+                    let value = value.to_owned();
                     return Err(GateError::InvalidValue { name, value }.into());
                 }
             };
+
             values.retain(|(earlier, _)| *earlier != name);
             values.push((name, on));
         }
+
+        // `AllAlpha` and `AllBeta` apply first, so that a gate that is named overrides them.
         let mut gates = Self::for_release(release);
         let specs = release.gates();
         for (stage, name) in [(Stage::Alpha, ALL_ALPHA), (Stage::Beta, ALL_BETA)] {
@@ -315,6 +320,7 @@ impl FeatureGates {
                 gates.enabled.set(*gate, *on);
             }
         }
+
         let named = values.into_iter().filter(|(name, _)| *name != ALL_ALPHA && *name != ALL_BETA);
         // DIVERGES: kube-scheduler checks feature gates in random order and stops at the first unknown one.
         // Here all errors are reported.
@@ -322,6 +328,7 @@ impl FeatureGates {
         if !errors.is_empty() {
             return Err(GateErrors(errors));
         }
+
         gates.check_dependencies(&specs)?;
         Ok(gates)
     }
@@ -437,7 +444,8 @@ mod tests {
 
     #[test]
     fn applying_all_differences_leaves_none_and_every_step_is_supported() {
-        let (mut gates, target) = (of("1.33", ""), of("1.37", ""));
+        let mut gates = of("1.33", "");
+        let target = of("1.37", "");
         let differences: Vec<_> = gates.differences(&target).collect();
         assert!(differences.contains(&GateDifference::Gate(Gate::DynamicResourceAllocation, true)));
         assert!(differences.contains(&GateDifference::Behavior(Behavior::BalancedAllocationDelta, true)));

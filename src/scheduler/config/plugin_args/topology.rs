@@ -58,6 +58,7 @@ impl PodTopologySpreadArgs {
         if args.defaulting_type == "System" {
             return Ok(Self::System);
         }
+
         let constraints = args.default_constraints.into_iter().map(|constraint| TopologySpreadConstraint {
             max_skew: constraint.max_skew,
             topology_key: constraint.topology_key,

@@ -112,6 +112,7 @@ fn check_type(plugin: &str, node: &Node, path: &Path<'_>, errors: &mut DecodeErr
     };
     let (api_version, version_offset) = text("apiVersion");
     let (kind, kind_offset) = text("kind");
+
     let expected = format!("{plugin}Args");
     let (group, _) = API_VERSION.split_once('/').unwrap_or_default();
     let is_default = api_version.is_empty() || api_version == "/" || api_version == format!("{group}/");
@@ -390,6 +391,7 @@ impl NodeAffinity {
             match_expressions: term.match_expressions.iter().map(requirement).collect(),
             match_fields: term.match_fields.iter().map(requirement).collect(),
         };
+
         objects::NodeAffinity {
             required: self.required.as_ref().map(|selector| objects::NodeSelector {
                 node_selector_terms: selector.node_selector_terms.items().iter().map(term).collect(),

@@ -35,6 +35,7 @@ fn or_default<T: Default + PartialEq>(value: &mut T, default: T) {
 impl SetDefaults for KubeSchedulerConfiguration {
     fn set_defaults(&mut self, gates: &FeatureGates) {
         self.parallelism.get_or_insert(16);
+
         if self.profiles.is_empty() {
             self.profiles.push(KubeSchedulerProfile::default());
         }
@@ -45,11 +46,13 @@ impl SetDefaults for KubeSchedulerConfiguration {
         for profile in &mut self.profiles {
             profile.set_defaults(gates);
         }
+
         self.percentage_of_nodes_to_score.get_or_insert(0);
         self.leader_election.set_defaults(gates);
         self.client_connection.set_defaults(gates);
         self.pod_initial_backoff_seconds.get_or_insert(1);
         self.pod_max_backoff_seconds.get_or_insert(10);
+
         let is_profiling = *self.enable_profiling.get_or_insert(true);
         self.enable_contention_profiling.get_or_insert(is_profiling);
     }

@@ -56,10 +56,12 @@ impl Validate for DefaultPreemptionArgs {
         let absolute = self.min_candidate_nodes_absolute.unwrap_or(0);
         let percentage_path = child(path, "minCandidateNodesPercentage");
         let absolute_path = child(path, "minCandidateNodesAbsolute");
+
         let mut errors = Vec::new();
         let mut reject = |path: &str, value: i32, detail: &str| {
             errors.push(FieldError::invalid(path, value, detail));
         };
+
         if !(0..=100).contains(&percentage) {
             reject(&percentage_path, percentage, "not in valid range [0, 100]");
         }
@@ -90,6 +92,7 @@ impl Validate for InterPodAffinityArgs {
 impl Validate for PodTopologySpreadArgs {
     fn validate(&self, path: &str, _: &FeatureGates) -> Vec<FieldError> {
         let mut errors = Vec::new();
+
         let type_path = child(path, "defaultingType");
         match self.defaulting_type.as_str() {
             "System" if !self.default_constraints.is_empty() => {
@@ -98,10 +101,12 @@ impl Validate for PodTopologySpreadArgs {
             "System" | "List" => {}
             other => errors.push(not_supported(type_path, other, &["System", "List"])),
         }
+
         let list_path = child(path, "defaultConstraints");
         for (i, constraint) in self.default_constraints.iter().enumerate() {
             let path = index(&list_path, i);
             spread_constraint(constraint, &path, &mut errors);
+
             let is_repeated = self.default_constraints[..i].iter().any(|earlier| {
                 earlier.topology_key == constraint.topology_key
                     && earlier.when_unsatisfiable == constraint.when_unsatisfiable
@@ -120,12 +125,14 @@ fn spread_constraint(constraint: &TopologySpreadConstraint, path: &str, errors: 
         let path = child(path, "maxSkew");
         errors.push(FieldError::invalid(path, constraint.max_skew, "not in valid range (0, inf)"));
     }
+
     let key_path = child(path, "topologyKey");
     if constraint.topology_key.is_empty() {
         errors.push(FieldError::required(key_path, "can not be empty"));
     } else {
         label_name(&constraint.topology_key, &key_path, errors);
     }
+
     let action_path = child(path, "whenUnsatisfiable");
     let action = constraint.when_unsatisfiable.as_str();
     if action.is_empty() {
@@ -133,6 +140,7 @@ fn spread_constraint(constraint: &TopologySpreadConstraint, path: &str, errors: 
     } else if !ACTIONS.contains(&action) {
         errors.push(not_supported(action_path, action, &ACTIONS));
     }
+
     if constraint.label_selector.is_some() {
         let detail = "constraint must not define a selector, as they deduced for each pod";
         errors.push(FieldError::forbidden(child(path, "labelSelector"), detail));
@@ -149,6 +157,7 @@ fn shape_errors(shape: &[UtilizationShapePoint], path: &str, gates: &FeatureGate
     if shape.is_empty() {
         return vec![FieldError::required(path, "at least one point must be specified")];
     }
+
     let mut errors = Vec::new();
     let unsorted = shape.iter().zip(shape.iter().skip(1));
     let unsorted = unsorted.enumerate().find(|(_, (one, next))| one.utilization >= next.utilization);
@@ -160,6 +169,7 @@ fn shape_errors(shape: &[UtilizationShapePoint], path: &str, gates: &FeatureGate
         );
         errors.push(FieldError::invalid(path, next.utilization, detail));
     }
+
     for (i, point) in shape.iter().enumerate() {
         let mut check = |name, value: i32, max: i32| {
             if !(0..=max).contains(&value) {
@@ -196,12 +206,15 @@ impl Validate for NodeAffinityArgs {
         let path = child(path, "addedAffinity");
         let required_path = child(&path, "requiredDuringSchedulingIgnoredDuringExecution");
         let preferred_path = child(&path, "preferredDuringSchedulingIgnoredDuringExecution");
+
         let required =
             affinity.required.as_ref().map(|required| ParsedNodeSelector::new(required, &required_path));
         let preferred = PreferredSchedulingTerms::new(&affinity.preferred, &preferred_path);
+
         let mut errors: Vec<FieldError> = Vec::new();
         errors.extend(required.and_then(Result::err).into_iter().flat_map(|found| found.0));
         errors.extend(preferred.err().into_iter().flat_map(|found| found.0));
+
         let empty = empty_values(added, &child(&required_path, "nodeSelectorTerms"), &preferred_path);
         for error in errors.iter_mut().filter(|error| empty.contains(&error.path)) {
             error.value = error.value.take().map(|value| value.replace("null", "[]"));
@@ -231,11 +244,13 @@ fn empty_values(affinity: &NodeAffinity, required_path: &str, preferred_path: &s
 impl Validate for VolumeBindingArgs {
     fn validate(&self, path: &str, gates: &FeatureGates) -> Vec<FieldError> {
         let mut errors = Vec::new();
+
         let timeout = self.bind_timeout_seconds.unwrap_or(0);
         if timeout < 0 {
             let detail = "invalid BindTimeoutSeconds, should not be a negative value";
             errors.push(FieldError::invalid(child(path, "bindTimeoutSeconds"), timeout, detail));
         }
+
         let shape_path = child(path, "shape");
         if gates.is_enabled(Gate::StorageCapacityScoring) {
             errors.extend(shape_errors(self.shape.items(), &shape_path, gates));
@@ -262,6 +277,7 @@ impl Validate for NodeResourcesFitArgs {
             }
             label_name(name, &path, &mut errors);
         }
+
         let path = child(path, "scoringStrategy");
         let Some(strategy) = &self.scoring_strategy else {
             errors.push(FieldError::required(path, "ScoringStrategy field is required"));
@@ -270,6 +286,7 @@ impl Validate for NodeResourcesFitArgs {
         if !STRATEGIES.contains(&strategy.strategy.as_str()) {
             errors.push(not_supported(child(&path, "type"), &strategy.strategy, &STRATEGIES));
         }
+
         for (i, resource) in strategy.resources.iter().enumerate() {
             if !(1..=100).contains(&resource.weight) {
                 let path = child(&index(&child(&path, "resources"), i), "weight");
@@ -277,6 +294,7 @@ impl Validate for NodeResourcesFitArgs {
                 errors.push(FieldError::invalid(path, resource.weight, detail));
             }
         }
+
         let ratio_path = child(&path, "requestedToCapacityRatio");
         match (&strategy.requested_to_capacity_ratio, strategy.strategy == "RequestedToCapacityRatio") {
             (Some(ratio), _) if !gates.has(Behavior::ScoringStrategyValidation) => {
@@ -304,6 +322,7 @@ impl Validate for NodeResourcesFitArgs {
 impl Validate for DynamicResourcesArgs {
     fn validate(&self, path: &str, gates: &FeatureGates) -> Vec<FieldError> {
         let mut errors = Vec::new();
+
         let filter_path = child(path, "filterTimeout");
         if let Some(timeout) = self.filter_timeout {
             if !gates.is_enabled(Gate::DRASchedulerFilterTimeout) {
@@ -313,6 +332,7 @@ impl Validate for DynamicResourcesArgs {
                 errors.push(invalid_text(filter_path, &timeout.to_string(), "must be zero or positive"));
             }
         }
+
         let binding_path = child(path, "bindingTimeout");
         if let Some(timeout) = self.binding_timeout {
             if !has_binding_conditions(gates) {

@@ -37,20 +37,24 @@ fn duplicate(path: impl Into<String>, text: &str) -> FieldError {
 pub(super) fn validate(config: &KubeSchedulerConfiguration, gates: &FeatureGates) -> Vec<FieldError> {
     let wording = Wording::of(gates);
     let mut errors = Vec::new();
+
     let burst = config.client_connection.burst;
     if burst < 0 {
         errors.push(FieldError::invalid("clientConnection.burst", burst, "must be non-negative"));
     }
     validate_leader_election(&config.leader_election, wording, &mut errors);
+
     let parallelism = config.parallelism.unwrap_or(0);
     if parallelism <= 0 {
         let detail = "should be an integer value greater than zero";
         errors.push(FieldError::invalid("parallelism", parallelism, detail));
     }
+
     let mut names: BTreeMap<&str, usize> = BTreeMap::new();
     for (i, profile) in config.profiles.iter().enumerate() {
         let path = index("profiles", i);
         validate_profile(profile, &path, gates, &mut errors);
+
         let name = profile.scheduler_name.as_deref().unwrap_or("");
         if names.insert(name, i).is_some() {
             let mut error = FieldError::duplicate(child(&path, "schedulerName"), "");
@@ -59,6 +63,7 @@ pub(super) fn validate(config: &KubeSchedulerConfiguration, gates: &FeatureGates
         }
     }
     validate_queue_sort(&config.profiles, wording, &mut errors);
+
     validate_percentage("percentageOfNodesToScore", config.percentage_of_nodes_to_score, &mut errors);
     let initial = config.pod_initial_backoff_seconds.unwrap_or(0);
     if initial <= 0 {
@@ -69,6 +74,7 @@ pub(super) fn validate(config: &KubeSchedulerConfiguration, gates: &FeatureGates
         let detail = "must be greater than or equal to PodInitialBackoffSeconds";
         errors.push(FieldError::invalid("podMaxBackoffSeconds", max, detail));
     }
+
     validate_extenders(&config.extenders, wording, &mut errors);
     errors
 }
@@ -81,6 +87,7 @@ fn validate_leader_election(
     if config.leader_elect != Some(true) {
         return;
     }
+
     let path = |name| child("leaderElection", name);
     for (name, duration) in [
         ("leaseDuration", config.lease_duration),
@@ -95,6 +102,7 @@ fn validate_leader_election(
             ));
         }
     }
+
     if config.lease_duration <= config.renew_deadline {
         // The error shows the value of `renewDeadline`, not that of `leaseDuration`.
         let value = wording.duration(config.renew_deadline);
@@ -104,6 +112,7 @@ fn validate_leader_election(
         );
         errors.push(FieldError::invalid(path("leaseDuration"), value, detail));
     }
+
     for (name, value) in [
         ("resourceLock", &config.resource_lock),
         ("resourceNamespace", &config.resource_namespace),
@@ -136,6 +145,7 @@ fn validate_profile(
     }
     let percentage_path = child(path, "percentageOfNodesToScore");
     validate_percentage(&percentage_path, profile.percentage_of_nodes_to_score, errors);
+
     if let Some(plugins) = &profile.plugins {
         let plugins_path = child(path, "plugins");
         // MultiPoint and the placement extension points are not checked.
@@ -149,12 +159,14 @@ fn validate_profile(
             }
         }
     }
+
     for (i, config) in profile.plugin_config.iter().enumerate() {
         let config_path = index(&child(path, "pluginConfig"), i);
         if profile.plugin_config[..i].iter().any(|earlier| earlier.name == config.name) {
             errors.push(duplicate(config_path.as_str(), &config.name));
         }
         reject_removed_plugin(&config.name, config_path.clone(), errors);
+
         // NodeResourcesFit args are validated when the plugin is built.
         if !matches!(config.args, PluginArgs::NodeResourcesFit(_)) {
             errors.extend(config.args.validate(&child(&config_path, "args"), gates));
@@ -177,20 +189,24 @@ fn validate_queue_sort(profiles: &[KubeSchedulerProfile], wording: Wording, erro
         let plugins = profile.plugins.as_ref();
         plugins.map_or(&empty, |plugins| plugins.at(ExtensionPoint::QueueSort)).clone()
     };
+
     let Some((first, others)) = profiles.split_first() else {
         errors.push(FieldError::required("profiles", ""));
         return;
     };
+
     let first_set = set(first);
     if first_set.enabled.len() > 1 {
         let path = "profiles[0].plugins.queueSort.Enabled";
         let detail = "only one queue sort plugin can be enabled";
         errors.push(FieldError::invalid(path, first_set.enabled.len(), detail));
     }
+
     let queue_sort = first_set.enabled.first().map_or("", |plugin| plugin.name.as_str());
     let is_queue_sort = |name: &str| !queue_sort.is_empty() && name == queue_sort;
     let first_args = first.plugin_config.iter().rfind(|config| is_queue_sort(&config.name));
     let first_args = first_args.map(|config| &config.args);
+
     for (i, profile) in others.iter().enumerate() {
         let path = index("profiles", i + 1);
         let profile_set = set(profile);
@@ -205,6 +221,7 @@ fn validate_queue_sort(profiles: &[KubeSchedulerProfile], wording: Wording, erro
                 ),
             ));
         }
+
         for config in profile.plugin_config.iter().filter(|config| config.name == queue_sort) {
             let is_same = match first_args {
                 Some(args) => *args == config.args,
@@ -227,6 +244,7 @@ fn validate_extenders(extenders: &[Extender], wording: Wording, errors: &mut Vec
             let detail = "must have a positive weight applied to it";
             errors.push(FieldError::invalid(child(&path, "weight"), extender.weight, detail));
         }
+
         for (j, ExtenderManagedResource { name, .. }) in extender.managed_resources.iter().enumerate() {
             let path = child(&index(&child(&path, "managedResources"), j), "name");
             errors.extend(extended_resource_errors(name, &path, wording));
@@ -236,6 +254,7 @@ fn validate_extenders(extenders: &[Extender], wording: Wording, errors: &mut Vec
             seen.push(name);
         }
     }
+
     let binders = extenders.iter().filter(|extender| !extender.bind_verb.is_empty()).count();
     if binders > 1 {
         let value = format!("found {binders} extenders implementing bind");
@@ -246,6 +265,7 @@ fn validate_extenders(extenders: &[Extender], wording: Wording, errors: &mut Vec
 /// Returns the validation errors of an extended resource name.
 fn extended_resource_errors(name: &str, path: &str, wording: Wording) -> Vec<FieldError> {
     const QUOTA_PREFIX: &str = "requests.";
+
     let key_error = |detail| {
         let mut error = FieldError::invalid(path, "", detail);
         wording.adapt(&mut error);
@@ -255,6 +275,7 @@ fn extended_resource_errors(name: &str, path: &str, wording: Wording) -> Vec<Fie
     if !errors.is_empty() {
         return errors;
     }
+
     let is_native = !name.contains('/') || name.contains("kubernetes.io/");
     let is_extended = !is_native
         && !name.starts_with(QUOTA_PREFIX)

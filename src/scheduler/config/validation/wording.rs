@@ -53,6 +53,7 @@ impl Wording {
         let enabled = set.enabled.iter().map(|plugin| (plugin.name.as_str(), plugin.weight)).collect();
         let disabled = set.disabled.iter().map(|name| (name.as_str(), 0)).collect();
         let [enabled, disabled]: [Vec<(&str, i32)>; 2] = [enabled, disabled];
+
         if self.is_json {
             let list = |plugins: Vec<(&str, i32)>| {
                 let entries = plugins.iter().map(|(name, weight)| json!({"Name": name, "Weight": weight}));
@@ -60,6 +61,7 @@ impl Wording {
             };
             return json!({"Enabled": list(enabled), "Disabled": list(disabled)}).to_string();
         }
+
         let list = |plugins: Vec<(&str, i32)>| {
             let entries = plugins
                 .iter()

@@ -18,6 +18,7 @@ use crate::config::v1::{KubeSchedulerProfile, PluginArgs};
 pub fn diff(config: &SchedulerConfig) -> String {
     let default = SchedulerConfig::default_for_gates(&config.gates);
     let mut text = String::new();
+
     let mut rows = Rows::default();
     changed(&mut rows, "", &general(&default), &general(config));
     for (gate, on) in config.gates.changed() {
@@ -25,13 +26,12 @@ pub fn diff(config: &SchedulerConfig) -> String {
         rows.add(gate.as_str(), &format!("{} -> {} (feature gate)", label(!on), label(on)));
     }
     rows.write(&mut text, 0);
-    let (Some(default_profile), Some(default_plugins)) =
-        (default.document.profiles.first(), default.effective_plugins.first())
-    else {
-        return text;
-    };
+
+    let Some(default_profile) = default.document.profiles.first() else { return text };
+    let Some(default_plugins) = default.effective_plugins.first() else { return text };
     let is_default =
         |profile: &KubeSchedulerProfile| profile.scheduler_name == default_profile.scheduler_name;
+
     for (profile, plugins) in config.document.profiles.iter().zip(&config.effective_plugins) {
         let rows = profile_rows(profile, plugins, default_plugins, &config.gates);
         if !rows.rows.is_empty() || !is_default(profile) {
@@ -41,10 +41,12 @@ pub fn diff(config: &SchedulerConfig) -> String {
             rows.write(&mut text, 2);
         }
     }
+
     if !config.document.profiles.iter().any(is_default) {
         let name = escaped(default_profile.scheduler_name.as_deref().unwrap_or(""));
         text.push_str(&format!("profile {name} (removed)\n"));
     }
+
     for extender in &config.extenders {
         text.push_str(&format!("extender {} (added)\n", escaped(extender.url_prefix.redacted())));
         extender_rows(extender).write(&mut text, 2);
@@ -64,10 +66,12 @@ fn general(config: &SchedulerConfig) -> Value {
 
 /// Adds a row for each setting that differs: first those of `default` in order, then those only in `actual`.
 fn changed(rows: &mut Rows, prefix: &str, default: &Value, actual: &Value) {
-    let (default, actual) = (settings(default), settings(actual));
+    let default = settings(default);
+    let actual = settings(actual);
     let by_path: BTreeMap<&str, &str> =
         actual.iter().map(|(path, value)| (path.as_str(), value.as_str())).collect();
     let is_default = |path: &str| default.iter().any(|(other, _)| other == path);
+
     for (path, value) in &default {
         match by_path.get(path.as_str()) {
             Some(actual) if *actual == value => {}
@@ -75,6 +79,7 @@ fn changed(rows: &mut Rows, prefix: &str, default: &Value, actual: &Value) {
             None => rows.add(&format!("{prefix}{path}"), &format!("{value} -> none")),
         }
     }
+
     for (path, value) in actual.iter().filter(|(path, _)| !is_default(path)) {
         // A false boolean is omitted from the document.
         let default = if value == "true" { "false" } else { "none" };
@@ -92,9 +97,11 @@ fn profile_rows(
     if let Some(percentage) = profile.percentage_of_nodes_to_score {
         rows.add("percentageOfNodesToScore", &format!("inherited -> {percentage}"));
     }
+
     for point in ExtensionPoint::ALL {
         point_rows(&mut rows, point, default.at(point), plugins.at(point));
     }
+
     for config in &profile.plugin_config {
         let default = PluginArgs::empty(&config.name, gates).map(|mut args| {
             args.set_defaults(gates);
@@ -109,10 +116,12 @@ fn profile_rows(
 fn point_rows(rows: &mut Rows, point: ExtensionPoint, default: &[PluginRef], actual: &[PluginRef]) {
     let find = |list: &[PluginRef], name: &str| list.iter().find(|plugin| plugin.name == name).cloned();
     let mut add = |text: String| rows.add(point.as_str(), &text);
+
     if actual.is_empty() && default.len() > 1 {
         add("- all plugins".to_owned());
         return;
     }
+
     for plugin in default {
         match find(actual, &plugin.name) {
             None => add(format!("- {}", escaped(&plugin.name))),
@@ -125,6 +134,7 @@ fn point_rows(rows: &mut Rows, point: ExtensionPoint, default: &[PluginRef], act
     for plugin in actual.iter().filter(|plugin| find(default, &plugin.name).is_none()) {
         add(format!("+ {}", weighted(plugin)));
     }
+
     let in_both = |list: &[PluginRef], other: &[PluginRef]| -> Vec<String> {
         let common = list.iter().filter(|plugin| find(other, &plugin.name).is_some());
         common.map(|plugin| plugin.name.clone()).collect()

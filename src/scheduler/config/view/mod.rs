@@ -25,16 +25,19 @@ const WIDTH: usize = 100;
 pub fn table(config: &SchedulerConfig) -> String {
     let mut text = String::new();
     let document = &config.document;
+
     let mut rows = Rows::default();
     rows.add("SETTING", "VALUE");
     rows.add("parallelism", &config.parallelism.to_string());
     rows.add("percentageOfNodesToScore", &percentage(config.percentage_of_nodes_to_score));
+
     let backoff = format!(
         "initial {}s, max {}s",
         config.pod_initial_backoff.as_secs(),
         config.pod_max_backoff.as_secs()
     );
     rows.add("backoff", &backoff);
+
     let election = &document.leader_election;
     if election.leader_elect == Some(true) {
         let lock = format!(
@@ -50,12 +53,14 @@ pub fn table(config: &SchedulerConfig) -> String {
     } else {
         rows.add("leaderElection", "off");
     }
+
     let client = &document.client_connection;
     let mut connection = format!("qps {}, burst {}", client.qps, client.burst);
     if !client.kubeconfig.is_empty() {
         connection.push_str(&format!(", kubeconfig {}", escaped(&client.kubeconfig)));
     }
     rows.add("clientConnection", &connection);
+
     let profiling = match (document.enable_profiling, document.enable_contention_profiling) {
         (Some(true), Some(true)) => "on, with contention profiling",
         (Some(true), _) => "on",
@@ -63,11 +68,13 @@ pub fn table(config: &SchedulerConfig) -> String {
         _ => "off",
     };
     rows.add("profiling", profiling);
+
     rows.add("delayCacheUntilActive", if document.delay_cache_until_active { "true" } else { "false" });
     for (gate, on) in config.gates.changed() {
         rows.add(gate.as_str(), if on { "on (feature gate)" } else { "off (feature gate)" });
     }
     rows.write(&mut text, 0);
+
     for (profile, effective) in document.profiles.iter().zip(&config.effective_plugins) {
         write_profile(&mut text, profile, effective);
     }
@@ -96,10 +103,12 @@ pub fn summary(config: &SchedulerConfig) -> String {
 fn write_profile(text: &mut String, profile: &KubeSchedulerProfile, effective: &EffectivePlugins) {
     let name = profile.scheduler_name.as_deref().unwrap_or("");
     text.push_str(&format!("\nPROFILE {}\n", escaped(name)));
+
     let mut rows = Rows::default();
     if let Some(value) = profile.percentage_of_nodes_to_score {
         rows.add("percentageOfNodesToScore", &percentage(value));
     }
+
     rows.add("POINT", "PLUGINS, IN ORDER");
     for point in ExtensionPoint::ALL {
         let plugins: Vec<String> = effective.at(point).iter().map(weighted).collect();
@@ -107,6 +116,7 @@ fn write_profile(text: &mut String, profile: &KubeSchedulerProfile, effective: &
             rows.add(point.as_str(), &plugins.join(", "));
         }
     }
+
     rows.add("PLUGIN", "ARGUMENTS");
     for config in &profile.plugin_config {
         let settings = settings(&config.args.encode());
@@ -114,6 +124,7 @@ fn write_profile(text: &mut String, profile: &KubeSchedulerProfile, effective: &
         let settings = if settings.is_empty() { "none".to_owned() } else { settings.join("; ") };
         rows.add(&escaped(&config.name), &settings);
     }
+
     rows.write(text, 2);
 }
 

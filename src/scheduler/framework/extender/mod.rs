@@ -297,20 +297,27 @@ impl Extender {
         if !result.error.is_empty() {
             return Err(ExtenderError::Reported(result.error));
         }
+
         let passed = match (result.node_names, result.nodes) {
-            (Some(names), _) if self.node_cache_capable => names
-                .iter()
-                .map(|name| {
-                    nodes.iter().find(|node| node.name().as_ref() == name).cloned().ok_or_else(|| {
-                        ExtenderError::NodeNotSent { extender: self.name().to_owned(), node: name.clone() }
-                    })
-                })
-                .collect::<Result<_, _>>()?,
+            (Some(names), _) if self.node_cache_capable => {
+                let mut passed = Vec::new();
+                for name in names {
+                    let Some(node) = nodes.iter().find(|node| node.name().as_ref() == name) else {
+                        return Err(ExtenderError::NodeNotSent {
+                            extender: self.name().to_owned(),
+                            node: name,
+                        });
+                    };
+                    passed.push(Arc::clone(node));
+                }
+                passed
+            }
             (_, Some(list)) => {
                 list.items.into_iter().map(|node| Arc::new(NodeInfo::with_node(Arc::new(node)))).collect()
             }
             (_, None) => Vec::new(),
         };
+
         Ok(ExtenderFilterResult {
             nodes: passed,
             failed: result.failed_nodes,
@@ -349,22 +356,23 @@ impl Extender {
         snapshot: &Snapshot,
     ) -> Result<BTreeMap<Str, Victims>, ExtenderError> {
         let result: results::Preemption = json::decode(self.body(ExtenderVerb::Preempt, response)?)?;
+
         let mut candidates = BTreeMap::new();
         for (node_name, meta) in result.node_name_to_meta_victims {
             let Some(node) = snapshot.get(&node_name) else {
                 return Err(ExtenderError::NodeNotFound(node_name));
             };
+
             let mut victims = Victims { num_pdb_violations: meta.num_pdb_violations, ..Victims::default() };
             for meta_pod in meta.pods {
                 let uid = meta_pod.as_ref().map(|pod| pod.uid.as_str());
-                let pod =
-                    node.pods().iter().find(|pod| Some(pod.uid().as_ref()) == uid).ok_or_else(|| {
-                        ExtenderError::VictimNotFound {
-                            extender: self.url_prefix.to_string(),
-                            uid: uid.map(str::to_owned),
-                            node: node_name.clone(),
-                        }
-                    })?;
+                let Some(pod) = node.pods().iter().find(|pod| Some(pod.uid().as_ref()) == uid) else {
+                    return Err(ExtenderError::VictimNotFound {
+                        extender: self.url_prefix.to_string(),
+                        uid: uid.map(str::to_owned),
+                        node: node_name,
+                    });
+                };
                 victims.pods.push(pod.clone());
             }
             candidates.insert(node_name, victims);

@@ -30,8 +30,10 @@ const N_COLUMNS: usize = NodeColumn::LowestPriority as usize + 1;
 
 /// Returns the numbers of a node, in the order of [`NodeColumn`].
 fn row(node: &NodeInfo) -> [i64; N_COLUMNS] {
-    let (allocatable, requested, non_zero) =
-        (node.allocatable(), node.requested(), node.non_zero_requested());
+    let allocatable = node.allocatable();
+    let requested = node.requested();
+    let non_zero = node.non_zero_requested();
+
     [
         allocatable.milli_cpu,
         allocatable.memory,

@@ -22,8 +22,10 @@ impl NodeGroups {
     /// Groups the nodes by their `properties`, which are in the order of the positions. Also returns the property
     /// of each group.
     pub fn new<P: Copy + Eq + Hash>(properties: impl Iterator<Item = Option<P>>) -> (Self, Vec<P>) {
-        let (mut groups, mut distinct) = (Self::default(), Vec::new());
+        let mut groups = Self::default();
+        let mut distinct = Vec::new();
         let mut ids: FxHashMap<P, GroupId> = FxHashMap::default();
+
         for (position, property) in properties.enumerate() {
             let id = property.map(|property| {
                 *ids.entry(property).or_insert_with(|| {
@@ -33,6 +35,7 @@ impl NodeGroups {
                 })
             });
             groups.by_position.push(id);
+
             let Some(blocks) = id.and_then(|id| groups.members.get_mut(id as usize)) else { continue };
             let block = Block::of(position);
             match blocks.last_mut() {
@@ -53,7 +56,8 @@ impl NodeGroups {
             self.members.push(Vec::new());
             self.members.len() - 1
         });
-        let (blocks, block) = (&mut self.members[group], Block::of(position));
+        let blocks = &mut self.members[group];
+        let block = Block::of(position);
         match blocks.binary_search_by_key(&block.index, |it| it.index) {
             Ok(at) => blocks[at].mask |= block.mask,
             Err(at) => blocks.insert(at, block),
@@ -64,7 +68,8 @@ impl NodeGroups {
     /// Takes a node out of its group. The last group takes the place of one that becomes empty.
     fn remove(&mut self, position: usize) {
         let Some(group) = self.by_position[position].take() else { return };
-        let (blocks, block) = (&mut self.members[group as usize], Block::of(position));
+        let blocks = &mut self.members[group as usize];
+        let block = Block::of(position);
         blocks.iter_mut().filter(|it| it.index == block.index).for_each(|it| it.mask &= !block.mask);
         blocks.retain(|it| it.mask != 0);
         if blocks.is_empty() {
@@ -139,6 +144,7 @@ impl NodeGroups {
         if self.len() > positions.len() {
             return positions.iter().copied().map(score).collect::<Result<_, _>>().map(NodeScores::Each);
         }
+
         Ok(match firsts.map(score).collect::<Result<Vec<i64>, E>>()?.as_slice() {
             [first, rest @ ..] if rest.iter().all(|other| other == first) => NodeScores::Equal(*first),
             by_group => {
@@ -181,7 +187,8 @@ mod tests {
     #[test]
     fn regrouping_a_node_gives_the_groups_of_a_new_index() {
         let index = |values: &[usize]| NodeGroups::new(values.iter().map(Some)).0;
-        let (mut rng, mut values) = (Rng::new(3), [0; 150]);
+        let mut rng = Rng::new(3);
+        let mut values = [0; 150];
         let mut groups = index(&values);
         for _ in 0..600 {
             let position = rng.below(values.len());

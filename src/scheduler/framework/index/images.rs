@@ -48,12 +48,16 @@ impl ImageIndex {
         mut found: impl FnMut(usize, ImageStateSummary),
     ) {
         let Some(nodes) = self.by_name.get(image) else { return };
-        let (mut next, mut previous) = (0, usize::MAX);
+
+        // The positions ascend, except where the search wraps around, so one cursor follows them.
+        let mut next = 0;
+        let mut previous = usize::MAX;
         for (index, &position) in positions.iter().enumerate() {
             if position < previous {
                 next = nodes.partition_point(|node| node.position < position);
             }
             previous = position;
+
             while let Some(node) = nodes.get(next).filter(|node| node.position <= position) {
                 if node.position == position {
                     found(index, node.state);
@@ -65,7 +69,8 @@ impl ImageIndex {
 
     /// Updates the index after the images of the node at `position` have changed.
     pub(crate) fn replace_node(&mut self, position: usize, old: &NodeInfo, new: &NodeInfo) {
-        let (old, new) = (old.image_states(), new.image_states());
+        let old = old.image_states();
+        let new = new.image_states();
         for name in old.keys().filter(|name| !new.contains_key(*name)) {
             let Some(nodes) = self.by_name.get_mut(name).map(Arc::make_mut) else { continue };
             nodes.retain(|image| image.position != position);
@@ -73,6 +78,7 @@ impl ImageIndex {
                 self.by_name.remove(name);
             }
         }
+
         for (name, state) in new.iter().filter(|(name, state)| old.get(*name) != Some(state)) {
             let nodes = Arc::make_mut(self.by_name.entry(name.clone()).or_default());
             match nodes.binary_search_by_key(&position, |image| image.position) {

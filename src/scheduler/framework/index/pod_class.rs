@@ -72,10 +72,12 @@ impl PodClass {
             *sum += weight * i64::from(count);
             n_pods += i64::from(count);
         };
+
         if included.is_none() && self.nodes.len() >= N_NODES_LARGE {
             self.with_counts(domains, |counts| sums.iter_mut().zip(counts).for_each(|(sum, n)| add(sum, *n)));
             return n_pods;
         }
+
         for (position, count) in self.nodes() {
             if included.is_none_or(|included| included.contains(position))
                 && let Some(sum) = domains.at(position).and_then(|domain| sums.get_mut(domain as usize))
@@ -94,6 +96,7 @@ impl PodClass {
         {
             return read(&maintained.counts);
         }
+
         let mut counts = vec![0; domains.len()];
         for (position, count) in self.nodes() {
             if let Some(domain) = domains.at(position) {
@@ -101,6 +104,7 @@ impl PodClass {
             }
         }
         read(&counts);
+
         // Domains are rebuilt when a node's labels change.
         by_domain.retain(|maintained| maintained.domains.key() != domains.key());
         if by_domain.len() == N_KEYS_MAX {
@@ -116,10 +120,12 @@ impl PodClass {
             self.nodes.insert(index, (narrow(position), 0));
             index
         });
+
         match self.nodes[index].1.saturating_add_signed(change) {
             0 => drop(self.nodes.remove(index)),
             count => self.nodes[index].1 = count,
         }
+
         for PodsByDomain { domains, counts } in
             self.by_domain.get_mut().unwrap_or_else(PoisonError::into_inner)
         {

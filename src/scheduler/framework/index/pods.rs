@@ -77,6 +77,7 @@ fn term_tokens(key: &PodClassKey) -> Vec<Token> {
             }
             Some(_) | None => vec![None],
         };
+
         for namespace in namespaces {
             match term.selector().required_label() {
                 Some((key, values)) => {
@@ -131,6 +132,8 @@ impl PodIndex {
         if selector.is_nothing() {
             return Vec::new();
         }
+
+        // Each condition gives lists of classes that together contain every match. The shortest ones are used.
         let in_namespaces =
             namespaces.map(|names| names.map(|name| self.by_label.get(token(Some(name), None))));
         let requirements = selector.requirements().iter().filter(|it| it.operator() == Operator::In);
@@ -173,6 +176,7 @@ impl PodIndex {
         let mut by_address: FxHashMap<*const PodClassKey, usize> = FxHashMap::default();
         let mut added: Vec<(&Arc<PodClassKey>, Vec<usize>)> = Vec::new();
         let mut addresses = Vec::new();
+
         for (position, node) in nodes {
             // A loop that only reads lets the processor fetch several pods at once.
             addresses.extend(node.pods().iter().map(|pod| Arc::as_ptr(&pod.class)));
@@ -184,10 +188,17 @@ impl PodIndex {
                 added[index].1.push(position);
             }
         }
+
         for (key, positions) in added {
-            match self.ids.contains_key(key) {
-                true => positions.into_iter().for_each(|position| self.count(key, position, 1)),
-                false => self.insert(PodClass::new(Arc::clone(key), positions.into_iter().map(|it| (it, 1)))),
+            if self.ids.contains_key(key) {
+                for position in positions {
+                    self.count(key, position, 1);
+                }
+            } else {
+                self.insert(PodClass::new(
+                    Arc::clone(key),
+                    positions.into_iter().map(|position| (position, 1)),
+                ));
             }
         }
     }

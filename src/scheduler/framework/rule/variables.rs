@@ -43,8 +43,10 @@ pub(super) struct Variables {
 impl Variables {
     pub(super) fn new(pod: &PodInfo, node: &NodeInfo) -> Self {
         const FIELDS: &[&str] = &["metadata", "spec", "status", "allocatable", "requested", "pods"];
+
         let were_pods_read = Arc::new(AtomicBool::new(false));
-        let (info, flag) = (node.clone(), Arc::clone(&were_pods_read));
+        let info = node.clone();
+        let flag = Arc::clone(&were_pods_read);
         // A read costs one unit, so a nested comprehension must not convert the pods each time.
         let pods = OnceLock::new();
         let node = Data::object(FIELDS, move |field| {
@@ -59,6 +61,7 @@ impl Variables {
                 _ => return None,
             })
         });
+
         Self { values: [("pod", pod.data()), ("node", node)], were_pods_read }
     }
 

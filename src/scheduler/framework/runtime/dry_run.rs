@@ -27,6 +27,7 @@ impl<'a> DryRun<'a> {
     pub fn new(handle: &'a Handle<'a>, state: &'a CycleState, pod: &'a PodInfo) -> Self {
         let mut dry_run = Self { handle, state, pod, on_pods: Vec::new(), on_totals: Vec::new() };
         let framework = handle.framework;
+
         // A PreFilter plugin can maintain state for another plugin's Filter.
         let is_filter = |name| framework.plugins.filter.iter().any(|filter| filter.name() == name);
         let has_other_state = framework.plugins.pre_filter.iter().any(|plugin| {
@@ -40,6 +41,7 @@ impl<'a> DryRun<'a> {
             dry_run.on_totals = framework.active_filters(state).map(|(position, _)| position).collect();
             return dry_run;
         }
+
         for (position, filter) in framework.active_filters(state) {
             match filter.pod_dependence(state, pod) {
                 PodDependence::None => {}
@@ -135,7 +137,8 @@ impl Simulation<'_> {
         }
         self.only_totals_changed = false;
         self.node.remove_pod(&other.pod).ok_or_else(|| {
-            let (key, name) = (other.pod.key(), self.node.name());
+            let key = other.pod.key();
+            let name = self.node.name();
             Status::error(format!("no corresponding pod {key} in pods of node {name}"))
         })?;
         let DryRun { handle, pod, .. } = self.dry_run;

@@ -19,8 +19,8 @@ use crate::framework::pod_group::{Placement, PlacementScore, PodGroupAssignments
 use crate::framework::reason::{Reason, ReasonCode};
 use crate::framework::{
     Code, CycleState, Evaluation, FilterPlugin, Handle, MAX_NODE_SCORE, MIN_NODE_SCORE, NodeInfo, NodeList,
-    NodeScores, NodeToStatus, NominatingInfo, Plugin, PodInfo, PreFilterExtensions, PreFilterResult,
-    ScorePlugin, Status,
+    NodeScores, NodeToStatus, NominatingInfo, Plugin, PodInfo, PostFilterResult, PreFilterExtensions,
+    PreFilterResult, ScorePlugin, Status,
 };
 use schedscope_api::objects::Pod;
 use schedscope_api::{Duration, Str};
@@ -112,6 +112,7 @@ impl Framework {
                 return Err(ProfileError::RepeatedConfig(config.name.clone()));
             }
         }
+
         let context = FactoryContext { gates, profile_name: &profile.scheduler_name };
         let mut instances: BTreeMap<String, Arc<dyn Plugin>> = BTreeMap::new();
         let mut all = Vec::new();
@@ -126,6 +127,7 @@ impl Framework {
                 Err(error) => return Err(ProfileError::Factory(error)),
             }
         }
+
         let mut framework = Self {
             profile_name: profile.scheduler_name.clone(),
             percentage_of_nodes_to_score: profile.percentage_of_nodes_to_score,
@@ -134,16 +136,19 @@ impl Framework {
             registry: registry.clone(),
             ..Self::default()
         };
+
         let has_point = |name: &str, point| {
             let plugin = instances.get(name)?;
             // The release determines whether an in-tree plugin exists, and where it may be enabled.
-            match plugin_names::is_in_tree(name) {
-                true => PluginCatalog::default().extends(name, point, gates),
-                false => Some(extends(plugin.as_ref(), point)),
+            if plugin_names::is_in_tree(name) {
+                PluginCatalog::default().extends(name, point, gates)
+            } else {
+                Some(extends(plugin.as_ref(), point))
             }
         };
         let effective =
             EffectivePlugins::expand(&profile.plugins, &profile.scheduler_name, gates, &has_point)?;
+
         let at = |point| -> Vec<Arc<dyn Plugin>> {
             effective.at(point).iter().filter_map(|plugin| instances.get(&plugin.name).cloned()).collect()
         };
@@ -155,6 +160,7 @@ impl Framework {
                 .map(|(plugin, weight)| WeightedPlugin { weight, plugin })
                 .collect()
         };
+
         framework.plugins = PluginsByPoint {
             pre_enqueue: at(ExtensionPoint::PreEnqueue),
             queue_sort: at(ExtensionPoint::QueueSort),
@@ -220,9 +226,11 @@ impl Framework {
         let mut outcome = PreFilterOutcome { verdicts, ..PreFilterOutcome::default() };
         let mut rejection = Status::SUCCESS;
         state.skip_filter_plugins.clear();
+
         for plugin in &self.plugins.pre_filter {
             let Some(pre_filter) = plugin.as_pre_filter() else { continue };
             let name = plugin.name();
+
             let since = self.metering.stamp_if(state.is_sample);
             state.begin_call();
             let (result, status) = pre_filter.pre_filter(handle, state, pod, nodes);
@@ -230,11 +238,13 @@ impl Framework {
                 Call::new(Method::PreFilter, name, Returned::PreFilter(&status, result.as_ref()))
             });
             self.metering.plugin(name, "PreFilter", status.code(), since);
+
             outcome.verdicts.push(PluginVerdict {
                 plugin: name,
                 status: status.clone(),
                 node_names: result.as_ref().map(|result| result.node_names.clone()),
             });
+
             match status.code() {
                 Code::Success => {}
                 Code::Skip => {
@@ -255,6 +265,8 @@ impl Framework {
                     return outcome.end_with(Status::error(text).with_plugin(name));
                 }
             }
+
+            // The pod is restricted to the nodes that all plugins allow.
             let Some(result) = result else { continue };
             outcome.plugins_with_nodes.insert(Str::from(name));
             let merged = match outcome.result.take() {
@@ -277,6 +289,7 @@ impl Framework {
                 return outcome;
             }
         }
+
         outcome.status = rejection;
         outcome
     }
@@ -324,6 +337,7 @@ impl Framework {
             state.begin_call();
             let status = filter.filter(handle, state, pod, node);
             state.end_call(|| Call::new(Method::Filter, filter.name(), Returned::Status(&status)).on(node));
+
             if since.is_some() {
                 self.metering.plugin(filter.name(), "Filter", status.code(), since);
             }
@@ -400,6 +414,7 @@ impl Framework {
                 return status;
             }
         }
+
         self.run_filter_plugins(handle, state, pod, node)
     }
 
@@ -416,7 +431,9 @@ impl Framework {
         let nominated = handle.nominator.nominated_pods_for_node(node.name()).iter();
         let mut nominated = nominated.filter(|other| other.takes_precedence_over(pod)).peekable();
         nominated.peek()?;
-        let (mut state, mut node) = (state.clone_for_nominated_pods(self, node), node.clone());
+
+        let mut state = state.clone_for_nominated_pods(self, node);
+        let mut node = node.clone();
         for other in nominated {
             node.add_pod(Arc::clone(other));
             let status = self.run_pre_filter_extension_add_pod(handle, &mut state, pod, other, &node);
@@ -467,6 +484,7 @@ impl Framework {
     ) -> Status {
         let method = step.method;
         state.report(|| step);
+
         for plugin in &self.plugins.pre_filter {
             let Some(extensions) = plugin.as_pre_filter().and_then(|p| p.pre_filter_extensions()) else {
                 continue;
@@ -474,6 +492,7 @@ impl Framework {
             if state.skip_filter_plugins.contains(plugin.name()) {
                 continue;
             }
+
             state.begin_call();
             let status = call(extensions, state);
             state.end_call(|| Call {
@@ -481,6 +500,7 @@ impl Framework {
                 returned: Returned::Status(&status),
                 ..step
             });
+
             if !status.is_success() {
                 let text = format!("running {method} on plugin {:?}: {}", plugin.name(), status.message());
                 return Status::error(text);
@@ -516,13 +536,16 @@ impl Framework {
             let status = Status::unschedulable("All PostFilter plugins are skipped");
             return PostFilterOutcome { result: None, status, verdicts: Vec::new() };
         }
+
         let mut last_result = None;
         let mut reasons = Vec::new();
         let mut rejector = "";
         let mut verdicts = Vec::new();
+
         for plugin in &self.plugins.post_filter {
             let Some(post_filter) = plugin.as_post_filter() else { continue };
             let name = plugin.name();
+
             let since = self.metering.stamp_if(state.is_sample);
             if name == "DefaultPreemption" {
                 self.metering.take(Measurement::PreemptionAttempted);
@@ -531,6 +554,7 @@ impl Framework {
             let (result, status) = post_filter.post_filter(handle, state, pod, node_to_status);
             state.end_call(|| Call::new(Method::PostFilter, name, Returned::Status(&status)));
             self.metering.plugin(name, "PostFilter", status.code(), since);
+
             verdicts.push(PluginVerdict::new(name, &status));
             match status.code() {
                 Code::Success => return PostFilterOutcome { result, status, verdicts },
@@ -538,10 +562,10 @@ impl Framework {
                     return PostFilterOutcome { result, status: status.with_plugin(name), verdicts };
                 }
                 Code::Unschedulable | Code::Pending => {
-                    if result
-                        .as_ref()
-                        .is_some_and(|r| r.nominating_info != NominatingInfo::Noop || r.evidence.is_some())
-                    {
+                    let is_informative = |result: &PostFilterResult| {
+                        result.nominating_info != NominatingInfo::Noop || result.evidence.is_some()
+                    };
+                    if result.as_ref().is_some_and(is_informative) {
                         last_result = result;
                     }
                 }
@@ -550,11 +574,13 @@ impl Framework {
                     return PostFilterOutcome { result: None, status, verdicts };
                 }
             }
+
             reasons.extend(status.reasons().iter().cloned());
             if rejector.is_empty() {
                 rejector = name;
             }
         }
+
         let status = Status::with_reasons(Code::Unschedulable, reasons).with_plugin(rejector);
         PostFilterOutcome { result: last_result, status, verdicts }
     }
@@ -572,12 +598,14 @@ impl Framework {
             for plugin in &self.plugins.pre_score {
                 let Some(pre_score) = plugin.as_pre_score() else { continue };
                 let name = plugin.name();
+
                 let since = self.metering.stamp_if(state.is_sample);
                 state.begin_call();
                 let status = pre_score.pre_score(handle, state, pod, nodes);
                 state.end_call(|| Call::new(Method::PreScore, name, Returned::Status(&status)));
                 self.metering.plugin(name, "PreScore", status.code(), since);
                 verdicts.push(PluginVerdict::new(name, &status));
+
                 if status.is_skip() {
                     state.skip_score_plugins.insert(name);
                 } else if !status.is_success() {
@@ -587,6 +615,7 @@ impl Framework {
             }
             Status::SUCCESS
         });
+
         self.record_evaluations("PreScore", &verdicts);
         (status, verdicts)
     }
@@ -604,20 +633,24 @@ impl Framework {
     ) -> Result<ScoreOutcome, Status> {
         let since = self.metering.stamp();
         let outcome = self.call_score_plugins(handle, state, pod, nodes, |score| {
-            match nodes.positions().filter(|_| handle.snapshot.evaluation() == Evaluation::Batch) {
-                Some(positions) if !state.is_observed() => score.score_nodes(handle, state, pod, positions),
-                Some(_) | None => {
-                    let scores = nodes.iter().map(|node| score_node(score, handle, state, pod, node));
-                    scores.collect::<Result<_, _>>().map(NodeScores::Each)
-                }
+            let is_batch = handle.snapshot.evaluation() == Evaluation::Batch && !state.is_observed();
+            if is_batch && let Some(positions) = nodes.positions() {
+                return score.score_nodes(handle, state, pod, positions);
             }
+            let scores = nodes.iter().map(|node| score_node(score, handle, state, pod, node));
+            scores.collect::<Result<_, _>>().map(NodeScores::Each)
         });
+
         let code = outcome.as_ref().map_or_else(Status::code, |_| Code::Success);
         self.metering.point(&self.profile_name, "Score", code, since);
         self.metering.record_with(|meter| {
+            if outcome.is_err() {
+                return;
+            }
             let n = u64::try_from(nodes.len()).unwrap_or(u64::MAX);
-            for (weighted, _) in self.active_scores(state).filter(|_| outcome.is_ok()) {
-                let (profile, plugin) = (&*self.profile_name, weighted.plugin.name());
+            for (weighted, _) in self.active_scores(state) {
+                let profile = &*self.profile_name;
+                let plugin = weighted.plugin.name();
                 meter.take(Measurement::Evaluated { profile, plugin, point: "Score", n });
             }
         });
@@ -665,6 +698,7 @@ impl Framework {
         raw_scores: impl Fn(&dyn ScorePlugin) -> Result<NodeScores, Status>,
     ) -> Result<ScoreOutcome, Status> {
         let mut outcome = ScoreOutcome { plugins: Vec::new(), totals: vec![0; nodes.len()] };
+        // A plugin that gives all nodes the same score has a single entry in `scores`, which is added here.
         let mut for_all = 0;
         for (&WeightedPlugin { weight, .. }, score) in self.active_scores(state) {
             let name = score.name();
@@ -673,6 +707,7 @@ impl Framework {
             let calls =
                 scored.as_ref().map_or_else(|status| (status.code(), 1), |_| (Code::Success, nodes.len()));
             self.metering.plugin_calls(name, "Score", since, &[calls]);
+
             let scored = scored.map_err(|status| {
                 let text = status.message();
                 Status::error(format!("running Score plugins: plugin {name:?} failed with: {text}"))
@@ -681,12 +716,14 @@ impl Framework {
                 NodeScores::Equal(score) => vec![score; nodes.len().min(1)],
                 NodeScores::Each(scores) if scores.len() == nodes.len() => scores,
                 NodeScores::Each(scores) => {
-                    let (n_scores, n_nodes) = (scores.len(), nodes.len());
+                    let n_scores = scores.len();
+                    let n_nodes = nodes.len();
                     let text = format!("plugin {name:?} returned {n_scores} scores for {n_nodes} nodes");
                     return Err(Status::error(format!("running Score plugins: {text}")));
                 }
             };
             let raw = (!state.skip_evidence).then(|| scores.clone());
+
             if let Some(extensions) = score.score_extensions() {
                 let since = self.metering.stamp_if(state.is_sample);
                 state.begin_call();
@@ -705,6 +742,7 @@ impl Framework {
                     )));
                 }
             }
+
             if let Some(score) =
                 scores.iter().find(|score| !(MIN_NODE_SCORE..=MAX_NODE_SCORE).contains(*score))
             {
@@ -713,6 +751,7 @@ impl Framework {
                      {score}, it should in the range of [{MIN_NODE_SCORE}, {MAX_NODE_SCORE}] after normalizing"
                 )));
             }
+
             match (scores.as_slice(), weight) {
                 ([score], _) => for_all += score * weight,
                 (_, 1) => outcome.totals.iter_mut().zip(&scores).for_each(|(total, score)| *total += score),
@@ -720,13 +759,17 @@ impl Framework {
                     outcome.totals.iter_mut().zip(&scores).for_each(|(total, score)| *total += score * weight)
                 }
             }
+
             if let Some(raw) = raw {
                 let [raw, normalized] =
                     [raw, scores].map(|scores| scores.into_iter().cycle().take(nodes.len()).collect());
                 outcome.plugins.push(PluginScores { plugin: name, weight, raw, normalized });
             }
         }
-        outcome.totals.iter_mut().for_each(|total| *total += for_all);
+
+        for total in &mut outcome.totals {
+            *total += for_all;
+        }
         Ok(outcome)
     }
 
@@ -742,12 +785,14 @@ impl Framework {
             for plugin in &self.plugins.reserve {
                 let Some(reserve) = plugin.as_reserve() else { continue };
                 let name = plugin.name();
+
                 let since = self.metering.stamp_if(state.is_sample);
                 state.begin_call();
                 let status = reserve.reserve(handle, state, pod, node_name);
                 state.end_call(|| Call::new(Method::Reserve, name, Returned::Status(&status)));
                 self.metering.plugin(name, "Reserve", status.code(), since);
                 verdicts.push(PluginVerdict::new(name, &status));
+
                 if !status.is_success() {
                     return status.into_failure("Reserve", name);
                 }
@@ -765,6 +810,7 @@ impl Framework {
         node_name: &Str,
     ) {
         let since = self.metering.stamp();
+
         for plugin in self.plugins.reserve.iter().rev() {
             if let Some(reserve) = plugin.as_reserve() {
                 let since = self.metering.stamp_if(state.is_sample);
@@ -774,6 +820,7 @@ impl Framework {
                 self.metering.plugin(plugin.name(), "Unreserve", Code::Success, since);
             }
         }
+
         self.metering.point(&self.profile_name, "Unreserve", Code::Success, since);
     }
 
@@ -791,12 +838,14 @@ impl Framework {
             for plugin in &self.plugins.permit {
                 let Some(permit) = plugin.as_permit() else { continue };
                 let name = plugin.name();
+
                 let since = self.metering.stamp_if(state.is_sample);
                 state.begin_call();
                 let (status, timeout) = permit.permit(handle, state, pod, node_name);
                 state.end_call(|| Call::new(Method::Permit, name, Returned::Status(&status)));
                 self.metering.plugin(name, "Permit", status.code(), since);
                 verdicts.push(PluginVerdict::new(name, &status));
+
                 match status.code() {
                     Code::Success => {}
                     Code::Wait => {
@@ -814,9 +863,11 @@ impl Framework {
                     }
                 }
             }
+
             wait_status.append_reason("one or more plugins asked to wait and no plugin rejected pod");
             wait_status
         });
+
         PermitOutcome { waits, status, verdicts }
     }
 
@@ -831,11 +882,13 @@ impl Framework {
     ) -> (Status, Vec<PluginVerdict>) {
         self.run_point("PreBindPreFlight", |verdicts| {
 let mut outcome = Status::skip();
-        state.skip_pre_bind_plugins.clear();
-        state.parallel_pre_bind_plugins.clear();
+state.skip_pre_bind_plugins.clear();
+state.parallel_pre_bind_plugins.clear();
+
         for plugin in &self.plugins.pre_bind {
             let Some(pre_bind) = plugin.as_pre_bind() else { continue };
             let name = plugin.name();
+
             let since = self.metering.stamp_if(state.is_sample);
             state.begin_call();
             let (result, status) = pre_bind.pre_bind_pre_flight(handle, state, pod, node_name);
@@ -843,6 +896,7 @@ let mut outcome = Status::skip();
             state.end_call(|| Call::new(Method::PreBindPreFlight, name, returned));
             self.metering.plugin(name, "PreBindPreFlight", status.code(), since);
             verdicts.push(PluginVerdict::new(name, &status));
+
             if result.allow_parallel {
                 state.parallel_pre_bind_plugins.insert(name);
             }
@@ -881,6 +935,7 @@ outcome
         node_name: &Str,
     ) {
         let since = self.metering.stamp();
+
         for plugin in &self.plugins.post_bind {
             if let Some(post_bind) = plugin.as_post_bind() {
                 let since = self.metering.stamp_if(state.is_sample);
@@ -890,6 +945,7 @@ outcome
                 self.metering.plugin(plugin.name(), "PostBind", Code::Success, since);
             }
         }
+
         self.metering.point(&self.profile_name, "PostBind", Code::Success, since);
     }
 
@@ -911,6 +967,7 @@ outcome
         else {
             return Ok(vec![all]);
         };
+
         let placements = generate
             .generate_placements(handle, group, &all)
             .map_err(|status| status.with_plugin(plugin.name()))?;
@@ -934,10 +991,12 @@ outcome
         for weighted in &self.plugins.placement_score {
             let name = weighted.plugin.name();
             let Some(score) = weighted.plugin.as_placement_score() else { continue };
+
             let failed = |point: &str, status: &Status| {
                 let text = status.message();
                 Status::error(format!("running {point}: plugin {name:?} failed with: {text}"))
             };
+
             let mut scores = Vec::with_capacity(assignments.len());
             for assignment in assignments {
                 let raw = score
@@ -946,12 +1005,14 @@ outcome
                 scores.push(PlacementScore { name: assignment.placement.name.clone(), score: raw });
             }
             let raw = scores.iter().map(|score| score.score).collect();
+
             if let Some(extensions) = score.placement_score_extensions() {
                 let status = extensions.normalize_placement_score(handle, group, &mut scores);
                 if !status.is_success() {
                     return Err(failed("NormalizePlacementScore on PlacementScore plugins", &status));
                 }
             }
+
             for (total, score) in outcome.totals.iter_mut().zip(&scores) {
                 if !(MIN_NODE_SCORE..=MAX_NODE_SCORE).contains(&score.score) {
                     return Err(Status::error(format!(
@@ -962,6 +1023,7 @@ outcome
                 }
                 *total += score.score * weighted.weight;
             }
+
             outcome.plugins.push(PluginScores {
                 plugin: name,
                 weight: weighted.weight,
@@ -1030,6 +1092,7 @@ outcome
             let signed = plugin.as_sign()?.sign_pod(pod).ok()?;
             fragments.extend(signed.into_iter().map(|fragment| (fragment.key, fragment.value)));
         }
+
         let mut text = pod.spec.scheduler_name.to_string();
         for (key, value) in fragments {
             // The length prefix keeps adjacent values unambiguous.
@@ -1055,7 +1118,8 @@ outcome
     fn record_evaluations(&self, point: &'static str, verdicts: &[PluginVerdict]) {
         self.metering.record_with(|meter| {
             for verdict in verdicts.iter().filter(|verdict| !verdict.status.is_skip()) {
-                let (profile, plugin) = (&*self.profile_name, verdict.plugin);
+                let profile = &*self.profile_name;
+                let plugin = verdict.plugin;
                 meter.take(Measurement::Evaluated { profile, plugin, point, n: 1 });
             }
         });

@@ -75,21 +75,28 @@ impl<'a> NodeSearch<'a> {
         let nominations = Nominations::new(self);
         let feasible = Vec::with_capacity(self.window_length(0, 0).min(n_nodes));
         let mut outcome = SearchOutcome { feasible, ..SearchOutcome::default() };
-        let (mut n_visited, mut n_first_passes, mut end) = (0, 0, None);
+
+        let mut n_visited = 0;
+        let mut n_first_passes = 0;
+        let mut end = None;
         for mut range in ranges {
             while !range.is_empty() && end.is_none() {
                 let length = self.window_length(n_visited, outcome.feasible.len()).min(range.len());
                 let window = range.start..range.start + length;
-                (range.start, n_visited) = (window.end, n_visited + length);
+                range.start = window.end;
+                n_visited += length;
+
                 let mut passed = NodeSet::range(n_nodes, window.clone());
                 let passed_first =
                     nominations.as_ref().map(|it| it.filter(&mut passed, &mut outcome.rejections));
                 self.filter_batch(&mut passed, &mut outcome.rejections, |_, _| false);
+
                 end = self.collect(&passed, window, &mut outcome);
                 let is_visited = |position: &usize| end.is_none_or(|end| *position <= end);
                 n_first_passes += passed_first.map_or(0, |nodes| nodes.iter().filter(is_visited).count());
             }
         }
+
         let n_passed = outcome.feasible.len() + usize::from(end.is_some() && outcome.error.is_none());
         self.count_evaluations(n_first_passes + n_passed, &outcome);
         outcome
@@ -126,6 +133,7 @@ impl<'a> NodeSearch<'a> {
             if nodes.is_empty() {
                 return;
             }
+
             let run = |nodes: &mut NodeSet, rejections: &mut Rejections| {
                 let mut batch = FilterBatch::new(filter.name(), handle.snapshot.list(), nodes, rejections);
                 if !replace(position, &mut batch) {
@@ -136,6 +144,7 @@ impl<'a> NodeSearch<'a> {
                 run(nodes, rejections);
                 continue;
             };
+
             let mut rejected = Rejections::default();
             run(nodes, &mut rejected);
             let failed = rejected.counts().map(|(status, n_nodes)| (status.code(), n_nodes));
@@ -154,16 +163,20 @@ impl<'a> NodeSearch<'a> {
             *error =
                 errors.min_by_key(|(position, _)| *position).map(|(position, it)| (position, it.clone()));
         }
+
         let n_before = feasible.len();
         passed.append_to(feasible);
         let mut end = error.as_ref().map(|(position, _)| *position);
         if let Some(end) = end {
             feasible.truncate(n_before + feasible[n_before..].partition_point(|position| *position < end));
         }
+
         if let Some(beyond_limit) = feasible.get(self.n_to_find) {
-            (end, *error) = (Some(*beyond_limit), None);
+            end = Some(*beyond_limit);
+            *error = None;
             feasible.truncate(self.n_to_find);
         }
+
         if let Some(end) = end {
             rejections.remove_all(&NodeSet::range(self.handle.snapshot.num_nodes(), end..window.end));
         }
@@ -188,6 +201,7 @@ impl<'a> Nominations<'a> {
         let NodeSearch { handle, state, pod, .. } = search;
         let mut nominated = handle.nominator.nominated_pods().peekable();
         nominated.peek()?;
+
         let dry_run = DryRun::new(handle, state, pod);
         let mut by_totals = NodeSet::empty(handle.snapshot.num_nodes());
         let mut by_pods = by_totals.clone();
@@ -199,6 +213,7 @@ impl<'a> Nominations<'a> {
                 by_totals.insert(position)
             }
         }
+
         by_totals.subtract(&by_pods);
         Some(Self { search, dry_run, by_totals, by_pods })
     }
@@ -210,6 +225,7 @@ impl<'a> Nominations<'a> {
             if !nodes.contains(position) {
                 return false;
             }
+
             let status =
                 self.dry_run.simulate(&handle.snapshot.list()[position]).filter_with_nominated_pods();
             let Some(status) = status.filter(|status| !status.is_success()) else { return true };
@@ -222,11 +238,14 @@ impl<'a> Nominations<'a> {
         passed.intersect(nodes);
         nodes.subtract(&passed);
         self.search.filter_batch(&mut passed, rejections, |position, batch| {
-            let filter = handle.framework.plugins.filter[position].as_filter();
-            let Some(filter) = filter.filter(|_| self.dry_run.reads_totals(position)) else { return false };
+            if !self.dry_run.reads_totals(position) {
+                return false;
+            }
+            let Some(filter) = handle.framework.plugins.filter[position].as_filter() else { return false };
             batch.filter_each(|node| filter.filter(handle, state, pod, &self.with_totals(node)));
             true
         });
+
         passed.unite(&passed_by_pods);
         nodes.unite(&passed);
         passed

@@ -65,6 +65,7 @@ pub fn build_profiles(
     gates: &FeatureGates,
 ) -> Result<IndexMap<Str, Framework>, ProfileError> {
     gates.check_supported()?;
+
     let mut built: IndexMap<Str, Framework> = IndexMap::new();
     let mut first_sort = None;
     for profile in profiles {
@@ -77,6 +78,8 @@ pub fn build_profiles(
         if built.contains_key(&name) {
             return Err(ProfileError::Duplicate(name));
         }
+
+        // The profiles share one queue, so they must sort it in the same way.
         let plugin = framework.plugins.queue_sort.first().map_or("", |plugin| plugin.name());
         let args = profile.plugin_config.iter().find(|config| config.name == plugin).map(|c| &c.args);
         match first_sort {
@@ -89,6 +92,7 @@ pub fn build_profiles(
             }
             Some(_) => {}
         }
+
         built.insert(name, framework);
     }
     Ok(built)

@@ -82,11 +82,13 @@ impl QueueingHintMap {
             if event.resource == EventResource::Node {
                 node_actions = node_actions | event.action_type;
             }
+
             let is_narrowed = gates.has(Behavior::TargetPodEvents) && !narrowed.is_empty();
             for event in if is_narrowed { narrowed } else { vec![event] } {
                 self.insert(event, QueueingHintFunction { plugin, hint: hint.clone() });
             }
         }
+
         // The queue's pre-check drops the Add event of a node with an untolerated taint. The taint may be
         // removed later, so plugins that register Node Add are also registered for taint updates.
         if !gates.has(Behavior::ExplicitTaintEvents)

@@ -195,6 +195,7 @@ impl Registry {
                 Err(error) => Err(RegistryError::Factory { name: name.to_owned(), reason: error.into() }),
             };
         }
+
         let plugin = self.entries.get(name).ok_or_else(|| RegistryError::Unknown(name.to_owned()))?;
         (plugin.factory)(args, context)
             .map_err(|reason| RegistryError::Factory { name: name.to_owned(), reason })

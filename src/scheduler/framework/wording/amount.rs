@@ -105,7 +105,8 @@ impl Scale {
 
     /// Formats an amount, rounded to the nearest: `62.54Gi`, `0.25`.
     pub fn show(self, amount: i64) -> String {
-        let (digits, one) = (self.digits(amount), 10_i128.pow(self.decimals));
+        let digits = self.digits(amount);
+        let one = 10_i128.pow(self.decimals);
         let sign = if digits < 0 { "-" } else { "" };
         let number =
             format!("{sign}{}.{:02$}", digits.abs() / one, digits.abs() % one, self.decimals as usize);

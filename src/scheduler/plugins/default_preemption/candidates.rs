@@ -66,16 +66,22 @@ pub(super) fn find_candidates(
     if handle.snapshot.num_nodes() == 0 {
         return Err(Status::error("no nodes available"));
     }
-    let (snapshot, n_nodes) = (handle.snapshot, handle.snapshot.num_nodes());
+
+    let snapshot = handle.snapshot;
+    let n_nodes = snapshot.num_nodes();
     let mut nodes = node_to_status.nodes_for_status_code(snapshot, Code::Unschedulable);
     if nodes.is_empty() {
         return Ok(DryRuns::default());
     }
+
     let offset = match handle.tie_break {
         TieBreak::Random => handle.rng.borrow_mut().below(nodes.len()),
         TieBreak::ByName => 0,
     };
-    let (start, limit) = (nodes.nth(offset).unwrap_or(0), num_candidates(plugin.args, nodes.len()));
+    let start = nodes.nth(offset).unwrap_or(0);
+    let limit = num_candidates(plugin.args, nodes.len());
+
+    // A node without a pod of lower priority has no victims, so it needs no dry run.
     let with_victims = match snapshot.evaluation() {
         Evaluation::Batch => {
             snapshot.columns().below(NodeColumn::LowestPriority, i64::from(pod.priority), &nodes)
@@ -83,14 +89,18 @@ pub(super) fn find_candidates(
         Evaluation::PerNode => nodes.clone(),
     };
     nodes.subtract(&with_victims);
+
     let mut dry_runs = DryRuns { start, ..DryRuns::default() };
     if !with_victims.is_empty()
         && let Some(last) =
             evaluate(plugin, &DryRun::new(handle, state, pod), &with_victims, limit, &mut dry_runs)?
     {
         let unvisited = if last < start { [last..start, 0..0] } else { [last..n_nodes, 0..start] };
-        unvisited.into_iter().for_each(|range| nodes.subtract(&NodeSet::range(n_nodes, range)));
+        for range in unvisited {
+            nodes.subtract(&NodeSet::range(n_nodes, range));
+        }
     }
+
     dry_runs.rejections.add_all(&nodes, no_victims());
     Ok(dry_runs)
 }
@@ -104,13 +114,18 @@ fn evaluate(
     limit: usize,
     dry_runs: &mut DryRuns,
 ) -> Result<Option<usize>, Status> {
-    let (handle, start) = (dry_run.handle(), dry_runs.start);
+    let handle = dry_run.handle();
+    let start = dry_runs.start;
     let budgets = plugin.budgets(handle.objects);
-    let (mut non_violating, mut violating) = (Vec::new(), Vec::new());
+
+    let mut non_violating = Vec::new();
+    let mut violating = Vec::new();
     let mut errors: BTreeMap<Str, String> = BTreeMap::new();
     let mut last = None;
-    for position in nodes.iter().skip_while(|at| *at < start).chain(nodes.iter().take_while(|at| *at < start))
-    {
+
+    let from_start = nodes.iter().skip_while(|position| *position < start);
+    let wrapped = nodes.iter().take_while(|position| *position < start);
+    for position in from_start.chain(wrapped) {
         let node = &handle.snapshot.list()[position];
         let status = match select_victims_on_node(dry_run, node, &budgets) {
             Ok(victims) if victims.pods.is_empty() => {
@@ -131,11 +146,13 @@ fn evaluate(
             }
             Err(status) => status,
         };
+
         if status.is_error() {
             errors.insert(node.name().clone(), status.message());
         }
         dry_runs.rejections.add(position, status);
     }
+
     non_violating.append(&mut violating);
     if non_violating.is_empty() && !errors.is_empty() {
         return Err(Status::error(aggregate(errors.into_values())));
@@ -185,6 +202,7 @@ pub fn best_candidates(candidates: &[Candidate], now: Time) -> (Vec<usize>, Crit
     if remaining.len() < 2 {
         return (remaining, Criterion::OnlyCandidate);
     }
+
     // Higher is better. Priorities are shifted to be nonnegative, so that a few victims are preferred to many
     // with negative priority.
     type Rule<'a> = &'a dyn Fn(&Victims) -> i128;
@@ -200,6 +218,7 @@ pub fn best_candidates(candidates: &[Candidate], now: Time) -> (Vec<usize>, Crit
         (Criterion::MinNumVictims, &|victims| -(victims.pods.len() as i128)),
         (Criterion::LatestStartTime, &|victims| i128::from(earliest_start(victims, now).as_nanos())),
     ];
+
     for (criterion, score) in rules {
         let scores: Vec<i128> = remaining.iter().map(|index| score(&candidates[*index].victims)).collect();
         let highest = scores.iter().max().copied();
@@ -260,7 +279,8 @@ mod tests {
         // The sums tie only if the extra victim counts as 0, which requires the lowest possible priority.
         assert_second_wins(&[(9, 0), (i32::MIN, 0)], &[(9, 0)], Criterion::MinNumVictims);
         // Only the earliest start among the highest-priority victims counts.
-        let (earlier, later) = ([(9, 20), (9, 10), (1, 90)], [(9, 30), (9, 15), (1, 0)]);
+        let earlier = [(9, 20), (9, 10), (1, 90)];
+        let later = [(9, 30), (9, 15), (1, 0)];
         assert_second_wins(&earlier, &later, Criterion::LatestStartTime);
     }
 

@@ -26,18 +26,21 @@ pub fn call_extenders(
     if handle.extenders.is_empty() || candidates.is_empty() {
         return Some(Ok(candidates));
     }
+
     let by_node = candidates.into_iter().map(|candidate| (candidate.node_name, candidate.victims));
     let mut remaining: BTreeMap<Str, Victims> = by_node.collect();
     for (index, extender) in handle.extenders.iter().enumerate() {
         if !extender.supports_preemption() || !extender.is_interested(pod) {
             continue;
         }
+
         let response = handle.call_extender(extender.preempt_call(index, pod, &remaining))?;
         let mut returned = match extender.preempt_response(&response, handle.snapshot) {
             Ok(returned) => returned,
             Err(_) if extender.ignorable => continue,
             Err(error) => return Some(Err(Status::error(error))),
         };
+
         if extender.ignorable {
             returned.retain(|_, victims| !victims.pods.is_empty());
         } else if let Some((node, _)) = returned.iter().find(|(_, victims)| victims.pods.is_empty()) {
@@ -46,10 +49,12 @@ pub fn call_extenders(
                 go_quoted(node)
             ))));
         }
+
         remaining = returned;
         if remaining.is_empty() {
             break;
         }
     }
+
     Some(Ok(remaining.into_iter().map(|(node_name, victims)| Candidate { node_name, victims }).collect()))
 }

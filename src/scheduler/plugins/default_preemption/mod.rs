@@ -103,11 +103,13 @@ impl DefaultPreemption {
         if pod.spec.preemption_policy.as_deref() == Some("Never") {
             return Err(Ineligible::PolicyNever);
         }
+
         let nominated = &pod.status.nominated_node_name;
         // Do not wait for a nominated node that has become unresolvable.
         if nominated.is_empty() || nominated_node_status.code() == Code::UnschedulableAndUnresolvable {
             return Ok(());
         }
+
         let pods = handle.snapshot.get(nominated).map_or(&[][..], |node| node.pods());
         let is_terminating_victim = |other: &Arc<PodInfo>| {
             other.pod.priority() < pod.priority() && other.pod.is_terminating() && other.pod.is_preempted()
@@ -149,6 +151,7 @@ impl DefaultPreemption {
         if let Err(reason) = self.check_eligibility(handle, latest, nominated_node_status) {
             return (None, Status::unschedulable(reason.to_string()));
         }
+
         let preemptor = PodInfo {
             pod: Arc::clone(latest),
             label_bits: LabelBits::of(&latest.metadata.labels),
@@ -164,26 +167,31 @@ impl DefaultPreemption {
             candidates: dry_runs.candidates,
             ..PreemptionEvidence::default()
         };
+
         if evidence.candidates.is_empty() {
             if self.clears_nomination && dry_runs.rejections.is_empty() {
                 handle.request(HandleRequest::ClearNomination(preemptor.pod));
             }
+
             let mut fit_error =
                 FitError { num_all_nodes: handle.snapshot.num_nodes(), ..FitError::default() };
             fit_error.diagnosis.node_to_status.set_all(handle.snapshot, dry_runs.rejections);
             let absent = Status::unresolvable("Preemption is not helpful for scheduling");
             fit_error.diagnosis.node_to_status.set_absent(absent);
+
             let result = PostFilterResult {
                 nominating_info: NominatingInfo::clear(),
                 evidence: Some(Arc::new(evidence)),
             };
             return (Some(result), Status::unschedulable(fit_error.message()));
         }
+
         evidence.candidates = match call_extenders(handle, latest, evidence.candidates) {
             Some(Ok(remaining)) => remaining,
             Some(Err(status)) => return (None, status),
             None => return (None, Status::error("an extender has not answered yet")),
         };
+
         let picked = pick_candidate(&evidence.candidates, handle.now, handle.tie_break, handle.rng);
         let Some((index, criterion)) = picked else {
             return (None, Status::unschedulable("no candidate node for preemption"));
@@ -191,15 +199,18 @@ impl DefaultPreemption {
         let candidate = evidence.candidates[index].clone();
         evidence.selected = Some(candidate.node_name.clone());
         evidence.criterion = Some(criterion);
+
         let nominating_info = NominatingInfo::Override(candidate.node_name.clone());
         let status = if self.reports_success {
-            let (node, n) = (&candidate.node_name, candidate.victims.pods.len());
+            let node = &candidate.node_name;
+            let n = candidate.victims.pods.len();
             let message =
                 format!("found a potential placement for pod on node {node}, preempting {n} victims");
             Status::new(Code::Success, message)
         } else {
             Status::SUCCESS
         };
+
         handle.request(HandleRequest::Preempt {
             preemptor: preemptor.pod,
             candidate,
@@ -247,6 +258,7 @@ impl PreEnqueuePlugin for DefaultPreemption {
         if !self.is_async {
             return Status::SUCCESS;
         }
+
         let preempts_as_group = self.is_workload_aware && pod.pod_group_name().is_some();
         let (uid, text) = if preempts_as_group {
             // Other plugins gate pods whose group does not exist.
@@ -258,6 +270,7 @@ impl PreEnqueuePlugin for DefaultPreemption {
         if !handle.preemption.preempting.contains(uid) {
             return Status::SUCCESS;
         }
+
         // Preemption is complete once the last victim is deleted or terminating.
         let last = handle.preemption.last_victims_pending_preemption.get(uid);
         let is_done = last.is_some_and(|victim| {
@@ -267,6 +280,7 @@ impl PreEnqueuePlugin for DefaultPreemption {
         if is_done {
             return Status::SUCCESS;
         }
+
         Status::unresolvable(text)
     }
 }

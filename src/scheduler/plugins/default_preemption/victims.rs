@@ -120,20 +120,28 @@ pub fn select_victims_on_node(
     node: &NodeInfo,
     budgets: &DisruptionBudgets,
 ) -> Result<Victims, Status> {
-    let (priority, now) = (dry_run.pod().priority, dry_run.handle().now);
+    let priority = dry_run.pod().priority;
+    let now = dry_run.handle().now;
+
     let mut preemptible = Vec::with_capacity(node.pods().len());
     let lower = node.summarized_pods().filter(|(summary, _)| summary.priority < priority);
     preemptible.extend(lower.map(|(summary, info)| Preemptible { summary, info, violates_budget: false }));
     if preemptible.is_empty() {
         return Err(no_victims());
     }
+
+    // First remove all pods of lower priority. If the preemptor does not fit then, it cannot fit.
     let mut simulation = dry_run.simulate(node);
-    preemptible.iter().try_for_each(|pod| simulation.remove_pod(pod.summary, pod.info))?;
+    for pod in &preemptible {
+        simulation.remove_pod(pod.summary, pod.info)?;
+    }
     // This also rules out a node where the preemptor has affinity to a preemptible pod, a documented limitation.
     let status = simulation.filter();
     if !status.is_success() {
         return Err(status);
     }
+
+    // Then put them back one at a time. A pod with which the preemptor no longer fits is a victim.
     let mut victims = Victims::default();
     dry_run.handle().victim_order.apply(&mut preemptible);
     sort_for_reprieve(&mut preemptible, budgets, now);
@@ -145,11 +153,13 @@ pub fn select_victims_on_node(
             victims.pods.push(Arc::clone(pod));
             victims.num_pdb_violations += i64::from(violates_budget);
         }
+
         if dry_run.keeps_evidence() {
             simulation.report_reprieve(pod, rejection.as_ref());
             victims.tried.push(Reprieve { pod: Arc::clone(pod), violates_budget, rejection });
         }
     }
+
     victims.pods.sort_by_key(|pod| rank(&PodSummary::of(pod), now));
     Ok(victims)
 }

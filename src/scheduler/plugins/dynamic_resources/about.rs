@@ -72,6 +72,7 @@ fn alternatives(context: &ExplainContext<'_>, raw: i64) -> Vec<String> {
     if chosen.is_empty() {
         return vec!["No request of the pod's claims has alternatives: 0 points on every node.".to_owned()];
     }
+
     let mut lines: Vec<String> = chosen
         .iter()
         .map(|subrequest| {

@@ -152,6 +152,7 @@ impl PreBindPlugin for DynamicResources {
             if data.binding.step.is_write() && result.is_none() {
                 return PreBindProgress::Pending { wake_at: None };
             }
+
             let step = std::mem::take(&mut data.binding.step);
             let next = Binder { plugin: self, handle, pod: &pod.pod, node_name, data }.run(step, result);
             if let Some(reason) = cancelled
@@ -159,10 +160,12 @@ impl PreBindPlugin for DynamicResources {
             {
                 return PreBindProgress::Done(Status::error(reason));
             }
+
             let (step, progress) = match next {
                 Next::Run(step) => (step, None),
                 Next::Write(step, write) => {
-                    let (pod, plugin) = (pod.uid().clone(), self.name());
+                    let pod = pod.uid().clone();
+                    let plugin = self.name();
                     handle.request(HandleRequest::Write { pod, plugin, write });
                     (step, Some(PreBindProgress::Pending { wake_at: None }))
                 }
@@ -174,6 +177,7 @@ impl PreBindPlugin for DynamicResources {
                     return PreBindProgress::Done(status);
                 }
             };
+
             if let Ok(data) = read_mut(state) {
                 data.binding.step = step;
             }
@@ -213,6 +217,7 @@ impl Binder<'_> {
             let message = "no outcome".to_owned();
             Err(ApiFailure { reason: ApiFailureReason::Other, message })
         });
+
         match step {
             Step::Claim => self.begin(),
             Step::Created => match as_claim(result) {
@@ -241,7 +246,8 @@ impl Binder<'_> {
             }
             Step::Retry { attempt, .. } => self.retry(attempt),
             Step::PodPatched { claim } => {
-                let (namespace, name) = (&self.pod.metadata.namespace, &self.pod.metadata.name);
+                let namespace = &self.pod.metadata.namespace;
+                let name = &self.pod.metadata.name;
                 let error = result.err().map(|failure| {
                     format!("update pod {namespace}/{name} ExtendedResourceClaimStatus: {failure}")
                 });
@@ -252,7 +258,8 @@ impl Binder<'_> {
             Step::NodeAllocatable => match result {
                 Ok(_) => self.begin_waiting(),
                 Err(failure) => {
-                    let (namespace, name) = (&self.pod.metadata.namespace, &self.pod.metadata.name);
+                    let namespace = &self.pod.metadata.namespace;
+                    let name = &self.pod.metadata.name;
                     let field = "NodeAllocatableResourceClaimStatuses";
                     Next::End(Status::error(format!("updating pod {namespace}/{name} {field}: {failure}")))
                 }
@@ -287,14 +294,17 @@ impl Binder<'_> {
         if has_no_requests || is_reserved_for(self.pod, &claim) {
             return self.next_claim();
         }
+
         self.data.binding.uid = claim.metadata.uid.clone();
         if !self.is_extended() || !is_in_memory(&claim) {
             return self.prepare(&claim, 1);
         }
+
         let on_node = self.data.nodes.get(self.node_name);
         let Some(extended_claim) = on_node.and_then(|on_node| on_node.extended_claim.clone()) else {
             return self.fail(format!("extended resource claim not found for node {}", self.node_name));
         };
+
         let mut extended_claim = ResourceClaim::clone(&extended_claim);
         extended_claim.status.allocation = None;
         extended_claim.metadata.name = generate_name(self.pod);
@@ -319,6 +329,7 @@ impl Binder<'_> {
         if claim.status.allocation.is_some() {
             return self.fail(format!("claim {key} got allocated elsewhere in the meantime"));
         }
+
         let mut claim = ResourceClaim::clone(claim);
         if !add_finalizer(&mut claim) {
             return self.reserve(claim, attempt);
@@ -351,16 +362,19 @@ impl Binder<'_> {
             self.update_claim(self.data.binding.index, claim);
             return self.next_claim();
         }
+
         self.update_claim(self.data.binding.index, Arc::clone(&claim));
         let on_node = self.data.nodes.get(self.node_name);
         let mappings = on_node.map(|on_node| on_node.mappings.clone()).unwrap_or_default();
         if mappings.is_empty() {
-            let (namespace, name) = (&self.pod.metadata.namespace, &self.pod.metadata.name);
+            let namespace = &self.pod.metadata.namespace;
+            let name = &self.pod.metadata.name;
             let error = format!(
                 "nil or empty request mappings, no update of pod {namespace}/{name} ExtendedResourceClaimStatus"
             );
             return self.wait_until_visible(claim, Some(error));
         }
+
         let mut pod = latest_pod(self.handle, self.pod);
         pod.status.extended_resource_claim_status = Some(PodExtendedResourceClaimStatus {
             request_mappings: mappings,
@@ -454,10 +468,12 @@ impl Binder<'_> {
         if now < next {
             return Next::Wait(Step::Visible { claim, until, next, error }, next);
         }
+
         if self.assume(&claim) == Err(AssumeError::NotFound) && now < until {
             let next = now.saturating_add(VISIBLE_INTERVAL).min(until);
             return Next::Wait(Step::Visible { claim, until, next, error }, next);
         }
+
         self.remove_in_flight(false);
         self.update_claim(self.data.binding.index, claim);
         match error {
@@ -527,6 +543,7 @@ impl Binder<'_> {
                 return Some(Status::error(ClaimError::NotFound { claim: key }));
             };
             entry.claim = claim;
+
             match Readiness::of(&entry.claim, self.plugin.binding_timeout, handle.now) {
                 Readiness::Ready => {}
                 Readiness::Pending => return None,

@@ -64,6 +64,7 @@ impl Readiness {
         if device.binding_conditions.is_empty() {
             return Self::Ready;
         }
+
         let conditions = reported_conditions(claim, device);
         let if_true = |type_: &Str| {
             let condition = conditions.iter().find(|condition| condition.type_ == **type_);

@@ -58,12 +58,14 @@ fn deallocate_claims(
     if data.claims.is_empty() {
         return nothing_deallocated(plugin, "no new claims to deallocate");
     }
+
     let stale = data.extended_claim().map(|entry| &entry.claim).filter(|claim| !is_in_memory(claim));
     for index in unavailable_anywhere(plugin, handle, data, node_to_status) {
         let named = data.claims.get(index).filter(|entry| !entry.is_extended).map(|entry| &entry.claim);
         let Some(claim) = named.filter(|claim| can_be_deallocated(claim, pod)) else {
             continue;
         };
+
         let mut claim = ResourceClaim::clone(claim);
         claim.status = Default::default();
         return match handle.write(ApiWrite { verb: WriteVerb::UpdateStatus, object: claim.into() }) {
@@ -71,6 +73,7 @@ fn deallocate_claims(
             Some(Ok(_)) | None => Status::unschedulable("deallocation of ResourceClaim completed"),
         };
     }
+
     let Some(stale) = stale else { return nothing_deallocated(plugin, "still not schedulable") };
     for (verb, claim) in deletion(stale) {
         let key = claim.metadata.key();

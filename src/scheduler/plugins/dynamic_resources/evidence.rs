@@ -213,11 +213,13 @@ impl Explainer<'_> {
         if let Ok(Some((claim, _))) = extended_resources::claim_on_node(data, pod, node_info) {
             claims.push(claim);
         }
+
         // There is no allocator if all claims are already allocated.
         let pools = match &data.allocator {
             Some(allocator) => allocator.pools(self.node)?,
             None => Vec::new(),
         };
+
         let pool_evidence = |pool: &Pool<'_>| {
             let missing = (pool.is_incomplete && !pool.is_usable()).then(|| "slices are missing".to_owned());
             PoolEvidence { id: pool.id.clone(), problem: missing.or_else(|| pool.invalid.clone()) }
@@ -239,12 +241,15 @@ impl Explainer<'_> {
             },
             None => AllocationEvidence::Needed,
         };
-        let is_needed = allocation == AllocationEvidence::Needed;
-        let requests = claim.spec.devices.requests.iter().filter(|_| is_needed);
-        let requests = requests.flat_map(Request::alternatives);
-        let allocator = self.data.allocator.as_deref();
-        let requests =
-            requests.filter_map(|request| Some(self.request(allocator?, &request, pools))).collect();
+
+        let mut requests = Vec::new();
+        if allocation == AllocationEvidence::Needed
+            && let Some(allocator) = self.data.allocator.as_deref()
+        {
+            for request in claim.spec.devices.requests.iter().flat_map(Request::alternatives) {
+                requests.push(self.request(allocator, &request, pools));
+            }
+        }
         ClaimEvidence { claim: claim.metadata.key(), allocation, requests }
     }
 
@@ -258,6 +263,7 @@ impl Explainer<'_> {
                 pool_devices.iter().map(|candidate| self.device(allocator, request, candidate, left)),
             );
         }
+
         RequestEvidence {
             name: request.full_name(),
             class: request.class.clone(),
@@ -274,24 +280,26 @@ impl Explainer<'_> {
         candidate: &CandidateDevice<'_>,
         left: impl Fn(&str, &str) -> Option<Quantity>,
     ) -> DeviceEvidence {
-        let (id, device) = (candidate.id(), candidate.device);
+        let id = candidate.id();
+        let device = candidate.device;
         let selectors = selectors(allocator, request, candidate.slice, candidate.index_in_slice);
         let is_on_node =
             !candidate.has_own_node_selection() || device_matches(self.node, device).unwrap_or(false);
+
         let features = allocator.features;
-        let counters: Vec<CounterEvidence> = device
-            .consumes_counters
-            .iter()
-            .flat_map(|consumed| {
-                consumed.counters.iter().map(move |(name, counter)| (&consumed.counter_set, name, counter))
-            })
-            .map(|(set, counter, consumed)| CounterEvidence {
-                set: set.clone(),
-                counter: counter.clone(),
-                needed: consumed.value,
-                left: left(set, counter).unwrap_or(Quantity::ZERO),
-            })
-            .collect();
+        let mut counters = Vec::new();
+        for consumed in &device.consumes_counters {
+            let set = &consumed.counter_set;
+            for (name, counter) in &consumed.counters {
+                counters.push(CounterEvidence {
+                    set: set.clone(),
+                    counter: name.clone(),
+                    needed: counter.value,
+                    left: left(set, name).unwrap_or(Quantity::ZERO),
+                });
+            }
+        }
+
         let consumed = candidate.allocated_capacity();
         let has_capacity = !features.consumable_capacity
             || matches!(share_of(&device.capacity, request.capacity, &consumed, features), Ok(Some(_)));
@@ -301,14 +309,16 @@ impl Explainer<'_> {
             && is_free
             && has_capacity
             && counters.iter().all(|counter| counter.left >= counter.needed);
-        let mut taints = device.taints.iter().filter(|_| features.device_taints);
-        let taint =
-            taints.find(|taint| has_untolerated_taint(std::slice::from_ref(*taint), request.tolerations));
+
+        let is_untolerated =
+            |taint: &&_| has_untolerated_taint(std::slice::from_ref(*taint), request.tolerations);
+        let taint = if features.device_taints { device.taints.iter().find(is_untolerated) } else { None };
         let taint = taint.map(|taint| TaintEvidence {
             taint: taint.clone(),
             rule: candidate.slice.rules.source_of(taint, candidate.slice_spec(), device).cloned(),
             is_only_obstacle: is_eligible,
         });
+
         let is_usable = is_eligible && taint.is_none();
         let holders = (self.holders)(&id);
         DeviceEvidence {
@@ -335,6 +345,7 @@ fn selectors(
     let class_selectors =
         class.iter().flat_map(|class| &class.spec.selectors).map(|selector| (selector, true));
     let request_selectors = request.selectors.iter().map(|selector| (selector, false));
+
     class_selectors
         .chain(request_selectors)
         .filter_map(|(selector, is_from_class)| {

@@ -30,6 +30,7 @@ pub(super) fn claim_of_pod(
     if devices.extended_resources.is_empty() {
         return None;
     }
+
     let requests = PodResources::with_options(pod, RequestOptions::default().spec_only()).requests;
     let is_device = |(name, amount): (&Str, &i64)| {
         *amount != 0
@@ -39,6 +40,7 @@ pub(super) fn claim_of_pod(
     if !requests.scalar_resources.iter().any(is_device) {
         return None;
     }
+
     let existing = devices.claims.of_pod(objects, &pod.metadata.name, pod.uid());
     let claim = existing.cloned().unwrap_or_else(|| Arc::new(new_claim(pod)));
     Some((claim, requests.scalar_resources))
@@ -54,6 +56,7 @@ fn new_claim(pod: &Pod) -> ResourceClaim {
         controller: true,
     };
     let annotation = (Str::from(EXTENDED_RESOURCE_CLAIM_ANNOTATION), Str::from("true"));
+
     ResourceClaim {
         metadata: ObjectMeta {
             namespace: pod.metadata.namespace.clone(),
@@ -93,11 +96,13 @@ pub(super) fn claim_on_node(
     if !claim.spec.devices.requests.is_empty() {
         return Err(claim_not_ready("cannot schedule extended resource claim"));
     }
+
     let resources = device_backed_resources(state, node)?;
     let needs_devices = !resources.is_empty() || state.named_claims().next().is_some();
     if claim.status.allocation.is_some() || !needs_devices {
         return Ok(None);
     }
+
     let (requests, mappings) = requests_and_mappings(pod, &resources, &state.extended_resources);
     let mut claim = ResourceClaim::clone(claim);
     claim.spec.devices.requests = requests;
@@ -204,10 +209,12 @@ fn requests_and_mappings(
     resources: &BTreeSet<&Str>,
     classes: &ExtendedResources,
 ) -> (Vec<DeviceRequest>, Vec<ContainerExtendedResourceRequest>) {
-    let (mut requests, mut mappings) = (Vec::new(), Vec::new());
+    let mut requests = Vec::new();
+    let mut mappings = Vec::new();
     for &resource in resources {
         let Some(class) = classes.class(resource) else { continue };
         let plan = Plan::new(pod, resource);
+
         requests.extend(plan.requests.into_iter().map(|(name, count)| DeviceRequest {
             name,
             exactly: Some(ExactDeviceRequest {
@@ -226,6 +233,7 @@ fn requests_and_mappings(
             }
         }));
     }
+
     requests.sort_by(|a, b| a.name.cmp(&b.name));
     (requests, mappings)
 }

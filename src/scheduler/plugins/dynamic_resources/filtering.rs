@@ -34,12 +34,14 @@ impl PreFilterPlugin for DynamicResources {
         let cycle = state.pod_group_cycle;
         let find = |devices: &DeviceState| find_claims(self, handle, devices, &pod.pod, cycle);
         let result = if self.is_enabled() { handle.state(find) } else { None };
+
         let (data, status) = match result.unwrap_or_else(|| Ok(StateData::default())) {
             Ok(data) if data.claims.is_empty() => (data, Status::skip()),
             Ok(data) => (data, Status::SUCCESS),
             // Store an empty state, so that later extension points do nothing.
             Err(status) => (StateData::default(), status),
         };
+
         state.write(self.name(), data);
         (None, status)
     }
@@ -55,6 +57,7 @@ fn find_claims(
 ) -> Result<StateData, Status> {
     let named = pod_claims(devices, handle.objects, pod).map_err(claim_not_ready)?;
     let (extended, scalar_resources) = extended_resources::claim_of_pod(devices, handle.objects, pod).unzip();
+
     let claims =
         named.into_iter().map(|(_, claim)| (claim, false)).chain(extended.map(|claim| (claim, true)));
     let claims = claims.map(|(claim, is_extended)| {
@@ -65,6 +68,7 @@ fn find_claims(
         Ok(PodClaim { in_flight_uid: claim.metadata.uid.clone(), claim, is_extended, state, reserved: None })
     });
     let claims: Vec<PodClaim> = claims.collect::<Result<_, Status>>()?;
+
     let allocator = claims.iter().any(|claim| !claim.is_allocated()).then(|| Allocator {
         features: plugin.features,
         allocated: devices.claims.allocated_state(),
@@ -73,6 +77,7 @@ fn find_claims(
         selectors: plugin.selectors.clone(),
         max_steps: plugin.max_steps,
     });
+
     Ok(StateData {
         claims,
         scalar_resources: scalar_resources.unwrap_or_default(),
@@ -88,19 +93,28 @@ fn check_requests(
     devices: &DeviceState,
     claim: &ResourceClaim,
 ) -> Result<(), Status> {
-    claim.spec.devices.requests.iter().try_for_each(|request| {
+    for request in &claim.spec.devices.requests {
         let name = &request.name;
-        let invalid =
-            |error: RequestError| Err(claim_not_ready(format!("resource {}", error.at(claim, name))));
+        let invalid = |error: RequestError| claim_not_ready(format!("resource {}", error.at(claim, name)));
+
         match (&request.exactly, request.first_available.as_slice()) {
-            (Some(exactly), _) => check_class(devices, &exactly.device_class_name, name),
-            (None, []) => invalid(RequestError::UnknownType),
-            (None, _) if !plugin.features.prioritized_list => invalid(RequestError::PrioritizedListDisabled),
-            (None, subrequests) => subrequests.iter().try_for_each(|sub| {
-                check_class(devices, &sub.device_class_name, &format!("{name}/{}", sub.name))
-            }),
+            (Some(exactly), _) => check_class(devices, &exactly.device_class_name, name)?,
+            (None, []) => return Err(invalid(RequestError::UnknownType)),
+            (None, _) if !plugin.features.prioritized_list => {
+                return Err(invalid(RequestError::PrioritizedListDisabled));
+            }
+            (None, subrequests) => {
+                for subrequest in subrequests {
+                    check_class(
+                        devices,
+                        &subrequest.device_class_name,
+                        &format!("{name}/{}", subrequest.name),
+                    )?;
+                }
+            }
         }
-    })
+    }
+    Ok(())
 }
 
 fn filter_node(
@@ -115,15 +129,17 @@ fn filter_node(
     if extended_claim.is_none() && data.named_claims().next().is_none() {
         return Ok(());
     }
+
     if plugin.node_allocatable {
         let mut usable = data.claims.iter().filter(|entry| entry.is_allocated() && is_reachable(entry, node));
         usable.try_for_each(|entry| node_allocatable::check_sharing(pod, node_info, &entry.claim))?;
     }
+
     let mut result = None;
     if let Some(allocator) = &data.allocator {
         let results = allocate(allocator, &data.claims, extended_claim.as_ref(), node)?;
-        let statuses = match plugin.node_allocatable {
-            true => node_allocatable::check(
+        let statuses = if plugin.node_allocatable {
+            node_allocatable::check(
                 handle,
                 &allocator.slices,
                 pod,
@@ -131,8 +147,9 @@ fn filter_node(
                 data,
                 &results,
                 plugin.pod_level,
-            )?,
-            false => Vec::new(),
+            )?
+        } else {
+            Vec::new()
         };
         result = Some(NodeAllocation {
             results,
@@ -141,6 +158,7 @@ fn filter_node(
             statuses,
         });
     }
+
     if unavailable_claims(plugin, data, node, handle.now).next().is_some() {
         return Err(Status::unresolvable(NOT_AVAILABLE));
     }
@@ -164,6 +182,7 @@ pub(super) fn unavailable_claims(
                 Readiness::Failed(_) | Readiness::TimedOut
             )
     };
+
     let allocated = data.claims.iter().enumerate().filter(|(_, entry)| entry.is_allocated());
     allocated
         .filter(move |(_, entry)| !is_reachable(entry, node) || binding_failed(&entry.claim))
@@ -232,16 +251,19 @@ fn allocate(
     extended: Option<&Arc<ResourceClaim>>,
     node: &Node,
 ) -> Result<Vec<AllocationResult>, Status> {
-    let (mut pending, mut shared) = (Vec::new(), Vec::new());
+    let mut pending = Vec::new();
+    let mut shared = Vec::new();
     for entry in claims {
         match &entry.state {
             ClaimState::Pending => {
-                pending.push(Arc::clone(extended.filter(|_| entry.is_extended).unwrap_or(&entry.claim)))
+                let claim = if entry.is_extended { extended.unwrap_or(&entry.claim) } else { &entry.claim };
+                pending.push(Arc::clone(claim));
             }
             ClaimState::Shared(allocation) => shared.push(allocation.clone()),
             ClaimState::Allocated(_) => {}
         }
     }
+
     match allocator.allocate(node, &pending) {
         Ok(Some(results)) => Ok(results.into_iter().chain(shared).collect()),
         Ok(None) => Err(Status::unresolvable(NO_DEVICES)),

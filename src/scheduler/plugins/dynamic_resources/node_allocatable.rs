@@ -43,6 +43,7 @@ pub(super) fn check_sharing(pod: &Pod, node: &NodeInfo, claim: &ResourceClaim) -
     };
     let users: Vec<&Uid> =
         node.pods().iter().filter(|other| uses(&other.pod)).map(|other| other.uid()).collect();
+
     match users.as_slice() {
         [] => Ok(()),
         [user] if *user == pod.uid() => Ok(()),
@@ -65,13 +66,16 @@ fn consumption(
     if devices.iter().flatten().all(|device| device.node_allocatable_resource_mappings.is_empty()) {
         return Ok(None);
     }
+
     let mut total = ResourceList::new();
     for (result, device) in results.iter().zip(devices) {
-        let (name, pool) = (&result.device, &result.pool);
+        let name = &result.device;
+        let pool = &result.pool;
         let error = |reason: String| {
             Status::error(format!("claim {}, device {name}: {reason}", claim.metadata.key()))
         };
         let device = device.ok_or_else(|| error(format!("device {name} not found in pool {pool}")))?;
+
         for (resource, mapping) in &device.node_allocatable_resource_mappings {
             let multiplier = mapping.allocation_multiplier;
             let amount = match mapping.capacity_key.as_deref().unwrap_or_default() {
@@ -119,12 +123,14 @@ pub(super) fn check(
     let mut consumers: BTreeMap<&Str, (&Uid, ResourceList)> = BTreeMap::new();
     for (entry, allocation) in data.claims.iter().filter(|entry| !entry.is_allocated()).zip(results) {
         let ObjectMeta { name, uid, .. } = &entry.claim.metadata;
-        consumers
-            .extend(consumption(slices, &entry.claim, allocation)?.map(|resources| (name, (uid, resources))));
+        if let Some(resources) = consumption(slices, &entry.claim, allocation)? {
+            consumers.insert(name, (uid, resources));
+        }
     }
     if consumers.is_empty() {
         return Ok(Vec::new());
     }
+
     let named = claims_of(handle, pod)
         .map_err(|error| Status::error(format!("processing pod resource claims: {error}")))?;
     let status = |(name, (uid, resources)): (&Str, (&Uid, ResourceList))| {
@@ -137,6 +143,7 @@ pub(super) fn check(
         });
         let containers: Vec<Str> =
             references.filter(|(_, claim)| is_claim(claim)).map(|(name, _)| name.clone()).collect();
+
         if containers.is_empty() {
             return Err(claim_not_ready(format!(
                 "claim {name}: node-allocatable resource claim not referenced by any container within the pod"
@@ -144,6 +151,7 @@ pub(super) fn check(
         }
         Ok(NodeAllocatableResourceClaimStatus { resource_claim_name: name.clone(), containers, resources })
     };
+
     let statuses = consumers.into_iter().filter(|(_, (_, resources))| !resources.is_empty()).map(status);
     let mut pod = pod.clone();
     pod.status.node_allocatable_resource_claim_statuses = statuses.collect::<Result<_, _>>()?;

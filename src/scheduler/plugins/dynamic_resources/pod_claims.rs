@@ -78,6 +78,7 @@ pub(super) fn pod_claims<'a>(
         if claim.metadata.deletion_timestamp.is_some() {
             return Err(ClaimError::Deleting(key.name));
         }
+
         let is_owner = || {
             let controller = claim.metadata.controller();
             controller.is_some_and(|owner| owner.uid == pod.uid().as_ref())
@@ -86,6 +87,7 @@ pub(super) fn pod_claims<'a>(
             let noun = if devices.gates.has(Behavior::ClaimOwnerMessage) { "Pod" } else { "pod" };
             return Err(ClaimError::NotOwner { claim: key, pod: pod.key(), noun });
         }
+
         found.push((named.name.as_str(), Arc::clone(claim)));
     }
     Ok(found)

@@ -24,12 +24,14 @@ impl ReservePlugin for DynamicResources {
             return;
         }
         let Ok(data) = read_mut(state) else { return };
+
         for claim in data.named_claims() {
             release_in_flight(handle, &claim.metadata.uid, &claim.metadata.key());
             if claim.status.allocation.is_some() && is_reserved_for(&pod.pod, claim) {
                 write(handle, &pod.pod, WriteVerb::RemoveReservation, reservation_of(&pod.pod, claim));
             }
         }
+
         if let Some(PodClaim { claim: extended_claim, in_flight_uid, .. }) = data.extended_claim() {
             release_in_flight(handle, in_flight_uid, &extended_claim.metadata.key());
             if !is_in_memory(extended_claim) {
@@ -38,6 +40,7 @@ impl ReservePlugin for DynamicResources {
                 }
             }
         }
+
         let has_statuses = || data.nodes.get(node_name).is_some_and(|on_node| !on_node.statuses.is_empty());
         if self.node_allocatable && has_statuses() {
             let mut cleared = super::binding::latest_pod(handle, &pod.pod);
@@ -56,10 +59,12 @@ fn reserve(handle: &Handle<'_>, state: &mut CycleState, node_name: &Str) -> Resu
     if read(state)?.claims.iter().all(PodClaim::is_allocated) {
         return Ok(());
     }
+
     let pod_group_cycle = state.pod_group_cycle;
     let data = read_mut(state)?;
     let on_node = data.nodes.get(node_name).unwrap_or_default();
     let mut results = on_node.results.iter();
+
     for entry in data.claims.iter_mut().filter(|entry| !entry.is_allocated()) {
         let allocation = match results.next() {
             Some(allocation) => allocation,
@@ -70,11 +75,14 @@ fn reserve(handle: &Handle<'_>, state: &mut CycleState, node_name: &Str) -> Resu
             }
             None => return Err(Status::error("claim allocation not found for node")),
         };
-        let mut claim = ResourceClaim::clone(
-            on_node.extended_claim.as_ref().filter(|_| entry.is_extended).unwrap_or(&entry.claim),
-        );
+
+        let mut claim = match &on_node.extended_claim {
+            Some(extended) if entry.is_extended => ResourceClaim::clone(extended),
+            _ => ResourceClaim::clone(&entry.claim),
+        };
         add_finalizer(&mut claim);
         claim.status.allocation = Some(allocation.clone());
+
         entry.reserved = Some(allocation.clone());
         handle.change_state(|devices: &mut DeviceState| {
             devices.claims.add_in_flight(entry.in_flight_uid.clone(), Arc::new(claim), pod_group_cycle);

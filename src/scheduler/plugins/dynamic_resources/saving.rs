@@ -21,6 +21,7 @@ impl SavePlugin for DynamicResources {
         writer: &mut StateWriter,
     ) -> Value {
         let Ok(data) = read(state) else { return Value::Null };
+
         let on_node = data.nodes.get(node_name).map(|on_node| {
             let mut pod = Pod::clone(&pod.pod);
             pod.status
@@ -41,8 +42,10 @@ impl SavePlugin for DynamicResources {
         saved: &Value,
         reader: &StateReader<'_>,
     ) -> Result<(), RestoreError> {
-        let (claims, binding) = (reader.field(saved, "claims")?, reader.field(saved, "binding")?);
+        let claims = reader.field(saved, "claims")?;
+        let binding = reader.field(saved, "binding")?;
         let data = StateData { claims, binding, ..StateData::default() };
+
         if let Some((pod, extended_claim)) = reader.field::<Option<(Arc<Pod>, _)>>(saved, "on_node")? {
             let status = pod.status.extended_resource_claim_status.as_ref();
             let mappings = status.map(|status| status.request_mappings.clone()).unwrap_or_default();
@@ -50,6 +53,7 @@ impl SavePlugin for DynamicResources {
             data.nodes
                 .put(node_name, NodeAllocation { results: Vec::new(), extended_claim, mappings, statuses });
         }
+
         state.write(self.name(), data);
         Ok(())
     }

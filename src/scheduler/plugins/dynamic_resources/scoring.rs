@@ -69,6 +69,7 @@ fn chosen_alternatives(data: &StateData, on_node: &NodeAllocation) -> Vec<Altern
         let Some(allocation) = claim.status.allocation.as_ref().or_else(|| new_allocations.next()) else {
             continue;
         };
+
         for request in claim.spec.devices.requests.iter().filter(|request| request.exactly.is_none()) {
             let alternatives = (0..).zip(&request.first_available).map(|(place, sub)| AlternativePoints {
                 claim: claim.metadata.key(),

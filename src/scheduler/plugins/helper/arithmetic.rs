@@ -38,7 +38,8 @@ mod tests {
         /// The dividends next to a multiple of the divisor are those where rounding could change the result.
         #[test]
         fn quotient_equals_integer_division(a: i64, a_shift in 0..64_u32, b: i64, b_shift in 0..64_u32, offset in -1..=1_i64) {
-            let (a, divisor): (i64, i64) = (a >> a_shift, b >> b_shift);
+            let a: i64 = a >> a_shift;
+            let divisor: i64 = b >> b_shift;
             prop_assume!(divisor != 0);
             let dividend = a.wrapping_sub(a.wrapping_rem(divisor)).wrapping_add(offset);
             prop_assert_eq!(quotient(dividend, divisor), dividend.wrapping_div(divisor));

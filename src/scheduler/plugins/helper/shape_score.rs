@@ -31,7 +31,8 @@ pub(crate) fn broken_linear(shape: &[FunctionShapePoint], utilization: i64) -> i
         None => shape.last().map_or(0, |point| point.score),
         Some(0) => shape[0].score,
         Some(i) => {
-            let (from, to) = (shape[i - 1], shape[i]);
+            let from = shape[i - 1];
+            let to = shape[i];
             from.score
                 + (to.score - from.score) * (utilization - from.utilization)
                     / (to.utilization - from.utilization)

@@ -100,11 +100,13 @@ pub fn node_affinity(pod: &Pod) -> Result<SignFragment, Status> {
     };
     let term =
         |term: &NodeSelectorTerm| (requirements(&term.match_expressions), requirements(&term.match_fields));
+
     let affinity = pod.spec.affinity.as_ref().and_then(|affinity| affinity.node_affinity.as_ref());
     let sorted = affinity.map(|affinity| {
         let required = affinity.required.iter().flat_map(|required| &required.node_selector_terms);
         let mut required: Vec<_> = required.map(term).collect();
         required.sort_unstable();
+
         let preferred =
             affinity.preferred.iter().map(|preferred| (preferred.weight, term(&preferred.preference)));
         let mut preferred: Vec<_> = preferred.collect();

@@ -13,6 +13,7 @@ pub(crate) fn default_selector(pod: &Pod, objects: &ObjectStore) -> Selector {
     for service in services_of(pod, objects) {
         labels.extend(service.spec.selector.iter().map(|(key, value)| (key.clone(), value.clone())));
     }
+
     let Some(owner) = pod.metadata.controller() else { return Selector::from_labels(&labels) };
     let key = NamespacedName::new(pod.metadata.namespace.clone(), owner.name.as_str());
     let (group, version) = owner.api_version.split_once('/').unwrap_or(("", &owner.api_version));

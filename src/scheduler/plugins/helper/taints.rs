@@ -21,6 +21,7 @@ pub fn tolerates(
     if !toleration.key.is_empty() && toleration.key.as_ref() != key {
         return false;
     }
+
     let compare = |holds: fn(&i64, &i64) -> bool| {
         let numbers = canonical_integer(value).zip(canonical_integer(&toleration.value));
         comparison && numbers.is_some_and(|(taint, tolerated)| holds(&taint, &tolerated))

@@ -26,38 +26,48 @@ impl ExplainPlugin for ImageLocality {
 fn image_locality(context: &ExplainContext<'_>, lines: &mut Vec<String>) -> i64 {
     let spec = &context.pod.pod.spec;
     let n_nodes = context.snapshot.list().len().max(1);
-    let mut sizes = Vec::new();
+
+    let mut volumes = Vec::new();
+    if context.gates.has(Behavior::ImageVolumeLocality) {
+        volumes
+            .extend(spec.volumes.iter().filter_map(|volume| volume.get("image")?.get("reference")?.as_str()));
+    }
+    let n_volumes = if context.gates.has(Behavior::ImageVolumeThreshold) { volumes.len() } else { 0 };
+
     let containers = spec.init_containers.iter().chain(&spec.containers);
-    let volumes = spec.volumes.iter().filter_map(|volume| volume.get("image")?.get("reference")?.as_str());
-    let volumes = volumes.filter(|_| context.gates.has(Behavior::ImageVolumeLocality));
-    let n_volumes =
-        if context.gates.has(Behavior::ImageVolumeThreshold) { volumes.clone().count() } else { 0 };
+    let mut sizes = Vec::new();
     for image in containers.map(|container| container.image.as_ref()).chain(volumes) {
         let image = normalized_image_name(image);
         let Some(state) = context.node.image_states().get(&*image) else {
             lines.push(format!("{image} is not on the node"));
             continue;
         };
+
         let spread = state.num_nodes as f64 / n_nodes as f64;
         let scaled_size = (state.size as f64 * spread) as i64;
         sizes.push(scaled_size);
-        let (size, all_nodes) = (mebibytes(state.size), counted(n_nodes, "node"));
+
+        let size = mebibytes(state.size);
+        let all_nodes = counted(n_nodes, "node");
         lines.push(format!(
             "{image}: {size} x {} / {all_nodes} = {}",
             state.num_nodes,
             mebibytes(scaled_size)
         ));
     }
+
     let sum = sizes.iter().copied().fold(0, i64::saturating_add);
     if sizes.len() > 1 {
         let sizes: Vec<String> = sizes.into_iter().map(mebibytes).collect();
         lines.push(format!("{} = {}", sizes.join(" + "), mebibytes(sum)));
     }
+
     let n_images =
         i64::try_from(spec.init_containers.len() + spec.containers.len() + n_volumes).unwrap_or(1).max(1);
     let max = MAX_CONTAINER_THRESHOLD.saturating_mul(n_images);
     let capped = sum.clamp(MIN_THRESHOLD, max);
     let value = scaled(capped - MIN_THRESHOLD, max - MIN_THRESHOLD);
+
     let [size, lower, upper] = [sum, MIN_THRESHOLD, max].map(mebibytes);
     lines.push(if sum <= MIN_THRESHOLD {
         format!("{size} <= {lower} (the lower threshold): {value}")

@@ -67,6 +67,7 @@ impl ExplainPlugin for InterPodAffinity {
 /// Lists the number of matching pods in the node's domains.
 fn affinity(context: &ExplainContext<'_>, code: Code) -> Option<Vec<String>> {
     let evidence = explain_affinity(context.state, context.snapshot, context.node)?;
+
     let mut lines = Vec::new();
     for pods in &evidence.affinity {
         // A pod that matches all terms is counted once per term with this topology key.
@@ -79,6 +80,7 @@ fn affinity(context: &ExplainContext<'_>, code: Code) -> Option<Vec<String>> {
             line("affinity", pods, pods.number / n_terms, "match all its terms; 1 is required") + first,
         );
     }
+
     for pods in &evidence.anti_affinity {
         let condition = match pods.n_terms {
             0 | 1 => String::from("match its term; none allowed"),
@@ -86,10 +88,12 @@ fn affinity(context: &ExplainContext<'_>, code: Code) -> Option<Vec<String>> {
         };
         lines.push(line("anti-affinity", pods, pods.number, &condition));
     }
+
     for pods in evidence.existing_anti_affinity.iter().filter(|pods| pods.domain.is_some()) {
         let condition = "have anti-affinity to this pod; none allowed";
         lines.push(line("existing pods' anti-affinity", pods, pods.number, condition));
     }
+
     (evidence.is_kept() == (code == Code::Success)).then_some(lines)
 }
 

@@ -43,13 +43,15 @@ struct IncomingTerms {
 
 impl PreFilterState {
     fn new(handle: &Handle<'_>, pod: &PodInfo, terms: IncomingTerms) -> Self {
-        let (snapshot, metadata) = (handle.snapshot, &pod.pod.metadata);
+        let snapshot = handle.snapshot;
+        let metadata = &pod.pod.metadata;
         let mut existing = CountsBuilder::on(snapshot, snapshot.list_with_required_anti_affinity());
         let mut affinity = CountsBuilder::new(snapshot);
         let mut anti_affinity = CountsBuilder::new(snapshot);
         for term in &terms.affinity {
             affinity.register_key(term.topology_key());
         }
+
         let pods = snapshot.pods();
         for class in pods.candidates_with_terms_for(&metadata.namespace, &metadata.labels) {
             for term in class.key().affinity().map_or(&[][..], |terms| &terms.required_anti_affinity) {
@@ -58,11 +60,15 @@ impl PreFilterState {
                 }
             }
         }
+
         for class in terms.affinity.first().map(|term| pods.candidates_of(term)).unwrap_or_default() {
             if matches_all_terms(&terms.affinity, class.key().namespace(), class.key().labels()) {
-                terms.affinity.iter().for_each(|term| affinity.add(term.topology_key(), class, 1));
+                for term in &terms.affinity {
+                    affinity.add(term.topology_key(), class, 1);
+                }
             }
         }
+
         for term in &terms.anti_affinity {
             for class in pods.candidates_of(term) {
                 if term.matches(class.key().namespace(), class.key().labels(), &Labels::new()) {
@@ -70,6 +76,7 @@ impl PreFilterState {
                 }
             }
         }
+
         Self {
             existing_anti_affinity: existing.finish(),
             affinity: affinity.finish(),
@@ -80,19 +87,23 @@ impl PreFilterState {
 
     /// Updates the counts for adding `other` to the node (`change` is 1) or removing it (-1).
     fn update(&mut self, snapshot: &Snapshot, pod: &PodInfo, other: &PodInfo, node: &NodeInfo, change: i64) {
-        let (incoming, existing_pod) = (&pod.pod.metadata, &other.pod.metadata);
+        let incoming = &pod.pod.metadata;
+        let existing_pod = &other.pod.metadata;
         let terms = Arc::clone(&self.terms);
+
         let no_terms = PodAffinityTerms::default();
         for term in &other.affinity.as_deref().unwrap_or(&no_terms).required_anti_affinity {
             if term.matches(&incoming.namespace, &incoming.labels, &terms.namespace_labels) {
                 self.existing_anti_affinity.add(snapshot, term.topology_key(), node, change);
             }
         }
+
         if matches_all_terms(&terms.affinity, &existing_pod.namespace, &existing_pod.labels) {
             for term in &terms.affinity {
                 self.affinity.add(snapshot, term.topology_key(), node, change);
             }
         }
+
         for term in &terms.anti_affinity {
             if term.matches(&existing_pod.namespace, &existing_pod.labels, &Labels::new()) {
                 self.anti_affinity.add(snapshot, term.topology_key(), node, change);
@@ -126,6 +137,7 @@ impl PreFilterPlugin for InterPodAffinity {
         if let Some(error) = incoming.and_then(|terms| terms.error.as_ref()) {
             return (None, Status::unresolvable(format!("parsing pod: {error}")));
         }
+
         let resolved = |terms: &[AffinityTerm]| -> Vec<AffinityTerm> {
             terms.iter().map(|term| self.resolve(term, handle.objects)).collect()
         };
@@ -138,11 +150,13 @@ impl PreFilterPlugin for InterPodAffinity {
             anti_affinity,
             namespace_labels: namespace_labels(handle.objects, &metadata.namespace),
         };
+
         let has_terms = !terms.affinity.is_empty() || !terms.anti_affinity.is_empty();
         let counted = PreFilterState::new(handle, pod, terms);
         if !has_terms && counted.existing_anti_affinity.is_empty() {
             return (None, Status::skip());
         }
+
         state.write(self.name(), counted);
         (None, Status::SUCCESS)
     }
@@ -208,6 +222,7 @@ impl FilterPlugin for InterPodAffinity {
     ) {
         let filter = |node: &NodeInfo| self.filter(handle, state, pod, node);
         let Some(counted) = state.read::<PreFilterState>() else { return batch.filter_each(filter) };
+
         // The status depends on whether the node has each affinity key, and on which of its domains have pods.
         let with_keys = counted.affinity.keys().map(|(domains, _)| domains.labeled().clone());
         let all_counts = [&counted.affinity, &counted.anti_affinity, &counted.existing_anti_affinity];

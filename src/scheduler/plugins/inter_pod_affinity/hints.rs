@@ -40,11 +40,16 @@ fn after_pod_change(plugin: &InterPodAffinity, pod: &Pod, event: Event<'_>) -> H
     if [old, new].into_iter().flatten().any(|other| !plugin.placed_pods.contains(other)) {
         return Ok(QueueingHint::QueueSkip);
     }
+
     let (affinity, anti_affinity) = PodAffinityTerms::required_of(pod)?;
-    let conflicts = |terms: &[AffinityTerm], other: &Pod| match plugin.hints_on_any_term {
-        true => terms.chunks(1).any(|term| matches_all(term, other)),
-        false => matches_all(terms, other),
+    let conflicts = |terms: &[AffinityTerm], other: &Pod| {
+        if plugin.hints_on_any_term {
+            terms.chunks(1).any(|term| matches_all(term, other))
+        } else {
+            matches_all(terms, other)
+        }
     };
+
     match (old, new) {
         (Some(old), Some(new)) => queue_if(
             !matches_all(&affinity, old) && matches_all(&affinity, new)
@@ -66,11 +71,13 @@ fn after_pod_change(plugin: &InterPodAffinity, pod: &Pod, event: Event<'_>) -> H
 fn after_node_change(pod: &Pod, event: Event<'_>) -> Hint {
     let (old, new) = event.changed::<Node>()?;
     let (affinity, anti_affinity) = PodAffinityTerms::required_of(pod)?;
+
     let Some(old) = old else {
         // For anti-affinity, a node without the key always passes, and a node with it may be in a new domain.
         let has_key = |term: &AffinityTerm| new.label(term.topology_key()).is_some();
         return queue_if(affinity.iter().any(has_key) || !anti_affinity.is_empty());
     };
+
     let values = |term: &AffinityTerm| {
         let label = |node: &Node| node.label(term.topology_key()).map(str::to_owned);
         (label(old), label(new))

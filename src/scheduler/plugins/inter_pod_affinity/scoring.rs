@@ -41,11 +41,13 @@ fn add_incoming_terms(
 /// Adds the weights of the existing pods' terms that match the incoming pod. A required affinity term has the weight
 /// `hard_weight`.
 fn add_existing_terms(handle: &Handle<'_>, pod: &Pod, hard_weight: i64, weights: &mut CountsBuilder<'_>) {
-    let (namespace, labels) = (&pod.metadata.namespace, &pod.metadata.labels);
+    let namespace = &pod.metadata.namespace;
+    let labels = &pod.metadata.labels;
     let candidates = handle.snapshot.pods().candidates_with_terms_for(namespace, labels);
     if candidates.is_empty() {
         return;
     }
+
     let namespace_labels = namespace_labels(handle.objects, namespace);
     for class in candidates {
         let Some(existing) = class.key().affinity() else { continue };
@@ -54,6 +56,7 @@ fn add_existing_terms(handle: &Handle<'_>, pod: &Pod, hard_weight: i64, weights:
         let affinity = existing.preferred_affinity.iter().map(|it| (&it.term, i64::from(it.weight)));
         let anti_affinity =
             existing.preferred_anti_affinity.iter().map(|it| (&it.term, -i64::from(it.weight)));
+
         for (term, weight) in required.chain(affinity).chain(anti_affinity) {
             if term.matches(namespace, labels, &namespace_labels) {
                 weights.add(term.topology_key(), class, weight);
@@ -84,12 +87,14 @@ impl PreScorePlugin for InterPodAffinity {
         if let Some(error) = incoming.and_then(|terms| terms.error.as_ref()) {
             return Status::error(format!("failed to parse pod: {error}"));
         }
-        let listed = handle.snapshot.list_with_affinity().filter(|_| !has_preferred);
+
+        let listed = if has_preferred { None } else { handle.snapshot.list_with_affinity() };
         let mut weights = CountsBuilder::on(handle.snapshot, listed);
         if let Some(terms) = incoming {
             add_incoming_terms(self, handle, terms, &mut weights);
         }
         add_existing_terms(handle, &pod.pod, i64::from(self.args.hard_pod_affinity_weight), &mut weights);
+
         let weights = weights.finish();
         if weights.is_empty() {
             return Status::skip();
@@ -146,6 +151,7 @@ impl ScoreExtensions for InterPodAffinity {
         if state.read::<PreScoreState>().is_none() {
             return not_found();
         }
+
         let lowest = scores.iter().copied().min().unwrap_or(0);
         let highest = scores.iter().copied().max().unwrap_or(0);
         for score in scores {

@@ -109,11 +109,14 @@ fn mismatch(term: &NodeSelectorTerm, node: &Node) -> Option<String> {
 
 fn rejected(pod: &PodInfo, node: &Node, unmet: &[Arc<NodeRequirement>]) -> Option<PluginExplanation> {
     const HINT: &str = "Preemption cannot help: label the node, or change the pod's rule.";
+
     if let Some(entry) = unmet.iter().find(|it| it.source == SelectorSource::NodeSelector) {
-        let (key, value) = (&entry.declared.key, entry.declared.values.concat());
+        let key = &entry.declared.key;
+        let value = entry.declared.values.concat();
         let sentence = format!("The node selector requires {key}={value}; {}.", found(entry, node));
         return Some(PluginExplanation::new(sentence).with_hint(HINT));
     }
+
     let terms = required_terms(&pod.pod);
     let sentence = match (terms.len(), unmet.first()) {
         (0, _) => return None,

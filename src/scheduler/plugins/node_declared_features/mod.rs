@@ -89,17 +89,19 @@ impl FilterPlugin for NodeDeclaredFeatures {
                 "error reading \"PreFilterNodeDeclaredFeatures\" from cycle-state: not found",
             );
         };
+
         let declared = node.node().map_or(&[][..], |node| &node.status.declared_features);
         if self.names_features {
             let missing = needed.names().filter(|name| !declared.iter().any(|it| it == name));
-            return match missing.collect::<Vec<_>>().join(", ") {
-                missing if missing.is_empty() => Status::SUCCESS,
-                missing => Status::unresolvable(Reason::new(
-                    ReasonCode::FeaturesMissing,
-                    format!("node declared features check failed - unsatisfied requirements: {missing}"),
-                )),
-            };
+            let missing = missing.collect::<Vec<_>>().join(", ");
+            if missing.is_empty() {
+                return Status::SUCCESS;
+            }
+            let message =
+                format!("node declared features check failed - unsatisfied requirements: {missing}");
+            return Status::unresolvable(Reason::new(ReasonCode::FeaturesMissing, message));
         }
+
         if needed.is_subset(FeatureSet::declared_in(declared)) {
             Status::SUCCESS
         } else {
@@ -144,7 +146,8 @@ fn after_node_change(_: &Pod, event: Event<'_>) -> Hint {
 }
 
 fn after_pod_update(checks_host_network: bool, pod: &Pod, event: Event<'_>) -> Hint {
-    let (old, (_, new)) = (event.old::<Pod>()?, event.changed::<Pod>()?);
+    let old = event.old::<Pod>()?;
+    let (_, new) = event.changed::<Pod>()?;
     queue_if(
         pod.uid() == new.uid()
             && FeatureSet::needed_by(old, checks_host_network)
@@ -216,7 +219,8 @@ mod tests {
         assert_eq!(hint(&PLUGIN, 0, &waiting, None, Some(&old)), Ok(QueueingHint::Queue));
         assert_eq!(hint(&PLUGIN, 0, &waiting, Some(&old), Some(&declaring)), Ok(QueueingHint::Queue));
         assert_eq!(hint(&PLUGIN, 0, &waiting, Some(&old), Some(&old)), Ok(QueueingHint::QueueSkip));
-        let (before, after) = (pod_object("{metadata: {name: p}}"), Object::Pod(Arc::clone(&waiting)));
+        let before = pod_object("{metadata: {name: p}}");
+        let after = Object::Pod(Arc::clone(&waiting));
         assert_eq!(hint(&PLUGIN, 1, &waiting, Some(&before), Some(&after)), Ok(QueueingHint::Queue));
         assert_eq!(hint(&PLUGIN, 1, &waiting, Some(&after), Some(&after)), Ok(QueueingHint::QueueSkip));
         let other = pod_object("{metadata: {name: q}}");

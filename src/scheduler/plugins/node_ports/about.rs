@@ -59,6 +59,7 @@ impl ExplainPlugin for NodePorts {
             let ports: Vec<String> = ports.iter().map(describe_port).collect();
             return Some(PluginExplanation::new(format!("Free on this node: {}.", listed(&ports, 4))));
         }
+
         let conflicts = self.filter_evidence(context).ports;
         let lines = ports.iter().map(|port| match conflicts.iter().find(|(taken, _)| taken == port) {
             Some((_, holder)) => format!("{}: in use by {}", describe_port(port), holder.key()),

@@ -66,7 +66,8 @@ impl ExplainPlugin for Fit {
     }
 
     fn filter_evidence<'a>(&self, context: &ExplainContext<'a>) -> FilterEvidence<'a> {
-        let (requests, node) = (self.filtered_requests(context), context.node);
+        let requests = self.filtered_requests(context);
+        let node = context.node;
         let shortage = Shortage::of(&requests, node, |name| !self.compares(context.state, node, name));
         let shortages = shortage.resources().map(|name| demand(&requests, node, name)).collect();
         FilterEvidence { shortages, ..FilterEvidence::default() }
@@ -82,10 +83,12 @@ impl ExplainPlugin for Fit {
         let all = names.map(|name| demand(&requests, context.node, name));
         let (compared, others): (Vec<Demand>, Vec<Demand>) =
             all.partition(|demand| self.compares(context.state, context.node, &demand.resource));
+
         let explanation = match rejection {
             Some(status) => rejected(self.filter_evidence(context).shortages, context.node, status)?,
             None => passed(&compared),
         };
+
         let not_compared =
             |demand: &Demand| format!("{}: not compared; it is ignored or provided by DRA", demand.resource);
         let lines = compared.iter().map(equation).chain(others.iter().map(not_compared));
@@ -130,14 +133,17 @@ fn demand(requests: &Resource, node: &NodeInfo, resource: &str) -> Demand {
 fn shortage(demand: &Demand, node: &NodeInfo) -> String {
     let resource = &*demand.resource;
     if resource == resources::PODS {
-        let (pods, verb) = (counted(node.pods().len(), "pod"), if demand.used == 1 { "is" } else { "are" });
+        let pods = counted(node.pods().len(), "pod");
+        let verb = if demand.used == 1 { "is" } else { "are" };
         return format!("{pods} {verb} here, and the node allows {}", demand.allocatable);
     }
+
     let [requested, free, allocatable, used] =
         comparable(resource, &[demand.requested, demand.free().max(0), demand.allocatable, demand.used]);
     if demand.allocatable == 0 {
         return format!("{resource} {requested} requested, and the node has none");
     }
+
     let free = if demand.free() <= 0 { "none" } else { &free };
     let by = match node.pods().iter().filter(|pod| amount_of(&pod.resources.requests, resource) > 0).count() {
         0 => String::from("nothing requested"),
@@ -187,8 +193,10 @@ fn rejected(mut insufficient: Vec<Demand>, node: &NodeInfo, status: &Status) -> 
     if insufficient.is_empty() {
         return None;
     }
+
     let shortages: Vec<String> = insufficient.iter().map(|demand| shortage(demand, node)).collect();
     let sentence = format!("{}. {}.", shortages.join("; "), status.message());
+
     let too_big = insufficient.iter().find(|demand| demand.requested > demand.allocatable);
     let hint = match too_big {
         Some(demand) if demand.allocatable > 0 => {

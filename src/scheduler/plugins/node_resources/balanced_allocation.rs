@@ -157,7 +157,8 @@ pub(super) fn balance(fractions: impl Iterator<Item = f64> + Clone) -> f64 {
         // Equivalent to the general formula, with fewer rounding steps.
         2 => {
             let mut fractions = fractions;
-            let (first, second) = (fractions.next().unwrap_or(0.0), fractions.next().unwrap_or(0.0));
+            let first = fractions.next().unwrap_or(0.0);
+            let second = fractions.next().unwrap_or(0.0);
             ((first - second) / 2.0).abs()
         }
         _ => {
@@ -166,6 +167,7 @@ pub(super) fn balance(fractions: impl Iterator<Item = f64> + Clone) -> f64 {
             (squares / count as f64).sqrt()
         }
     };
+
     (1.0 - deviation) * MAX_NODE_SCORE as f64
 }
 

@@ -16,9 +16,12 @@ pub(super) fn fit(strategy: &Strategy, resources: &[(Str, Amounts)], raw: i64) -
     if strategy.score(resources.iter().map(|(_, amounts)| *amounts)) != raw {
         return Vec::new();
     }
+
     let is_curve = matches!(strategy, Strategy::RequestedToCapacityRatio(_));
-    let (mut lines, mut terms) = (Vec::new(), Vec::new());
-    let (mut sum, mut weights) = (0_i64, 0_i64);
+    let mut lines = Vec::new();
+    let mut terms = Vec::new();
+    let mut sum = 0_i64;
+    let mut weights = 0_i64;
     for (name, amounts) in resources {
         let score = strategy.resource_score(amounts.requested, amounts.allocatable);
         lines.push(format!("{name}: {}", resource_line(strategy, name, amounts, score)));
@@ -29,6 +32,7 @@ pub(super) fn fit(strategy: &Strategy, resources: &[(Str, Amounts)], raw: i64) -
             weights += weight;
         }
     }
+
     let title = match strategy {
         Strategy::LeastAllocated => "least allocated",
         Strategy::MostAllocated => "most allocated",
@@ -49,6 +53,7 @@ fn resource_line(strategy: &Strategy, name: &str, amounts: &Amounts, score: i64)
     let scale =
         Scale::such_that(name, &pair, |shown| percentages(shown) == percentages(pair.map(i128::from)));
     let [requested, allocatable] = pair.map(|amount| scale.show(amount));
+
     match strategy {
         _ if amounts.requested > amounts.allocatable => {
             format!("{requested} requested > {allocatable} allocatable: {score}")

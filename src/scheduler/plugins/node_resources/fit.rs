@@ -94,6 +94,7 @@ impl Fit {
         if let Some(PreScoreState { requests, .. }) = data.downcast_ref() {
             return Some(self.scorer.describe("PreScoreNodeResourcesFit", requests, pod));
         }
+
         let PreFilterState { requests, .. } = data.downcast_ref()?;
         let native = [
             (resources::CPU, requests.milli_cpu),
@@ -102,6 +103,7 @@ impl Fit {
         ];
         let all = native.into_iter().chain(requests.scalar_resources.iter().map(|(name, n)| (&**name, *n)));
         let amounts: Vec<_> = all.filter(|(_, n)| *n != 0).map(|(name, n)| (name, exact(name, n))).collect();
+
         let short = summary(amounts.iter().map(|(name, amount)| format!("{name} {amount}")), "no requests");
         let mut description = StateDescription::new("PreFilterNodeResourcesFit", short);
         for (name, amount) in amounts {
@@ -274,7 +276,8 @@ impl PreScorePlugin for Fit {
         pod: &PodInfo,
         _: NodeList<'_>,
     ) -> Status {
-        let (requests, devices) = (self.scorer.incoming_requests(pod), self.scorer.devices(handle));
+        let requests = self.scorer.incoming_requests(pod);
+        let devices = self.scorer.devices(handle);
         state.write(self.name(), PreScoreState { requests, devices });
         Status::SUCCESS
     }

@@ -17,7 +17,8 @@ impl EnqueueExtensions for Fit {
     fn events_to_register(&self) -> Vec<ClusterEventWithHint> {
         let pods = ActionType::DELETE | ActionType::UPDATE_POD_SCALE_DOWN;
         let nodes = ActionType::ADD | ActionType::UPDATE_NODE_ALLOCATABLE;
-        let (fit, options) = (self.clone(), self.assigned_options);
+        let fit = self.clone();
+        let options = self.assigned_options;
         let mut events = vec![
             hinted(EventResource::Pod, pods, move |pod, event| after_pod_change(options, pod, event))
                 .for_assigned_pods()
@@ -44,10 +45,14 @@ fn after_pod_change(options: RequestOptions, pod: &Pod, event: Event<'_>) -> Hin
     if new.uid() == pod.uid() || !new.is_assigned() {
         return queue_if(new.uid() == pod.uid());
     }
+
     // Pod-level requests count here regardless of their feature gate.
     let options = RequestOptions { pod_level: true, ..options };
     let requests = |pod: &Pod| Resource::from_list(&pod_requests(pod, options, None));
-    let (requested, before, after) = (requests(pod), requests(old), requests(new));
+    let requested = requests(pod);
+    let before = requests(old);
+    let after = requests(new);
+
     let shrank = |requested: i64, before: i64, after: i64| requested != 0 && before.max(0) > after.max(0);
     let mut scalars = requested.scalar_resources.iter();
     queue_if(
@@ -135,7 +140,8 @@ mod tests {
     fn scale_down_of_a_requested_resource_requeues_the_pod() {
         let waiting = pod(&pod_requesting("a", "", "cpu: 1"));
         let run = |uid: &str, node: &str, before: &str, after: &str| {
-            let (old, new) = (pod_requesting(uid, node, before), pod_requesting(uid, node, after));
+            let old = pod_requesting(uid, node, before);
+            let new = pod_requesting(uid, node, after);
             hint(&fit(), 0, &waiting, Some(&pod_object(&old)), Some(&pod_object(&new)))
         };
         assert_eq!(run("b", "n", "cpu: 2", "cpu: 1"), Ok(Queue));

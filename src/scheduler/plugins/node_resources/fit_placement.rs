@@ -68,7 +68,8 @@ mod tests {
         assert_eq!(score(&weights(4, "memory", 1), &["cpu: 7, memory: 3Gi"], "cpu: 2, memory: 1Gi"), 46);
 
         // An extended resource counts only if the group requests it.
-        let (with_gpu, existing) = (weights(1, "example.com/gpu", 3), "cpu: 1, example.com/gpu: 2");
+        let with_gpu = weights(1, "example.com/gpu", 3);
+        let existing = "cpu: 1, example.com/gpu: 2";
         assert_eq!(score(&with_gpu, &["cpu: 1, example.com/gpu: 3"], existing), 49);
         assert_eq!(score(&with_gpu, &["cpu: 1"], existing), 12);
     }

@@ -33,7 +33,8 @@ fn steps(parts: &RequestParts<'_>) -> Vec<(String, String)> {
 
 /// Returns the most that the containers request at one time, and adds the steps of the calculation.
 fn peak(containers: &[(&str, Role, Quantity)], steps: &mut Vec<(String, String)>) -> Quantity {
-    let (mut running, mut stages) = (Vec::new(), Vec::new());
+    let mut running = Vec::new();
+    let mut stages = Vec::new();
     for &(name, role, request) in containers {
         if role == Role::Init {
             // Regular containers start last, so only sidecars are running.
@@ -47,11 +48,15 @@ fn peak(containers: &[(&str, Role, Quantity)], steps: &mut Vec<(String, String)>
             running.push(request);
         }
     }
+
     let (total, text) = sum(&running);
     if running.len() > 1 {
         steps.push(("running together".into(), text));
     }
-    stages.extend((!running.is_empty()).then_some(total));
+    if !running.is_empty() {
+        stages.push(total);
+    }
+
     let peak = stages.iter().copied().max().unwrap_or(Quantity::ZERO);
     if stages.len() > 1 {
         steps.push(("peak".into(), format!("max({}) = {peak}", joined(&stages, ", "))));

@@ -104,17 +104,20 @@ impl ResourceAllocationScorer {
     pub(super) fn devices(&self, handle: &Handle<'_>) -> Option<ScoredDevices> {
         let mut scalars = self.resources.iter().filter(|resource| resource.is_scalar).peekable();
         scalars.peek()?;
+
         let found = handle.state(|devices: &DeviceState| {
             let is_backed = |resource: &ScoredResource| {
                 is_dra_extended_resource_name(&resource.name)
                     && devices.extended_resources.class(&resource.name).is_some()
             };
-            (devices.gates.has(Behavior::ExtendedResourceParity) && scalars.any(is_backed)).then(|| {
-                ScoredDevices {
-                    allocated: devices.claims.allocated_state(),
-                    slices: Arc::clone(&devices.slices),
-                    classes: Arc::clone(&devices.extended_resources),
-                }
+            if !devices.gates.has(Behavior::ExtendedResourceParity) || !scalars.any(is_backed) {
+                return None;
+            }
+
+            Some(ScoredDevices {
+                allocated: devices.claims.allocated_state(),
+                slices: Arc::clone(&devices.slices),
+                classes: Arc::clone(&devices.extended_resources),
             })
         });
         found.flatten()
@@ -137,21 +140,17 @@ impl ResourceAllocationScorer {
         let amounts = self.resources.iter().zip(requests).map(|(it, n)| (&it.name, exact(&it.name, *n)));
         let short = summary(amounts.clone().map(|(name, amount)| format!("{name} {amount}")), "no resources");
         let mut description = StateDescription::new(key, short);
+
         let defaults = if self.use_requested { ResourceList::new() } else { non_zero_defaults() };
         description.list("podRequests", "", amounts, |rows, (name, amount)| {
             let mut containers = pod.spec.init_containers.iter().chain(&pod.spec.containers);
-            match defaults
-                .get(name)
-                .filter(|_| containers.any(|it| !it.resources.requests.contains_key(name)))
-            {
-                Some(default) => {
-                    let default = exact(
-                        name,
-                        if **name == *names::CPU { default.milli_value() } else { default.value() },
-                    );
+            match defaults.get(name) {
+                Some(default) if containers.any(|it| !it.resources.requests.contains_key(name)) => {
+                    let default = if **name == *names::CPU { default.milli_value() } else { default.value() };
+                    let default = exact(name, default);
                     rows.field(name, format!("{amount} (a container without a request counts {default})"))
                 }
-                None => rows.field(name, amount),
+                _ => rows.field(name, amount),
             }
         });
         description
@@ -173,6 +172,7 @@ impl ResourceAllocationScorer {
                     .then(|| requests.scalar_resources.get(&resource.name).copied().unwrap_or(0)),
             }
         };
+
         self.resources
             .iter()
             .map(precomputed)
@@ -191,12 +191,16 @@ impl ResourceAllocationScorer {
     ) -> Option<NodeScores> {
         let mut scored =
             self.resources.iter().zip(requests).filter(|(it, request)| !it.is_scalar || **request != 0);
-        let (Some(first), Some(second), None) = (scored.next(), scored.next(), scored.next()) else {
+        let first = scored.next()?;
+        let second = scored.next()?;
+        if scored.next().is_some() {
             return None;
-        };
+        }
+
         let [first_allocatable, first_allocated] = self.columns_of(first.0)?;
         let [second_allocatable, second_allocated] = self.columns_of(second.0)?;
         let row_columns = [first_allocatable, first_allocated, second_allocatable, second_allocated];
+
         let amounts = |(resource, request): (&ScoredResource, &i64), allocatable, allocated: i64| Amounts {
             requested: allocated.wrapping_add(*request),
             allocated,
@@ -212,6 +216,7 @@ impl ResourceAllocationScorer {
                 _ => score(&pair),
             }
         };
+
         // Nodes of one type with equal pods have equal rows, so recent rows are kept, in slots chosen by hash.
         let mut recent = [([0; 4], score(&[])); N_RECENT_ROWS];
         let mut scores = vec![0; positions.len()];
@@ -219,7 +224,8 @@ impl ResourceAllocationScorer {
             let row = columns.get(row_columns, *position);
             let (known_row, known_score) = &mut recent[slot_of(row)];
             if rows_differ(row, *known_row) {
-                (*known_row, *known_score) = (row, score_of(row));
+                *known_row = row;
+                *known_score = score_of(row);
             }
             *slot = *known_score;
         }
@@ -293,11 +299,13 @@ impl ResourceAllocationScorer {
     ) -> Vec<Amounts> {
         let empty = |resource: &ScoredResource| Amounts { weight: resource.weight, ..Amounts::default() };
         let mut sums: Vec<Amounts> = self.resources.iter().map(empty).collect();
+
         for pod in pods {
             for (sum, request) in sums.iter_mut().zip(self.requests_of(pod)) {
                 sum.requested = sum.requested.wrapping_add(request);
             }
         }
+
         for node in nodes {
             for (sum, resource) in sums.iter_mut().zip(&self.resources) {
                 if resource.is_scalar && sum.requested == 0 {
@@ -311,6 +319,7 @@ impl ResourceAllocationScorer {
                 }
             }
         }
+
         sums.retain(|sum| sum.allocatable != 0);
         sums
     }
@@ -322,16 +331,20 @@ impl ResourceAllocationScorer {
         resource: &ScoredResource,
         devices: Option<&ScoredDevices>,
     ) -> (i64, i64) {
-        let (allocatable, requested) = (node.allocatable(), node.requested());
+        let allocatable = node.allocatable();
+        let requested = node.requested();
         let used = if self.use_requested { requested } else { node.non_zero_requested() };
         let scalar = |amounts: &Resource| amounts.scalar_resources.get(&resource.name).copied().unwrap_or(0);
+
         match resource.amount {
             ScoredAmount::Cpu => (allocatable.milli_cpu, used.milli_cpu),
             ScoredAmount::Memory => (allocatable.memory, used.memory),
             ScoredAmount::EphemeralStorage => (allocatable.ephemeral_storage, requested.ephemeral_storage),
-            ScoredAmount::Scalar => match devices.filter(|_| scalar(allocatable) == 0) {
-                Some(devices) => self.count_devices(devices, node, &resource.name).unwrap_or((0, 0)),
-                None => (scalar(allocatable), scalar(requested)),
+            ScoredAmount::Scalar => match devices {
+                Some(devices) if scalar(allocatable) == 0 => {
+                    self.count_devices(devices, node, &resource.name).unwrap_or((0, 0))
+                }
+                _ => (scalar(allocatable), scalar(requested)),
             },
         }
     }
@@ -340,13 +353,17 @@ impl ResourceAllocationScorer {
     /// fails (`calculateDRAExtendedResourceAllocatableRequest`).
     fn count_devices(&self, devices: &ScoredDevices, node: &NodeInfo, resource: &str) -> Option<(i64, i64)> {
         // DIVERGES: kube-scheduler exits where NodeResourcesBalancedAllocation scores devices of a class with selectors.
-        let (class, node) = (devices.classes.class(resource)?, node.node()?);
-        let (mut capacity, mut allocated) = (0, 0);
+        let class = devices.classes.class(resource)?;
+        let node = node.node()?;
+
+        let mut capacity = 0;
+        let mut allocated = 0;
         for slice in devices.slices.for_node(node.name()) {
             let spec = &slice.slice.spec;
             let is_per_device = spec.per_device_node_selection == Some(true);
             let is_named = spec.node_name.as_ref().is_some_and(|name| !name.is_empty());
-            let (name, selector) = (spec.node_name.as_ref(), spec.node_selector.as_ref());
+            let name = spec.node_name.as_ref();
+            let selector = spec.node_selector.as_ref();
             if !is_per_device
                 && (is_named || selector.is_some())
                 && spec.all_nodes != Some(true)
@@ -354,6 +371,7 @@ impl ResourceAllocationScorer {
             {
                 continue;
             }
+
             let in_use = devices.allocated.pool(&PoolId::of(&slice.slice));
             for (index, device) in spec.devices.iter().enumerate() {
                 if is_per_device && !device_matches(node, device).ok()? {

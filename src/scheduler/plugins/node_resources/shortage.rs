@@ -22,7 +22,9 @@ pub(super) struct Shortage<'a> {
 impl<'a> Shortage<'a> {
     /// Compares the requests with the node. `is_skipped` selects the scalar resources that are not compared.
     pub(super) fn of(requests: &'a Resource, node: &NodeInfo, is_skipped: impl Fn(&str) -> bool) -> Self {
-        let (allocatable, used) = (node.allocatable(), node.requested());
+        let allocatable = node.allocatable();
+        let used = node.requested();
+
         let mut exceeds_allocatable = false;
         let mut is_short = |requested: i64, used: i64, allocatable: i64| {
             let exceeds_free = requested > 0 && requested > allocatable.saturating_sub(used);
@@ -31,11 +33,13 @@ impl<'a> Shortage<'a> {
             }
             exceeds_free
         };
+
         let pods = node.num_pods() >= allocatable.allowed_pod_number;
         let cpu = is_short(requests.milli_cpu, used.milli_cpu, allocatable.milli_cpu);
         let memory = is_short(requests.memory, used.memory, allocatable.memory);
         let ephemeral_storage =
             is_short(requests.ephemeral_storage, used.ephemeral_storage, allocatable.ephemeral_storage);
+
         let mut scalar_resources = Vec::new();
         for (name, &requested) in &requests.scalar_resources {
             let amount = |resource: &Resource| resource.scalar_resources.get(name).copied().unwrap_or(0);
@@ -43,6 +47,7 @@ impl<'a> Shortage<'a> {
                 scalar_resources.push(&**name);
             }
         }
+
         Self { pods, cpu, memory, ephemeral_storage, scalar_resources, exceeds_allocatable }
     }
 
@@ -77,6 +82,7 @@ pub(super) fn comparison_sets(handle: &Handle<'_>, requests: &Resource, nodes: &
     let short_of = |column, amount| {
         columns.may_be_below(column, amount, nodes).then(|| columns.below(column, amount, nodes))
     };
+
     let mut sets = Vec::from_iter(short_of(NodeColumn::FreePods, 1));
     for (requested, free, allocatable) in [
         (requests.milli_cpu, NodeColumn::FreeCpu, NodeColumn::AllocatableCpu),
@@ -89,6 +95,7 @@ pub(super) fn comparison_sets(handle: &Handle<'_>, requests: &Resource, nodes: &
             sets.extend([columns.below(allocatable, requested, &short), short]);
         }
     }
+
     for (name, &requested) in requests.scalar_resources.iter().filter(|(_, requested)| **requested > 0) {
         let amount = |resource: &Resource| resource.scalar_resources.get(name).copied().unwrap_or(0);
         let node = |position: usize| &handle.snapshot.list()[position];
@@ -102,6 +109,7 @@ pub(super) fn comparison_sets(handle: &Handle<'_>, requests: &Resource, nodes: &
             short,
         ]);
     }
+
     sets.retain(|set| !set.is_empty());
     sets
 }

@@ -32,7 +32,8 @@ impl Strategy {
     /// Returns the score of a node with these resource amounts.
     #[inline(always)]
     pub(super) fn score(&self, resources: impl Iterator<Item = Amounts>) -> i64 {
-        let (mut sum, mut weights) = (0_i64, 0_i64);
+        let mut sum = 0_i64;
+        let mut weights = 0_i64;
         for amounts in resources {
             let score = self.resource_score(amounts.requested, amounts.allocatable);
             // RequestedToCapacityRatio excludes resources that score 0 from the average.

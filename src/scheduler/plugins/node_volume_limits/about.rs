@@ -86,13 +86,15 @@ fn limits(context: &ExplainContext<'_>, code: Code) -> Option<Vec<String>> {
 
 /// Formats a driver's volume count against the limit in the node's CSINode, and lists the new volumes.
 fn driver_lines(usage: &DriverUse, node: &str) -> Vec<String> {
-    let (driver, new) = (&usage.driver, usage.new.len());
+    let driver = &usage.driver;
+    let new = usage.new.len();
     let Some(limit) = usage.limit else {
         return vec![format!(
             "{driver}: CSINode {node} sets no limit, and the pod adds {}",
             counted(new, "volume")
         )];
     };
+
     let relation = match (usage.is_exceeded(), new) {
         (true, _) => format!("> {limit}, the limit of CSINode {node}"),
         (false, 0) => {
@@ -106,6 +108,7 @@ fn driver_lines(usage: &DriverUse, node: &str) -> Vec<String> {
         usage.attached,
         usage.total()
     )];
+
     if usage.shared > 0 {
         lines.push(format!("  {} of the pod already in use on the node", counted(usage.shared, "volume")));
     }

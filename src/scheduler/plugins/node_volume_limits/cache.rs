@@ -84,6 +84,7 @@ impl NodeUsage {
             claims: Vec::new(),
             volumes: Vec::new(),
         };
+
         if !usage.limits.is_empty() {
             usage.collect_volumes(node, objects, attachments);
         }
@@ -103,9 +104,11 @@ impl NodeUsage {
                 first_error.get_or_insert(error);
             }
         }
+
         let claims = self.claims.iter().filter_map(|claim| objects.persistent_volume_claims.get(claim));
         self.volumes.extend(claims.map(|claim| claim.spec.volume_name.clone()));
         self.volumes.extend(attachments.volume_names(node.name(), objects).cloned());
+
         self.attached = attachments.volumes(node.name(), objects);
         // A volume counts once, however many pods use it.
         self.attached.retain(|name, _| !used.contains_key(name));
@@ -179,7 +182,10 @@ impl UsageCache {
                 return;
             }
         };
-        nodes.iter().for_each(|node| self.invalidate(node));
+
+        for node in &nodes {
+            self.invalidate(node);
+        }
     }
 }
 

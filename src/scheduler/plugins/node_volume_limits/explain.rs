@@ -81,9 +81,11 @@ pub fn explain_limits(state: &CycleState, node: &Str) -> Option<Vec<DriverUse>> 
     let usage = state.read::<EvaluatedNodes>()?.0.get(node)?;
     let incoming = state.read::<IncomingVolumes>()?.on(usage.migration).as_ref().ok()?;
     let used = usage.used.as_ref().ok()?;
+
     let mut drivers: Vec<&Str> = incoming.values().collect();
     drivers.sort();
     drivers.dedup();
+
     let explain = |driver: &Str| {
         let incoming = incoming.iter().filter(|(_, other)| *other == driver).map(|(name, _)| name);
         let (shared, new): (Vec<&String>, Vec<&String>) = incoming.partition(|name| used.contains_key(*name));
@@ -103,5 +105,6 @@ pub fn explain_limits(state: &CycleState, node: &Str) -> Option<Vec<DriverUse>> 
             limit: usage.limits.get(driver).copied(),
         }
     };
+
     Some(drivers.into_iter().map(explain).collect())
 }

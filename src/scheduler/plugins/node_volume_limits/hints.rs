@@ -32,7 +32,8 @@ pub(super) fn after_attachment_deleted(pod: &Pod, event: Event<'_>) -> Hint {
 
 /// Returns Queue if the limit of any driver increased. A missing limit counts as 0.
 pub(super) fn after_csi_node_updated(_: &Pod, event: Event<'_>) -> Hint {
-    let (old, (_, new)) = (event.old::<CSINode>()?, event.changed::<CSINode>()?);
+    let old = event.old::<CSINode>()?;
+    let (_, new) = event.changed::<CSINode>()?;
     let limit = |driver: &CSINodeDriver| {
         driver.allocatable.and_then(|allocatable| allocatable.count).unwrap_or_default()
     };

@@ -142,6 +142,7 @@ impl FilterPlugin for NodeVolumeLimits {
             return Status::SUCCESS;
         }
         let usage = node_usage(handle, node, self.portworx_is_opt_in);
+
         // A profile may enable the plugin at Filter but not at PreFilter.
         let resolved;
         let incoming = match state.read::<IncomingVolumes>() {
@@ -151,6 +152,7 @@ impl FilterPlugin for NodeVolumeLimits {
                 &resolved
             }
         };
+
         match incoming.on(usage.migration) {
             Ok(incoming) => self.check(&pod.pod, incoming, &usage, handle.objects),
             Err(error @ VolumeError::ClaimNotFound { .. }) => Status::unresolvable(error.to_string()),
@@ -201,6 +203,7 @@ impl NodeVolumeLimits {
             };
             return Status::unschedulable(format!("{driver} CSI driver is not installed on the node"));
         }
+
         if incoming.is_empty() || usage.limits.is_empty() {
             return Status::SUCCESS;
         }
@@ -208,6 +211,7 @@ impl NodeVolumeLimits {
             Ok(used) => used,
             Err(error) => return Status::error(error),
         };
+
         let new = per_driver(
             incoming.iter().filter(|(name, _)| !used.contains_key(*name)).map(|(_, driver)| driver),
         );

@@ -151,6 +151,7 @@ impl Lookup<'_> {
                     self.driver_and_handle(claim)
                 }
             };
+
             if let Some((driver, handle)) = found {
                 visit(driver, handle);
             }
@@ -167,6 +168,7 @@ impl Lookup<'_> {
         if name.is_empty() {
             return Err(VolumeError::UnnamedClaim);
         }
+
         let namespace = &pod.metadata.namespace;
         match listers::claim(self.objects, namespace, name) {
             Ok(claim) => Ok(Some(claim)),

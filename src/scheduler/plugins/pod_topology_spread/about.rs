@@ -74,6 +74,7 @@ fn spread_lines(spread: &SpreadOnNode) -> Vec<String> {
     let Some(domain) = &spread.domain else {
         return vec![format!("{key}: the node does not have that label")];
     };
+
     let skew = spread.skew();
     let relation = if skew > i64::from(*max_skew) { ">" } else { "<=" };
     let own = match own {
@@ -87,6 +88,7 @@ fn spread_lines(spread: &SpreadOnNode) -> Vec<String> {
     let mut lines = vec![format!(
         "{key}={domain}: {n_pods} matching{own} - {fewest} = {skew} {relation} maxSkew {max_skew}"
     )];
+
     let counts = spread.domains.iter().take(N_DOMAINS).map(|(domain, n)| format!("{domain} {n}"));
     let counts: Vec<String> = counts.collect();
     let n_more = spread.domains.len().saturating_sub(counts.len());
@@ -109,6 +111,7 @@ fn spread_score(context: &ExplainContext<'_>, raw: i64) -> Option<Vec<String>> {
     if sum.round() as i64 != raw {
         return None;
     }
+
     let mut lines: Vec<String> = spreads
         .iter()
         .map(|spread| match &spread.domain {
@@ -123,6 +126,7 @@ fn spread_score(context: &ExplainContext<'_>, raw: i64) -> Option<Vec<String>> {
             None => format!("{}: the node does not have that label: 0", spread.key),
         })
         .collect();
+
     let terms: Vec<String> = spreads.iter().map(|spread| decimal(spread.points)).collect();
     let addition = if terms.len() > 1 { format!("{} = ", terms.join(" + ")) } else { String::new() };
     lines.push(format!("raw: {addition}{}; lower is better", rounding(sum)));

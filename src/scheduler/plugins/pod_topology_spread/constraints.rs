@@ -107,17 +107,20 @@ impl ConstraintParser {
         objects: &ObjectStore,
         action: &str,
     ) -> Result<Vec<Constraint>, ConstraintError> {
-        let (explicit, labels) = (&pod.spec.topology_spread_constraints, &pod.metadata.labels);
+        let explicit = &pod.spec.topology_spread_constraints;
+        let labels = &pod.metadata.labels;
         let kind = if action == DO_NOT_SCHEDULE { "hard" } else { "soft" };
         if !explicit.is_empty() {
             return self.parsed(explicit, labels, action).map_err(|error| ConstraintError::Pod(kind, error));
         }
+
         let mut constraints = self
             .parsed(&self.defaults, labels, action)
             .map_err(|error| ConstraintError::Default(kind, error))?;
         if constraints.is_empty() {
             return Ok(constraints);
         }
+
         let selector = spread::default_selector(pod, objects);
         if selector.is_empty() {
             return Ok(Vec::new());
@@ -147,6 +150,7 @@ impl ConstraintParser {
                     selector = spread::merged(&Selector::from_labels(&pod_labels), &selector);
                 }
             }
+
             Ok(Constraint {
                 max_skew: constraint.max_skew,
                 topology_key: Str::from(constraint.topology_key.as_str()),
@@ -156,6 +160,7 @@ impl ConstraintParser {
                 honors_taints: constraint.node_taints_policy.as_deref() == Some(HONOR),
             })
         };
+
         constraints.iter().filter(|constraint| constraint.when_unsatisfiable == action).map(parse).collect()
     }
 }
@@ -204,13 +209,19 @@ impl Inclusion {
         let node = |position: usize| snapshot.list()[position].node();
         let all = NodeSet::all(snapshot.num_nodes());
         let mut nodes = all.clone();
-        keys.iter().for_each(|domains| nodes.intersect(domains.labeled()));
+        for domains in keys {
+            nodes.intersect(domains.labeled());
+        }
+
         if snapshot.evaluation() == Evaluation::PerNode {
             return Some(
                 nodes.select(|position| node(position).is_some_and(|node| self.includes(constraint, node))),
             );
         }
-        if let Some(required) = self.required.as_ref().filter(|_| constraint.honors_affinity) {
+
+        if constraint.honors_affinity
+            && let Some(required) = &self.required
+        {
             nodes.intersect(&snapshot.labels().matching_required(required));
         }
         if constraint.honors_taints {

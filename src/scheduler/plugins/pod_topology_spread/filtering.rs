@@ -63,6 +63,7 @@ impl CriticalPaths {
             *second = (Some(domain), count);
             return;
         }
+
         if first.1 > second.1 {
             std::mem::swap(first, second);
         }
@@ -90,11 +91,14 @@ impl PreFilterState {
         let spreads = constraints.iter().zip(&domains).map(|(constraint, key_domains)| {
             let included = inclusion.nodes(snapshot, constraint, &domains);
             let counts = constraint.pods_by_domain(snapshot, pod, key_domains, included.as_ref());
-            let (mut fewest, mut n_domains) = (CriticalPaths::new(), 0);
+
+            let mut fewest = CriticalPaths::new();
+            let mut n_domains = 0;
             for domain in key_domains.groups().groups_of(included.as_ref().unwrap_or(key_domains.labeled())) {
                 fewest.update(domain, counts[domain as usize]);
                 n_domains += 1;
             }
+
             Spread {
                 domains: Arc::clone(key_domains),
                 counts: DomainCounts::new(counts),
@@ -103,6 +107,7 @@ impl PreFilterState {
                 own: i64::from(constraint.selector.matches(&pod.metadata.labels)),
             }
         });
+
         let spreads = spreads.collect();
         Self { constraints: constraints.into(), inclusion: Arc::new(inclusion), spreads }
     }
@@ -117,6 +122,7 @@ impl PreFilterState {
         if !has_all_keys(&node_object.metadata.labels, &self.constraints) {
             return;
         }
+
         let position = snapshot.position_of(node);
         for (constraint, spread) in self.constraints.iter().zip(&mut self.spreads) {
             if !constraint.selector.matches(&other.metadata.labels)
@@ -213,6 +219,7 @@ impl FilterPlugin for PodTopologySpread {
     ) {
         let filter = |node: &NodeInfo| self.filter(handle, state, pod, node);
         let Some(counted) = state.read::<PreFilterState>() else { return batch.filter_each(filter) };
+
         let checks = counted.constraints.iter().zip(&counted.spreads).flat_map(|(constraint, spread)| {
             let exceeds = |domain| spread.exceeds_max_skew(constraint, spread.counts.get(domain));
             [
@@ -237,6 +244,7 @@ impl FilterPlugin for PodTopologySpread {
 pub fn explain_spread(state: &CycleState, snapshot: &Snapshot, node: &NodeInfo) -> Option<Vec<SpreadOnNode>> {
     let counted = state.read::<PreFilterState>()?;
     let position = snapshot.position(node.name());
+
     let spreads = counted.constraints.iter().zip(&counted.spreads).map(|(constraint, spread)| {
         let domain = position.and_then(|position| spread.domains.at(position));
         let value = |domain: DomainId| spread.domains.values().get(domain as usize).cloned();
@@ -249,7 +257,7 @@ pub fn explain_spread(state: &CycleState, snapshot: &Snapshot, node: &NodeInfo) 
             n_pods: domain.map_or(0, |domain| spread.counts.get(domain)),
             own: spread.own,
             fewest: spread.minimum(constraint),
-            min_domain: spread.fewest.0[0].0.filter(|_| !is_too_few).and_then(value),
+            min_domain: if is_too_few { None } else { spread.fewest.0[0].0.and_then(value) },
             n_domains: spread.n_domains,
             domains: spread.counts.iter().filter_map(|(domain, n)| Some((value(domain)?, n))).collect(),
         }
@@ -262,10 +270,12 @@ pub(super) fn describe(data: &dyn Any, snapshot: &Snapshot) -> Option<StateDescr
     let PreFilterState { constraints, inclusion, spreads } = data.downcast_ref()?;
     let short = constraints.iter().map(|it| it.describe(short_key(&it.topology_key)));
     let mut description = StateDescription::new("PreFilterPodTopologySpread", summary(short, ""));
+
     let keys: Vec<Arc<Domains>> = spreads.iter().map(|spread| Arc::clone(&spread.domains)).collect();
     for (i, (constraint, spread)) in constraints.iter().zip(spreads).enumerate() {
         let Spread { domains, counts, n_domains, fewest: CriticalPaths(paths), .. } = spread;
         description.field(format!("Constraints[{i}]"), constraint.describe(&constraint.topology_key));
+
         let included = inclusion.nodes(snapshot, constraint, &keys);
         let eligible = domains.groups().groups_of(included.as_ref().unwrap_or(domains.labeled()));
         let size = counted(*n_domains, "domain");
@@ -273,6 +283,7 @@ pub(super) fn describe(data: &dyn Any, snapshot: &Snapshot) -> Option<StateDescr
             let count = counts.get(domain);
             rows.count(domains.value(domain), count, if count == paths[0].1 { "minimum" } else { "" });
         });
+
         let paths =
             paths.iter().filter_map(|(domain, n)| Some(format!("{}: {n}", domains.value((*domain)?))));
         description.field(format!("CriticalPaths[{i}]"), summary(paths, "none"));

@@ -17,8 +17,10 @@ impl EnqueueExtensions for PodTopologySpread {
             | ActionType::DELETE
             | ActionType::UPDATE_NODE_LABEL
             | ActionType::UPDATE_NODE_TAINT;
+
         let placed = self.placed_pods;
-        let (on_pod, on_node) = (self.parser.clone(), self.parser.clone());
+        let on_pod = self.parser.clone();
+        let on_node = self.parser.clone();
         vec![
             hinted(EventResource::Pod, assigned | own, move |pod, event| {
                 after_pod_change(&on_pod, placed, pod, event)
@@ -44,13 +46,16 @@ fn after_pod_change(parser: &ConstraintParser, placed: PlacedPods, pod: &Pod, ev
     if [old, new].into_iter().flatten().any(|other| !is_involved(placed, other, pod)) {
         return Ok(QueueingHint::QueueSkip);
     }
+
     let constraints = parser.constraints(pod, event.handle.objects, DO_NOT_SCHEDULE)?;
     match (old, new) {
         (Some(old), Some(new)) => {
             let has_new_tolerations = pod.uid() == new.uid()
                 && old.spec.tolerations != new.spec.tolerations
                 && constraints.iter().any(|constraint| constraint.honors_taints);
-            let (before, after) = (&old.metadata.labels, &new.metadata.labels);
+
+            let before = &old.metadata.labels;
+            let after = &new.metadata.labels;
             let joins_or_leaves = |constraint: &Constraint| {
                 constraint.selector.matches(before) != constraint.selector.matches(after)
             };
@@ -65,6 +70,7 @@ fn after_node_change(parser: &ConstraintParser, pod: &Pod, event: Event<'_>) -> 
     let (old, new) = event.objects::<Node>()?;
     let constraints = parser.constraints(pod, event.handle.objects, DO_NOT_SCHEDULE)?;
     let is_eligible = |node: &Node| has_all_keys(&node.metadata.labels, &constraints);
+
     match (old, new) {
         (Some(old), Some(new)) => {
             if is_eligible(old) != is_eligible(new) {

@@ -84,6 +84,7 @@ fn count_domains<'a>(
 ) -> (Vec<bool>, usize) {
     let mut is_present = vec![false; domains.len()];
     let mut foreign: BTreeSet<&str> = BTreeSet::new();
+
     nodes.for_each(|(node, position)| {
         let value = match domains.of(node, position) {
             Domain::Known(domain) => {
@@ -99,6 +100,7 @@ fn count_domains<'a>(
             foreign.insert(value);
         }
     });
+
     let size = is_present.iter().filter(|is_present| **is_present).count() + foreign.len();
     (is_present, size)
 }
@@ -134,6 +136,7 @@ impl PreScoreState {
             constraints.iter().map(|constraint| snapshot.domains(&constraint.topology_key)).collect();
         let required_keys = if requires_all_keys { domains.as_slice() } else { &[] };
         let ignored = nodes_without_keys(snapshot, nodes, required_keys);
+
         let spreads = constraints.into_iter().zip(&domains).map(|(constraint, domains)| {
             let (pods, size) = if constraint.topology_key.as_ref() == HOSTNAME {
                 (
@@ -147,6 +150,7 @@ impl PreScoreState {
                 let (is_scored, size) = count_domains(domains, scored);
                 (Pods::Domain(DomainCounts::new(counts), is_scored), size)
             };
+
             // Unlike `f64::ln`, libm returns the same bits on every platform.
             Spread {
                 constraint,
@@ -156,6 +160,7 @@ impl PreScoreState {
                 weight: libm::log((size + 2) as f64),
             }
         });
+
         let spreads = spreads.collect();
         Self { ignored, spreads }
     }
@@ -200,12 +205,14 @@ impl PreScorePlugin for PodTopologySpread {
         if handle.snapshot.num_nodes() == 0 {
             return Status::skip();
         }
+
         let has_constraints = !pod.pod.spec.topology_spread_constraints.is_empty();
         let constraints = match self.parser.constraints(&pod.pod, handle.objects, SCHEDULE_ANYWAY) {
             Ok(constraints) if constraints.is_empty() => return Status::skip(),
             Ok(constraints) => constraints,
             Err(error) => return Status::error(format!("calculating preScoreState: {error}")),
         };
+
         // The system default constraints still spread by hostname across nodes without a zone.
         let requires_all_keys = has_constraints || !self.is_system_defaulted;
         let inclusion = || Inclusion::new(&pod.pod, self.comparison_operators);
@@ -233,9 +240,11 @@ impl ScorePlugin for PodTopologySpread {
         if is_ignored(&state.ignored, node) {
             return Ok(0);
         }
+
         let position = handle.snapshot.position_of(node);
         let in_snapshot = position.and_then(|position| handle.snapshot.list().get(position));
         let is_unmodified = in_snapshot.is_some_and(|listed| std::ptr::eq(listed.as_ref(), node));
+
         let mut score = 0.0;
         for spread in &state.spreads {
             let n_pods = match (&spread.pods, spread.domains.of(node, position)) {
@@ -260,12 +269,14 @@ impl ScorePlugin for PodTopologySpread {
         positions: &[usize],
     ) -> Result<NodeScores, Status> {
         let state = state.read::<PreScoreState>().ok_or_else(not_found)?;
+
         let mut sums = vec![0.0; positions.len()];
         for spread in &state.spreads {
             for (sum, position) in sums.iter_mut().zip(positions) {
                 *sum += spread.pods_at(*position).map_or(0.0, |n_pods| spread.contribution(n_pods));
             }
         }
+
         let nodes = handle.snapshot.list();
         let score = |(sum, &position): (f64, &usize)| {
             if is_ignored(&state.ignored, &nodes[position]) { 0 } else { rounded(sum) }
@@ -322,6 +333,7 @@ impl ScoreExtensions for PodTopologySpread {
                 || nodes.get(index).is_none_or(|node| !state.ignored.contains(node.name()));
             is_counted.then_some(raw)
         };
+
         let counted = scores.iter().enumerate().filter_map(|(index, raw)| unless_ignored(index, *raw));
         let range = counted.fold(ScoreRange::EMPTY, ScoreRange::including);
         for (index, score) in scores.iter_mut().enumerate() {
@@ -342,9 +354,11 @@ pub fn explain_spread_score(
     if state.ignored.contains(node.name()) {
         return None;
     }
+
     let position = snapshot.position(node.name())?;
     let spreads = state.spreads.iter().map(|spread| {
-        let (domain, n_pods) = (spread.domains.at(position), spread.pods_at(position));
+        let domain = spread.domains.at(position);
+        let n_pods = spread.pods_at(position);
         SpreadScore {
             key: spread.constraint.topology_key.clone(),
             domain: domain.and_then(|domain| spread.domains.values().get(domain as usize).cloned()),
@@ -362,6 +376,7 @@ pub(super) fn describe(data: &dyn Any) -> Option<StateDescription> {
     let PreScoreState { ignored, spreads } = data.downcast_ref()?;
     let short = spreads.iter().map(|it| it.constraint.describe(short_key(&it.constraint.topology_key)));
     let mut description = StateDescription::new("PreScorePodTopologySpread", summary(short, ""));
+
     for (i, Spread { constraint, domains, pods, size, weight }) in spreads.iter().enumerate() {
         description.field(format!("Constraints[{i}]"), constraint.describe(&constraint.topology_key));
         let label = format!("TopologyValueToPodCounts[{i}]");
@@ -376,6 +391,7 @@ pub(super) fn describe(data: &dyn Any) -> Option<StateDescription> {
         }
         description.field(format!("TopologyNormalizingWeight[{i}]"), format!("ln({size} + 2) = {weight:.3}"));
     }
+
     description.list("IgnoredNodes", "", ignored, |rows, node| rows.field(node, "lacks a topology key"));
     Some(description)
 }

@@ -116,17 +116,20 @@ fn score(context: &ExplainContext<'_>, raw: i64) -> Vec<String> {
         let line = "No claim with a storage request is bound or provisioned on this node: 0 points.";
         return if raw == 0 { vec![line.to_owned()] } else { Vec::new() };
     }
+
     let n = i64::try_from(classes.len()).unwrap_or(i64::MAX);
     let sum: i64 = classes.iter().map(|class| class.score).sum();
     // Round half away from zero, as upstream does.
     if (sum * 2 + n).div_euclid(n * 2) != raw {
         return Vec::new();
     }
+
     let points: Vec<String> =
         shape.iter().map(|(utilization, score)| format!("{utilization} % gives {score}")).collect();
     let mut lines = vec![format!("shape: {}, linearly interpolated", points.join(", "))];
     lines.extend(classes.iter().map(|class| {
-        let (requested, capacity) = (bytes(class.requested), bytes(class.capacity));
+        let requested = bytes(class.requested);
+        let capacity = bytes(class.capacity);
         let usage = if class.requested >= class.capacity {
             format!("{requested} requested >= {capacity}:")
         } else {
@@ -134,6 +137,7 @@ fn score(context: &ExplainContext<'_>, raw: i64) -> Vec<String> {
         };
         format!("class {}: {usage} {} % used, {} points", class.class, class.utilization, class.score)
     }));
+
     if classes.len() > 1 {
         lines.push(format!("the mean of {n} classes: {sum} / {n} = {}", rounding(sum as f64 / n as f64)));
     }

@@ -71,7 +71,8 @@ impl<T: Assumable> AssumeCache<T> {
         let reported = T::reported(objects, &key)
             .ok_or_else(|| VolumeError::NotFound { kind: T::KIND, key: key.clone() })?;
         if reported.version() != object.version() {
-            let (stored, assumed) = (reported.version().to_owned(), object.version().to_owned());
+            let stored = reported.version().to_owned();
+            let assumed = object.version().to_owned();
             return Err(VolumeError::OutOfSync { key, stored, assumed });
         }
         self.0.insert(key, object);
@@ -196,9 +197,11 @@ impl PluginState for VolumeState {
 
     fn object_changed(&mut self, _: &ObjectStore, old: Option<&Object>, new: Option<&Object>) -> QueueUpdate {
         let Some(key) = new.or(old).map(Object::key) else { return QueueUpdate::AsReported };
+
         match old.or(new).map(Object::kind) {
             Some(Kind::PersistentVolume) => {
-                let (old, new) = (old.and_then(TypedObject::of), new.and_then(TypedObject::of));
+                let old = old.and_then(TypedObject::of);
+                let new = new.and_then(TypedObject::of);
                 Arc::make_mut(&mut self.index).put_volume(old.map(AsRef::as_ref), new);
                 for assumed in self.assumed.values_mut() {
                     assumed.volumes.may_expire(&key, new.map(AsRef::as_ref));

@@ -142,6 +142,7 @@ fn plan_unbound(
     if selected_nodes.any(|selected| selected != node.name()) {
         return Ok((plan, Some(Conflict::NoVolume)));
     }
+
     let mut taken = Vec::new();
     let mut first_conflict = None;
     for delayed in claims.order.iter().filter_map(|index| claims.delayed.get(*index)) {
@@ -154,6 +155,7 @@ fn plan_unbound(
             Source::Unavailable(conflict) => first_conflict = first_conflict.or(Some(conflict)),
         }
     }
+
     if first_conflict.is_some() {
         plan.provisions.clear();
     }
@@ -168,6 +170,7 @@ impl Binding {
         if is_pre_bound && self.volume.spec.claim_ref.as_ref().is_some_and(|target| target.uid == claim.uid) {
             return Ok(self.clone());
         }
+
         let mut reserved = self.clone();
         let volume = Arc::make_mut(&mut reserved.volume);
         volume.spec.claim_ref = Some(ObjectReference {
@@ -178,11 +181,13 @@ impl Binding {
             uid: claim.uid.clone(),
             resource_version: claim.resource_version.clone(),
         });
+
         // The annotation distinguishes an automatic binding from one that a user wrote.
         if !is_pre_bound {
             let annotations = &mut volume.metadata.annotations;
             annotations.entry(Str::from(BOUND_BY_CONTROLLER)).or_insert_with(|| Str::from("yes"));
         }
+
         assumed.volumes.assume(objects, Arc::clone(&reserved.volume))?;
         Ok(reserved)
     }

@@ -24,6 +24,7 @@ impl ByLabel {
                 index.unlabeled.push(position);
                 continue;
             };
+
             if !index.labeled.contains_key(key) {
                 index.labeled.insert(Str::from(key), BTreeMap::new());
             }

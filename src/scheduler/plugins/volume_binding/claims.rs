@@ -185,7 +185,9 @@ impl PodVolumeClaims {
         profile: &str,
         has_attributes_classes: bool,
     ) -> Result<Self, VolumeError> {
-        let (index, assumed) = (&state.index, state.assumed(profile));
+        let index = &state.index;
+        let assumed = state.assumed(profile);
+
         let (bound, unbound): (Vec<_>, Vec<_>) = keys
             .iter()
             .filter_map(|key| assumed.claim(objects, key))
@@ -194,7 +196,9 @@ impl PodVolumeClaims {
         let bound = bound
             .into_iter()
             .map(|claim| BoundClaim { volume: index.volume(&claim.spec.volume_name).cloned(), claim });
-        let (mut delayed, mut unbound_immediate) = (Vec::new(), Vec::new());
+
+        let mut delayed = Vec::new();
+        let mut unbound_immediate = Vec::new();
         for claim in unbound {
             let class = Some(claim.class()).filter(|name| !name.is_empty());
             let class = class.and_then(|name| objects.storage_classes.get(&NamespacedName::cluster(name)));
@@ -211,6 +215,7 @@ impl PodVolumeClaims {
                 _ => unbound_immediate.push(UnboundClaim::of(&claim, objects)),
             }
         }
+
         let mut order: Vec<usize> = (0..delayed.len()).collect();
         // DIVERGES: Among more than 12 unbound claims of one pod, kube-scheduler's unstable sort can reorder those of
         // equal size; here they keep the order of the pod's volumes, so they can get different PersistentVolumes.
@@ -218,6 +223,7 @@ impl PodVolumeClaims {
             let DelayedClaim { claim, selected_node, .. } = &delayed[*position];
             selected_node.is_none().then(|| claim.request().unwrap_or_default())
         });
+
         Ok(Self {
             index: Arc::clone(index),
             assumed: assumed.clone(),

@@ -17,12 +17,14 @@ pub(super) fn describe(data: &dyn Any, context: &StateContext<'_>) -> Option<Sta
             "the shape of the capacity score",
         ));
     }
+
     if let Some(UnboundImmediate(claims)) = data.downcast_ref() {
         let short = summary(claims.iter().map(|it| &it.claim.name), "");
         let mut description = StateDescription::without_upstream_key("UnboundClaims", short);
         description.list("unboundClaimsImmediate", "", claims, |rows, it| rows.field(&it.claim.name, it));
         return Some(description);
     }
+
     let StateData { claims, all_bound, reserved, progress, .. } = data.downcast_ref()?;
     let short = match (reserved, claims) {
         (Some((node, volumes)), _) => format!("{node}: {}", choice(volumes)),
@@ -33,6 +35,7 @@ pub(super) fn describe(data: &dyn Any, context: &StateContext<'_>) -> Option<Sta
         (None, None) => String::from("no claims"),
     };
     let mut description = StateDescription::new(names::VOLUME_BINDING, short);
+
     if let Some(claims) = claims {
         describe_claims(&mut description, claims, context);
     }

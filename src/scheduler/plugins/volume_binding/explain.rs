@@ -156,7 +156,8 @@ pub fn explain_match(state: &CycleState, node: &Node) -> Option<Vec<ClaimExplana
     let bound = claims.bound.iter().map(|bound| explain_bound(claims, bound, node));
     // An error is reported with the claim that caused it.
     let found = evaluate_node(claims, node).ok().map(|found| found.volumes);
-    let (has_failed, volumes) = (found.is_none(), found.unwrap_or_default());
+    let has_failed = found.is_none();
+    let volumes = found.unwrap_or_default();
     let explainer = Explainer { node, claims, volumes: &volumes };
     let delayed = claims.delayed.iter().zip(explainer.outcomes(has_failed));
     Some(bound.chain(delayed.map(|(claim, outcome)| explainer.explain_delayed(claim, outcome))).collect())
@@ -207,6 +208,7 @@ impl Explainer<'_> {
     fn outcomes(&self, has_failed: bool) -> Vec<ClaimOutcome> {
         let node_name = self.node.name();
         let mut outcomes = vec![ClaimOutcome::NotReached; self.claims.delayed.len()];
+
         let mut has_other_node = false;
         for (delayed, outcome) in self.claims.delayed.iter().zip(&mut outcomes) {
             if let Some(selected) = delayed.selected_node.as_ref().filter(|selected| *selected != node_name) {
@@ -220,12 +222,12 @@ impl Explainer<'_> {
         if has_other_node || has_failed {
             return outcomes;
         }
+
         let mut has_failed = false;
         for &index in &self.claims.order {
-            let (Some(delayed), Some(outcome)) = (self.claims.delayed.get(index), outcomes.get_mut(index))
-            else {
-                continue;
-            };
+            let Some(delayed) = self.claims.delayed.get(index) else { continue };
+            let Some(outcome) = outcomes.get_mut(index) else { continue };
+
             let bound =
                 self.volumes.bindings.iter().find(|binding| binding.claim.key() == delayed.claim.key());
             if let Some(binding) = bound {
@@ -249,13 +251,16 @@ impl Explainer<'_> {
     fn explain_delayed(&self, delayed: &DelayedClaim, outcome: ClaimOutcome) -> ClaimExplanation {
         let tried =
             if delayed.selected_node.is_none() { self.volume_candidates(&delayed.claim) } else { Vec::new() };
+
         let needs_provisioning = matches!(
             outcome,
             ClaimOutcome::Provisioned { .. } | ClaimOutcome::Unmatched(NotProvisioned::NoCapacity)
         );
-        let bytes = delayed.provisioning.bytes().filter(|_| needs_provisioning);
-        let capacities =
-            bytes.map_or_else(Vec::new, |bytes| self.capacity_candidates(delayed.claim.class(), bytes));
+        let capacities = match delayed.provisioning.bytes() {
+            Some(bytes) if needs_provisioning => self.capacity_candidates(delayed.claim.class(), bytes),
+            _ => Vec::new(),
+        };
+
         ClaimExplanation { claim: delayed.claim.key(), outcome, tried, capacities }
     }
 
@@ -269,10 +274,12 @@ impl Explainer<'_> {
                 (parsed, latest, requirements.check(latest))
             })
             .collect();
+
         let has_reserved = checked.iter().any(|(_, _, result)| *result == Ok(Match::Reserved));
         let mut bindings = self.volumes.bindings.iter();
         let selected = bindings.find(|binding| binding.claim.key() == claim.key());
         let selected = selected.map(|binding| binding.volume.name());
+
         let candidates = checked.into_iter().map(|(parsed, latest, result)| {
             let is_taken =
                 |other: &Str| self.volumes.bindings.iter().any(|entry| entry.volume.name() == other);

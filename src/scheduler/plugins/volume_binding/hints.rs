@@ -15,7 +15,8 @@ use super::provisioning::volume_limit;
 
 /// Returns the registered events with their hint functions.
 pub fn events() -> Vec<ClusterEventWithHint> {
-    let (add, update) = (ActionType::ADD, ActionType::UPDATE);
+    let add = ActionType::ADD;
+    let update = ActionType::UPDATE;
     vec![
         hinted(EventResource::StorageClass, add | update, after_storage_class_change),
         hinted(EventResource::PersistentVolumeClaim, add | update, after_used_claim_change),

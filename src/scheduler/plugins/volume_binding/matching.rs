@@ -150,22 +150,34 @@ impl<'a> ClaimRequirements<'a> {
 
     /// Returns a mismatch that applies even if the volume is reserved for the claim.
     fn unusable(&self, volume: &PersistentVolume) -> Option<Mismatch> {
-        let (offered, requested) = (&volume.spec, &self.claim.spec);
-        let sizes = [volume.size(), self.claim.request()].map(Option::unwrap_or_default);
-        let modes = [&offered.volume_mode, &requested.volume_mode]
-            .map(|mode| mode.as_deref().unwrap_or("Filesystem"));
-        let classes = [&offered.volume_attributes_class_name, &requested.volume_attributes_class_name]
-            .map(|class| class.as_deref().unwrap_or_default());
-        match (sizes, modes, classes) {
-            ([size, requested], ..) if size < requested => Some(Mismatch::TooSmall { size, requested }),
-            (_, [volume, claim], _) if volume != claim => {
-                Some(Mismatch::VolumeMode { volume: volume.to_owned(), claim: claim.to_owned() })
-            }
-            (.., [volume, claim]) if volume != claim => {
-                Some(Mismatch::AttributesClass { volume: volume.to_owned(), claim: claim.to_owned() })
-            }
-            _ => volume.metadata.deletion_timestamp.map(|_| Mismatch::Deleting),
+        let offered = &volume.spec;
+        let requested = &self.claim.spec;
+
+        let size = volume.size().unwrap_or_default();
+        let request = self.claim.request().unwrap_or_default();
+        if size < request {
+            return Some(Mismatch::TooSmall { size, requested: request });
         }
+
+        let volume_mode = offered.volume_mode.as_deref().unwrap_or("Filesystem");
+        let claim_mode = requested.volume_mode.as_deref().unwrap_or("Filesystem");
+        if volume_mode != claim_mode {
+            return Some(Mismatch::VolumeMode {
+                volume: volume_mode.to_owned(),
+                claim: claim_mode.to_owned(),
+            });
+        }
+
+        let volume_class = offered.volume_attributes_class_name.as_deref().unwrap_or_default();
+        let claim_class = requested.volume_attributes_class_name.as_deref().unwrap_or_default();
+        if volume_class != claim_class {
+            return Some(Mismatch::AttributesClass {
+                volume: volume_class.to_owned(),
+                claim: claim_class.to_owned(),
+            });
+        }
+
+        volume.metadata.deletion_timestamp.map(|_| Mismatch::Deleting)
     }
 
     /// Returns a mismatch that applies only to a volume that is not reserved.
@@ -218,6 +230,7 @@ impl Candidates {
             return Err(UnmatchableClaim::AttributesClass(claim.key()));
         }
         let requirements = ClaimRequirements::new(claim)?;
+
         let mut found = Self::default();
         for volume in index.of_class(claim.class()) {
             let latest = assumed.volume(&volume.volume);
@@ -228,6 +241,7 @@ impl Candidates {
             };
             list.push(CandidateVolume { volume: Arc::clone(latest), parsed: Arc::clone(volume) });
         }
+
         // The sort is stable, so volumes of equal size keep their order.
         found.available.sort_by_cached_key(|candidate| candidate.volume.size().unwrap_or_default());
         found.by_label =

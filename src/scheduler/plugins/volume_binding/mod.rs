@@ -191,7 +191,8 @@ impl SavePlugin for VolumeBinding {
         let with_plan = |data: &StateData| {
             // PreBind and Unreserve treat an error like a missing plan.
             let plan = plan_for(handle, data, node_name).ok().flatten();
-            StateData { restored_plan: plan.filter(|_| data.reserved.is_none()), ..data.clone() }
+            let restored_plan = if data.reserved.is_none() { plan } else { None };
+            StateData { restored_plan, ..data.clone() }
         };
         state.read::<StateData>().map(with_plan).save(writer)
     }
@@ -224,6 +225,7 @@ impl PreFilterPlugin for VolumeBinding {
             }
             Ok(keys) => keys,
         };
+
         let profile = &handle.framework.profile_name;
         let claims = handle
             .state(|volumes: &VolumeState| {
@@ -234,6 +236,7 @@ impl PreFilterPlugin for VolumeBinding {
             Ok(claims) => claims,
             Err(error) => return (None, Status::error(error)),
         };
+
         if !claims.unbound_immediate.is_empty() {
             state.write(self.name(), UnboundImmediate(claims.unbound_immediate));
             return (None, Status::unresolvable(UNBOUND_IMMEDIATE));
@@ -248,7 +251,8 @@ impl FilterPlugin for VolumeBinding {
         let Some(data) = state.read::<StateData>() else { return not_found() };
         // Filter only runs for a pod without claims if the profile enables the plugin at Filter but not at
         // PreFilter.
-        let (Some(claims), Some(node)) = (&data.claims, node.node()) else { return Status::SUCCESS };
+        let Some(claims) = &data.claims else { return Status::SUCCESS };
+        let Some(node) = node.node() else { return Status::SUCCESS };
         match evaluate_node(claims, node) {
             Err(error) => Status::error(error),
             Ok(evaluation) if evaluation.reasons.is_empty() => {
@@ -304,10 +308,12 @@ impl ReservePlugin for VolumeBinding {
             }
             Err(error) => return Status::error(error),
         };
+
         // If a trace shares the claims, `Arc::get_mut` fails and the trace keeps its evidence.
         if let Some(claims) = data.claims.as_mut().and_then(Arc::get_mut) {
             claims.forget_evidence();
         }
+
         let profile = &handle.framework.profile_name;
         let assumed = handle
             .change_state(|state: &mut VolumeState| {
@@ -319,6 +325,7 @@ impl ReservePlugin for VolumeBinding {
                 Ok(all_bound)
             })
             .unwrap_or(Err(VolumeError::NoState));
+
         data.reserved = Some((node_name.clone(), volumes));
         match assumed {
             Ok(all_bound) => {
@@ -370,6 +377,7 @@ impl PreBindPlugin for VolumeBinding {
         if data.all_bound {
             return done(Status::SUCCESS);
         }
+
         if data.reserved.is_none() {
             // If the plugin is not enabled at Reserve, use the plan from Filter, provided that it has
             // bindings.
@@ -384,12 +392,14 @@ impl PreBindPlugin for VolumeBinding {
                 data.reserved = Some((node_name.clone(), plan));
             }
         }
+
         let Some(data) = state.read::<StateData>() else { return done(not_found()) };
         let is_writing = data.progress.as_ref().is_some_and(|progress| progress.is_writing);
         let outcome = if is_writing { state.take_write_result(self.name()) } else { None };
         let Some(data) = state.read_mut::<StateData>() else { return done(not_found()) };
         let Some((_, volumes)) = &mut data.reserved else { return done(no_volumes_for(node_name)) };
         let progress = data.progress.get_or_insert_with(|| PreBindStage::new(volumes));
+
         let written = match outcome {
             Some((_, result)) => progress.written(&mut volumes.bindings, result),
             None => Ok(()),
@@ -399,9 +409,11 @@ impl PreBindPlugin for VolumeBinding {
             (Ok(()), Some(reason)) => Err(Status::error(reason)),
             (Ok(()), None) => Ok(progress.next_step(&volumes.bindings)),
         };
+
         let status = match step {
             Ok(PreBindAction::Write(write)) => {
-                let (pod, plugin) = (pod.uid().clone(), self.name());
+                let pod = pod.uid().clone();
+                let plugin = self.name();
                 handle.request(HandleRequest::Write { pod, plugin, write });
                 return PreBindProgress::Pending { wake_at: None };
             }
@@ -409,7 +421,8 @@ impl PreBindPlugin for VolumeBinding {
             Ok(PreBindAction::Poll) => {
                 let key = pod.pod.key();
                 let poll = handle.state(|state: &VolumeState| {
-                    let (objects, has_api_messages) = (handle.objects, self.has_api_messages);
+                    let objects = handle.objects;
+                    let has_api_messages = self.has_api_messages;
                     let checker = Checker { pod: &key, node_name, objects, state, has_api_messages };
                     progress.poll(handle.now, self.bind_timeout, |claims| {
                         checker.check(&volumes.bindings, claims)
@@ -423,6 +436,8 @@ impl PreBindPlugin for VolumeBinding {
             }
             Err(status) => status,
         };
+
+        // PreBind has failed, so whatever was not written must no longer be assumed.
         let not_written = progress.not_written(volumes);
         let profile = &handle.framework.profile_name;
         handle.change_state(|state: &mut VolumeState| not_written.revert(state.assumed_mut(profile)));

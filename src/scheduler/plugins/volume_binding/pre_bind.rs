@@ -123,6 +123,7 @@ impl PreBindStage {
     ) -> Result<Option<Time>, BindError> {
         let schedule =
             self.schedule.get_or_insert(PollSchedule { next: now + PERIOD, deadline: now + timeout });
+
         // If a poll and the deadline coincide, the poll runs first. Upstream is nondeterministic here,
         // because the ticker and the context deadline are separate timers.
         if schedule.next <= now && schedule.next <= schedule.deadline {
@@ -131,6 +132,7 @@ impl PreBindStage {
             }
             schedule.next += Duration::from_secs((now - schedule.next).as_secs()) + PERIOD;
         }
+
         if schedule.deadline <= now {
             return Err(BindError::TimedOut);
         }
@@ -189,6 +191,7 @@ impl Checker<'_> {
             (None, _) => return Err(BindError::NodeNotFound(self.node_name.clone())),
             (_, false) => return Err(BindError::PodNotFound(self.pod.name.clone())),
         };
+
         let bound = bindings.iter().map(|binding| self.bound_claim(binding, node));
         let provisioned = claims.iter().map(|claim| self.provisioned_claim(claim, node));
         match bound.chain(provisioned).find(|claim| !claim.as_ref().is_ok_and(|claim| is_fully_bound(claim)))
@@ -221,6 +224,7 @@ impl Checker<'_> {
     ) -> Result<&PersistentVolumeClaim, Incomplete> {
         let claim = self.cached_claim(written).map_err(BindError::CheckProvisioning)?;
         require_current(&claim.metadata, &written.metadata)?;
+
         let ObjectMeta { name, annotations, .. } = &claim.metadata;
         // The provisioner removes the annotation to request another node.
         require(annotations.get(SELECTED_NODE) == Some(self.node_name), || {
@@ -231,6 +235,7 @@ impl Checker<'_> {
             };
             error(name.clone()).into()
         })?;
+
         let volume = self.state.index.volume(&claim.spec.volume_name).ok_or(Incomplete::Pending)?;
         self.require_node_affinity(volume, node, BindError::Other)?;
         Ok(claim)

@@ -125,6 +125,7 @@ impl Provisioning {
         if class.provisioner.is_empty() || &*class.provisioner == NO_PROVISIONER {
             return Self::NotSupported;
         }
+
         let capacity = match required_bytes(claim, class, objects) {
             None => CapacityRequirement::Unchecked,
             Some(bytes) => {
@@ -152,6 +153,7 @@ impl Provisioning {
         if !topologies.allow(labels) {
             return Provisioned::WrongTopology;
         }
+
         match capacity {
             CapacityRequirement::Unchecked => Provisioned::Yes(None),
             CapacityRequirement::Within { capacities, by_label, .. } => {

@@ -101,6 +101,7 @@ fn by_class(volumes: &PodVolumes) -> BTreeMap<&str, StorageResource> {
     if !volumes.bindings.is_empty() {
         return classes;
     }
+
     for provision in &volumes.provisions {
         let Some(capacity) = &provision.capacity else { continue };
         let resource = classes.entry(provision.claim.class()).or_default();

@@ -155,6 +155,7 @@ impl VolumeIndex {
                 self.capacities_by_class.remove(&old.storage_class_name);
             }
         }
+
         if let Some(new) = new {
             let nodes = Selector::from_label_selector(new.node_topology.as_ref()).unwrap_or_default();
             let parsed = ParsedCapacity { capacity: Arc::clone(new), nodes };

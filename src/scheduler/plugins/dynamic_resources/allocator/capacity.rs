@@ -100,15 +100,20 @@ pub(crate) fn share_of(
     if !requested_names.all(|name| capacity.contains_key(name)) {
         return Ok(None);
     }
+
     let mut share = ConsumedCapacity::new();
     for (name, capacity) in capacity {
         let amount = requested.and_then(|requested| requested.requests.get(name)).copied();
         let amount = consumption(amount, capacity, features)
             .map_err(|problem| CapacityError { name: name.clone(), problem })?;
         let in_use = consumed.iter().flatten().filter_map(|amounts| amounts.get(name));
-        let fitting = amount.filter(|amount| in_use.fold(*amount, |sum, used| sum + *used) <= capacity.value);
-        share.extend(fitting.map(|amount| (name.clone(), amount)));
+        if let Some(amount) = amount
+            && in_use.fold(amount, |sum, used| sum + *used) <= capacity.value
+        {
+            share.insert(name.clone(), amount);
+        }
     }
+
     Ok((share.len() == capacity.len()).then_some(share))
 }
 
@@ -128,6 +133,7 @@ fn consumption(
         })),
         (None, None) => Ok(Some(capacity.value)),
     };
+
     match amount {
         _ if !features.has(Behavior::ConsumableCapacityFixes) => Ok(amount.ok().flatten()),
         Ok(Some(amount)) if amount.signum() < 0 => Err(Problem::Negative),
@@ -144,6 +150,7 @@ fn smallest_valid_amount(
     let no_range = CapacityRequestPolicyRange::default();
     let range = policy.valid_range.as_ref().unwrap_or(&no_range);
     let is_default = |amount: &Quantity| policy.default == Some(*amount);
+
     let rounded = match (range.min, range.step) {
         (Some(min), _) if requested < min => Some(min),
         (Some(_), Some(step)) if step.is_zero() => None,
@@ -152,14 +159,12 @@ fn smallest_valid_amount(
             if !unit.holds(requested) {
                 return Err(Problem::Request(requested, unit));
             }
+
             let count = next_step(unit.count(requested), unit.count(min), unit.count(step));
             let count = count.ok_or(Problem::Overflow(requested, unit))?;
             let keeps_format = features.has(Behavior::ConsumableCapacityFixes);
-            Some(unit.quantity(count).with_format(if keeps_format {
-                step.format()
-            } else {
-                Format::BinarySi
-            }))
+            let format = if keeps_format { step.format() } else { Format::BinarySi };
+            Some(unit.quantity(count).with_format(format))
         }
         (None, _) if !policy.valid_values.is_empty() => {
             let listed = policy.valid_values.iter().copied().find(|valid| *valid >= requested);
@@ -167,6 +172,7 @@ fn smallest_valid_amount(
         }
         _ => Some(requested),
     };
+
     Ok(rounded.filter(|amount| is_default(amount) || range.max.is_none_or(|max| *amount <= max)))
 }
 

@@ -73,6 +73,7 @@ impl<'a> Constraint<'a> {
             return true;
         }
         let Some(value) = self.value_of(proposal.candidate) else { return false };
+
         let picks = picks.of_claim(proposal.owner.claim);
         let compare = |pick: &Pick<'_>| equals(value, self.value_of(pick.candidate)?);
         match self.kind {
@@ -98,10 +99,16 @@ impl<'a> Constraint<'a> {
     /// Returns the device's value of the attribute. A driver may omit its own domain from attribute names.
     fn value_of<'d>(&self, candidate: &CandidateDevice<'d>) -> Option<&'d DeviceAttribute> {
         let attributes = &candidate.device.attributes;
-        attributes.get(self.attribute).or_else(|| {
-            let (domain, name) = self.attribute.split_once('/')?;
-            attributes.get(name).filter(|_| *candidate.pool.id.driver == *domain)
-        })
+        if let Some(value) = attributes.get(self.attribute) {
+            return Some(value);
+        }
+
+        // An attribute in the driver's own domain can be published without it.
+        let (domain, name) = self.attribute.split_once('/')?;
+        if *candidate.pool.id.driver != *domain {
+            return None;
+        }
+        attributes.get(name)
     }
 }
 

@@ -82,10 +82,12 @@ impl Allocator {
         let pools = self.pools(node)?;
         let candidates = CandidateDevice::list(&pools, &self.allocated);
         let cx = Context { allocator: self, node, pools: &pools, candidates: &candidates };
+
         let plans = claims.iter().map(|claim| ClaimPlan::new(cx, claim)).collect::<Result<Vec<_>, _>>()?;
         if let Some(solution) = search::solve(cx, &plans)? {
             return result::build(cx, &plans, &solution).map(Some);
         }
+
         if self.features.has(Behavior::UnusablePoolsSkipped)
             && pools.iter().any(|pool| pool.invalid.is_some())
         {

@@ -73,7 +73,8 @@ impl<'a> ClaimPlan<'a> {
             let previous = total;
             total = total.saturating_add(added);
             if total > MAX_DEVICES && cx.allocator.features.has(Behavior::ClaimLimitPerRequest) {
-                let (claim, request) = (claim.metadata.key(), request.name.clone());
+                let claim = claim.metadata.key();
+                let request = request.name.clone();
                 return Err(AllocateError::RequestExceedsLimit { claim, request, added, previous });
             }
             requests.push(alternatives);
@@ -114,6 +115,7 @@ fn alternatives<'a>(
             name: first.name.clone(),
         });
     }
+
     let mut alternatives = Vec::new();
     for entry in Request::alternatives(request) {
         // Before the fix, the second subrequest reuses the matches that mode `All` has cached for the first.
@@ -152,6 +154,7 @@ impl<'a> Alternative<'a> {
         if request.class.is_empty() {
             return Err(invalid(RequestError::NoClassName));
         }
+
         let class: &DeviceClass = cx
             .allocator
             .classes
@@ -177,6 +180,7 @@ fn all_devices(
     let n_usable = cx.pools.iter().take_while(|pool| pool.is_usable() && !pool.is_incomplete).count();
     let features = cx.allocator.features;
     let mut positions = Vec::new();
+
     // A selector error in an earlier pool takes precedence over the error for an unusable pool.
     for (position, candidate) in
         cx.candidates.iter().take_while(|device| device.pool_index < n_usable).enumerate()
@@ -184,6 +188,7 @@ fn all_devices(
         if !filter.accepts(position)? {
             continue;
         }
+
         let counts_consumed = !features.has(Behavior::ConsumableCapacityFixes);
         let consumed = if counts_consumed { candidate.allocated_capacity() } else { [None; 2] };
         let invalid = |source| {
@@ -198,6 +203,7 @@ fn all_devices(
             positions.push(position);
         }
     }
+
     let Some(pool) = cx.pools.get(n_usable) else { return Ok(positions) };
     let error = if pool.is_incomplete { RequestError::IncompletePool } else { RequestError::InvalidPool };
     Err(error(pool.id.clone()).at(claim, request.name))
@@ -226,6 +232,7 @@ impl Selector<'_> {
             },
             Err(error) => CelError::Compile(error.clone()),
         };
+
         let (kind, owner) = match self.owner {
             Owner::Class(class) => ("class", NamespacedName::cluster(class.metadata.name.clone())),
             Owner::Claim(claim) => ("claim", claim.metadata.key()),

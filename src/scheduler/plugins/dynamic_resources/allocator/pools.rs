@@ -61,11 +61,13 @@ impl Pool<'_> {
 /// Whether a slice is relevant to a node. Before [`Behavior::CounterSliceNodeSelection`], a slice with counters always
 /// is, because its pool's devices may be in any slice.
 fn is_relevant(slice: &ResourceSlice, node: &Node, features: Features) -> Result<bool, SliceSelectionError> {
-    let (name, spec) = (&slice.metadata.name, &slice.spec);
+    let name = &slice.metadata.name;
+    let spec = &slice.spec;
     let selects_nodes = spec.node_name.as_ref().is_some_and(|name| !name.is_empty())
         || spec.all_nodes == Some(true)
         || spec.node_selector.is_some();
     let error = |device, source| SliceSelectionError { slice: name.clone(), device, source };
+
     if !spec.shared_counters.is_empty() && !features.has(Behavior::CounterSliceNodeSelection) {
         return Ok(true);
     }
@@ -73,6 +75,7 @@ fn is_relevant(slice: &ResourceSlice, node: &Node, features: Features) -> Result
         return node_matches(node, spec.node_name.as_ref(), spec.all_nodes, spec.node_selector.as_ref())
             .map_err(|source| error(None, source));
     }
+
     let mut matches = spec.devices.iter().map(|device| {
         device_matches(node, device).map_err(|source| error(Some(device.name.clone()), source))
     });
@@ -99,14 +102,16 @@ pub(super) fn gather_pools<'a>(
             relevant.entry(PoolId::of(&slice.slice)).or_default().push(slice);
         }
     }
+
     let mut pools = Vec::with_capacity(relevant.len());
     for (id, slices) in relevant {
         // Older releases judge a pool only by its slices for the node.
-        let whole_pool = all.of_pool(&id).filter(|_| features.has(Behavior::UnusablePoolsSkipped));
-        if let Some(generation) = Generation::current(slices, whole_pool) {
+        let whole_pool = features.has(Behavior::UnusablePoolsSkipped).then(|| all.of_pool(&id));
+        if let Some(generation) = Generation::current(slices, whole_pool.into_iter().flatten()) {
             pools.push(generation.into_pool(id, features));
         }
     }
+
     pools.sort_by_cached_key(Pool::has_binding_conditions);
     Ok(pools)
 }
@@ -174,10 +179,12 @@ impl<'a> Generation<'a> {
             other_slices: Vec::new(),
             counter_sets: BTreeMap::new(),
         };
+
         if pool.is_usable() {
             pool.device_slices = self.device_slices().collect();
-            let counter_sets = self.counter_sets().filter(|_| features.partitionable_devices);
-            pool.counter_sets = counter_sets.map(|set| (&*set.name, set)).collect();
+            if features.partitionable_devices {
+                pool.counter_sets = self.counter_sets().map(|set| (&*set.name, set)).collect();
+            }
             pool.other_slices = self.remote;
         }
         pool
@@ -198,21 +205,28 @@ impl<'a> Generation<'a> {
         if let Some(name) = first_duplicate(devices.map(|device| &*device.name)) {
             return Err(InvalidPool::DuplicateDevice(name));
         }
+
         if !features.partitionable_devices {
             return Ok(());
         }
         if let Some(name) = first_duplicate(self.counter_sets().map(|set| &*set.name)) {
             return Err(InvalidPool::DuplicateCounterSet(name));
         }
+
         let slices = self.local.iter().chain(&self.remote).copied();
         let devices = slices.flat_map(|slice| &slice.slice.spec.devices);
-        devices.flat_map(|device| &device.consumes_counters).try_for_each(|consumption| {
+        for consumption in devices.flat_map(|device| &device.consumes_counters) {
             let set = &*consumption.counter_set;
-            let defined = self.counter_sets().find(|defined| &*defined.name == set);
-            let defined = defined.ok_or(InvalidPool::UnknownCounterSet(set))?;
-            let unknown = consumption.counters.keys().find(|name| !defined.counters.contains_key(*name));
-            unknown.map_or(Ok(()), |counter| Err(InvalidPool::UnknownCounter { set, counter }))
-        })
+            let Some(defined) = self.counter_sets().find(|defined| &*defined.name == set) else {
+                return Err(InvalidPool::UnknownCounterSet(set));
+            };
+            if let Some(counter) =
+                consumption.counters.keys().find(|name| !defined.counters.contains_key(*name))
+            {
+                return Err(InvalidPool::UnknownCounter { set, counter });
+            }
+        }
+        Ok(())
     }
 }
 

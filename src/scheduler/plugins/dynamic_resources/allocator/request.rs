@@ -35,8 +35,10 @@ impl<'a> Request<'a> {
     /// Returns a request's alternatives in order of preference: one for `exactly`, and none if neither field
     /// is set.
     pub fn alternatives(request: &'a DeviceRequest) -> impl Iterator<Item = Self> {
-        let exactly = request.exactly.as_ref().filter(|_| request.first_available.is_empty());
-        let exactly = exactly.map(|exactly| Self::exactly(request, exactly));
+        let exactly = match &request.exactly {
+            Some(exactly) if request.first_available.is_empty() => Some(Self::exactly(request, exactly)),
+            _ => None,
+        };
         exactly.into_iter().chain(request.first_available.iter().map(|sub| Self::alternative(request, sub)))
     }
 

@@ -30,6 +30,7 @@ pub(super) fn build(
         let picks = solution.picks.of_claim(claim_index);
         let results =
             picks.iter().enumerate().map(|(index, pick)| device_result(cx, plan.claim, index, pick));
+
         let is_compact = cx.allocator.features.has(Behavior::CompactAllocationConfig);
         let config = class_config(&chosen).chain(claim_config(plan.claim, &chosen, is_compact));
         let config = config.map(|mut entry| {
@@ -38,6 +39,7 @@ pub(super) fn build(
             }
             entry
         });
+
         Ok(AllocationResult {
             devices: DeviceAllocationResult { results: results.collect(), config: config.collect() },
             node_selector: node_selector(cx, plan.claim, picks)?,
@@ -53,9 +55,11 @@ fn device_result(
     index: usize,
     pick: &Pick<'_>,
 ) -> DeviceRequestAllocationResult {
-    let (id, device) = (pick.candidate.id(), pick.candidate.device);
+    let id = pick.candidate.id();
+    let device = pick.candidate.device;
     let with_conditions = cx.allocator.features.device_binding_and_status;
     let conditions = |conditions: &[Str]| if with_conditions { conditions.to_vec() } else { Vec::new() };
+
     DeviceRequestAllocationResult {
         request: pick.request.full_name(),
         admin_access: pick.request.is_admin().then_some(true),
@@ -79,7 +83,9 @@ fn share_id(claim: &ResourceClaim, index: usize, device: &str) -> Uid {
         digest.str(which).str(&key.namespace).str(&key.name).str(&claim.metadata.uid);
         digest.str(device).len(index).finish()
     };
-    let (high, low) = (half("high"), half("low"));
+    let high = half("high");
+    let low = half("low");
+
     // The fields of a version 4 UUID (RFC 4122).
     const VARIANT: u64 = 0x8000;
     let time_low = high >> 32;
@@ -134,7 +140,8 @@ enum Accessibility<'a> {
 }
 
 fn accessibility<'a>(cx: Context<'_>, candidate: &CandidateDevice<'a>) -> Accessibility<'a> {
-    let (device, slice) = (candidate.device, candidate.slice_spec());
+    let device = candidate.device;
+    let slice = candidate.slice_spec();
     let (node_name, selector) = if candidate.has_own_node_selection() {
         (&device.node_name, &device.node_selector)
     } else {
@@ -165,6 +172,7 @@ fn node_selector(
             Accessibility::Terms(at_most_one) => terms.extend(at_most_one),
         }
     }
+
     let conjunction = NodeSelectorTerm {
         match_expressions: unique(terms.iter().flat_map(|term| &term.match_expressions)),
         match_fields: unique(terms.iter().flat_map(|term| &term.match_fields)),

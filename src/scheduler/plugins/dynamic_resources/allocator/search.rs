@@ -71,14 +71,20 @@ pub(super) fn solve<'a>(
             (0..plan.requests.len()).map(|request| RequestState::new(RequestId { claim, request }, plan)),
         );
     }
-    let (picks, barrier) = (Picks::new(cx.candidates.len()), Barrier::find(cx));
+
+    let picks = Picks::new(cx.candidates.len());
+    let barrier = Barrier::find(cx);
     let mut search = Search { cx, picks, opening_balances: BTreeMap::new(), barrier, n_steps: 0 };
+
+    // A depth-first search over the requests. The first `n_set` of them have their devices.
     let mut n_set: usize = 0;
     while let Some(state) = states.get_mut(n_set) {
         if search.advance(state)? {
             n_set += 1;
             continue;
         }
+
+        // This request has no combination left, so the previous one must change.
         let only_hit_limit = state.only_hit_limit;
         *state = RequestState::new(state.id, state.claim);
         let Some(previous) = n_set.checked_sub(1) else {
@@ -95,6 +101,7 @@ pub(super) fn solve<'a>(
             state.next_alternative();
         }
     }
+
     let alternatives = states.iter().filter_map(|state| state.remaining.first()).collect();
     Ok(Some(Solution { alternatives, picks: search.picks }))
 }
@@ -142,6 +149,7 @@ impl<'a> Search<'a> {
     fn advance(&mut self, state: &mut RequestState<'a>) -> Result<bool, AllocateError> {
         while let Some(alternative) = state.remaining.first() {
             self.count_step()?;
+
             let remaining = MAX_DEVICES - self.picks.of_claim(state.id.claim).len();
             let rest = self.continuation(state, alternative);
             if state.is_set || alternative.demand.size().max(rest.demand.size()) <= remaining {
@@ -156,6 +164,7 @@ impl<'a> Search<'a> {
                 let has_first_device = self.next_pick(state, alternative, 0, start)?.is_some();
                 state.only_hit_limit &= has_first_device;
             }
+
             state.next_alternative();
         }
         Ok(false)
@@ -172,7 +181,10 @@ impl<'a> Search<'a> {
     ) -> &'a Alternative<'a> {
         let is_affected = matches!(&alternative.demand, Demand::All(all) if !all.is_empty())
             && !self.cx.allocator.features.has(Behavior::AllDevicesSubrequestFix);
-        state.claim.requests[state.id.request].first().filter(|_| is_affected).unwrap_or(alternative)
+        if !is_affected {
+            return alternative;
+        }
+        state.claim.requests[state.id.request].first().unwrap_or(alternative)
     }
 
     /// Picks the first combination of devices for an alternative, or replaces the current one with its successor.
@@ -187,6 +199,7 @@ impl<'a> Search<'a> {
         if size == 0 {
             return Ok(!state.is_set && matches!(alternative.demand, Demand::Count(_)));
         }
+
         let mut n_picked = if state.is_set { size } else { 0 };
         // Without a cursor, the last pick has to be replaced.
         let mut cursor = (!state.is_set).then_some(Cursor { position: 0, n_relaxed: 0 });
@@ -197,6 +210,7 @@ impl<'a> Search<'a> {
                 cursor = Some(Cursor { position: last.position + 1, n_relaxed: last.n_relaxed });
                 continue;
             };
+
             let current = if n_picked == 0 { alternative } else { rest };
             if let Some(pick) = self.next_pick(state, current, n_picked, start)? {
                 let position = if std::ptr::eq(current, rest) { pick.position + 1 } else { 0 };
@@ -218,29 +232,36 @@ impl<'a> Search<'a> {
         n_picked: usize,
         start: Cursor,
     ) -> Result<Option<Pick<'a>>, AllocateError> {
-        let (owner, request, features) = (state.id, &alternative.request, self.cx.allocator.features);
+        let owner = state.id;
+        let request = &alternative.request;
+        let features = self.cx.allocator.features;
         let positions = match &alternative.demand {
             Demand::Count(_) => {
                 start.position..self.barrier.map_or(self.cx.candidates.len(), |it| it.position)
             }
             Demand::All(all) => start.position.max(all[n_picked])..all[n_picked] + 1,
         };
+
         let mut n_relaxed = start.n_relaxed;
         for position in positions {
             let candidate = &self.cx.candidates[position];
-            let (device, proposal) = (candidate.device, Proposal { owner, request, candidate });
+            let device = candidate.device;
+            let proposal = Proposal { owner, request, candidate };
             if !self.is_available(position, proposal) {
                 continue;
             }
             self.count_step()?;
+
             if !alternative.filter.accepts(position)? {
                 continue;
             }
+
             // In mode All, a violated constraint is an error even if the device lacks capacity.
             let share = self.share(position, proposal, state.claim.claim)?;
             if share.is_none() && !request.is_for_all() {
                 continue;
             }
+
             let is_shareable =
                 features.consumable_capacity && device.allow_multiple_allocations == Some(true);
             let balance = match self.charge(position, is_shareable) {
@@ -248,9 +269,11 @@ impl<'a> Search<'a> {
                 Charge::Paid(balance) => Some(balance),
                 Charge::Rejected => continue,
             };
+
             if features.device_taints && has_untolerated_taint(&device.taints, request.tolerations) {
                 continue;
             }
+
             let is_allowed =
                 constraints::check(&state.claim.constraints, &self.picks, proposal, &mut n_relaxed);
             if !is_allowed && request.is_for_all() {
@@ -259,15 +282,16 @@ impl<'a> Search<'a> {
                 );
             }
             if is_allowed && share.is_some() {
-                let share = share.filter(|_| is_shareable);
+                let share = if is_shareable { share } else { None };
                 return Ok(Some(Pick { owner, request, position, candidate, share, balance, n_relaxed }));
             }
         }
-        match self.barrier.filter(|_| !request.is_for_all()) {
-            Some(Barrier { pool, reason, .. }) => {
+
+        match self.barrier {
+            Some(Barrier { pool, reason, .. }) if !request.is_for_all() => {
                 Err(AllocateError::InvalidPool { pool: pool.clone(), reason: reason.to_owned() })
             }
-            None => Ok(None),
+            _ => Ok(None),
         }
     }
 
@@ -298,10 +322,12 @@ impl<'a> Search<'a> {
         if !features.consumable_capacity {
             return Ok(Some(ConsumedCapacity::new()));
         }
+
         let mut picked = ConsumedCapacity::new();
         for share in self.picks.of_device(position).filter_map(|pick| pick.share.as_ref()) {
             add_capacity(&mut picked, share);
         }
+
         let [allocated, in_flight] = candidate.allocated_capacity();
         let consumed = [allocated, in_flight, Some(&picked)];
         share_of(&candidate.device.capacity, request.capacity, &consumed, features).map_err(|source| {
@@ -313,7 +339,10 @@ impl<'a> Search<'a> {
     /// Charges a device to the counters of its pool.
     fn charge(&mut self, position: usize, is_shareable: bool) -> Charge<'a> {
         let candidate = &self.cx.candidates[position];
-        let (pool, device, features) = (candidate.pool, candidate.device, self.cx.allocator.features);
+        let pool = candidate.pool;
+        let device = candidate.device;
+        let features = self.cx.allocator.features;
+
         if device.consumes_counters.is_empty() {
             return Charge::Free;
         }
@@ -328,6 +357,7 @@ impl<'a> Search<'a> {
         {
             return Charge::Free;
         }
+
         let account = Account::of(&pool.id, features);
         let balance = self.picks.balance(account).unwrap_or_else(|| {
             let opening = self.opening_balances.entry(account);

@@ -141,6 +141,7 @@ fn aws(id: &str) -> Result<String, TranslationError> {
     let Some(rest) = id.strip_prefix("aws://") else { return Ok(id.to_owned()) };
     let path = rest.split(['?', '#']).next().unwrap_or_default();
     let path = path.find('/').and_then(|at| path.get(at..)).unwrap_or_default();
+
     for (at, _) in path.match_indices('%') {
         let escape: Vec<u8> = path.bytes().skip(at).take(3).collect();
         if escape.iter().filter(|byte| byte.is_ascii_hexdigit()).count() != 2 {
@@ -150,6 +151,7 @@ fn aws(id: &str) -> Result<String, TranslationError> {
             ));
         }
     }
+
     let path = percent_decode_str(path).decode_utf8_lossy();
     let volume = path.trim_matches('/');
     if volume.starts_with("vol-") && !volume.contains('/') {

@@ -61,12 +61,14 @@ pub(super) fn translate(
         }
     }
 
-    let label = labels.get(zone_key).filter(|_| !lists_zones);
+    let label = if lists_zones { None } else { labels.get(zone_key) };
     let Some(in_zones) = label.and_then(|label| zone_requirement(driver_key, label)) else {
         return affinity.map(|_| NodeSelector { node_selector_terms: terms });
     };
     terms.resize_with(terms.len().max(1), NodeSelectorTerm::default);
-    terms.iter_mut().for_each(|term| term.match_expressions.push(in_zones.clone()));
+    for term in &mut terms {
+        term.match_expressions.push(in_zones.clone());
+    }
     Some(NodeSelector { node_selector_terms: terms })
 }
 

@@ -126,11 +126,8 @@ impl AllocatedDevices {
         for result in allocated(claim) {
             let id = DeviceId::of(result);
             let pool_use = self.pools.entry(id.pool).or_default();
-            match result.share_id.as_ref().filter(|_| shares) {
-                None => {
-                    pool_use.devices.insert(id.device);
-                }
-                Some(share) => {
+            match &result.share_id {
+                Some(share) if shares => {
                     pool_use.shares.entry(id.device.clone()).or_default().insert(share.clone());
                     if !result.consumed_capacity.is_empty() {
                         add_capacity(
@@ -138,6 +135,9 @@ impl AllocatedDevices {
                             &result.consumed_capacity,
                         );
                     }
+                }
+                _ => {
+                    pool_use.devices.insert(id.device);
                 }
             }
         }
@@ -148,11 +148,9 @@ impl AllocatedDevices {
         for result in allocated(claim) {
             let id = DeviceId::of(result);
             let Some(pool_use) = self.pools.get_mut(&id.pool) else { continue };
-            match result.share_id.as_ref().filter(|_| shares) {
-                None => {
-                    pool_use.devices.remove(&id.device);
-                }
-                Some(share) => {
+
+            match &result.share_id {
+                Some(share) if shares => {
                     if let Some(share_ids) = pool_use.shares.get_mut(&id.device) {
                         share_ids.remove(share);
                         if share_ids.is_empty() {
@@ -166,7 +164,11 @@ impl AllocatedDevices {
                         }
                     }
                 }
+                _ => {
+                    pool_use.devices.remove(&id.device);
+                }
             }
+
             if pool_use.is_empty() {
                 self.pools.remove(&id.pool);
             }
@@ -186,10 +188,12 @@ impl Digestible for AllocatedDevices {
         digest.len(self.pools.len());
         for (id, pool_use) in &self.pools {
             digest.str(&id.driver).str(&id.pool);
+
             digest.len(pool_use.devices.len());
             for device in &pool_use.devices {
                 digest.str(device);
             }
+
             digest.len(pool_use.shares.len());
             for (device, shares) in &pool_use.shares {
                 digest.str(device).len(shares.len());
@@ -197,6 +201,7 @@ impl Digestible for AllocatedDevices {
                     digest.str(share);
                 }
             }
+
             digest.len(pool_use.capacity.len());
             for (device, consumed) in &pool_use.capacity {
                 digest.str(device).len(consumed.len());

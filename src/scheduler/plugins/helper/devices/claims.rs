@@ -95,8 +95,10 @@ impl Claims {
         pod_group_cycle: Option<u64>,
     ) -> Option<&AllocationResult> {
         let in_flight = self.in_flight.get(uid)?;
-        let is_shared = pod_group_cycle.is_some() && in_flight.pod_group_cycle == pod_group_cycle;
-        in_flight.claim.status.allocation.as_ref().filter(|_| is_shared)
+        if pod_group_cycle.is_none() || in_flight.pod_group_cycle != pod_group_cycle {
+            return None;
+        }
+        in_flight.claim.status.allocation.as_ref()
     }
 
     /// Returns the claims with an in-flight allocation, with the UIDs that they had at Reserve.
@@ -178,8 +180,10 @@ impl Claims {
     ) -> QueueUpdate {
         let Some(claim) = new.or(old) else { return QueueUpdate::AsReported };
         let key = claim.metadata.key();
+
         let assumed = self.assumed.get(&key);
-        if let (Some(assumed), Some(new)) = (assumed, new)
+        if let Some(assumed) = assumed
+            && let Some(new) = new
             && version(new) <= version(assumed)
         {
             if version(new) == version(assumed) {
@@ -188,18 +192,23 @@ impl Claims {
             }
             return QueueUpdate::Instead(Vec::new());
         }
+
         let latest = self.assumed.remove(&key);
         self.update_indexes(latest.as_ref().or(old), new);
+
         // Between the two writes that allocate a claim, the watch may report the first, which adds a
         // finalizer. Upstream receives that event only after it has assumed a newer version, and no pod waits
         // for it.
-        if let (None, Some(old), Some(new)) = (&latest, old, new)
+        if latest.is_none()
+            && let Some(old) = old
+            && let Some(new) = new
             && old.status == new.status
             && old.metadata.finalizers != new.metadata.finalizers
             && self.in_flight.contains_key(&new.metadata.uid)
         {
             return QueueUpdate::Instead(Vec::new());
         }
+
         match latest {
             None => QueueUpdate::AsReported,
             Some(latest) => {
@@ -244,7 +253,8 @@ impl Claims {
         // DIVERGES: kube-scheduler keeps counting the devices of a claim that was recreated while the watch was lost;
         // here they are released.
         let has_allocation = |claim: &&Arc<ResourceClaim>| claim.status.allocation.is_some();
-        let (before, after) = (old.filter(has_allocation), new.filter(has_allocation));
+        let before = old.filter(has_allocation);
+        let after = new.filter(has_allocation);
         let is_unchanged =
             before.zip(after).is_some_and(|(before, after)| before.metadata.uid == after.metadata.uid);
         if !is_unchanged && (before.is_some() || after.is_some()) {
@@ -256,6 +266,7 @@ impl Claims {
                 devices.add(after, self.shares);
             }
         }
+
         if let Some(old) = old.filter(|claim| is_for_extended_resources(claim)) {
             for owner in owners(old) {
                 let uid = Uid::from(owner.uid.as_str());
@@ -267,6 +278,7 @@ impl Claims {
                 }
             }
         }
+
         if let Some(new) = new.filter(|claim| is_for_extended_resources(claim)) {
             for owner in owners(new) {
                 let keys = self.of_pods.entry(Uid::from(owner.uid.as_str())).or_default();

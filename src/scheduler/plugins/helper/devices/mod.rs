@@ -137,7 +137,9 @@ impl PluginState for DeviceState {
                 return QueueUpdate::Instead(self.rule_changed(objects, [old, new]));
             }
             Some(Kind::DeviceClass) => {
-                let (old, new) = (old.and_then(DeviceClass::of), new.and_then(DeviceClass::of));
+                let old = old.and_then(DeviceClass::of);
+                let new = new.and_then(DeviceClass::of);
+
                 let classes = Arc::make_mut(&mut self.classes);
                 if let Some(old) = old {
                     classes.remove(&old.metadata.name);
@@ -145,6 +147,7 @@ impl PluginState for DeviceState {
                 if let Some(new) = new {
                     classes.insert(new.metadata.name.clone(), Arc::clone(new));
                 }
+
                 if self.gates.is_enabled(Gate::DRAExtendedResource) {
                     let resources = Arc::make_mut(&mut self.extended_resources);
                     if self.gates.has(Behavior::ExtendedResourceParity) {

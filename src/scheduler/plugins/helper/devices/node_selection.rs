@@ -31,6 +31,7 @@ pub fn node_matches(
     if all_nodes == Some(true) {
         return Ok(true);
     }
+
     let Some(selector) = selector else { return Ok(false) };
     match ParsedNodeSelector::new(selector, "") {
         Ok(selector) => Ok(selector.matches(node)),
@@ -42,15 +43,20 @@ pub fn node_matches(
 fn go_string(selector: &objects::NodeSelector) -> String {
     let requirements = |list: &[objects::NodeSelectorRequirement]| {
         let requirement = |r: &objects::NodeSelectorRequirement| {
-            let (key, operator, values) = (&r.key, &r.operator, r.values.join(" "));
+            let key = &r.key;
+            let operator = &r.operator;
+            let values = r.values.join(" ");
             format!("NodeSelectorRequirement{{Key:{key},Operator:{operator},Values:[{values}],}},")
         };
         format!("[]NodeSelectorRequirement{{{}}}", list.iter().map(requirement).collect::<String>())
     };
+
     let term = |term: &objects::NodeSelectorTerm| {
-        let (expressions, fields) = (requirements(&term.match_expressions), requirements(&term.match_fields));
+        let expressions = requirements(&term.match_expressions);
+        let fields = requirements(&term.match_fields);
         format!("NodeSelectorTerm{{MatchExpressions:{expressions},MatchFields:{fields},}},")
     };
+
     let terms: String = selector.node_selector_terms.iter().map(term).collect();
     format!("&NodeSelector{{NodeSelectorTerms:[]NodeSelectorTerm{{{terms}}},}}")
 }

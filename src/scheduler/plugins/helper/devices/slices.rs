@@ -48,12 +48,14 @@ impl IndexedSlice {
                 return Ok(accepts);
             }
         }
+
         let devices = &self.slice.spec.devices;
         let prepared = self
             .prepared
             .get_or_init(|| devices.iter().map(|device| prepare(&self.slice.spec.driver, device)).collect());
         let Some(device) = prepared.get(index) else { return Ok(false) };
         let accepts = selector.matches(device)?;
+
         let mut verdicts = self.verdicts.lock().unwrap_or_else(PoisonError::into_inner);
         let position = verdicts.iter().position(|(cached, _)| cached.as_ref() == expression);
         let position = position.unwrap_or_else(|| {
@@ -182,8 +184,10 @@ impl DeviceSlices {
 
 /// Returns the node of a node-local slice. A slice with shared counters is never treated as node-local.
 fn node_of(slice: &ResourceSlice) -> Option<&Str> {
-    let node = slice.spec.node_name.as_ref().filter(|node| !node.is_empty());
-    node.filter(|_| slice.spec.shared_counters.is_empty())
+    if !slice.spec.shared_counters.is_empty() {
+        return None;
+    }
+    slice.spec.node_name.as_ref().filter(|node| !node.is_empty())
 }
 
 fn remove_from_index<K: Ord>(map: &mut BTreeMap<K, ByName>, key: &K, name: &Str) {
